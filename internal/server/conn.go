@@ -39,6 +39,7 @@ type Conn struct {
 	// owned by the janitor
 	seen int64     // moved, when it last looked
 	slow time.Time // since when the client has kept memory and moved little
+	idle time.Time // since when it has not waited for the server at any look, or zero
 
 	// owned by the goroutine
 	in            inbound

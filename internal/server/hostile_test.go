@@ -362,6 +362,32 @@ func TestIdleConnectionEndsAndABusyOneDoesNot(t *testing.T) {
 	busy.receive()
 }
 
+// TestWaitingForTheServerIsNotIdling: a request is held for an hour, and the janitor
+// comes by between its answer's leaving the queue and its first byte.
+func TestWaitingForTheServerIsNotIdling(t *testing.T) {
+	var c Conn
+	at := time.Unix(1e9, 0)
+	for _, look := range []struct {
+		after, quiet time.Duration
+		waitsForUs   bool
+		want         time.Duration
+	}{
+		{0, 0, true, 0},
+		{time.Hour, time.Hour, true, 0},
+		{time.Second, time.Hour + time.Second, false, 0},
+		{time.Second, time.Second / 2, false, time.Second / 2}, // the answer left
+		{time.Minute, time.Minute + time.Second/2, false, time.Minute + time.Second/2},
+		{time.Minute, time.Minute, true, 0},
+		{time.Minute, 2 * time.Minute, false, 0},
+		{time.Minute, 3 * time.Minute, false, time.Minute},
+	} {
+		at = at.Add(look.after)
+		if got := c.idleFor(at, look.quiet, look.waitsForUs); got != look.want {
+			t.Errorf("%+v: idle for %v", look, got)
+		}
+	}
+}
+
 // TestMemoryFollowsTheBytesThatArrived: connections that name large frames and
 // send little of them hold little.
 func TestMemoryFollowsTheBytesThatArrived(t *testing.T) {

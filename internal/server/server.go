@@ -258,7 +258,7 @@ func (c *Conn) inspect(at time.Time) {
 	c.mu.Lock()
 	waitsForUs := !c.writing && (c.head != nil || !c.parked || memory == starved)
 	stalls := c.parked && memory == favoured && quiet > o.StallTimeout
-	idles := o.IdleTimeout > 0 && quiet > o.IdleTimeout && !waitsForUs
+	idles := o.IdleTimeout > 0 && c.idleFor(at, quiet, waitsForUs) > o.IdleTimeout
 	dozes := quiet > o.sleepAfter && c.mayDozeLocked()
 	c.mu.Unlock()
 	switch {
@@ -272,6 +272,20 @@ func (c *Conn) inspect(at time.Time) {
 			c.server.log.Debug("a connection cannot be sent to sleep", "client", c.RemoteAddr(), "error", err)
 		}
 	}
+}
+
+// idleFor is how long the client alone could have moved a byte. The time that it
+// waited for the server does not count: the answer to a request that was held for
+// longer than the limit may be under way, and so may be the client's next request.
+func (c *Conn) idleFor(at time.Time, quiet time.Duration, waitsForUs bool) time.Duration {
+	if waitsForUs {
+		c.idle = time.Time{}
+		return 0
+	}
+	if c.idle.IsZero() {
+		c.idle = at
+	}
+	return min(quiet, at.Sub(c.idle))
 }
 
 // leastRate is how many bytes a second a client must move while it keeps memory that
