@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -185,15 +186,32 @@ func (b *Broker) validateStep(next *Broker) error {
 			}
 		}
 	}
-	if next.Network.MaxConnections <= 0 {
-		return fmt.Errorf("Invalid max.connections %d", next.Network.MaxConnections)
-	}
-	for _, l := range next.Network.Listeners {
-		if l.MaxConnections <= 0 {
-			return fmt.Errorf("Invalid max.connections %d", l.MaxConnections)
-		}
+	if err := b.Network.validateLimits(&next.Network); err != nil {
+		return err
 	}
 	return next.validateLocalRetention()
+}
+
+// validateLimits refuses to close a listener while the node runs: nobody could come in
+// to open it again. In the node's own file 0 is allowed.
+func (n *Network) validateLimits(next *Network) error {
+	check := func(key string, now, then int) error {
+		if then == 0 && now != 0 {
+			return fmt.Errorf("Invalid %s %d", key, then)
+		}
+		return nil
+	}
+	err := cmp.Or(check("max.connections", n.MaxConnections, next.MaxConnections),
+		check("max.connection.creation.rate", n.MaxConnectionCreationRate, next.MaxConnectionCreationRate))
+	for _, then := range next.Listeners {
+		for _, now := range n.Listeners {
+			if now.Name == then.Name {
+				err = cmp.Or(err, check("max.connections", now.MaxConnections, then.MaxConnections),
+					check("max.connection.creation.rate", now.MaxConnectionCreationRate, then.MaxConnectionCreationRate))
+			}
+		}
+	}
+	return err
 }
 
 func checkPool(key string, now, then int64) error {

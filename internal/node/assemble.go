@@ -147,7 +147,6 @@ func (n *Node) listen() error {
 	for _, cl := range c.Network.Listeners {
 		sl := server.Listener{Name: cl.Name, Address: net.JoinHostPort(cl.Host, fmt.Sprint(cl.Port)), Protocol: cl.Protocol,
 			Scope: wire.Broker, Handler: clients, Served: clients.Served(),
-			MaxConnections: limit(cl.MaxConnections), CreationRate: limit(cl.MaxConnectionCreationRate),
 			Protected: cl.Name == c.Network.InterBrokerListenerName}
 		if cl.Controller {
 			sl.Scope, sl.Handler, sl.Served = wire.Controller, controllers, controllers.Served()
@@ -173,14 +172,6 @@ func (n *Node) pool(name string, size int64) *budget.Budget {
 	b := server.NewBudget(size)
 	n.meters.pools = append(n.meters.pools, pool{name, b})
 	return b
-}
-
-// limit turns Kafka's "no limit" into the server's.
-func limit(v int) int {
-	if v >= 1<<31-1 {
-		return 0
-	}
-	return v
 }
 
 // explicitBuffer is the size of a socket buffer where the operator chose one: left

@@ -70,7 +70,7 @@ func limits(c *config.Broker) server.Limits {
 		Listeners: map[string]server.ListenerLimits{},
 	}
 	for _, own := range c.Network.Listeners {
-		l.Listeners[own.Name] = server.ListenerLimits{MaxConnections: limit(own.MaxConnections), CreationRate: limit(own.MaxConnectionCreationRate)}
+		l.Listeners[own.Name] = server.ListenerLimits{MaxConnections: own.MaxConnections, CreationRate: own.MaxConnectionCreationRate}
 	}
 	for host, most := range c.Network.MaxConnectionsPerIPOverrides {
 		for _, ip := range addresses(host) {

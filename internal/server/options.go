@@ -46,27 +46,24 @@ type Listener struct {
 	Budget *budget.Budget
 	// Authenticator, if not nil, must let a connection pass before it is served.
 	Authenticator Authenticator
-	// MaxConnections and CreationRate (per second) are limits of this listener;
-	// zero is no limit. When Protected, a connection beyond Limits.MaxConnections is
-	// let in all the same, and the one that idles longest elsewhere is closed.
-	MaxConnections int
-	CreationRate   int
-	Protected      bool
+	// When Protected, a connection beyond Limits.MaxConnections is let in all the
+	// same, and the one that idles longest elsewhere is closed.
+	Protected bool
 }
 
 // Limits bound all listeners together and may change while the server runs. The
-// numbers are Kafka's: 0 lets none in, math.MaxInt32 is no limit.
+// numbers are Kafka's: 0 connections let none in, a rate of 0 lets in one a second,
+// math.MaxInt32 is no limit.
 type Limits struct {
 	MaxConnections      int                // max.connections
 	MaxConnectionsPerIP int                // max.connections.per.ip
 	PerIP               map[netip.Addr]int // max.connections.per.ip.overrides
 	CreationRate        int                // max.connection.creation.rate, per second
-	// Listeners are limits of single listeners, by name; they go before those that
-	// the listener was made with.
+	// Listeners are limits of single listeners, by name; one that is not there has none.
 	Listeners map[string]ListenerLimits
 }
 
-// ListenerLimits are the limits of one listener; zero is no limit.
+// ListenerLimits are the limits of one listener, with the same numbers.
 type ListenerLimits struct {
 	MaxConnections int // listener.name.<name>.max.connections
 	CreationRate   int // listener.name.<name>.max.connection.creation.rate, per second

@@ -77,9 +77,7 @@ func (q *quota) setLimits(l Limits) {
 func (q *quota) full(l *listener) (own, all bool, freed <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	most := q.ofLocked(l).MaxConnections
-	own = most > 0 && l.connections > most
-	return own, q.total > min(q.limits.MaxConnections, q.sockets), q.freed
+	return l.connections > q.ofLocked(l).MaxConnections, q.total > min(q.limits.MaxConnections, q.sockets), q.freed
 }
 
 // ofLocked are the limits of one listener.
@@ -87,7 +85,7 @@ func (q *quota) ofLocked(l *listener) ListenerLimits {
 	if own, ok := q.limits.Listeners[l.options.Name]; ok {
 		return own
 	}
-	return ListenerLimits{l.options.MaxConnections, l.options.CreationRate}
+	return ListenerLimits{MaxConnections: math.MaxInt32, CreationRate: math.MaxInt32}
 }
 
 // outOfSockets says whether it is the process's limit that stands in the way.
@@ -105,16 +103,21 @@ func (q *quota) delay(l *listener, at time.Time) time.Duration {
 	return max(q.rate.next(q.limits.CreationRate, at), l.rate.next(q.ofLocked(l).CreationRate, at))
 }
 
-// pace spaces events evenly, after a burst of one second's worth.
+// pace spaces events evenly, after a burst of one second's worth. A rate of 0 is one
+// a second and no burst: so long does Kafka hold up a connection at most.
 type pace struct{ due time.Time }
 
 // next notes an event and says how long it must wait.
 func (p *pace) next(perSecond int, at time.Time) time.Duration {
-	if perSecond <= 0 || perSecond >= math.MaxInt32 {
+	if perSecond >= math.MaxInt32 {
 		return 0
 	}
 	if p.due.Before(at) {
 		p.due = at
+	}
+	if perSecond <= 0 {
+		p.due = p.due.Add(time.Second)
+		return p.due.Sub(at)
 	}
 	p.due = p.due.Add(time.Second / time.Duration(perSecond))
 	return max(0, p.due.Sub(at)-time.Second)

@@ -145,7 +145,46 @@ func TestCreationRateSpacesConnections(t *testing.T) {
 	if d := p.next(10, at.Add(time.Hour)); d != 0 {
 		t.Errorf("after an hour: wait for %v", d)
 	}
-	if p.next(0, at) != 0 || p.next(math.MaxInt32, at) != 0 {
+	if p.next(math.MaxInt32, at) != 0 {
 		t.Error("no limit is a limit")
+	}
+	var none pace
+	if first, second := none.next(0, at), none.next(0, at.Add(time.Second)); first != time.Second || second != time.Second {
+		t.Errorf("at a rate of 0 connections wait for %v and %v, want a second each", first, second)
+	}
+}
+
+// TestListenerThatTakesNone: Kafka's listener.name.X.max.connections=0 lets nobody in,
+// while other listeners serve.
+func TestListenerThatTakesNone(t *testing.T) {
+	limits := NoLimits()
+	limits.Listeners = map[string]ListenerLimits{"CLOSED": {MaxConnections: 0, CreationRate: math.MaxInt32}}
+	s := start(t, echoAll, func(o *Options) {
+		o.Limits = &limits
+		o.Listeners = append(o.Listeners, o.Listeners[0])
+		o.Listeners[1].Name = "CLOSED"
+	})
+	conn, err := net.Dial("tcp", s.Addr("CLOSED").String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	waiting := &client{conn, t}
+	waiting.send(frame(1, metadata()))
+	open := s.dial(t)
+	open.send(frame(2, metadata()))
+	open.receive()
+	if err := conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := waiting.tryReceive(); err == nil {
+		t.Fatal("served by a listener that takes no connections")
+	}
+	s.SetLimits(NoLimits())
+	if err := conn.SetReadDeadline(time.Now().Add(patience30s)); err != nil {
+		t.Fatal(err)
+	}
+	if id, _ := waiting.receive(); id != 1 {
+		t.Errorf("answer to %d", id)
 	}
 }

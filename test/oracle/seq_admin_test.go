@@ -41,7 +41,7 @@ var adminSequences = []sequence{
 		for _, resource := range []string{"broker:1", "broker:"} {
 			c.try(resource, "+log.retention.ms=0", "+log.roll.ms=0", "+max.connections.per.ip=0", "+log.cleaner.dedupe.buffer.size=1", "+log.cleaner.dedupe.buffer.size=1048576",
 				"+group.consumer.assignment.interval.ms=99999999", "+group.share.assignment.interval.ms=99999999", "+group.streams.assignment.interval.ms=99999999",
-				"+max.connections=0", "+log.local.retention.ms=999999999999", "+log.local.retention.ms=-1", "+log.remote.copy.lag.ms=999999999999", "+log.local.retention.bytes=5|+log.retention.bytes=4")
+				"+max.connections=0", "+max.connection.creation.rate=0", "+log.local.retention.ms=999999999999", "+log.local.retention.ms=-1", "+log.remote.copy.lag.ms=999999999999", "+log.local.retention.bytes=5|+log.retention.bytes=4")
 		}
 	}},
 	{"admin/threads", func(s *Session) {
@@ -106,7 +106,7 @@ var adminSequences = []sequence{
 		c.change("broker:1", "-message.max.bytes")
 		c.described("broker:1", "", "message.max.bytes", "listener.name.plaintext.max.connections")
 		c.try("broker:1", "+listener.name.plaintext.max.connections=x", "+listener.name.plaintext.max.connections=0", "+listener.name.plaintext.max.connections=-1",
-			"+listener.name.plaintext.max.connection.creation.rate=x", "+listener.name.plaintext.message.max.bytes=x", "+listener.name.plaintext.ssl.client.auth=x")
+			"+listener.name.plaintext.max.connection.creation.rate=0", "+listener.name.plaintext.max.connection.creation.rate=x", "+listener.name.plaintext.message.max.bytes=x", "+listener.name.plaintext.ssl.client.auth=x")
 	}},
 	{"admin/keys-of-security", func(s *Session) {
 		c := s.Conn("a")
