@@ -3,7 +3,6 @@ package api
 import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
-	"barnabas/internal/server"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,7 +26,7 @@ func (o *Options) answerApiVersions(c *call, served *wire.Served, scope wire.Sco
 	if resp.ErrorCode == 0 {
 		c.conn.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
-	c.Reply(server.Piece{Bytes: resp.AppendTo(nil)})
+	c.ReplyEncoded(resp.AppendTo([]byte{}))
 }
 
 // SupportedFeatures are the levels of features whose records this node can

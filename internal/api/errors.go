@@ -2,6 +2,7 @@ package api
 
 import (
 	"reflect"
+	"strings"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
@@ -24,11 +25,10 @@ func newErrorCounter(errors *metrics.Errors, keys []kmsg.Key) *errorCounter {
 	return c
 }
 
-// count counts the codes of an answer, wherever in it they stand.
+// count counts the codes of an answer, wherever in it they stand. Texts beside them
+// quote names that clients sent; what is longer than a string may be is cut.
 func (c *errorCounter) count(key int16, resp kmsg.Response) {
-	if c.errors != nil {
-		c.places[key].count(reflect.ValueOf(resp).Elem(), func(code int16) { c.add(key, code) })
-	}
+	c.places[key].count(reflect.ValueOf(resp).Elem(), func(code int16) { c.add(key, code) })
 }
 
 // add counts one code.
@@ -42,6 +42,7 @@ func (c *errorCounter) add(key, code int16) {
 // ten thousand entries is gone through without a look at their other fields.
 type errorPlaces struct {
 	code   int // index of the field ErrorCode; -1: none
+	text   int // that of ErrorMessage
 	inside []inside
 }
 
@@ -52,7 +53,7 @@ type inside struct {
 }
 
 func findPlaces(t reflect.Type) *errorPlaces {
-	p := &errorPlaces{code: -1}
+	p := &errorPlaces{code: -1, text: -1}
 	for i := range t.NumField() {
 		f := t.Field(i)
 		of := f.Type
@@ -62,6 +63,8 @@ func findPlaces(t reflect.Type) *errorPlaces {
 		switch {
 		case f.Name == "ErrorCode" && of.Kind() == reflect.Int16:
 			p.code = i
+		case f.Name == "ErrorMessage" && f.Type == reflect.TypeFor[*string]():
+			p.text = i
 		case of.Kind() == reflect.Struct && f.IsExported():
 			if in := findPlaces(of); in.code >= 0 || len(in.inside) > 0 {
 				p.inside = append(p.inside, inside{i, in})
@@ -75,6 +78,7 @@ func (p *errorPlaces) count(v reflect.Value, add func(code int16)) {
 	if p.code >= 0 {
 		if code := v.Field(p.code).Int(); code != 0 {
 			add(int16(code))
+			p.cutText(v)
 		}
 	}
 	for _, in := range p.inside {
@@ -86,5 +90,18 @@ func (p *errorPlaces) count(v reflect.Value, add func(code int16)) {
 		for i := range f.Len() {
 			in.places.count(f.Index(i), add)
 		}
+	}
+}
+
+// maxString is how many bytes a string on the wire may have.
+const maxString = 1<<15 - 1
+
+func (p *errorPlaces) cutText(v reflect.Value) {
+	if p.text < 0 {
+		return
+	}
+	if text, _ := v.Field(p.text).Interface().(*string); text != nil && len(*text) > maxString {
+		cut := strings.ToValidUTF8((*text)[:maxString], "")
+		v.Field(p.text).Set(reflect.ValueOf(&cut))
 	}
 }

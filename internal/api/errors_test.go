@@ -94,3 +94,23 @@ func fill(v reflect.Value) (sum int) {
 	}
 	return sum
 }
+
+// A text that quotes a name as long as names may be would be longer than a string on the
+// wire: clients could not read the answer.
+func TestTextsOfAnswersAreCutToAString(t *testing.T) {
+	c := newErrorCounter(nil, []kmsg.Key{kmsg.ConsumerGroupDescribe})
+	long, fits := "Group "+strings.Repeat("ü", 16_383)+" not found.", "Group g not found."
+	resp := kmsg.NewPtrConsumerGroupDescribeResponse()
+	for _, text := range []*string{&long, &fits, nil} {
+		g := kmsg.NewConsumerGroupDescribeResponseGroup()
+		g.ErrorCode, g.ErrorMessage = int16(kafka.ErrGroupIDNotFound), text
+		resp.Groups = append(resp.Groups, g)
+	}
+	c.count(int16(kmsg.ConsumerGroupDescribe), resp)
+	if got := *resp.Groups[0].ErrorMessage; got != long[:32_766] {
+		t.Errorf("%d bytes that end with %q", len(got), got[len(got)-10:])
+	}
+	if got := *resp.Groups[1].ErrorMessage; got != fits || resp.Groups[2].ErrorMessage != nil {
+		t.Errorf("%q, %v", got, resp.Groups[2].ErrorMessage)
+	}
+}

@@ -175,7 +175,7 @@ func (p *produceCall) Answered(*replica.Produce) {
 	}
 	body := p.resp.AppendTo(make([]byte, 0, 64+64*len(p.Appends)))
 	p.release()
-	request.Reply(server.Piece{Bytes: body})
+	request.ReplyEncoded(body)
 }
 
 func (p *produceCall) firstError() error {

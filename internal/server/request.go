@@ -65,7 +65,7 @@ func (r *Request) Ordered() { r.conn.settle(r, unanswered, nil) }
 
 // Reply answers the request with the body that the pieces make up; the header is
 // the server's business. It takes over the pieces' files. A request is answered
-// once, by any of Reply, ReplyMessage, NoReply and Abort, from any goroutine.
+// once, by any of Reply, ReplyMessage, ReplyEncoded, NoReply and Abort, from any goroutine.
 func (r *Request) Reply(pieces ...Piece) {
 	size, inMemory := int64(0), int64(0)
 	for i := range pieces {
@@ -94,7 +94,17 @@ func (r *Request) ReplyMessage(msg kmsg.Response) {
 	if r.API.Serves(r.Header.Version) {
 		msg.SetVersion(r.Header.Version)
 	}
-	r.Reply(Piece{Bytes: msg.AppendTo(nil)})
+	r.ReplyEncoded(msg.AppendTo([]byte{}))
+}
+
+// ReplyEncoded answers with a message that is encoded. It is nil if a string in it is
+// longer than the wire can carry: then the connection closes, for nobody could read on.
+func (r *Request) ReplyEncoded(body []byte) {
+	if body == nil {
+		r.Abort(fmt.Errorf("BUG: a string in the answer to %s is too long for the wire", r.API.Name))
+		return
+	}
+	r.Reply(Piece{Bytes: body})
 }
 
 // NoReply ends a request to which the protocol gives no answer (acks=0).

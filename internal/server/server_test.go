@@ -219,6 +219,24 @@ func TestAbortClosesAfterTheAnswersBefore(t *testing.T) {
 	eventually(t, "a line with the reason", func() bool { return strings.Contains(s.log.String(), io.ErrUnexpectedEOF.Error()) })
 }
 
+// TestAnswerThatNobodyCouldReadIsNotSent: a client would take the rest of the string for
+// what follows it.
+func TestAnswerThatNobodyCouldReadIsNotSent(t *testing.T) {
+	s := start(t, func(_ *Conn, run []*Request) {
+		resp := kmsg.NewPtrMetadataResponse()
+		resp.ClusterID = new(strings.Repeat("x", 1<<15))
+		run[0].ReplyMessage(resp)
+	}, nil)
+	c := s.dial(t)
+	m := kmsg.NewPtrMetadataRequest()
+	m.Version = 9
+	c.send(frame(1, m))
+	c.closed()
+	eventually(t, "a line with the reason", func() bool {
+		return strings.Contains(s.log.String(), "BUG: a string in the answer to Metadata is too long")
+	})
+}
+
 func TestThrottlePausesTheReading(t *testing.T) {
 	var mu sync.Mutex
 	var served [2]time.Time
