@@ -32,8 +32,10 @@ func (b *Broker) consumerGroupDescribe(c *call) {
 		return
 	}
 	var asked []string
+	named := newRepeats[string](len(req.Groups))
 	for _, id := range req.Groups {
 		switch {
+		case named.tooOften(id):
 		case !c.mayGroup(kmsg.ACLOperationDescribe, id):
 			resp.Groups = append(resp.Groups, refused(id, kafka.ErrGroupAuthorizationFailed, ""))
 		case id == "":

@@ -162,3 +162,23 @@ func TestRightsToGroupsAndTopics(t *testing.T) {
 		}
 	}
 }
+
+// TestConsumerGroupIsDescribedSomeTimesAtMost: a group of many members is a thousand times
+// as large as its name.
+func TestConsumerGroupIsDescribedSomeTimesAtMost(t *testing.T) {
+	c := start(t, nil, "offsets.topic.num.partitions=1").conn("PLAINTEXT")
+	c.coordinated("g")
+	beat := at(1, kmsg.NewPtrConsumerGroupHeartbeatRequest())
+	beat.Group, beat.MemberID, beat.RebalanceTimeoutMillis = "g", "m", 1000
+	beat.SubscribedTopicNames, beat.Topics = []string{"t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	if joined := ask[*kmsg.ConsumerGroupHeartbeatResponse](c, beat); joined.ErrorCode != 0 {
+		t.Fatalf("the member is refused: %+v", joined)
+	}
+	d := at(1, kmsg.NewPtrConsumerGroupDescribeRequest())
+	d.Groups = slices.Repeat([]string{"g"}, 100)
+	d.Groups = append(d.Groups, "other")
+	resp := ask[*kmsg.ConsumerGroupDescribeResponse](c, d)
+	if len(resp.Groups) != 9 || len(resp.Groups[0].Members) != 1 || resp.Groups[8].Group != "other" {
+		t.Errorf("%d groups are described, the first with %d members", len(resp.Groups), len(resp.Groups[0].Members))
+	}
+}
