@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/cleaner"
 )
@@ -110,12 +111,13 @@ func (c *cleaners) thread(id int) {
 	}()
 	key := [2]uint64{c.m.env.draw(), c.m.env.draw()}
 	for {
-		settings := c.m.config().Cleaner
+		broker := c.m.config()
+		settings := &broker.Cleaner
 		if id >= settings.Threads {
 			return
 		}
 		keys := cleaner.NewOffsetMap(key, mapBytes(settings.DedupeBufferBytes, settings.Threads), settings.LoadFactor)
-		for c.cleanOne(keys, settings.IOBufferBytes/settings.Threads/2) {
+		for c.cleanOne(keys, broker) {
 		}
 		keys.Free()
 		if !c.sleep(settings.Backoff) {
@@ -145,10 +147,12 @@ type candidate struct {
 	part   *Partition
 	role   *role
 	bounds cleaner.Range
+	config *config.Broker // of the memory that it is cleaned with
 }
 
-// cleanOne cleans the partition that needs it most, and says whether there was one.
-func (c *cleaners) cleanOne(keys *cleaner.OffsetMap, bufferBytes int) bool {
+// cleanOne cleans the partition that needs it most, and says whether there was one. The
+// map is made as the configuration says.
+func (c *cleaners) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) bool {
 	if c.m.stopping() {
 		return false
 	}
@@ -157,12 +161,14 @@ func (c *cleaners) cleanOne(keys *cleaner.OffsetMap, bufferBytes int) bool {
 		return false
 	}
 	defer c.release(next.part)
+	next.config = broker
 	topic := &next.role.settings.topic
 	t := &cleaningTarget{c: c, part: next.part, role: next.role}
 	begun := c.m.env.now()
 	dirty, stats, err := cleaner.Clean(t, next.bounds, cleaner.Config{
 		SegmentBytes: int64(topic.SegmentBytes), IndexBytes: int64(topic.SegmentIndexBytes),
-		DeleteRetentionMs: topic.DeleteRetentionMs, MaxRecordSize: topic.MaxDecompressedMessageBytes, BufferBytes: bufferBytes,
+		DeleteRetentionMs: topic.DeleteRetentionMs, MaxRecordSize: topic.MaxDecompressedMessageBytes,
+		BufferBytes: broker.Cleaner.IOBufferBytes / broker.Cleaner.Threads / 2,
 	}, keys, begun.UnixMilli())
 	ended := c.m.env.now()
 	c.note(next.part, stats, ended, ended.Sub(begun), err)
@@ -191,19 +197,19 @@ func (c *cleaners) take() (best candidate, ok bool) {
 		}
 		bounds, err := c.measure(p, r, now)
 		if err != nil {
-			c.failed(candidate{p, r, bounds}, err)
+			c.failed(candidate{part: p, role: r}, err)
 			continue
 		}
 		maxRatio, maxDelay = max(maxRatio, bounds.Ratio()), max(maxDelay, bounds.DelayMs)
 		if bounds.Due(r.settings.topic.MinCleanableDirtyRatio) {
-			due = append(due, candidate{p, r, bounds})
+			due = append(due, candidate{part: p, role: r, bounds: bounds})
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.total.MaxDirtyRatio, c.total.MaxCompactionDelay = maxRatio, time.Duration(maxDelay)*time.Millisecond
 	for _, x := range due {
-		if !c.busy[x.part.id.TopicPartition()] && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
+		if !c.busy[x.part.id.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
 			best, ok = x, true
 		}
 	}
@@ -270,6 +276,10 @@ func (c *cleaners) history(p *Partition) *cleaningHistory {
 func (c *cleaners) isAside(p *Partition) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.isAsideLocked(p)
+}
+
+func (c *cleaners) isAsideLocked(p *Partition) bool {
 	h := c.logs[p]
 	return h != nil && h.aside != ""
 }
@@ -335,9 +345,14 @@ func (c *cleaners) failed(x candidate, err error) bool {
 		x.role.dir.fail("clean", tp, err)
 		return false
 	}
+	small := errors.Is(err, cleaner.ErrMapTooSmall)
 	c.mu.Lock()
+	if small && x.config != c.m.config() {
+		c.mu.Unlock()
+		return false // there may be more memory with the next map
+	}
 	h := c.history(x.part)
-	h.aside, h.small = err.Error(), errors.Is(err, cleaner.ErrMapTooSmall)
+	h.aside, h.small = err.Error(), small
 	c.mu.Unlock()
 	c.m.env.log.Error("a log cannot be cleaned and is set aside until the next start; the others go on", "partition", tp.String(), "dir", x.role.dir.path, "reason", err)
 	return true

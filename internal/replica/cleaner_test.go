@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
+	"barnabas/internal/storage/cleaner"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -274,6 +275,12 @@ func TestTooLittleMemoryForABatch(t *testing.T) {
 	}
 	n.m.SetConfig(c)
 	n.eventually("compacted", func() bool { return n.cleaned("c") })
+	// A cleaning that began with little memory and ends now.
+	part := n.m.Partition("c", 0)
+	n.m.cleaners.failed(candidate{part: part, role: part.role.Load(), config: n.config}, cleaner.ErrMapTooSmall)
+	if s, _ := n.m.Cleaning("c", 0); s.Aside != "" {
+		t.Errorf("set aside: %s", s.Aside)
+	}
 }
 
 // On a full disk the checkpoint waits for space.
