@@ -92,7 +92,7 @@ func (d *Dir) close(epoch kafka.BrokerEpoch) {
 	close(queue)
 	points := newOffsets()
 	var workers sync.WaitGroup
-	for range max(1, d.m.config().Logs.RecoveryThreadsPerDataDir) {
+	for range max(atOnce, d.m.config().Logs.RecoveryThreadsPerDataDir) {
 		workers.Go(func() {
 			for p := range queue {
 				d.closeLog(p, points)
