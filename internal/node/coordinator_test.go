@@ -1,13 +1,11 @@
 package node
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/admin"
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/machine"
 	"barnabas/internal/kafka"
@@ -81,8 +79,8 @@ func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
 	f.stop()
 
 	o, log := options(t, dir, "offsets.topic.num.partitions=2")
-	held := &heldFS{word: "__consumer_offsets-1" + string(filepath.Separator) + "0", release: make(chan struct{})}
-	o.NewFS = func() vfs.FS { return &heldFS{ownFS(), held.word, held.release} }
+	release := hold(&o, "__consumer_offsets-1")
+	defer release()
 	f = launch(t, o, log)
 	f.awaitServing()
 	c, _ = f.client()
@@ -97,7 +95,7 @@ func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
 	if _, page := f.get("/metrics"); !strings.Contains(page, `kafka_server_group_coordinator_metrics_num_partitions{state="loading"} 1`) {
 		t.Errorf("metrics:\n%s", page)
 	}
-	close(held.release)
+	release()
 	eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(1) == kafka.ErrNone })
 }
 

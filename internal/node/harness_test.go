@@ -225,6 +225,14 @@ func eventually(t *testing.T, what string, cond func() bool) {
 	}
 }
 
+// hold keeps a node from opening the log of a partition until release is called. Defer
+// that, too: a node does not stop before.
+func hold(o *Options, partition string) (release func()) {
+	released := make(chan struct{})
+	o.NewFS = func() vfs.FS { return &heldFS{ownFS(), partition + string(filepath.Separator) + "0", released} }
+	return sync.OnceFunc(func() { close(released) })
+}
+
 // heldFS lets nobody open a file whose path contains a word until release closes.
 type heldFS struct {
 	vfs.FS

@@ -224,7 +224,7 @@ func (n *Node) join(m *membership.Member) {
 		then    func()
 	}{
 		{m.CaughtUp(), m.Ready},
-		{m.Unfenced(), n.letClientsIn},
+		{m.Unfenced(), func() { n.letClientsIn(m) }},
 	} {
 		select {
 		case <-step.reached:
@@ -247,8 +247,23 @@ func (n *Node) join(m *membership.Member) {
 	}
 }
 
-func (n *Node) letClientsIn() {
+// logsPatience is how long clients wait at the door for logs that are not open yet. Whoever
+// is told that a partition has no leader waits as well, and mostly longer: franz-go asks
+// again after 5 seconds.
+const logsPatience = 2 * time.Second
+
+// letClientsIn accepts clients when all logs are open, or after a while those who can be
+// served.
+func (n *Node) letClientsIn(m *membership.Member) {
 	n.producerIDs.Prefetch()
+	late := time.NewTimer(logsPatience)
+	defer late.Stop()
+	select {
+	case <-n.replicas.Recovered():
+	case <-late.C:
+	case <-m.Stopped():
+		return
+	}
 	n.server.Start()
 	close(n.serving)
 }

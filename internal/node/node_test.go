@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"barnabas/internal/admin"
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/coordinator/lag"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
@@ -87,18 +86,10 @@ func TestReadinessTellsARecovery(t *testing.T) {
 	crashed := n.crashed(dir)
 	n.stop()
 
-	held := &heldFS{word: "held-0" + string(filepath.Separator) + "0", release: make(chan struct{})}
-	released := false
-	release := func() {
-		if !released {
-			released = true
-			close(held.release)
-		}
-	}
 	o, log := options(t, crashed, "num.recovery.threads.per.data.dir=3")
-	o.NewFS = func() vfs.FS { return &heldFS{ownFS(), held.word, held.release} }
+	release := hold(&o, "held-0")
+	defer release()
 	n = launch(t, o, log)
-	t.Cleanup(release) // before the node is stopped
 	n.awaitServing()
 	n.consume("a", 100)
 	eventually(t, "two of three logs are open", func() bool { _, r := n.ready(); return r.Recovery.Logs.Done == 2 })
@@ -116,6 +107,28 @@ func TestReadinessTellsARecovery(t *testing.T) {
 	eventually(t, "ready", func() bool { status, r := n.ready(); return status == 200 && r.Ready && r.State == "serving" })
 	n.consume("held", 50)
 	wantValue(t, n.scrape(), metrics.RecoveryLogsLeft, 0)
+}
+
+// TestClientsWaitForLogsThatAreAboutToOpen: whoever came before would be sent away, and
+// mostly comes back later than the log is open.
+func TestClientsWaitForLogsThatAreAboutToOpen(t *testing.T) {
+	dir := t.TempDir()
+	n := start(t, dir)
+	n.create("held", 1, nil)
+	n.produce("held", 0, 50)
+	crashed := n.crashed(dir)
+	n.stop()
+	o, log := options(t, crashed)
+	release := hold(&o, "held-0")
+	defer release()
+	n = launch(t, o, log)
+	eventually(t, "there is a member", func() bool { return n.member.Load() != nil })
+	<-n.member.Load().Unfenced()
+	release()
+	n.awaitServing()
+	if p := n.replicas.Progress(); p.LogsOpen != p.Logs {
+		t.Errorf("%d of %d logs are open", p.LogsOpen, p.Logs)
+	}
 }
 
 // scrape reads and parses the metrics page.
