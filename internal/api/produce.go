@@ -92,9 +92,16 @@ func (p *produceCall) prepareTopic(in *kmsg.ProduceRequestTopic, out *kmsg.Produ
 			o.BaseOffset = -1
 			o.LogStartOffset = -1
 		}
+		if code == kafka.ErrInvalidProducerIDMapping {
+			o.ErrorMessage = &severalProducers
+		}
 		p.Appends = append(p.Appends, replica.Append{Topic: topic, Records: in.Partitions[j].Records, Out: o})
 	}
 }
+
+// severalProducers is Apache's text for a request with batches of transactions of more
+// than one producer.
+var severalProducers = "Transactional records contained more than one producer ID"
 
 // adminClientID is the client id that may write to internal topics (an old rule
 // of Apache's, AdminUtils.ADMIN_CLIENT_ID).

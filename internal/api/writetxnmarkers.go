@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 
+	"barnabas/internal/coordinator/transactions"
 	"barnabas/internal/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +20,7 @@ func (b *Broker) writeTxnMarkers(c *call) {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(req.Markers))
 	all := newGathering(len(req.Markers), func() { c.ReplyMessage(resp) })
+	var run []transactions.MarkerRequest
 	for i := range req.Markers {
 		m := &req.Markers[i]
 		to := markedPartitions(m)
@@ -34,10 +36,13 @@ func (b *Broker) writeTxnMarkers(c *call) {
 			answer(codes)
 			continue
 		}
-		b.Markers.WriteMarkers(kafka.Marker{
+		run = append(run, transactions.MarkerRequest{Marker: kafka.Marker{
 			ProducerID: kafka.ProducerID(m.ProducerID), ProducerEpoch: kafka.ProducerEpoch(m.ProducerEpoch),
 			CoordinatorEpoch: m.CoordinatorEpoch, Commit: m.Committed, TransactionVersion: int16(m.TransactionVersion),
-		}, to, answer)
+		}, To: to, Done: answer})
+	}
+	if len(run) > 0 {
+		b.Markers.WriteMarkers(run)
 	}
 }
 

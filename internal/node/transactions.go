@@ -27,8 +27,8 @@ func (n *Node) makeTransactions() {
 		Settings:           transactionSettings(&c.Transactions),
 		TransactionVersion: n.transactionVersion, PartitionOf: n.transactionPartition,
 		NewProducerID: func(answer func(kafka.ProducerID, kafka.ErrorCode)) { n.producerIDs.Next(answer) },
-		Partitions:    localMarkers{n},
-		Wheel:         n.wheel, Now: time.Now, Log: n.log.With("part", "transactions"),
+		Partitions:    localMarkers{n}, Disks: len(n.replicas.Dirs()),
+		Wheel: n.wheel, Now: time.Now, Log: n.log.With("part", "transactions"),
 		EnlistPause: c.Transactions.EnlistPause, EnlistFor: c.Transactions.EnlistFor,
 		CommitTimeout: stateTimeout, LoadBuffer: c.Transactions.LoadBufferSize,
 		Loaded: n.meters.transactionLoads.Observe,
@@ -158,37 +158,49 @@ type localMarkers struct{ n *Node }
 // Exists implements transactions.Partitions.
 func (l localMarkers) Exists(tp kafka.TopicPartition) bool { return l.n.replicas.Exists(tp) }
 
+// Disk implements transactions.Partitions: a log directory.
+func (l localMarkers) Disk(tp kafka.TopicPartition) int { return l.n.replicas.DirOf(tp) }
+
 // WriteMarkers implements transactions.Partitions. Where groups live, their coordinator
 // writes the marker, which makes the offsets of the transaction count.
-func (l localMarkers) WriteMarkers(m kafka.Marker, to []kafka.TopicPartition, done func([]kafka.ErrorCode)) {
-	codes := make([]kafka.ErrorCode, len(to))
+func (l localMarkers) WriteMarkers(run []transactions.MarkerRequest) {
+	requests := make([]replica.MarkerRequest, 0, len(run))
+	for i := range run {
+		requests = append(requests, l.split(&run[i]))
+	}
+	l.n.replicas.WriteMarkers(requests, stateTimeout)
+}
+
+// split gives the coordinator of groups what is its own of a request, and returns the
+// rest.
+func (l localMarkers) split(r *transactions.MarkerRequest) replica.MarkerRequest {
+	codes, done := make([]kafka.ErrorCode, len(r.To)), r.Done
 	var left atomic.Int32
-	left.Store(int32(len(to)) + 1)
+	left.Store(int32(len(r.To)) + 1)
 	finish := func(parts int) {
 		if left.Add(int32(-parts)) == 0 {
 			done(codes)
 		}
 	}
-	var list []replica.MarkerWrite
-	var at []int // in codes
-	for i, tp := range to {
+	list := make([]replica.MarkerWrite, 0, len(r.To))
+	at := make([]int, 0, len(r.To)) // in codes
+	for i, tp := range r.To {
 		if tp.Topic != kafka.ConsumerOffsetsTopic || l.n.replicas.Partition(tp.Topic, tp.Partition) == nil {
-			list = append(list, replica.MarkerWrite{Topic: tp.Topic, Partition: tp.Partition, Marker: m})
+			list = append(list, replica.MarkerWrite{Topic: tp.Topic, Partition: tp.Partition, Marker: r.Marker})
 			at = append(at, i)
 			continue
 		}
-		l.n.groups.WriteMarker(tp.Partition, m, func(code kafka.ErrorCode) {
+		l.n.groups.WriteMarker(tp.Partition, r.Marker, func(code kafka.ErrorCode) {
 			codes[i] = markerCode(code)
 			finish(1)
 		})
 	}
-	l.n.replicas.WriteMarkers(list, stateTimeout, func() {
+	return replica.MarkerRequest{List: list, Done: func() {
 		for j := range list {
 			codes[at[j]] = list[j].Code
 		}
-		finish(len(list))
-	})
-	finish(1)
+		finish(len(list) + 1)
+	}}
 }
 
 // markerCode is what a coordinator of transactions is told by one of groups: it is to

@@ -39,6 +39,7 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 	if from == coordinator {
 		appendTo = r.log.AppendCoordinator
 	}
+	r.log.Hold()
 	err := appendTo(epoch, p.env.now().UnixMilli(), in, guards, out)
 	bytes, messages := int64(0), int64(0)
 	for i := range out {
@@ -48,6 +49,7 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 		}
 	}
 	at := p.appendedLocked(r, sealed, bytes, &e)
+	r.log.Publish()
 	full := vfs.IsFull(err) && r.log.Usable()
 	p.mu.Unlock()
 	p.appendFailed(r, err, full)

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"encoding/binary"
+	"hash/crc32"
 	"testing"
 	"time"
 
@@ -41,8 +43,8 @@ func (r rooted) SetModTime(path string, at time.Time) error {
 func (r rooted) SyncDir(path string) error { return r.OS.SyncDir(r.root + path) }
 
 // batch16K is a batch of 16 KB of 100-byte records.
-func batch16K() []byte {
-	b := record.NewBuilder(record.BatchOptions{})
+func batch16K(o record.BatchOptions) []byte {
+	b := record.NewBuilder(o)
 	now, value := time.Now().UnixMilli(), make([]byte, 100)
 	for i := 0; b.Size() < 16_000; i++ {
 		b.Append(record.Record{Offset: kafka.Offset(i), Timestamp: now, Value: value})
@@ -62,14 +64,19 @@ func (c *countingCaller) Answered(*Produce) { c.answered++ }
 
 // produceRun is a run of requests that is sent again and again.
 type produceRun struct {
-	run    []*Produce
-	raw    []byte
-	out    []kmsg.ProduceResponseTopicPartition
-	caller countingCaller
+	run      []*Produce
+	raw      []byte
+	out      []kmsg.ProduceResponseTopicPartition
+	caller   countingCaller
+	sequence uint32 // of the next batch, if they are of a producer
 }
 
 func newProduceRun(requests int, acks int16) *produceRun {
-	r := &produceRun{raw: batch16K(), out: make([]kmsg.ProduceResponseTopicPartition, requests)}
+	return newProduceRunOf(requests, acks, record.BatchOptions{})
+}
+
+func newProduceRunOf(requests int, acks int16, o record.BatchOptions) *produceRun {
+	r := &produceRun{raw: batch16K(o), out: make([]kmsg.ProduceResponseTopicPartition, requests)}
 	for i := range requests {
 		p := &Produce{Version: 12, Acks: acks, Timeout: time.Minute, Caller: &r.caller}
 		p.Appends = []Append{{Topic: "a", Records: append([]byte(nil), r.raw...), Out: &r.out[i]}}
@@ -80,10 +87,49 @@ func newProduceRun(requests int, acks int16) *produceRun {
 
 func (r *produceRun) send(m *Manager) {
 	for i, p := range r.run {
-		record.Batch(p.Appends[0].Records).SetBaseOffset(0)
-		r.out[i].ErrorCode = 0
+		b := record.Batch(p.Appends[0].Records)
+		b.SetBaseOffset(0)
+		if b.ProducerID() != kafka.NoProducerID {
+			binary.BigEndian.PutUint32(b[53:], r.sequence)
+			binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], castagnoli))
+			r.sequence += uint32(b.Header().Count)
+		}
+		r.out[i].ErrorCode, p.verified = 0, false
 	}
 	m.Produce(r.run)
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// producerKinds are batches of producers that do more than to send.
+var producerKinds = []struct {
+	name    string
+	options record.BatchOptions
+}{
+	{"idempotent", record.BatchOptions{Producer: &record.Producer{ID: 7}}},
+	{"in-a-transaction", record.BatchOptions{Producer: &record.Producer{ID: 8}, Transactional: true}},
+}
+
+// BenchmarkProducers: a batch of a transaction that is open costs what one of an
+// idempotent producer does.
+func BenchmarkProducers(b *testing.B) {
+	for _, kind := range producerKinds {
+		b.Run(kind.name, func(b *testing.B) {
+			n := benchNode(b)
+			defer n.close()
+			n.enlist = (&asked{}).agree
+			r := newProduceRunOf(1, AcksAll, kind.options)
+			r.send(n.m)
+			b.SetBytes(int64(len(r.raw)))
+			b.ReportAllocs()
+			for b.Loop() {
+				r.send(n.m)
+			}
+			if r.out[0].ErrorCode != 0 || r.caller.placed > 0 {
+				b.Fatal(r.out[0].ErrorCode, r.caller.placed)
+			}
+		})
+	}
 }
 
 func BenchmarkProduce(b *testing.B) {
@@ -119,11 +165,36 @@ func TestProduceAllocatesLittle(t *testing.T) {
 	r.send(n.m)
 	perRun := testing.AllocsPerRun(100, func() { r.send(n.m) })
 	t.Logf("%v allocations for a run of 5 requests", perRun)
-	if perRun > 5 {
-		t.Fatalf("%v allocations for a run of 5 requests to one partition, want at most 5", perRun)
+	if perRun > 1 {
+		t.Fatalf("%v allocations for a run of 5 requests to one partition, want at most 1", perRun)
 	}
 	if r.out[4].ErrorCode != 0 {
 		t.Fatal(kafka.ErrorCode(r.out[4].ErrorCode))
+	}
+}
+
+// TestABatchOfAnOpenTransactionAllocatesWhatOthersDo: only the first one in a partition
+// is verified.
+func TestABatchOfAnOpenTransactionAllocatesWhatOthersDo(t *testing.T) {
+	if raceDetector {
+		t.Skip("pools do not keep everything under the race detector")
+	}
+	n := benchNode(t)
+	defer n.close()
+	var coordinator asked
+	n.enlist = coordinator.agree
+	perRun := map[string]float64{}
+	for _, kind := range producerKinds {
+		r := newProduceRunOf(5, AcksAll, kind.options)
+		r.send(n.m)
+		perRun[kind.name] = testing.AllocsPerRun(100, func() { r.send(n.m) })
+		if r.out[4].ErrorCode != 0 {
+			t.Fatal(kind.name, kafka.ErrorCode(r.out[4].ErrorCode))
+		}
+	}
+	t.Logf("allocations for a run of 5 requests: %v", perRun)
+	if perRun["in-a-transaction"] > perRun["idempotent"] || perRun["idempotent"] > 1 || len(coordinator.list) != 1 {
+		t.Fatalf("allocations for a run of 5 requests: %v; the coordinator was asked %d times", perRun, len(coordinator.list))
 	}
 }
 

@@ -84,10 +84,13 @@ func (l *Led) Append(batch record.Batch, guard commitlog.Guard) (end, highWaterm
 // of Append, and what the partition has against the marker: INVALID_PRODUCER_EPOCH,
 // TRANSACTION_COORDINATOR_FENCED.
 func (l *Led) AppendMarker(m kafka.Marker) (end, highWatermark kafka.Offset, code kafka.ErrorCode) {
-	end, _, code = l.p.appendMarker(l.epoch, m)
+	var out [1]commitlog.Appended
+	if _, code = l.p.appendMarkers(l.epoch, []kafka.Marker{m}, out[:]); code == kafka.ErrNone {
+		code = out[0].Err
+	}
 	switch code {
 	case kafka.ErrNone:
-		return end, l.p.highWatermark(), kafka.ErrNone
+		return out[0].Last + 1, l.p.highWatermark(), kafka.ErrNone
 	case kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch, kafka.ErrUnknownLeaderEpoch:
 		return 0, 0, kafka.ErrNotLeaderOrFollower
 	}

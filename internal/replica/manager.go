@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -186,6 +187,16 @@ func (m *Manager) Partition(topic string, index int32) *Partition {
 		return t.partitions[index]
 	}
 	return nil
+}
+
+// DirOf is the place in Dirs of the directory in which a partition lies, -1 if it is not
+// here.
+func (m *Manager) DirOf(tp kafka.TopicPartition) int {
+	p := m.Partition(tp.Topic, tp.Partition)
+	if p == nil {
+		return -1
+	}
+	return slices.Index(m.dirs, p.role.Load().dir)
 }
 
 // otherLeader says which other node leads a partition. This node itself is never

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +20,7 @@ func markerOf(epoch kafka.ProducerEpoch) kafka.Marker {
 func (n *node) writeMarkers(list ...MarkerWrite) []kafka.ErrorCode {
 	n.t.Helper()
 	done := make(chan struct{})
-	n.m.WriteMarkers(list, time.Minute, func() { close(done) })
+	n.m.WriteMarkers([]MarkerRequest{{List: list, Done: func() { close(done) }}}, time.Minute)
 	<-done
 	var codes []kafka.ErrorCode
 	for i := range list {
@@ -81,6 +83,30 @@ func TestMarkersEndTransactionsInSeveralPartitions(t *testing.T) {
 	}
 }
 
+func TestMarkersOfManyTransactionsAreOneAppendInEachPartition(t *testing.T) {
+	disk := vfs.NewMem(nil)
+	n := newNode(t, map[string]vfs.FS{"/data": disk})
+	n.create("a", 2)
+	n.start()
+	defer n.close()
+	run, left := make([]MarkerRequest, 10), 10
+	for i := range run {
+		m := markerOf(1)
+		m.ProducerID = kafka.ProducerID(i)
+		run[i] = MarkerRequest{List: []MarkerWrite{{Topic: "a", Partition: 1, Marker: m}, {Topic: "a", Partition: 0, Marker: m}}, Done: func() { left-- }}
+	}
+	writes := disk.Count(vfs.OpWrite)
+	n.m.WriteMarkers(run, time.Minute)
+	if n := disk.Count(vfs.OpWrite) - writes; n != 2 || left != 0 {
+		t.Errorf("%d writes for 10 markers in each of 2 partitions; %d requests are left", n, left)
+	}
+	for i := range run {
+		if x := run[i].List; x[0].Code != kafka.ErrNone || x[1].Code != kafka.ErrNone || x[0].end != kafka.Offset(i+1) {
+			t.Errorf("request %d: %+v", i, x)
+		}
+	}
+}
+
 func TestMarkersWaitForTheHighWatermark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &slowDisk{FS: vfs.NewMem(nil), takes: 10 * time.Millisecond}
@@ -95,15 +121,34 @@ func TestMarkersWaitForTheHighWatermark(t *testing.T) {
 		}
 		late := []MarkerWrite{{Topic: "a", Marker: markerOf(1)}}
 		done := make(chan struct{})
-		n.m.WriteMarkers(late, time.Millisecond, func() { close(done) })
+		n.m.WriteMarkers([]MarkerRequest{{List: late, Done: func() { close(done) }}}, time.Millisecond)
 		<-done
 		n.wantCodes([]kafka.ErrorCode{late[0].Code}, kafka.ErrRequestTimedOut)
 		time.Sleep(time.Second)
 		moved := []MarkerWrite{{Topic: "a", Marker: markerOf(2)}}
 		done = make(chan struct{})
-		n.m.WriteMarkers(moved, time.Minute, func() { close(done) })
+		n.m.WriteMarkers([]MarkerRequest{{List: moved, Done: func() { close(done) }}}, time.Minute)
 		n.lead("a", 0, self) // another epoch
 		<-done
 		n.wantCodes([]kafka.ErrorCode{moved[0].Code}, kafka.ErrNotLeaderOrFollower)
 	})
+}
+
+func TestDirOfAPartition(t *testing.T) {
+	n := newNode(t, map[string]vfs.FS{"/data": vfs.NewMem(nil), "/data2": vfs.NewMem(nil)})
+	n.create("t", 4)
+	n.start()
+	defer n.close()
+	seen := map[int]bool{}
+	for p := range int32(4) {
+		at := kafka.TopicPartition{Topic: "t", Partition: p}
+		dir := n.m.DirOf(at)
+		if dir < 0 || !slices.Contains(strings.Fields(n.folders(n.m.Dirs()[dir].path)), at.String()) {
+			t.Errorf("%v: directory %d", at, dir)
+		}
+		seen[dir] = true
+	}
+	if len(seen) != 2 || n.m.DirOf(kafka.TopicPartition{Topic: "t", Partition: 4}) != -1 {
+		t.Errorf("directories %v", seen)
+	}
 }

@@ -107,7 +107,7 @@ func (m *Manager) verify(p *Produce, behind []*Produce) bool {
 	m.opts.Transactions.Enlist(e, func(codes []kafka.ErrorCode) {
 		for i, a := range list {
 			if codes[i] != kafka.ErrNone {
-				a.refuseUnverified(codes[i])
+				a.refuseUnverified(codes[i], p.Version)
 			}
 		}
 		p.verified = true
@@ -127,13 +127,15 @@ func (v *verification) run() { v.m.Produce(v.rest) }
 
 // refuseUnverified refuses an append with what the coordinator said. Where that may
 // pass, the client is told something that every client tries again without looking for
-// another leader.
-func (a *Append) refuseUnverified(code kafka.ErrorCode) {
+// another leader; those that have their partitions added here know that the transaction
+// before may still be ending.
+func (a *Append) refuseUnverified(code kafka.ErrorCode, version int16) {
 	var text string
-	switch code {
-	case kafka.ErrInvalidTxnState:
+	switch {
+	case code == kafka.ErrInvalidTxnState:
 		text = "Partition was not added to the transaction"
-	case kafka.ErrNetworkException, kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable, kafka.ErrNotCoordinator, kafka.ErrConcurrentTransactions:
+	case code == kafka.ErrConcurrentTransactions && version >= epochBumpFrom:
+	case mayPass(code):
 		text = "Unable to verify the partition has been added to the transaction. Underlying error: " + code.String()
 		code = kafka.ErrNotEnoughReplicas
 	}
@@ -141,4 +143,13 @@ func (a *Append) refuseUnverified(code kafka.ErrorCode) {
 		a.Out.ErrorMessage = &text
 	}
 	a.refuse(code)
+}
+
+// mayPass says whether the coordinator may answer otherwise a little later.
+func mayPass(code kafka.ErrorCode) bool {
+	switch code {
+	case kafka.ErrNetworkException, kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable, kafka.ErrNotCoordinator, kafka.ErrConcurrentTransactions:
+		return true
+	}
+	return false
 }

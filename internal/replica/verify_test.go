@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -128,18 +129,24 @@ func TestRefusedVerifications(t *testing.T) {
 		n.create("a", 1)
 		n.start()
 		defer n.close()
-		for i, c := range []struct{ code, told kafka.ErrorCode }{
-			{kafka.ErrInvalidTxnState, kafka.ErrInvalidTxnState},
-			{kafka.ErrTransactionAbortable, kafka.ErrTransactionAbortable},
-			{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerEpoch},
-			{kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidProducerIDMapping},
-			{kafka.ErrConcurrentTransactions, kafka.ErrNotEnoughReplicas},
-			{kafka.ErrNotCoordinator, kafka.ErrNotEnoughReplicas},
-			{kafka.ErrCoordinatorLoadInProgress, kafka.ErrNotEnoughReplicas},
-			{kafka.ErrCoordinatorNotAvailable, kafka.ErrNotEnoughReplicas},
+		for i, c := range []struct {
+			code, told kafka.ErrorCode
+			version    int16 // 12 if it is not given
+		}{
+			{code: kafka.ErrInvalidTxnState, told: kafka.ErrInvalidTxnState},
+			{code: kafka.ErrTransactionAbortable, told: kafka.ErrTransactionAbortable},
+			{code: kafka.ErrInvalidProducerEpoch, told: kafka.ErrInvalidProducerEpoch},
+			{code: kafka.ErrInvalidProducerIDMapping, told: kafka.ErrInvalidProducerIDMapping},
+			{code: kafka.ErrConcurrentTransactions, told: kafka.ErrConcurrentTransactions},
+			{code: kafka.ErrConcurrentTransactions, told: kafka.ErrNotEnoughReplicas, version: 11},
+			{code: kafka.ErrNotCoordinator, told: kafka.ErrNotEnoughReplicas},
+			{code: kafka.ErrCoordinatorLoadInProgress, told: kafka.ErrNotEnoughReplicas},
+			{code: kafka.ErrCoordinatorNotAvailable, told: kafka.ErrNotEnoughReplicas},
 		} {
 			n.enlist = func(e Enlistment, answer func([]kafka.ErrorCode)) { answer(allCodes(e, c.code)) }
-			p := n.produce(1, put{"a", 0, transactional(t, kafka.ProducerID(i), 0, 0)})
+			p := newProduce(1, time.Minute, put{"a", 0, transactional(t, kafka.ProducerID(i), 0, 0)})
+			p.Version = cmp.Or(c.version, p.Version)
+			n.m.Produce([]*Produce{&p.Produce})
 			out := p.Appends[0].Out
 			if p.code(0) != c.told || out.BaseOffset != -1 {
 				t.Errorf("%v: told %v at %d", c.code, p.code(0), out.BaseOffset)
@@ -242,7 +249,7 @@ func TestAPartitionThatIsNotLedExists(t *testing.T) {
 	}
 	writes := []MarkerWrite{{Topic: "nobody", Marker: kafka.Marker{ProducerID: 7}}, {Topic: "elsewhere", Marker: kafka.Marker{ProducerID: 7}}}
 	done := make(chan struct{})
-	n.m.WriteMarkers(writes, time.Minute, func() { close(done) })
+	n.m.WriteMarkers([]MarkerRequest{{List: writes, Done: func() { close(done) }}}, time.Minute)
 	<-done
 	for _, w := range writes {
 		if w.Code == kafka.ErrNone || w.Code == kafka.ErrUnknownTopicOrPartition {

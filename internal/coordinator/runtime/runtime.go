@@ -145,13 +145,14 @@ func (r *Runtime[M]) Do(partition int32, op Operation[M], refuse func(kafka.Erro
 	s.do(op, refuse)
 }
 
-// Partitions are the partitions that are served or being loaded here.
+// Partitions are the partitions that are coordinated here: served, being loaded, or
+// refused because they could not be loaded.
 func (r *Runtime[M]) Partitions() []int32 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	var out []int32
 	for partition, s := range r.shards {
-		if p := s.phase(); p == loading || p == active {
+		if s.phase() != gone {
 			out = append(out, partition)
 		}
 	}

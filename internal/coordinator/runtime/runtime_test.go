@@ -621,3 +621,23 @@ func BenchmarkOperation(b *testing.B) {
 		l.batches = l.batches[:0]
 	}
 }
+
+// TestLeadershipCountsBeforeTheExecutorKnowsOfIt: between the metadata and the executor
+// clients are told to wait, not to go away.
+func TestLeadershipCountsBeforeTheExecutorKnowsOfIt(t *testing.T) {
+	w := newWorld(t, nil)
+	w.r.Lead(0, newFakeLog().leadership())
+	w.want(w.increment("a"), "refused: COORDINATOR_LOAD_IN_PROGRESS")
+	if got := w.r.Partitions(); len(got) != 1 {
+		t.Errorf("partitions %v", got)
+	}
+	w.r.Resign(0) // before it has begun
+	w.run()
+	w.want(w.increment("a"), "refused: NOT_COORDINATOR")
+	if got := w.r.Partitions(); len(got) != 0 {
+		t.Errorf("partitions %v after the end", got)
+	}
+	w.r.Lead(0, newFakeLog().leadership())
+	w.run()
+	w.want(w.increment("a"), "NONE")
+}

@@ -30,7 +30,7 @@ type shard[M machine.Machine] struct {
 	r         *Runtime[M]
 	partition int32
 	exec      *serial.Executor
-	at        atomic.Int32 // phase; written by the executor
+	at        atomic.Int32 // phase; written by the executor, but for the step from gone to loading
 
 	mu     sync.Mutex
 	wanted *Leadership // what the metadata wants; nil: none; guarded by mu
@@ -81,11 +81,16 @@ func (p phase) refusal() kafka.ErrorCode {
 	return kafka.ErrNotCoordinator
 }
 
-// want says what the metadata wants the shard to be.
+// want says what the metadata wants the shard to be. One that is to begin is loading from
+// here on: until the executor has come to it, clients would be sent away, and a list of
+// all keys would miss those of the shard.
 func (s *shard[M]) want(l *Leadership) {
 	s.mu.Lock()
 	s.wanted = l
 	s.mu.Unlock()
+	if l != nil {
+		s.at.CompareAndSwap(int32(gone), int32(loading))
+	}
 	s.poke()
 }
 
@@ -136,7 +141,9 @@ func (s *shard[M]) follow(wanted *Leadership) {
 		s.r.o.Log.Debug("no longer the coordinator", "partition", s.name(), "leader_epoch", s.led.Epoch)
 		s.unload(gone)
 		s.led = nil
-	case wanted == nil || s.led != nil && s.led.same(wanted):
+	case wanted == nil:
+		s.setPhase(gone) // it was to begin, and is not any more
+	case s.led != nil && s.led.same(wanted):
 	case s.phase() == active && s.led.Topic == wanted.Topic && wanted.Epoch == s.led.Epoch+1:
 		s.adopt(wanted)
 	default:

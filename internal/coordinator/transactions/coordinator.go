@@ -30,6 +30,7 @@ type Options struct {
 	// goroutine, possibly before it returns.
 	NewProducerID func(answer func(kafka.ProducerID, kafka.ErrorCode))
 	Partitions    Partitions
+	Disks         int // on which partitions lie
 
 	Wheel *wheel.Wheel
 	Now   func() time.Time
@@ -45,28 +46,30 @@ type Options struct {
 	Loaded, Appended func(time.Duration)
 }
 
-// jobsAtOnce is how many transactions have their markers written at a time. Writing
-// may wait for a disk.
-const jobsAtOnce = 32
+// runsAtOnce is how many runs of markers are written to a disk at a time.
+const runsAtOnce = 32
 
 // Coordinator coordinates the transactions of the partitions of __transaction_state
 // that this node leads. All methods may be called from any goroutine.
 type Coordinator struct {
 	o       Options
 	runtime *runtime.Runtime[*txn.Core]
-	workers *workers.Pool
-	sending atomic.Int64 // jobs
+	disks   []*disk
 
 	enlisting sync.WaitGroup // calls of Enlist that have not answered; added to under mu
 
 	mu     sync.Mutex
 	epochs map[int32]kafka.LeaderEpoch // of the partitions that are led here; guarded by mu
 	closed bool                        // guarded by mu
+	ending map[string]*ending          // by transactional id; guarded by mu
 }
 
 // New returns a coordinator of nothing yet.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o, workers: workers.New(jobsAtOnce), epochs: map[int32]kafka.LeaderEpoch{}}
+	c := &Coordinator{o: o, epochs: map[int32]kafka.LeaderEpoch{}, ending: map[string]*ending{}}
+	for range o.Disks + 1 {
+		c.disks = append(c.disks, &disk{workers: workers.New(runsAtOnce)})
+	}
 	c.runtime = runtime.New(runtime.Options[*txn.Core]{
 		Topic: kafka.TransactionStateTopic, New: c.newCore, Wheel: o.Wheel, Now: o.Now, Log: o.Log,
 		BaseSequence: record.NoSequence, Linger: -1, CommitTimeout: o.CommitTimeout, LoadBuffer: o.LoadBuffer, Loaded: o.Loaded, Appended: o.Appended,
@@ -104,14 +107,23 @@ func (c *Coordinator) Close() {
 	c.mu.Unlock()
 	c.runtime.Close()
 	c.enlisting.Wait() // those that pause are told now
-	c.workers.Close()
+	for _, d := range c.disks {
+		d.workers.Close()
+	}
 }
 
 // Stats are the numbers of the runtime.
 func (c *Coordinator) Stats() runtime.Stats { return c.runtime.Stats() }
 
+// Partitions is the number of partitions that are coordinated here.
+func (c *Coordinator) Partitions() int { return len(c.runtime.Partitions()) }
+
 // Sending is the number of transactions whose markers are being sent.
-func (c *Coordinator) Sending() int { return int(c.sending.Load()) }
+func (c *Coordinator) Sending() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.ending)
+}
 
 // operation is an operation with the core of the partition in which an id lives.
 type operation = runtime.Operation[*txn.Core]

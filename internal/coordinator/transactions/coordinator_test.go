@@ -1,13 +1,17 @@
 package transactions
 
 import (
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
+	"barnabas/internal/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -103,17 +107,52 @@ func TestWhoIsNotTheCoordinatorAnyMoreSendsNoMarkers(t *testing.T) {
 	})
 }
 
+// TestCompletionThatIsNotWrittenIsTriedAgain: whatever the log refuses it with. A disk
+// that is full (KAFKA_STORAGE_ERROR) has room again one day.
 func TestCompletionThatIsNotWrittenIsTriedAgain(t *testing.T) {
+	for _, code := range []kafka.ErrorCode{kafka.ErrNotEnoughReplicas, kafka.ErrKafkaStorageError, kafka.ErrNotLeaderOrFollower} {
+		inWorld(t, func(w *world) {
+			w.answerNext(tp("t", 0), kafka.ErrNotLeaderOrFollower)
+			w.end("a", w.begin("a", tp("t", 0)), true)
+			w.log.failWith(code)
+			time.Sleep(time.Second)
+			w.wantState("a", "PrepareCommit")
+			w.log.failWith(kafka.ErrNone)
+			time.Sleep(2 * time.Second)
+			w.wantState("a", "CompleteCommit")
+			w.wantMarkers("1/1 by 0 commit true to [t-0]", "1/1 by 0 commit true to [t-0]")
+		})
+	}
+}
+
+// TestMarkersOfALostCoordinatorEndNoLaterTransaction: the state is loaded anew while a
+// marker waits for a disk. The transaction is not over before that marker is through:
+// the next one of a client of v1 has the same epoch, and the marker would end it.
+func TestMarkersOfALostCoordinatorEndNoLaterTransaction(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.answerNext(tp("t", 0), kafka.ErrNotLeaderOrFollower)
-		w.end("a", w.begin("a", tp("t", 0)), true)
-		w.log.failWith(kafka.ErrNotEnoughReplicas)
-		time.Sleep(time.Second)
+		disk := make(chan struct{})
+		goOn := sync.OnceFunc(func() { close(disk) })
+		defer goOn()
+		waits := atomic.Int32{}
+		w.before = func() {
+			if waits.Add(1) == 1 {
+				<-disk
+			}
+		}
+		p := w.begin("a", tp("t", 0))
+		w.End(txn.End{TransactionalID: "a", ProducerID: p.ID, Epoch: p.Epoch, Commit: true}, func(txn.Producer) {})
+		synctest.Wait()
+		w.log.write(t, record.Record{Key: (&kmsg.TxnMetadataKey{TransactionalID: "of somebody else"}).AppendTo(nil)})
+		if got := w.init("b"); got.Code != kafka.ErrNotCoordinator {
+			t.Fatalf("the state is not loaded anew: %v", got.Code)
+		}
 		w.wantState("a", "PrepareCommit")
-		w.log.failWith(kafka.ErrNone)
-		time.Sleep(2 * time.Second)
+		goOn()
 		w.wantState("a", "CompleteCommit")
-		w.wantMarkers("1/1 by 0 commit true to [t-0]", "1/1 by 0 commit true to [t-0]")
+		w.wantMarkers("1/0 by 0 commit true to [t-0]", "1/0 by 0 commit true to [t-0]")
+		if w.Sending() != 0 {
+			t.Errorf("%d transactions are being ended", w.Sending())
+		}
 	})
 }
 
@@ -190,10 +229,76 @@ func TestTenThousandOpenTransactions(t *testing.T) {
 	})
 }
 
+// TestMarkersThatQueueAreWrittenAtOnce: while all workers wait for disks, many
+// transactions end.
+func TestMarkersThatQueueAreWrittenAtOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		disk := make(chan struct{})
+		w.before = func() { <-disk }
+		for i := range runsAtOnce + runLimit + 7 {
+			id := strings.Repeat("x", i+1)
+			w.end(id, w.begin(id, tp("t", int32(i))), true)
+		}
+		close(disk)
+		synctest.Wait()
+		slices.Sort(w.runs)
+		if want := append(slices.Repeat([]int{1}, runsAtOnce), 7, runLimit); !slices.Equal(w.runs, want) || w.Sending() != 0 {
+			t.Errorf("transactions written at once: %v; %d are left", w.runs, w.Sending())
+		}
+	})
+}
+
+// TestADiskThatHangsHoldsUpItsOwnTransactions, however many they are, and no others.
+func TestADiskThatHangsHoldsUpItsOwnTransactions(t *testing.T) {
+	inWorld(t, func(w *world) {
+		hang := make(chan struct{})
+		goOn := sync.OnceFunc(func() { close(hang) })
+		defer goOn()
+		w.hang = map[int]chan struct{}{1: hang}
+		for i := range 2 * runsAtOnce {
+			id := strings.Repeat("x", i+1)
+			w.end(id, w.begin(id, tp("t", 0), tp("other", int32(i))), true)
+		}
+		w.end("a", w.begin("a", tp("t", 0), tp("t", 1)), true)
+		w.wantState("a", "CompleteCommit")
+		w.wantState("x", "PrepareCommit")
+		if all := w.markers(); strings.Count(all, "[t-0]") != 2*runsAtOnce {
+			t.Errorf("markers:\n%s", all)
+		}
+		goOn()
+		w.wantState("x", "CompleteCommit")
+		if w.Sending() != 0 {
+			t.Errorf("%d transactions are being ended", w.Sending())
+		}
+	})
+}
+
+// TestWhoWritesMarkersDoesNotWaitForTheCoordinatorsDisk: others need him.
+func TestWhoWritesMarkersDoesNotWaitForTheCoordinatorsDisk(t *testing.T) {
+	inWorld(t, func(w *world) {
+		hang := make(chan struct{})
+		goOn := sync.OnceFunc(func() { close(hang) })
+		defer goOn()
+		p := w.begin("a", tp("other", 0))
+		w.before = func() { w.log.hangOn(hang) }
+		// Whoever is at the coordinator then hangs, be it this client.
+		go w.End(txn.End{TransactionalID: "a", ProducerID: p.ID, Epoch: p.Epoch, Commit: true, Client: 2}, func(txn.Producer) {})
+		synctest.Wait()
+		w.mu.Lock()
+		written := len(w.runs)
+		w.mu.Unlock()
+		if written != 1 {
+			t.Errorf("%d runs of markers are written", written)
+		}
+		goOn()
+		w.wantState("a", "CompleteCommit")
+	})
+}
+
 // TestCloseDoesNotWaitForMarkersThatHaveNotBegun: those of the jobs that a worker has
 // are written, those that queue behind them are not.
 func TestCloseDoesNotWaitForMarkersThatHaveNotBegun(t *testing.T) {
-	const many = 10 * jobsAtOnce
+	const many = 10 * runsAtOnce
 	inWorld(t, func(w *world) {
 		disk := make(chan struct{})
 		w.before = func() { <-disk }
@@ -209,8 +314,8 @@ func TestCloseDoesNotWaitForMarkersThatHaveNotBegun(t *testing.T) {
 		synctest.Wait()
 		close(disk)
 		<-closed
-		if n := len(w.asked); n != jobsAtOnce {
-			t.Errorf("%d markers were written, want %d", n, jobsAtOnce)
+		if n := len(w.asked); n != runsAtOnce {
+			t.Errorf("%d markers were written, want %d", n, runsAtOnce)
 		}
 	})
 }

@@ -29,7 +29,12 @@
 // partition of __transaction_state, by which partitions refuse those of a coordinator
 // that was replaced.
 //
-// The number of jobs is bounded by that of transactional ids; a few run at a time.
+// The number of jobs is bounded by that of transactional ids, and each id has one at a
+// time. A job has a share in each disk on which its partitions lie. The shares that queue
+// for a disk when a worker of it is free are a run: what a partition needs of them is one
+// append there. A disk that hangs holds up the transactions with partitions on it, and
+// those whose ids live there, and no others. Who has begun the next transaction meanwhile
+// goes on when the job is over.
 //
 // Files:
 //

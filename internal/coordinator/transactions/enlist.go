@@ -38,8 +38,9 @@ func SpeaksIn(version, abortable int16) Speaks {
 // Enlist makes sure, before something is written, that partitions are part of the
 // transaction of a producer: it adds them for clients that speak v2, and looks for
 // others. There is one code for each partition. While the markers of the transaction
-// before are on their way it tries again for a while (add.partitions.to.txn.retry.*),
-// then, and for clients that do not speak v2 at once, it is CONCURRENT_TRANSACTIONS.
+// before are on their way it waits for them for a while
+// (add.partitions.to.txn.retry.backoff.max.ms), then, and for clients that do not speak
+// v2 at once, it is CONCURRENT_TRANSACTIONS.
 //
 // What clients would not understand from who leads a partition is translated as in
 // Apache Kafka: PRODUCER_FENCED is INVALID_PRODUCER_EPOCH, and for those that speak v1
@@ -75,24 +76,46 @@ func (c *Coordinator) Enlist(r txn.Partitions, s Speaks, answer func([]kafka.Err
 	e.run()
 }
 
-// enlistment is an addition that may have to be tried again.
+// enlistment is an addition that may have to be tried again: when the transaction before
+// has ended, or after a pause. Whoever takes its timer out of the wheel, the wheel
+// included, runs it.
 type enlistment struct {
 	c      *Coordinator
 	r      txn.Partitions
 	answer func([]kafka.ErrorCode)
 	until  time.Time
 	timer  wheel.Timer
+	missed bool // the end of the transaction may have come before it waited for it
 }
 
 func (e *enlistment) run() {
 	e.c.AddPartitions(e.r, func(code kafka.ErrorCode) {
 		if now := e.c.o.Now(); code == kafka.ErrConcurrentTransactions && now.Before(e.until) {
-			e.c.o.Wheel.Schedule(&e.timer, now.Add(e.c.o.EnlistPause), func() { e.c.workers.Submit(e.run) })
+			e.wait(now)
 			return
 		}
 		e.end(code)
 		e.c.enlisting.Done()
 	})
+}
+
+// wait has run called again.
+func (e *enlistment) wait(now time.Time) {
+	c, id := e.c, e.r.TransactionalID
+	home := c.home(c.o.PartitionOf(id))
+	again := func() { home.workers.Submit(e.run) }
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ending := c.ending[id]
+	if ending == nil && !e.missed {
+		e.missed = true
+		again()
+		return
+	}
+	c.o.Wheel.Schedule(&e.timer, now.Add(c.o.EnlistPause), again)
+	if ending != nil {
+		ending.waiting = append(ending.waiting, e)
+	}
 }
 
 func (e *enlistment) end(code kafka.ErrorCode) {

@@ -27,9 +27,27 @@ type memoryLog struct {
 	batches []record.Batch
 	end     kafka.Offset
 	fail    kafka.ErrorCode // of appends
+	hang    chan struct{}   // appends wait for it; nil: for nothing
+
+	lag    func() time.Duration // until an append is committed; nil: none
+	high   kafka.Offset
+	highAt time.Time // when all is committed
+	awaits []await
+}
+
+// await is who waits for the high watermark.
+type await struct {
+	offset kafka.Offset
+	done   func(kafka.ErrorCode)
 }
 
 func (l *memoryLog) Append(b record.Batch, _ uint64) (runtime.Appended, kafka.ErrorCode) {
+	l.mu.Lock()
+	hang := l.hang
+	l.mu.Unlock()
+	if hang != nil {
+		<-hang
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail != kafka.ErrNone {
@@ -39,7 +57,39 @@ func (l *memoryLog) Append(b record.Batch, _ uint64) (runtime.Appended, kafka.Er
 	b.SetBaseOffset(l.end)
 	l.batches = append(l.batches, b)
 	l.end = b.NextOffset()
-	return runtime.Appended{End: l.end, HighWatermark: l.end}, kafka.ErrNone
+	if l.lag == nil {
+		l.high = l.end
+	} else {
+		end, at := l.end, time.Now().Add(l.lag())
+		if at.After(l.highAt) { // nothing is committed before what lies before it
+			l.highAt = at
+		}
+		time.AfterFunc(time.Until(l.highAt), func() { l.commit(end) })
+	}
+	return runtime.Appended{End: l.end, HighWatermark: l.high}, kafka.ErrNone
+}
+
+// commit raises the high watermark.
+func (l *memoryLog) commit(to kafka.Offset) {
+	l.mu.Lock()
+	l.high = max(l.high, to)
+	waits := l.awaits
+	l.awaits = nil
+	l.mu.Unlock()
+	for _, w := range waits {
+		l.Await(w.offset, w.done)
+	}
+}
+
+func (l *memoryLog) Await(offset kafka.Offset, done func(kafka.ErrorCode)) {
+	l.mu.Lock()
+	if l.high < offset {
+		l.awaits = append(l.awaits, await{offset, done})
+		l.mu.Unlock()
+		return
+	}
+	l.mu.Unlock()
+	done(kafka.ErrNone)
 }
 
 func (l *memoryLog) AppendMarker(kafka.Marker) (runtime.Appended, kafka.ErrorCode) {
@@ -49,7 +99,7 @@ func (l *memoryLog) AppendMarker(kafka.Marker) (runtime.Appended, kafka.ErrorCod
 func (l *memoryLog) State() (runtime.LogState, kafka.ErrorCode) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return runtime.LogState{HighWatermark: l.end, End: l.end}, kafka.ErrNone
+	return runtime.LogState{HighWatermark: l.high, End: l.end}, kafka.ErrNone
 }
 
 func (l *memoryLog) Read(from kafka.Offset, _ []byte) ([]byte, error) {
@@ -64,8 +114,25 @@ func (l *memoryLog) Read(from kafka.Offset, _ []byte) ([]byte, error) {
 	return out, nil
 }
 
-func (l *memoryLog) Await(_ kafka.Offset, done func(kafka.ErrorCode)) { done(kafka.ErrNone) }
-func (l *memoryLog) MaxBatchBytes() int                               { return 1 << 20 }
+func (l *memoryLog) MaxBatchBytes() int { return 1 << 20 }
+
+// write puts a record into the log that another coordinator has written.
+func (l *memoryLog) write(t *testing.T, r record.Record) {
+	t.Helper()
+	b := record.NewBuilder(record.BatchOptions{})
+	b.Append(r)
+	batch, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Append(batch, 0)
+}
+
+func (l *memoryLog) hangOn(disk chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.hang = disk
+}
 
 func (l *memoryLog) failWith(code kafka.ErrorCode) {
 	l.mu.Lock()
@@ -84,10 +151,13 @@ type world struct {
 	codes  map[kafka.TopicPartition][]kafka.ErrorCode // the next answers; then none
 	gone   map[kafka.TopicPartition]bool
 	asked  []string // markers, in order
+	runs   []int    // how many transactions had theirs written at once
 	nextID kafka.ProducerID
 	idCode kafka.ErrorCode
 
-	before func() // markers are written; nil: nothing
+	before func()                                                   // markers are written; nil: nothing
+	mark   func(kafka.Marker, kafka.TopicPartition) kafka.ErrorCode // what answers then instead of codes
+	hang   map[int]chan struct{}                                    // writing markers to a disk waits for it; nil: for nothing
 }
 
 func (w *world) Write(p []byte) (int, error) {
@@ -109,21 +179,45 @@ func (w *world) Exists(tp kafka.TopicPartition) bool {
 	return !w.gone[tp]
 }
 
+// Disk implements Partitions. The topic of another disk is called so.
+func (w *world) Disk(tp kafka.TopicPartition) int {
+	if tp.Topic == "other" {
+		return 1
+	}
+	return 0
+}
+
 // WriteMarkers implements Partitions.
-func (w *world) WriteMarkers(m kafka.Marker, to []kafka.TopicPartition, done func([]kafka.ErrorCode)) {
+func (w *world) WriteMarkers(run []MarkerRequest) {
 	if w.before != nil {
 		w.before()
 	}
-	w.mu.Lock()
-	codes := make([]kafka.ErrorCode, len(to))
-	for i, tp := range to {
-		if list := w.codes[tp]; len(list) > 0 {
-			codes[i], w.codes[tp] = list[0], list[1:]
-		}
+	if disk := w.hang[w.Disk(run[0].To[0])]; disk != nil {
+		<-disk
 	}
-	w.asked = append(w.asked, fmt.Sprintf("%d/%d by %d commit %v to %v", m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Commit, to))
+	for _, r := range run {
+		codes := make([]kafka.ErrorCode, len(r.To))
+		if w.mark != nil {
+			for i, tp := range r.To {
+				codes[i] = w.mark(r.Marker, tp)
+			}
+			r.Done(codes)
+			continue
+		}
+		w.mu.Lock()
+		for i, tp := range r.To {
+			if list := w.codes[tp]; len(list) > 0 {
+				codes[i], w.codes[tp] = list[0], list[1:]
+			}
+		}
+		m := r.Marker
+		w.asked = append(w.asked, fmt.Sprintf("%d/%d by %d commit %v to %v", m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Commit, r.To))
+		w.mu.Unlock()
+		r.Done(codes)
+	}
+	w.mu.Lock()
+	w.runs = append(w.runs, len(run))
 	w.mu.Unlock()
-	done(codes)
 }
 
 func (w *world) markers() string {
@@ -140,6 +234,9 @@ func (w *world) newID(answer func(kafka.ProducerID, kafka.ErrorCode)) {
 	answer(id, code)
 }
 
+// enlistFor is how long partitions are tried to be added.
+const enlistFor = 100 * time.Millisecond
+
 // inWorld runs a test with a coordinator that leads its partition, in time of its own.
 func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -153,14 +250,16 @@ func inWorld(t *testing.T, test func(*world)) {
 				MaxTimeout: 15 * time.Minute, Expiration: 24 * time.Hour, AbortInterval: 10 * time.Second, RemoveInterval: time.Hour,
 			},
 			TransactionVersion: func() int16 { return 2 }, PartitionOf: func(string) int32 { return 0 },
-			NewProducerID: w.newID, Partitions: w, Wheel: timers, Now: time.Now, Log: slog.New(slog.NewTextHandler(w, nil)),
-			CommitTimeout: 5 * time.Second, LoadBuffer: 1 << 20,
+			NewProducerID: w.newID, Partitions: w, Disks: 2, Wheel: timers, Now: time.Now, Log: slog.New(slog.NewTextHandler(w, nil)),
+			CommitTimeout: 5 * time.Second, EnlistPause: 20 * time.Millisecond, EnlistFor: enlistFor, LoadBuffer: 1 << 20,
 		})
+		defer func() { // also of a test that fails: time would go on for ever
+			w.Close()
+			close(stop)
+			wait.Wait()
+		}()
 		w.lead(0)
 		test(w)
-		w.Close()
-		close(stop)
-		wait.Wait()
 	})
 }
 

@@ -1,41 +1,116 @@
 package commitlog
 
 import (
+	"slices"
+
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
 )
 
-// AppendMarker appends a transaction marker. It is written even if no
-// transaction is open, as Apache does: the marker carries the new epoch. timestamps is
-// the topic's message.timestamp.type.
-func (l *Log) AppendMarker(epoch kafka.LeaderEpoch, now kafka.TimestampMs, timestamps record.TimestampType, m kafka.Marker) (Appended, error) {
-	refused := Appended{Err: kafka.ErrKafkaStorageError, Base: kafka.NoOffset, Last: kafka.NoOffset}
+// AppendMarkers appends transaction markers, in order, with one write where it can. They
+// are written even if no transaction is open, as Apache does: a marker carries the new
+// epoch. timestamps is the topic's message.timestamp.type. out, as long as markers, is
+// filled; an error is one of the disk, as with AppendLeader.
+func (l *Log) AppendMarkers(epoch kafka.LeaderEpoch, now kafka.TimestampMs, timestamps record.TimestampType, markers []kafka.Marker, out []Appended) error {
+	for i := range out {
+		out[i] = Appended{Err: kafka.ErrKafkaStorageError, Base: kafka.NoOffset, Last: kafka.NoOffset}
+	}
 	if err := l.prepareAppend(epoch); err != nil {
-		return refused, err
+		return err
 	}
-	p := l.producers.get(m.ProducerID)
-	if refused.Err = p.checkMarker(m); refused.Err != kafka.ErrNone {
-		return refused, nil
+	defer l.publish()
+	for len(markers) > 0 {
+		run := markerRun{l: l, epoch: epoch, now: now, timestamps: timestamps}
+		n, err := run.append(markers, out)
+		if err != nil {
+			return err
+		}
+		markers, out = markers[n:], out[n:]
 	}
-	b, err := markerBatch(m, now, timestamps)
+	return nil
+}
+
+// maxMarkerRun bounds how many markers are written with one call.
+const maxMarkerRun = 64
+
+// markerRun is a number of markers of different producers that are written by one call.
+type markerRun struct {
+	l          *Log
+	epoch      kafka.LeaderEpoch
+	now        kafka.TimestampMs
+	timestamps record.TimestampType
+
+	iov     [][]byte
+	headers []record.Header
+	at      []int // in the list of markers
+	aborts  int   // how many of them abort a transaction that is open
+}
+
+// append writes as many of the first markers as belong in one run, at least one, and
+// says how many it is through with.
+func (r *markerRun) append(markers []kafka.Marker, out []Appended) (n int, err error) {
+	l := r.l
+	before, end := l.act, l.end
+	for ; n < min(len(markers), maxMarkerRun); n++ {
+		m := markers[n]
+		if slices.ContainsFunc(r.at, func(i int) bool { return markers[i].ProducerID == m.ProducerID }) {
+			break // it is judged by what the one before has done
+		}
+		p := l.producers.get(m.ProducerID)
+		if code := p.checkMarker(m); code != kafka.ErrNone {
+			out[n].Err = code
+			continue
+		}
+		b, err := markerBatch(m, r.now, r.timestamps)
+		if err != nil {
+			l.act, l.end = before, end
+			return 0, err
+		}
+		b.SetBaseOffset(l.end)
+		b.SetLeaderEpoch(r.epoch)
+		h := b.Header()
+		if l.act.mustRoll(l.config.Load(), l.active().base, factsOfHeader(&h), r.now) {
+			if len(r.iov) > 0 {
+				break
+			}
+			if err := l.rollAt(l.end, r.now); err != nil {
+				return 0, err
+			}
+			before = l.act
+		}
+		l.act.grow(l.config.Load(), l.active().base, factsOfHeader(&h))
+		l.end = h.NextOffset()
+		r.iov, r.headers, r.at = append(r.iov, b), append(r.headers, h), append(r.at, n)
+		if p.txnStart >= 0 && !m.Commit {
+			r.aborts++
+		}
+	}
+	if len(r.iov) == 0 {
+		return n, nil
+	}
+	err = l.reserveAborted(r.aborts)
+	if err == nil {
+		err = l.write(r.iov, &before)
+	}
 	if err != nil {
-		return refused, err
+		l.act, l.end = before, end
+		return 0, err
 	}
-	b.SetBaseOffset(l.end)
-	b.SetLeaderEpoch(epoch)
-	h := b.Header()
-	refused.Err = kafka.ErrKafkaStorageError
-	if err := l.appendAt(factsOfHeader(&h), [][]byte{b}, now); err != nil {
-		return refused, err
+	return n, r.follow(markers, out)
+}
+
+// follow takes over what the markers that are written mean.
+func (r *markerRun) follow(markers []kafka.Marker, out []Appended) error {
+	for i, at := range r.at {
+		m, h := markers[at], &r.headers[i]
+		err := r.l.follow(h, &record.EndTxnMarker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch})
+		r.l.producers.voidBy(m)
+		if err != nil {
+			return err
+		}
+		out[at] = Appended{Base: h.BaseOffset, Last: h.BaseOffset}
 	}
-	marker := record.EndTxnMarker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
-	err = l.follow(&h, &marker)
-	l.producers.voidBy(m)
-	l.publish()
-	if err != nil {
-		return refused, err
-	}
-	return Appended{Base: h.BaseOffset, Last: h.BaseOffset}, nil
+	return nil
 }
 
 func markerBatch(m kafka.Marker, now kafka.TimestampMs, timestamps record.TimestampType) (record.Batch, error) {
@@ -52,23 +127,6 @@ func markerBatch(m kafka.Marker, now kafka.TimestampMs, timestamps record.Timest
 
 func factsOfHeader(h *record.Header) batchFacts {
 	return batchFacts{base: h.BaseOffset, last: h.LastOffset(), size: h.Size, maxTimestamp: h.MaxTimestamp}
-}
-
-// appendAt writes one batch that has its offset, after a roll if one is due.
-func (l *Log) appendAt(b batchFacts, iov [][]byte, now kafka.TimestampMs) error {
-	if l.act.mustRoll(l.config.Load(), l.active().base, b, now) {
-		if err := l.rollAt(b.base, now); err != nil {
-			return err
-		}
-	}
-	before := l.act
-	l.act.grow(l.config.Load(), l.active().base, b)
-	if err := l.write(iov, &before); err != nil {
-		l.act = before
-		return err
-	}
-	l.end = b.last + 1
-	return nil
 }
 
 // follow takes over what a batch in the log says of producers and transactions.

@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -52,6 +53,36 @@ func BenchmarkAppendIdempotent(b *testing.B) {
 		if err := log.AppendLeader(0, 0, run, out); err != nil || out[0].Err != 0 {
 			b.Fatal(err, out[0].Err)
 		}
+	}
+}
+
+// BenchmarkTransaction is a batch and the marker behind it, while other transactions are
+// open in the log.
+func BenchmarkTransaction(b *testing.B) {
+	for _, others := range []int{0, 10_000} {
+		b.Run(fmt.Sprintf("%d-others", others), func(b *testing.B) {
+			log := benchLog(b)
+			out := make([]Appended, 1)
+			write := func(id kafka.ProducerID, epoch kafka.ProducerEpoch) {
+				run := []record.Batch{sizedBatch(1, 95, 1000, producerOpt(id, epoch, 0), inTxn)}
+				if err := log.AppendLeader(0, 0, run, out); err != nil || out[0].Err != 0 {
+					b.Fatal(err, out[0].Err)
+				}
+			}
+			for i := range others {
+				write(kafka.ProducerID(i+1), 0)
+			}
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				id, epoch := kafka.ProducerID(1_000_000+i/30_000), kafka.ProducerEpoch(i%30_000)
+				write(id, epoch)
+				marker := kafka.Marker{ProducerID: id, ProducerEpoch: epoch + 1, Commit: true, TransactionVersion: 2}
+				if a, err := log.AppendMarker(0, 0, record.CreateTime, marker); err != nil || a.Err != 0 {
+					b.Fatal(err, a.Err)
+				}
+				log.SetHighWatermark(log.LogEnd())
+			}
+		})
 	}
 }
 

@@ -250,3 +250,10 @@ func readAll(f io.ReaderAt, size int64) ([]byte, error) {
 	_, err := f.ReadAt(b, 0)
 	return b, err
 }
+
+// AppendMarker is AppendMarkers for one.
+func (l *Log) AppendMarker(epoch kafka.LeaderEpoch, now kafka.TimestampMs, timestamps record.TimestampType, m kafka.Marker) (Appended, error) {
+	var out [1]Appended
+	err := l.AppendMarkers(epoch, now, timestamps, []kafka.Marker{m}, out[:])
+	return out[0], err
+}

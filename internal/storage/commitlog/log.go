@@ -45,6 +45,7 @@ type Log struct {
 	swap          *Replacement // cleaned segments that are being put in place
 	short         bool         // ReserveAhead could not be kept for lack of space
 	failed        error        // why the log takes no more calls
+	held, hidden  bool         // between Hold and Publish; something has changed since
 
 	first [1]*segment // what segments is at first: one object less per idle log
 }
@@ -78,8 +79,29 @@ func (l *Log) active() *segment { return l.segments[len(l.segments)-1] }
 // Snapshot returns what is readable now. It is safe to call without the lock.
 func (l *Log) Snapshot() *Snapshot { return l.snap.Load() }
 
-// publish makes the state visible to readers.
+// Hold keeps from readers what follows, until Publish shows it at once: for an owner who
+// does several things under one lock.
+func (l *Log) Hold() { l.held = true }
+
+// Publish ends Hold.
+func (l *Log) Publish() {
+	l.held = false
+	if l.hidden {
+		l.hidden = false
+		l.publish()
+	}
+}
+
+// publish makes the state visible to readers. That of a log that has failed is not: it
+// may have a transaction as ended of which no index says that it was aborted.
 func (l *Log) publish() {
+	if l.failed != nil {
+		return
+	}
+	if l.held {
+		l.hidden = true
+		return
+	}
 	s := &Snapshot{
 		log: l, dir: l.dir, segments: l.segments, epochs: l.epochs,
 		start: l.start, end: l.end, highWatermark: l.highWatermark, lastStable: l.LastStableOffset(),
@@ -210,17 +232,22 @@ type ProducerState struct {
 // Producers appends the state of all producers to out.
 func (l *Log) Producers(out []ProducerState) []ProducerState {
 	for i := range l.producers.list {
-		p := &l.producers.list[i]
-		s := ProducerState{
-			ID: p.id, Epoch: p.epoch, LastSequence: p.lastSequence(), LastOffset: kafka.NoOffset,
-			LastTimestamp: p.lastTimestamp, CoordinatorEpoch: p.coordinatorEpoch, TxnStart: p.txnStart,
-		}
-		if last, ok := p.last(); ok {
-			s.LastOffset = last.lastOffset
-		}
-		out = append(out, s)
+		out = append(out, l.producers.list[i].state())
 	}
 	return out
+}
+
+// OldestOpenTxn is the producer whose transaction is open since the lowest offset; ok is
+// false if none is open.
+func (l *Log) OldestOpenTxn() (s ProducerState, ok bool) {
+	if len(l.producers.open) == 0 {
+		return s, false
+	}
+	i := l.producers.find(l.producers.open[0].producer)
+	if i < 0 {
+		return s, false
+	}
+	return l.producers.list[i].state(), true
 }
 
 // HasOpenTxn says whether a producer has a transaction open in this epoch. The

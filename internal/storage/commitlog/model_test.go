@@ -109,17 +109,20 @@ func (m *model) add(batches ...record.Batch) {
 	}
 }
 
+// firstInTxn is the first producer of the model that writes in transactions; 5 is the last.
+const firstInTxn = 3
+
 func (m *model) drawBatch() record.Batch {
 	n := rapid.IntRange(1, 4).Draw(m.rt, "n")
 	size := rapid.IntRange(0, 120).Draw(m.rt, "size")
 	at := rapid.Int64Range(0, 50).Draw(m.rt, "ts")
-	id := kafka.ProducerID(rapid.IntRange(0, 3).Draw(m.rt, "pid"))
+	id := kafka.ProducerID(rapid.IntRange(0, 5).Draw(m.rt, "pid"))
 	if id == 0 {
 		return sizedBatch(n, size, at)
 	}
 	sequence := m.sequences[id]
 	m.sequences[id] += int32(n)
-	if id == 3 {
+	if id >= firstInTxn {
 		return sizedBatch(n, size, at, producerOpt(id, 0, sequence), inTxn)
 	}
 	return sizedBatch(n, size, at, producerOpt(id, 0, sequence))
@@ -161,7 +164,9 @@ func (m *model) forgetSequences() {
 }
 
 func (m *model) stepMarker() {
-	a, err := m.log.AppendMarker(m.epoch, m.now, record.CreateTime, kafka.Marker{ProducerID: 3, CoordinatorEpoch: 1, Commit: rapid.Bool().Draw(m.rt, "commit")})
+	a, err := m.log.AppendMarker(m.epoch, m.now, record.CreateTime, kafka.Marker{
+		ProducerID: kafka.ProducerID(rapid.IntRange(firstInTxn, 5).Draw(m.rt, "pid")), CoordinatorEpoch: 1, Commit: rapid.Bool().Draw(m.rt, "commit"),
+	})
 	m.must(err)
 	if a.Err != kafka.ErrNone || a.Base != m.end {
 		m.fatalf("marker: %+v", a)
@@ -458,31 +463,38 @@ func (m *model) checkTransactions(s *Snapshot) {
 	}
 	// Of transactions that have ended above the high watermark only the log knows;
 	// a snapshot of the producers, as it is read after a restart, does not.
-	open, least, most := kafka.NoOffset, s.HighWatermark(), s.HighWatermark()
+	open, least := map[kafka.ProducerID]kafka.Offset{}, s.HighWatermark()
+	stable := func(most kafka.Offset) kafka.Offset {
+		for _, begun := range open {
+			most = min(most, begun)
+		}
+		return most
+	}
 	var aborted []AbortedTxn
 	for _, b := range m.batches {
+		id := b.ProducerID()
+		begun, isOpen := open[id]
 		switch {
-		case b.ProducerID() != 3:
+		case id < firstInTxn:
 		case !b.IsControl():
-			if open < 0 {
-				open = b.BaseOffset()
+			if !isOpen {
+				open[id] = b.BaseOffset()
 			}
-		case open >= 0:
+		case isOpen:
 			h := b.Header()
 			marker, err := markerOf(&h, b)
 			m.must(err)
 			if b.BaseOffset() >= s.HighWatermark() {
-				least = min(least, open)
+				least = min(least, begun)
 			}
+			delete(open, id)
 			if !marker.Commit {
-				aborted = append(aborted, AbortedTxn{3, open, b.BaseOffset(), b.BaseOffset() + 1})
+				aborted = append(aborted, AbortedTxn{id, begun, b.BaseOffset(), stable(b.BaseOffset() + 1)})
 			}
-			open = -1
 		}
 	}
-	if open >= 0 {
-		least, most = min(least, open), min(most, open)
-	}
+	most := stable(s.HighWatermark())
+	least = min(least, most)
 	if o := s.LastStableOffset(); o < least || o > most {
 		m.fatalf("last stable offset %d, want %d to %d", o, least, most)
 	}

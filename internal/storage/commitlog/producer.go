@@ -69,6 +69,14 @@ func (p *producer) lastOffset() kafka.Offset {
 	return kafka.NoOffset
 }
 
+// state is what is told of the producer.
+func (p *producer) state() ProducerState {
+	return ProducerState{
+		ID: p.id, Epoch: p.epoch, LastSequence: p.lastSequence(), LastOffset: p.lastOffset(),
+		LastTimestamp: p.lastTimestamp, CoordinatorEpoch: p.coordinatorEpoch, TxnStart: p.txnStart,
+	}
+}
+
 // duplicate finds the remembered batch that has exactly these sequences.
 func (p *producer) duplicate(h *record.Header) (batchMeta, bool) {
 	if h.ProducerEpoch != p.epoch {

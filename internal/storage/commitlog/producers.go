@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"cmp"
 	"slices"
 
 	"barnabas/internal/kafka"
@@ -12,6 +13,8 @@ type openTxn struct {
 	start    kafka.Offset
 	producer kafka.ProducerID
 }
+
+func (t openTxn) compareStart(o kafka.Offset) int { return cmp.Compare(t.start, o) }
 
 // endedTxn is a transaction whose marker is not below the high watermark yet.
 type endedTxn struct{ start, marker kafka.Offset }
@@ -139,7 +142,7 @@ func (ps *producers) forgetOldest() {
 
 // begin notes that a transaction has begun.
 func (ps *producers) begin(id kafka.ProducerID, start kafka.Offset) {
-	i, found := slices.BinarySearchFunc(ps.open, start, func(t openTxn, o kafka.Offset) int { return int(t.start - o) })
+	i, found := slices.BinarySearchFunc(ps.open, start, openTxn.compareStart)
 	if !found {
 		ps.open = slices.Insert(ps.open, i, openTxn{start, id})
 	}
@@ -157,7 +160,9 @@ func (ps *producers) end(id kafka.ProducerID, start, marker kafka.Offset) (stabl
 			break
 		}
 	}
-	ps.open = slices.DeleteFunc(ps.open, func(t openTxn) bool { return t.start == start })
+	if i, found := slices.BinarySearchFunc(ps.open, start, openTxn.compareStart); found {
+		ps.open = slices.Delete(ps.open, i, i+1)
+	}
 	i, found := slices.BinarySearchFunc(ps.ended, start, func(t endedTxn, o kafka.Offset) int { return int(t.start - o) })
 	if !found {
 		ps.ended = slices.Insert(ps.ended, i, endedTxn{start, marker})

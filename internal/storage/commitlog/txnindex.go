@@ -72,24 +72,50 @@ func eachAborted(f vfs.File, page []byte, visit func(AbortedTxn) bool) error {
 	}
 }
 
-// addAborted appends to the transaction index of the active segment. Most
-// segments never have one, so the file is made with its first entry.
+// holdTxnIndex returns the transaction index of the active segment with a hold, and
+// where its next entry belongs. Most segments never have one, so the file is made here.
+func (l *Log) holdTxnIndex() (f *vfs.Shared, end int64, err error) {
+	if f, err = l.active().hold(l.env, l.dir, txnIndexSuffix, vfs.Create); err != nil {
+		return nil, 0, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		f.Release()
+		return nil, 0, err
+	}
+	return f, size / txnEntrySize * txnEntrySize, nil
+}
+
+// addAborted appends to the transaction index of the active segment.
 func (l *Log) addAborted(t AbortedTxn) error {
-	s := l.active()
-	f, err := s.hold(l.env, l.dir, txnIndexSuffix, vfs.Create)
+	f, end, err := l.holdTxnIndex()
 	if err != nil {
 		return err
 	}
 	defer f.Release()
-	size, err := f.Size()
+	if _, err := f.WriteAt(t.appendTo(nil), end); err != nil {
+		return err
+	}
+	l.active().hasTxnIndex.Store(true)
+	return nil
+}
+
+// reserveAborted sees to it that n more entries have space in the transaction index of
+// the active segment. It comes before their markers are written: a marker whose entry
+// finds the disk full ends the log.
+func (l *Log) reserveAborted(n int) error {
+	if n == 0 {
+		return nil
+	}
+	f, end, err := l.holdTxnIndex()
 	if err != nil {
 		return err
 	}
-	if _, err := f.WriteAt(t.appendTo(nil), size/txnEntrySize*txnEntrySize); err != nil {
+	defer f.Release()
+	if err := f.Preallocate(end, int64(n)*txnEntrySize); vfs.IsFull(err) {
 		return err
 	}
-	s.hasTxnIndex.Store(true)
-	return nil
+	return nil // not every file system can reserve; the write meets what else is wrong
 }
 
 // truncateTxnIndex drops the transactions whose marker is at or above o.
