@@ -83,6 +83,7 @@ func (c *Coordinator) newCore(partition int32, r *timeline.Registry) (core *txn.
 		Send: func(m txn.Markers) {
 			c.send(&job{c: c, partition: partition, core: core, markers: m, left: m.Partitions})
 		},
+		Late: func(id string) { c.home(partition).workers.Submit(func() { c.abortLate(id) }) },
 	})
 	return core
 }
@@ -177,6 +178,13 @@ func (c *Coordinator) End(r txn.End, answer func(txn.Producer)) {
 		}
 		return core.EndTransaction(now, r, answer)
 	}, refuse)
+}
+
+// abortLate ends a transaction that takes too long, with a producer id for what follows.
+func (c *Coordinator) abortLate(id string) {
+	c.withProducerID(id, func(fresh kafka.ProducerID) operation {
+		return func(core *txn.Core, now time.Time) machine.Decision { return core.AbortLate(now, id, fresh) }
+	}, func(kafka.ErrorCode) {}) // the core says so again
 }
 
 // withProducerID gets a producer id and runs the operation that make makes of it. What

@@ -319,3 +319,28 @@ func TestCloseDoesNotWaitForMarkersThatHaveNotBegun(t *testing.T) {
 		}
 	})
 }
+
+// TestLateTransactionOfTheLastEpochIsAborted: another producer id has to come first.
+func TestLateTransactionOfTheLastEpochIsAborted(t *testing.T) {
+	inWorld(t, func(w *world) {
+		v := kmsg.NewTxnMetadataValue()
+		v.Version, v.ProducerID, v.PreviousProducerID, v.ProducerEpoch, v.State = 1, 77, 77, 32766, kmsg.TransactionStateOngoing
+		v.TimeoutMillis, v.StartTimestamp, v.LastUpdateTimestamp, v.ClientTransactionVersion = 1000, time.Now().UnixMilli(), time.Now().UnixMilli(), 2
+		v.Topics = []kmsg.TxnMetadataValueTopic{{Topic: "t", Partitions: []int32{0}}}
+		w.Resign(0)
+		w.log.write(t, record.Record{Key: (&kmsg.TxnMetadataKey{TransactionalID: "a"}).AppendTo(nil), Value: v.AppendTo(nil)})
+		w.idCode = kafka.ErrCoordinatorNotAvailable // at first there is none
+		w.lead(1)
+		time.Sleep(15 * time.Second)
+		w.wantState("a", "Ongoing")
+		w.mu.Lock()
+		w.idCode = kafka.ErrNone
+		w.mu.Unlock()
+		time.Sleep(10 * time.Second)
+		w.wantState("a", "CompleteAbort")
+		w.wantMarkers("77/32767 by 1 commit false to [t-0]")
+		if p := w.end("a", txn.Producer{ID: 77, Epoch: 32766}, false); p != (txn.Producer{ID: w.nextID}) {
+			t.Errorf("the producer goes on with %+v", p)
+		}
+	})
+}

@@ -24,7 +24,7 @@ func (t *transaction) belongs(id kafka.ProducerID, epoch kafka.ProducerEpoch) ka
 	switch {
 	case t == nil || t.producer != id:
 		return kafka.ErrInvalidProducerIDMapping
-	case t.epoch != epoch:
+	case t.epoch != epoch || epoch > lastEpoch:
 		return kafka.ErrProducerFenced
 	case t.state.prepared():
 		return kafka.ErrConcurrentTransactions
@@ -39,6 +39,9 @@ func (c *Core) AddPartitions(now time.Time, r Partitions, answer func(kafka.Erro
 		return refuse(kafka.ErrInvalidRequest, answer)
 	}
 	t := c.get(r.TransactionalID)
+	if t != nil && t.state.prepared() {
+		return refuse(kafka.ErrConcurrentTransactions, answer) // whoever asks: the end may bring another producer id
+	}
 	if code := t.belongs(r.ProducerID, r.Epoch); code != kafka.ErrNone {
 		return refuse(code, answer)
 	}

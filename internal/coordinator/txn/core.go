@@ -42,6 +42,10 @@ type Options struct {
 	// that are found there at load. Who sends the markers calls Complete when all are
 	// written. It must not call the core before it returns.
 	Send func(Markers)
+	// Late is told of an id whose transaction takes too long where a fresh producer id is
+	// needed to end it. Who is told gets one and calls AbortLate, or is told again. It must
+	// not call the core before it returns.
+	Late func(id string)
 }
 
 // Core is the coordinator of the transactional ids of one partition of
@@ -51,6 +55,7 @@ type Core struct {
 	settings Settings
 	version  func() int16
 	send     func(Markers)
+	late     func(id string)
 	loaded   bool
 
 	ids *timeline.Map[string, *transaction]
@@ -72,7 +77,7 @@ type Core struct {
 // New returns a core without transactional ids.
 func New(o Options) *Core {
 	return &Core{
-		settings: o.Settings, version: o.TransactionVersion, send: o.Send,
+		settings: o.Settings, version: o.TransactionVersion, send: o.Send, late: o.Late,
 		ids:     timeline.NewMap[string, *transaction](o.Registry),
 		open:    timeline.NewMap[string, struct{}](o.Registry),
 		total:   timeline.NewMap[struct{}, int64](o.Registry),

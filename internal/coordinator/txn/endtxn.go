@@ -83,10 +83,10 @@ func (t *transaction) endV1(r *End) (code kafka.ErrorCode, ends bool) {
 		return kafka.ErrProducerFenced, false
 	case t.state == Ongoing:
 		return kafka.ErrNone, true
-	case t.state == Empty || t.committed() != r.Commit:
-		return kafka.ErrInvalidTxnState, false
 	case t.state.prepared():
 		return kafka.ErrConcurrentTransactions, false
+	case t.state == Empty || t.committed() != r.Commit:
+		return kafka.ErrInvalidTxnState, false
 	}
 	return kafka.ErrNone, false
 }
@@ -101,23 +101,18 @@ func (t *transaction) endV2(r *End) (code kafka.ErrorCode, ends bool) {
 	afterOverflow := t.previous == r.ProducerID && r.Epoch == lastEpoch && t.epoch == 0 && t.producer != r.ProducerID
 	retry := afterOverflow || r.Epoch != lastEpoch+1 && t.epoch == r.Epoch+1
 	valid := r.Epoch == t.epoch
-	switch t.state {
-	case PrepareCommit, PrepareAbort:
-		valid = retry && !afterOverflow
-	case CompleteCommit, CompleteAbort:
-		valid = valid || retry
+	if t.state == CompleteCommit || t.state == CompleteAbort {
+		valid = (valid || retry) && t.epoch <= lastEpoch // the one above is nobody's
 	}
 	switch {
+	case t.state.prepared():
+		return kafka.ErrConcurrentTransactions, false
 	case t.producer != r.ProducerID && !afterOverflow:
 		return kafka.ErrInvalidProducerIDMapping, false
 	case !valid:
 		return kafka.ErrProducerFenced, false
 	case t.state == Ongoing:
 		return kafka.ErrNone, true
-	case t.state.prepared() && t.committed() == r.Commit:
-		return kafka.ErrConcurrentTransactions, false
-	case t.state.prepared():
-		return kafka.ErrInvalidTxnState, false
 	case retry && t.committed() == r.Commit:
 		return kafka.ErrNone, false
 	case retry || r.Commit:
@@ -147,15 +142,22 @@ func (t *transaction) end(now time.Time, r *End) *transaction {
 	return next
 }
 
+// fenceRotates says whether fencing takes a fresh producer id: the epochs of the one it
+// has are used up.
+func (c *Core) fenceRotates(t *transaction) bool { return c.version() >= epochBump && t.exhausted() }
+
 // fence aborts the transaction that is under way, with an epoch that its producer does
 // not have. From transaction.version 2 on that is like an abort by the producer, which
-// may go on from there.
-func (c *Core) fence(now time.Time, t *transaction, done func(kafka.ErrorCode)) machine.Decision {
+// may go on from there. fresh is used where fenceRotates says so.
+func (c *Core) fence(now time.Time, t *transaction, fresh kafka.ProducerID, done func(kafka.ErrorCode)) machine.Decision {
 	next := t.step(now.UnixMilli())
 	next.state, next.client, next.next = PrepareAbort, 0, kafka.NoProducerID
 	next.epoch, next.last = above(t.epoch), kafka.NoProducerEpoch
 	if c.version() >= epochBump {
 		next.client, next.last = epochBump, t.epoch
+		if t.exhausted() {
+			next.next = fresh
+		}
 	}
 	return c.prepare(next, done)
 }

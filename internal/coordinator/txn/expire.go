@@ -20,9 +20,23 @@ func (c *Core) abortTimedOut(now time.Time) (decisions []machine.Decision, more 
 		}
 	}
 	for _, t := range oldest(late) {
-		decisions = append(decisions, c.fence(now, t, func(kafka.ErrorCode) {})) // if it fails it is late the next time too
+		if c.fenceRotates(t) {
+			c.late(t.id)
+			continue
+		}
+		decisions = append(decisions, c.AbortLate(now, t.id, kafka.NoProducerID))
 	}
 	return decisions, len(late) > maxAtOnce
+}
+
+// AbortLate ends the transaction of an id if it takes too long. If that fails it is late
+// the next time too. fresh is a producer id that nobody has.
+func (c *Core) AbortLate(now time.Time, id string, fresh kafka.ProducerID) machine.Decision {
+	t := c.get(id)
+	if t == nil || !t.timedOut(now) || c.fenceRotates(t) && fresh == kafka.NoProducerID {
+		return machine.Decision{}
+	}
+	return c.fence(now, t, fresh, func(kafka.ErrorCode) {})
 }
 
 // timedOut says whether the transaction takes too long. One with the largest timeout

@@ -18,6 +18,7 @@ type rig struct {
 	level    int16
 	fresh    kafka.ProducerID // the next producer id
 	sent     []Markers
+	late     []string                         // that wait for a producer id
 	replayed func(before, after *transaction) // sees each step
 }
 
@@ -57,12 +58,22 @@ func (r *rig) newCore(registry *timeline.Registry) *Core {
 	return New(Options{
 		Registry: registry, Settings: r.settings, TransactionVersion: func() int16 { return r.level },
 		Send: func(m Markers) { r.sent = append(r.sent, m) },
+		Late: func(id string) { r.late = append(r.late, id) },
 	})
 }
 
 // loggedState is a state that another server has written.
 func loggedState(t *transaction) machine.Replayed {
 	return machine.Replayed{Record: machine.Record{Key: keyOf(t.id), Value: t.value(1)}}
+}
+
+// abortLate ends transactions that need a producer id for it.
+func (r *rig) abortLate() {
+	ids := r.late
+	r.late = nil
+	for _, id := range ids {
+		r.Do(r.AbortLate(r.Now, id, r.newID()))
+	}
 }
 
 // newID gives a producer id that nobody has.

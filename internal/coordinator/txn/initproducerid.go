@@ -47,7 +47,7 @@ func (r *InitProducerID) Refusal(s Settings) kafka.ErrorCode {
 // NeedsProducerID says whether the request can only be served with a fresh producer id.
 func (c *Core) NeedsProducerID(r *InitProducerID) bool {
 	t := c.get(r.TransactionalID)
-	return t == nil || t.state.over() && t.rotates(r)
+	return t == nil || t.state.over() && t.rotates(r) || t.state == Ongoing && t.mayAbort(r) && c.fenceRotates(t)
 }
 
 // rotates says whether a producer that comes gets another producer id.
@@ -73,12 +73,14 @@ func (c *Core) InitProducerID(now time.Time, r InitProducerID, answer func(Produ
 			id: r.TransactionalID, producer: r.Fresh, epoch: kafka.NoProducerEpoch, last: kafka.NoProducerEpoch,
 			previous: kafka.NoProducerID, next: kafka.NoProducerID, nextEpoch: kafka.NoProducerEpoch,
 		}
-	case !t.knows(&r):
-		return no(kafka.ErrProducerFenced)
 	case t.state.prepared():
 		return no(kafka.ErrConcurrentTransactions)
+	case !t.knows(&r):
+		return no(kafka.ErrProducerFenced)
+	case t.state == Ongoing && !t.mayAbort(&r):
+		return no(kafka.ErrProducerFenced)
 	case t.state == Ongoing:
-		return c.fence(now, t, func(code kafka.ErrorCode) {
+		return c.fence(now, t, r.Fresh, func(code kafka.ErrorCode) {
 			if code == kafka.ErrNone {
 				code = kafka.ErrConcurrentTransactions
 			}
@@ -104,6 +106,13 @@ func (c *Core) InitProducerID(now time.Time, r InitProducerID, answer func(Produ
 func (t *transaction) knows(r *InitProducerID) bool {
 	return !r.continues() || t.epoch == kafka.NoProducerEpoch || r.ProducerID == t.producer ||
 		r.ProducerID == t.previous && r.Epoch >= lastEpoch
+}
+
+// mayAbort says whether the request ends the transaction that is open. One of its
+// producer's does that has all that the producer was given: any other is late, and the
+// producer has gone on since. Apache Kafka lets a late one abort the transaction.
+func (t *transaction) mayAbort(r *InitProducerID) bool {
+	return !r.continues() || r.ProducerID == t.producer && r.Epoch == t.epoch
 }
 
 // begin gives the producer its epoch.

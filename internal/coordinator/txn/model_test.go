@@ -67,9 +67,9 @@ func newWorld(t *rapid.T) *world {
 	s.Expiration = time.Hour
 	w.rig = newRig(s)
 	w.rig.level = w.level
-	if rapid.Bool().Draw(t, "old") { // its epochs are nearly used up
+	if epoch := rapid.SampledFrom([]kafka.ProducerEpoch{0, 32762, 32765, 32766}).Draw(t, "epoch"); epoch > 0 { // nearly used up
 		w.rig.Log = append(w.rig.Log, loggedState(&transaction{id: "a", producer: 500, previous: 500, next: -1, nextEpoch: -1,
-			epoch: 32760, timeoutMs: 20_000, partitions: noPartitions(), updatedMs: beginning.UnixMilli(), startMs: noStart}))
+			epoch: epoch, timeoutMs: 20_000, partitions: noPartitions(), updatedMs: beginning.UnixMilli(), startMs: noStart}))
 		w.owners[500] = "a"
 		w.rig.restart()
 	}
@@ -173,14 +173,34 @@ func (w *world) init() {
 	if w.NeedsProducerID(&r) {
 		r.Fresh = w.newID()
 	}
-	w.Do(w.InitProducerID(w.Now, r, w.given(r.TransactionalID)))
+	before := w.get(r.TransactionalID)
+	w.Do(w.InitProducerID(w.Now, r, w.given(r.TransactionalID, !r.continues())))
+	if r.continues() {
+		w.touchedOnly(before, credentials{r.TransactionalID, r.ProducerID, r.Epoch})
+	}
 }
 
-func (w *world) given(id string) func(Producer) {
+// touchedOnly says that a request has ended no transaction but that of its credentials.
+func (w *world) touchedOnly(before *transaction, by credentials) {
+	if before == nil || before.state != Ongoing || before.producer == by.pid && before.epoch == by.epoch {
+		return
+	}
+	if after := w.get(before.id); after != before {
+		w.t.Fatalf("a request of %v has made %s of %s", by, after.describe(), before.describe())
+	}
+}
+
+// given takes in what a client is told to have. Who comes anew gets what nobody has had.
+func (w *world) given(id string, anew bool) func(Producer) {
 	return func(p Producer) {
-		if p.Code == kafka.ErrNone && p.ID >= 0 {
-			w.known = append(w.known, credentials{id, p.ID, p.Epoch})
+		if p.Code != kafka.ErrNone || p.ID < 0 {
+			return
 		}
+		c := credentials{id, p.ID, p.Epoch}
+		if c.epoch > lastEpoch || anew && slices.Contains(w.known, c) {
+			w.t.Fatalf("a client is given %v", c)
+		}
+		w.known = append(w.known, c)
 	}
 }
 
@@ -200,7 +220,9 @@ func (w *world) end() {
 	if w.EndNeedsProducerID(&r) {
 		r.Fresh = w.newID()
 	}
-	w.Do(w.EndTransaction(w.Now, r, w.given(c.id)))
+	before := w.get(c.id)
+	w.Do(w.EndTransaction(w.Now, r, w.given(c.id, false)))
+	w.touchedOnly(before, c)
 }
 
 // produce has a record that was let in arrive at its partition, soon or late, or twice.
@@ -236,7 +258,7 @@ func (w *world) mark() {
 	if len(w.markers) == 0 {
 		return
 	}
-	q := w.markers[rapid.IntRange(0, len(w.markers)-1).Draw(w.t, "marker")]
+	q := rapid.SampledFrom(w.markers).Draw(w.t, "marker")
 	if len(q.m.Partitions) > 0 {
 		tp := rapid.SampledFrom(q.m.Partitions).Draw(w.t, "of")
 		w.writeMarker(tp, q)
@@ -302,49 +324,58 @@ func (w *world) same() {
 	}
 }
 
-func (w *world) act() {
-	switch rapid.IntRange(0, 15).Draw(w.t, "action") {
-	case 0, 1:
-		w.init()
-	case 2, 3, 4:
-		w.add()
-	case 5, 6:
-		w.end()
-	case 7, 8:
-		w.produce()
-	case 9, 10, 11:
-		w.mark()
-	case 12:
-		w.Pass(time.Duration(rapid.SampledFrom([]int{1, 11, 31, 4000}).Draw(w.t, "seconds")) * time.Second)
-	case 13:
-		w.Hold = true
-	case 14:
-		switch rapid.IntRange(0, 2).Draw(w.t, "how") {
-		case 0:
-			w.Hold = false
-			w.Release()
-		case 1:
-			w.Expire()
-		default:
-			w.Hold = false
-			w.Fail(kafka.ErrCoordinatorNotAvailable)
-		}
-	case 15:
-		w.lose()
+// write has the markers of the latest transaction written to all its partitions.
+func (w *world) write() {
+	if len(w.markers) > 0 {
+		w.finish(w.markers[len(w.markers)-1])
 	}
 }
 
+func (w *world) finish(q markerRequest) {
+	for _, tp := range q.m.Partitions {
+		w.writeMarker(tp, q)
+	}
+	if q.incarnation == w.incarnation {
+		w.Do(w.Complete(w.Now, q.m, func(kafka.ErrorCode) {}))
+	}
+}
+
+func (w *world) wait() {
+	w.Pass(time.Duration(rapid.SampledFrom([]int{1, 11, 31, 4000}).Draw(w.t, "seconds")) * time.Second)
+	w.abortLate()
+}
+
+func (w *world) hold() { w.Hold = true }
+
+func (w *world) release() {
+	w.Hold = false
+	w.Release()
+}
+
+func (w *world) fail() {
+	w.Hold = false
+	w.Fail(kafka.ErrCoordinatorNotAvailable)
+}
+
+// actions are what happens, each as often as it stands here.
+var actions = []func(*world){
+	(*world).init, (*world).init, (*world).add, (*world).add, (*world).add, (*world).end, (*world).end, (*world).end,
+	(*world).produce, (*world).produce, (*world).mark, (*world).mark, (*world).write, (*world).write,
+	(*world).wait, (*world).hold, (*world).release, (*world).fail, (*world).Expire, (*world).lose,
+}
+
 // TestModel checks, whatever clients, network and disk do: epochs of a producer id only
-// grow and it stays with its transactional id; a transaction ends once; markers follow
-// a decision that is committed; with version 2 the records of a transaction get the
+// grow and it stays with its transactional id; who comes gets what nobody has had; a
+// transaction ends once, and by no request of another; markers follow a decision that is
+// committed; with version 2 the records of a transaction get the
 // end that was decided for it; what is in memory is what the log says; and when all is
 // quiet, everything has ended.
 func TestModel(t *testing.T) {
 	finished := 0
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
-		for range rapid.IntRange(1, 120).Draw(t, "actions") {
-			w.act()
+		for range rapid.IntRange(1, 150).Draw(t, "actions") {
+			rapid.SampledFrom(actions).Draw(t, "action")(w)
 			w.decided()
 			w.collect()
 			w.same()
@@ -363,16 +394,11 @@ func (w *world) settle() {
 	w.Release()
 	for range 3 {
 		w.Pass(time.Minute)
+		w.abortLate()
 		w.decided()
 		w.collect()
-		for i := range w.markers {
-			q := w.markers[i]
-			for _, tp := range q.m.Partitions {
-				w.writeMarker(tp, q)
-			}
-			if q.incarnation == w.incarnation {
-				w.Do(w.Complete(w.Now, q.m, func(kafka.ErrorCode) {}))
-			}
+		for _, q := range w.markers {
+			w.finish(q)
 		}
 	}
 	for id := range w.open.All() {
@@ -380,5 +406,12 @@ func (w *world) settle() {
 	}
 	if len(w.sending) > 0 || len(w.Core.decided) > 0 {
 		w.t.Fatalf("still sending %v, decided %v", w.sending, w.Core.decided)
+	}
+	for tp, producers := range w.partitions {
+		for pid, p := range producers {
+			if len(p.open) > 0 {
+				w.t.Fatalf("%v: the transaction of producer %d hangs: %v", tp, pid, p.open)
+			}
+		}
 	}
 }

@@ -40,6 +40,7 @@ func (s *stage) run(c script.Command) string {
 	} else if !known {
 		return "no such command"
 	}
+	s.abortLate()
 	s.out.WriteString(said)
 	for ; s.told < len(s.sent); s.told++ {
 		m := s.sent[s.told]
