@@ -73,6 +73,28 @@ func TestBrokersAreToldAsAdvertised(t *testing.T) {
 
 // TestPagesOfTopics goes through topics of 2, 3 and 1 partitions in pages of each
 // size: all pages together are all partitions, and no page is too large.
+// TestLastBrokerIsNamedWhileItStops: it is fenced then and leads nothing, but a client
+// that is told of no broker at all cannot come back.
+func TestLastBrokerIsNamedWhileItStops(t *testing.T) {
+	f := start(t, nil, "broker.heartbeat.interval.ms=60000", "broker.session.timeout.ms=180000")
+	c := f.conn("PLAINTEXT")
+	c.create("t", 1)
+	r := at(1, kmsg.NewPtrBrokerHeartbeatRequest())
+	r.BrokerID, r.WantFence = 1, true
+	r.BrokerEpoch, r.CurrentMetadataOffset = int64(f.Image().Cluster.Broker(1).Epoch), 1<<40
+	if resp := ask[*kmsg.BrokerHeartbeatResponse](f.conn("CONTROLLER"), r); resp.ErrorCode != 0 || !resp.IsFenced {
+		t.Fatalf("%+v", resp)
+	}
+	eventually(t, "the broker is fenced", func() bool { return f.Image().Cluster.Broker(1).Fenced })
+	got := ask[*kmsg.MetadataResponse](c, metadata(12, "t"))
+	if len(got.Brokers) != 1 || got.Brokers[0].NodeID != 1 || got.Brokers[0].Port != int32(f.Address("PLAINTEXT").Port()) {
+		t.Errorf("the brokers are %+v", got.Brokers)
+	}
+	if leader := got.Topics[0].Partitions[0].Leader; leader != -1 {
+		t.Errorf("broker %d leads", leader)
+	}
+}
+
 func TestPagesOfTopics(t *testing.T) {
 	n := start(t, nil, "max.request.partition.size.limit=4")
 	c := n.conn("PLAINTEXT")

@@ -23,18 +23,15 @@ func (b *Broker) describeCluster(c *call) {
 	if ok {
 		img := b.Image()
 		resp.ControllerID = int32(b.someBroker(img))
-		for _, br := range img.Cluster.Brokers.All() {
-			if br.Fenced && !req.IncludeFencedBrokers {
-				continue
-			}
-			at, ok := b.endpoint(br, c.conn)
-			if !ok {
-				continue
-			}
+		visit := b.alive
+		if req.IncludeFencedBrokers {
+			visit = b.registered
+		}
+		visit(img, c.conn, func(br *image.Broker, at address) {
 			n := kmsg.NewDescribeClusterResponseBroker()
 			n.NodeID, n.Host, n.Port, n.Rack, n.IsFenced = int32(br.ID), at.host, at.port, br.Rack, br.Fenced
 			resp.Brokers = append(resp.Brokers, n)
-		}
+		})
 	}
 	c.ReplyMessage(resp)
 }

@@ -38,14 +38,30 @@ func (o *Options) advertisesNothing(listener string) bool {
 	return false
 }
 
-// alive are the brokers that a client can use: unfenced, with its listener.
-func (o *Options) alive(img *image.Image, c *server.Conn, visit func(*image.Broker, address)) {
+// registered are the brokers that have the client's listener.
+func (o *Options) registered(img *image.Image, c *server.Conn, visit func(*image.Broker, address)) {
 	for _, b := range img.Cluster.Brokers.All() {
-		if b.Fenced {
-			continue
-		}
 		if at, ok := o.endpoint(b, c); ok {
 			visit(b, at)
+		}
+	}
+}
+
+// alive are the brokers that a client can use: unfenced, with its listener. While the
+// last one stops there is none, and then this one is named, which is the one that
+// answers: librdkafka forgets all brokers that an answer leaves out, and if none remains
+// it does not find them again for minutes after they are back.
+func (o *Options) alive(img *image.Image, c *server.Conn, visit func(*image.Broker, address)) {
+	none := true
+	o.registered(img, c, func(b *image.Broker, at address) {
+		if !b.Fenced {
+			visit(b, at)
+			none = false
+		}
+	})
+	if own := img.Cluster.Broker(o.NodeID); none && own != nil {
+		if at, ok := o.endpoint(own, c); ok {
+			visit(own, at)
 		}
 	}
 }

@@ -26,3 +26,29 @@ func (g *gathering) done() {
 		g.end()
 	}
 }
+
+// coordinatesAll says whether this node's coordinators have all partitions of their topic
+// that it leads: n of them are coordinated. While it stops they have not, and when the
+// last broker has given them away nobody has: a list would miss what is there again a
+// moment later. It is to be asked when the list is made.
+func (b *Broker) coordinatesAll(topic string, n int) bool {
+	img := b.Image()
+	t := img.Topics.ByName(topic)
+	if t == nil {
+		return true
+	}
+	for _, p := range t.All() {
+		if p.Leader == b.NodeID {
+			n--
+		}
+	}
+	if n < 0 {
+		return false
+	}
+	for _, br := range img.Cluster.Brokers.All() {
+		if br.Active() {
+			return true
+		}
+	}
+	return false
+}

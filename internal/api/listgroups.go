@@ -14,14 +14,17 @@ import (
 // listGroups serves ListGroups v0-v5: v4 states and a filter of them (KIP-518), v5
 // types and a filter of them (KIP-848). It lists the groups of this node's
 // coordinators that the client may describe: all, with the right to describe the
-// cluster. If one of them is being loaded the list would not be whole: that is an
-// error.
+// cluster. If one of them is being loaded, or is coordinated by nobody because this
+// node stops, the list would not be whole: that is an error.
 func (b *Broker) listGroups(c *call) {
 	req := c.Msg.(*kmsg.ListGroupsRequest)
-	partitions := b.Groups.Partitions()
 	resp := kmsg.NewPtrListGroupsResponse()
+	partitions := b.Groups.Partitions()
 	var mu sync.Mutex // guards resp until all are done
 	all := newGathering(len(partitions), func() {
+		if !b.coordinatesAll(kafka.ConsumerOffsetsTopic, len(b.Groups.Partitions())) {
+			resp.ErrorCode = int16(kafka.ErrCoordinatorNotAvailable)
+		}
 		if resp.ErrorCode != 0 {
 			resp.Groups = nil
 		}

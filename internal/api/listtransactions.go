@@ -12,8 +12,8 @@ import (
 
 // listTransactions serves ListTransactions v0-v2: v1 a filter of durations (KIP-994),
 // v2 a pattern of ids (KIP-1152). It lists the transactional ids of this node's
-// coordinators that the client may describe. If one of them is being loaded the list
-// would not be whole: that is an error.
+// coordinators that the client may describe. If one of them is being loaded, or is
+// coordinated by nobody because this node stops, the list would not be whole: that is an error.
 func (b *Broker) listTransactions(c *call) {
 	req := c.Msg.(*kmsg.ListTransactionsRequest)
 	resp := kmsg.NewPtrListTransactionsResponse()
@@ -35,6 +35,9 @@ func (b *Broker) listTransactions(c *call) {
 			}
 		}
 	}, func(code kafka.ErrorCode) {
+		if !b.coordinatesAll(kafka.TransactionStateTopic, b.Transactions.Partitions()) {
+			code = kafka.ErrCoordinatorNotAvailable
+		}
 		if code != kafka.ErrNone {
 			resp = kmsg.NewPtrListTransactionsResponse()
 			resp.ErrorCode = int16(code)

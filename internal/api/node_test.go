@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -33,31 +34,49 @@ type fixture struct {
 // start starts a node with an empty folder and waits until it serves.
 func start(t *testing.T, authorizer security.Authorizer, overrides ...string) *fixture {
 	t.Helper()
-	dir := t.TempDir()
+	f := launch(t, t.TempDir(), func(o *node.Options) { o.Authorizer = authorizer }, overrides...)
+	f.awaitServing()
+	return f
+}
+
+// launch starts a node on a folder and does not wait.
+func launch(t *testing.T, dir string, with func(*node.Options), overrides ...string) *fixture {
+	t.Helper()
 	c, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: append([]string{
 		"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=none"}, overrides...)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := node.Start(node.Options{Config: c, AutoFormat: true, Log: slog.New(slog.DiscardHandler), Level: new(slog.LevelVar), Authorizer: authorizer})
+	o := node.Options{Config: c, AutoFormat: true, Log: slog.New(slog.DiscardHandler), Level: new(slog.LevelVar)}
+	with(&o)
+	n, err := node.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		if err := n.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
+	f := &fixture{n, t}
+	t.Cleanup(f.stop)
+	return f
+}
+
+func (f *fixture) awaitServing() {
+	f.t.Helper()
 	select {
-	case <-n.Serving():
-	case <-n.Failed():
-		t.Fatal(n.Failure())
+	case <-f.Serving():
+	case <-f.Failed():
+		f.t.Fatal(f.Failure())
 	case <-time.After(patience):
-		t.Fatal("not serving")
+		f.t.Fatal("not serving")
 	}
-	return &fixture{n, t}
+}
+
+// stop stops the node; it may be called again.
+func (f *fixture) stop() {
+	f.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if err := f.Stop(ctx); err != nil {
+		f.t.Error(err)
+	}
 }
 
 // conn is a connection that shows the bytes of answers.
@@ -85,34 +104,39 @@ func (f *fixture) conn(listener string) *conn {
 // exchange sends req and gives the answer, and its bytes without the header.
 func (c *conn) exchange(req kmsg.Request) (kmsg.Response, []byte) {
 	c.t.Helper()
+	resp, b, err := c.try(req)
+	if err != nil {
+		c.t.Fatalf("%s %d: %v", kmsg.NameForKey(req.Key()), req.GetVersion(), err)
+	}
+	return resp, b
+}
+
+// try is exchange on a connection that may end.
+func (c *conn) try(req kmsg.Request) (kmsg.Response, []byte, error) {
 	const correlation = 4711
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, req, correlation)
 	if _, err := c.Write(frame); err != nil {
-		c.t.Fatal(err)
+		return nil, nil, err
 	}
 	if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
-		c.t.Fatal(err)
+		return nil, nil, err
 	}
-	what := kmsg.NameForKey(req.Key())
 	var length [4]byte
 	if _, err := io.ReadFull(c, length[:]); err != nil {
-		c.t.Fatalf("%s %d: %v", what, req.GetVersion(), err)
+		return nil, nil, err
 	}
 	b := make([]byte, binary.BigEndian.Uint32(length[:]))
 	if _, err := io.ReadFull(c, b); err != nil {
-		c.t.Fatalf("%s %d: %v", what, req.GetVersion(), err)
+		return nil, nil, err
 	}
 	header := wire.AppendResponseHeader(nil, req.Key(), req.GetVersion(), correlation)
 	if len(b) < len(header) || string(b[:len(header)]) != string(header) {
-		c.t.Fatalf("%s %d: header of %x, want %x", what, req.GetVersion(), b, header)
+		return nil, nil, fmt.Errorf("header of %x, want %x", b, header)
 	}
 	b = b[len(header):]
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	if err := resp.ReadFrom(b); err != nil {
-		c.t.Fatalf("%s %d: %v", what, req.GetVersion(), err)
-	}
-	return resp, b
+	return resp, b, resp.ReadFrom(b)
 }
 
 // ask is exchange for who does not care about bytes.

@@ -10,12 +10,12 @@
 // for) → open the metadata log and the replicas' checkpoints → bind the listeners
 // → start the quorum, which elects this node → the controller writes what an empty
 // log needs → the first image is published: replicas open their logs → membership
-// registers and is unfenced → clients are let in. Nothing in it waits for a clock.
+// registers and is unfenced → clients are let in, when all logs are open or after 2 seconds.
 //
-// How it stops: no new connections → a controlled shutdown, which gives
-// leaderships away and needs everything below → groups answer who waits → answers leave → replicas close
-// their logs and mark the stop as clean → controller, loader and quorum close →
-// the locks are given back.
+// How it stops: a controlled shutdown, which gives leaderships away and needs everything
+// below → whoever waits is answered, and what the shutdown has left is led no longer →
+// no new connections, answers leave → replicas close their logs and mark the stop as clean
+// → controller, loader and quorum close → the locks are given back.
 //
 // Publishers of the metadata image, in order: configuration, replicas, groups,
 // transactions, this node's own pointer (from which requests are answered), membership, controller.

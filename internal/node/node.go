@@ -325,10 +325,11 @@ func (n *Node) stopInOrder(ctx context.Context) error {
 	n.log.Info("stopping")
 	clean := n.leave(ctx)
 	epoch := n.brokerEpoch()
-	// Members that wait for a rebalance are answered before their answers are waited
-	// for.
+	// Who waits for a rebalance or for records is answered before the answers are
+	// waited for.
 	n.transactions.Close()
 	n.groups.Close()
+	n.replicas.Resign()
 	answers, cancel := context.WithTimeout(context.Background(), answersTimeout)
 	defer cancel()
 	var errs []error

@@ -18,6 +18,14 @@ func (m *Manager) stopping() bool {
 	}
 }
 
+// Resign ends what the controlled shutdown of this broker has left, where there was none
+// or not enough time: nothing is led here any more, and who waits is told so.
+func (m *Manager) Resign() {
+	for _, p := range m.all() {
+		p.resign()
+	}
+}
+
 // Close stops serving, closes every log and leaves the directories as a clean
 // shutdown does, in Apache's order: high watermarks, logs, recovery points, log
 // starts, and the mark last. Directories that have failed, or whose logs were not

@@ -28,6 +28,13 @@ func (p *Partition) follow(reg registration) {
 	p.assume(*p.role.Load())
 }
 
+// resign has the partition led by nobody, until the metadata says something newer.
+func (p *Partition) resign() {
+	p.mu.Lock()
+	p.wanted.leader = kafka.NoBroker
+	p.assume(*p.role.Load())
+}
+
 // assume takes on the wanted role, with what next says of the log. It is called
 // with the append lock and gives it back.
 func (p *Partition) assume(next role) {
