@@ -154,9 +154,12 @@ func (b *Broker) Serve(c *server.Conn, run []*server.Request) {
 type autoCreate struct {
 	mu       sync.Mutex
 	inFlight map[string]time.Time // guarded by mu; when it was asked for
+	told     map[string]time.Time // guarded by mu; when the log had last that it failed
 }
 
-func newAutoCreate() *autoCreate { return &autoCreate{inFlight: map[string]time.Time{}} }
+func newAutoCreate() *autoCreate {
+	return &autoCreate{inFlight: map[string]time.Time{}, told: map[string]time.Time{}}
+}
 
 // maxAutoCreate bounds the topics that are being created at once; others have to
 // ask again.
@@ -170,6 +173,21 @@ func (a *autoCreate) begin(topic string, now time.Time) bool {
 		return false
 	}
 	a.inFlight[topic] = now
+	return true
+}
+
+// tell says whether the log is to have that a topic could not be created: once a minute
+// for each.
+func (a *autoCreate) tell(topic string, now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if last, ok := a.told[topic]; ok && now.Sub(last) < time.Minute {
+		return false
+	}
+	if len(a.told) >= maxAutoCreate {
+		clear(a.told)
+	}
+	a.told[topic] = now
 	return true
 }
 

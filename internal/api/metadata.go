@@ -2,6 +2,7 @@ package api
 
 import (
 	"strconv"
+	"time"
 
 	"barnabas/internal/controller"
 	"barnabas/internal/kafka"
@@ -270,10 +271,40 @@ func (b *Broker) createOnDemand(ctx controller.Context, topics []string) {
 		b.autoCreate.end(asked)
 		for _, t := range resp.Topics {
 			if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
-				b.Log.Info("auto creation of a topic failed", "topic", t.Topic, "error", code)
+				b.notCreated(t, code, ctx.Received)
 			}
 		}
 	})
+}
+
+// notCreated tells of a topic that somebody needs and that can't be made. Clients ask
+// again and again; the operator reads it once a minute.
+func (b *Broker) notCreated(t kmsg.CreateTopicsResponseTopic, code kafka.ErrorCode, now time.Time) {
+	if !b.autoCreate.tell(t.Topic, now) {
+		return
+	}
+	about := []any{"topic", t.Topic, "error", code}
+	if t.ErrorMessage != nil {
+		about = append(about, "reason", *t.ErrorMessage)
+	}
+	if key := replicationKey(t.Topic); key != "" && code == kafka.ErrInvalidReplicationFactor {
+		about = append(about, "setting", key)
+	}
+	b.Log.Warn("a topic that clients need cannot be created", about...)
+}
+
+// replicationKey is the setting of how many replicas an internal topic has, "" for other
+// topics. Kafka's default of 3 is more than a single broker can give.
+func replicationKey(topic string) string {
+	switch topic {
+	case kafka.ConsumerOffsetsTopic:
+		return "offsets.topic.replication.factor"
+	case kafka.TransactionStateTopic:
+		return "transaction.state.log.replication.factor"
+	case kafka.ShareGroupStateTopic:
+		return "share.coordinator.state.topic.replication.factor"
+	}
+	return ""
 }
 
 // newTopic is the shape of a topic that is created because someone asked for it.
