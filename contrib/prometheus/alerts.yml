@@ -80,6 +80,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} does not move in {{ $labels.topic }}-{{ $labels.partition }}"
+      - alert: KafkaTransactionHoldsUpConsumers
+        expr: barnabas_replica_held_up_partitions{older_than="15m"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "in {{ $value }} partitions consumers of committed records have waited for an open transaction for more than 15 minutes"
       - alert: KafkaMetadataLags
         expr: barnabas_metadata_lag > 1000
         for: 2m

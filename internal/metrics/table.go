@@ -108,6 +108,9 @@ const (
 	TransactionIDs
 	TransactionsEnding
 	TransactionOldest
+	TransactionsOpen
+	HeldUpPartitions
+	LateTransactions
 
 	// Log directories.
 	DirectoriesOffline
@@ -247,6 +250,9 @@ var table = [idCount]Metric{
 	TransactionIDs:        {"barnabas_transaction_coordinator_ids", Gauge, "state", "Transactional ids by the state of their transaction.", ""},
 	TransactionsEnding:    {"barnabas_transaction_coordinator_ending", Gauge, "", "Transactions that are decided and whose markers are not all written; one that stays here cannot be told to a partition, and the log says why.", "kafka.coordinator.transaction:type=TransactionMarkerChannelManager,name=UnknownDestinationQueueSize, LogAppendRetryQueueSize"},
 	TransactionOldest:     {"barnabas_transaction_coordinator_oldest_open_seconds", Gauge, "", "Age of the oldest transaction that is open or ending, 0 if there is none.", ""},
+	TransactionsOpen:      {"barnabas_transaction_coordinator_open", Gauge, "older_than", "Transactions that are open or ending and began longer ago than that: 0s counts all, 1h is in 15m too.", ""},
+	HeldUpPartitions:      {"barnabas_replica_held_up_partitions", Gauge, "older_than", "Partitions led here in which consumers of committed records have been waiting for an open transaction for longer than that, looked at every ten seconds.", ""},
+	LateTransactions:      {"kafka_server_replicamanager_partitionswithlatetransactionscount", Gauge, "", "Partitions led here with a transaction that is open for longer than any may be, by its last record: transaction.max.timeout.ms and five minutes. It hangs.", "kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount"},
 
 	DirectoriesOffline:   {"kafka_log_logmanager_offlinelogdirectorycount", Gauge, "", "Log directories that have failed.", "kafka.log:type=LogManager,name=OfflineLogDirectoryCount"},
 	DirectoriesCordoned:  {"kafka_log_logmanager_cordonedlogdirectorycount", Gauge, "", "Log directories that take no new replicas by choice.", "kafka.log:type=LogManager,name=CordonedLogDirectoryCount"},

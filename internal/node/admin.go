@@ -40,6 +40,7 @@ func (n *Node) topicsWhy(topic string) (answer any, err error) {
 	if len(partitions) == 0 {
 		return nil, admin.Absent(fmt.Sprintf("no partition of topic %q lies on this node", topic))
 	}
+	n.explainHoldups(topic, partitions)
 	return map[string]any{"topic": topic, "partitions": partitions}, nil
 }
 

@@ -62,7 +62,7 @@ func (n *Node) assemble() error {
 		return err
 	}
 	n.makeTransactions()
-	n.watch = newGroupWatch()
+	n.watch, n.holdups = newGroupWatch(), newHoldupWatch()
 	n.telemetry = telemetry.New(telemetry.Options{
 		Resources: n.telemetryResources, NewID: func() (kafka.UUID, error) { return kafka.RandomUUID(rand.Reader) },
 		MaxBytes: func() int { return int(n.effective.Load().Telemetry.MaxBytes) },

@@ -40,5 +40,6 @@
 //	metrics.go   where the numbers come from
 //	telemetry.go what clients push of theirs
 //	groupwatch.go where groups stand, and why
+//	holdups.go      which open transactions hold up consumers, and who is told
 //	grouptopics.go the topics as consumer groups see them, and what they ask about them
 package node

@@ -49,14 +49,20 @@ func (f *fixture) partitionIn(dir, topic string, configs map[string]*string) int
 // produceOnce sends one record to a partition and gives the code of the answer.
 func (f *fixture) produceOnce(topic string, partition int32) kafka.ErrorCode {
 	f.t.Helper()
-	b := record.NewBuilder(record.BatchOptions{})
+	return f.produceBatch(topic, partition, nil, record.BatchOptions{})
+}
+
+// produceBatch sends one record in a batch of its own.
+func (f *fixture) produceBatch(topic string, partition int32, transactionalID *string, o record.BatchOptions) kafka.ErrorCode {
+	f.t.Helper()
+	b := record.NewBuilder(o)
 	b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("value")})
 	built, err := b.Build()
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, 10_000
+	req.Acks, req.TimeoutMillis, req.TransactionID = -1, 10_000, transactionalID
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, built
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
@@ -85,11 +91,12 @@ func (f *fixture) fetchOnce(topic string, partition int32) kafka.ErrorCode {
 	return kafka.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// byName is a client whose requests name topics, not their ids.
+// byName is a client whose requests name topics, not their ids, and for whom no partition
+// is added to a transaction.
 func (f *fixture) byName() *kgo.Client {
 	f.t.Helper()
 	v := kversion.Stable()
-	v.SetMaxKeyVersion(int16(kmsg.Produce), 12)
+	v.SetMaxKeyVersion(int16(kmsg.Produce), 11)
 	v.SetMaxKeyVersion(int16(kmsg.Fetch), 12)
 	c, _ := f.client(kgo.MaxVersions(v))
 	return c

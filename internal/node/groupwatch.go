@@ -31,8 +31,8 @@ const (
 
 func newGroupWatch() *groupWatch { return &groupWatch{watch: lag.New(watchedRows)} }
 
-// watchGroups looks until the node stops.
-func (n *Node) watchGroups() {
+// lookAround looks at groups and open transactions until the node stops.
+func (n *Node) lookAround() {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	for {
@@ -41,6 +41,7 @@ func (n *Node) watchGroups() {
 			return
 		case now := <-ticker.C:
 			n.observeGroups(now)
+			n.observeTransactions(now)
 		}
 	}
 }

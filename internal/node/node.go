@@ -73,6 +73,7 @@ type Node struct {
 	transactionLevel atomic.Int32
 	telemetry        *telemetry.Manager
 	watch            *groupWatch
+	holdups          *holdupWatch
 	groupRules       group.Settings        // what the coordinators of groups go by
 	resolutions      chan group.Resolution // what consumer groups ask; taken by resolve
 	assignments      *membership.Assignments
@@ -143,7 +144,7 @@ func Start(o Options) (*Node, error) {
 	n.loader.Start()
 	n.quorum.Start(follower{n.loader, n.controller})
 	n.tasks.Go(n.limitStart)
-	n.tasks.Go(n.watchGroups)
+	n.tasks.Go(n.lookAround)
 	n.tasks.Go(n.resolve)
 	for _, l := range o.Config.Network.Listeners {
 		if l.Controller {

@@ -100,55 +100,53 @@ func (n *Node) tellTransactions(s *metrics.Scrape) {
 	s.Histogram(metrics.TransactionLoadTime, &n.meters.transactionLoads)
 	s.Set(metrics.TransactionLoadErrors, float64(st.LoadErrors))
 	s.Set(metrics.TransactionsEnding, float64(n.transactions.Sending()))
-	census, oldest, ok := n.transactionCensus()
+	type count struct {
+		census txn.Census
+		begun  []time.Time
+	}
+	counts, ok := askTransactions(n, func(core *txn.Core) count { return count{core.Census(), core.Begun()} })
 	if !ok {
 		return
+	}
+	var census txn.Census
+	var ages []time.Duration
+	now, oldest := time.Now(), time.Duration(0)
+	for _, c := range counts {
+		for state, n := range c.census {
+			census[state] += n
+		}
+		for _, at := range c.begun {
+			ages = append(ages, now.Sub(at))
+			oldest = max(oldest, now.Sub(at))
+		}
 	}
 	for _, state := range txn.States() {
 		s.Set(metrics.TransactionIDs, float64(census[state]), state.String())
 	}
-	age := time.Duration(0)
-	if !oldest.IsZero() {
-		age = max(0, time.Since(oldest))
-	}
-	s.Set(metrics.TransactionOldest, age.Seconds())
+	s.Set(metrics.TransactionOldest, oldest.Seconds())
+	tellAges(s, metrics.TransactionsOpen, ages)
 }
 
-// transactionCensus counts the transactional ids of all partitions that are loaded, and
-// says since when the oldest transaction is open; the zero time if none is.
-func (n *Node) transactionCensus() (all txn.Census, oldest time.Time, ok bool) {
-	type count struct {
-		census txn.Census
-		oldest time.Time
-	}
+// askTransactions asks the core of each partition that is coordinated here; ok is false
+// if not all have answered, for one is being loaded or busy.
+func askTransactions[T any](n *Node, question func(*txn.Core) T) (answers []T, ok bool) {
 	var mu sync.Mutex
-	var counts []count // guarded by mu
+	var all []T // guarded by mu
 	done := make(chan kafka.ErrorCode, 1)
 	n.transactions.EachCore(func(core *txn.Core, _ time.Time) {
-		c := count{census: core.Census(), oldest: core.OldestOpen()}
+		answer := question(core)
 		mu.Lock()
-		counts = append(counts, c)
+		all = append(all, answer)
 		mu.Unlock()
 	}, func(code kafka.ErrorCode) { done <- code })
 	patience := time.NewTimer(censusPatience)
 	defer patience.Stop()
 	select {
 	case code := <-done:
-		if code != kafka.ErrNone {
-			return all, oldest, false // one that is being loaded is missing
-		}
+		return all, code == kafka.ErrNone
 	case <-patience.C:
-		return all, oldest, false
+		return nil, false
 	}
-	for _, c := range counts {
-		for state, n := range c.census {
-			all[state] += n
-		}
-		if !c.oldest.IsZero() && (oldest.IsZero() || c.oldest.Before(oldest)) {
-			oldest = c.oldest
-		}
-	}
-	return all, oldest, true
 }
 
 // localMarkers writes markers to the partitions that this node leads. In a cluster of

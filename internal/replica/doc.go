@@ -98,6 +98,7 @@
 //	offsets.go             ListOffsets, OffsetForLeaderEpoch, DescribeProducers
 //	full.go                a disk that is full
 //	logdirs.go             DescribeLogDirs
+//	opentxn.go             which transactions hold up committed records
 //	explain.go             why old records are there; package why has the reasons
 //	stats.go               numbers
 package replica

@@ -113,16 +113,14 @@ func States() []State {
 	return []State{Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort}
 }
 
-// OldestOpen is when the oldest transaction began that is under way, or whose markers
-// are; the zero time if there is none.
-func (c *Core) OldestOpen() (oldest time.Time) {
+// Begun says when each transaction began that is under way, or whose markers are.
+func (c *Core) Begun() []time.Time {
+	begun := make([]time.Time, 0, c.open.Len())
 	for id := range c.open.AllCommitted() {
 		t, _ := c.ids.GetCommitted(id)
-		if since := time.UnixMilli(t.startMs); oldest.IsZero() || since.Before(oldest) {
-			oldest = since
-		}
+		begun = append(begun, time.UnixMilli(t.startMs))
 	}
-	return oldest
+	return begun
 }
 
 // Open is a transaction that is under way, or whose markers are.
@@ -133,7 +131,16 @@ type Open struct {
 	State           State
 	Since           time.Time
 	Timeout         time.Duration
-	Partitions      int
+	partitions      partitionSet
+}
+
+// Partitions is how many it has.
+func (o *Open) Partitions() int { return o.partitions.Len() }
+
+// Has says whether the partition is one of them.
+func (o *Open) Has(p kafka.TopicPartition) bool {
+	_, ok := o.partitions.Get(p)
+	return ok
 }
 
 // Open are the transactions that are open, the oldest first.
@@ -143,7 +150,7 @@ func (c *Core) Open() []Open {
 		t, _ := c.ids.GetCommitted(id)
 		list = append(list, Open{
 			TransactionalID: id, ProducerID: t.producer, Epoch: t.epoch, State: t.state, Since: time.UnixMilli(t.startMs),
-			Timeout: time.Duration(t.timeoutMs) * time.Millisecond, Partitions: t.partitions.Len(),
+			Timeout: time.Duration(t.timeoutMs) * time.Millisecond, partitions: t.partitions,
 		})
 	}
 	slices.SortFunc(list, func(a, b Open) int {

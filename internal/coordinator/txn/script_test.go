@@ -212,7 +212,7 @@ func (s *stage) census(script.Command) {
 
 func (s *stage) open(script.Command) {
 	for _, o := range s.Open() {
-		s.say("%s producer %d epoch %d %s since %+d timeout %v partitions %d", o.TransactionalID, o.ProducerID, o.Epoch, o.State, o.Since.Sub(beginning).Milliseconds(), o.Timeout, o.Partitions)
+		s.say("%s producer %d epoch %d %s since %+d timeout %v partitions %d", o.TransactionalID, o.ProducerID, o.Epoch, o.State, o.Since.Sub(beginning).Milliseconds(), o.Timeout, o.Partitions())
 	}
 }
 

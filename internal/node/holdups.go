@@ -1,0 +1,154 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"barnabas/internal/coordinator/holdup"
+	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/kafka"
+	"barnabas/internal/metrics"
+	"barnabas/internal/replica"
+	"barnabas/internal/replica/why"
+)
+
+// holdupWatch looks from time to time which partitions an open transaction holds up.
+type holdupWatch struct {
+	mu    sync.Mutex
+	watch *holdup.Watch // guarded by mu
+}
+
+func newHoldupWatch() *holdupWatch { return &holdupWatch{watch: holdup.New()} }
+
+// observeTransactions looks at the partitions led here, and has the log tell of
+// transactions that hold them up.
+func (n *Node) observeTransactions(now time.Time) {
+	open := n.replicas.OpenTransactions()
+	samples := make([]holdup.Sample, len(open))
+	for i, o := range open {
+		samples[i] = holdup.Sample{TopicPartition: o.TopicPartition, Start: o.TxnStart, ProducerID: o.ID, ProducerEpoch: o.Epoch}
+	}
+	if len(samples) > 0 {
+		n.askWhose(samples)
+	}
+	n.holdups.mu.Lock()
+	told := n.holdups.watch.Observe(now, samples)
+	n.holdups.mu.Unlock()
+	n.tellOf(told)
+}
+
+// askWhose fills in what the transaction coordinator knows.
+func (n *Node) askWhose(samples []holdup.Sample) {
+	lists, all := askTransactions(n, (*txn.Core).Open)
+	known := map[kafka.ProducerID]*txn.Open{}
+	for _, list := range lists {
+		for i := range list {
+			known[list[i].ProducerID] = &list[i]
+		}
+	}
+	for i := range samples {
+		s := &samples[i]
+		if t := known[s.ProducerID]; t != nil && t.Has(s.TopicPartition) {
+			s.Knowledge = holdup.UnderWay
+			s.Transaction = holdup.Transaction{ID: t.TransactionalID, State: t.State, Since: t.Since, Timeout: t.Timeout}
+		} else if all {
+			s.Knowledge = holdup.Unknown
+		}
+	}
+}
+
+// tellOf writes a line for each notice.
+func (n *Node) tellOf(told holdup.Notices) {
+	log := n.log.With("part", "transactions")
+	for _, t := range told.List {
+		attributes := []any{"topic", t.Topic, "partition", t.Partition, "offset", t.Start,
+			"producerId", t.ProducerID, "producerEpoch", t.ProducerEpoch, "since", t.Since.UTC().Format(time.RFC3339)}
+		if t.Knowledge == holdup.UnderWay {
+			attributes = append(attributes, "transactionalId", t.Transaction.ID, "state", t.Transaction.State, "partitions", t.Partitions)
+		}
+		if t.Endable() {
+			attributes = append(attributes, "command", t.Command(n.bootstrap()))
+		}
+		log.Warn(holdupText[t.Knowledge], attributes...)
+	}
+	if told.Left > 0 {
+		log.Warn("more transactions hold up consumers of committed records", "count", told.Left, "command", holdup.FindHanging(n.bootstrap(), n.config.Node.ID))
+	}
+}
+
+var holdupText = map[holdup.Knowledge]string{
+	holdup.UnderWay: "an open transaction holds up consumers of committed records",
+	holdup.Unknown:  "a hanging transaction holds up consumers of committed records: no coordinator knows it, so nobody ends it",
+}
+
+// bootstrap is an address at which tools reach this node.
+func (n *Node) bootstrap() string {
+	l := n.brokerListeners()[0]
+	return net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
+}
+
+// explainHoldups says whose the transactions are that hold up partitions of a topic, as
+// of the last look.
+func (n *Node) explainHoldups(topic string, partitions []replica.PartitionReasons) {
+	n.holdups.mu.Lock()
+	defer n.holdups.mu.Unlock()
+	for i := range partitions {
+		p := &partitions[i]
+		r, ok := n.holdups.watch.Row(kafka.TopicPartition{Topic: topic, Partition: p.Partition})
+		if !ok || r.Start != p.Facts.LastStableOffset {
+			continue
+		}
+		text := fmt.Sprintf("the transaction is that of producer %d with epoch %d", r.ProducerID, r.ProducerEpoch)
+		switch r.Knowledge {
+		case holdup.UnderWay:
+			text += fmt.Sprintf(", transactional id %q: %s since %s, with a timeout of %v", r.Transaction.ID, r.Transaction.State, r.Since.UTC().Format(time.RFC3339), r.Transaction.Timeout)
+		case holdup.Unknown:
+			text += ", and no coordinator knows it: it hangs"
+		}
+		if r.Endable() {
+			text += ". This ends it: " + r.Command(n.bootstrap())
+		}
+		p.Reasons = append(p.Reasons, why.Reason{Rule: "transaction", Text: text})
+	}
+}
+
+// lateAfter is how much longer than transaction.max.timeout.ms a transaction may be open
+// before it is late (ProducerStateManager.LATE_TRANSACTION_BUFFER_MS).
+const lateAfter = 5 * time.Minute
+
+// tellHoldups tells how many partitions are held up, and for how long.
+func (n *Node) tellHoldups(s *metrics.Scrape) {
+	n.holdups.mu.Lock()
+	ages := n.holdups.watch.Ages()
+	n.holdups.mu.Unlock()
+	tellAges(s, metrics.HeldUpPartitions, ages)
+	late, limit := 0, time.Now().Add(-n.config.Transactions.MaxTimeout-lateAfter).UnixMilli()
+	for _, o := range n.replicas.OpenTransactions() {
+		if o.LastTimestamp > 0 && o.LastTimestamp < limit {
+			late++
+		}
+	}
+	s.Set(metrics.LateTransactions, float64(late))
+}
+
+// ageClasses are those in which transactions are counted: 15 minutes is the default of
+// transaction.max.timeout.ms.
+var ageClasses = [...]struct {
+	label string
+	age   time.Duration
+}{{"0s", -1}, {"10s", 10 * time.Second}, {"1m", time.Minute}, {"15m", 15 * time.Minute}, {"1h", time.Hour}}
+
+func tellAges(s *metrics.Scrape, id metrics.ID, ages []time.Duration) {
+	for _, class := range ageClasses {
+		count := 0
+		for _, age := range ages {
+			if age > class.age {
+				count++
+			}
+		}
+		s.Set(id, float64(count), class.label)
+	}
+}

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/coordinator/holdup"
+	"barnabas/internal/kafka"
+	"barnabas/internal/metrics"
+	"barnabas/internal/record"
+)
+
+// write appends one record in the producer's transaction, whether its coordinator knows
+// the partition or not.
+func (p *producer) write(topic string) {
+	p.f.t.Helper()
+	o := record.BatchOptions{Transactional: true, Producer: &record.Producer{ID: kafka.ProducerID(p.pid), Epoch: kafka.ProducerEpoch(p.epoch)}}
+	eventually(p.f.t, "a record in the transaction", func() bool { return p.f.produceBatch(topic, 0, &p.id, o) == kafka.ErrNone })
+}
+
+// TestTransactionsThatHoldConsumersUpAreTold: one line for each, with whose it is and the
+// command that ends it.
+func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
+	f := start(t, t.TempDir(), "transaction.state.log.num.partitions=1", "transaction.partition.verification.enable=false")
+	c, _ := f.client()
+	f.create("known", 1, nil)
+	f.create("hanging", 1, nil)
+	p := &producer{f: f, c: c, id: "my id"}
+	p.init()
+	p.add("known", 0)
+	p.write("known")
+	p.write("hanging") // which the coordinator is not told of
+	began := time.Now()
+	f.observeTransactions(began)
+	if strings.Contains(f.log.String(), "holds up") {
+		t.Error("told of at once")
+	}
+	f.observeTransactions(began.Add(holdup.Patience + time.Second))
+	f.observeTransactions(began.Add(2 * holdup.Patience))
+	known := fmt.Sprintf("barnabas transactions --bootstrap-server %s forceTerminateTransaction --transactionalId 'my id'", f.address())
+	hanging := fmt.Sprintf("barnabas transactions --bootstrap-server %s abort --topic hanging --partition 0 --start-offset 0", f.address())
+	for _, want := range []string{
+		fmt.Sprintf(`topic=known partition=0 offset=0 producerId=%d producerEpoch=0`, p.pid), fmt.Sprintf("command=%q", known),
+		fmt.Sprintf(`topic=hanging partition=0 offset=0 producerId=%d producerEpoch=0`, p.pid), fmt.Sprintf("command=%q", hanging),
+	} {
+		if n := strings.Count(f.log.String(), want); n != 1 {
+			t.Errorf("the log has %d times %s", n, want)
+		}
+	}
+	for topic, command := range map[string]string{"known": known, "hanging": hanging} {
+		if _, body := f.get("/topics/why?topic=" + topic); !strings.Contains(body, command) {
+			t.Errorf("/topics/why does not tell %s:\n%s", command, body)
+		}
+	}
+	families := f.scrape()
+	wantValue(t, families, metrics.HeldUpPartitions, 2, "older_than", "1m")
+	wantValue(t, families, metrics.HeldUpPartitions, 0, "older_than", "15m")
+	wantValue(t, families, metrics.TransactionsOpen, 1, "older_than", "0s")
+	wantValue(t, families, metrics.LateTransactions, 0)
+}
