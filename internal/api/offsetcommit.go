@@ -32,7 +32,8 @@ func (b *Broker) offsetCommit(c *call) {
 }
 
 // sortCommit takes the partitions of a commit apart into those to commit, and answers
-// for the others. byID says that topics go by their ids.
+// for the others. byID says that topics go by their ids. Otherwise they get them here: an
+// offset is kept with the id of its topic, and goes with that topic alone.
 func (b *Broker) sortCommit(c *call, req *kmsg.OffsetCommitRequest, byID bool) (*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitResponse) {
 	img, refused, taken := b.Image(), *req, *req
 	refused.Topics, taken.Topics = nil, nil
@@ -45,6 +46,9 @@ func (b *Broker) sortCommit(c *call, req *kmsg.OffsetCommitRequest, byID bool) (
 		}
 		good, bad := *t, *t
 		good.Topic, good.Partitions, bad.Partitions = name, nil, nil
+		if topic := img.Topics.ByName(name); topic != nil && !byID {
+			good.TopicID, bad.TopicID = topic.ID, topic.ID
+		}
 		for j := range t.Partitions {
 			p := t.Partitions[j]
 			of := code

@@ -107,20 +107,25 @@ func (c *Core) TopicsDeleted(now time.Time, topics map[string]kafka.UUID) {
 }
 
 func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
-	gone := make(map[string]kafka.UUID, len(c.deleted))
+	gone := make(map[deletedTopic]struct{}, 2*len(c.deleted))
 	for _, t := range c.deleted {
-		gone[t.name] = t.id
+		gone[t] = struct{}{}
+		gone[deletedTopic{name: t.name}] = struct{}{} // the offset says nothing of an id
 	}
 	c.deleted = nil
+	ofDeleted := func(key offsetKey, v *committed) bool {
+		_, is := gone[deletedTopic{key.Topic, v.topicID}]
+		return is
+	}
 	var keys []offsetKey
 	for key, v := range c.offsets.values.All() {
-		if id, is := gone[key.Topic]; is && (v.topicID.IsZero() || v.topicID == id) {
+		if ofDeleted(key, v) {
 			keys = append(keys, key)
 		}
 	}
 	for _, set := range c.offsets.pending.All() {
-		for key := range set.Keys() {
-			if _, is := gone[key.Topic]; is && c.offsets.get(key) == nil {
+		for key, v := range set.All() {
+			if ofDeleted(key, v) && c.offsets.get(key) == nil {
 				keys = append(keys, key)
 			}
 		}
