@@ -50,7 +50,9 @@ func (n *Node) makeGroups() error {
 func (n *Node) groupConfig(id string) group.GroupConfig {
 	var overrides map[string]string
 	if img := n.topics.Load(); img != nil {
-		overrides = maps.Collect(img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}).All())
+		if set := img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}); set.Len() > 0 {
+			overrides = maps.Collect(set.All())
+		}
 	}
 	return group.GroupConfig(n.effective.Load().ConsumerGroup(overrides))
 }

@@ -116,6 +116,9 @@ func (g *Group) Subscribers(regex string) int {
 	return n
 }
 
+// RegexCount is the number of regular expressions of the members.
+func (g *Group) RegexCount() int { return g.counts.regexes.Len() }
+
 // SubscribedRegexes are the regular expressions of the members.
 func (g *Group) SubscribedRegexes() []string { return slices.Collect(g.counts.regexes.Keys()) }
 

@@ -45,6 +45,7 @@ type classicGroup struct {
 
 	members   map[string]*member
 	order     []*member // as they came; nil where one has left
+	first     int       // in order: before it all have left
 	static    map[string]*member
 	pending   map[string]*pendingMember
 	supported map[string]int // how many members support a protocol
@@ -79,7 +80,7 @@ func (g *classicGroup) size() int { return len(g.members) }
 // all iterates over the members in the order in which they came.
 func (g *classicGroup) all() iter.Seq[*member] {
 	return func(yield func(*member) bool) {
-		for _, m := range g.order {
+		for _, m := range g.order[g.first:] {
 			if m != nil && !yield(m) {
 				return
 			}
@@ -146,6 +147,9 @@ func (g *classicGroup) remove(m *member) {
 	}
 	g.synced(m)
 	g.order[m.place] = nil
+	for g.first < len(g.order) && g.order[g.first] == nil {
+		g.first++
+	}
 	if g.leader == m.id {
 		g.leader = ""
 		for other := range g.all() {
@@ -165,7 +169,7 @@ func (g *classicGroup) compact() {
 		m.place = len(order)
 		order = append(order, m)
 	}
-	g.order = order
+	g.order, g.first = order, 0
 }
 
 func (g *classicGroup) count(m *member, by int) {

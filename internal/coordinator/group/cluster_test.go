@@ -10,7 +10,10 @@ import (
 )
 
 // cluster has the topics of a test.
-type cluster struct{ view *topicsView }
+type cluster struct {
+	view  *topicsView
+	racks []string // of the replicas of topics that are set
+}
 
 // topicsView is a consumergroup.Topics.
 type topicsView struct {
@@ -19,7 +22,7 @@ type topicsView struct {
 }
 
 func newCluster() *cluster {
-	return &cluster{&topicsView{version: 1, created: 1, changed: 1, byName: map[string]*consumergroup.Topic{}}}
+	return &cluster{view: &topicsView{version: 1, created: 1, changed: 1, byName: map[string]*consumergroup.Topic{}}}
 }
 
 func (c *cluster) now() consumergroup.Topics { return c.view }
@@ -32,7 +35,8 @@ func (c *cluster) set(name string, id kafka.UUID, partitions int32) {
 	if partitions == 0 {
 		delete(next.byName, name)
 	} else {
-		t := &consumergroup.Topic{Name: name, ID: id, Partitions: partitions, Racks: func(int32) []string { return nil }}
+		racks := c.racks
+		t := &consumergroup.Topic{Name: name, ID: id, Partitions: partitions, Racks: func(int32) []string { return racks }}
 		t.Same = t
 		next.byName[name] = t
 		if old == nil || old.ID != id {

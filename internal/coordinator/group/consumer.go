@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,6 +83,7 @@ type consumerOp struct {
 	now    time.Time
 	client Client
 	topics consumergroup.Topics
+	config GroupConfig
 	draft  *consumergroup.Draft
 	// allowed says which topics the client may describe: a regular expression that
 	// it brings matches no others.
@@ -97,7 +99,7 @@ type consumerOp struct {
 // The answer comes when what it says is committed.
 func (c *Core) ConsumerHeartbeat(now time.Time, client Client, req *kmsg.ConsumerGroupHeartbeatRequest, allowed func(topic string) bool, reply func(*kmsg.ConsumerGroupHeartbeatResponse)) machine.Decision {
 	c.tell(now)
-	h := &consumerOp{c: c, now: now, client: client, topics: c.topics(), allowed: allowed}
+	h := &consumerOp{c: c, now: now, client: client, topics: c.topics(), config: c.configOf(req.Group), allowed: allowed}
 	var resp *kmsg.ConsumerGroupHeartbeatResponse
 	var r *refusal
 	if req.MemberEpoch < 0 {
@@ -106,7 +108,7 @@ func (c *Core) ConsumerHeartbeat(now time.Time, client Client, req *kmsg.Consume
 		resp, r = h.beat(req)
 	}
 	if r != nil {
-		h.end(kafka.ErrInvalidRequest) // nothing was decided
+		h.abandon()
 		reply(r.heartbeat())
 		return machine.Decision{}
 	}
@@ -121,6 +123,16 @@ func (c *Core) ConsumerHeartbeat(now time.Time, client Client, req *kmsg.Consume
 
 // end does what has to follow the end of a decision.
 func (h *consumerOp) end(code kafka.ErrorCode) {
+	h.conclude(code)
+	if code != kafka.ErrNone {
+		h.c.resumeConsumer(h.draft.ID)
+	}
+}
+
+// abandon ends an operation that decides nothing.
+func (h *consumerOp) abandon() { h.conclude(kafka.ErrInvalidRequest) }
+
+func (h *consumerOp) conclude(code kafka.ErrorCode) {
 	for _, f := range h.after {
 		f(code)
 	}
@@ -146,21 +158,31 @@ func (h *consumerOp) beat(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.Consum
 		return nil, r
 	}
 	reported := reportedBy(req)
-	next := old.With(func(m *consumergroup.Member) { take(m, req, h.client) })
+	next := old
+	if brings(req) || old.ClientID != h.client.ID || old.ClientHost != h.client.Host || old.Classic != nil {
+		next = old.With(func(m *consumergroup.Member) { take(m, req, h.client) })
+	}
 	next, r = h.update(old, next, reported)
 	if r != nil {
 		return nil, r
 	}
-	h.c.hearOf(h.now, req.Group, id, h.c.configOf(req.Group).SessionTimeout)
+	h.c.hearOf(h.now, req.Group, id, h.config.SessionTimeout)
 
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &next.ID, next.Epoch
-	resp.HeartbeatIntervalMillis = int32(h.c.configOf(req.Group).HeartbeatInterval.Milliseconds())
+	resp.HeartbeatIntervalMillis = int32(h.config.HeartbeatInterval.Milliseconds())
 	full := req.RebalanceTimeoutMillis != -1 && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil) && reported != nil
 	if req.MemberEpoch == consumergroup.EpochJoining || full || !old.Assigned.Equal(next.Assigned) {
 		resp.Assignment = assigned(next)
 	}
 	return resp, nil
+}
+
+// brings says whether the request says anything about the member that take would set.
+// Most only say that it is there.
+func brings(req *kmsg.ConsumerGroupHeartbeatRequest) bool {
+	return req.InstanceID != nil || req.RackID != nil || req.RebalanceTimeoutMillis != -1 || req.ServerAssignor != nil ||
+		req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil
 }
 
 // take sets what a member may say each time.
@@ -186,7 +208,7 @@ func take(m *consumergroup.Member, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 	}
 }
 
-func sortedSet(list []string) []string {
+func sortedSet[T cmp.Ordered](list []T) []T {
 	set := slices.Clone(list)
 	slices.Sort(set)
 	return slices.Compact(set)
@@ -231,6 +253,13 @@ func (h *consumerOp) update(old, next *consumergroup.Member, reported consumergr
 // that, or something about the topics, asks for another target. It says whether the
 // member's subscription is another one.
 func (h *consumerOp) subscribe(old, next *consumergroup.Member) (changed bool, r *refusal) {
+	if next == old && h.draft.Member(next.ID) == old {
+		h.resolve(false)
+		if h.c.soft(h.draft.ID).outdated(h.topics, h.draft.Group) {
+			h.refresh(false)
+		}
+		return false, nil
+	}
 	before := h.preferred()
 	if held, _ := h.c.consumerBytes.Get(struct{}{}); next.Bytes() > old.Bytes() && held+next.Bytes() > maxHeldBytes {
 		return false, refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has no room for more subscriptions.")
@@ -309,14 +338,20 @@ func (h *consumerOp) retarget() *refusal {
 	if g.TargetEpoch >= g.Epoch {
 		return nil
 	}
-	interval := h.c.configOf(g.ID).AssignmentInterval
-	if g.TargetTime != 0 && interval > 0 && h.now.UnixMilli() < g.TargetTime+interval.Milliseconds() {
+	if g.TargetTime != 0 && within(h.now, time.UnixMilli(g.TargetTime), h.config.AssignmentInterval) {
 		return nil
 	}
 	if err := g.Assign(h.now, h.preferred(), h.topics); err != nil {
 		return refusef(kafka.ErrUnknownServerError, "Failed to compute a new target assignment for epoch %d: %v", g.Epoch, err)
 	}
 	return nil
+}
+
+// within says whether no more than an interval has passed since a time of the log. One
+// that lies ahead was written while a clock was wrong: nobody waits for it.
+func within(now, since time.Time, interval time.Duration) bool {
+	passed := now.Sub(since)
+	return passed >= 0 && passed < interval
 }
 
 // reconcile takes the member a step towards its target.

@@ -18,10 +18,10 @@ import (
 
 // joinConsumer serves JoinGroup to a consumer group that has members.
 func (c *Core) joinConsumer(r *joinRequest, g *consumergroup.Group) machine.Decision {
-	h := &consumerOp{c: c, now: r.now, client: r.client, topics: c.topics(), draft: consumergroup.Begin(g)}
+	h := &consumerOp{c: c, now: r.now, client: r.client, topics: c.topics(), config: c.configOf(r.Group), draft: consumergroup.Begin(g)}
 	resp, refused := h.join(r)
 	if refused != nil {
-		h.end(kafka.ErrInvalidRequest)
+		h.abandon()
 		return r.refuse("", refused.code)
 	}
 	if resp == nil {
@@ -123,13 +123,14 @@ func (h *consumerOp) settle(old, next, replaced *consumergroup.Member, reported 
 	if refused != nil {
 		return nil, refused
 	}
-	stale := h.draft.TargetEpoch < h.draft.Epoch
-	if !stale {
+	if h.draft.TargetEpoch >= h.draft.Epoch {
 		if next, refused = h.reconcile(next, reported, changed); refused != nil {
 			return nil, refused
 		}
 	}
-	h.downgrade(nil, stale)
+	// Who has not reached its target would never hear of it in a group that is stable, and
+	// Apache Kafka leaves those partitions without an owner.
+	h.downgrade(nil, h.draft.State() != consumergroup.StateStable)
 	return next, nil
 }
 

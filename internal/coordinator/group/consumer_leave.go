@@ -99,12 +99,12 @@ func (c *Core) fenceLate(now time.Time, late *lateGroup) machine.Decision {
 	}
 	h.fence(members)
 	return machine.Decision{Records: h.draft.Records, Done: func(code kafka.ErrorCode) {
-		h.end(code)
 		for _, t := range late.timers {
 			if code != kafka.ErrNone && !t.armed {
 				c.timers.set(t, c.latest.Add(retryFence))
 			}
 		}
+		h.end(code)
 	}}
 }
 

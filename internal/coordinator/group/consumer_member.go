@@ -21,14 +21,10 @@ func (h *consumerOp) open(id string, create bool) *refusal {
 		return &refusal{code: kafka.ErrCoordinatorNotAvailable}
 	case !ok:
 		h.draft = consumergroup.Begin(consumergroup.New(id))
-	case create && e.classic != nil && e.classic.state == stateEmpty:
+	case create && e.classic != nil && e.classic.size() == 0:
 		h.draft = consumergroup.Begin(consumergroup.New(id))
 		h.draft.Records = append(h.draft.Records, groupTombstone(id))
-		h.after = append(h.after, func(code kafka.ErrorCode) {
-			if code == kafka.ErrNone {
-				c.dissolve(e.classic, kafka.ErrUnknownMemberID) // ids that were given away
-			}
-		})
+		h.after = append(h.after, func(kafka.ErrorCode) { c.settleConverted(e.classic) }) // ids may have been given away
 	case create && e.classic != nil:
 		return h.upgrade(e.classic)
 	default:

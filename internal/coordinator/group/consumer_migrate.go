@@ -12,8 +12,8 @@ import (
 )
 
 // upgrade makes a consumer group of a classic one: each member becomes one that uses
-// the classic protocol, with what it had assigned. Who waits in the group is sent
-// back to join again.
+// the classic protocol, with what it may have. Who waits in the group is sent back to
+// join again.
 func (h *consumerOp) upgrade(g *classicGroup) *refusal {
 	c := h.c
 	cannot := func(why string) *refusal {
@@ -28,13 +28,27 @@ func (h *consumerOp) upgrade(g *classicGroup) *refusal {
 		return cannot("the group size exceeds the consumer group maximum size")
 	}
 	protocol := g.chosen()
-	members := make([]*consumergroup.Member, 0, g.size())
+	list, owners := make([]*converted, 0, g.size()), owned{}
 	for m := range g.all() {
-		next, why := h.upgradeMember(m, protocol, g.generation)
+		next, why := h.convert(m, protocol)
 		if why != "" {
 			return cannot(why)
 		}
-		members = append(members, next)
+		for topic, numbers := range next.has {
+			for _, n := range numbers {
+				if !owners.add(topic, n) {
+					// An assignor is at work that gives all to all, say. In a consumer group
+					// each partition has one owner.
+					return cannot("two members have the same partition")
+				}
+			}
+		}
+		list = append(list, next)
+	}
+	members := make([]*consumergroup.Member, len(list))
+	for i, next := range list {
+		h.claim(next, owners)
+		members[i] = next.member(g.generation)
 	}
 	for m := range g.all() {
 		g.answerJoin(m, refusedJoin(m.id, kafka.ErrRebalanceInProgress))
@@ -47,16 +61,56 @@ func (h *consumerOp) upgrade(g *classicGroup) *refusal {
 		c.hearOf(h.now, g.id, m.id, m.sessionTimeout)
 	}
 	h.cause = CauseConverted
-	h.after = append(h.after, func(code kafka.ErrorCode) {
-		if code == kafka.ErrNone {
-			c.dissolve(g, kafka.ErrUnknownMemberID)
-			return
-		}
-		for m := range g.all() { // their timers may have rung in vain
-			c.heardOf(c.latest, m)
-		}
-	})
+	h.after = append(h.after, func(kafka.ErrorCode) { c.settleConverted(g) })
 	return nil
+}
+
+// settleConverted ends a classic group in whose place a consumer group was decided, or has
+// it go on if the log has refused that. An error alone does not say so: what was not
+// committed in time stays.
+func (c *Core) settleConverted(g *classicGroup) {
+	if c.classic(g.id) == g {
+		c.resumeClassic(g)
+	} else {
+		c.dissolve(g, kafka.ErrUnknownMemberID)
+	}
+}
+
+// owned are partitions that somebody has.
+type owned map[kafka.UUID]map[int32]struct{}
+
+// add says whether nobody has had the partition.
+func (o owned) add(topic kafka.UUID, partition int32) bool {
+	if o[topic] == nil {
+		o[topic] = map[int32]struct{}{}
+	}
+	_, twice := o[topic][partition]
+	o[topic][partition] = struct{}{}
+	return !twice
+}
+
+// resumeClassic starts the time of a classic group whose end the log has refused: its
+// timers may have rung in vain.
+func (c *Core) resumeClassic(g *classicGroup) {
+	for m := range g.all() {
+		c.heardOf(c.latest, m)
+	}
+	for _, id := range sortedKeys(g.pending) {
+		c.resume(&g.pending[id].session)
+	}
+	if g.state == statePreparing {
+		c.resume(&g.joinTimer)
+	}
+	if g.unsynced > 0 {
+		c.resume(&g.syncTimer)
+	}
+}
+
+// resume has a timer ring that should have rung.
+func (c *Core) resume(t *timer) {
+	if !t.armed {
+		c.timers.set(t, c.latest)
+	}
 }
 
 // chosen is the protocol of the generation, or the one of the next.
@@ -67,9 +121,16 @@ func (g *classicGroup) chosen() string {
 	return g.choose()
 }
 
-// upgradeMember is a classic member as a member of a consumer group; why says why
+// converted is a classic member that becomes one of a consumer group.
+type converted struct {
+	from         *member
+	subscription memberSubscription
+	has          map[kafka.UUID][]int32
+}
+
+// convert reads what a classic member has sent and what it was given; why says why
 // that cannot be.
-func (h *consumerOp) upgradeMember(m *member, protocol string, generation int32) (next *consumergroup.Member, why string) {
+func (h *consumerOp) convert(m *member, protocol string) (next *converted, why string) {
 	const malformed = "the embedded consumer protocol is malformed"
 	metadata := m.metadata(protocol)
 	if metadata == nil && len(m.protocols) > 0 {
@@ -79,29 +140,51 @@ func (h *consumerOp) upgradeMember(m *member, protocol string, generation int32)
 	if !ok {
 		return nil, malformed
 	}
-	numbers := map[kafka.UUID][]int32{}
-	if len(m.assignment) > 0 {
-		var a kmsg.ConsumerMemberAssignment
-		if err := a.ReadFrom(m.assignment); err != nil {
-			return nil, malformed
+	next = &converted{m, sub, map[kafka.UUID][]int32{}}
+	if len(m.assignment) == 0 {
+		return next, ""
+	}
+	var a kmsg.ConsumerMemberAssignment
+	if err := a.ReadFrom(m.assignment); err != nil {
+		return nil, malformed
+	}
+	if len(a.UserData) > 0 {
+		return nil, "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade"
+	}
+	for i := range a.Topics {
+		if t, ok := h.topics.ByName(a.Topics[i].Topic); ok {
+			next.has[t.ID] = sortedSet(append(next.has[t.ID], a.Topics[i].Partitions...))
 		}
-		if len(a.UserData) > 0 {
-			return nil, "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade"
+	}
+	return next, ""
+}
+
+// claim leaves a cooperative member what it had when it joined last: it may still be about
+// to give back what it has not been given again. Apache Kafka gives that to others at once.
+func (h *consumerOp) claim(m *converted, owners owned) {
+	for _, p := range m.subscription.OwnedPartitions {
+		t, ok := h.topics.ByName(p.Topic)
+		if !ok {
+			continue
 		}
-		for i := range a.Topics {
-			if t, ok := h.topics.ByName(a.Topics[i].Topic); ok {
-				numbers[t.ID] = append(numbers[t.ID], a.Topics[i].Partitions...)
+		for _, n := range p.Partitions {
+			if n >= 0 && n < t.Partitions && owners.add(t.ID, n) {
+				m.has[t.ID] = append(m.has[t.ID], n)
 			}
 		}
 	}
-	next = consumergroup.NewMember(m.id).With(func(n *consumergroup.Member) {
-		n.Instance, n.Rack, n.ClientID, n.ClientHost = m.instance, sub.Rack, m.client.ID, m.client.Host
-		n.RebalanceTimeout, n.Topics = int32(m.rebalanceTimeout.Milliseconds()), sortedSet(sub.Topics)
+}
+
+// member is the member of the consumer group.
+func (m *converted) member(generation int32) *consumergroup.Member {
+	from, sub := m.from, &m.subscription
+	return consumergroup.NewMember(from.id).With(func(n *consumergroup.Member) {
+		n.Instance, n.Rack, n.ClientID, n.ClientHost = from.instance, sub.Rack, from.client.ID, from.client.Host
+		n.RebalanceTimeout, n.Topics = int32(from.rebalanceTimeout.Milliseconds()), sortedSet(sub.Topics)
 		n.Epoch, n.PreviousEpoch = generation, generation
-		n.Assigned = consumergroup.SinceEpoch(numbers, generation)
-		n.Classic = &consumergroup.Classic{SessionTimeout: int32(m.sessionTimeout.Milliseconds()), Protocols: classicProtocols(m.protocols)}
+		n.Assigned = consumergroup.SinceEpoch(m.has, generation)
+		n.Classic = &consumergroup.Classic{SessionTimeout: int32(from.sessionTimeout.Milliseconds()), Protocols: classicProtocols(from.protocols)}
 	})
-	return next, ""
 }
 
 func classicProtocols(list []kmsg.JoinGroupRequestProtocol) []grouprec.ClassicProtocol {
@@ -132,13 +215,13 @@ func parseSubscription(b []byte) (s memberSubscription, ok bool) {
 // mayDowngrade says whether the group is to be converted when those leave: only
 // members that use the classic protocol are left.
 func (h *consumerOp) mayDowngrade(leaving []*consumergroup.Member) bool {
-	g, size, classic := h.draft, h.draft.Size()-len(leaving), h.draft.ClassicSize()
+	size, classic := h.draft.Size()-len(leaving), h.draft.ClassicSize()
 	for _, m := range leaving {
 		if m.Classic != nil {
 			classic--
 		}
 	}
-	return size > 0 && classic == size && g.ClassicSize() < g.Size() && h.downgradable(size)
+	return size > 0 && classic == size && h.downgradable(size)
 }
 
 // downgradable says whether the policy and the bounds allow it.

@@ -42,6 +42,10 @@ func TestConsumerModel(t *testing.T) {
 //     that of a member only when it joins anew,
 //   - no partition has two owners: neither by what the coordinator knows nor by what
 //     members that are in the group believe,
+//   - a member stays in its epoch until it has let go, and is taken out if it does not,
+//   - a static member that has left for a while keeps what it had, and nobody takes the
+//     place of one that is there,
+//   - requests of epochs that are over are refused,
 //   - what a coordinator knows is what another one reads from its log,
 //   - each request is answered once,
 //   - in the end, when faults have ceased, each partition has an owner.
@@ -57,7 +61,20 @@ type fleet struct {
 	topics  map[string]int32
 	epoch   int32 // the highest that was in the log
 	open    int   // requests that are not answered yet
+
+	away    map[string]consumergroup.Holding // what static members had when they left for a while
+	revoked map[string]revocation            // by member
+	refused bool                             // an append was to be refused at the last check
 }
+
+// revocation is what a member has to let go of, and since when.
+type revocation struct {
+	what  consumergroup.Holding
+	since time.Time
+}
+
+// patience is how long a member may take to let go.
+const patience = 30 * time.Second
 
 // sailor is a member.
 type sailor struct {
@@ -72,8 +89,11 @@ type sailor struct {
 	owned   map[kafka.TopicPartition]bool
 	told    map[kafka.TopicPartition]bool // what it was told to have; nil: nothing new
 	full    bool                          // the next heartbeat says everything
+	unsure  bool                          // the last one may have counted, though it was refused
 	waiting bool                          // for an answer
 	slow    bool                          // it does not give back
+	never   bool                          // it does not while there are faults
+	sent    []*kmsg.ConsumerGroupHeartbeatRequest
 	dead    bool
 }
 
@@ -83,6 +103,7 @@ func newFleet(t *testing.T, seed uint64) *fleet {
 	if f.rand.IntN(4) == 0 {
 		s.Consumer.MaxSize = 3
 	}
+	f.away, f.revoked = map[string]consumergroup.Holding{}, map[string]revocation{}
 	f.rig = newRig(s)
 	if f.rand.IntN(2) == 0 {
 		f.config.AssignmentInterval = 0
@@ -121,6 +142,9 @@ func (f *fleet) run(steps int) {
 		f.check()
 	}
 	f.heal()
+	if left := f.leftover(); left != "" {
+		f.failf("nobody is here, and there are %s", left)
+	}
 }
 
 func (f *fleet) alive() []*sailor {
@@ -150,9 +174,11 @@ func (f *fleet) step() {
 	case n < 58:
 		s.subscribe()
 	case n < 60:
-		s.slow = true
+		s.slow, s.never = true, f.rand.IntN(2) == 0
+	case n < 64:
+		s.slow = s.never
 	case n < 65:
-		s.slow = false
+		s.repeat()
 	case n < 66:
 		f.growTopic("t")
 	case n < 67:
@@ -166,19 +192,33 @@ func (f *fleet) step() {
 		f.Hold = false
 		f.Release()
 	case n < 82:
-		f.say("appends fail")
-		f.Hold = false
-		f.Fail(kafka.ErrCoordinatorNotAvailable)
+		f.fail()
 	case n < 83:
 		f.say("the next append is refused")
 		f.Refuse = kafka.ErrCoordinatorNotAvailable
-	case n < 85:
+	case n < 84:
 		f.reload()
+	case n < 85:
+		f.say("appends are held, and fail after a minute")
+		f.Hold = true
+		s.leave()
+		f.Pass(time.Minute)
+		f.fail()
+	case n < 86:
+		f.say("commits take too long")
+		f.commitLate()
 	case n < 88:
 		f.Pass(time.Duration(f.rand.IntN(20_000)) * time.Millisecond)
 	default:
 		f.Pass(time.Duration(f.rand.IntN(2_000)) * time.Millisecond)
 	}
+}
+
+func (f *fleet) fail() {
+	f.say("appends fail")
+	f.Hold = false
+	f.Fail(kafka.ErrCoordinatorNotAvailable)
+	clear(f.revoked)
 }
 
 // reload restarts the coordinator. It knows what the one before had in the log.
@@ -188,6 +228,7 @@ func (f *fleet) reload() {
 	f.Fail(kafka.ErrNotCoordinator)
 	before := f.DescribeConsumer("g")
 	f.restart()
+	clear(f.revoked)
 	if after := f.DescribeConsumer("g"); !reflect.DeepEqual(before, after) {
 		f.failf("was\n%+v\nis\n%+v", before, after)
 	}
@@ -235,6 +276,9 @@ func (s *sailor) leave() {
 		req.MemberEpoch = -2
 	}
 	s.say("%s leaves: %d", s.id, req.MemberEpoch)
+	if g := s.consumer("g"); req.MemberEpoch == consumergroup.EpochStaticLeave && g != nil && g.Member(s.id) != nil {
+		s.away[*s.instance] = g.Member(s.id).Assigned
+	}
 	s.Do(s.ConsumerHeartbeat(s.Now, Client{}, req, func(string) bool { return true }, func(*kmsg.ConsumerGroupHeartbeatResponse) {}))
 }
 
@@ -248,11 +292,13 @@ func (s *sailor) beat() {
 		s.owned, s.told, s.full = s.told, nil, true
 	}
 	if s.full || s.epoch == 0 {
-		req.RebalanceTimeoutMillis, req.SubscribedTopicNames, req.SubscribedTopicRegex, req.ServerAssignor = 30_000, s.topics, s.regex, s.assignor
+		req.RebalanceTimeoutMillis, req.SubscribedTopicNames, req.SubscribedTopicRegex, req.ServerAssignor = int32(patience.Milliseconds()), s.topics, s.regex, s.assignor
 		req.Topics = s.owns()
 	}
 	s.waiting = true
 	s.open++
+	s.sent = append(s.sent, req)
+	taken := s.taken()
 	answered := false
 	s.Do(s.ConsumerHeartbeat(s.Now, Client{ID: s.id}, req, func(string) bool { return true }, func(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 		if answered {
@@ -260,7 +306,40 @@ func (s *sailor) beat() {
 		}
 		answered, s.waiting = true, false
 		s.open--
+		if taken != "" && resp.ErrorCode == 0 {
+			s.failf("%s takes the place of %s", s.id, taken)
+		}
 		s.answer(req, resp)
+	}))
+}
+
+// taken is who has the place of a static member that joins, "" if it is free.
+func (s *sailor) taken() string {
+	g := s.consumer("g")
+	if s.instance == nil || s.epoch != 0 || g == nil {
+		return ""
+	}
+	if m := g.Static(*s.instance); m != nil && m.ID != s.id && m.Epoch != consumergroup.EpochStaticLeave {
+		return m.ID
+	}
+	return ""
+}
+
+// repeat has a request of the member come again that is of an epoch long over.
+func (s *sailor) repeat() {
+	req := s.sent[s.fleet.rand.IntN(len(s.sent))]
+	var m *consumergroup.Member
+	if g := s.consumer("g"); g != nil {
+		m = g.Member(s.id)
+	}
+	if m == nil || req.MemberEpoch == 0 || req.MemberEpoch >= m.PreviousEpoch {
+		return
+	}
+	s.say("a request of %s comes again, of epoch %d", s.id, req.MemberEpoch)
+	s.Do(s.ConsumerHeartbeat(s.Now, Client{ID: s.id}, req, func(string) bool { return true }, func(resp *kmsg.ConsumerGroupHeartbeatResponse) {
+		if resp.ErrorCode == 0 {
+			s.failf("%s is in epoch %d, and a request of epoch %d is served", s.id, m.Epoch, req.MemberEpoch)
+		}
 	}))
 }
 
@@ -287,7 +366,7 @@ func (s *sailor) answer(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.Cons
 		s.epoch, s.owned, s.told, s.full = 0, map[kafka.TopicPartition]bool{}, nil, true
 		return
 	case kafka.ErrCoordinatorNotAvailable, kafka.ErrNotCoordinator:
-		s.full = true
+		s.full, s.unsure = true, true
 		return
 	case kafka.ErrUnreleasedInstanceID, kafka.ErrGroupMaxSizeReached, kafka.ErrFencedInstanceID:
 		s.say("%s gives up: %s", s.id, code)
@@ -299,7 +378,8 @@ func (s *sailor) answer(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.Cons
 	if resp.MemberEpoch < s.epoch || resp.MemberEpoch == 0 {
 		s.failf("%s: epoch %d after %d", s.id, resp.MemberEpoch, s.epoch)
 	}
-	s.epoch, s.full = resp.MemberEpoch, false
+	unsure := s.unsure
+	s.epoch, s.full, s.unsure = resp.MemberEpoch, false, false
 	if resp.Assignment == nil {
 		return
 	}
@@ -325,6 +405,9 @@ func (s *sailor) answer(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.Cons
 		gives = gives || !got[tp]
 	}
 	if gives {
+		if req.MemberEpoch != 0 && resp.MemberEpoch != req.MemberEpoch && !unsure {
+			s.failf("%s has to let go, and is in epoch %d after %d", s.id, resp.MemberEpoch, req.MemberEpoch)
+		}
 		s.told = got // given back before the next heartbeat, unless it is slow
 		for tp := range got {
 			s.owned[tp] = true
@@ -365,12 +448,54 @@ func (f *fleet) check() {
 			}
 		}
 	}
+	f.checkAway()
+	f.checkRevoked()
 	if e, ok := f.groups.GetCommitted("g"); ok && e.consumer != nil {
 		if e.consumer.Epoch < f.epoch {
 			f.failf("epoch %d after %d", e.consumer.Epoch, f.epoch)
 		}
 		f.epoch = e.consumer.Epoch
 	}
+}
+
+// checkAway: who has left for a while keeps what it had.
+func (f *fleet) checkAway() {
+	g := f.consumer("g")
+	for instance, had := range f.away {
+		if g == nil || g.Static(instance) == nil || g.Static(instance).Epoch != consumergroup.EpochStaticLeave {
+			delete(f.away, instance)
+			continue
+		}
+		if has := g.Static(instance).Assigned; has.Len() != had.Len() {
+			f.failf("%s left with %v and has %v", instance, had, has)
+		}
+	}
+}
+
+// checkRevoked: who does not let go in time is taken out. Time begins anew for who did
+// and whom the log has refused.
+func (f *fleet) checkRevoked() {
+	if refuses := f.Refuse != kafka.ErrNone; refuses || f.refused {
+		clear(f.revoked)
+		f.refused = refuses
+	}
+	waits := map[string]revocation{}
+	if g := f.consumer("g"); g != nil {
+		for m := range g.Members() {
+			if m.State != consumergroup.Unrevoked || m.Epoch < 0 {
+				continue
+			}
+			r := revocation{m.Revoking, f.Now}
+			if old, is := f.revoked[m.ID]; is && old.what.Equal(r.what) {
+				r.since = old.since
+			}
+			if f.Now.Sub(r.since) > patience {
+				f.failf("%s has not let go of %v for %v", m.ID, r.what, f.Now.Sub(r.since))
+			}
+			waits[m.ID] = r
+		}
+	}
+	f.revoked = waits
 }
 
 // heal ends all faults: after some time the group is stable, and each partition that a
@@ -386,6 +511,24 @@ func (f *fleet) heal() {
 		f.settings.Consumer.MaxSize = 100
 		f.join()
 	}
+	f.quiet()
+	f.converged()
+	// All is quiet; what comes now is for the members that are there, also if the log
+	// refuses what the first one that sees it makes of it.
+	f.growTopic("t")
+	f.setTopic("ub", 2)
+	f.Refuse = kafka.ErrCoordinatorNotAvailable
+	f.quiet()
+	f.converged()
+	for _, s := range f.alive() {
+		if s.regex != nil && *s.regex == "u.*" && !f.consumer("g").Subscribed("ub") {
+			f.failf("%s does not match the topic that has come", s.id)
+		}
+	}
+}
+
+// quiet is some time without faults.
+func (f *fleet) quiet() {
 	for range 60 {
 		for _, s := range f.alive() {
 			s.slow = false
@@ -395,6 +538,10 @@ func (f *fleet) heal() {
 		f.check()
 		f.Pass(3 * time.Second)
 	}
+}
+
+// converged holds what members know against what there is.
+func (f *fleet) converged() {
 	e, ok := f.groups.Get("g")
 	alive := f.alive()
 	if len(alive) == 0 {

@@ -68,20 +68,20 @@ func (h *consumerOp) changeRegex(old, next *consumergroup.Member) (regexChange, 
 // group learns of it by Resolved.
 func (h *consumerOp) resolve(fresh bool) {
 	g, soft := h.draft, h.c.soft(h.draft.ID)
-	regexes := g.SubscribedRegexes()
-	if len(regexes) == 0 || h.now.Before(soft.resolving) {
+	subscribed := g.RegexCount()
+	if subscribed == 0 || h.now.Before(soft.resolving) {
 		return
 	}
 	last, version, known := lastResolved(g.Group)
-	if known && !h.now.After(last.Add(regexRefreshLeast)) {
+	if known && within(h.now, last, regexRefreshLeast) {
 		return
 	}
-	due := fresh || len(regexes) != g.ResolvedCount() || version < h.topics.Created() || h.now.After(last.Add(h.c.settings.Consumer.RegexRefresh))
+	due := fresh || subscribed != g.ResolvedCount() || version < h.topics.Created() || !within(h.now, last, h.c.settings.Consumer.RegexRefresh)
 	if !due {
 		return
 	}
 	soft.resolving = h.now.Add(regexPatience)
-	h.c.background(Resolution{Group: g.ID, regexes: regexes, topics: h.topics, allowed: h.allowed, began: h.now})
+	h.c.background(Resolution{Group: g.ID, regexes: g.SubscribedRegexes(), topics: h.topics, allowed: h.allowed, began: h.now})
 }
 
 // lastResolved is when the regular expressions of a group were resolved, and with
@@ -212,5 +212,11 @@ func (c *Core) Resolved(now time.Time, answer Resolved) machine.Decision {
 		h.beginEpoch(hash)
 		c.soft(g.ID).checked(h.topics, h.draft.Epoch)
 	}
-	return machine.Decision{Records: h.draft.Records, Done: h.end}
+	return machine.Decision{Records: h.draft.Records, Done: func(code kafka.ErrorCode) {
+		h.end(code)
+		if s := c.softGroups[g.ID]; s != nil && code != kafka.ErrNone {
+			// What is matched may not fit into a batch: the next heartbeat is too soon.
+			s.resolving = c.latest.Add(regexRefreshLeast)
+		}
+	}}
 }

@@ -14,11 +14,12 @@ import (
 )
 
 // setTopics says which topics there are from now on: "t=3 u=0", the number of
-// partitions, 0 for none. made=N makes those that come anew with other ids.
+// partitions, 0 for none. made=N makes those that come anew with other ids; racks=a,b says
+// where the replicas of all their partitions are.
 func (s *stage) setTopics(c script.Command) {
 	for _, name := range slices.Sorted(func(yield func(string) bool) {
 		for name := range c.Args {
-			if name != "made" && !yield(name) {
+			if name != "made" && name != "racks" && !yield(name) {
 				return
 			}
 		}
@@ -27,6 +28,7 @@ func (s *stage) setTopics(c script.Command) {
 		if err != nil {
 			panic(err)
 		}
+		s.cluster.racks = strings.FieldsFunc(c.Args["racks"], func(r rune) bool { return r == ',' })
 		s.cluster.set(name, topicID(name+c.Args["made"]), int32(n))
 	}
 }

@@ -179,10 +179,36 @@ func (l *lateMembers) add(t *timer, why Cause) bool {
 
 // loadedConsumer starts the time of the members of a consumer group.
 func (c *Core) loadedConsumer(now time.Time, g *consumergroup.Group) {
-	session := c.configOf(g.ID).SessionTimeout
 	for m := range g.Members() {
-		c.hearOf(now, g.ID, m.ID, session)
+		c.hearOf(now, g.ID, m.ID, c.sessionOf(g.ID, m))
 		c.expectRevocation(now, g.ID, m)
+	}
+}
+
+// sessionOf is how long a member may be silent. One that uses the classic protocol says
+// that itself.
+func (c *Core) sessionOf(group string, m *consumergroup.Member) time.Duration {
+	if m.Classic != nil {
+		return milliseconds(m.Classic.SessionTimeout)
+	}
+	return c.configOf(group).SessionTimeout
+}
+
+// resumeConsumer starts the time of members that have none: it was over, or stopped, by
+// a decision that the log has refused.
+func (c *Core) resumeConsumer(id string) {
+	g := c.consumer(id)
+	if g == nil {
+		return
+	}
+	for m := range g.Members() {
+		t := c.timersOf(id, m.ID)
+		if !t.session.armed {
+			c.hearOf(c.latest, id, m.ID, c.sessionOf(id, m))
+		}
+		if !t.revoke.armed {
+			c.expectRevocation(c.latest, id, m)
+		}
 	}
 }
 

@@ -31,7 +31,9 @@ func FuzzReplay(f *testing.F) {
 	f.Add(head, valueOf(grouprec.NewConsumerGroupMetadataValue(), 0), record.Key, record.Value, false)
 	f.Fuzz(func(t *testing.T, key1, value1, key2, value2 []byte, transactional bool) {
 		registry := timeline.NewRegistry()
-		c := New(newRig(defaults()).options(registry))
+		r := newRig(defaults())
+		r.cluster.set("t", topicID("t"), 4)
+		c := New(r.options(registry))
 		registry.Direct(true)
 		for i, rec := range []machine.Record{{Key: key1, Value: value1}, {Key: key2, Value: value2}, {Key: key1}} {
 			played := machine.Replayed{Record: rec, Offset: kafka.Offset(i), Timestamp: beginning, ProducerID: 1, Transactional: transactional}
@@ -60,6 +62,7 @@ func exercise(t *testing.T, c *Core) {
 		if g.Group == "" {
 			continue
 		}
+		c.ConsumerHeartbeat(now, Client{ID: "c"}, firstBeat(g.Group, "n"), nil, func(*kmsg.ConsumerGroupHeartbeatResponse) {})
 		c.Join(now, Client{ID: "c"}, r, func(*kmsg.JoinGroupResponse) {})
 	}
 	for range 20 {

@@ -2,6 +2,7 @@ package group
 
 import (
 	"encoding/binary"
+	"fmt"
 	"io"
 	"time"
 
@@ -79,4 +80,32 @@ func (r *rig) resolve() {
 			r.Do(r.Core.Resolved(r.Now, answer))
 		}
 	}
+}
+
+// commitLate commits what is in flight when nobody waits for it any more.
+func (r *rig) commitLate() {
+	r.Hold = false
+	r.Expire()
+	r.Release()
+}
+
+// leftover is what the core still holds when everybody has been silent for so long that
+// all members have expired, and all offsets with them: "" if that is nothing.
+func (r *rig) leftover() string {
+	r.Pass(time.Hour)
+	r.Now = r.Now.Add(r.settings.OffsetsRetention)
+	r.Pass(2 * r.settings.RetentionCheck)
+	held, _ := r.consumerBytes.Get(struct{}{})
+	for what, n := range map[string]int64{
+		"groups": int64(r.groups.Len()), "groups that are not in the log yet": int64(len(r.fresh)), "groups beside the log": int64(len(r.softGroups)),
+		"offsets": int64(r.offsets.values.Len()), "groups with offsets": int64(r.offsets.partitions.Len()),
+		"transactions": int64(r.offsets.pending.Len()), "groups with transactions": int64(r.offsets.open.Len()),
+		"ids that were given away": int64(r.pendingMembers), "bytes of classic members": r.heldBytes, "bytes of members": held,
+		"deadlines beside that of offsets": int64(r.timers.Len() - 1),
+	} {
+		if n != 0 {
+			return fmt.Sprintf("%d %s", n, what)
+		}
+	}
+	return ""
 }

@@ -63,7 +63,7 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 	g := newClassicGroup(req.Group, now.UnixMilli())
 	var d machine.Decision
 	if ok {
-		d.Records = e.emptied()
+		d = machine.Decision{Records: e.emptied(), Done: func(kafka.ErrorCode) { c.settleConsumer(req.Group) }}
 	}
 	d = after(d, c.create(g))
 	return after(d, c.joinGroup(r, g))
@@ -88,7 +88,8 @@ func (c *Core) joinGroup(r *joinRequest, g *classicGroup) machine.Decision {
 		if p := g.pending[r.MemberID]; p != nil {
 			c.dropPending(g, r.MemberID, p)
 		}
-		return r.refuse("", kafka.ErrGroupMaxSizeReached)
+		r.refuse("", kafka.ErrGroupMaxSizeReached)
+		return c.completeIfJoined(r.now, g) // nobody else may be missing
 	}
 	if !g.supports(r.ProtocolType, r.Protocols) {
 		return r.refuse(r.MemberID, kafka.ErrInconsistentGroupProtocol)

@@ -147,6 +147,9 @@ func (w *world) run(steps int) {
 		w.deliver()
 	}
 	w.heal()
+	if left := w.leftover(); left != "" {
+		w.failf("nobody is here, and there are %s", left)
+	}
 	w.Resign(kafka.ErrNotCoordinator)
 	w.deliver()
 	for _, what := range w.open {
@@ -198,6 +201,9 @@ func (w *world) step() {
 		w.Hold = false
 		w.Refuse = kafka.ErrNone
 		w.restart()
+	case n < 90:
+		w.say("commits take too long")
+		w.commitLate()
 	default:
 		w.say("time passes")
 		w.Pass(time.Duration(w.rand.IntN(4000)) * time.Millisecond)
@@ -374,7 +380,7 @@ func (w *world) beats() {
 }
 
 func (w *world) subscribe() {
-	if c := w.one(); c != nil {
+	if c := w.one(); c != nil && c.state != "waiting" {
 		c.topics = w.someTopics()
 		c.joinAgain("subscription")
 	}

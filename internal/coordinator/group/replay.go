@@ -79,6 +79,9 @@ func (c *Core) replayOffset(r machine.Replayed, key offsetKey, v *grouprec.Offse
 // replayGroup applies a generation. What this core has written it knows already,
 // but for the group being there.
 func (c *Core) replayGroup(id string, v *grouprec.GroupMetadataValue) {
+	if old := c.classic(id); old != nil && !c.loaded {
+		c.heldBytes -= old.bytes()
+	}
 	switch {
 	case v == nil:
 		c.groups.Delete(id)
@@ -86,9 +89,6 @@ func (c *Core) replayGroup(id string, v *grouprec.GroupMetadataValue) {
 		c.groups.Set(id, &entry{classic: c.fresh[id]})
 		delete(c.fresh, id)
 	case !c.loaded:
-		if e, ok := c.groups.Get(id); ok && e.classic != nil {
-			c.heldBytes -= e.classic.bytes()
-		}
 		g := loadGroup(id, v)
 		c.heldBytes += g.bytes()
 		c.groups.Set(id, &entry{classic: g})

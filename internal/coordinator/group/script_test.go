@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"regexp"
@@ -433,7 +434,7 @@ func (s *stage) showLog(script.Command) {
 }
 
 func (s *stage) topicDeleted(c script.Command) {
-	s.TopicsDeleted(s.Now, map[string]kafka.UUID{c.Word(0): topicID(c.Word(0))})
+	s.TopicsDeleted(s.Now, map[string]kafka.UUID{c.Word(0): topicID(cmp.Or(c.Args["id"], c.Word(0)))})
 	s.Pass(0)
 }
 

@@ -34,6 +34,7 @@ func (c *Core) replaceStatic(r *joinRequest, g *classicGroup, old *member, id st
 				return // a rebalance has begun, which answers it
 			}
 			if code == kafka.ErrNone {
+				c.heardOf(c.latest, m) // while it waited its silence did not count
 				c.answerReplaced(r, g, m, oldLeader)
 				return
 			}
