@@ -99,14 +99,14 @@ func TestLargeRecordsInMemory(t *testing.T) {
 }
 
 func TestTopicsAndConfigs(t *testing.T) {
-	n := Start(t, Topic("a", 3, "cleanup.policy=compact", "retention.ms=5"), Topic("b", 1),
+	n := Start(t, Topic("a", 3, "cleanup.policy=compact", "retention.ms=5"), Topic("b", 1), Topic("d", 0),
 		Config("num.partitions", "7"), Config("barnabas.admin.listener", "127.0.0.1:0"))
 	adm := kadm.NewClient(newClient(t, n))
 	topics, err := adm.ListTopics(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(topics["a"].Partitions) != 3 || len(topics["b"].Partitions) != 1 {
+	if len(topics["a"].Partitions) != 3 || len(topics["b"].Partitions) != 1 || len(topics["d"].Partitions) != 7 {
 		t.Errorf("topics %v", topics)
 	}
 	if _, err := adm.CreateTopic(testContext(t), -1, -1, nil, "c"); err != nil {

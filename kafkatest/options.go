@@ -17,7 +17,8 @@ type options struct {
 	log       *slog.Logger // nil is discarded by Open and kept for failures by Start
 }
 
-// Topic has a topic made before the node is handed out. Configs are pairs such as
+// Topic has a topic made before the node is handed out, with num.partitions partitions if
+// 0 are asked for. Configs are pairs such as
 // "cleanup.policy=compact".
 func Topic(name string, partitions int, configs ...string) Option {
 	return func(o *options) { o.topics = append(o.topics, topic{name, partitions, configs}) }

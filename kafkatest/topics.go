@@ -21,6 +21,9 @@ type topic struct {
 func (t topic) request() (kmsg.CreateTopicsRequestTopic, error) {
 	r := kmsg.NewCreateTopicsRequestTopic()
 	r.Topic, r.NumPartitions, r.ReplicationFactor = t.name, int32(t.partitions), 1
+	if t.partitions == 0 {
+		r.NumPartitions = -1
+	}
 	for _, pair := range t.configs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok {
