@@ -12,7 +12,7 @@ import (
 
 // Admin manages a cluster (Admin, AdminClient). All its methods may be called by
 // several goroutines. Each call takes default.api.timeout.ms at most, then fails with
-// ErrTimeout.
+// ErrTimeout; while no broker can be reached it waits for one.
 //
 // A call about several topics, groups and so on goes on when one is refused; its error
 // then joins a ResourceError for each that was, and errors.Is finds Kafka's codes in it.
@@ -53,7 +53,7 @@ func (a *Admin) Engine() *kadm.Client { return a.kadm }
 func (a *Admin) call(ctx context.Context, what string, f func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, a.limit)
 	defer cancel()
-	err := f(limited)
+	err := persist(limited, metadataAgain, unreached, func() error { return f(limited) })
 	if err != nil && (limited.Err() == nil || ctx.Err() == nil && isRefusal(err)) {
 		return told(err) // what each resource was refused for says more
 	}

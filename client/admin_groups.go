@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,7 @@ type GroupListing struct {
 // ListGroups lists the groups of all coordinators (listGroups).
 func (a *Admin) ListGroups(ctx context.Context) (groups []GroupListing, err error) {
 	err = a.call(ctx, "listGroups", func(ctx context.Context) error {
+		groups = nil
 		listed, err := a.kadm.ListGroups(ctx)
 		for _, g := range listed.Sorted() {
 			groups = append(groups, GroupListing{g.Group, g.GroupType, g.ProtocolType, g.State})
@@ -188,8 +190,8 @@ var (
 	LatestOffset   = OffsetSpec{kind: end}
 )
 
-// TimestampOffset is the first record not older than a time in milliseconds since 1970.
-func TimestampOffset(milli int64) OffsetSpec { return OffsetSpec{atTime, milli} }
+// TimestampOffset is the first record not older than a time, to the millisecond.
+func TimestampOffset(t time.Time) OffsetSpec { return OffsetSpec{atTime, t.UnixMilli()} }
 
 // ListOffsets lists offsets of partitions (listOffsets). Where a time has no record the
 // partition is not in the answer.

@@ -3,7 +3,9 @@ package client_test
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/kafkatest"
@@ -118,7 +120,7 @@ func TestRecordsAreDeleted(t *testing.T) {
 	}
 	earliest, err := admin.ListOffsets(ctx, client.EarliestOffset, a0)
 	latest, err2 := admin.ListOffsets(ctx, client.LatestOffset, a0)
-	late, err3 := admin.ListOffsets(ctx, client.TimestampOffset(1<<50), a0)
+	late, err3 := admin.ListOffsets(ctx, client.TimestampOffset(time.Now().Add(time.Hour)), a0)
 	if err := errors.Join(err, err2, err3); err != nil || earliest[a0] != 2 || latest[a0] != 3 || len(late) != 0 {
 		t.Errorf("%v %v %v, %v", earliest, latest, late, err)
 	}
@@ -146,5 +148,50 @@ func TestTheClusterIsDescribed(t *testing.T) {
 	producers, err := admin.DescribeProducers(ctx, a0)
 	if err != nil || len(producers) != 1 || producers[0].TransactionStart != -1 {
 		t.Errorf("%+v, %v", producers, err)
+	}
+}
+
+// TestAdminWaitsForABroker for default.api.timeout.ms.
+func TestAdminWaitsForABroker(t *testing.T) {
+	node := kafkatest.Start(t)
+	if err := node.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	hurried, err := client.NewAdmin(with(node, "default.api.timeout.ms", "300"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hurried.Close()
+	err = hurried.CreateTopics(testContext(t), client.NewTopic{Name: "a"})
+	errorIs(t, err, func(err error) bool {
+		return errors.Is(err, client.ErrTimeout) && client.IsRetriable(err) && strings.Contains(err.Error(), "refused")
+	}, "a timeout that says why")
+	created := make(chan error)
+	go func() { created <- newAdmin(t, node).CreateTopics(testContext(t), client.NewTopic{Name: "a"}) }()
+	if err := errors.Join(node.Restart(), <-created); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestNothingAskedIsNothingAnswered: a list that happens to be empty doesn't mean all.
+func TestNothingAskedIsNothingAnswered(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	write(t, node, "a", "0")
+	newTransactional(t, node)
+	admin, ctx := newAdmin(t, node), testContext(t)
+	topics, err1 := admin.DescribeTopics(ctx)
+	transactions, err2 := admin.DescribeTransactions(ctx)
+	producers, err3 := admin.DescribeProducers(ctx)
+	groups, err4 := admin.DescribeConsumerGroups(ctx)
+	offsets, err5 := admin.ListOffsets(ctx, client.LatestOffset)
+	if n := len(topics) + len(transactions) + len(producers) + len(groups) + len(offsets); n > 0 {
+		t.Errorf("%v %v %v %v %v", topics, transactions, producers, groups, offsets)
+	}
+	if err := errors.Join(err1, err2, err3, err4, err5, admin.DeleteTopics(ctx), admin.DeleteConsumerGroups(ctx), admin.DeleteConsumerGroupOffsets(ctx, "g"),
+		admin.CreateTopics(ctx), admin.FenceProducers(ctx)); err != nil {
+		t.Error(err)
+	}
+	if names, err := admin.ListTopics(ctx); err != nil || !slices.Equal(names, []string{"a"}) {
+		t.Error(names, err)
 	}
 }

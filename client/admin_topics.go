@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -43,27 +44,38 @@ type NewTopic struct {
 // INVALID_CONFIG, ErrPolicyViolation.
 func (a *Admin) CreateTopics(ctx context.Context, topics ...NewTopic) error {
 	return a.call(ctx, "createTopics", func(ctx context.Context) error {
-		var all refusals
+		request := kmsg.NewPtrCreateTopicsRequest()
+		request.TimeoutMillis = int32(a.limit.Milliseconds())
 		for _, t := range topics {
-			partitions, replicas := t.Partitions, t.ReplicationFactor
-			if partitions == 0 {
-				partitions = -1
-			}
-			if replicas == 0 {
-				replicas = -1
-			}
-			configs := make(map[string]*string, len(t.Configs))
-			for name, value := range t.Configs {
-				configs[name] = &value
-			}
-			r, err := a.kadm.CreateTopics(ctx, partitions, replicas, configs, t.Name)
-			if err != nil {
-				return errors.Join(all.join(), err)
-			}
-			all.add("topic "+t.Name, r[t.Name].Err, r[t.Name].ErrMessage)
+			request.Topics = append(request.Topics, t.request())
+		}
+		r, err := request.RequestWith(ctx, a.engine)
+		if err != nil {
+			return err
+		}
+		var all refusals
+		for _, t := range r.Topics {
+			all.add("topic "+t.Topic, kerr.ErrorForCode(t.ErrorCode), textOf(t.ErrorMessage))
 		}
 		return all.join()
 	})
+}
+
+func (t NewTopic) request() kmsg.CreateTopicsRequestTopic {
+	r := kmsg.NewCreateTopicsRequestTopic()
+	r.Topic, r.NumPartitions, r.ReplicationFactor = t.Name, t.Partitions, t.ReplicationFactor
+	if t.Partitions == 0 {
+		r.NumPartitions = -1
+	}
+	if t.ReplicationFactor == 0 {
+		r.ReplicationFactor = -1
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
+		c := kmsg.NewCreateTopicsRequestTopicConfig()
+		c.Name, c.Value = name, new(t.Configs[name])
+		r.Configs = append(r.Configs, c)
+	}
+	return r
 }
 
 // DeleteTopics deletes topics with all their records (deleteTopics). ErrUnknownTopic.
@@ -115,6 +127,9 @@ type TopicDescription struct {
 
 // DescribeTopics describes topics (describeTopics). ErrUnknownTopic.
 func (a *Admin) DescribeTopics(ctx context.Context, topics ...string) (described map[string]TopicDescription, err error) {
+	if len(topics) == 0 {
+		return nil, nil // for kadm that is all of them
+	}
 	err = a.call(ctx, "describeTopics", func(ctx context.Context) error {
 		details, err := a.kadm.ListTopicsWithInternal(ctx, topics...)
 		if err != nil {

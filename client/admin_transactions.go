@@ -19,6 +19,7 @@ type TransactionListing struct {
 // ListTransactions lists the transactional ids of all coordinators (listTransactions).
 func (a *Admin) ListTransactions(ctx context.Context) (listed []TransactionListing, err error) {
 	err = a.call(ctx, "listTransactions", func(ctx context.Context) error {
+		listed = nil
 		r, err := a.kadm.ListTransactions(ctx, nil, nil)
 		for _, t := range r.Sorted() {
 			listed = append(listed, TransactionListing{t.TxnID, t.ProducerID, t.State})
@@ -41,6 +42,9 @@ type TransactionDescription struct {
 // DescribeTransactions describes transactional ids (describeTransactions).
 // TRANSACTIONAL_ID_NOT_FOUND.
 func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) (described map[string]TransactionDescription, err error) {
+	if len(ids) == 0 {
+		return nil, nil // for kadm that is all of them
+	}
 	described = make(map[string]TransactionDescription)
 	err = a.call(ctx, "describeTransactions", func(ctx context.Context) error {
 		r, err := a.kadm.DescribeTransactions(ctx, ids...)
@@ -80,6 +84,9 @@ type ProducerState struct {
 
 // DescribeProducers describes the producers that write to partitions (describeProducers).
 func (a *Admin) DescribeProducers(ctx context.Context, partitions ...TopicPartition) (producers []ProducerState, err error) {
+	if len(partitions) == 0 {
+		return nil, nil // for kadm that is all of them
+	}
 	err = a.call(ctx, "describeProducers", func(ctx context.Context) error {
 		set := kadm.TopicsSet{}
 		for _, tp := range partitions {

@@ -130,6 +130,13 @@ func APITimeout(properties map[string]string) (time.Duration, error) {
 	return waitOf(properties, defaultAPITimeout)
 }
 
+// DeliveryTimeout is how long a record may be on its way (delivery.timeout.ms). It is for
+// the context of records whose timestamps are not of the moment: the engine counts from
+// those.
+func DeliveryTimeout(properties map[string]string) time.Duration {
+	return max(values(properties).delivery(), time.Millisecond)
+}
+
 // waitOf is a property in milliseconds, a minute if it is not set.
 func waitOf(properties map[string]string, name string) (time.Duration, error) {
 	value, set := properties[name]

@@ -83,6 +83,58 @@ func TestRecordsOfAPoll(t *testing.T) {
 	}
 }
 
+func TestClientsHaveTheNamesOfKafkas(t *testing.T) {
+	for _, c := range []struct {
+		kind       Kind
+		properties string
+		want       string
+	}{
+		{ForConsumer, "", "consumer-null-1"},
+		{ForConsumer, "group.id=g", "consumer-g-1"},
+		{ForConsumer, "group.id=g group.instance.id=i", "consumer-g-i"},
+		{ForProducer, "", "producer-1"},
+		{ForProducer, "transactional.id=t", "producer-t"},
+		{ForAdmin, "", "adminclient-1"},
+		{ForConsumer, "group.id=g client.id=mine", "mine"},
+	} {
+		properties := map[string]string{"bootstrap.servers": "127.0.0.1:1"}
+		for _, p := range strings.Fields(c.properties) {
+			name, value, _ := strings.Cut(p, "=")
+			properties[name] = value
+		}
+		cl, _, err := New(c.kind, properties)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := cl.OptValue(kgo.ClientID); got != c.want {
+			t.Errorf("%v %s: %v, want %s", c.kind, c.properties, got, c.want)
+		}
+		cl.Close()
+	}
+}
+
+func TestTransactionsNeedIdempotence(t *testing.T) {
+	_, _, err := Options(ForProducer, map[string]string{"bootstrap.servers": "127.0.0.1:1", "transactional.id": "x", "acks": "1"})
+	if err == nil || err.Error() != "Cannot set a transactional.id without also enabling idempotence." {
+		t.Error(err)
+	}
+}
+
+func TestDefaultOfTheDeliveryTimeoutGivesWay(t *testing.T) {
+	for _, c := range []struct {
+		properties map[string]string
+		want       time.Duration
+	}{
+		{nil, 2 * time.Minute},
+		{map[string]string{"request.timeout.ms": "300000", "linger.ms": "7"}, 300_007 * time.Millisecond},
+		{map[string]string{"delivery.timeout.ms": "400000", "request.timeout.ms": "300000"}, 400 * time.Second},
+	} {
+		if got := DeliveryTimeout(c.properties); got != c.want {
+			t.Errorf("%v: %v, want %v", c.properties, got, c.want)
+		}
+	}
+}
+
 func TestBadValuesAreRefused(t *testing.T) {
 	for _, c := range []struct{ name, value, want string }{
 		{"acks", "2", "Invalid value 2 for configuration acks: String must be one of: all, -1, 0, 1"},
@@ -94,6 +146,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"compression.gzip.level", "10", "Invalid value 10 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1"},
 		{"max.in.flight.requests.per.connection", "6", "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer."},
 		{"delivery.timeout.ms", "10000", "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"},
+		{"transactional.id", "", "Invalid value  for configuration transactional.id: String must be non-empty"},
 		{"bootstrap.servers", "", "Invalid value  for configuration bootstrap.servers: the list is empty"},
 		{"security.protocol", "SSL", "Invalid value SSL for configuration security.protocol: this release has no secured client connections, only PLAINTEXT"},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"regexp"
 	"slices"
 	"sync"
@@ -18,9 +19,12 @@ import (
 // that it is told. Poll, Subscribe, Assign and Close belong to one goroutine; all other
 // methods may be called from anywhere, listeners included.
 //
+// Close may be called from anywhere, too: it ends a Poll that waits. Where offsets are
+// committed by themselves, remember that it commits what Poll has returned.
+//
 // Nothing of the application's runs beside its own code: listeners and the callbacks of
 // CommitAsync run while it is inside Poll, CommitSync, Unsubscribe or Close. Between
-// two calls of Poll no partition is taken away.
+// two calls of Poll no partition is taken away, unless max.poll.interval.ms lie between them.
 type Consumer struct {
 	properties Properties
 	more       []kgo.Opt
@@ -32,6 +36,9 @@ type Consumer struct {
 	autoCommit time.Duration // 0 is off
 	apiTimeout time.Duration
 	pollLimit  time.Duration // max.poll.interval.ms
+
+	closing context.Context // ends when Close begins
+	close   context.CancelFunc
 
 	polls   sync.Mutex // held by Poll, by the end of max.poll.interval.ms, by Close
 	polling atomic.Bool
@@ -58,6 +65,7 @@ type Consumer struct {
 	lastCommit   chan struct{}             // closed when the last commit in line has ended, nil before the first; guarded by mu
 	answers      []func()                  // callbacks that are due; guarded by mu
 	wake         context.CancelFunc        // ends the wait of a Poll, nil outside; guarded by mu
+	leaving      context.Context           // bounds what is done before a leave, nil at other times; guarded by mu
 	lastMember   GroupMetadata             // what the consumer was before it was overdue; guarded by mu
 }
 
@@ -74,6 +82,7 @@ func (s subscription) toGroup() bool { return s.pattern != "" || len(s.topics) >
 // place is where a partition is read.
 type place struct {
 	position int64 // the offset of the next record, -1 when it is not known yet
+	begun    int64 // where reading began, at first or by the last Seek
 	epoch    int32 // of the record before, -1 when not known
 	paused   bool
 	held     bool  // it has no offset: the engine pauses it until there is a Seek
@@ -88,7 +97,8 @@ type place struct {
 // max.poll.interval.ms=300000, isolation.level=read_uncommitted, group.protocol=classic.
 // Without a group.id there is no Subscribe and nothing is committed.
 func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
-	reset, properties, err := resetOf(properties)
+	// They are read again with each subscription, when the caller's may be another's.
+	reset, properties, err := resetOf(maps.Clone(properties))
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +114,7 @@ func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
 		pollLimit:  v.milliseconds("max.poll.interval.ms", 300_000),
 		partitions: map[TopicPartition]*place{},
 	}
+	c.closing, c.close = context.WithCancel(context.Background())
 	if c.maxRecords, err = MaxPollRecords(properties); err != nil {
 		return nil, err
 	}
@@ -248,13 +259,13 @@ func (c *Consumer) Unsubscribe() error {
 	case closed:
 		return ErrClosed
 	case inGroup:
-		c.leave()
+		c.leave(context.Background())
 		c.commits.Wait()
 		if err := c.openAlone(); err != nil {
 			return err
 		}
 	case manual:
-		c.commitBeforeLeaving()
+		c.commitBeforeLeaving(context.Background())
 	}
 	c.mu.Lock()
 	c.forgetLocked(c.engine, c.partitions)
@@ -269,9 +280,15 @@ const closeLimit = 30 * time.Second
 
 // Close commits what Poll returned, where that happens by itself, has the listener
 // told, leaves the group and ends all that belongs to the consumer, in 30 seconds at
-// most. A static member (group.instance.id) keeps its place. Later calls do nothing. A
-// listener must not call it.
-func (c *Consumer) Close() error {
+// most. A Poll that waits returns ErrClosed. A static member (group.instance.id) keeps
+// its place. Later calls do nothing. A listener must not call it.
+func (c *Consumer) Close() error { return c.CloseContext(context.Background()) }
+
+// CloseContext is Close that tries to commit and to leave only until the context ends
+// (close with a timeout). A consumer that did not get to leave is missed by its group
+// after session.timeout.ms.
+func (c *Consumer) CloseContext(ctx context.Context) error {
+	c.close()
 	c.polls.Lock()
 	defer c.polls.Unlock()
 	c.mu.Lock()
@@ -283,10 +300,10 @@ func (c *Consumer) Close() error {
 	}
 	switch {
 	case inGroup:
-		c.leave()
+		c.leave(ctx)
 	default:
 		if manual {
-			c.commitBeforeLeaving()
+			c.commitBeforeLeaving(ctx)
 		}
 		engine.Close()
 	}
@@ -299,13 +316,14 @@ func (c *Consumer) Close() error {
 
 // leave leaves the group and closes the engine. What is to be committed and told is
 // done by revoked, which the engine calls.
-func (c *Consumer) leave() {
+func (c *Consumer) leave(ctx context.Context) {
 	engine := c.currentEngine()
 	c.stopLimit()
-	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
+	ctx, cancel := context.WithTimeout(ctx, closeLimit)
 	defer cancel()
 	c.mu.Lock()
 	last := c.lastCommit
+	c.leaving = ctx
 	c.mu.Unlock()
 	comes(ctx, last) // what is on its way is a member's; the group refuses it after the leave
 	engine.AllowRebalance()
@@ -314,15 +332,15 @@ func (c *Consumer) leave() {
 	}
 	engine.Close()
 	c.mu.Lock()
-	c.inGroup = false
+	c.inGroup, c.leaving = false, nil
 	c.mu.Unlock()
 }
 
-func (c *Consumer) commitBeforeLeaving() {
+func (c *Consumer) commitBeforeLeaving(ctx context.Context) {
 	if c.autoCommit == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
+	ctx, cancel := context.WithTimeout(ctx, closeLimit)
 	defer cancel()
 	if err := c.CommitSync(ctx, nil); err != nil {
 		c.note(err)
@@ -421,7 +439,11 @@ func (c *Consumer) GroupMetadata() GroupMetadata {
 func (c *Consumer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {
 	limited, cancel := c.limited(ctx)
 	defer cancel()
-	partitions, err := partitionsOf(limited, c.currentEngine(), topic)
+	var partitions []PartitionInfo
+	err := persist(limited, metadataAgain, unreached, func() (err error) {
+		partitions, err = partitionsOf(limited, c.currentEngine(), topic)
+		return err
+	})
 	return partitions, outOfTime(ctx, err, "metadata of topic "+topic)
 }
 

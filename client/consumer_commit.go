@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -33,13 +34,9 @@ func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
 	if !comes(limited, turn) {
 		return outOfTime(ctx, limited.Err(), "commits before this one to group "+c.group.GroupID)
 	}
-	for {
-		err := c.commit(limited, offsets)
-		again := err != nil && IsRetriable(err) && !errors.Is(err, kerr.RebalanceInProgress)
-		if !again || pause(limited) != nil {
-			return outOfTime(ctx, err, "commit to group "+c.group.GroupID)
-		}
-	}
+	mayPass := func(err error) bool { return IsRetriable(err) && !errors.Is(err, kerr.RebalanceInProgress) }
+	err = persist(limited, metadataAgain, mayPass, func() error { return c.commit(limited, offsets) })
+	return outOfTime(ctx, err, "commit to group "+c.group.GroupID)
 }
 
 // CommitAsync commits offsets without waiting and without trying again (commitAsync).
@@ -135,7 +132,7 @@ func (c *Consumer) toCommit(offsets Offsets) (Offsets, error) {
 			return nil, illegal(fmt.Sprintf("commit: offset %d of %s", o.Offset, tp))
 		}
 	}
-	return offsets, nil
+	return maps.Clone(offsets), nil // CommitAsync returns before they are read
 }
 
 // positionsLocked is the positions as offsets; changed leaves out those that are
@@ -227,8 +224,8 @@ func commitTo(ctx context.Context, admin *kadm.Client, group string, offsets Off
 	return errors.Join(errs...)
 }
 
-// Committed is what the group has committed for partitions (committed). Partitions
-// without are not in it. Offsets of transactions that are open are waited for.
+// Committed is what the group has committed for partitions, for all if none are named
+// (committed). Partitions without are not in it. Offsets of transactions that are open are waited for.
 func (c *Consumer) Committed(ctx context.Context, partitions ...TopicPartition) (Offsets, error) {
 	if c.group.GroupID == "" {
 		return nil, illegal("Committed: group.id is not set")
@@ -245,27 +242,13 @@ func (c *Consumer) committedOf(ctx context.Context, partitions []TopicPartition)
 
 // committed is what a group has committed, of all partitions if none are named. It
 // waits for a coordinator, and for offsets of open transactions.
-func committed(ctx context.Context, engine *kgo.Client, group string, partitions []TopicPartition) (Offsets, error) {
-	for {
-		offsets, err := fetchCommitted(ctx, engine, group, partitions)
-		unstable := errors.Is(err, kerr.UnstableOffsetCommit)
-		if err == nil || !unstable && !retriableMetadata(err) {
-			return offsets, err
-		}
-		if pause(ctx) != nil {
-			return nil, err
-		}
-	}
-}
-
-// pause waits before something is tried again; its error is the context's.
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(metadataAgain):
-		return nil
-	}
+func committed(ctx context.Context, engine *kgo.Client, group string, partitions []TopicPartition) (offsets Offsets, err error) {
+	mayPass := func(err error) bool { return errors.Is(err, kerr.UnstableOffsetCommit) || retriableMetadata(err) }
+	err = persist(ctx, metadataAgain, mayPass, func() error {
+		offsets, err = fetchCommitted(ctx, engine, group, partitions)
+		return err
+	})
+	return offsets, err
 }
 
 // fetchCommitted asks once.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -15,6 +16,14 @@ import (
 type Records struct {
 	fetches kgo.Fetches
 	count   int
+	next    []next
+}
+
+// next is where a partition goes on.
+type next struct {
+	partition TopicPartition
+	offset    int64
+	epoch     int32
 }
 
 // Len is how many there are, at most max.poll.records.
@@ -49,6 +58,16 @@ func (r Records) Partitions() iter.Seq2[TopicPartition, []*Record] {
 	}
 }
 
+// NextOffsets is what to commit when all of these are processed (nextOffsets, KIP-1094):
+// for CommitSync, or for Producer.SendOffsetsToTransaction.
+func (r Records) NextOffsets() Offsets {
+	offsets := make(Offsets, len(r.next))
+	for _, n := range r.next {
+		offsets[n.partition] = OffsetAndMetadata{Offset: n.offset, LeaderEpoch: epochOf(n.epoch)}
+	}
+	return offsets
+}
+
 // Poll waits for records and returns them, at least one unless there is an error
 // (poll). When the context ends first it returns the context's error; that is all right
 // at any time, and how a Poll is ended from elsewhere (wakeup).
@@ -70,25 +89,33 @@ func (c *Consumer) Poll(ctx context.Context) (Records, error) {
 	c.polls.Lock()
 	defer c.polls.Unlock()
 	c.stopLimit()
-	inGroup, err := c.beginPoll(ctx)
 	defer c.startLimit()
+	waits, wake := context.WithCancel(ctx)
+	defer wake()
+	defer context.AfterFunc(c.closing, wake)()
+	records, err := c.poll(ctx, waits, wake)
+	if err != nil && c.closing.Err() != nil && ctx.Err() == nil {
+		err = ErrClosed
+	}
+	return records, err
+}
+
+// poll is Poll. Wake ends the waits, not the caller's context.
+func (c *Consumer) poll(caller, waits context.Context, wake context.CancelFunc) (Records, error) {
+	inGroup, err := c.beginPoll(waits)
 	if err != nil {
 		return Records{}, err
 	}
-	wake := ctx
-	if inGroup {
-		// What a rebalance has to say ends the wait.
-		var cancel context.CancelFunc
-		wake, cancel = context.WithCancel(ctx)
-		defer cancel()
-		c.setWake(cancel)
-		defer c.setWake(nil)
-	}
+	c.setWake(wake) // what a rebalance has to say ends the wait
+	defer c.setWake(nil)
 	engine := c.currentEngine()
 	for {
-		records, err := c.fetched(ctx, engine.PollRecords(wake, c.maxRecords))
+		records, err := c.fetched(caller, engine.PollRecords(waits, c.maxRecords))
 		if records.count > 0 || err != nil {
 			return records, err
+		}
+		if inGroup {
+			engine.AllowRebalance() // the engine holds them up since it has returned something
 		}
 	}
 }
@@ -148,7 +175,7 @@ func (c *Consumer) joinGroup(s subscription) error {
 		}
 	default:
 		if inGroup {
-			c.leave()
+			c.leave(context.Background())
 		} else {
 			engine.Close()
 		}
@@ -165,7 +192,10 @@ func (c *Consumer) joinGroup(s subscription) error {
 func (c *Consumer) fetched(ctx context.Context, fetches kgo.Fetches) (Records, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	count := 0
+	if c.closing.Err() != nil {
+		return Records{}, ErrClosed // Close must not commit what nobody will process
+	}
+	r := Records{fetches: fetches}
 	for i := range fetches {
 		for j := range fetches[i].Topics {
 			t := &fetches[i].Topics[j]
@@ -176,22 +206,24 @@ func (c *Consumer) fetched(ctx context.Context, fetches kgo.Fetches) (Records, e
 					continue
 				}
 				last := p.Records[len(p.Records)-1]
-				if at, ok := c.partitions[TopicPartition{t.Topic, p.Partition}]; ok {
-					at.position, at.epoch = last.Offset+1, last.LeaderEpoch
+				n := next{TopicPartition{t.Topic, p.Partition}, last.Offset + 1, last.LeaderEpoch}
+				if at, ok := c.partitions[n.partition]; ok {
+					at.position, at.epoch = n.offset, n.epoch
 				}
+				r.next = append(r.next, n)
 				p.Records = slices.DeleteFunc(p.Records, func(r *Record) bool { return r.Attrs.IsControl() })
-				count += len(p.Records)
+				r.count += len(p.Records)
 			}
 		}
 	}
-	if count > 0 {
-		return Records{fetches, count}, nil
+	if r.count > 0 {
+		return r, nil
 	}
 	if err := c.takePendingLocked(); err != nil {
 		return Records{}, err
 	}
 	if ctx.Err() != nil {
-		return Records{}, context.Cause(ctx)
+		return Records{}, endOf(ctx)
 	}
 	return Records{}, nil
 }
@@ -206,6 +238,9 @@ func (c *Consumer) failedLocked(ctx context.Context, topic string, partition int
 		return
 	case errors.Is(err, kgo.ErrClientClosed):
 		err = ErrClosed
+	case rejoins(err):
+		c.log.Warn("the group was left and is joined again", "group", c.group.GroupID, "err", err)
+		return
 	}
 	if lost, ok := errors.AsType[*kgo.ErrDataLoss](err); ok && c.reset.kind != toNone {
 		// The log was truncated and reading goes on from where it parts, as in Kafka.
@@ -218,6 +253,13 @@ func (c *Consumer) failedLocked(ctx context.Context, topic string, partition int
 	if len(c.pending) < maxPending {
 		c.pending = append(c.pending, err)
 	}
+}
+
+// rejoins says whether the engine tells that it begins anew in the group, for a reason that
+// is none of the application's: the listener has heard of the partitions that are lost.
+func rejoins(err error) bool {
+	session, ok := errors.AsType[*kgo.ErrGroupSession](err)
+	return ok && (IsRetriable(session.Err) || errors.Is(memberRefused(session.Err), ErrCommitFailed) || errors.Is(session.Err, kerr.RebalanceInProgress))
 }
 
 func (c *Consumer) takePendingLocked() error {
@@ -264,7 +306,7 @@ func (c *Consumer) expire() {
 	c.overdue = true
 	c.lastMember.MemberID, c.lastMember.GenerationID = c.engine.GroupMetadata()
 	c.mu.Unlock()
-	c.leave()
+	c.leave(context.Background())
 	c.dirty = true
 	if err := c.openAlone(); err != nil {
 		c.note(fmt.Errorf("after max.poll.interval.ms: %w", err))

@@ -11,8 +11,8 @@ import (
 )
 
 // Position is the offset of the record that Poll returns next from a partition
-// (position). Where it isn't known yet it is found out, as Poll would. A partition that
-// isn't assigned is ErrIllegalState.
+// (position). Where it isn't known yet it is found out and settled, as Poll would. A
+// partition that isn't assigned is ErrIllegalState.
 func (c *Consumer) Position(ctx context.Context, partition TopicPartition) (int64, error) {
 	at, err := c.positionOf("Position", partition)
 	if at >= 0 || err != nil {
@@ -24,7 +24,21 @@ func (c *Consumer) Position(ctx context.Context, partition TopicPartition) (int6
 	if err != nil {
 		return 0, outOfTime(ctx, err, "position of "+partition.String())
 	}
-	return places[partition].Offset, nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, ok := c.partitions[partition]
+	if !ok {
+		return places[partition].Offset, nil
+	}
+	p.settle(places[partition])
+	return p.position, nil
+}
+
+// settle says where reading begins, if that isn't known yet.
+func (p *place) settle(at OffsetAndMetadata) {
+	if p.position < 0 {
+		p.position, p.begun, p.epoch, p.told = at.Offset, at.Offset, epochOrUnknown(at.LeaderEpoch), -1
+	}
 }
 
 func (c *Consumer) positionOf(call string, partition TopicPartition) (int64, error) {
@@ -86,8 +100,8 @@ func (c *Consumer) placeAll(ctx context.Context) error {
 	read := make(map[string]map[int32]kgo.Offset)
 	c.mu.Lock()
 	for tp, p := range c.partitions {
-		if at, ok := places[tp]; ok && p.position < 0 {
-			p.position, p.epoch, p.told = at.Offset, epochOrUnknown(at.LeaderEpoch), -1
+		if at, ok := places[tp]; ok {
+			p.settle(at)
 		}
 		if p.read || p.position < 0 {
 			continue
@@ -115,19 +129,27 @@ func (c *Consumer) Seek(partition TopicPartition, offset int64) error {
 }
 
 func (c *Consumer) seek(call string, places Offsets) error {
+	for tp := range places {
+		if _, err := c.positionOf(call, tp); err != nil {
+			return err
+		}
+	}
+	c.move(places)
+	return nil
+}
+
+// move has partitions read from other places, those that are still assigned.
+func (c *Consumer) move(places Offsets) {
 	inGroup := make(map[string]map[int32]kgo.EpochOffset)
 	alone := make(map[string]map[int32]kgo.Offset)
 	var moved, released []TopicPartition
 	c.mu.Lock()
-	for tp := range places {
-		if _, ok := c.partitions[tp]; !ok {
-			c.mu.Unlock()
-			return illegal(fmt.Sprintf("%s: partition %s is not assigned", call, tp))
-		}
-	}
 	for tp, at := range places {
-		p := c.partitions[tp]
-		p.position, p.epoch = at.Offset, epochOrUnknown(at.LeaderEpoch)
+		p, ok := c.partitions[tp]
+		if !ok {
+			continue
+		}
+		p.position, p.begun, p.epoch = at.Offset, at.Offset, epochOrUnknown(at.LeaderEpoch)
 		if p.held && !p.paused {
 			released = append(released, tp)
 		}
@@ -157,7 +179,6 @@ func (c *Consumer) seek(call string, places Offsets) error {
 		engine.RemoveConsumePartitions(byTopic(moved))
 		engine.AddConsumePartitions(alone)
 	}
-	return nil
 }
 
 // SeekToBeginning has the next Poll read from the first records there are (seekToBeginning),
@@ -189,17 +210,29 @@ func (c *Consumer) seekTo(ctx context.Context, call string, kind listKind, parti
 	return c.seek(call, places)
 }
 
-// Rewind goes back to what is committed, or where auto.offset.reset says, for all
-// assigned partitions: what Poll returned since comes again. That is for after a
-// transaction that was aborted.
+// Rewind goes back to what is committed, for all assigned partitions: what Poll returned
+// since comes again. That is for after a transaction that was aborted. Where nothing is
+// committed yet it goes back to where reading began, at first or by Seek.
 func (c *Consumer) Rewind(ctx context.Context) error {
 	limited, cancel := c.limited(ctx)
 	defer cancel()
-	places, err := c.places(limited, c.Assignment())
-	if err != nil {
-		return outOfTime(ctx, err, "offsets of group "+c.group.GroupID)
+	places, assigned := Offsets{}, c.Assignment()
+	if c.group.GroupID != "" && len(assigned) > 0 {
+		var err error
+		if places, err = c.committedOf(limited, assigned); err != nil {
+			return outOfTime(ctx, err, "offsets of group "+c.group.GroupID)
+		}
 	}
-	return c.seek("Rewind", places)
+	c.mu.Lock()
+	for _, tp := range assigned {
+		p, ok := c.partitions[tp]
+		if _, is := places[tp]; ok && !is && p.position >= 0 {
+			places[tp] = At(p.begun)
+		}
+	}
+	c.mu.Unlock()
+	c.move(places)
+	return nil
 }
 
 // BeginningOffsets is the first offsets there are (beginningOffsets).

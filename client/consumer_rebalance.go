@@ -75,7 +75,7 @@ func (c *Consumer) begin(ctx context.Context, offsets map[string]map[int32]kgo.O
 			case p.position >= 0: // a listener sought
 				ofTopic[partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
 			case at.Offset >= 0:
-				p.position, p.epoch, p.told = at.Offset, at.Epoch, at.Offset
+				p.position, p.begun, p.epoch, p.told = at.Offset, at.Offset, at.Epoch, at.Offset
 			default:
 				without = append(without, tp)
 			}
@@ -91,35 +91,35 @@ func (c *Consumer) begin(ctx context.Context, offsets map[string]map[int32]kgo.O
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, tp := range without {
-		at, ok := begin[tp]
-		if !ok {
+		at, found := begin[tp]
+		p, assigned := c.partitions[tp]
+		if assigned && found {
+			p.settle(At(at))
+		}
+		switch {
+		case assigned && p.position >= 0: // perhaps somebody has sought meanwhile
+			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
+		case found:
+			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(at)
+		default:
 			// Nothing is read until somebody seeks.
 			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().AtStart()
-			if p, ok := c.partitions[tp]; ok && p.position < 0 {
+			if assigned {
 				p.held = true
 				c.engine.PauseFetchPartitions(byTopic([]TopicPartition{tp}))
 			}
-			continue
-		}
-		offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(at)
-		if p, ok := c.partitions[tp]; ok && p.position < 0 {
-			p.position, p.told = at, -1
 		}
 	}
 	return offsets, nil
 }
 
 // initialAgain is initial that tries again while the brokers can't tell.
-func (c *Consumer) initialAgain(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]int64, error) {
-	for {
-		at, err := c.initial(ctx, partitions)
-		if err == nil || ctx.Err() != nil || !retriableMetadata(err) {
-			return at, err
-		}
-		if err := pause(ctx); err != nil {
-			return nil, err
-		}
-	}
+func (c *Consumer) initialAgain(ctx context.Context, partitions []TopicPartition) (at map[TopicPartition]int64, err error) {
+	err = persist(ctx, metadataAgain, retriableMetadata, func() error {
+		at, err = c.initial(ctx, partitions)
+		return err
+	})
+	return at, err
 }
 
 // revoked is called by the engine when partitions are about to go.
@@ -129,13 +129,16 @@ func (c *Consumer) revoked(_ context.Context, _ *kgo.Client, partitions map[stri
 		return
 	}
 	c.mu.Lock()
-	overdue, listener := c.overdue, c.subscription.listener
+	overdue, listener, leaving := c.overdue, c.subscription.listener, c.leaving
 	c.mu.Unlock()
 	if overdue {
 		c.drop(gone, true)
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
+	if leaving == nil {
+		leaving = context.Background()
+	}
+	ctx, cancel := context.WithTimeout(leaving, closeLimit)
 	defer cancel()
 	if c.autoCommit > 0 {
 		c.note(c.CommitSync(ctx, nil))

@@ -143,17 +143,19 @@ func listOffsets(ctx context.Context, adm *kadm.Client, kind listKind, milli int
 	}
 	topics := slices.Sorted(maps.Keys(byTopic(partitions)))
 	var listed kadm.ListedOffsets
-	var err error
-	switch {
-	case kind == beginning:
-		listed, err = adm.ListStartOffsets(ctx, topics...)
-	case kind == atTime:
-		listed, err = adm.ListOffsetsAfterMilli(ctx, milli, topics...)
-	case stable:
-		listed, err = adm.ListCommittedOffsets(ctx, topics...)
-	default:
-		listed, err = adm.ListEndOffsets(ctx, topics...)
-	}
+	err := persist(ctx, metadataAgain, unreached, func() (err error) {
+		switch {
+		case kind == beginning:
+			listed, err = adm.ListStartOffsets(ctx, topics...)
+		case kind == atTime:
+			listed, err = adm.ListOffsetsAfterMilli(ctx, milli, topics...)
+		case stable:
+			listed, err = adm.ListCommittedOffsets(ctx, topics...)
+		default:
+			listed, err = adm.ListEndOffsets(ctx, topics...)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

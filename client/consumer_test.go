@@ -449,3 +449,68 @@ func TestSubscriptionsChange(t *testing.T) {
 		t.Error(at)
 	}
 }
+
+// TestRewindLosesNothing of a consumer that began at the end, as it does by default, and has
+// committed nothing yet.
+func TestRewindLosesNothing(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	write(t, node, "a", "0")
+	for _, group := range []string{"", "g"} {
+		consumer := newConsumer(t, with(node, "group.id", group, "enable.auto.commit", "false"))
+		begin := consumer.Assign(a0)
+		if group != "" {
+			begin = errors.Join(consumer.Unsubscribe(), consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
+		}
+		if begin != nil {
+			t.Fatal(begin)
+		}
+		for at := int64(-1); at < 1; at, _ = consumer.Position(testContext(t), a0) {
+			pollNothing(t, consumer)
+		}
+		write(t, node, "a", "1", "2")
+		same(t, poll(t, consumer, 2), "1", "2")
+		if err := consumer.Rewind(testContext(t)); err != nil {
+			t.Fatal(err)
+		}
+		same(t, poll(t, consumer, 2), "1", "2")
+	}
+}
+
+// TestWhatIsHandedOverMayChange afterwards: properties, and offsets of CommitAsync.
+func TestWhatIsHandedOverMayChange(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	write(t, node, "a", "0")
+	properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false")
+	consumer := newConsumer(t, properties)
+	properties["group.id"] = "of the next consumer"
+	if err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{}); err != nil {
+		t.Fatal(err)
+	}
+	same(t, poll(t, consumer, 1), "0")
+	offsets := client.Offsets{a0: client.At(1)}
+	consumer.CommitAsync(offsets, nil)
+	for range 1000 {
+		offsets[a0] = client.At(0)
+	}
+	if err := consumer.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if at := committed(t, node, "g"); at["a-0"] != 1 {
+		t.Error(at)
+	}
+}
+
+// TestPositionSettles where the next Poll reads, even if records come in between.
+func TestPositionSettles(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	write(t, node, "a", "0")
+	consumer := newConsumer(t, with(node))
+	if err := consumer.Assign(a0); err != nil {
+		t.Fatal(err)
+	}
+	if at, err := consumer.Position(testContext(t), a0); at != 1 || err != nil {
+		t.Fatal(at, err)
+	}
+	write(t, node, "a", "1")
+	same(t, poll(t, consumer, 1), "1")
+}

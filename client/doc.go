@@ -42,10 +42,10 @@
 //	err = producer.InitTransactions(ctx)
 //	err = producer.InTransaction(ctx, func() error {
 //		producer.Send(ctx, result, nil)
-//		return producer.SendOffsetsToTransaction(ctx, offsets, consumer.GroupMetadata())
+//		return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
 //	})
 //	switch {
-//	case client.IsFatal(err):     // fenced, for example: close the producer
+//	case client.IsFatal(err):     // fenced, or nobody says how it ended: close the producer
 //	case err != nil:              // aborted: consumer.Rewind, and again
 //	}
 //
@@ -58,8 +58,17 @@
 //
 // An error that a broker answered wraps Kafka's code: errors.Is(err,
 // client.ErrTopicExists). The end of the caller's context is the context's error, the end
-// of a limit of Kafka's is ErrTimeout. There are no panics. Nothing is left of a client
-// after Close, no goroutine and no connection.
+// of a limit of Kafka's is ErrTimeout, with what the last attempt failed for. IsRetriable,
+// IsAbortable and IsFatal say what to do, as the classes of Java's exceptions do. There are
+// no panics.
+//
+// A broker that is away is no error of Poll; all other calls wait for it, until their limit.
+//
+// # The end
+//
+// Close may be called more than once and while other goroutines are inside other calls,
+// which then return ErrClosed. CloseContext gives it a limit. Nothing is left of a client a
+// moment later, no goroutine and no connection.
 //
 // # Properties
 //
@@ -78,6 +87,9 @@
 //     much goes to one partition before the next.
 //   - In a transaction delivery.timeout.ms does not give up what may have been written;
 //     max.block.ms ends the commit, and the abort.
+//   - A member of group.protocol=classic whose coordinator is away gives up its partitions,
+//     which the listener hears as Lost, and joins again. What it had not committed comes
+//     again, also when the coordinator was away for less than session.timeout.ms.
 //   - Offsets of a transaction are sent in the way before KIP-890 part 2, one request
 //     more for each transaction.
 //
@@ -85,7 +97,7 @@
 //
 // Beside the engine alone a record that is sent costs no further allocation (one in all,
 // about 150 bytes more of it: the record with its callback and its deadline) and a record
-// that is polled none: go test -run XXX -bench 'Produce|Poll' -benchtime 200000x ./client
+// that is polled none: go test -run '^$' -bench 'Produce|Poll' -benchtime 200000x ./client
 //
 // # Who owns what
 //

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -70,24 +72,34 @@ func Code(err error) (code int16, name string) {
 	return 0, ""
 }
 
-// IsRetriable says that the same call may succeed later (RetriableException).
-func IsRetriable(err error) bool { return kerr.IsRetriable(err) }
+// IsRetriable says that the same call may succeed later (RetriableException): a broker said
+// so, or it was not reached.
+func IsRetriable(err error) bool {
+	return kerr.IsRetriable(err) || unreached(err) || kgo.IsRetryableBrokerErr(err)
+}
+
+// unreached says that a broker took no connection, or closed it before it had answered
+// anything, as one does that is about to stop.
+func unreached(err error) bool {
+	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
+		return true
+	}
+	e, ok := errors.AsType[*net.OpError](err)
+	return ok && e.Op == "dial" && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded)
+}
 
 // IsFatal says that a producer cannot go on after err: close it. A transaction that was
 // open is aborted by its coordinator, or was already ended by the producer that has
-// fenced this one. Java's application does the same with ProducerFencedException and
-// its like.
-func IsFatal(err error) bool {
-	e, ok := errors.AsType[*transactionError](err)
-	return ok && e.fatal
-}
+// fenced this one, or nobody has said yet how it ended (InTransaction). Java's application
+// does the same with ProducerFencedException and its like.
+func IsFatal(err error) bool { return errors.Is(err, anyFatal) }
 
 // IsAbortable says that the transaction can't be committed and that AbortTransaction
-// makes the producer usable again.
-func IsAbortable(err error) bool {
-	e, ok := errors.AsType[*transactionError](err)
-	return ok && !e.fatal
-}
+// makes the producer usable again. InTransaction has called it already.
+func IsAbortable(err error) bool { return errors.Is(err, anyAbortable) && !IsFatal(err) }
+
+// What transactionError.Is knows; one of several joined errors is enough to be fatal.
+var anyFatal, anyAbortable = errors.New("fatal"), errors.New("abortable")
 
 // transactionError is what ended a transaction, or the producer.
 type transactionError struct {
@@ -103,6 +115,10 @@ func (e *transactionError) Error() string {
 }
 
 func (e *transactionError) Unwrap() error { return e.err }
+
+func (e *transactionError) Is(target error) bool {
+	return target == anyFatal && e.fatal || target == anyAbortable && !e.fatal
+}
 
 // ResourceError, alone or one of several joined, says which topic, group or other resource a
 // part of a call was refused for.
@@ -151,10 +167,55 @@ func outOfTime(caller context.Context, err error, what string) error {
 		return nil
 	}
 	if caller.Err() != nil {
-		return fmt.Errorf("%s: %w", what, context.Cause(caller))
+		return fmt.Errorf("%s: %w", what, endOf(caller))
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %s", ErrTimeout, what)
+		if g, ok := errors.AsType[*gaveUp](err); ok {
+			return fmt.Errorf("%s: %w The last attempt: %v", what, ErrTimeout, g.last)
+		}
+		return fmt.Errorf("%s: %w", what, ErrTimeout)
+	}
+	if errors.Is(err, context.Canceled) {
+		err = ErrClosed // nobody else ends our own contexts
 	}
 	return fmt.Errorf("%s: %w", what, told(err))
+}
+
+// endOf is why a context has ended. errors.Is finds both its error and its cause.
+func endOf(ctx context.Context) error {
+	err, cause := ctx.Err(), context.Cause(ctx)
+	if errors.Is(cause, err) {
+		return cause
+	}
+	return fmt.Errorf("%w: %w", err, cause)
+}
+
+// gaveUp is the end of a context within which something was tried again and again.
+type gaveUp struct{ end, last error }
+
+func (e *gaveUp) Error() string { return e.end.Error() + ", the last attempt: " + e.last.Error() }
+
+func (e *gaveUp) Unwrap() error { return e.end }
+
+// persist calls again, after a pause, what fails with an error that may pass, until the
+// context ends.
+func persist(ctx context.Context, pause time.Duration, mayPass func(error) bool, call func() error) error {
+	var last error
+	for {
+		err := call()
+		switch ended := ctx.Err(); {
+		case err == nil:
+			return nil
+		case ended != nil && last != nil && errors.Is(err, ended):
+			return &gaveUp{ended, last}
+		case ended != nil && errors.Is(err, ended), !mayPass(err):
+			return err
+		}
+		last = err
+		select {
+		case <-ctx.Done():
+			return &gaveUp{ctx.Err(), last}
+		case <-time.After(pause):
+		}
+	}
 }

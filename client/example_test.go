@@ -149,13 +149,11 @@ func ExampleProducer_InTransaction() {
 			log.Fatal(err)
 		}
 		err = producer.InTransaction(ctx, func() error {
-			read := client.Offsets{}
 			for order := range orders.All() {
 				bill := "bill for " + string(order.Value)
 				producer.Send(ctx, client.ProducerRecord{Topic: "bills", Key: order.Key, Value: []byte(bill)}, nil)
-				read[client.TopicPartition{Topic: order.Topic, Partition: order.Partition}] = client.At(order.Offset + 1)
 			}
-			return producer.SendOffsetsToTransaction(ctx, read, consumer.GroupMetadata())
+			return producer.SendOffsetsToTransaction(ctx, orders.NextOffsets(), consumer.GroupMetadata())
 		})
 		switch {
 		case client.IsFatal(err): // another process has taken over, for example

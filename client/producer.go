@@ -23,9 +23,11 @@ type Producer struct {
 	topics          topicBook
 	transaction     transaction
 
-	closing   chan struct{}
-	closeOnce sync.Once
-	closed    error // what Close returned; set by closeOnce
+	closing    chan struct{} // closed when Close begins
+	closeOnce  sync.Once
+	closeLimit context.Context // ends when Close has no more time
+	giveUp     context.CancelCauseFunc
+	closed     error // what Close returned; set by closeOnce
 
 	mu     sync.Mutex
 	failed error // the first failure that no callback was told; guarded by mu
@@ -57,12 +59,13 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 		// As in Kafka, delivery.timeout.ms also ends what may have been written.
 		engine = append(engine, kgo.AllowIdempotentProduceCancellation())
 	}
-	p.deadlines.timeout = max(values(properties).milliseconds("delivery.timeout.ms", 120_000), time.Millisecond)
+	p.deadlines.timeout = DeliveryTimeout(properties)
 	p.deadlines.all, p.cancelDeadlines = context.WithCancel(context.Background())
 	p.engine, err = kgo.NewClient(append(engine, s.engine...)...)
 	if err != nil {
 		return nil, err
 	}
+	p.closeLimit, p.giveUp = context.WithCancelCause(context.Background())
 	p.topics.engine = p.engine
 	p.unacknowledged = p.engine.OptValue(kgo.RequiredAcks) == kgo.NoAck()
 	return p, nil
@@ -99,34 +102,59 @@ func (p *Producer) sendNow() {
 // client, a topic that doesn't exist is asked for until max.block.ms have passed, which
 // creates it where the broker has auto.create.topics.enable.
 func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	limited, cancel := p.limited(ctx)
 	defer cancel()
 	partitions, err := p.topics.await(limited, topic, 0)
 	return partitions, outOfTime(ctx, err, "metadata of topic "+topic)
 }
 
 // Close delivers what is buffered, or gives it up after delivery.timeout.ms, aborts a
-// transaction that is open, and ends all that belongs to the producer. It returns the
-// failure that Flush would. Later calls return the same. Callbacks have all returned
-// when Close does, so a callback must not call it.
-func (p *Producer) Close() error {
+// transaction that is open, and ends all that belongs to the producer. Where it isn't
+// known whether a transaction is committed it tries to commit it once more; both take
+// max.block.ms at most. It returns the failure that Flush would. Later calls return the
+// same. Callbacks have all returned when Close does, so a callback must not call it.
+func (p *Producer) Close() error { return p.CloseContext(context.Background()) }
+
+// CloseContext is Close until the context ends (close with a timeout). What is not
+// delivered then is told ErrClosed, though it may be written, and a transaction that is
+// open is left to its coordinator, which aborts it after transaction.timeout.ms.
+func (p *Producer) CloseContext(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() { p.giveUp(endOf(ctx)) })()
 	p.closeOnce.Do(func() {
 		close(p.closing)
-		var err error
-		if p.transaction.isOpen() {
-			ctx, cancel := context.WithTimeout(context.Background(), p.maxBlock)
-			err = p.AbortTransaction(ctx)
-			cancel()
-		} else if flushed := p.engine.Flush(context.Background()); flushed != nil && !errors.Is(flushed, kgo.ErrClientClosed) {
-			err = flushed
-		}
+		err := p.settle()
 		p.engine.Close()
 		// Once all the room is ours every callback has returned.
 		_ = p.room.take(context.Background(), p.room.limit, math.MaxInt64, nil, func() {})
 		p.cancelDeadlines()
+		p.giveUp(ErrClosed)
 		p.closed = errors.Join(err, p.takeFailure())
 	})
 	return p.closed
+}
+
+// settle ends what is open or buffered, before the engine is closed.
+func (p *Producer) settle() error {
+	t := &p.transaction
+	t.calls.Lock()
+	defer t.calls.Unlock()
+	defer t.close()
+	switch {
+	case t.is(notTransactional):
+		return outOfTime(p.closeLimit, p.engine.Flush(p.closeLimit), "flush")
+	case t.is(committing):
+		return p.commit(p.closeLimit)
+	case t.is(open, failed, aborting):
+		return p.abort(p.closeLimit)
+	}
+	return nil
+}
+
+// limited is a context that ends with max.block.ms, too, and when Close has no more time.
+func (p *Producer) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	stop := context.AfterFunc(p.closeLimit, cancel)
+	return limited, func() { stop(); cancel() }
 }
 
 // Engine is the franz-go client below: a door for what has no words here. It belongs

@@ -32,7 +32,8 @@ type sending struct {
 //
 // The callback is called once, with where the record is or why it is not: ErrTimeout
 // after max.block.ms or delivery.timeout.ms, ErrRecordTooLarge, ErrInvalidTopic, and
-// codes of the broker. Callbacks of one partition come in the order of its records, on
+// codes of the broker; in a transaction IsAbortable or IsFatal says what it means for that.
+// Callbacks of one partition come in the order of its records, on
 // a goroutine of the producer; they must be quick, and neither block on this producer
 // nor close it. What fails before it is accepted is told before Send returns. Without a
 // callback Flush returns the first failure.
@@ -115,7 +116,7 @@ func (p *Producer) awaitTopic(ctx context.Context, s *sending) error {
 	if p.topics.known(s.record.Topic, least) {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	limited, cancel := p.limited(ctx)
 	defer cancel()
 	if _, err := p.topics.await(limited, s.record.Topic, least); err != nil {
 		return outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s in metadata within max.block.ms", least, s.record.Topic))
@@ -139,7 +140,7 @@ func sent(r *kgo.Record, err error) {
 func (s *sending) done(err error) {
 	p, r := s.producer, &s.record
 	if err != nil {
-		p.transaction.sendFailed(err)
+		err = p.transaction.sendFailed(err)
 	} else {
 		p.transaction.delivered()
 	}

@@ -89,21 +89,34 @@ func TestRecordsWithoutKeysStick(t *testing.T) {
 }
 
 func TestAFullBufferBlocksAndThenTimesOut(t *testing.T) {
+	t.Parallel() // it mostly waits
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	producer := newProducer(t, with(node, "buffer.memory", "10000", "linger.ms", "60000", "delivery.timeout.ms", "100000", "max.block.ms", "300"))
+	settings := with(node, "buffer.memory", "10000", "linger.ms", "60000", "delivery.timeout.ms", "100000")
+	patient := newProducer(t, settings)
 	// The buffer is emptied when it is full, whatever linger.ms says.
 	for range 100 {
-		producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Value: make([]byte, 1000)}, nil)
+		patient.Send(testContext(t), client.ProducerRecord{Topic: "a", Value: make([]byte, 1000)}, nil)
 	}
-	if err := producer.Flush(testContext(t)); err != nil {
+	if err := patient.Flush(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := node.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	settings["max.block.ms"] = "300"
+	producer := newProducer(t, settings)
 	send := func(ctx context.Context, size int) (failed error) {
 		producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, size)}, func(_ client.RecordMetadata, err error) { failed = err })
 		return failed
+	}
+	// A machine may be busy for longer than max.block.ms: the topic is known to the
+	// producer once a record got through.
+	known := testContext(t)
+	for through := false; !through; {
+		producer.Send(known, client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { through = err == nil })
+		if err := errors.Join(producer.Flush(known), known.Err()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := node.Stop(); err != nil {
+		t.Fatal(err)
 	}
 	// failed of these is written by Close.
 	full := func(n int) {
@@ -139,6 +152,7 @@ func TestATopicThatIsNotThereTimesOut(t *testing.T) {
 
 // TestDeliveryTimesOut against an address where nobody answers.
 func TestDeliveryTimesOut(t *testing.T) {
+	t.Parallel() // it mostly waits
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node, "delivery.timeout.ms", "1500", "request.timeout.ms", "1000", "linger.ms", "0"))
 	if _, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a"}); err != nil {
@@ -231,4 +245,21 @@ func TestWhatDoesNotAnswerTimesOut(t *testing.T) {
 	producer := newProducer(t, client.Properties{"bootstrap.servers": silent(t), "max.block.ms": "200"})
 	_, err := producer.PartitionsFor(testContext(t), "a")
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrTimeout) }, "a timeout")
+}
+
+// TestATopicThatHasGrown takes records for its new partitions at once.
+func TestATopicThatHasGrown(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	producer := newProducer(t, with(node))
+	for _, partitions := range []int32{1, 3} {
+		if partitions > 1 {
+			if err := newAdmin(t, node).CreatePartitions(testContext(t), "a", int(partitions)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		where, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Partition: new(partitions - 1)})
+		if err != nil || where.Partition != partitions-1 {
+			t.Fatal(where, err)
+		}
+	}
 }

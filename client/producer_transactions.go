@@ -21,22 +21,25 @@ func (p *Producer) InitTransactions(ctx context.Context) error {
 	if err := t.enter("InitTransactions", uninitialized); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	limited, cancel := p.limited(ctx)
 	defer cancel()
-	_, _, err := p.engine.ProducerID(limited)
-	if err == nil {
+	err := persist(limited, metadataAgain, IsRetriable, func() error {
+		_, _, err := p.engine.ProducerID(limited)
+		if err == nil || endsProducer(err) {
+			return err
+		}
+		// The engine keeps the error; a transaction that is begun has it try again.
+		if begun := p.engine.BeginTransaction(); begun == nil {
+			_ = p.engine.EndTransaction(limited, kgo.TryAbort)
+		}
+		return err
+	})
+	switch {
+	case err == nil:
 		t.become(ready)
 		return nil
-	}
-	if limited.Err() == nil && endsProducer(err) {
+	case endsProducer(err):
 		return t.fail(coordinatorRefused(err))
-	}
-	// The engine keeps the error; a transaction that is begun has it try again.
-	if begun := p.engine.BeginTransaction(); begun == nil {
-		_ = p.engine.EndTransaction(limited, kgo.TryAbort)
-	}
-	if limited.Err() != nil {
-		err = limited.Err()
 	}
 	return outOfTime(ctx, err, "transactional.id "+p.transactionalID)
 }
@@ -69,7 +72,7 @@ func (p *Producer) SendOffsetsToTransaction(ctx context.Context, offsets Offsets
 	if err := t.enter("SendOffsetsToTransaction", open); err != nil || len(offsets) == 0 {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	limited, cancel := p.limited(ctx)
 	defer cancel()
 	err := p.addOffsets(limited, offsets, group)
 	if err == nil {
@@ -83,58 +86,74 @@ func (p *Producer) SendOffsetsToTransaction(ctx context.Context, offsets Offsets
 
 // CommitTransaction flushes, and commits the transaction (commitTransaction). When a
 // record was not delivered it fails with that error; IsAbortable says so, and
-// AbortTransaction is next. After ErrTimeout or the end of the context before anything
-// was asked of the coordinator it may be called again. An error after that leaves open
-// whether the transaction was committed, as it does in Kafka; it is abortable, and
-// AbortTransaction then aborts only what is still open.
+// AbortTransaction is next.
+//
+// It takes max.block.ms at most. After ErrTimeout, or the end of the context, the
+// transaction may be committed or not: only CommitTransaction, again, or Close may
+// follow, as in Java.
 func (p *Producer) CommitTransaction(ctx context.Context) error {
+	p.transaction.calls.Lock()
+	defer p.transaction.calls.Unlock()
+	return p.commit(ctx)
+}
+
+func (p *Producer) commit(ctx context.Context) error {
 	t := &p.transaction
-	t.calls.Lock()
-	defer t.calls.Unlock()
-	if err := t.enter("CommitTransaction", open); err != nil {
+	if err := t.enter("CommitTransaction", open, committing); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	limited, cancel := p.limited(ctx)
 	defer cancel()
-	if err := p.engine.Flush(limited); err != nil {
-		return outOfTime(ctx, err, "flush before the commit within max.block.ms")
-	}
-	if err := t.enter("CommitTransaction", open); err != nil {
-		_ = p.takeFailure() // it is what err is about
-		return err
-	}
-	if err := p.end(limited, kgo.TryCommit); err != nil {
-		if limited.Err() != nil {
-			err = outOfTime(ctx, limited.Err(), "commit")
+	if t.is(open) {
+		if err := p.engine.Flush(limited); err != nil {
+			return outOfTime(ctx, err, "flush before the commit within max.block.ms")
 		}
-		return t.fail(err)
+		if err := t.enter("CommitTransaction", open); err != nil {
+			_ = p.takeFailure() // it is what err is about
+			return err
+		}
 	}
-	t.become(ready)
-	return nil
+	return p.ended(ctx, limited, p.end(limited, kgo.TryCommit), committing)
 }
 
 // AbortTransaction gives up what is still buffered and aborts the transaction
-// (abortTransaction). It may be called again after an error that is not IsFatal.
+// (abortTransaction). After ErrTimeout, or the end of the context, it has to be called
+// again.
 func (p *Producer) AbortTransaction(ctx context.Context) error {
+	p.transaction.calls.Lock()
+	defer p.transaction.calls.Unlock()
+	return p.abort(ctx)
+}
+
+func (p *Producer) abort(ctx context.Context) error {
 	t := &p.transaction
-	t.calls.Lock()
-	defer t.calls.Unlock()
-	if err := t.enter("AbortTransaction", open, failed); err != nil {
+	if err := t.enter("AbortTransaction", open, failed, aborting); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	t.become(aborting) // records that were given up must not be missing in a commit
+	limited, cancel := p.limited(ctx)
 	defer cancel()
 	if err := p.engine.AbortBufferedRecords(limited); err != nil {
 		return outOfTime(ctx, err, "the end of records that are on their way")
 	}
 	err := p.end(limited, kgo.TryAbort)
 	_ = p.takeFailure() // the records are aborted, whatever became of each
+	return p.ended(ctx, limited, err, aborting)
+}
+
+// ended takes in what the coordinator said about the end of the transaction; where it
+// said nothing in time, unknown is the state.
+func (p *Producer) ended(caller, limited context.Context, err error, unknown transactionState) error {
+	t := &p.transaction
 	switch {
 	case err == nil:
 		t.become(ready)
 		return nil
-	case limited.Err() != nil:
-		return outOfTime(ctx, limited.Err(), "abort")
+	case limited.Err() != nil && !IsFatal(err) && !endsProducer(err):
+		t.become(unknown)
+		return outOfTime(caller, limited.Err(), stateNames[unknown])
+	case errors.Is(err, kerr.UnknownServerError):
+		err = &transactionError{fatal: true, err: err} // says nothing either; Java gives up, too
 	}
 	return t.fail(err)
 }
@@ -182,7 +201,9 @@ func cmpError(first, second error) error {
 
 // InTransaction runs work in a transaction: it begins one, commits it when work returns
 // nil, and aborts it otherwise. The error is that of work or of the commit; that of an
-// abort is joined to it.
+// abort is joined to it. Where the end of the transaction isn't known when the context or
+// max.block.ms is over, IsFatal is true: Close tries once more, and the next producer of
+// the same transactional.id begins with what became of it.
 func (p *Producer) InTransaction(ctx context.Context, work func() error) error {
 	if err := p.BeginTransaction(); err != nil {
 		return err
@@ -191,11 +212,16 @@ func (p *Producer) InTransaction(ctx context.Context, work func() error) error {
 	if err == nil {
 		err = p.CommitTransaction(ctx)
 	}
-	if err == nil || IsFatal(err) {
-		return err
+	if err != nil && p.transaction.is(open, failed) {
+		if aborted := p.AbortTransaction(context.WithoutCancel(ctx)); aborted != nil {
+			err = errors.Join(err, fmt.Errorf("abort: %w", aborted))
+		}
 	}
-	if aborted := p.AbortTransaction(context.WithoutCancel(ctx)); aborted != nil {
-		return errors.Join(err, fmt.Errorf("abort: %w", aborted))
+	if p.transaction.is(committing, aborting) {
+		return &transactionError{fatal: true, err: err}
+	}
+	if why := p.transaction.broken(); why != nil && !IsFatal(err) {
+		return errors.Join(err, why)
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func (r *room) take(ctx context.Context, size int64, limit time.Duration, closed
 		case <-w.granted:
 			return nil
 		case <-ctx.Done():
-			err = context.Cause(ctx)
+			err = ctx.Err()
 		case <-timer.C:
 			err = context.DeadlineExceeded
 		case <-closed:

@@ -49,6 +49,7 @@ func (v values) isTrue(name string, fallback bool) bool {
 func (v values) ofAll(kind Kind) []kgo.Opt {
 	timeout := v.milliseconds("request.timeout.ms", 30_000)
 	options := []kgo.Opt{
+		kgo.ClientID(v.clientID(kind)),
 		kgo.RequestTimeoutOverhead(min(max(timeout, 100*time.Millisecond), 15*time.Minute)),
 		kgo.RetryBackoffFn(backoff(v.milliseconds("retry.backoff.ms", 100), v.milliseconds("retry.backoff.max.ms", 1000))),
 	}
@@ -60,6 +61,18 @@ func (v values) ofAll(kind Kind) []kgo.Opt {
 			kgo.RequestRetries(int(v.number("retries", math.MaxInt32))))
 	}
 	return options
+}
+
+// clientID is what brokers and tools call a client without client.id, as Kafka's clients
+// call themselves. The number in it is always that of the first one of a process.
+func (v values) clientID(kind Kind) string {
+	switch kind {
+	case ForProducer:
+		return "producer-" + v.text("transactional.id", "1")
+	case ForConsumer:
+		return "consumer-" + v.text("group.id", "null") + "-" + v.text("group.instance.id", "1")
+	}
+	return "adminclient-1"
 }
 
 // backoff is how long to wait after so many failures: twice as long after each, and
@@ -97,6 +110,14 @@ func dialer(receive, send int, timeout time.Duration) func(context.Context, stri
 	}
 }
 
+// delivery is delivery.timeout.ms. Its default gives way to the two that it covers.
+func (v values) delivery() time.Duration {
+	if _, set := v["delivery.timeout.ms"]; set {
+		return v.milliseconds("delivery.timeout.ms", 0)
+	}
+	return max(2*time.Minute, v.milliseconds("linger.ms", 5)+v.milliseconds("request.timeout.ms", 30_000))
+}
+
 // ofProducer are the options of a producer that follow from several properties, or
 // from Kafka's defaults.
 //
@@ -105,12 +126,9 @@ func dialer(receive, send int, timeout time.Duration) func(context.Context, stri
 // the next is chosen, for records without a key.
 func (v values) ofProducer() ([]kgo.Opt, error) {
 	linger, timeout := v.milliseconds("linger.ms", 5), v.milliseconds("request.timeout.ms", 30_000)
-	delivery := v.milliseconds("delivery.timeout.ms", 120_000)
+	delivery := v.delivery()
 	if delivery < linger+timeout {
-		if _, set := v["delivery.timeout.ms"]; set {
-			return nil, errors.New("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
-		}
-		delivery = linger + timeout
+		return nil, errors.New("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
 	}
 	batch := min(max(v.number("max.request.size", 1<<20), 512), maxMessage)
 	options := []kgo.Opt{
@@ -128,6 +146,9 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 	}
 	if acks := v.text("acks", "all"); v.idempotent() && acks != "all" && acks != "-1" {
 		return nil, errors.New("Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.")
+	}
+	if v.text("transactional.id", "") != "" && !v.idempotent() {
+		return nil, errors.New("Cannot set a transactional.id without also enabling idempotence.")
 	}
 	inFlight := v.number("max.in.flight.requests.per.connection", 5)
 	switch {

@@ -30,26 +30,39 @@ const metadataAgain = 100 * time.Millisecond
 
 // await asks for a topic until it is there and has the partition, or until the
 // context ends. Asking creates the topic where the broker does that.
-func (b *topicBook) await(ctx context.Context, topic string, partition int) ([]PartitionInfo, error) {
-	for {
-		partitions, err := partitionsOf(ctx, b.engine, topic)
-		switch {
-		case err == nil:
-			b.counts.Store(topic, len(partitions))
-			if partition < len(partitions) {
-				return partitions, nil
-			}
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case !retriableMetadata(err):
-			return nil, err
+func (b *topicBook) await(ctx context.Context, topic string, partition int) (partitions []PartitionInfo, err error) {
+	err = persist(ctx, metadataAgain, retriableMetadata, func() error {
+		partitions, err = partitionsOf(ctx, b.engine, topic)
+		if err == nil && partition >= len(partitions) {
+			return fmt.Errorf("%w: there are %d partitions", ErrUnknownTopic, len(partitions))
 		}
-		select {
-		case <-time.After(metadataAgain):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	if err := b.catchUp(ctx, topic, partition); err != nil {
+		return nil, err
+	}
+	b.counts.Store(topic, len(partitions))
+	return partitions, nil
+}
+
+// catchUp waits until the engine knows the partition, too. The engine looks at its own
+// metadata, which may be older than the partition, and refuses a record for one that it
+// doesn't know. What it knows nothing of it asks for by itself.
+func (b *topicBook) catchUp(ctx context.Context, topic string, partition int) error {
+	knows := func(partition int) bool {
+		leader, epoch, err := b.engine.PartitionLeader(topic, int32(partition))
+		return leader != -1 || epoch != -1 || err != nil
+	}
+	return persist(ctx, metadataAgain/10, retriableMetadata, func() error {
+		if knows(partition) || !knows(0) {
+			return nil
+		}
+		b.engine.ForceMetadataRefresh()
+		return kerr.UnknownTopicOrPartition
+	})
 }
 
 // retriableMetadata says whether asking again may help. What isn't one of Kafka's

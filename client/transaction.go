@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,12 +30,15 @@ const (
 	uninitialized
 	ready
 	open
-	failed // must be aborted
-	fatal  // must be closed
+	failed     // must be aborted
+	committing // nobody has said whether it is committed: it must be committed again
+	aborting   // the same of an abort
+	fatal      // must be closed
 )
 
 var stateNames = [...]string{"the producer has no transactional.id", "InitTransactions was not called", "no transaction is open",
-	"a transaction is open", "the transaction must be aborted", "the producer can't go on"}
+	"a transaction is open", "the transaction must be aborted", "whether the transaction is committed isn't known: CommitTransaction has to come again",
+	"whether the transaction is aborted isn't known: AbortTransaction has to come again", "the producer can't go on"}
 
 func (t *transaction) init(transactional bool) {
 	if transactional {
@@ -42,10 +46,11 @@ func (t *transaction) init(transactional bool) {
 	}
 }
 
-func (t *transaction) isOpen() bool {
+// is says whether the state is one of these.
+func (t *transaction) is(states ...transactionState) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.state == open || t.state == failed
+	return slices.Contains(states, t.state)
 }
 
 // sendable says why a record can't be sent now, if it can't.
@@ -66,10 +71,8 @@ func (t *transaction) sendable() error {
 func (t *transaction) enter(call string, states ...transactionState) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range states {
-		if t.state == s {
-			return nil
-		}
+	if slices.Contains(states, t.state) {
+		return nil
 	}
 	return t.whyNotLocked(call)
 }
@@ -88,7 +91,7 @@ func (t *transaction) begin() {
 	t.state, t.err, t.tried, t.wrote, t.moved = open, nil, false, false, false
 }
 
-// become is the end of a transaction or of an initialization.
+// become is the end of a transaction or of an initialization, or that an end isn't known.
 func (t *transaction) become(state transactionState) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,12 +119,40 @@ func (t *transaction) delivered() {
 }
 
 // sendFailed notes that a record of the open transaction will be missing: it can't be
-// committed any more.
-func (t *transaction) sendFailed(err error) {
+// committed any more. It returns the error in the form that says what to do.
+func (t *transaction) sendFailed(err error) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.state == open {
-		t.failLocked(err)
+	_, known := errors.AsType[*transactionError](err)
+	switch {
+	case known || t.state == notTransactional:
+		return err
+	case errors.Is(err, ErrClosed):
+		return &transactionError{fatal: true, err: err} // Close sees to the transaction
+	case t.state == open:
+		return t.failLocked(err)
+	case t.state == failed || t.state == fatal:
+		return &transactionError{fatal: t.state == fatal, err: err}
+	}
+	return err
+}
+
+// broken is why the producer can't go on, nil if it can.
+func (t *transaction) broken() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.state == fatal {
+		return t.err
+	}
+	return nil
+}
+
+// close refuses all that comes later.
+func (t *transaction) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.state != notTransactional {
+		t.state, t.err = fatal, &transactionError{fatal: true, err: ErrClosed}
 	}
 }
 

@@ -126,20 +126,7 @@ func (p *Producer) askCoordinator(ctx context.Context, kind coordinatorKind, nam
 // untilCoordinated calls again while a coordinator moves or is still busy with the
 // transaction before.
 func untilCoordinated(ctx context.Context, call func() error) error {
-	for {
-		err := call()
-		switch {
-		case err == nil || ctx.Err() != nil:
-			return err
-		case !coordinatorAgain(err):
-			return told(err)
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			return err
-		}
-	}
+	return told(persist(ctx, 20*time.Millisecond, coordinatorAgain, call))
 }
 
 func coordinatorAgain(err error) bool {

@@ -68,7 +68,7 @@ var translators = map[string]translator{
 	"partitioner.adaptive.partitioning.enable": {kinds: producer, option: checked(boolean)},
 	"partitioner.rack.aware":                   {kinds: producer, option: when(kgo.RackAwarePartitioning)},
 	maxBlock:                                   {kinds: producer, option: checked(long(0))}, // MaxBlock reads it
-	"transactional.id":                         {kinds: producer, option: text(kgo.TransactionalID)},
+	"transactional.id":                         {kinds: producer, option: transactionalID},
 	"transaction.timeout.ms":                   {kinds: producer, option: milliseconds(kgo.TransactionTimeout)},
 	"transaction.two.phase.commit.enable":      {kinds: producer, option: one("false", "transactions of two phases are not supported")},
 	"retries":                                  {kinds: producer | admin, option: checked(whole(0, math.MaxInt32))},
@@ -148,6 +148,13 @@ func groupID(v string) ([]kgo.Opt, error) {
 	return []kgo.Opt{kgo.ConsumerGroup(v)}, nil
 }
 
+func transactionalID(v string) ([]kgo.Opt, error) {
+	if v == "" {
+		return nil, errors.New("String must be non-empty")
+	}
+	return []kgo.Opt{kgo.TransactionalID(v)}, nil
+}
+
 func assignors(v string) ([]kgo.Opt, error) {
 	known := map[string]func() kgo.GroupBalancer{"Range": kgo.RangeBalancer, "RoundRobin": kgo.RoundRobinBalancer,
 		"Sticky": kgo.StickyBalancer, "CooperativeSticky": kgo.CooperativeStickyBalancer}
@@ -185,8 +192,7 @@ func isolation(v string) ([]kgo.Opt, error) {
 	return nil, errors.New("String must be one of: read_committed, read_uncommitted")
 }
 
-// offsetReset is auto.offset.reset. The time of "by_duration" counts from the opening
-// of the client.
+// offsetReset is auto.offset.reset without by_duration, which Consumer finds itself.
 func offsetReset(v string) ([]kgo.Opt, error) {
 	reset := kgo.NewOffset()
 	switch strings.ToLower(v) {

@@ -260,11 +260,10 @@ func readProcessWrite(t *testing.T, f face) {
 			f.must(err)
 			mine := errors.New("mine")
 			err = p.InTransaction(f.context(), func() error {
-				offsets := kafkaclient.Offsets{}
 				for r := range records.All() {
 					f.send(p, "out", "v"+string(r.Value))
-					offsets[kafkaclient.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = kafkaclient.At(r.Offset + 1)
 				}
+				offsets := records.NextOffsets()
 				if err := p.SendOffsetsToTransaction(f.context(), offsets, consumer.GroupMetadata()); err != nil || turn%2 == 1 {
 					return errors.Join(err, mine)
 				}
