@@ -94,6 +94,9 @@ func produceLines(set *options.Set, o IO) error {
 	if err != nil {
 		return err
 	}
+	if props["transactional.id"] != "" {
+		return &failure{"java.lang.IllegalStateException", "transactional.id is not for this tool: it begins no transactions, and would send nothing"}
+	}
 	block, err := kafkaclient.MaxBlock(props)
 	if err != nil {
 		return asConfigError(err)

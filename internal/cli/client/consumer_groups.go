@@ -256,6 +256,12 @@ func (t *groupsTool) run(action string) error {
 	if err != nil {
 		return err
 	}
+	var filter groupFilter
+	if action == "list" {
+		if filter, err = t.listFilter(); err != nil {
+			return err
+		}
+	}
 	var done func()
 	if t.ctx, t.cl, done, err = connectAdmin(t.set, t.o, time.Duration(milliseconds)*time.Millisecond); err != nil {
 		return err
@@ -263,7 +269,7 @@ func (t *groupsTool) run(action string) error {
 	defer done()
 	switch action {
 	case "list":
-		return t.list()
+		return t.list(filter)
 	case "describe":
 		return t.describe()
 	case "delete":

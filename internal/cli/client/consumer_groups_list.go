@@ -69,20 +69,22 @@ func groupIDs(ctx context.Context, cl *kgo.Client, filter groupFilter) ([]string
 	return ids, err
 }
 
-// list prints groups, with their types and states if asked for.
-func (t *groupsTool) list() error {
-	filter := groupFilter{types: consumerGroupTypes, protocols: consumerProtocols}
-	withType, withState := t.set.Has("type"), t.set.Has("state")
-	if withType || withState {
-		filter.types = nil
-		var err error
-		if filter.types, err = groupTypes(t.set.Get("type")); err != nil {
-			return err
-		}
-		if filter.states, err = groupStates(t.set.Get("state")); err != nil {
-			return err
-		}
+// listFilter is what --list asks for.
+func (t *groupsTool) listFilter() (filter groupFilter, err error) {
+	filter = groupFilter{types: consumerGroupTypes, protocols: consumerProtocols}
+	if !t.set.Has("type") && !t.set.Has("state") {
+		return filter, nil
 	}
+	if filter.types, err = groupTypes(t.set.Get("type")); err != nil {
+		return filter, err
+	}
+	filter.states, err = groupStates(t.set.Get("state"))
+	return filter, err
+}
+
+// list prints groups, with their types and states if asked for.
+func (t *groupsTool) list(filter groupFilter) error {
+	withType, withState := t.set.Has("type"), t.set.Has("state")
 	groups, err := listGroups(t.ctx, t.cl, filter)
 	if err != nil {
 		return &executionError{err}

@@ -144,7 +144,7 @@ func askDeleteRecords(ctx context.Context, cl *kgo.Client, order []kafka.TopicPa
 		ask.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: o, LeaderEpoch: -1})
 	}
 	answers, err := kadm.NewClient(cl).DeleteRecords(ctx, ask)
-	if err != nil && len(answers) == 0 {
+	if err != nil && len(answers) == 0 && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, err
 	}
 	var out []deletedRecords

@@ -20,6 +20,7 @@
 //	java_date.go       times as Java writes them
 //	topic_filter.go    expressions that choose topics
 //	uuid.go            ids as users type them
+//	wait_cluster.go    a cluster that is only starting
 //	wait_topic.go      a topic that the cluster may have to make first
 //
 // Topics and their records:

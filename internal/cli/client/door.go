@@ -30,8 +30,8 @@ type door struct {
 }
 
 // openDoor opens the door of brokers, or of controllers if those are named; file
-// holds properties of the client. The context ends after what default.api.timeout.ms
-// says; done releases all.
+// holds properties of the client. It waits until a node answers. The context ends after
+// what default.api.timeout.ms says; done releases all.
 func openDoor(o IO, servers, controllers, file string) (ctx context.Context, d *door, done func(), err error) {
 	d = &door{controllers: controllers != "", o: o}
 	if d.props, err = readProperties(file, nil); err != nil {
@@ -45,7 +45,12 @@ func openDoor(o IO, servers, controllers, file string) (ctx context.Context, d *
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(o.Context, atMost)
-	return ctx, d, func() { cancel(); d.close() }, nil
+	done = func() { cancel(); d.close() }
+	if err := waitForCluster(ctx, d.cl, o); err != nil {
+		done()
+		return nil, nil, nil, err
+	}
+	return ctx, d, done, nil
 }
 
 // openDoorOf opens the door that a command line names.

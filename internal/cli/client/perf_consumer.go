@@ -125,6 +125,7 @@ func (p *consumerPerf) run(set *options.Set, o IO) error {
 	}
 	props["bootstrap.servers"], props["max.partition.fetch.bytes"] = set.Get("bootstrap-server"), set.Get("fetch-size")
 	props["receive.buffer.bytes"] = set.Get("socket-buffer-size")
+	props["client.id"] = cmp.Or(props["client.id"], "perf-consumer-client")
 	props["group.id"] = cmp.Or(set.Get("group"), "perf-consumer-"+strconv.Itoa(rand.IntN(100_000)))
 	props["auto.offset.reset"] = "earliest"
 	if set.Has("from-latest") {

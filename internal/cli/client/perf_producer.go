@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	kafkaclient "barnabas/client"
+	"barnabas/internal/kafka"
 )
 
 // ProducerPerf is kafka-producer-perf-test.
@@ -48,10 +49,15 @@ func (p *producerPerf) run(o IO) error {
 	if err := waitForTopic(o.Context, cl, p.topic, block); err != nil {
 		return err
 	}
+	if p.transactional {
+		if err := initTransactions(o.Context, cl, block); err != nil {
+			return err
+		}
+	}
 	if p.warmup > 0 {
 		fmt.Fprintf(o.Stdout, "Warmup first %d records. Steady state results will print after the complete test summary.\n", p.warmup)
 	}
-	r := perfRun{producerPerf: p, o: o, cl: cl}
+	r := perfRun{producerPerf: p, o: o, cl: cl, block: block}
 	if err := r.send(); err != nil {
 		return err
 	}
@@ -91,6 +97,7 @@ type perfRun struct {
 	*producerPerf
 	o           IO
 	cl          *kgo.Client
+	block       time.Duration // max.block.ms
 	all         *latencyStats
 	steady      *latencyStats // nil: no warmup, or it lasts
 	transaction time.Time     // when the open transaction began; zero: none
@@ -153,9 +160,27 @@ func (r *perfRun) commit() error {
 		return nil
 	}
 	r.transaction = time.Time{}
-	ctx := context.WithoutCancel(r.o.Context)
-	if err := r.cl.Flush(ctx); err != nil {
+	if err := r.cl.Flush(context.WithoutCancel(r.o.Context)); err != nil {
 		return err
 	}
-	return r.cl.EndTransaction(ctx, kgo.TryCommit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.o.Context), r.block)
+	defer cancel()
+	return asExpired(ctx, r.cl.EndTransaction(ctx, kgo.TryCommit), r.block, "EndTxn(true)")
+}
+
+// initTransactions has the coordinator know the producer: a cluster that can't is seen
+// before the first record.
+func initTransactions(ctx context.Context, cl *kgo.Client, atMost time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, atMost)
+	defer cancel()
+	_, _, err := cl.ProducerID(limited)
+	return asExpired(limited, err, atMost, "InitProducerId")
+}
+
+// asExpired gives the end of max.block.ms the text that Kafka's producer has for it.
+func asExpired(ctx context.Context, err error, atMost time.Duration, what string) error {
+	if err == nil || ctx.Err() != context.DeadlineExceeded {
+		return err
+	}
+	return &failure{kafka.ErrRequestTimedOut.Exception(), fmt.Sprintf("Timeout expired after %dms while awaiting %s", atMost.Milliseconds(), what)}
 }

@@ -151,8 +151,8 @@ func tellOfDeprecated(set *options.Set, o IO, format string, renamed ...string) 
 }
 
 // connectAdmin opens a client to the cluster of --bootstrap-server by the properties
-// of --command-config. The context ends after so long, 0 for what
-// default.api.timeout.ms says; done releases both.
+// of --command-config, and waits until a node answers. The context ends after so long, 0
+// for what default.api.timeout.ms says; done releases both.
 func connectAdmin(set *options.Set, o IO, atMost time.Duration) (ctx context.Context, cl *kgo.Client, done func(), err error) {
 	props, err := readProperties(set.Get("command-config"), nil)
 	if err != nil {
@@ -168,7 +168,12 @@ func connectAdmin(set *options.Set, o IO, atMost time.Duration) (ctx context.Con
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(o.Context, atMost)
-	return ctx, cl, func() { cancel(); cl.Close() }, nil
+	done = func() { cancel(); cl.Close() }
+	if err := waitForCluster(ctx, cl, o); err != nil {
+		done()
+		return nil, nil, nil, err
+	}
+	return ctx, cl, done, nil
 }
 
 // open opens a client; properties that have no effect are logged.

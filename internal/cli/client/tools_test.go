@@ -44,7 +44,7 @@ func TestComplaintsOfTools(t *testing.T) {
 		{Transactions, "--bootstrap-server a:1 abort --topic t --partition 0", "The transaction to abort must be identified either with --start-offset"},
 		{Transactions, "--bootstrap-server a:1 abort --topic t --partition 0 --producer-id 7", "Missing required argument --producer-epoch\n"},
 		{Transactions, "--bootstrap-server a:1 find-hanging", "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search\n"},
-		{Transactions, "--bootstrap-server a:1 find-hanging --partition 1", "The --partition argument requires --topic to be provided\n"},
+		{Transactions, "--bootstrap-server a:1 find-hanging --partition 1 --broker-id 1", "The --partition argument requires --topic to be provided\n"},
 		{MetadataQuorum, "--bootstrap-server a:1 describe --status --replication", "Only one of --status or --replication should be specified with describe sub-command\n"},
 		{MetadataQuorum, "--bootstrap-server a:1 remove-controller -i -4 -d AAAAAAAAAAAAAAAAAAAABQ", "Invalid negative --controller-id: -4\n"},
 		{Cluster, "cluster-id -b a:1 --config x -c y", "--config and --command-config cannot be specified together.\n"},

@@ -126,10 +126,10 @@ func checkTransactions(args *argparse.Args) error {
 		}
 	case "find-hanging":
 		switch {
-		case partition && !topic:
-			return plain("The --partition argument requires --topic to be provided")
 		case !topic && !broker:
 			return plain("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
+		case partition && !topic:
+			return plain("The --partition argument requires --topic to be provided")
 		}
 	}
 	return nil

@@ -21,6 +21,9 @@ type partitionProducer struct {
 // producersOf are the producers that partitions know, as their leaders say, or a broker
 // if one is named.
 func (t *transactionTool) producersOf(ctx context.Context, broker int64, list []topicPartition) ([]partitionProducer, error) {
+	if len(list) == 0 {
+		return nil, nil
+	}
 	req := kmsg.NewPtrDescribeProducersRequest()
 	for _, tp := range list {
 		at := slices.IndexFunc(req.Topics, func(x kmsg.DescribeProducersRequestTopic) bool { return x.Topic == tp.Topic })
@@ -69,7 +72,7 @@ func (t *transactionTool) describeProducers(ctx context.Context) error {
 	tp := t.partition()
 	all, err := t.producersOf(ctx, t.number("--broker-id", -1), []topicPartition{tp})
 	if err != nil {
-		return plain("Failed to describe producers for partition %s-%d: %v. Enable debug logging for additional detail.", tp.Topic, tp.Partition, err)
+		return plain("Failed to describe producers for partition %s-%d: %v. Enable debug logging for additional detail.", tp.Topic, tp.Partition, named(err))
 	}
 	rows := [][]string{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}}
 	for _, p := range all {
@@ -93,7 +96,7 @@ func (t *transactionTool) abort(ctx context.Context) error {
 	if start := t.number("--start-offset", -1); m.ProducerID < 0 {
 		all, err := t.producersOf(ctx, -1, []topicPartition{tp})
 		if err != nil {
-			return plain("Failed to find the transaction that starts at offset %d on partition %s-%d: %v. Enable debug logging for additional detail.", start, tp.Topic, tp.Partition, err)
+			return plain("Failed to find the transaction that starts at offset %d on partition %s-%d: %v. Enable debug logging for additional detail.", start, tp.Topic, tp.Partition, named(err))
 		}
 		at := slices.IndexFunc(all, func(p partitionProducer) bool {
 			return p.CurrentTxnStartOffset >= 0 && p.CurrentTxnStartOffset == start
@@ -114,7 +117,7 @@ func (t *transactionTool) abort(ctx context.Context) error {
 		})
 	}
 	if err != nil {
-		return plain("Failed to abort the transaction of producer %d on partition %s-%d: %v. Enable debug logging for additional detail.", m.ProducerID, tp.Topic, tp.Partition, err)
+		return plain("Failed to abort the transaction of producer %d on partition %s-%d: %v. Enable debug logging for additional detail.", m.ProducerID, tp.Topic, tp.Partition, named(err))
 	}
 	return nil
 }
@@ -129,7 +132,7 @@ func (t *transactionTool) findHanging(ctx context.Context) error {
 	}
 	all, err := t.producersOf(ctx, t.number("--broker-id", -1), list)
 	if err != nil {
-		return plain("Failed to describe producers for %d partitions: %v. Enable debug logging for additional detail.", len(list), err)
+		return plain("Failed to describe producers for %d partitions: %v. Enable debug logging for additional detail.", len(list), named(err))
 	}
 	old := slices.DeleteFunc(all, func(p partitionProducer) bool {
 		return p.CurrentTxnStartOffset < 0 || t.age(p) <= most
@@ -138,6 +141,7 @@ func (t *transactionTool) findHanging(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	hanging = asFound(hanging, list)
 	rows := [][]string{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}}
 	for _, p := range hanging {
 		rows = append(rows, []string{
@@ -147,6 +151,35 @@ func (t *transactionTool) findHanging(ctx context.Context) error {
 	}
 	printTable(t.io, rows)
 	return nil
+}
+
+// searchedAtOnce is how many partitions Apache's tool describes at a time.
+const searchedAtOnce = 500
+
+// asFound puts hanging transactions into the order of Apache's tool: by producer, and of
+// each by partition, both as they lie in its maps.
+func asFound(hanging []partitionProducer, searched []topicPartition) []partitionProducer {
+	rank := map[topicPartition]int{}
+	for part := range slices.Chunk(searched, searchedAtOnce) {
+		hash := func(p topicPartition) int32 { return partitionHash(kafka.TopicPartition(p)) }
+		for _, p := range asInHashMap(part, hash, powerOfTwo(len(part))) {
+			rank[p] = len(rank)
+		}
+	}
+	slices.SortStableFunc(hanging, func(a, b partitionProducer) int { return rank[a.topicPartition] - rank[b.topicPartition] })
+	var ids []int64
+	of := map[int64][]partitionProducer{}
+	for _, p := range hanging {
+		if of[p.ProducerID] == nil {
+			ids = append(ids, p.ProducerID)
+		}
+		of[p.ProducerID] = append(of[p.ProducerID], p)
+	}
+	var out []partitionProducer
+	for _, id := range asInHashMap(ids, func(id int64) int32 { return int32(id ^ id>>32) }, smallestTable) {
+		out = append(out, of[id]...)
+	}
+	return out
 }
 
 func (t *transactionTool) age(p partitionProducer) time.Duration {
@@ -170,7 +203,7 @@ func (t *transactionTool) scope(ctx context.Context) ([]topicPartition, error) {
 	var list []topicPartition
 	for _, d := range details.Sorted() {
 		if d.Err != nil {
-			return nil, plain("Failed to describe topic %s: %v. Enable debug logging for additional detail.", d.Topic, d.Err)
+			return nil, plain("Failed to describe topic %s: %v. Enable debug logging for additional detail.", d.Topic, named(d.Err))
 		}
 		for _, p := range d.Partitions.Sorted() {
 			if broker < 0 || slices.Contains(p.Replicas, int32(broker)) {

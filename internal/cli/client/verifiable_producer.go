@@ -154,12 +154,14 @@ func verifiableProducer(args *argparse.Args, o IO) error {
 	if err != nil {
 		return asConfigError(err)
 	}
-	cl, err := open(kafkaclient.ForProducer, props, o)
+	// The engine's own timeout counts from a record's timestamp, and --message-create-time
+	// may lie long ago.
+	cl, err := open(kafkaclient.ForProducer, props, o, kgo.RecordDeliveryTimeout(0))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	p := verifiable{log: &eventLog{out: o.Stdout}, cl: cl, args: args, block: block}
+	p := verifiable{log: &eventLog{out: o.Stdout}, cl: cl, args: args, block: block, delivery: kafkaclient.DeliveryTimeout(props)}
 	p.topic, _ = args.Value("--topic")
 	p.log.bare("startup_complete")
 	begin := time.Now()
@@ -180,6 +182,7 @@ type verifiable struct {
 	args        *argparse.Args
 	topic       string
 	block       time.Duration // how long the topic is waited for
+	delivery    time.Duration // how long a record may be on its way
 	sent, acked int64         // acked is guarded by log.mu
 }
 
@@ -198,7 +201,11 @@ func (p *verifiable) send(ctx context.Context, begin time.Time) {
 			}
 			known = true
 		}
-		p.cl.Produce(context.WithoutCancel(ctx), r, p.answered)
+		until, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.delivery)
+		p.cl.Produce(until, r, func(r *kgo.Record, err error) {
+			cancel()
+			p.answered(r, err)
+		})
 		pace.wait(ctx.Done(), number+1)
 	}
 }
