@@ -40,8 +40,13 @@ func (n *Node) LogFile() string { return filepath.Join(n.Dir, "server.log") }
 // PID is the process id of the running server.
 func (n *Node) PID() int { return n.proc.PID() }
 
-// Ended is closed when the running server's process has ended.
-func (n *Node) Ended() <-chan struct{} { return n.proc.Ended() }
+// Ended is closed when the running server's process has ended. It is nil while none runs.
+func (n *Node) Ended() <-chan struct{} {
+	if n.proc == nil {
+		return nil
+	}
+	return n.proc.Ended()
+}
 
 // Format formats the folder of a node that PrepareNode made.
 func (n *Node) Format() error { return n.flavor.format(n, ClusterID) }

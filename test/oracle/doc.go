@@ -21,12 +21,14 @@
 //	oracle_test.go      starts both servers, runs all sequences, compares
 //	sequences_test.go   the list of sequences
 //	seq_*_test.go       the sequences, by subject
+//	migration_test.go   what each group.consumer.migration.policy allows
 //	txn_levels_test.go  transactional ids with few epochs left, and lower levels of transaction.version
 //
 // Folders are compared, and handed from one server to the other and back:
 //
 //	golden_test.go      folders that Apache wrote; older releases: releases_test.go
 //	swap_test.go        a folder of ours, after a stop and a kill; deletion_test.go: with deletions
+//	exchange_test.go    members and producers go on while the servers exchange folders
 //	bytes_test.go       the same operations, the same files to the byte
 //	compaction_*test.go what both make of one folder, of half-done swaps, of committed offsets
 //	dirs_test.go        where the metadata log says that partitions lie
@@ -36,6 +38,7 @@
 // Apache's (testdata/samples; treatment.txt there lists what can't be equal).
 //
 //	tools_test.go           both tools, one Apache Kafka
+//	hanging_test.go         both kafka-transactions, and transactions that hang in our node
 //	samples.go              reading samples, and naming what varies in them
 //	samples_test.go         scenes: nodes on which samples are played
 //	samples_*_test.go       what single scenes need

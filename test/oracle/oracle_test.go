@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -48,9 +49,10 @@ func startApache(t *testing.T) *kit.Node {
 	return startNode(t, apache)
 }
 
-func startNode(t *testing.T, s kit.Server) *kit.Node {
+// startNode starts a server with further properties.
+func startNode(t *testing.T, s kit.Server, properties ...string) *kit.Node {
 	t.Helper()
-	n, err := kit.NewNode(s, filepath.Join(t.TempDir(), "node"), serverProperties...)
+	n, err := kit.NewNode(s, filepath.Join(t.TempDir(), "node"), append(slices.Clone(serverProperties), properties...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

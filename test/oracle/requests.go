@@ -14,8 +14,9 @@ type topic struct {
 	id   [16]byte
 }
 
-// topic creates a topic of the session, waits until its partitions have leaders,
-// and gives its name and id. Configs are keys and values in turn.
+// topic creates a topic of the session, waits until its partitions have leaders and the
+// coordinators of the session's groups know it, and gives its name and id. Configs are
+// keys and values in turn.
 func (c *Conn) topic(suffix string, partitions int32, configs ...string) topic {
 	r := createTopics(7, newTopic(c.s.Topic(suffix), partitions, 1, configs...))
 	resp := c.Ask(r).(*kmsg.CreateTopicsResponse)
@@ -24,8 +25,48 @@ func (c *Conn) topic(suffix string, partitions int32, configs ...string) topic {
 	}
 	c.awaitLeader(resp.Topics[0].Topic, partitions)
 	t := topic{resp.Topics[0].Topic, resp.Topics[0].TopicID}
+	for _, g := range c.s.groups {
+		c.awaitAssigned(sibling(g), t)
+	}
 	c.s.out.uuid(reflect.ValueOf(t.id)) // its number tells the order of creation
 	return t
+}
+
+// awaitAssigned waits until the partitions of a topic are given to a member of a group that
+// is there for this alone. Apache's coordinators hear of a topic after clients do, each
+// partition of __consumer_offsets for itself.
+func (c *Conn) awaitAssigned(group string, t topic) {
+	r := At(1, kmsg.NewPtrConsumerGroupHeartbeatRequest())
+	r.Group, r.MemberID = group, "looks"
+	r.RebalanceTimeoutMillis, r.SubscribedTopicNames = 60_000, []string{t.name}
+	r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+		resp := c.Ask(r).(*kmsg.ConsumerGroupHeartbeatResponse)
+		if resp.ErrorCode == 0 && resp.Assignment != nil && len(resp.Assignment.Topics) > 0 {
+			break
+		}
+		if time.Now().After(deadline) {
+			check(fmt.Errorf("a member does not get %s: error %d", t.name, resp.ErrorCode))
+		}
+	}
+	r.MemberEpoch = -1
+	c.Ask(r)
+	d := At(2, kmsg.NewPtrDeleteGroupsRequest())
+	d.Groups = []string{group}
+	c.Ask(d)
+}
+
+// sibling is another group in the same partition of __consumer_offsets: the hash of its
+// name is the same.
+func sibling(group string) string {
+	b := []byte(group)
+	one, two := &b[len(b)-2], &b[len(b)-1]
+	if *two >= 'A' {
+		*one, *two = *one+1, *two-31
+	} else {
+		*one, *two = *one-1, *two+31
+	}
+	return string(b)
 }
 
 func createTopics(version int16, topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {

@@ -64,6 +64,7 @@ var scenes = []scene{
 		prepare: map[string]func(*testing.T, stage){"configs.txt 13": writes("add.properties", "retention.bytes=1000000\nsegment.bytes=2000000\n")},
 	},
 	groupsScene,
+	transactionsScene,
 	storageScene,
 }
 

@@ -42,6 +42,7 @@ var consumerGroupLives = slices.Concat(
 		{"consumergroups/taken-by-classic", cgTakenByClassic},
 		{"consumergroups/upgrade", cgUpgrade},
 		{"consumergroups/upgrade-while-preparing", cgUpgradeWhilePreparing},
+		{"consumergroups/upgrade-shared", cgUpgradeShared},
 		{"consumergroups/upgrade-refused", cgUpgradeRefused},
 		{"consumergroups/upgrade-user-data", cgUpgradeUserData},
 		{"consumergroups/downgrade", cgDowngrade},
@@ -49,6 +50,7 @@ var consumerGroupLives = slices.Concat(
 		{"consumergroups/mixed", cgMixed},
 		{"consumergroups/mixed-static", cgMixedStatic},
 		{"consumergroups/static-replaced-by-classic", cgStaticReplacedByClassic},
+		{"consumergroups/static-replaced-while-others-wait", cgStaticReplacedWhileOthersWait},
 		{"consumergroups/static-replaces-classic", cgStaticReplacesClassic},
 	},
 )
@@ -638,16 +640,42 @@ func cgUpgradeWhilePreparing(s *Session) {
 	second := joinClassic(g, "", nil, t)
 	second.MemberID = c.Ask(second).(*kmsg.JoinGroupResponse).MemberID
 	end := d.Begin(second)
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if c.Ask(heartbeatAs(4, g, j.MemberID, j.Generation)).(*kmsg.HeartbeatResponse).ErrorCode == 27 {
-			break
-		}
-	}
+	c.awaitRebalance(g, j)
 	c.Send(beat(1, g, "n", 0, topicsOf(t)))
 	end()
 	c.Send(heartbeatAs(4, g, j.MemberID, j.Generation))
 	c.Send(syncAs(5, g, j))
 	c.Send(describeConsumers(1, g))
+}
+
+// awaitRebalance waits until a member of a classic group is told to join again.
+func (c *Conn) awaitRebalance(g string, j *kmsg.JoinGroupResponse) {
+	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if c.Ask(heartbeatAs(4, g, j.MemberID, j.Generation)).(*kmsg.HeartbeatResponse).ErrorCode == 27 {
+			return
+		}
+	}
+}
+
+// cgUpgradeShared: two members of a classic group have the same partitions, as an assignor
+// of their own may give them.
+func cgUpgradeShared(s *Session) {
+	g := s.Topic("g")
+	c, d := s.coordinator("a", g), s.Conn("b")
+	t := c.topic("t", 2)
+	all := classicAssignment(nil, t, 0, 1)
+	j := c.classicGroup(g, t, all)
+	second := joinClassic(g, "", nil, t)
+	second.MemberID = c.Ask(second).(*kmsg.JoinGroupResponse).MemberID
+	end := d.Begin(second)
+	c.awaitRebalance(g, j)
+	j = c.Ask(joinClassic(g, j.MemberID, nil, t)).(*kmsg.JoinGroupResponse)
+	other := end().(*kmsg.JoinGroupResponse)
+	c.Ask(syncAs(5, g, j, all, all))
+	d.Ask(syncAs(5, g, other))
+	c.Send(beat(1, g, "n", 0, topicsOf(t)))
+	c.Send(describeConsumers(1, g))
+	c.Send(heartbeatAs(4, g, j.MemberID, j.Generation))
 }
 
 func cgUpgradeRefused(s *Session) {
@@ -761,6 +789,22 @@ func cgStaticReplacedByClassic(s *Session) {
 	d := c.Ask(describeGroup(6, g)).(*kmsg.DescribeGroupsResponse).Groups[0]
 	s.Note("state %s, %d members, error %d", d.State, len(d.Members), d.ErrorCode)
 	c.Say("the old one").Send(beat(1, g, "n", 2, instanceOf("i")))
+}
+
+// cgStaticReplacedWhileOthersWait: the last member of the new protocol still has what
+// another is to get when a classic one takes its place.
+func cgStaticReplacedWhileOthersWait(s *Session) {
+	g := s.Topic("g")
+	c := s.coordinator("a", g)
+	t := c.topic("t", 4)
+	c.Send(beat(1, g, "n", 0, topicsOf(t), instanceOf("i")))
+	k := c.Send(joinClassic(g, "classic", nil, t)).(*kmsg.JoinGroupResponse)
+	c.Say("nothing is free").Send(syncAs(5, g, k))
+	r := joinClassic(g, "", nil, t)
+	r.InstanceID = kmsg.StringPtr("i")
+	j := c.Ask(r).(*kmsg.JoinGroupResponse)
+	s.Note("the last one of the new protocol is replaced: error %d, generation %d", j.ErrorCode, j.Generation)
+	c.Say("there is something to get").Send(heartbeatAs(4, g, "classic", k.Generation))
 }
 
 func cgStaticReplacesClassic(s *Session) {

@@ -45,6 +45,7 @@ func (s *Session) coordinator(label, group string) *Conn {
 			continue
 		}
 		if r, ok := c.Ask(d).(*kmsg.DescribeGroupsResponse); ok && r.Groups[0].ErrorCode == 0 {
+			s.groups = append(s.groups, group)
 			return c
 		}
 	}

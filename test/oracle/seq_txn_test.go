@@ -25,6 +25,7 @@ var transactionSequences = slices.Concat(
 		{"txn/continue-new", txnContinueNew},
 		{"txn/fence", txnFence},
 		{"txn/fence-by-itself", txnFenceByItself},
+		{"txn/late-init", txnLateInit},
 		{"txn/fence-v1", txnFenceV1},
 		{"txn/next", txnNext},
 		{"txn/abort-nothing", txnAbortNothing},
@@ -188,6 +189,18 @@ func txnFenceByItself(s *Session) {
 	p.Say("goes on").Send(initTransactional(5, p.id, p.pid, p.epoch, 60_000))
 	p.describe()
 	p.logged()
+}
+
+// txnLateInit has a request of the producer arrive again when it has gone on and has a
+// transaction open.
+func txnLateInit(s *Session) {
+	p := s.transactional("a", "t")
+	t := p.topic("t", 1)
+	p.begin(5)
+	r := initTransactional(5, p.id, p.pid, p.epoch, 60_000)
+	p.epoch = p.Say("goes on").Send(r).(*kmsg.InitProducerIDResponse).ProducerEpoch
+	p.add(5, t.name, 0)
+	p.Say("again, late").Send(r)
 }
 
 func txnFenceV1(s *Session) {

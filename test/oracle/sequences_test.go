@@ -19,6 +19,7 @@ func sequences() []sequence {
 		groupSequences,
 		offsetSequences,
 		consumerGroupSequences,
+		upgradeSequences,
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,
@@ -29,5 +30,9 @@ func sequences() []sequence {
 		// They make both create topics of their own.
 		coordinatorSequences,
 		transactionSequences,
+		transactionalProduceSequences,
+		transactionalOffsetSequences,
+		transactionWalks(),
+		oversizedSequences,
 	)
 }

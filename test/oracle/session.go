@@ -23,6 +23,7 @@ type Session struct {
 	controller string // of the controller listener
 	Name       string // of the sequence; topics made by Topic carry it
 	out        *Transcript
+	groups     []string // whose coordinator was asked for
 	conns      []*Conn
 }
 

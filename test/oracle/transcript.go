@@ -103,6 +103,7 @@ var unorderedFields = map[string]bool{
 	"AssignmentTopicPartition.Partitions":                       true, // of ConsumerGroupDescribe
 	"ConsumerGroupDescribeResponseGroupMember.SubscribedTopics": true,
 	"ConsumerGroupHeartbeatResponseAssignmentTopic.Partitions":  true,
+	"ListTransactionsResponse.UnknownStateFilters":              true,
 }
 
 func (t *Transcript) walk(path string, v reflect.Value) {

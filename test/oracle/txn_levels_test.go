@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ type bothNodes struct {
 	apache, ours *kit.Node
 }
 
-func startBoth(t *testing.T) *bothNodes {
+func startBoth(t *testing.T, properties ...string) *bothNodes {
 	binary := &kit.Barnabas{Binary: *prebuilt}
 	if *prebuilt == "" {
 		var err error
@@ -24,7 +25,7 @@ func startBoth(t *testing.T) *bothNodes {
 			t.Fatal(err)
 		}
 	}
-	return &bothNodes{t, startApache(t), startNode(t, binary)}
+	return &bothNodes{t, startNode(t, installApache(t), properties...), startNode(t, binary, properties...)}
 }
 
 // same compares what both answer to a sequence, once: it may change what it asks for.
@@ -64,10 +65,12 @@ func usedUp(topic string) map[string]kmsg.TxnMetadataValue {
 	const empty, ongoing = kmsg.TransactionStateEmpty, kmsg.TransactionStateOngoing
 	old := value(700_007, 5, ongoing, 0)
 	old.Version = 0
+	late := value(700_008, 32766, ongoing, 2)
+	late.TimeoutMillis = 1
 	return map[string]kmsg.TxnMetadataValue{
 		"begins": value(700_000, 32765, empty, 0), "continues": value(700_001, 32766, empty, 2), "ends": value(700_002, 32766, ongoing, 2),
 		"aborts": value(700_003, 32766, empty, 2), "ends-v1": value(700_004, 32766, ongoing, 0), "fenced": value(700_005, 32765, ongoing, 2),
-		"begins-last": value(700_006, 32766, empty, 2), "old": old,
+		"begins-last": value(700_006, 32766, empty, 2), "old": old, "late": late,
 	}
 }
 
@@ -144,6 +147,19 @@ func TestTransactionalIDsWhoseEpochsAreUsedUp(t *testing.T) {
 		p.begin(5)
 		p.logged()
 	})
+	b.same("txn-levels/late", func(s *Session) {
+		p := &txnClient{Conn: s.Conn("a"), id: "late", pid: 700_008, epoch: 32766}
+		p.awaitEnd(false)
+		before := *p
+		for _, commit := range []bool{false, true} {
+			p.Send(endTransaction(5, p.id, before.pid, before.epoch, commit))
+		}
+		p.Say("the epoch above the last").Send(endTransaction(5, p.id, before.pid, before.epoch+1, false))
+		p.describe()
+		p.Say("goes on").Send(initTransactional(5, p.id, before.pid, before.epoch, 60_000))
+		p.begin(5)
+		p.logged()
+	})
 	b.same("txn-levels/old", func(s *Session) {
 		p := as(s, "old")
 		p.end(4, false)
@@ -175,5 +191,14 @@ func TestTransactionsAtLowerLevels(t *testing.T) {
 		b.same(at+"/end", func(s *Session) { txnEnd(s, 4) })
 		b.same(at+"/next", txnNext)
 		b.same(at+"/abort-nothing", txnAbortNothing)
+		for _, v := range []int16{11, 12} {
+			version := "-v" + fmt.Sprint(v)
+			b.same(at+"/produce"+version, func(s *Session) { txnProduceLife(s, v) })
+			b.same(at+"/produce-not-added"+version, func(s *Session) { txnProduceNotAdded(s, v) })
+			b.same(at+"/produce-late"+version, func(s *Session) { txnProduceLate(s, v) })
+			b.same(at+"/produce-fenced"+version, func(s *Session) { txnProduceFenced(s, v) })
+			b.same(at+"/offsets"+version, func(s *Session) { txnOffsetsLife(s, v-7) })
+			b.same(at+"/offsets-late"+version, func(s *Session) { txnOffsetsLate(s, v-7) })
+		}
 	}
 }
