@@ -24,6 +24,17 @@
 //
 //	go test . -run TestGroupScenarios -server apache -v
 //
+// # Transactions
+//
+// TestTransactionScenarios plays with the same programs: a member reads a topic and writes
+// to another, in the transaction that commits its offsets. Some are aborted, take too long,
+// or belong to a member that was replaced or is not in its group any more; of each record
+// exactly one output is to be seen.
+//
+// No scenario has the only broker restart under an open transaction, since not all
+// libraries live through that, with Apache Kafka neither: kafka-python 3.0.13 waits for ever
+// in send_offsets_to_transaction if it is called while the broker is away.
+//
 // # This project's own client
 //
 // TestClientFace plays scenarios of package client on Apache Kafka, which tells whether
@@ -32,5 +43,5 @@
 // # franz-go
 //
 // TestFranzGoOwnTests runs the tests of that client's package kgo against the node; all
-// that need no transaction, no share group, no KIP-848 and no SASL have to pass.
+// that need no share group and no SASL have to pass.
 package compat

@@ -20,7 +20,8 @@ const conditionLimit = 30 * time.Second
 
 // ask is a command to a member; member/protocol.go says what the fields mean.
 type ask struct {
-	Do        string `json:"do"`
+	Do string `json:"do"`
+
 	Bootstrap string `json:"bootstrap"`
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -32,6 +33,13 @@ type ask struct {
 	Async     bool   `json:"async"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+	Pattern   string `json:"pattern"`
+	Isolation string `json:"isolation"`
+
+	Transactional string   `json:"transactional"`
+	TransactionMs int      `json:"transaction_ms"`
+	Values        []string `json:"values"`
+	Commit        bool     `json:"commit"`
 }
 
 // told is an event of a member.
@@ -43,6 +51,8 @@ type told struct {
 	Offset     int64           `json:"offset"`
 	Value      string          `json:"value"`
 	Offsets    map[int32]int64 `json:"offsets"`
+	Committed  bool            `json:"committed"`
+	Fatal      bool            `json:"fatal"`
 	Text       string          `json:"text"`
 }
 
@@ -282,6 +292,17 @@ func (m *member) readSince(from int) []record {
 			m.t.Fatalf("%s: partition %d offset %d has value %q", m.name, e.Partition, e.Offset, e.Value)
 		}
 		out = append(out, record{e.Partition, e.Offset})
+	}
+	return out
+}
+
+// values are those of all records that were read, by partition.
+func (m *member) values() map[int32][]string {
+	out := map[int32][]string{}
+	for _, e := range m.all() {
+		if e.Event == "record" {
+			out[e.Partition] = append(out[e.Partition], e.Value)
+		}
 	}
 	return out
 }

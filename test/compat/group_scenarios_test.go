@@ -13,6 +13,7 @@ var groupScenarios = []groupScenario{
 	{"two share, one leaves", nil, shareAndLeave},
 	{"one crashes", nil, crash},
 	{"static member restarts", []string{needStatic}, staticRestart},
+	{"pattern", []string{needPattern}, pattern},
 	{"cooperative", []string{needCooperative}, cooperative},
 	{"pause", []string{needPause}, pauseAndResume},
 	{"seek", []string{needSeek}, seek},
@@ -124,7 +125,8 @@ func (s *groupStage) leaderRejoined(since int32) bool {
 }
 
 // staticRestart: a static member that is gone for less than its session comes back
-// to its partitions, and the other notices nothing.
+// to its partitions, and the other notices nothing. In the consumer protocol it has to say
+// that it goes: until its session ends, the place of one that crashed is not free.
 func staticRestart(s *groupStage) {
 	s.produce(10)
 	a, b := s.member("a"), s.member("b")
@@ -138,8 +140,13 @@ func staticRestart(s *groupStage) {
 	ownedA, _ := a.owns()
 	ownedB, _ := b.owns()
 	before := a.mark()
-	b.kill()
-	again := s.member("b again")
+	again := b
+	if s.client.modern {
+		b.does(ask{Do: "leave"}, "left")
+	} else {
+		b.kill()
+		again = s.member("b again")
+	}
 	s.joins(again, static("two"))
 	again.until("has its partitions back", func() bool { owned, _ := again.owns(); return slices.Equal(owned, ownedB) })
 	s.produce(10)
@@ -161,6 +168,30 @@ func staticRestart(s *groupStage) {
 	for _, m := range []*member{a, again} {
 		m.does(ask{Do: "leave"}, "left")
 	}
+}
+
+// pattern: a member that subscribes by a regular expression reads the topics that there
+// are, and one that comes later, and no others.
+func pattern(s *groupStage) {
+	first, late := s.topic, s.topic+"-late"
+	s.topic = first + "-lately"
+	s.createTopic(s.topic)
+	s.produce(1)
+	s.topic, s.produced = first, 0
+	s.produce(5)
+	a := s.member("a")
+	s.joins(a, func(a *ask) { a.Pattern = "^" + first + "(-late)?$" })
+	a.until("reads the first topic", func() bool { return len(a.readSince(0)) >= 20 })
+	a.does(ask{Do: "commit"}, "committed")
+	s.topic, s.produced = late, 0
+	s.createTopic(late)
+	s.produce(5)
+	a.until("reads the second topic", func() bool { return len(a.readSince(0)) >= 40 })
+	a.does(ask{Do: "leave"}, "left")
+	if n := len(a.readSince(0)); n != 40 {
+		s.Errorf("%d records of two topics with 20 each", n)
+	}
+	a.noErrors()
 }
 
 // cooperative: a second member gets its share without the first losing what it keeps.
@@ -207,8 +238,10 @@ func pauseAndResume(s *groupStage) {
 	paused := a.mark()
 	s.produce(10)
 	a.until("reads the others on", func() bool { return a.hasRead(paused, others, 6, 16) })
-	if at := a.firstRead(paused, 2); at >= 0 {
-		s.Errorf("offset %d of the paused partition was read", at)
+	for _, r := range a.readSince(paused) {
+		if r.partition == 2 && r.offset > 5 { // the fetch that was under way may have brought 5, and it may come late
+			s.Errorf("offset %d of the paused partition was read", r.offset)
+		}
 	}
 	a.does(ask{Do: "resume", Partition: 2}, "resumed")
 	a.until("reads the partition that goes on", func() bool { return a.hasRead(before, everyPartition, 5, 16) })

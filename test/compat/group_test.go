@@ -29,17 +29,8 @@ func groupValue(partition int32, offset int64) string { return fmt.Sprintf("%d:%
 // time on one node; at the end the node is restarted under all of them.
 func TestGroupScenarios(t *testing.T) {
 	apache, python := installClients(t)
-	// Members of the consumer protocol have the session and the interval of the group.
-	node := startServer(t, apache, "group.consumer.min.session.timeout.ms=1000", "group.consumer.session.timeout.ms=6000",
-		"group.consumer.min.heartbeat.interval.ms=100", "group.consumer.heartbeat.interval.ms=400")
-	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Address()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		// Not all libraries here bring codecs, and topics are young when they are written to.
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	wakeCoordinator(t, cl)
+	node := startServer(t, apache, fastGroups...)
+	cl := groupProducer(t, node)
 	clients := groupClients(t, apache, python)
 	t.Run("scenarios", func(t *testing.T) {
 		for _, c := range clients {
@@ -53,6 +44,26 @@ func TestGroupScenarios(t *testing.T) {
 		}
 	})
 	t.Run("resume after a restart of the broker", func(t *testing.T) { restartUnderGroups(t, node, cl, clients) })
+}
+
+// fastGroups are properties of a node: members of the consumer protocol have the session
+// and the interval of the group, and a pattern finds new topics after a while.
+var fastGroups = []string{"group.consumer.min.session.timeout.ms=1000", "group.consumer.session.timeout.ms=6000",
+	"group.consumer.min.heartbeat.interval.ms=100", "group.consumer.heartbeat.interval.ms=400",
+	"group.consumer.regex.refresh.interval.ms=10000"}
+
+// groupProducer is the test's own client, on a node whose groups are served.
+func groupProducer(t *testing.T, node *kit.Node) *kgo.Client {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Address()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		// Not all libraries here bring codecs, and topics are young when they are written to.
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	wakeCoordinator(t, cl)
+	return cl
 }
 
 // wakeCoordinator waits until the topic of offsets is there and served: some libraries
@@ -80,7 +91,7 @@ func playScenario(t *testing.T, s *groupStage, story groupScenario) {
 			t.Skipf("%s has no %s: %s", s.client.name, need, why)
 		}
 	}
-	s.createTopic()
+	s.createTopic(s.topic)
 	story.play(s)
 }
 
@@ -106,17 +117,17 @@ func (s *groupStage) context() context.Context {
 	return ctx
 }
 
-func (s *groupStage) createTopic() {
+func (s *groupStage) createTopic(name string) {
 	s.Helper()
 	admin := kadm.NewClient(s.cl)
-	if _, err := admin.CreateTopic(s.context(), groupPartitions, 1, nil, s.topic); err != nil {
+	if _, err := admin.CreateTopic(s.context(), groupPartitions, 1, nil, name); err != nil {
 		s.Fatal(err)
 	}
 	// A library whose leader does not see the topic yet assigns nothing, and some look
 	// again only after minutes.
 	waitFor(s.T, "the topic is seen", func() bool {
-		topics, err := admin.ListTopics(s.context(), s.topic)
-		return err == nil && len(topics[s.topic].Partitions) == groupPartitions
+		topics, err := admin.ListTopics(s.context(), name)
+		return err == nil && len(topics[name].Partitions) == groupPartitions
 	})
 }
 
@@ -142,7 +153,7 @@ func (s *groupStage) member(name string) *member { return s.client.idle.take(s.T
 // joins is the usual join; with may change it.
 func (s *groupStage) joins(m *member, with ...func(*ask)) {
 	s.Helper()
-	a := ask{Bootstrap: s.node.Address(), Group: s.group, Topic: s.topic, Assignor: "range", Reset: "earliest", SessionMs: 6000}
+	a := ask{Bootstrap: s.node.Address(), Group: s.group, Topic: s.topic, Assignor: "range", Reset: "earliest", Isolation: "read_uncommitted", SessionMs: 6000}
 	for _, w := range with {
 		w(&a)
 	}
@@ -242,10 +253,14 @@ func restartUnderGroups(t *testing.T, node *kit.Node, cl *kgo.Client, clients []
 	for _, c := range clients {
 		t.Cleanup(c.idle.end)
 		s := newGroupStage(t, node, cl, c, "restart")
-		s.createTopic()
+		s.createTopic(s.topic)
 		s.produce(10)
 		m := s.member(c.name)
-		s.joins(m, func(a *ask) { a.SessionMs = 30000 })
+		s.joins(m, func(a *ask) {
+			if !c.newcomer {
+				a.SessionMs = 30000
+			}
+		})
 		stages, members[s] = append(stages, s), m
 	}
 	for _, s := range stages {

@@ -15,7 +15,6 @@ import (
 // notServed are the tests of franz-go's package kgo that skip themselves or are left
 // out, with what they need. Everything else has to pass.
 var notServed = map[string]string{
-	"Test848RegexBrokerResolves":               "the consumer group protocol (KIP-848)",
 	"TestConsumeRegexShareSkipsInternal":       "share groups",
 	"TestShareGroup":                           "share groups",
 	"TestShareGroupAckOnClose":                 "share groups",
@@ -45,28 +44,33 @@ func TestFranzGoOwnTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "-test.v", "-test.timeout=10m")
-	cmd.Dir = strings.TrimSpace(string(dir))
-	cmd.Env = append(os.Environ(), "KGO_SEEDS="+node.Address(), "KGO_TEST_RF=1", "KGO_TEST_RECORDS=20000")
-	out, runErr := cmd.CombinedOutput()
-	passed := 0
-	for name, result := range results(out) {
-		_, listed := notServed[name]
-		switch {
-		case result == "PASS":
-			passed++
-		case result == "SKIP" && listed:
-		default:
-			t.Errorf("%s: %s", name, result)
+	run := func(args []string, env ...string) (passed int) {
+		cmd := exec.CommandContext(t.Context(), binary, append(args, "-test.v", "-test.timeout=10m")...)
+		cmd.Dir = strings.TrimSpace(string(dir))
+		cmd.Env = append(append(os.Environ(), "KGO_SEEDS="+node.Address(), "KGO_TEST_RF=1", "KGO_TEST_RECORDS=20000", "KGO_TEST_UNSAFE=1"), env...)
+		out, runErr := cmd.CombinedOutput()
+		for name, result := range results(out) {
+			_, listed := notServed[name]
+			switch {
+			case result == "PASS":
+				passed++
+			case result == "SKIP" && listed:
+			default:
+				t.Errorf("%s: %s", name, result)
+			}
 		}
+		if runErr != nil {
+			t.Errorf("%v\n%s", runErr, out[max(0, len(out)-20_000):])
+		}
+		return passed
 	}
-	if runErr != nil {
-		t.Errorf("%v\n%s", runErr, out[max(0, len(out)-20_000):])
-	}
-	if passed < 140 {
+	if passed := run(nil); passed < 152 {
 		t.Errorf("only %d tests have passed", passed)
 	}
-	t.Logf("%d tests passed", passed)
+	// Groups and transactions once more, while each connection is cut after a second.
+	if passed := run([]string{"-test.run=^(TestGroupETL|TestTxnEtl)$"}, "KGO_TEST_CHAOS=1"); passed != 2 {
+		t.Errorf("%d of 2 tests have passed with connections that are cut", passed)
+	}
 }
 
 var resultLine = regexp.MustCompile(`^--- (PASS|SKIP|FAIL): (\w+)`)

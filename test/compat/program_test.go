@@ -135,28 +135,30 @@ func sameLines(got, want string) error {
 }
 
 // pythonEnvironment makes a virtual environment with the newest clients, once
-// per user, and returns its interpreter.
+// per user and list of versions, and returns its interpreter.
 func pythonEnvironment() (string, error) {
-	return installed("python", func(dir string) error {
+	packages := []string{"confluent-kafka==2.16.2", "kafka-python==3.0.13"}
+	return installed(packages, func(dir string) error {
 		return commands(dir,
 			[]string{"python3", "-m", "venv", "."},
-			[]string{"bin/pip", "install", "-q", "--disable-pip-version-check", "confluent-kafka==2.16.1", "kafka-python==3.0.12"})
+			append([]string{"bin/pip", "install", "-q", "--disable-pip-version-check"}, packages...))
 	}, "bin/python")
 }
 
-// kafkajsFolder installs kafkajs, once per user, and returns the folder.
+// kafkajsFolder installs kafkajs, once per user and version, and returns the folder.
 func kafkajsFolder() (string, error) {
-	return installed("node", func(dir string) error {
-		return commands(dir, []string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", "kafkajs@2.2.4"})
+	packages := []string{"kafkajs@2.2.4"}
+	return installed(packages, func(dir string) error {
+		return commands(dir, append([]string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", "."}, packages...))
 	}, "node_modules")
 }
 
-func installed(name string, install func(dir string) error, result string) (string, error) {
+func installed(packages []string, install func(dir string) error, result string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "barnabas-test", "compat-"+name)
+	dir := filepath.Join(cache, "barnabas-test", "compat-"+strings.NewReplacer("==", "-", "@", "-").Replace(strings.Join(packages, "-")))
 	mark := filepath.Join(dir, "complete")
 	if _, err := os.Stat(mark); err == nil {
 		return filepath.Join(dir, result), nil
@@ -165,7 +167,7 @@ func installed(name string, install func(dir string) error, result string) (stri
 		return "", err
 	}
 	if err := install(dir); err != nil {
-		return "", fmt.Errorf("install %s clients: %w", name, err)
+		return "", fmt.Errorf("install %s: %w", packages, err)
 	}
 	return filepath.Join(dir, result), os.WriteFile(mark, nil, 0o644)
 }

@@ -4,10 +4,14 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.*;
 
 /** A member of a consumer group by Apache's Java client: commands in, events out, as JSON lines. */
 public class Member {
@@ -19,6 +23,9 @@ public class Member {
 
     private static boolean modern; // the group uses the consumer protocol
 
+    private static KafkaProducer<String, String> producer; // null without a transactional id
+    private static ConsumerGroupMetadata group; // as it was when the open transaction began, null without one
+
     public static void main(String[] args) throws Exception {
         modern = args.length > 0 && args[0].equals("consumer");
         Thread reader = new Thread(Member::read);
@@ -26,7 +33,7 @@ public class Member {
         reader.start();
         event("ready", Map.of());
         while (true) {
-            Optional<JsonNode> next = consumer == null ? commands.take() : commands.poll();
+            Optional<JsonNode> next = consumer == null || group != null ? commands.take() : commands.poll();
             if (next != null && next.isEmpty()) {
                 break;
             }
@@ -80,7 +87,7 @@ public class Member {
         }
     }
 
-    private static void obey(JsonNode c) {
+    private static void obey(JsonNode c) throws Exception {
         TopicPartition p = new TopicPartition(topic, c.path("partition").asInt());
         switch (c.get("do").asText()) {
             case "join" -> join(c);
@@ -90,6 +97,9 @@ public class Member {
             case "seek" -> { consumer.seek(p, c.get("offset").asLong()); event("sought", Map.of()); }
             case "position" -> position();
             case "leave" -> leave();
+            case "begin" -> begin();
+            case "send" -> send(c);
+            case "end" -> end(c.path("commit").asBoolean());
             default -> throw new IllegalArgumentException("no command " + c);
         }
     }
@@ -118,8 +128,85 @@ public class Member {
         if (!c.path("instance").asText("").isEmpty()) {
             p.put("group.instance.id", c.get("instance").asText());
         }
+        p.put("isolation.level", c.get("isolation").asText());
+        p.put("metadata.max.age.ms", "1000");
+        if (!c.get("transactional").asText().isEmpty()) {
+            producer = new KafkaProducer<>(Map.of("bootstrap.servers", c.get("bootstrap").asText(), "transactional.id", c.get("transactional").asText(),
+                "transaction.timeout.ms", c.get("transaction_ms").asInt()), new StringSerializer(), new StringSerializer());
+            producer.initTransactions();
+        }
         consumer = new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer());
-        consumer.subscribe(List.of(topic), new Listener());
+        String pattern = c.get("pattern").asText();
+        if (pattern.isEmpty()) {
+            consumer.subscribe(List.of(topic), new Listener());
+        } else if (modern) {
+            consumer.subscribe(new SubscriptionPattern(pattern), new Listener());
+        } else {
+            consumer.subscribe(Pattern.compile(pattern), new Listener());
+        }
+    }
+
+    private static void begin() {
+        producer.beginTransaction();
+        group = consumer.groupMetadata();
+        event("began", Map.of());
+    }
+
+    private static void send(JsonNode c) throws Exception {
+        List<Future<RecordMetadata>> sent = new ArrayList<>();
+        for (JsonNode v : c.get("values")) {
+            sent.add(producer.send(new ProducerRecord<>(c.get("topic").asText(), c.get("partition").asInt(), null, v.asText())));
+        }
+        producer.flush();
+        for (Future<RecordMetadata> s : sent) {
+            s.get();
+        }
+        event("sent", Map.of());
+    }
+
+    /** A producer that can't even abort is of no use any more. */
+    private static void end(boolean commit) {
+        String text = "";
+        try {
+            if (commit) {
+                Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+                owned.forEach(p -> offsets.put(p, new OffsetAndMetadata(consumer.position(p))));
+                producer.sendOffsetsToTransaction(offsets, group);
+                producer.commitTransaction();
+                ended(true, false, text);
+                return;
+            }
+        } catch (KafkaException e) {
+            text = e + " " + e.getCause();
+        }
+        try {
+            producer.abortTransaction();
+        } catch (KafkaException e) {
+            ended(false, true, text + " " + e + " " + e.getCause());
+            return;
+        }
+        try {
+            rewind();
+        } catch (KafkaException e) {
+            text += " " + e; // who is not in the group any more begins there when it comes back
+        }
+        ended(false, false, text);
+    }
+
+    private static void ended(boolean committed, boolean fatal, String text) {
+        group = null;
+        event("ended", Map.of("committed", committed, "fatal", fatal, "text", text));
+    }
+
+    /** Goes back to what is committed. */
+    private static void rewind() {
+        consumer.committed(owned).forEach((p, committed) -> {
+            if (committed != null) {
+                consumer.seek(p, committed);
+            } else {
+                consumer.seekToBeginning(List.of(p));
+            }
+        });
     }
 
     private static void commit(boolean async) {
@@ -148,6 +235,10 @@ public class Member {
     private static void leave() {
         consumer.close();
         consumer = null;
+        if (producer != null) {
+            producer.close();
+            producer = null;
+        }
         event("left", Map.of());
     }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -19,6 +20,8 @@ type franz struct {
 	done  chan struct{} // closed when the poll loop has ended
 	// serverSide: the group uses the consumer protocol
 	serverSide bool
+	session    *kgo.GroupTransactSession // nil without a transactional id
+	turn       sync.Mutex                // held while polling, and from begin to end
 
 	mu    sync.Mutex
 	owned map[int32]bool  // guarded by mu
@@ -32,11 +35,19 @@ func (f *franz) join(c command) error {
 	if c.Assignor == "cooperative" && !f.serverSide {
 		balancer = kgo.CooperativeStickyBalancer()
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(c.Bootstrap), kgo.ConsumerGroup(c.Group), kgo.ConsumeTopics(c.Topic), kgo.Balancers(balancer),
+	options := []kgo.Opt{kgo.SeedBrokers(c.Bootstrap), kgo.ConsumerGroup(c.Group), kgo.Balancers(balancer),
 		kgo.ConsumeResetOffset(reset), kgo.SessionTimeout(c.session()), kgo.HeartbeatInterval(heartbeat),
 		kgo.OnPartitionsAssigned(f.assigned), kgo.OnPartitionsRevoked(f.revoked), kgo.OnPartitionsLost(f.revoked)}
 	if f.serverSide {
 		options = append(options, kgo.ServerSideBalancer())
+	}
+	if c.Pattern != "" {
+		options = append(options, kgo.ConsumeRegex(), kgo.ConsumeTopics(c.Pattern), kgo.MetadataMaxAge(metadataAge), kgo.MetadataMinAge(metadataAge/2))
+	} else {
+		options = append(options, kgo.ConsumeTopics(c.Topic))
+	}
+	if c.Isolation == "read_committed" {
+		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if c.Reset == "none" {
 		// The engine takes no policy of none for partitions without a commit.
@@ -51,7 +62,16 @@ func (f *franz) join(c command) error {
 		options = append(options, kgo.AutoCommitInterval(c.autoCommit()))
 	}
 	var err error
-	if f.cl, err = kgo.NewClient(options...); err != nil {
+	if c.Transactional != "" {
+		options = append(options, kgo.TransactionalID(c.Transactional), kgo.TransactionTimeout(c.transactionTimeout()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if f.session, err = kgo.NewGroupTransactSession(options...); err != nil {
+			return err
+		}
+		f.cl = f.session.Client()
+		if _, _, err := f.cl.ProducerID(context.Background()); err != nil {
+			return err
+		}
+	} else if f.cl, err = kgo.NewClient(options...); err != nil {
 		return err
 	}
 	go f.poll(f.cl)
@@ -60,21 +80,32 @@ func (f *franz) join(c command) error {
 
 func (f *franz) poll(cl *kgo.Client) {
 	defer close(f.done)
-	for {
-		fetches := cl.PollFetches(context.Background())
-		if fetches.IsClientClosed() {
-			return
-		}
-		for _, e := range fetches.Errors() {
+	for f.pollOnce(cl) {
+	}
+}
+
+// pollOnce says whether the client is still open.
+func (f *franz) pollOnce(cl *kgo.Client) bool {
+	f.turn.Lock()
+	defer f.turn.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), pollTime)
+	defer cancel()
+	fetches := cl.PollFetches(ctx)
+	if fetches.IsClientClosed() {
+		return false
+	}
+	for _, e := range fetches.Errors() {
+		if !errors.Is(e.Err, context.DeadlineExceeded) {
 			f.o.failed(e.Err)
 		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			f.mu.Lock()
-			f.next[r.Partition] = r.Offset + 1
-			f.mu.Unlock()
-			f.o.record(r.Partition, r.Offset, r.Value)
-		})
 	}
+	fetches.EachRecord(func(r *kgo.Record) {
+		f.mu.Lock()
+		f.next[r.Partition] = r.Offset + 1
+		f.mu.Unlock()
+		f.o.record(r.Partition, r.Offset, r.Value)
+	})
+	return true
 }
 
 func (f *franz) assigned(_ context.Context, cl *kgo.Client, partitions map[string][]int32) {
@@ -155,5 +186,35 @@ func (f *franz) position() map[int32]int64 {
 func (f *franz) leave() error {
 	f.cl.Close()
 	<-f.done
+	f.session = nil
 	return nil
+}
+
+func (f *franz) begin() error {
+	f.turn.Lock()
+	err := f.session.Begin()
+	if err != nil {
+		f.turn.Unlock()
+	}
+	return err
+}
+
+func (f *franz) send(topic string, partition int32, values []string) error {
+	var records []*kgo.Record
+	for _, v := range values {
+		records = append(records, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(v)})
+	}
+	return f.session.ProduceSync(context.Background(), records...).FirstErr()
+}
+
+// end leaves offsets and the way back to the session.
+func (f *franz) end(commit bool) outcome {
+	defer f.turn.Unlock()
+	committed, err := f.session.End(context.Background(), kgo.TransactionEndTry(commit))
+	if !committed {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		clear(f.next)
+	}
+	return outcome{committed: committed, err: err, fatal: err != nil}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -12,7 +13,7 @@ import (
 
 // command is a line that the test writes to a member.
 type command struct {
-	Do        string `json:"do"` // join, commit, pause, resume, seek, position, leave
+	Do        string `json:"do"` // join, commit, pause, resume, seek, position, leave; begin, send, end
 	Bootstrap string `json:"bootstrap"`
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -24,11 +25,39 @@ type command struct {
 	Async     bool   `json:"async"` // of commit
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+
+	// Pattern is a regular expression that stands for the topics, of join.
+	Pattern string `json:"pattern"`
+	// Isolation is read_committed or read_uncommitted.
+	Isolation string `json:"isolation"`
+	// Transactional is the id of the producer that a member has beside its consumer, ""
+	// for none; a transaction that is open for TransactionMs is over.
+	Transactional string   `json:"transactional"`
+	TransactionMs int      `json:"transaction_ms"`
+	Values        []string `json:"values"` // of send
+	Commit        bool     `json:"commit"` // of end
+}
+
+// outcome is what became of a transaction.
+type outcome struct {
+	committed bool
+	err       error // why it was not committed, if that was not asked for
+	fatal     bool  // the producer is of no use any more
 }
 
 func (c command) session() time.Duration { return time.Duration(c.SessionMs) * time.Millisecond }
 
 func (c command) autoCommit() time.Duration { return time.Duration(c.AutoMs) * time.Millisecond }
+
+func (c command) transactionTimeout() time.Duration {
+	return time.Duration(c.TransactionMs) * time.Millisecond
+}
+
+// metadataAge is how often clients look for topics that a pattern names.
+const metadataAge = time.Second
+
+// pollTime bounds one poll.
+const pollTime = 100 * time.Millisecond
 
 // heartbeat is how often members heartbeat: that often they learn of a rebalance.
 const heartbeat = 400 * time.Millisecond
@@ -72,6 +101,14 @@ func (o *output) positions(next map[int32]int64) {
 	o.event("position", map[string]any{"offsets": next})
 }
 
+func (o *output) ended(e outcome) {
+	text := ""
+	if e.err != nil {
+		text = e.err.Error()
+	}
+	o.event("ended", map[string]any{"committed": e.committed, "fatal": e.fatal, "text": text})
+}
+
 func (o *output) failed(err error) {
 	if err != nil {
 		o.event("error", map[string]any{"text": err.Error()})
@@ -87,7 +124,24 @@ type consumer interface {
 	seek(partition int32, offset int64) error
 	position() map[int32]int64
 	leave() error
+
+	// begin opens a transaction, for what was read so far.
+	begin() error
+	// send writes records and waits until they are acknowledged.
+	send(topic string, partition int32, values []string) error
+	// end commits the transaction with the offsets as begin found them. One that is not
+	// committed is aborted, and the member reads on from what is committed.
+	end(commit bool) outcome
 }
+
+// noTransactions is the part of a consumer whose library has none.
+type noTransactions struct{}
+
+var errNoTransactions = errors.New("the library has no transactions")
+
+func (noTransactions) begin() error                       { return errNoTransactions }
+func (noTransactions) send(string, int32, []string) error { return errNoTransactions }
+func (noTransactions) end(bool) outcome                   { return outcome{err: errNoTransactions} }
 
 // serve obeys the commands of standard input until it ends.
 func serve(o *output, m consumer) error {
@@ -122,6 +176,16 @@ func serve(o *output, m consumer) error {
 			if err = m.leave(); err == nil {
 				o.event("left", nil)
 			}
+		case "begin":
+			if err = m.begin(); err == nil {
+				o.event("began", nil)
+			}
+		case "send":
+			if err = m.send(c.Topic, c.Partition, c.Values); err == nil {
+				o.event("sent", nil)
+			}
+		case "end":
+			o.ended(m.end(c.Commit))
 		default:
 			err = fmt.Errorf("no command %q", c.Do)
 		}

@@ -19,9 +19,13 @@ type saramaMember struct {
 	done   chan struct{}
 	auto   bool
 
-	mu      sync.Mutex
-	session sarama.ConsumerGroupSession // guarded by mu
-	next    map[int32]int64             // guarded by mu
+	groupID      string
+	transactions *saramaTransactions
+
+	mu         sync.Mutex
+	session    sarama.ConsumerGroupSession // guarded by mu
+	endSession context.CancelFunc          // guarded by mu
+	next       map[int32]int64             // guarded by mu
 }
 
 func (s *saramaMember) join(c command) error {
@@ -40,7 +44,15 @@ func (s *saramaMember) join(c command) error {
 	if c.Reset == "earliest" {
 		config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	}
+	if c.Isolation == "read_committed" {
+		config.Consumer.IsolationLevel = sarama.ReadCommitted
+	}
 	var err error
+	if c.Transactional != "" {
+		if s.transactions, err = newSaramaTransactions(c); err != nil {
+			return err
+		}
+	}
 	if s.client, err = sarama.NewClient([]string{c.Bootstrap}, config); err != nil {
 		return err
 	}
@@ -48,7 +60,7 @@ func (s *saramaMember) join(c command) error {
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	s.topic, s.cancel, s.done, s.auto, s.next = c.Topic, cancel, make(chan struct{}), c.AutoMs > 0, map[int32]int64{}
+	s.groupID, s.topic, s.cancel, s.done, s.auto, s.next = c.Group, c.Topic, cancel, make(chan struct{}), c.AutoMs > 0, map[int32]int64{}
 	go func() {
 		for err := range s.group.Errors() {
 			s.o.failed(err)
@@ -57,12 +69,22 @@ func (s *saramaMember) join(c command) error {
 	go func() {
 		defer close(s.done)
 		for ctx.Err() == nil {
-			if err := s.group.Consume(ctx, []string{c.Topic}, s); err != nil && ctx.Err() == nil {
+			if err := s.consume(ctx, c.Topic); err != nil && ctx.Err() == nil {
 				s.o.failed(err)
 			}
 		}
 	}()
 	return nil
+}
+
+// consume is one session.
+func (s *saramaMember) consume(ctx context.Context, topic string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.mu.Lock()
+	s.endSession = cancel
+	s.mu.Unlock()
+	return s.group.Consume(ctx, []string{topic}, s)
 }
 
 // Setup, Cleanup and ConsumeClaim are the library's callbacks.
@@ -86,6 +108,9 @@ func (s *saramaMember) Cleanup(session sarama.ConsumerGroupSession) error {
 
 func (s *saramaMember) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
+		if session.Context().Err() != nil {
+			break
+		}
 		s.mu.Lock()
 		s.next[m.Partition] = m.Offset + 1
 		s.mu.Unlock()
@@ -124,6 +149,12 @@ func (s *saramaMember) position() map[int32]int64 {
 func (s *saramaMember) leave() error {
 	s.cancel()
 	<-s.done
+	if s.transactions != nil {
+		if err := s.transactions.producer.Close(); err != nil {
+			return err
+		}
+		s.transactions = nil
+	}
 	if err := s.group.Close(); err != nil {
 		return err
 	}

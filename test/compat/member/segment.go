@@ -13,6 +13,7 @@ import (
 // segment is segmentio/kafka-go: its consumer group hands out generations, and a
 // reader for each partition reads.
 type segment struct {
+	noTransactions
 	o      *output
 	c      command
 	group  *kafka.ConsumerGroup

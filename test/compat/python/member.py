@@ -1,5 +1,6 @@
 """What the members of a consumer group in Python share: commands in, events out, as
-JSON lines. A library gives a class with the commands as methods and poll()."""
+JSON lines. A library gives a class with the commands as methods, poll(), and polls(),
+which says whether there is something to poll."""
 
 import json
 import queue
@@ -27,7 +28,7 @@ def serve(member):
     event("ready")
     while True:
         try:
-            c = commands.get(block=not member.joined())
+            c = commands.get(block=not member.polls())
         except queue.Empty:
             try:
                 member.poll()
@@ -40,6 +41,23 @@ def serve(member):
             _obey(member, c)
         except Exception as e:
             event("error", text=f"{type(e).__name__}: {e}")
+
+
+def _end(member, commit):
+    """Ends a transaction. A producer that can't even abort is of no use any more."""
+    text = ""
+    if commit:
+        try:
+            member.commit_transaction()
+            event("ended", committed=True, fatal=False, text="")
+            return
+        except Exception as e:
+            text = repr(e)
+    try:
+        member.abort_transaction()
+        event("ended", committed=False, fatal=False, text=text)
+    except Exception as e:
+        event("ended", committed=False, fatal=True, text=f"{text} {e!r}")
 
 
 def _obey(member, c):
@@ -62,5 +80,13 @@ def _obey(member, c):
     elif do == "leave":
         member.leave()
         event("left")
+    elif do == "begin":
+        member.begin()
+        event("began")
+    elif do == "send":
+        member.send(c["topic"], c["partition"], c["values"])
+        event("sent")
+    elif do == "end":
+        _end(member, c["commit"])
     else:
         raise ValueError(f"no command {do}")

@@ -1,37 +1,65 @@
-"""A member of a consumer group by confluent-kafka, which stands on librdkafka."""
+"""A member of a consumer group by confluent-kafka, which stands on librdkafka. With the
+argument "consumer" its group uses the consumer protocol."""
 
-from confluent_kafka import Consumer, TopicPartition
+import sys
+
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from member import event, record, serve
+
+
+MODERN = sys.argv[1:] == ["consumer"]
 
 
 class Member:
     def __init__(self):
         self.consumer, self.owned = None, set()
+        self.producer, self.group = None, None  # the group as it was when the open transaction began
 
-    def joined(self):
-        return self.consumer is not None
+    def polls(self):
+        return self.consumer is not None and self.group is None
 
     def join(self, c):
-        self.topic, self.owned, self.cooperative = c["topic"], set(), c["assignor"] == "cooperative"
+        self.topic, self.owned, self.cooperative = c["topic"], set(), MODERN or c["assignor"] == "cooperative"
         config = {
             "bootstrap.servers": c["bootstrap"],
             "group.id": c["group"],
-            "group.protocol": "classic",
             "auto.offset.reset": "error" if c["reset"] == "none" else c["reset"],
-            "session.timeout.ms": c["session_ms"],
-            "heartbeat.interval.ms": 400,
-            "partition.assignment.strategy": "cooperative-sticky" if self.cooperative else "range",
             "enable.auto.commit": c["auto_ms"] > 0,
+            "isolation.level": c["isolation"],
+            "topic.metadata.refresh.interval.ms": 1000,
             "fetch.wait.max.ms": 200,
             "log_level": 2,
         }
+        if MODERN:
+            config |= {"group.protocol": "consumer", "group.remote.assignor": "range"}
+        else:
+            config |= {
+                "group.protocol": "classic",
+                "session.timeout.ms": c["session_ms"],
+                "heartbeat.interval.ms": 400,
+                "partition.assignment.strategy": "cooperative-sticky" if self.cooperative else "range",
+            }
         if c["auto_ms"] > 0:
             config["auto.commit.interval.ms"] = c["auto_ms"]
         if c["instance"]:
             config["group.instance.id"] = c["instance"]
+        if c["transactional"]:
+            # librdkafka 2.16.2 begins anew with its list of brokers when all are away, unless
+            # it is told not to. After the second restart of an only broker, also of Apache
+            # Kafka, it sends no offsets of a transaction any more then, and waits.
+            self.producer = Producer(
+                {
+                    "metadata.recovery.strategy": "none",
+                    "bootstrap.servers": c["bootstrap"],
+                    "transactional.id": c["transactional"],
+                    "transaction.timeout.ms": c["transaction_ms"],
+                    "log_level": 2,
+                }
+            )
+            self.producer.init_transactions(30)
         self.consumer = Consumer(config)
-        self.consumer.subscribe([self.topic], on_assign=self.assigned, on_revoke=self.revoked, on_lost=self.revoked)
+        self.consumer.subscribe([c["pattern"] or self.topic], on_assign=self.assigned, on_revoke=self.revoked, on_lost=self.revoked)
 
     def assigned(self, consumer, partitions):
         if self.cooperative:
@@ -81,12 +109,38 @@ class Member:
     def seek(self, partition, offset):
         self.consumer.seek(self.at(partition, offset))
 
+    def positions(self):
+        return self.consumer.position([self.at(p) for p in self.owned])
+
     def position(self):
-        return {p.partition: p.offset for p in self.consumer.position([self.at(p) for p in self.owned])}
+        return {p.partition: p.offset for p in self.positions()}
 
     def leave(self):
         self.consumer.close()
-        self.consumer = None
+        self.consumer, self.producer = None, None
+
+    def begin(self):
+        self.producer.begin_transaction()
+        self.group = self.consumer.consumer_group_metadata()
+
+    def send(self, topic, partition, values):
+        failed = []
+        for v in values:
+            self.producer.produce(topic, v, partition=partition, on_delivery=lambda e, _: e and failed.append(e))
+        if self.producer.flush(30) or failed:
+            raise KafkaException(*failed[:1])
+
+    def commit_transaction(self):
+        self.producer.send_offsets_to_transaction(self.positions(), self.group, 30)
+        self.producer.commit_transaction(30)
+        self.group = None
+
+    def abort_transaction(self):
+        self.group = None
+        self.producer.abort_transaction(30)
+        for p in self.consumer.committed([self.at(p) for p in self.owned], 30):
+            p.offset = max(p.offset, 0)
+            self.consumer.seek(p)
 
 
 serve(Member())

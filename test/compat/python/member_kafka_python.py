@@ -1,7 +1,8 @@
 """A member of a consumer group by kafka-python."""
 
-from kafka import ConsumerRebalanceListener, KafkaConsumer, TopicPartition
+from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.coordinator.assignors.range import RangePartitionAssignor
+from kafka.structs import OffsetAndMetadata
 
 from member import event, record, serve
 
@@ -9,9 +10,10 @@ from member import event, record, serve
 class Member(ConsumerRebalanceListener):
     def __init__(self):
         self.consumer, self.owned = None, set()
+        self.producer, self.group = None, None  # the group as it was when the open transaction began
 
-    def joined(self):
-        return self.consumer is not None
+    def polls(self):
+        return self.consumer is not None and self.group is None
 
     def join(self, c):
         self.topic, self.owned = c["topic"], set()
@@ -24,6 +26,13 @@ class Member(ConsumerRebalanceListener):
             from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor as assignor
         else:
             assignor = RangePartitionAssignor
+        if c["transactional"]:
+            self.producer = KafkaProducer(
+                bootstrap_servers=c["bootstrap"],
+                transactional_id=c["transactional"],
+                transaction_timeout_ms=c["transaction_ms"],
+            )
+            self.producer.init_transactions()
         self.consumer = KafkaConsumer(
             bootstrap_servers=c["bootstrap"],
             group_id=c["group"],
@@ -31,12 +40,16 @@ class Member(ConsumerRebalanceListener):
             session_timeout_ms=c["session_ms"],
             heartbeat_interval_ms=400,
             metadata_max_age_ms=2000,
+            isolation_level=c["isolation"],
             partition_assignment_strategy=[assignor],
             enable_auto_commit=c["auto_ms"] > 0,
             **config,
         )
         # Its leader shares out what it knows of at that moment, and does not always
         # look again: a topic that it has not seen yet would stay with nobody.
+        if c["pattern"]:
+            self.consumer.subscribe(pattern=c["pattern"], listener=self)
+            return
         while not self.consumer.partitions_for_topic(self.topic):
             pass
         self.consumer.subscribe([self.topic], listener=self)
@@ -91,6 +104,31 @@ class Member(ConsumerRebalanceListener):
     def leave(self):
         self.consumer.close()
         self.consumer = None
+        if self.producer:
+            self.producer.close()
+            self.producer = None
+
+    def begin(self):
+        self.producer.begin_transaction()
+        self.group = self.consumer.group_metadata()
+
+    def send(self, topic, partition, values):
+        sent = [self.producer.send(topic, v.encode(), partition=partition) for v in values]
+        self.producer.flush()
+        for s in sent:
+            s.get(30)
+
+    def commit_transaction(self):
+        offsets = {self.at(p): OffsetAndMetadata(next, "", -1) for p, next in self.position().items()}
+        self.producer.send_offsets_to_transaction(offsets, self.group)
+        self.producer.commit_transaction()
+        self.group = None
+
+    def abort_transaction(self):
+        self.group = None
+        self.producer.abort_transaction()
+        for p in self.owned:
+            self.consumer.seek(self.at(p), self.consumer.committed(self.at(p)) or 0)
 
 
 serve(Member())
