@@ -22,5 +22,6 @@
 //	stall_test.go     connections that begin what they do not end
 //	unread_test.go    connections that ask and never read
 //	flood_test.go     floods of groups, members, sessions, ids, topics, connections
+//	flood_transactions_test.go thousands of open transactions in one partition
 //	syscalls_test.go  system calls per produce request
 package soak

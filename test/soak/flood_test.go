@@ -103,6 +103,15 @@ func (b *beside) stop(t *testing.T) string {
 // send sends all requests of a flood. Refusals are answers; only the end of a
 // connection is an error.
 func (f *flood) send(t *testing.T, address string, n int) {
+	eachOf(t, address, n, func(c net.Conn, i int) error {
+		clientID := kmsg.FormatterClientID(fmt.Sprint("flood-", f.name, "-", i))
+		_, err := exchange(c, kmsg.NewRequestFormatter(clientID).AppendRequest(nil, f.make(i), int32(i)))
+		return err
+	})
+}
+
+// eachOf does n things over floodWorkers connections.
+func eachOf(t *testing.T, address string, n int, do func(c net.Conn, i int) error) {
 	errs := make([]error, floodWorkers)
 	var workers sync.WaitGroup
 	for w := range errs {
@@ -114,8 +123,7 @@ func (f *flood) send(t *testing.T, address string, n int) {
 			}
 			defer c.Close()
 			for i := w; i < n && errs[w] == nil; i += floodWorkers {
-				clientID := kmsg.FormatterClientID(fmt.Sprint("flood-", f.name, "-", i))
-				_, errs[w] = exchange(c, kmsg.NewRequestFormatter(clientID).AppendRequest(nil, f.make(i), int32(i)))
+				errs[w] = do(c, i)
 			}
 		})
 	}
@@ -130,6 +138,11 @@ func allFloods() []flood {
 		{"groups that somebody joins", 8 << 10, 0, func(i int) kmsg.Request { return joinAs(3, fmt.Sprint("joined-", i)) }},
 		{"groups that somebody is about to join", 8 << 10, 0, func(i int) kmsg.Request { return joinAs(9, fmt.Sprint("pending-", i)) }},
 		{"groups that commit", 4 << 10, 0, func(i int) kmsg.Request { return floodCommit(fmt.Sprint("committed-", i)) }},
+		{"groups of the consumer protocol", 8 << 10, 0, func(i int) kmsg.Request { return beatAs(fmt.Sprint("modern-", i), "m", nil) }},
+		{"members of a consumer group", 8 << 10, 0, func(i int) kmsg.Request { return beatAs("modern-crowd", fmt.Sprint("m", i), nil) }},
+		{"regular expressions of a group", 16 << 10, 0, func(i int) kmsg.Request {
+			return beatAs("modern-patterns", fmt.Sprint("m", i), kmsg.StringPtr(fmt.Sprint("(soak-|x{10})+.*", i)))
+		}},
 		{"pending members of a group", 2 << 10, 10_000, func(int) kmsg.Request { return joinAs(9, "crowded") }},
 		{"fetch sessions", 4 << 10, 1000, func(int) kmsg.Request { return beginSession() }},
 		{"producer ids", 0, 1, func(int) kmsg.Request { return initProducer() }},
@@ -146,6 +159,19 @@ func joinAs(version int16, group string) kmsg.Request {
 	r.SetVersion(version)
 	r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis, r.ProtocolType = group, 300_000, 300_000, "consumer"
 	r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 100)}}
+	return r
+}
+
+// beatAs is the first heartbeat of a member, subscribed to a topic or by a regular
+// expression.
+func beatAs(group, member string, regex *string) kmsg.Request {
+	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	r.SetVersion(1)
+	r.Group, r.MemberID, r.RebalanceTimeoutMillis = group, member, 300_000
+	r.Topics, r.SubscribedTopicRegex = []kmsg.ConsumerGroupHeartbeatRequestTopic{}, regex
+	if regex == nil {
+		r.SubscribedTopicNames = []string{soakTopics[0]}
+	}
 	return r
 }
 
@@ -184,11 +210,18 @@ func initProducer() kmsg.Request {
 
 // produceAs writes a batch of one record as the producer with that id.
 func produceAs(i int) kmsg.Request {
+	r := produceBatch(int64(1_000_000+i), 0, 0)
+	r.SetVersion(9)
+	return r
+}
+
+// produceBatch writes a batch of one record; attributes are those of the batch.
+func produceBatch(id int64, epoch, attributes int16) *kmsg.ProduceRequest {
 	record := []byte{0, 0, 0, 1, 2, 'v', 0}
 	record = append([]byte{byte(2 * len(record))}, record...)
 	batch := kmsg.NewRecordBatch()
 	batch.PartitionLeaderEpoch, batch.Magic, batch.NumRecords, batch.Records = -1, 2, 1, record
-	batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence = int64(1_000_000+i), 0, 0
+	batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence, batch.Attributes = id, epoch, 0, attributes
 	batch.FirstTimestamp, batch.MaxTimestamp = time.Now().UnixMilli(), time.Now().UnixMilli()
 	batch.Length = int32(len(batch.AppendTo(nil)) - 12)
 	bytes := batch.AppendTo(nil)
@@ -198,7 +231,6 @@ func produceAs(i int) kmsg.Request {
 	topic := kmsg.NewProduceRequestTopic()
 	topic.Topic, topic.Partitions = soakTopics[1], append(topic.Partitions, p)
 	r := kmsg.NewPtrProduceRequest()
-	r.SetVersion(9)
 	r.Acks, r.TimeoutMillis, r.Topics = -1, 30_000, append(r.Topics, topic)
 	return r
 }
