@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
@@ -34,47 +33,18 @@ func TestTransformersAreExactlyOnce(t *testing.T) {
 	t.Logf("seed %d", *seed)
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	node := newNode(t)
-	w := &world{address: node.Address(), history: &history.History{}, began: time.Now()}
-	createTopics(t, w.address, partitions, inputs, outputs)
-	ctx, stop := context.WithCancel(context.Background())
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer stop()
-	run := func(what string, do func(context.Context) error) {
-		clients.Go(func() {
-			if err := do(ctx); err != nil {
-				t.Errorf("%s: %v", what, err)
-				stop()
-			}
-		})
-	}
-	run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
-	run("observer", w.observe)
+	w := newWorld(t, node.Address())
+	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
+	w.run("observer", w.observe)
 	for i := range partitions {
 		tr := &transformer{world: w, name: fmt.Sprint("transformer-", i)}
-		run(tr.name, tr.run)
+		w.run(tr.name, tr.run)
 	}
 	for round := range *kills {
-		until := *transactions * int64(round+1) / int64(*kills+1)
-		waitFor(t, ctx, fmt.Sprintf("%d transactions", until), func() bool { return w.committed.Load() >= until })
-		wait(ctx, time.Duration(rng.IntN(500))*time.Millisecond) // the random moment itself
-		if err := node.Kill(); err != nil {
-			t.Fatal(err)
-		}
-		if err := node.Start(); err != nil {
-			t.Fatal(err)
-		}
+		w.waitForMoment(rng, *transactions*int64(round+1)/int64(*kills+1))
+		restart(t, node)
 	}
-	waitFor(t, ctx, "all transactions", func() bool { return w.committed.Load() >= *transactions })
-	stop()
-	clients.Wait()
-	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer done()
-	if err := w.audit(auditing); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%d transactions committed, %d aborted, %d ended unknown; %d inputs, %d consumed", w.committed.Load(), w.aborted.Load(), w.unknown.Load(), w.sent.Load(), w.consumed.Load())
-	report(t, w.history)
+	w.conclude(*transactions)
 }
 
 // report fails the test for each anomaly.

@@ -221,7 +221,42 @@ func (w *worker) state() any {
 // waitForCopies waits until a number of lines is in the topic.
 func (w *worker) waitForCopies(ctx context.Context, lines int) {
 	w.Helper()
-	w.waitFor(ctx, fmt.Sprintf("%d copies", lines), func() bool { return w.copies(ctx) >= lines }, w.state)
+	w.waitFor(ctx, fmt.Sprintf("%d copies", lines), func() bool {
+		w.resumeSource(ctx)
+		return w.copies(ctx) >= lines
+	}, w.state)
+}
+
+// resumeSource restarts the source's task, as whoever runs Connect has to, if its producer
+// has ended a transaction of which the coordinator knows nothing. Apache's producer may
+// send the end before the records when its thread is kept between the two, and Apache Kafka
+// refuses that with INVALID_TXN_STATE too. Any other failure is the test's, and so is that
+// answer while a transaction is open.
+func (w *worker) resumeSource(ctx context.Context) {
+	w.Helper()
+	var status struct {
+		Tasks []struct{ State, Trace string }
+	}
+	if err := w.ask(ctx, http.MethodGet, "/connectors/source/status", nil, &status); err != nil {
+		return // the worker may be starting
+	}
+	for _, task := range status.Tasks {
+		if task.State != "FAILED" {
+			continue
+		}
+		const id = "connect-source-0"
+		described, err := w.adm.DescribeTransactions(ctx, id)
+		if err != nil || described[id].Err != nil {
+			return // the node may be starting
+		}
+		state := described[id].State
+		if !strings.Contains(task.Trace, "InvalidTxnStateException") || state != "Empty" && state != "CompleteCommit" {
+			w.Fatalf("the source has failed, its transaction is in %s: %s", state, task.Trace)
+		}
+		var told any
+		err = w.ask(ctx, http.MethodPost, "/connectors/source/restart?includeTasks=true&onlyFailed=true", nil, &told)
+		w.Logf("the source's task is restarted: %v", err) // refused during a rebalance, and asked for again
+	}
 }
 
 // waitForAll waits until all lines are in the topic. The source keeps lines in its
@@ -229,6 +264,7 @@ func (w *worker) waitForCopies(ctx context.Context, lines int) {
 func (w *worker) waitForAll(ctx context.Context) {
 	w.Helper()
 	w.waitFor(ctx, "all copies", func() bool {
+		w.resumeSource(ctx)
 		if w.copies(ctx) >= w.lines {
 			return true
 		}

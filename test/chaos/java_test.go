@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
@@ -35,46 +34,21 @@ func transformInJava(t *testing.T, install *kit.Apache, protocol string) {
 	t.Logf("seed %d", *seed)
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	node := newNode(t)
-	w := &world{address: node.Address(), history: &history.History{}, began: time.Now()}
-	createTopics(t, w.address, partitions, inputs, outputs)
+	w := newWorld(t, node.Address())
 	setTransactionVersion(t, w.address, 1)
-	ctx, stop := context.WithCancel(context.Background())
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer stop()
-	run := func(what string, do func(context.Context) error) {
-		clients.Go(func() {
-			if err := do(ctx); err != nil {
-				t.Errorf("%s: %v", what, err)
-				stop()
-			}
-		})
-	}
-	run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
-	run("observer", w.observe)
-	run("transformers in Java", func(ctx context.Context) error {
+	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
+	w.run("observer", w.observe)
+	w.run("transformers in Java", func(ctx context.Context) error {
 		return w.runJava(ctx, newJavaProgram(t, install.Program("256m", "java/Transform.java", w.address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.began.UnixNano(), 10))))
 	})
 	for round := range *kills {
 		if round == *kills/2 {
 			setTransactionVersion(t, w.address, 2)
 		}
-		until := *ofJava * int64(round+1) / int64(*kills+1)
-		waitFor(t, ctx, fmt.Sprintf("%d transactions", until), func() bool { return w.committed.Load() >= until })
-		wait(ctx, time.Duration(rng.IntN(500))*time.Millisecond) // the random moment itself
+		w.waitForMoment(rng, *ofJava*int64(round+1)/int64(*kills+1))
 		restart(t, node)
-		t.Logf("restarted after %v and %d transactions", time.Since(w.began).Round(time.Millisecond), w.committed.Load())
 	}
-	waitFor(t, ctx, "all transactions", func() bool { return w.committed.Load() >= *ofJava })
-	stop()
-	clients.Wait()
-	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer done()
-	if err := w.audit(auditing); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%d transactions committed, %d aborted, %d ended unknown; %d inputs, %d consumed", w.committed.Load(), w.aborted.Load(), w.unknown.Load(), w.sent.Load(), w.consumed.Load())
-	report(t, w.history)
+	w.conclude(*ofJava)
 }
 
 // restart kills our node and starts it again. Apache Kafka 4.4 is stopped: killed, its

@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -49,16 +52,73 @@ func position(r *kgo.Record) history.Position {
 
 // world is what the clients of a test share.
 type world struct {
+	t       *testing.T
 	address string
 	history *history.History
 	began   time.Time
 	options []kgo.Opt // of those who join the group
+
+	ctx     context.Context // of all clients; stop ends it
+	stop    context.CancelFunc
+	clients sync.WaitGroup
 
 	sent      atomic.Int64 // records of the feeder that were acknowledged
 	consumed  atomic.Int64 // inputs in committed transactions
 	committed atomic.Int64 // transactions
 	aborted   atomic.Int64
 	unknown   atomic.Int64
+}
+
+// newWorld makes the topics. Its clients end with the test.
+func newWorld(t *testing.T, address string) *world {
+	t.Helper()
+	w := &world{t: t, address: address, history: &history.History{}, began: time.Now()}
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	t.Cleanup(w.end)
+	createTopics(t, address, partitions, inputs, outputs)
+	return w
+}
+
+// run has a client work until all end. One that fails ends the others.
+func (w *world) run(what string, do func(context.Context) error) {
+	w.clients.Go(func() {
+		if err := do(w.ctx); err != nil {
+			w.t.Errorf("%s: %v", what, err)
+			w.stop()
+		}
+	})
+}
+
+func (w *world) end() {
+	w.stop()
+	w.clients.Wait()
+}
+
+// waitForMoment waits for a number of transactions, and then for up to half a second.
+func (w *world) waitForMoment(rng *rand.Rand, transactions int64) {
+	w.t.Helper()
+	w.waitForTransactions(transactions)
+	wait(w.ctx, time.Duration(rng.IntN(500))*time.Millisecond)
+}
+
+func (w *world) waitForTransactions(n int64) {
+	w.t.Helper()
+	waitFor(w.t, w.ctx, fmt.Sprintf("%d transactions", n), func() bool { return w.committed.Load() >= n })
+}
+
+// conclude ends the clients when they have committed so many transactions, and checks
+// what they saw and what is there.
+func (w *world) conclude(transactions int64) {
+	w.t.Helper()
+	w.waitForTransactions(transactions)
+	w.end()
+	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer done()
+	if err := w.audit(auditing); err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Logf("%d transactions committed, %d aborted, %d ended unknown; %d inputs, %d consumed", w.committed.Load(), w.aborted.Load(), w.unknown.Load(), w.sent.Load(), w.consumed.Load())
+	report(w.t, w.history)
 }
 
 func (w *world) now() int64 { return int64(time.Since(w.began)) }
