@@ -19,6 +19,8 @@
 //	memory.go     idle, after load, of partitions and connections
 //	small.go      CPU of small requests
 //	groups.go     joins and commits
+//	consumergroups.go many members of the consumer protocol, many groups
+//	transactions.go   small transactions, with and without offsets
 //	partitions.go creating many partitions, and restarts with them
 //	start.go      start to first acknowledged record
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere

@@ -14,9 +14,18 @@ import (
 	"barnabas/test/kit"
 )
 
-// measure runs work in a window over the node's process, once the machine is
-// quiet or the patience for that is at its end.
+// measure runs work in a window, and once more for a profile if one is asked for.
 func measure(s *side, n *kit.Node, work func() (load.Result, error)) (load.Result, proc.Cost, error) {
+	result, cost, err := s.window(n, work)
+	if err != nil {
+		return result, cost, err
+	}
+	return result, cost, s.takeProfile(n, work)
+}
+
+// window runs work in a window over the node's process, once the machine is quiet or
+// the patience for that is at its end.
+func (s *side) window(n *kit.Node, work func() (load.Result, error)) (load.Result, proc.Cost, error) {
 	if err := s.waitQuiet(); err != nil {
 		return load.Result{}, proc.Cost{}, err
 	}
@@ -29,11 +38,8 @@ func measure(s *side, n *kit.Node, work func() (load.Result, error)) (load.Resul
 		return result, proc.Cost{}, err
 	}
 	cost, err := window.Close()
-	if err != nil {
-		return result, cost, err
-	}
 	s.noisy = s.noisy || cost.Foreign > noisyAbove
-	return result, cost, s.takeProfile(n, work)
+	return result, cost, err
 }
 
 // startInWindow starts n in a window that begins with its process.
@@ -72,7 +78,8 @@ func (s *side) takeProfile(n *kit.Node, work func() (load.Result, error)) error 
 		return nil
 	}
 	taken := make(chan error, 1)
-	file := filepath.Join(s.profile, s.workload+".pprof")
+	s.profiles++
+	file := filepath.Join(s.profile, fmt.Sprintf("%s-%d.pprof", s.workload, s.profiles))
 	go func() {
 		url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", n.Admin, profileTime.Seconds())
 		taken <- download(url, file)

@@ -41,6 +41,7 @@ type side struct {
 	topics   int       // how many were named
 	workload string    // the one that runs
 	noisy    bool      // it was disturbed
+	profiles int       // that were taken of it
 	node     *kit.Node // the one that lives
 
 	mu   sync.Mutex
@@ -101,7 +102,7 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) ([]outc
 			return nil, err
 		}
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
-		s.workload, s.noisy = w.name, false
+		s.workload, s.noisy, s.profiles = w.name, false, 0
 		o, err := w.run(s)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())

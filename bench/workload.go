@@ -62,6 +62,11 @@ func workloads() []workload {
 		{name: "memory-connections", about: "memory that idle connections take", run: runMemoryOfConnections},
 		{name: "small", about: "CPU of small requests (ListOffsets)", shares: true, run: runSmall},
 		{name: "groups", about: "members that join and leave, commits", run: runGroups},
+		{name: "members-1000", about: "1,000 members of one group of the consumer protocol", run: membersLoad{groups: 1, members: 1000}.run},
+		{name: "members-2000-groups", about: "2,000 groups of the consumer protocol, of one member each", run: membersLoad{groups: 2000, members: 1}.run},
+		{name: "transactions", about: "small transactions, a partition each", run: transactionLoad{partitions: 1}.run},
+		{name: "transactions-8", about: "small transactions, 8 partitions each", run: transactionLoad{partitions: 8}.run},
+		{name: "transactions-offsets", about: "consume, process, produce: a batch and an offset in each transaction", run: transactionLoad{partitions: 1, offsets: true}.run},
 		{name: "partitions", about: "creation of a topic of many partitions, restarts with it", run: runPartitions},
 		{name: "flush", about: "16 producers, one partition, flush.messages=1", shares: true, run: runFlush},
 	}

@@ -14,7 +14,9 @@ type Calls struct {
 	Address     string
 	Connections int
 	Rounds      int // in all
-	Round       func(c *Conn, connection int) error
+	// AtMost ends the load before all rounds are done; 0: it takes as long as it takes.
+	AtMost time.Duration
+	Round  func(c *Conn, connection int) error
 }
 
 // Run runs the load to its end. Result.Requests counts rounds.
@@ -32,16 +34,20 @@ func (l Calls) Run() (Result, error) {
 		all.Go(func() {
 			for n := 0; n < each && errs[i] == nil; n++ {
 				sent := time.Now()
+				if l.AtMost > 0 && sent.Sub(began) > l.AtMost {
+					break
+				}
 				errs[i] = l.Round(c, i)
 				latencies[i] = append(latencies[i], time.Since(sent))
 			}
 		})
 	}
 	all.Wait()
-	result := Result{Requests: int64(each * l.Connections), Wall: time.Since(began)}
+	result := Result{Wall: time.Since(began)}
 	for _, ls := range latencies {
 		result.Latencies = append(result.Latencies, ls...)
 	}
+	result.Requests = int64(len(result.Latencies))
 	return result, errors.Join(errs...)
 }
 

@@ -18,6 +18,10 @@
 // and Fetch v17, both with topic ids. Connection i writes and reads partition i
 // modulo the topic's partitions.
 //
+// Transactions are those of version 2, which Apache Kafka 4.4's clients use: Produce
+// v13, TxnOffsetCommit v5 and EndTxn v5, and each has the epoch that the end of the one
+// before has given. What a client would try again is tried again, after its pause.
+//
 // Every answer's error code is checked. All sizes are of batches, which are what
 // a log holds; GB are 10^9 bytes.
 //
@@ -31,5 +35,7 @@
 //	paced.go    the open loop
 //	calls.go    a closed loop of small requests; many connections
 //	group.go    members of groups: join, commit, leave
+//	consumergroup.go members of groups of the consumer protocol, until they are settled
+//	transaction.go   producers of transactions
 //	latency.go  percentiles
 package load

@@ -83,11 +83,16 @@ func (m *Member) Leave(c *Conn) error {
 	return nil
 }
 
-// Commit commits an offset of one partition.
+// Commit commits an offset of a topic's first partition.
 func (m *Member) Commit(c *Conn, topic string) error {
+	return c.commit(m.Group, m.id, m.generation, topic)
+}
+
+// commit commits an offset for a member of a group of either protocol.
+func (c *Conn) commit(group, member string, generation int32, topic string) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.SetVersion(9)
-	req.Group, req.MemberID, req.Generation = m.Group, m.id, m.generation
+	req.Group, req.MemberID, req.Generation = group, member, generation
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
 	p.Offset, p.LeaderEpoch = 1, -1
 	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
@@ -97,7 +102,7 @@ func (m *Member) Commit(c *Conn, topic string) error {
 	}
 	topics := resp.(*kmsg.OffsetCommitResponse).Topics
 	if len(topics) != 1 || len(topics[0].Partitions) != 1 || topics[0].Partitions[0].ErrorCode != 0 {
-		return fmt.Errorf("commit of %s: %+v", m.Group, topics)
+		return fmt.Errorf("commit of %s: %+v", group, topics)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package load
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"testing"
 	"time"
 
@@ -123,5 +124,33 @@ func TestPercentile(t *testing.T) {
 	}
 	if p := Latencies(nil).Percentile(0.5); p != 0 {
 		t.Error(p)
+	}
+}
+
+func TestStampedBatchIsOfItsProducer(t *testing.T) {
+	b, _ := encodeBatch(1000, 100)
+	stampProducer(b, 7, 3, 12)
+	id, epoch, sequence := binary.BigEndian.Uint64(b[43:]), binary.BigEndian.Uint16(b[51:]), binary.BigEndian.Uint32(b[53:])
+	if id != 7 || epoch != 3 || sequence != 12 || binary.BigEndian.Uint16(b[21:]) != 0x10 {
+		t.Errorf("producer %d, epoch %d, sequence %d, attributes %x", id, epoch, sequence, b[21:23])
+	}
+	if got := binary.BigEndian.Uint32(b[17:]); got != crc32.Checksum(b[21:], castagnoli) {
+		t.Error("the checksum is not that of the batch")
+	}
+}
+
+func TestMemberSaysWhatIsNew(t *testing.T) {
+	told := func(partitions ...int32) *kmsg.ConsumerGroupHeartbeatResponseAssignment {
+		return &kmsg.ConsumerGroupHeartbeatResponseAssignment{Topics: []kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{{TopicID: [16]byte{1}, Partitions: partitions}}}
+	}
+	m := ConsumerMember{owned: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}
+	if m.take(&kmsg.ConsumerGroupHeartbeatResponseAssignment{}) {
+		t.Error("nothing after nothing is taken for something new")
+	}
+	if !m.take(told(1, 2)) || m.take(told(1, 2)) || m.partitions() != 2 {
+		t.Errorf("%d partitions", m.partitions())
+	}
+	if !m.take(told(2)) || !m.take(&kmsg.ConsumerGroupHeartbeatResponseAssignment{}) || m.partitions() != 0 {
+		t.Errorf("%d partitions", m.partitions())
 	}
 }

@@ -10,8 +10,12 @@ import (
 // TestWindowSeesTheTimeOfAChild lets a child burn CPU in a process of its
 // own and compares with what the kernel says once the child is reaped.
 func TestWindowSeesTheTimeOfAChild(t *testing.T) {
-	cmd := exec.Command("sh", "-c", "i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done; read line")
+	cmd := exec.Command("sh", "-c", "read line; i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done; echo; read line")
 	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,16 +26,9 @@ func TestWindowSeesTheTimeOfAChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(30 * time.Second)
-	for last := time.Duration(-1); ; time.Sleep(20 * time.Millisecond) { // until it waits for its line
-		cpu, err := cpuTime(cmd.Process.Pid)
-		if err != nil || time.Now().After(deadline) {
-			t.Fatal(cpu, err)
-		}
-		if cpu == last {
-			break
-		}
-		last = cpu
+	stdin.Write([]byte("\n"))
+	if _, err := stdout.Read(make([]byte, 1)); err != nil { // it has burnt all
+		t.Fatal(err)
 	}
 	cost, err := w.Close()
 	if err != nil {
