@@ -1,7 +1,6 @@
 package transactions
 
 import (
-	"barnabas/internal/base/workers"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -9,6 +8,7 @@ import (
 
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/base/wheel"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/coordinator/machine"
 	"barnabas/internal/coordinator/runtime"
 	"barnabas/internal/coordinator/txn"

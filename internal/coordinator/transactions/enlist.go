@@ -99,6 +99,10 @@ func (e *enlistment) run() {
 	})
 }
 
+// maxWaiting bounds the attempts that are kept for the end of one transaction, which a
+// failed disk puts off for hours. Further ones go by their pause alone.
+const maxWaiting = 16
+
 // wait has run called again.
 func (e *enlistment) wait(now time.Time) {
 	c, id := e.c, e.r.TransactionalID
@@ -113,7 +117,7 @@ func (e *enlistment) wait(now time.Time) {
 		return
 	}
 	c.o.Wheel.Schedule(&e.timer, now.Add(c.o.EnlistPause), again)
-	if ending != nil {
+	if ending != nil && len(ending.waiting) < maxWaiting {
 		ending.waiting = append(ending.waiting, e)
 	}
 }

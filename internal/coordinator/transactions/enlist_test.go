@@ -63,3 +63,29 @@ func TestWhoWaitsForMarkersTooLongIsTold(t *testing.T) {
 		w.wantState("a", "CompleteCommit")
 	})
 }
+
+// TestAskingAgainAndAgainCostsNoMemory: a producer asks for as long as a disk hangs, and
+// goes on afterwards.
+func TestAskingAgainAndAgainCostsNoMemory(t *testing.T) {
+	inWorld(t, func(w *world) {
+		disk := make(chan struct{})
+		w.before = func() { <-disk }
+		next := w.end("a", w.begin("a", tp("t", 0)), true)
+		for range 100 {
+			w.enlist("a", next, tp("t", 1))
+			time.Sleep(2 * enlistFor)
+		}
+		codes := w.enlist("a", next, tp("t", 1))
+		w.Coordinator.mu.Lock()
+		kept := len(w.ending["a"].waiting)
+		w.Coordinator.mu.Unlock()
+		if kept > maxWaiting {
+			t.Errorf("%d attempts are kept", kept)
+		}
+		close(disk)
+		time.Sleep(enlistFor)
+		if got := codes(); !slices.Equal(got, []kafka.ErrorCode{kafka.ErrNone}) {
+			t.Errorf("%v when the markers are written", got)
+		}
+	})
+}
