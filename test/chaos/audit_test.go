@@ -66,6 +66,30 @@ func (w *world) observe(ctx context.Context) error {
 	return nil
 }
 
+// follow reads committed outputs as they come, until the context ends. A last stable offset
+// that runs ahead shows only here: in the end all transactions are over.
+func (w *world) follow(ctx context.Context) error {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(w.address), kgo.ConsumeTopics(outputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for ctx.Err() == nil {
+		e := history.Event{Kind: history.Poll, Client: "reader", Outcome: history.OK, ReadCommitted: true, Begun: w.now()}
+		for _, r := range cl.PollFetches(ctx).Records() { // the node may be dead
+			record, err := seen(r)
+			if err != nil {
+				return err
+			}
+			e.Records = append(e.Records, record)
+		}
+		e.Ended = w.now()
+		w.history.Add(e)
+		w.read.Add(int64(len(e.Records)))
+	}
+	return nil
+}
+
 // audit waits until no transaction is open, asks the group for its offsets and reads
 // everything.
 func (w *world) audit(ctx context.Context) error {

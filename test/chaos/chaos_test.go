@@ -34,8 +34,6 @@ func TestTransformersAreExactlyOnce(t *testing.T) {
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	node := newNode(t)
 	w := newWorld(t, node.Address())
-	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
-	w.run("observer", w.observe)
 	for i := range partitions {
 		tr := &transformer{world: w, name: fmt.Sprint("transformer-", i)}
 		w.run(tr.name, tr.run)

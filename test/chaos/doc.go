@@ -11,7 +11,7 @@
 //
 //	chaos_test.go      flags, the node; franz-go under kills
 //	transform_test.go  feeder and transformers of franz-go
-//	audit_test.go      what is there in the end
+//	audit_test.go      what is seen meanwhile, and what is there in the end
 //	java_test.go       transformers in Java
 //	streams_test.go    Kafka Streams
 //	connect_test.go    Kafka Connect

@@ -36,8 +36,6 @@ func transformInJava(t *testing.T, install *kit.Apache, protocol string) {
 	node := newNode(t)
 	w := newWorld(t, node.Address())
 	setTransactionVersion(t, w.address, 1)
-	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
-	w.run("observer", w.observe)
 	w.run("transformers in Java", func(ctx context.Context) error {
 		return w.runJava(ctx, newJavaProgram(t, install.Program("256m", "java/Transform.java", w.address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.began.UnixNano(), 10))))
 	})

@@ -64,18 +64,22 @@ type world struct {
 
 	sent      atomic.Int64 // records of the feeder that were acknowledged
 	consumed  atomic.Int64 // inputs in committed transactions
+	read      atomic.Int64 // outputs that the reader was given
 	committed atomic.Int64 // transactions
 	aborted   atomic.Int64
 	unknown   atomic.Int64
 }
 
-// newWorld makes the topics. Its clients end with the test.
+// newWorld makes the topics and runs all clients but the transformers. They end with the test.
 func newWorld(t *testing.T, address string) *world {
 	t.Helper()
 	w := &world{t: t, address: address, history: &history.History{}, began: time.Now()}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	t.Cleanup(w.end)
 	createTopics(t, address, partitions, inputs, outputs)
+	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
+	w.run("observer", w.observe)
+	w.run("reader", w.follow)
 	return w
 }
 
@@ -111,6 +115,8 @@ func (w *world) waitForTransactions(n int64) {
 func (w *world) conclude(transactions int64) {
 	w.t.Helper()
 	w.waitForTransactions(transactions)
+	made := w.consumed.Load()
+	waitFor(w.t, w.ctx, fmt.Sprintf("%d outputs to be read", made), func() bool { return w.read.Load() >= made })
 	w.end()
 	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer done()
@@ -168,7 +174,8 @@ type transformer struct {
 	name    string
 	life    int // of its client
 	session *kgo.GroupTransactSession
-	made    int
+	made    int // records
+	begun   int // transactions
 }
 
 // run lives until the context ends. A client that is of no use any more is replaced
@@ -223,6 +230,10 @@ const transactionTimeout = 10 * time.Second
 // inputsPerTransaction is how many records a transaction takes in at most.
 const inputsPerTransaction = 20
 
+// abortEach says which transactions are aborted when their records are in the log. Kills
+// alone abort hardly any: clients go on with what they have open.
+const abortEach = 10
+
 // transact is one transaction. An error means that the client is of no use any more.
 func (t *transformer) transact(ctx context.Context) error {
 	polling, done := context.WithTimeout(ctx, 2*time.Second)
@@ -249,6 +260,7 @@ func (t *transformer) transact(ctx context.Context) error {
 	if err := t.session.Begin(); err != nil {
 		return err
 	}
+	t.begun++
 	for i := range poll.Records {
 		t.made++
 		id, origin, begun := fmt.Sprintf("%s/%d", client, t.made), &poll.Records[i].Position, t.now()
@@ -266,10 +278,11 @@ func (t *transformer) transact(ctx context.Context) error {
 
 // end ends the transaction, and begins anew where it stands if it was not committed.
 func (t *transformer) end(client, txn string, consumed int, at []history.Position) error {
-	e := history.Event{Kind: history.End, Client: client, Txn: txn, Commit: true, Outcome: history.OK, Begun: t.now()}
+	e := history.Event{Kind: history.End, Client: client, Txn: txn, Commit: t.begun%abortEach != 0, Outcome: history.OK, Begun: t.now()}
 	ending, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
-	committed, err := t.session.End(ending, kgo.TryCommit)
+	_ = t.session.Client().Flush(ending) // End meets the same deadline
+	committed, err := t.session.End(ending, kgo.TransactionEndTry(e.Commit))
 	e.Ended = t.now()
 	switch {
 	case committed:

@@ -20,6 +20,7 @@ import org.apache.kafka.common.serialization.*;
 public class Transform implements Runnable {
     private static final String GROUP = "transformers", INPUTS = "inputs", OUTPUTS = "outputs";
     private static final ObjectMapper JSON = new ObjectMapper().setSerializationInclusion(JsonInclude.Include.NON_NULL);
+    private static final int ABORT_EACH = 10; // of the transactions, with records and offsets in the logs
     private static final Object OUT = new Object();
     private static volatile boolean stopped;
     private static String bootstrap, protocol;
@@ -66,7 +67,8 @@ public class Transform implements Runnable {
 
     private final String name;
     private int life; // of the clients
-    private int made;
+    private int made; // records
+    private int transactions;
     private KafkaConsumer<String, String> consumer;
     private KafkaProducer<String, String> producer;
 
@@ -153,15 +155,19 @@ public class Transform implements Runnable {
             }
             event("commit", now(), Map.of("group", GROUP, "txn", txn, "offsets", positions(next)));
             producer.sendOffsetsToTransaction(next, consumer.groupMetadata());
-            ending = true;
-            begun = now();
-            commit();
-            event("end", begun, Map.of("txn", txn, "commit", true));
+            if (++transactions % ABORT_EACH != 0) {
+                ending = true;
+                begun = now();
+                commit();
+                event("end", begun, Map.of("txn", txn, "commit", true));
+                return;
+            }
+            producer.flush();
         } catch (KafkaException e) {
             System.err.println(txn + (ending ? " does not commit: " : " is given up: ") + e);
-            abort(txn);
-            rewind();
         }
+        abort(txn);
+        rewind();
     }
 
     private void send(String txn, Sent in) {
