@@ -14,14 +14,15 @@ func (b *Broker) DescribeBroker() []Entry {
 	}
 	for _, set := range []*Set{brokerSet(), newSet(ownKeys())} {
 		for i := range set.keys {
-			if k := &set.keys[i]; !k.Internal {
+			k := &set.keys[i]
+			if _, _, isSet := b.layers.lookup(k.Name); isSet || !k.Internal {
 				show(b.entry(k.Name, k, []string{k.Name}))
 			}
 		}
 	}
 	for _, layer := range []map[string]string{b.layers.broker, b.layers.cluster, b.layers.static.values()} {
 		for name := range layer {
-			if k := lookupNode(name); !shown[name] && (k == nil || !k.Internal) {
+			if !shown[name] {
 				show(b.extra(name))
 			}
 		}
