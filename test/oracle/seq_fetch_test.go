@@ -165,12 +165,14 @@ var fetchSequences = []sequence{
 		r := fetch(12, at(t, 0, 0), at(t, 1, 0))
 		r.MaxWaitMillis = 15_000
 		end := c.Begin(r)
+		letWait()
 		produce(p, t.name, 1, good)
 		end()
 		size := int32(len(good.Bytes()))
 		r = fetch(12, at(t, 0, 0), at(t, 1, 3))
 		r.MaxWaitMillis, r.MinBytes = 15_000, 2*size+1
 		end = c.Begin(r)
+		letWait()
 		for range 3 {
 			produce(p, t.name, 1, good)
 		}
@@ -178,6 +180,7 @@ var fetchSequences = []sequence{
 		r = fetch(13, at(t, 0, 0))
 		r.MaxWaitMillis = 15_000
 		end = c.Begin(r)
+		letWait()
 		produce(p, t.name, 0, good)
 		end()
 	}},
