@@ -52,7 +52,7 @@ var hangingCases = []struct {
 // find and end them.
 func TestHangingTransactionsAreFoundAndEnded(t *testing.T) {
 	apache, ours := installApache(t), buildBarnabas(t)
-	n, err := kit.NewNode(ours, filepath.Join(t.TempDir(), "node"), "transaction.partition.verification.enable=false", "transaction.state.log.num.partitions=1")
+	n, err := kit.NewNode(ours, filepath.Join(t.TempDir(), "node"), noRetention, "transaction.partition.verification.enable=false", "transaction.state.log.num.partitions=1")
 	if err != nil {
 		t.Fatal(err)
 	}

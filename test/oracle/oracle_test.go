@@ -27,13 +27,16 @@ type sequence struct {
 	run  func(*Session)
 }
 
+// noRetention keeps the records of tests, which are of 2023. Otherwise the first check comes
+// 30 seconds after the start, whatever log.retention.check.interval.ms says.
+const noRetention = "log.initial.task.delay.ms=86400000"
+
 // serverProperties is what both servers run with beside the kit's lines.
 var serverProperties = []string{
 	"auto.create.topics.enable=true",
 	"num.partitions=1",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
-	// Records of the sequences are of 2023; none is deleted in the middle of one.
-	"log.retention.check.interval.ms=86400000",
+	noRetention,
 	// So that no answer about a consumer group depends on time.
 	"group.consumer.assignment.interval.ms=0",
 	"group.consumer.min.session.timeout.ms=1000",
@@ -151,7 +154,7 @@ func compare(t *testing.T, s sequence, apache, ours *kit.Node, known []*knownDif
 	if len(differences) > 0 {
 		// A machine under load makes either server late once in a while. What is
 		// different in earnest is so again, with topics of its own.
-		t.Logf("%d steps differ; once more", len(differences))
+		t.Logf("%d steps differ; once more. The first: %.500s", len(differences), fmt.Sprint(differences[0]))
 		differences = unexplained(t, s.name, sequence{s.name + "/again", s.run}, apache, ours, known)
 	}
 	for _, d := range differences {

@@ -39,7 +39,7 @@ func TestFoldersOfOlderReleasesAreOpened(t *testing.T) {
 // voters in the configuration where kraft.version 1 does not exist yet.
 func nodeOfRelease(t *testing.T, apache *kit.Apache, release string) *kit.Node {
 	t.Helper()
-	n, err := kit.PrepareNode(apache, filepath.Join(t.TempDir(), "node"))
+	n, err := kit.PrepareNode(apache, filepath.Join(t.TempDir(), "node"), noRetention)
 	if err != nil {
 		t.Fatal(err)
 	}
