@@ -334,6 +334,10 @@ func groupList(s *Session, v int16) {
 	c.Send(sync)
 	c.Send(joinAs(4, s.Topic("pending"), "", "range")) // gets an id, and does not come back
 	c.Send(commitTo(8, s.Topic("simple"), t, 0, 1, nil))
+	c.untilDone("the group of the pending member", func() bool { // the id may come before the group is in the log
+		resp, ok := c.Ask(At(v, kmsg.NewPtrListGroupsRequest())).(*kmsg.ListGroupsResponse)
+		return ok && slices.ContainsFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == s.Topic("pending") })
+	})
 
 	list := func(what string, states, types []string) {
 		r := At(v, kmsg.NewPtrListGroupsRequest())
