@@ -40,6 +40,9 @@ func (l *Led) State() (LedState, kafka.ErrorCode) {
 		return LedState{}, code
 	}
 	snap := r.log.Snapshot()
+	if code := l.code(l.p.role.Load()); code != kafka.ErrNone {
+		return LedState{}, code // the snapshot may be of a later role
+	}
 	return LedState{Start: snap.LogStart(), HighWatermark: snap.HighWatermark(), End: snap.LogEnd()}, kafka.ErrNone
 }
 
@@ -62,8 +65,8 @@ func (l *Led) MaxBatchBytes() int {
 }
 
 // Append appends one batch, with acks=all: too few replicas in sync refuse it. It
-// returns the offset behind the batch and the high watermark as it is then. guard is that
-// of BeginVerification, for a batch of a transaction.
+// returns the offset behind the batch and the high watermark as it is then, or 0 if the
+// leadership is over by then. guard is that of BeginVerification, for a batch of a transaction.
 func (l *Led) Append(batch record.Batch, guard commitlog.Guard) (end, highWatermark kafka.Offset, code kafka.ErrorCode) {
 	if l.p.belowMin.Load() {
 		return 0, 0, kafka.ErrNotEnoughReplicas
@@ -77,7 +80,7 @@ func (l *Led) Append(batch record.Batch, guard commitlog.Guard) (end, highWaterm
 	if out[0].Err != kafka.ErrNone {
 		return 0, 0, out[0].Err
 	}
-	return out[0].Last + 1, l.p.highWatermark(), kafka.ErrNone
+	return out[0].Last + 1, l.p.committedIn(l.epoch), kafka.ErrNone
 }
 
 // AppendMarker appends a marker of a transaction, as Append does. The errors are those
@@ -90,7 +93,7 @@ func (l *Led) AppendMarker(m kafka.Marker) (end, highWatermark kafka.Offset, cod
 	}
 	switch code {
 	case kafka.ErrNone:
-		return out[0].Last + 1, l.p.highWatermark(), kafka.ErrNone
+		return out[0].Last + 1, l.p.committedIn(l.epoch), kafka.ErrNone
 	case kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch, kafka.ErrUnknownLeaderEpoch:
 		return 0, 0, kafka.ErrNotLeaderOrFollower
 	}
@@ -147,7 +150,7 @@ func (l *Led) Await(offset kafka.Offset, done func(kafka.ErrorCode)) {
 	q.Add(&w.wait, w, offset)
 	r := l.p.role.Load()
 	code := l.code(r)
-	over := code != kafka.ErrReplicaNotAvailable && (code != kafka.ErrNone || l.p.highWatermark() >= offset)
+	over := code != kafka.ErrReplicaNotAvailable && (code != kafka.ErrNone || l.p.committedIn(l.epoch) >= offset)
 	if over && q.Remove(&w.wait) {
 		done(code)
 	}

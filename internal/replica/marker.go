@@ -127,7 +127,7 @@ type markerWait struct {
 
 // waits says whether the marker is in the log and not committed.
 func (x *MarkerWrite) waits() bool {
-	return x.Code == kafka.ErrNone && x.partition.highWatermark() < x.end
+	return x.Code == kafka.ErrNone && x.partition.committedIn(x.epoch) < x.end
 }
 
 // concludeMarkers has the request answered, now or when it has nothing to wait for any
@@ -168,7 +168,7 @@ func (a *markerWait) begin() {
 	case code != kafka.ErrNone:
 	case r.leaderEpoch != a.epoch:
 		code = kafka.ErrNotLeaderOrFollower
-	case a.partition.highWatermark() >= a.end:
+	case a.partition.committedIn(a.epoch) >= a.end:
 	case a.owner.late.Load():
 		code = kafka.ErrRequestTimedOut
 	default:

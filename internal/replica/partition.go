@@ -117,6 +117,17 @@ func (p *Partition) highWatermark() kafka.Offset {
 	return 0
 }
 
+// committedIn is the high watermark for who has written as the leader of an epoch, and 0
+// once that leadership is over: other records may have come to the same offsets since.
+// The role is read last, so that it vouches for the high watermark.
+func (p *Partition) committedIn(epoch kafka.LeaderEpoch) kafka.Offset {
+	high := p.highWatermark()
+	if r := p.role.Load(); r.leaderEpoch != epoch || r.code != kafka.ErrNone {
+		return 0
+	}
+	return high
+}
+
 // flushedOffset is the offset below which everything is synced.
 func (p *Partition) flushedOffset() kafka.Offset { return kafka.Offset(p.flushed.Load()) }
 

@@ -65,7 +65,7 @@ func (a *Append) waits() bool {
 		return false
 	}
 	a.awaitFlush = a.awaitFlush && a.partition.flushedOffset() < a.end
-	if a.awaitHigh && !a.awaitFlush && a.partition.highWatermark() >= a.end {
+	if a.awaitHigh && !a.awaitFlush && a.partition.committedIn(a.epoch) >= a.end {
 		a.awaitHigh = false
 		a.checkMinISR()
 	}
@@ -83,9 +83,9 @@ func (a *Append) checkMinISR() {
 // once more whether what it waits for has come, or something that ends all
 // waiting, so that nothing that happens in between is missed.
 func (a *waitingAppend) queue(forFlush bool) {
-	q, wait, reached := &a.partition.highWaits, &a.high, a.partition.highWatermark
+	q, wait := &a.partition.highWaits, &a.high
 	if forFlush {
-		q, wait, reached = &a.partition.flushWaits, &a.flush, a.partition.flushedOffset
+		q, wait = &a.partition.flushWaits, &a.flush
 	}
 	q.Add(wait, a, a.end)
 	r := a.partition.role.Load()
@@ -94,7 +94,8 @@ func (a *waitingAppend) queue(forFlush bool) {
 	case code != kafka.ErrNone:
 	case r.leaderEpoch != a.epoch:
 		code = kafka.ErrNotLeaderOrFollower
-	case reached() >= a.end:
+	case forFlush && a.partition.flushedOffset() >= a.end:
+	case !forFlush && a.partition.committedIn(a.epoch) >= a.end:
 	case a.owner.expired.Load():
 		code = kafka.ErrRequestTimedOut
 	default:
