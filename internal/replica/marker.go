@@ -162,12 +162,9 @@ func (e *env) concludeMarkers(r *MarkerRequest, timeout time.Duration) {
 func (a *markerWait) begin() {
 	q := &a.partition.highWaits
 	q.Add(&a.wait, a, a.end)
-	r := a.partition.role.Load()
-	code, over := r.forClient(kafka.NoLeaderEpoch), true
+	code, over := a.partition.role.Load().forWriter(a.epoch), true
 	switch {
 	case code != kafka.ErrNone:
-	case r.leaderEpoch != a.epoch:
-		code = kafka.ErrNotLeaderOrFollower
 	case a.partition.committedIn(a.epoch) >= a.end:
 	case a.owner.late.Load():
 		code = kafka.ErrRequestTimedOut

@@ -109,6 +109,16 @@ func (r *role) forClient(epoch kafka.LeaderEpoch) kafka.ErrorCode {
 	return r.code
 }
 
+// forWriter says why what was written in a leader epoch cannot be acknowledged any more,
+// or gives ErrNone.
+func (r *role) forWriter(epoch kafka.LeaderEpoch) kafka.ErrorCode {
+	code := r.forClient(kafka.NoLeaderEpoch)
+	if code == kafka.ErrNone && r.leaderEpoch != epoch {
+		return kafka.ErrNotLeaderOrFollower
+	}
+	return code
+}
+
 // highWatermark is the offset below which everything is committed.
 func (p *Partition) highWatermark() kafka.Offset {
 	if log := p.role.Load().log; log != nil {
@@ -122,7 +132,7 @@ func (p *Partition) highWatermark() kafka.Offset {
 // The role is read last, so that it vouches for the high watermark.
 func (p *Partition) committedIn(epoch kafka.LeaderEpoch) kafka.Offset {
 	high := p.highWatermark()
-	if r := p.role.Load(); r.leaderEpoch != epoch || r.code != kafka.ErrNone {
+	if p.role.Load().forWriter(epoch) != kafka.ErrNone {
 		return 0
 	}
 	return high

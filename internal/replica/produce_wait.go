@@ -88,12 +88,9 @@ func (a *waitingAppend) queue(forFlush bool) {
 		q, wait = &a.partition.flushWaits, &a.flush
 	}
 	q.Add(wait, a, a.end)
-	r := a.partition.role.Load()
-	code, over := r.forClient(kafka.NoLeaderEpoch), true
+	code, over := a.partition.role.Load().forWriter(a.epoch), true
 	switch {
 	case code != kafka.ErrNone:
-	case r.leaderEpoch != a.epoch:
-		code = kafka.ErrNotLeaderOrFollower
 	case forFlush && a.partition.flushedOffset() >= a.end:
 	case !forFlush && a.partition.committedIn(a.epoch) >= a.end:
 	case a.owner.expired.Load():
