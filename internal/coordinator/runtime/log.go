@@ -35,7 +35,7 @@ type PartitionLog interface {
 // Appended says where the log stands after an append.
 type Appended struct {
 	End           kafka.Offset // of the batch: the offset behind it
-	HighWatermark kafka.Offset
+	HighWatermark kafka.Offset // 0 if the leadership has ended since the batch was written
 }
 
 // LogState is where a log begins and ends.
