@@ -27,6 +27,12 @@ func newTranscript() *Transcript {
 	return &Transcript{names: map[string]map[string]string{}, ports: map[int64]string{}, texts: strings.NewReplacer()}
 }
 
+// ofServer gives names to what belongs to one server: its folder and its ports.
+func (t *Transcript) ofServer(folder string, port, controllerPort int) {
+	t.ports[int64(port)], t.ports[int64(controllerPort)] = "<port>", "<controller port>"
+	t.texts = strings.NewReplacer(folder, "<folder>")
+}
+
 func (t *Transcript) printf(format string, args ...any) {
 	t.Lines = append(t.Lines, fmt.Sprintf(format, args...))
 }
@@ -304,7 +310,10 @@ func (t *Transcript) knownMembers(s string) string {
 	return javaUUID.ReplaceAllStringFunc(s, func(id string) string { return cmp.Or(t.names["member"][id], id) })
 }
 
-var longNumber = regexp.MustCompile(`-?\b\d{13,19}\b`)
+var (
+	shortNumber = regexp.MustCompile(`\b\d{4,5}\b`)
+	longNumber  = regexp.MustCompile(`-?\b\d{13,19}\b`)
+)
 
 // text names ids, times and the server's own texts inside of messages.
 func (t *Transcript) text(s string) string {
@@ -313,6 +322,10 @@ func (t *Transcript) text(s string) string {
 		s = strings.ReplaceAll(s, value, name)
 	}
 	s = javaUUID.ReplaceAllStringFunc(s, func(id string) string { return t.name("member", id) })
+	s = shortNumber.ReplaceAllStringFunc(s, func(digits string) string {
+		n, _ := strconv.ParseInt(digits, 10, 64) // five digits at most
+		return cmp.Or(t.ports[n], digits)
+	})
 	return longNumber.ReplaceAllStringFunc(s, func(digits string) string {
 		n, err := strconv.ParseInt(digits, 10, 64)
 		if err != nil {
