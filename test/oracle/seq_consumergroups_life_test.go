@@ -632,16 +632,19 @@ func cgUpgrade(s *Session) {
 	c.Say("an old one").Send(commitAs(8, g, j.MemberID, 0, t, 0))
 }
 
+// cgUpgradeWhilePreparing: the member of the new protocol has a topic of its own. Between
+// two members without partitions the assignor chooses by the hashes of their ids, and
+// that of a classic member is random.
 func cgUpgradeWhilePreparing(s *Session) {
 	g := s.Topic("g")
 	c, d := s.coordinator("a", g), s.Conn("b")
-	t := c.topic("t", 2)
+	t, u := c.topic("t", 2), c.topic("u", 1)
 	j := c.classicGroup(g, t, classicAssignment(nil, t, 0, 1))
 	second := joinClassic(g, "", nil, t)
 	second.MemberID = c.Ask(second).(*kmsg.JoinGroupResponse).MemberID
 	end := d.Begin(second)
 	c.awaitRebalance(g, j)
-	c.Send(beat(1, g, "n", 0, topicsOf(t)))
+	c.Send(beat(1, g, "n", 0, topicsOf(u)))
 	end()
 	c.Send(heartbeatAs(4, g, j.MemberID, j.Generation))
 	c.Send(syncAs(5, g, j))
