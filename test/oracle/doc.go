@@ -24,6 +24,12 @@
 //	migration_test.go   what each group.consumer.migration.policy allows
 //	txn_levels_test.go  transactional ids with few epochs left, and lower levels of transaction.version
 //
+// A sequence that differs gets a second try, since a machine under load makes a server
+// late. That also hides, most of the time, one whose answers depend on chance, such as
+// the hash of an id that the server made up. So try a new one often and without it:
+//
+//	go test -timeout 1h -count 20 -run TestAnswersEqualApaches/NAME . -strict
+//
 // Folders are compared, and handed from one server to the other and back:
 //
 //	golden_test.go      folders that Apache wrote; older releases: releases_test.go

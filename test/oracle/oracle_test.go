@@ -19,6 +19,7 @@ var (
 	onlyApache = flag.Bool("only-apache", false, "run against Apache Kafka alone and print the transcripts")
 	prebuilt   = flag.String("barnabas", "", "a binary to run in the place of one built from the tree")
 	keep       = flag.String("keep", "", "folder in which the transcripts are kept")
+	strict     = flag.Bool("strict", false, "give a sequence that differs no second try")
 )
 
 // sequence is a named function that talks to a server.
@@ -150,7 +151,7 @@ func partialRun() bool {
 
 func compare(t *testing.T, s sequence, apache, ours *kit.Node, known []*knownDifference) {
 	differences := unexplained(t, s.name, s, apache, ours, known)
-	if len(differences) > 0 {
+	if len(differences) > 0 && !*strict {
 		// A machine under load makes either server late once in a while. What is
 		// different in earnest is so again, with topics of its own.
 		t.Logf("%d steps differ; once more. The first: %.500s", len(differences), fmt.Sprint(differences[0]))
