@@ -377,8 +377,21 @@ func (c *Conn) shortSession(g string) {
 	c.awaitConfig(g, "consumer.session.timeout.ms", "1000")
 }
 
-// awaitConfig waits until a group's configuration is seen.
+// awaitConfig waits until a group's configuration is in force. Apache describes a change
+// before its coordinator has it, but finishes one change before it begins the next: so
+// another is made, and taken back, for a group that is there for this alone.
 func (c *Conn) awaitConfig(g, key, value string) {
+	c.awaitDescribed(g, key, value)
+	const interval = "consumer.heartbeat.interval.ms"
+	other := g + ".later"
+	c.Ask(incremental(1, "group:"+other, "+"+interval+"=6000"))
+	c.awaitDescribed(other, interval, "6000")
+	c.Ask(incremental(1, "group:"+other, "-"+interval))
+	c.awaitDescribed(other, interval, "5000")
+}
+
+// awaitDescribed waits until DescribeConfigs gives a value for a key of a group.
+func (c *Conn) awaitDescribed(g, key, value string) {
 	r := At(4, kmsg.NewPtrDescribeConfigsRequest())
 	rr := kmsg.NewDescribeConfigsRequestResource()
 	rr.ResourceType, rr.ResourceName, rr.ConfigNames = 32, g, []string{key}
