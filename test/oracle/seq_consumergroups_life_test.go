@@ -392,17 +392,11 @@ func (c *Conn) awaitConfig(g, key, value string) {
 
 // awaitDescribed waits until DescribeConfigs gives a value for a key of a group.
 func (c *Conn) awaitDescribed(g, key, value string) {
-	r := At(4, kmsg.NewPtrDescribeConfigsRequest())
-	rr := kmsg.NewDescribeConfigsRequestResource()
-	rr.ResourceType, rr.ResourceName, rr.ConfigNames = 32, g, []string{key}
-	r.Resources = append(r.Resources, rr)
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	r := describeConfigs(4, configResource(kmsg.ConfigResourceTypeGroupConfig, g, key))
+	c.untilDone(fmt.Sprintf("%s=%s of %s", key, value, g), func() bool {
 		d := c.Ask(r).(*kmsg.DescribeConfigsResponse)
-		if len(d.Resources) == 1 && len(d.Resources[0].Configs) == 1 && *d.Resources[0].Configs[0].Value == value {
-			return
-		}
-	}
-	check(fmt.Errorf("no configuration %s of %s", key, g))
+		return len(d.Resources) == 1 && len(d.Resources[0].Configs) == 1 && *d.Resources[0].Configs[0].Value == value
+	})
 }
 
 // awaitState waits until a consumer group is in a state.
