@@ -61,6 +61,7 @@ type Conn struct {
 	unsent     int       // requests that were answered, or need no answer, and have not left the queue
 	owed       int64     // of what they take, charged since the socket is full
 	pause      time.Time // read nothing before that
+	onClose    []func()  // see OnClose
 	reason     error     // why it ends, if that is worth a line
 	corked     bool      // answers of the present drain wait for its end
 	writing    bool      // someone owns out
@@ -373,7 +374,8 @@ func (c *Conn) close() {
 	c.closed = true
 	slept := c.asleep
 	c.asleep = false
-	orphans := c.head
+	orphans, onClose := c.head, c.onClose
+	c.onClose = nil
 	c.head, c.tail = nil, nil
 	c.listener.stats.Unanswered.Add(int64(-c.unanswered))
 	c.unanswered = 0
@@ -388,6 +390,9 @@ func (c *Conn) close() {
 	releaseAll(pieces)
 	if err := c.transport.close(); err != nil && !errors.Is(err, net.ErrClosed) {
 		c.server.log.Debug("closing a connection failed", "client", c.RemoteAddr(), "error", err)
+	}
+	for _, f := range onClose {
+		f()
 	}
 	if slept {
 		c.finish()

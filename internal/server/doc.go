@@ -79,6 +79,7 @@
 //	accept.go     accepting connections
 //	quota.go      how many connections, from where, how fast
 //	conn.go       Conn and the loop of its goroutine
+//	close_hook.go callbacks for the end of a connection
 //	inbound.go    the buffer it reads into, frames
 //	dispatch.go   frames to runs of requests: header, admission, decoding
 //	request.go    Request: Ordered, Reply and the others
