@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
 	"barnabas/internal/record"
@@ -25,6 +26,16 @@ type Options struct {
 	// StaticVoters is controller.quorum.voters. It counts until the log or a
 	// snapshot holds a voter set.
 	StaticVoters raft.VoterSet
+	// ClusterID is sent with every request and compared with that of every request.
+	ClusterID string
+	// BrokerOnly says that the node lacks the controller role: it only observes.
+	BrokerOnly bool
+	// ListenerName is the first of controller.listener.names. Other nodes are reached
+	// on their endpoint of this name.
+	ListenerName string
+	// Config holds the timeouts, size limits, bootstrap servers and auto-join. Zero
+	// timeouts and limits take Kafka's defaults.
+	Config config.Quorum
 
 	SegmentBytes int           // metadata.log.segment.bytes
 	SegmentAge   time.Duration // metadata.log.segment.ms

@@ -39,6 +39,14 @@ type Endpoint struct {
 	Port     uint16
 }
 
+// Address is host:port, with an IPv6 host in brackets.
+func (e Endpoint) Address() string {
+	if strings.Contains(e.Host, ":") {
+		return fmt.Sprintf("[%s]:%d", e.Host, e.Port)
+	}
+	return fmt.Sprintf("%s:%d", e.Host, e.Port)
+}
+
 // Voter is a member of the quorum: who it is, where it is reached, and the range
 // of kraft.version that it understands.
 type Voter struct {
