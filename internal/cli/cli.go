@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"barnabas/internal/cli/client"
+	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/progress"
@@ -36,7 +37,11 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"Run a node", "server", "kafka-server-start", "run a node", func(ctx context.Context, args []string, s Streams) int {
+			dev.ExitWithParent(s.Stdin)
 			return run.Server(ctx, args, s.Stdout, s.Stderr)
+		}},
+		{"Run a node", "dev", "", "run a cluster of three nodes on this machine", func(ctx context.Context, args []string, s Streams) int {
+			return dev.Run(ctx, args, s.Stdout, s.Stderr)
 		}},
 		{"Run a node", "storage", "kafka-storage", "format log directories, and tell about them", offline(storage.Run)},
 		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: why old records are still there", waits("topics", client.Topics)},

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cli/client"
 	"barnabas/internal/cli/completion"
+	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/run"
@@ -32,6 +33,7 @@ func completions() []completion.Command {
 	tables["storage"] = completion.OfTool(storage.Tool())
 	tables["dump-log"] = completion.OfSet(dumplog.Options())
 	tables["server"] = run.Completion()
+	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {
 		shells.Commands = append(shells.Commands, completion.Command{Name: name})

@@ -3,6 +3,7 @@
 // Kafka's names by a link, "kafka-topics.sh ..." and "kafka-topics ...".
 //
 //	run/        the server
+//	dev/        a local cluster of server processes
 //	client/     tools that talk to a cluster
 //	offline/    tools that read and write folders
 //	options/    command lines as Kafka's tools read them that stand on joptsimple

@@ -52,7 +52,7 @@ func TestFlagsAreApaches(t *testing.T) {
 		}
 	}
 	for _, c := range completions() {
-		if c.Name == "server" || c.Name == "completion" {
+		if c.Name == "server" || c.Name == "dev" || c.Name == "completion" {
 			continue
 		}
 		compare(c.Name, c)

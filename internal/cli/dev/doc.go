@@ -1,0 +1,20 @@
+// Package dev implements barnabas dev: a cluster on the loopback interface whose nodes
+// are barnabas server child processes. It knows a node only as an operator does, by its
+// command line, its output and its exit status.
+//
+// The cluster's directory holds:
+//
+//	dev.properties             what is fixed at creation: ids, size and ports
+//	node-N/server.properties   rewritten at every start
+//	node-N/server.log          the node's log; server.log.1 is that of the previous run
+//	node-N/data-M/             the node's log directories
+//
+// Invariants:
+//
+//  1. One barnabas dev uses a directory at a time; it holds the directory's lock.
+//  2. Nodes are formatted only before the cluster's first start. A voter that lost its
+//     data is never formatted again under its old directory id, because it would vote
+//     without the records that it has acknowledged.
+//  3. No node outlives barnabas dev, however that ends (ExitWithParent).
+//  4. One goroutine, the supervisor's, owns all node state and writes all output.
+package dev

@@ -1,0 +1,34 @@
+package dev
+
+import (
+	"fmt"
+	"time"
+)
+
+// reportf prints one event of the running cluster.
+func (s *supervisor) reportf(format string, args ...any) {
+	printf(s.out, "%s %s\n", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+func (s *supervisor) reportReady() {
+	c := s.cluster
+	printf(s.out, "Cluster %s is ready after %d ms.\n\n", c.id, time.Since(s.started).Milliseconds())
+	const row = "  %-4v  %-7v  %-15s  %-15s  %s\n"
+	printf(s.out, row, "NODE", "PID", "CLIENTS", "CONTROLLER", "ADMIN")
+	for _, n := range s.nodes {
+		printf(s.out, row, n.id, n.process.pid, address(c.clientPort(n.id)), address(c.controllerPort(n.id)), "http://"+address(c.adminPort(n.id)))
+	}
+	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
+	printf(s.out, "\n  bootstrap  %s\n", servers)
+	printf(s.out, "  data       %s (logs in node-N/server.log)\n", c.dir)
+	printf(s.out, "  try        barnabas topics --bootstrap-server %s --create --topic hello\n", address(c.clientPort(1)))
+	printf(s.out, "\nA node that is killed is restarted. Ctrl-C stops the cluster.\n")
+}
+
+func (s *supervisor) reportSlowStart() {
+	for _, n := range s.nodes {
+		if !s.announced && !n.ready {
+			s.reportf("node %d is not ready yet: see http://%s/readyz and %s", n.id, address(s.cluster.adminPort(n.id)), s.cluster.logFile(n.id))
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package dev
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// isManagedKey reports whether an override of key would break the cluster's layout.
+func isManagedKey(key string) bool {
+	switch key {
+	case "node.id", "broker.id", "process.roles", "listeners", "advertised.listeners", "controller.listener.names",
+		"controller.quorum.voters", "controller.quorum.bootstrap.servers", "log.dir", "log.dirs", "metadata.log.dir",
+		"barnabas.admin.listener":
+		return true
+	}
+	return false
+}
+
+// replication returns the default replication factor and min.insync.replicas: the most
+// durable values that still accept acks=all writes while one node is down.
+func (s shape) replication() (factor, minISR int) {
+	factor = min(s.nodes, 3)
+	return factor, max(factor-1, 1)
+}
+
+// settings returns the configuration of one node.
+func (c *cluster) settings(id int, overrides map[string]string) map[string]string {
+	dirs := make([]string, c.logDirs)
+	for i := range dirs {
+		dirs[i] = filepath.Join(c.nodeDir(id), fmt.Sprintf("data-%d", i+1))
+	}
+	listeners := fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s", address(c.clientPort(id)), address(c.controllerPort(id)))
+	factor, minISR := c.replication()
+	values := map[string]string{
+		"node.id":                             strconv.Itoa(id),
+		"process.roles":                       "broker,controller",
+		"listeners":                           listeners,
+		"advertised.listeners":                listeners,
+		"controller.listener.names":           "CONTROLLER",
+		"controller.quorum.bootstrap.servers": c.join(func(id int) string { return address(c.controllerPort(id)) }),
+		"barnabas.admin.listener":             address(c.adminPort(id)),
+		"log.dirs":                            strings.Join(dirs, ","),
+
+		"default.replication.factor":               strconv.Itoa(factor),
+		"offsets.topic.replication.factor":         strconv.Itoa(factor),
+		"transaction.state.log.replication.factor": strconv.Itoa(factor),
+		"min.insync.replicas":                      strconv.Itoa(minISR),
+		"transaction.state.log.min.isr":            strconv.Itoa(minISR),
+		// A developer's first consumer should not wait three seconds for others.
+		"group.initial.rebalance.delay.ms": "0",
+	}
+	for key, value := range overrides {
+		values[key] = strings.ReplaceAll(value, nodePlaceholder, strconv.Itoa(id))
+	}
+	return values
+}
