@@ -236,12 +236,20 @@ type Replication struct {
 	AutoLeaderRebalanceEnable       bool          `key:"auto.leader.rebalance.enable"`
 	LeaderImbalanceCheckInterval    time.Duration `key:"leader.imbalance.check.interval.seconds"`
 	UncleanElectionInterval         time.Duration `key:"unclean.leader.election.interval.ms"`
+
+	// The replication throttles, in bytes per second, and the windows they are measured in.
+	LeaderThrottledRate   int64         `key:"leader.replication.throttled.rate"`
+	FollowerThrottledRate int64         `key:"follower.replication.throttled.rate"`
+	QuotaWindows          int           `key:"replication.quota.window.num"`
+	QuotaWindowSize       time.Duration `key:"replication.quota.window.size.seconds"`
 }
 
 // Fetch holds the keys of serving Fetch.
 type Fetch struct {
 	MaxBytes         int `key:"fetch.max.bytes"`
 	SessionCacheSize int `key:"max.incremental.fetch.session.cache.slots"`
+	// ReplicaSelector is empty or one of the selector classes of Apache Kafka (KIP-392).
+	ReplicaSelector string `key:"replica.selector.class"`
 }
 
 // Producers holds the keys of producer state.

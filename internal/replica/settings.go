@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
+	"barnabas/internal/replica/throttle"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -20,6 +21,8 @@ type settings struct {
 	// flushEach says that an answer waits for its own bytes to be synced
 	// (flush.messages=1): then the leader counts only what is synced.
 	flushEach bool
+
+	leaderThrottled, followerThrottled throttle.Replicas
 }
 
 func newSettings(t config.Topic, p *config.Producers) *settings {
@@ -46,6 +49,9 @@ func newSettings(t config.Topic, p *config.Producers) *settings {
 			MaxRecordSize:        t.MaxDecompressedMessageBytes,
 		},
 		flushEach: t.FlushMessages == 1,
+
+		leaderThrottled:   throttle.ParseReplicas(t.LeaderThrottledReplicas),
+		followerThrottled: throttle.ParseReplicas(t.FollowerThrottledReplicas),
 	}
 	if t.Compact {
 		s.log.SegmentMs = min(s.log.SegmentMs, t.MaxCompactionLagMs)
