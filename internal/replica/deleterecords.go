@@ -44,6 +44,9 @@ func (m *Manager) DeleteRecords(list []RecordDeletion, done func()) {
 		if x.Code, d = p.raiseLogStart(x); d != nil {
 			byDir[d] = append(byDir[d], x)
 		}
+		if x.Code == kafka.ErrNone {
+			p.logStartMoved()
+		}
 	}
 	var left atomic.Int64
 	left.Store(int64(len(byDir)) + 1)

@@ -185,6 +185,12 @@ func (p *Partition) advanceLocked(r *role, e *effects) {
 	if !e.propose {
 		e.proposal, e.propose = p.leader.Proposal()
 	}
+	p.raiseHighWatermarkLocked(r, next, e)
+}
+
+// raiseHighWatermarkLocked raises the high watermark of a leader or follower to next,
+// which is at most the log end, and notes in e that consumers can read on.
+func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effects) {
 	before, stable := r.log.HighWatermark(), r.log.LastStableOffset()
 	if next <= before {
 		return
@@ -200,6 +206,14 @@ func (p *Partition) advanceLocked(r *role, e *effects) {
 		e.bytes = purgatory.Event
 	}
 	p.unannounced = 0
+}
+
+// logStartMoved has fetch sessions report the new log start offset. It is called
+// without the append lock.
+func (p *Partition) logStartMoved() {
+	var woken purgatory.Woken
+	p.watchers.Changed(0, &woken)
+	p.env.wake(&woken)
 }
 
 // wantFlushLocked asks for everything below upTo to be synced.

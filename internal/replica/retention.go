@@ -173,6 +173,7 @@ func (d *Dir) carryOut(r removal, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	p.logStartMoved()
 	if err := g.Sync(d.fs); err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ type counters struct {
 	messagesIn, bytesIn, bytesOut   atomic.Int64
 	producesWaiting, produceExpired atomic.Int64
 	fetchesWaiting, fetchExpired    atomic.Int64
+
+	replicationBytesIn, replicationBytesOut atomic.Int64
 }
 
 // Stats are the numbers of all replicas.
