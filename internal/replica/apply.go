@@ -2,7 +2,6 @@ package replica
 
 import (
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/replica/isr"
-	"barnabas/internal/storage/logdir"
 )
 
 // Apply takes in what changed in the metadata: it opens, makes, deletes replicas
@@ -33,7 +31,7 @@ func (m *Manager) Apply(d *image.Delta) {
 // follow it. It is called by who calls Apply.
 func (m *Manager) SetConfig(c *config.Broker) {
 	m.broker.Store(c)
-	m.cleaners.resettled()
+	m.cleaners.Resettled()
 	img := m.image.Load()
 	defaults := m.newSettings(c, "", nil)
 	m.timedFlush.Store(false)
@@ -241,12 +239,11 @@ func (m *Manager) drop(p *Partition) {
 	if d == nil {
 		return
 	}
-	d.remove(p)
-	d.forgetCleaned(p.id.TopicPartition())
-	m.cleaners.forget(p)
+	d.Remove(p.stored())
+	m.cleaners.Forget(p.stored())
 	p.awaitFlush()
 	if log == nil {
-		if d.stopWaiting(p) {
+		if d.StopWaiting(p.stored()) {
 			m.retireUnmade(p, d)
 		}
 		return // being opened: who opens it sees that it has left; or its directory has failed
@@ -260,7 +257,7 @@ func (m *Manager) drop(p *Partition) {
 // retireUnmade is retireFolder for a replica whose log there was no space for: it
 // may have no folder.
 func (m *Manager) retireUnmade(p *Partition, d *Dir) {
-	there, err := vfs.Exists(d.fs, filepath.Join(d.path, logdir.Name(p.id.TopicPartition())))
+	there, err := vfs.Exists(d.FS(), d.Folder(p.id.TopicPartition()))
 	if err != nil {
 		d.fail("delete", p.id.TopicPartition(), err)
 	} else if there {
@@ -268,20 +265,7 @@ func (m *Manager) retireUnmade(p *Partition, d *Dir) {
 	}
 }
 
-// retireFolder renames a replica's folder and has it removed later. Where there is no
-// space for the new name it is removed at once.
+// retireFolder renames a replica's folder and has it removed later.
 func (m *Manager) retireFolder(p *Partition, d *Dir) {
-	name, err := d.retire(p.id.TopicPartition(), logdir.Deleted)
-	if vfs.IsFull(err) {
-		if err = d.removeNow(deletion{folder: logdir.Name(p.id.TopicPartition())}); err == nil {
-			return
-		}
-	}
-	if err != nil {
-		d.fail("delete", p.id.TopicPartition(), err)
-		return
-	}
-	delay := p.role.Load().settings.topic.FileDeleteDelay
-	d.deleteLater(deletion{folder: name, at: m.env.now().Add(delay)})
-	m.env.log.Debug("a replica is to be deleted", "partition", p.id.TopicPartition().String(), "folder", name, "in", delay)
+	d.DeleteFolder(p.id.TopicPartition(), p.role.Load().settings.topic.FileDeleteDelay)
 }

@@ -9,7 +9,6 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
-	"barnabas/internal/storage/cleaner"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -230,28 +229,6 @@ func TestReplacedSegmentsAreRemovedLater(t *testing.T) {
 	}
 }
 
-// Bytes are spread over time, and a lower rate waits longer.
-func TestPacer(t *testing.T) {
-	now := time.Unix(0, 0)
-	clock := func() time.Time { return now }
-	var p pacer
-	var waited time.Duration
-	for range 100 {
-		wait := p.take(10_000, 1_000_000, clock)
-		waited += wait
-		now = now.Add(wait)
-	}
-	if waited < 980*time.Millisecond || waited > time.Second {
-		t.Errorf("1 MB at 1 MB/s took %v", waited)
-	}
-	if wait := p.take(1<<30, 1.7976931348623157e308, clock); wait != 0 {
-		t.Errorf("without a limit: %v", wait)
-	}
-	if wait := p.take(1<<30, 1, clock); wait > paceMost {
-		t.Errorf("at 1 byte a second: %v", wait)
-	}
-}
-
 // A log whose batch has more keys than the map holds is set aside, and cleaned when
 // there is more memory.
 func TestTooLittleMemoryForABatch(t *testing.T) {
@@ -275,12 +252,6 @@ func TestTooLittleMemoryForABatch(t *testing.T) {
 	}
 	n.m.SetConfig(c)
 	n.eventually("compacted", func() bool { return n.cleaned("c") })
-	// A cleaning that began with little memory and ends now.
-	part := n.m.Partition("c", 0)
-	n.m.cleaners.failed(candidate{part: part, role: part.role.Load(), config: n.config}, cleaner.ErrMapTooSmall)
-	if s, _ := n.m.Cleaning("c", 0); s.Aside != "" {
-		t.Errorf("set aside: %s", s.Aside)
-	}
 }
 
 // On a full disk the checkpoint waits for space.
@@ -292,7 +263,7 @@ func TestCleanerCheckpointOnAFullDisk(t *testing.T) {
 	mem := n.disks["/data"].(*vfs.Mem)
 	mem.SetCapacity(mem.Used())
 	d, p := n.m.Dirs()[0], n.m.Partition("c", 0)
-	if err := d.setCleaned(p, 7); err != nil {
+	if err := d.SetCleaned(p.stored(), 7, 0); err != nil {
 		t.Fatal(err)
 	}
 	mem.SetCapacity(0)

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
+	"barnabas/internal/storage/logmanager"
 )
 
 // RecordDeletion asks for all records of a partition below an offset to be
@@ -95,51 +95,9 @@ func (p *Partition) raiseLogStart(x *RecordDeletion) (code kafka.ErrorCode, d *D
 	x.LogStart = r.log.LogStart()
 	if x.LogStart != before {
 		p.appended = true // the epochs that ended are to leave their file
-	} else if _, written := checkpointedStart(r.log.Snapshot()); !written {
+	} else if _, written := logmanager.CheckpointedStart(r.log.Snapshot()); !written {
 		return kafka.ErrNone, nil // it is where the files begin
 	}
 	// Also if somebody else has raised it: that may not be on disk yet.
 	return kafka.ErrNone, r.dir
-}
-
-// keepLogStarts calls done when the log starts of all logs, as they are now, are
-// on disk, or with the error that took the directory out of service. One write is
-// under way; all who come meanwhile share the next one.
-func (d *Dir) keepLogStarts(done func(error)) {
-	d.mu.Lock()
-	d.startWaits = append(d.startWaits, done)
-	begin := !d.keepingStarts
-	d.keepingStarts = true
-	d.mu.Unlock()
-	if begin {
-		d.flushes.submit((*startsTask)(d))
-	}
-}
-
-// startsTask writes a directory's log starts as long as somebody waits for it.
-type startsTask Dir
-
-func (t *startsTask) run() {
-	d := (*Dir)(t)
-	for {
-		d.mu.Lock()
-		waits := d.startWaits
-		d.startWaits = nil
-		d.keepingStarts = len(waits) > 0
-		d.mu.Unlock()
-		if len(waits) == 0 {
-			return
-		}
-		err := d.checkpointLogStarts()
-		switch {
-		case vfs.IsFull(err):
-			d.m.env.log.Warn("the disk is full: log starts that were raised are not written yet, and a crash would undo them", "dir", d.path)
-			err = nil
-		case err != nil:
-			d.fail("checkpoint log starts", kafka.TopicPartition{}, err)
-		}
-		for _, done := range waits {
-			done(err)
-		}
-	}
 }

@@ -72,13 +72,8 @@
 //	apply.go               the metadata publisher: replicas come, change, go
 //	open.go                the logs of the start; new replicas; choice of directory
 //	close.go               clean shutdown
-//	dir.go                 a log directory: what lies in it, failing
-//	cleaner.go             compaction: which partition, how many at once, what became of it
-//	cleaner_target.go      a partition as a cleaning sees it; the limit of bytes per second
-//	cleaner_checkpoint.go  how far each partition was cleaned
-//	cleaner_status.go      what can be asked about it
-//	background.go          its chores: checkpoints, flush.ms, deletion, expiry
-//	retention.go           which old segments go, and how
+//	dir.go                 log directories (package logmanager) and their failure
+//	stored.go              a partition as packages logmanager and compaction see it
 //	deleterecords.go       DeleteRecords
 //	settings.go            what a topic's configuration means here
 //	env.go, executor.go    what partitions need of their surroundings
@@ -96,7 +91,6 @@
 //	led.go                 a led partition for a coordinator: append, read, wait
 //	marker.go              markers of transactions
 //	offsets.go             ListOffsets, OffsetForLeaderEpoch, DescribeProducers
-//	full.go                a disk that is full
 //	logdirs.go             DescribeLogDirs
 //	opentxn.go             which transactions hold up committed records
 //	explain.go             why old records are there; package why has the reasons

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/replica/why"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/compaction"
 )
 
 // PartitionReasons says why old records of a partition are still there.
@@ -39,14 +40,14 @@ func (m *Manager) facts(p *Partition) why.Facts {
 		f.State = "offline"
 	}
 	if r.dir != nil {
-		f.Directory = r.dir.path
+		f.Directory = r.dir.Path()
 	}
 	if r.phase != online {
 		return f
 	}
 	t := &r.settings.topic
 	f.Delete, f.Compact, f.RetentionMs, f.RetentionBytes, f.SegmentBytes = t.Delete, t.Compact, t.RetentionMs, t.RetentionBytes, int64(t.SegmentBytes)
-	f.NextCheck, f.CheckEveryMs = r.dir.nextCheck.Load(), m.config().Logs.RetentionCheckInterval.Milliseconds()
+	f.NextCheck, f.CheckEveryMs = r.dir.RetentionStats().NextCheck, m.config().Logs.RetentionCheckInterval.Milliseconds()
 	for range staleLimit {
 		if err := logFacts(&f, r.log.Snapshot()); err == nil || !errors.Is(err, commitlog.ErrStale) {
 			if err != nil {
@@ -56,14 +57,15 @@ func (m *Manager) facts(p *Partition) why.Facts {
 		}
 	}
 	p.mu.Lock()
+	folder := r.log.Dir()
 	if at, ok := r.log.RollTime(); ok {
 		f.RollsAt = at
 	}
 	p.mu.Unlock()
-	if x := p.retentionFailure.Load(); x != nil {
-		f.Failure, f.FailureAt = x.text, x.at.UnixMilli()
+	if text, at := r.dir.RetentionFailure(p.stored()); text != "" {
+		f.Failure, f.FailureAt = text, at.UnixMilli()
 	}
-	r.dir.waitingFacts(&f, r.log.Dir())
+	f.WaitingFiles, f.WaitingUntil = r.dir.WaitingFiles(folder)
 	if c, ok := m.Cleaning(p.id.Topic, p.id.Partition); ok {
 		f.Cleaning = cleaningFacts(c, t.MinCompactionLagMs)
 	}
@@ -95,16 +97,25 @@ func logFacts(f *why.Facts, snap *commitlog.Snapshot) error {
 	return err
 }
 
-// waitingFacts counts the files of a log that wait for file.delete.delay.ms.
-func (d *Dir) waitingFacts(f *why.Facts, folder string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, x := range d.deletions {
-		if x.folder == "" && x.files.Dir == folder {
-			f.WaitingFiles += len(x.files.Files)
-			f.WaitingUntil = max(f.WaitingUntil, x.at.UnixMilli())
-		}
+// What compaction reports.
+type (
+	CleanerStats   = compaction.Stats
+	CleaningStatus = compaction.Status
+	LastCleaning   = compaction.LastCleaning
+)
+
+// Cleaning gives the state of compaction of a partition; ok is false if it is not
+// compacted, or not online.
+func (m *Manager) Cleaning(topic string, index int32) (s CleaningStatus, ok bool) {
+	p := m.Partition(topic, index)
+	if p == nil {
+		return s, false
 	}
+	r := p.role.Load()
+	if r.phase != online {
+		return s, false
+	}
+	return m.cleaners.Status(r.dir.Dir, p.stored())
 }
 
 func cleaningFacts(c CleaningStatus, minLagMs int64) *why.Cleaning {

@@ -27,19 +27,19 @@ type LogDirReplica struct {
 func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 	out := make([]LogDir, 0, len(m.dirs))
 	for _, d := range m.dirs {
-		x := LogDir{Path: d.path, Cordoned: m.cordoned(d), Total: -1, Usable: -1}
+		x := LogDir{Path: d.Path(), Cordoned: d.Cordoned(), Total: -1, Usable: -1}
 		if !d.Online() {
 			x.Code = kafka.ErrKafkaStorageError
 			out = append(out, x)
 			continue
 		}
 		var err error
-		if x.Total, x.Usable, err = d.fs.Space(d.path); err != nil {
-			m.env.log.Warn("cannot find out how large a volume is", "dir", d.path, "error", err)
+		if x.Total, x.Usable, err = d.FS().Space(d.Path()); err != nil {
+			m.env.log.Warn("cannot find out how large a volume is", "dir", d.Path(), "error", err)
 		}
-		for _, p := range d.list() {
-			if r, tp := p.role.Load(), p.id.TopicPartition(); r.phase == online && wanted(tp) {
-				x.Replicas = append(x.Replicas, describeReplica(tp, r.log.Snapshot()))
+		for _, p := range d.List() {
+			if log, _ := p.Log(); log != nil && wanted(p.TopicPartition()) {
+				x.Replicas = append(x.Replicas, describeReplica(p.TopicPartition(), log.Snapshot()))
 			}
 		}
 		out = append(out, x)
@@ -49,4 +49,15 @@ func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 
 func describeReplica(tp kafka.TopicPartition, snap *commitlog.Snapshot) LogDirReplica {
 	return LogDirReplica{TopicPartition: tp, Size: snap.Size(), Lag: max(0, snap.HighWatermark()-snap.LogEnd())}
+}
+
+// dirStats returns the numbers that a directory and compaction keep themselves.
+func (m *Manager) dirStats(d *Dir) DirStats {
+	r := d.RetentionStats()
+	s := DirStats{
+		Path: d.Path(), Online: d.Online(), Cordoned: d.Cordoned(),
+		DeletedSegments: r.DeletedSegments, DeletedBytes: r.DeletedBytes, RetentionDue: r.NextDue,
+	}
+	s.Uncleanable, s.UncleanableBytes = m.cleaners.Uncleanable(d.Dir)
+	return s
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -16,7 +15,7 @@ import (
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/replica/fetchsession"
 	"barnabas/internal/replica/isr"
-	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/compaction"
 )
 
 // Options are what a Manager is made of. All are needed.
@@ -84,7 +83,7 @@ type Manager struct {
 	topics map[string]*hostedTopic // guarded by mu
 	seq    uint64                  // guarded by mu
 
-	cleaners  *cleaners
+	cleaners  *compaction.Scheduler
 	progress  progress
 	stop      chan struct{} // closed by Close
 	recovered chan struct{} // closed when every log of the start is open
@@ -118,23 +117,10 @@ func Open(o Options) (*Manager, error) {
 		stop: make(chan struct{}), recovered: make(chan struct{}),
 	}
 	m.sessions = fetchsession.NewCache[sessionState, slotState](o.Config.Fetch.SessionCacheSize, func() uint32 { return uint32(e.draw()) })
-	m.cleaners = newCleaners(m)
 	m.broker.Store(o.Config)
 	m.image.Store(image.Empty())
-	for _, do := range o.Dirs {
-		d := &Dir{
-			path: do.Path, id: do.ID, metadata: do.Metadata, fs: do.FS, m: m,
-			logs:       &commitlog.Env{FS: do.FS, Files: o.Files, Random: e.drawBelow},
-			flushes:    newExecutor(flushesAtOnce),
-			partitions: map[*Partition]struct{}{},
-		}
-		d.failed.Store(do.Failed)
-		m.dirs = append(m.dirs, d)
-	}
-	for _, d := range m.dirs {
-		if err := d.start(); err != nil {
-			return nil, err
-		}
+	if err := m.openDirs(); err != nil {
+		return nil, err
 	}
 	return m, nil
 }
@@ -147,19 +133,6 @@ func (m *Manager) config() *config.Broker { return m.broker.Load() }
 
 // Dirs gives the log directories.
 func (m *Manager) Dirs() []*Dir { return m.dirs }
-
-// PreviousEpoch is the broker epoch of the last clean shutdown, for the
-// registration: NoBrokerEpoch unless all directories name the same.
-func (m *Manager) PreviousEpoch() kafka.BrokerEpoch {
-	epoch := kafka.NoBrokerEpoch
-	for i, d := range m.dirs {
-		if !d.clean.Clean || i > 0 && d.clean.BrokerEpoch != epoch {
-			return kafka.NoBrokerEpoch
-		}
-		epoch = d.clean.BrokerEpoch
-	}
-	return epoch
-}
 
 // hosted finds a partition by name, or says why it is not here.
 func (m *Manager) hosted(topic string, index int32) (*Partition, kafka.ErrorCode) {
@@ -208,23 +181,4 @@ func (m *Manager) otherLeader(topic string, index int32) (kafka.BrokerID, kafka.
 		}
 	}
 	return kafka.NoBroker, kafka.NoLeaderEpoch
-}
-
-// directoryFailed tells the controller, and ends the node with its last directory or
-// that of the metadata log.
-func (m *Manager) directoryFailed(d *Dir, err error) {
-	if d.metadata {
-		m.opts.Fatal(fmt.Errorf("log directory %s, in which the metadata log lies, has failed: %w", d.path, err))
-		return
-	}
-	if m.anyOnline() {
-		m.opts.Membership.DirectoryFailed(d.id)
-		return
-	}
-	m.opts.Fatal(lastFailed(d, err))
-}
-
-// lastFailed is why a node ends whose last log directory has failed.
-func lastFailed(d *Dir, err error) error {
-	return fmt.Errorf("all log directories have failed, the last one (%s) by: %w", d.path, err)
 }

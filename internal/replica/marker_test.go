@@ -143,7 +143,7 @@ func TestDirOfAPartition(t *testing.T) {
 	for p := range int32(4) {
 		at := kafka.TopicPartition{Topic: "t", Partition: p}
 		dir := n.m.DirOf(at)
-		if dir < 0 || !slices.Contains(strings.Fields(n.folders(n.m.Dirs()[dir].path)), at.String()) {
+		if dir < 0 || !slices.Contains(strings.Fields(n.folders(n.m.Dirs()[dir].Path())), at.String()) {
 			t.Errorf("%v: directory %d", at, dir)
 		}
 		seen[dir] = true

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logdir"
+	"barnabas/internal/storage/logmanager"
 )
 
 // progress counts what the start has to open.
@@ -51,9 +51,7 @@ func (m *Manager) openFound(img *image.Image) {
 	for i, d := range m.dirs {
 		work[i] = d.sort(img)
 		m.progress.logs.Add(int64(len(work[i])))
-		d.mu.Lock()
-		d.unopened = len(work[i])
-		d.mu.Unlock()
+		d.BeginOpening(len(work[i]))
 	}
 	var opened sync.WaitGroup
 	for i, d := range m.dirs {
@@ -64,7 +62,7 @@ func (m *Manager) openFound(img *image.Image) {
 		}
 		close(queue)
 		workers := m.config().Logs.RecoveryThreadsPerDataDir
-		if d.clean.Clean {
+		if d.CleanShutdown().Clean {
 			workers = atOnce
 		}
 		for range min(len(work), max(1, workers)) {
@@ -74,9 +72,9 @@ func (m *Manager) openFound(img *image.Image) {
 				}
 			})
 		}
-		m.loops.Go(func() { d.background(m.stop) })
+		m.loops.Go(d.Background)
 	}
-	m.loops.Go(m.cleaners.run)
+	m.loops.Go(m.cleaners.Run)
 	begun := m.env.now()
 	m.loops.Go(func() {
 		opened.Wait()
@@ -90,13 +88,12 @@ func (m *Manager) openFound(img *image.Image) {
 // sort finds the partition of each folder. Folders that belong to none are
 // renamed or left alone, as Apache does.
 func (d *Dir) sort(img *image.Image) (work []*Partition) {
-	now := d.m.env.now()
-	for _, f := range d.found {
+	for _, f := range d.Found() {
 		switch f.Kind {
 		case logdir.Deleted:
-			d.deleteLater(deletion{folder: f.Name, at: now.Add(d.m.newSettings(d.m.config(), "", nil).topic.FileDeleteDelay)})
+			d.DeleteRetired(f.Name, d.m.newSettings(d.m.config(), "", nil).topic.FileDeleteDelay)
 		case logdir.Future:
-			d.m.env.log.Warn("left alone: the copy of a replica that was moving between log directories", "dir", d.path, "folder", f.Name)
+			d.m.env.log.Warn("left alone: the copy of a replica that was moving between log directories", "dir", d.Path(), "folder", f.Name)
 		case logdir.Live:
 			p, err := d.claim(f.TopicPartition, img)
 			if err != nil {
@@ -108,14 +105,13 @@ func (d *Dir) sort(img *image.Image) (work []*Partition) {
 			}
 		}
 	}
-	d.found = nil
 	return work
 }
 
 // claim finds out whose the folder of a live replica is.
 func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, error) {
-	folder := filepath.Join(d.path, logdir.Name(tp))
-	id, ok, err := commitlog.ReadPartitionMetadata(d.fs, folder)
+	folder := d.Folder(tp)
+	id, ok, err := commitlog.ReadPartitionMetadata(d.FS(), folder)
 	if err != nil {
 		return nil, err
 	}
@@ -123,13 +119,13 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 	if !ok && p != nil {
 		// A crash between making the folder and naming its topic leaves an empty
 		// one, which is as good as none.
-		if empty, err := d.emptyFolder(folder); err != nil || empty {
+		if empty, err := d.EmptyFolder(folder); err != nil || empty {
 			return nil, err
 		}
 	}
 	if ok && (p == nil || p.id.ID != id) {
 		if other := img.Topics.Partition(id, tp.Partition); other != nil && slices.Contains(other.Replicas, d.m.env.self) {
-			d.m.env.log.Warn("left alone: a folder that names a topic of this node but not by its name", "dir", d.path, "folder", logdir.Name(tp), "topic_id", id.String())
+			d.m.env.log.Warn("left alone: a folder that names a topic of this node but not by its name", "dir", d.Path(), "folder", logdir.Name(tp), "topic_id", id.String())
 			return nil, nil
 		}
 	}
@@ -139,40 +135,22 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 				"Put back __cluster_metadata-0 from a copy; or, to go on without the topics that are lost, remove its files *%s and start again", folder, cuts, commitlog.CutSuffix))
 			return nil, nil
 		}
-		name, err := d.retire(tp, logdir.Stray)
+		name, err := d.Retire(tp, logdir.Stray)
 		if err == nil {
-			d.m.env.log.Warn("set aside: a replica that the metadata does not have on this node", "dir", d.path, "folder", name)
+			d.m.env.log.Warn("set aside: a replica that the metadata does not have on this node", "dir", d.Path(), "folder", name)
 		}
 		return nil, err
 	}
 	r := *p.role.Load()
 	if r.dir != nil {
 		// Which one is right only an operator can say.
-		d.m.opts.Fatal(fmt.Errorf("replica %s lies in two log directories, %s and %s", tp, r.dir.path, d.path))
+		d.m.opts.Fatal(fmt.Errorf("replica %s lies in two log directories, %s and %s", tp, r.dir.Path(), d.Path()))
 		return nil, nil
 	}
 	r.dir = d
 	p.role.Store(&r)
-	d.add(p)
+	d.Add(p.stored())
 	return p, nil
-}
-
-// emptyFolder says whether nothing was ever appended in a folder.
-func (d *Dir) emptyFolder(folder string) (bool, error) {
-	entries, err := d.fs.ReadDir(folder)
-	if err != nil {
-		return false, err
-	}
-	for _, e := range entries {
-		if filepath.Ext(e.Name) != ".log" {
-			continue
-		}
-		info, err := d.fs.Stat(filepath.Join(folder, e.Name))
-		if err != nil || info.Size > 0 {
-			return false, err
-		}
-	}
-	return true, nil
 }
 
 // openStarted opens a log of the start, and lets its partition serve. Where there is
@@ -184,29 +162,20 @@ func (d *Dir) openStarted(p *Partition) {
 	default:
 	}
 	if d.Online() {
-		err := d.open(p, commitlog.Options{
-			Clean:         d.clean.Clean,
-			RecoveryPoint: d.points.recovery[p.id.TopicPartition()],
-			LogStart:      d.points.logStart[p.id.TopicPartition()],
-		}, d.points.high[p.id.TopicPartition()])
-		if err != nil {
-			d.await(waiting{part: p}, "open", err)
+		if err := d.open(p, d.Reopen); err != nil {
+			d.Await(p.stored(), "open", err, func() bool { d.openStarted(p); return false })
 			return
 		}
 	}
 	d.m.progress.logsOpen.Add(1)
-	d.mu.Lock()
-	d.unopened--
-	d.mu.Unlock()
+	d.Opened()
 }
 
 // open opens a partition's log and gives it to the partition. The error is a lack of
 // space; any other ends the directory.
-func (d *Dir) open(p *Partition, o commitlog.Options, high kafka.Offset) error {
+func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log, error)) error {
 	var last commitlog.Progress
-	o.Env, o.Dir = d.logs, filepath.Join(d.path, logdir.Name(p.id.TopicPartition()))
-	o.Config = p.role.Load().settings.log
-	o.Now = d.m.env.now().UnixMilli()
+	o := logmanager.LogOptions{Partition: p.id, Config: p.role.Load().settings.log}
 	o.Progress = func(now commitlog.Progress) {
 		c := &d.m.progress
 		c.segments.Add(int64(now.Segments - last.Segments))
@@ -215,7 +184,7 @@ func (d *Dir) open(p *Partition, o commitlog.Options, high kafka.Offset) error {
 		c.bytesScanned.Add(now.BytesDone - last.BytesDone)
 		last = now
 	}
-	log, report, err := commitlog.Open(o)
+	log, err := how(o)
 	if vfs.IsFull(err) {
 		return err
 	}
@@ -223,8 +192,6 @@ func (d *Dir) open(p *Partition, o commitlog.Options, high kafka.Offset) error {
 		d.fail("open", p.id.TopicPartition(), err)
 		return nil
 	}
-	d.report(p, report)
-	log.SetHighWatermark(high)
 	if !p.opened(log) {
 		log.Abandon()
 		if p.role.Load().phase == stopped && !d.m.stopping() {
@@ -232,36 +199,6 @@ func (d *Dir) open(p *Partition, o commitlog.Options, high kafka.Offset) error {
 		}
 	}
 	return nil
-}
-
-// report logs what opening a log has found. A cut that took whole batches, and
-// damage, are errors: data is missing that was written once.
-func (d *Dir) report(p *Partition, r commitlog.OpenReport) {
-	log := d.m.env.log.With("partition", p.id.TopicPartition().String(), "dir", d.path)
-	for _, c := range r.Cuts {
-		if len(c.Kept) > 0 {
-			log.Error("recovery cut a log where whole batches lie behind bad bytes; the bytes are kept",
-				"offset", c.Offset, "first_lost", c.FirstLost, "last_lost", c.LastLost, "bytes", c.Bytes, "reason", c.Reason, "kept", c.Kept)
-		} else {
-			log.Warn("recovery cut a torn tail", "offset", c.Offset, "bytes", c.Bytes, "reason", c.Reason)
-		}
-	}
-	for _, x := range r.Damages {
-		log.Error("records below the recovery point cannot be read", "segment", x.Segment, "first_lost", x.FirstLost, "last_lost", x.LastLost, "reason", x.Reason)
-	}
-	if r.ResetTo != nil {
-		log.Warn("a log ended below its checkpointed start and was emptied", "offset", *r.ResetTo)
-	}
-	if r.BadEpochs != nil {
-		log.Warn("leader-epoch-checkpoint was made anew from the batches", "reason", r.BadEpochs)
-	}
-	if len(r.BadSnapshots) > 0 {
-		log.Warn("snapshots of producers could not be read; what they said was read from the batches", "files", r.BadSnapshots)
-	}
-	if r.SegmentsRecovered+len(r.IndexesRebuilt)+len(r.SwapsFinished) > 0 {
-		log.Debug("recovered a log", "segments", r.SegmentsRecovered, "bytes", r.BytesScanned,
-			"indexes", len(r.IndexesRebuilt), "swaps", r.SwapsFinished)
-	}
 }
 
 func (m *Manager) anyOnline() bool { return slices.ContainsFunc(m.dirs, (*Dir).Online) }
@@ -295,17 +232,34 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	if lost > 0 {
 		m.env.log.Warn("replicas are offline: they may lie in a log directory that is", "replicas", lost, "first", first)
 	}
+	for _, d := range m.dirs {
+		d.forgetEarlier(replicas)
+	}
 	inParallel(len(replicas), func(i int) { m.create(replicas[i].part) })
 	for _, d := range m.dirs {
 		if d.Online() {
 			// The names of the new folders.
-			if err := d.fs.SyncDir(d.path); err != nil {
+			if err := d.FS().SyncDir(d.Path()); err != nil {
 				d.fail("sync the directory", kafka.TopicPartition{}, err)
 			}
 		}
 	}
 	for _, r := range replicas {
 		m.tellDirectory(r.part, r.reg, img)
+	}
+}
+
+// forgetEarlier drops what the checkpoints say of earlier replicas with the names of the new
+// ones, with one write for all of them.
+func (d *Dir) forgetEarlier(replicas []newReplica) {
+	var names []kafka.TopicPartition
+	for _, r := range replicas {
+		if r.part.role.Load().dir == d {
+			names = append(names, r.part.id.TopicPartition())
+		}
+	}
+	if err := d.Forget(names...); err != nil {
+		d.fail("checkpoint", kafka.TopicPartition{}, err)
 	}
 }
 
@@ -317,8 +271,8 @@ func (m *Manager) tellDirectory(p *Partition, reg *image.Partition, img *image.I
 		return
 	}
 	assigned, _ := reg.Directory(m.env.self)
-	if d := p.role.Load().dir; d != nil && d.Online() && d.id != assigned {
-		m.opts.Membership.AssignDirectory(p.id.ID, p.id.Partition, d.id)
+	if d := p.role.Load().dir; d != nil && d.Online() && d.ID() != assigned {
+		m.opts.Membership.AssignDirectory(p.id.ID, p.id.Partition, d.ID())
 	}
 }
 
@@ -341,7 +295,7 @@ func (m *Manager) choose(n *newReplica) bool {
 	r := *n.part.role.Load()
 	r.dir = d
 	n.part.role.Store(&r)
-	d.add(n.part)
+	d.Add(n.part.stored())
 	return true
 }
 
@@ -352,23 +306,9 @@ func (m *Manager) create(p *Partition) {
 	if d == nil {
 		return
 	}
-	folder := filepath.Join(d.path, logdir.Name(p.id.TopicPartition()))
-	err := d.makeFolder(folder, p.id.ID)
-	if err == nil {
-		err = d.open(p, commitlog.Options{Clean: true}, 0)
+	if err := d.open(p, d.Create); err != nil {
+		d.Await(p.stored(), "create", err, func() bool { m.create(p); return true })
 	}
-	if vfs.IsFull(err) {
-		d.await(waiting{part: p, fresh: true}, "create", err)
-	} else if err != nil {
-		d.fail("create", p.id.TopicPartition(), err)
-	}
-}
-
-func (d *Dir) makeFolder(folder string, id kafka.UUID) error {
-	if err := d.fs.MkdirAll(folder); err != nil {
-		return err
-	}
-	return commitlog.WritePartitionMetadata(d.fs, folder, id)
 }
 
 // place chooses the directory of a new replica: the one that the metadata names,
@@ -380,11 +320,11 @@ func (m *Manager) place(assigned kafka.UUID) *Dir {
 		if !d.Online() {
 			continue
 		}
-		if d.id == assigned {
+		if d.ID() == assigned {
 			return d
 		}
-		rank := [2]int{0, d.count()}
-		if m.cordoned(d) {
+		rank := [2]int{0, d.Count()}
+		if d.Cordoned() {
 			rank[0] = 1
 		}
 		if best == nil || slices.Compare(rank[:], least[:]) < 0 {
@@ -392,9 +332,4 @@ func (m *Manager) place(assigned kafka.UUID) *Dir {
 		}
 	}
 	return best
-}
-
-// cordoned says whether the directory takes no new replicas by its own choice.
-func (m *Manager) cordoned(d *Dir) bool {
-	return slices.ContainsFunc(m.config().Node.CordonedLogDirs, func(c string) bool { return c == "*" || filepath.Clean(c) == filepath.Clean(d.path) })
 }

@@ -26,11 +26,6 @@ type Partition struct {
 	flushed  atomic.Int64 // kafka.Offset: all below it is synced; written under mu
 	belowMin atomic.Bool  // fewer in sync than min.insync.replicas; written under mu
 
-	// startDue is the log start (kafka.Offset) of a removal whose names are not
-	// durable yet, 0 for none. Owned by the directory's background goroutine.
-	startDue         atomic.Int64
-	retentionFailure atomic.Pointer[failure]
-
 	mu sync.Mutex // THE append lock: log, and all below
 	// wanted is what the metadata says, which a log that is still being opened
 	// waits to hear.
@@ -196,9 +191,7 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 		return
 	}
 	e.highWatermark, e.moved = r.log.SetHighWatermark(next), true
-	if !r.dir.highMoved.Load() {
-		r.dir.highMoved.Store(true)
-	}
+	r.dir.HighWatermarkMoved()
 	e.marked, e.bytes = true, p.unannounced
 	if stable < before && r.log.LastStableOffset() > stable {
 		// The end of a transaction lets readers of committed data see more than

@@ -57,7 +57,7 @@ func (m *Manager) Stats() Stats {
 	c := &m.env.count
 	s := Stats{
 		Sessions:        m.sessions.Stats(),
-		Cleaner:         m.cleanerStats(),
+		Cleaner:         m.cleaners.Stats(),
 		ProducesWaiting: c.producesWaiting.Load(), FetchesWaiting: c.fetchesWaiting.Load(),
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(),
 		ProduceExpired: c.produceExpired.Load(), FetchExpired: c.fetchExpired.Load(),
@@ -65,17 +65,8 @@ func (m *Manager) Stats() Stats {
 	byDir := map[*Dir]*DirStats{}
 	s.Dirs = make([]DirStats, len(m.dirs))
 	for i, d := range m.dirs {
-		s.Dirs[i] = DirStats{
-			Path: d.path, Online: d.Online(), Cordoned: m.cordoned(d),
-			DeletedSegments: d.deletedSegments.Load(), DeletedBytes: d.deletedBytes.Load(), RetentionDue: d.nextDue.Load(),
-		}
+		s.Dirs[i] = m.dirStats(d)
 		byDir[d] = &s.Dirs[i]
-	}
-	for _, p := range m.cleaners.uncleanable() {
-		if r := p.role.Load(); r.phase == online {
-			byDir[r.dir].Uncleanable++
-			byDir[r.dir].UncleanableBytes += r.log.Snapshot().Size()
-		}
 	}
 	for _, p := range m.all() {
 		r := p.role.Load()

@@ -1,7 +1,8 @@
-package replica
+package compaction
 
 import (
 	"errors"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
@@ -10,20 +11,32 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/cleaner"
+	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/logmanager"
 )
 
-// cleaners compacts the partitions whose cleanup.policy says so: as many at once as
+// Options are what a Scheduler needs. All are required.
+type Options struct {
+	Dirs   []*logmanager.Dir
+	Config func() *config.Broker
+	Now    func() time.Time
+	Random func() uint64 // keys the hash of the offset maps
+	Log    *slog.Logger
+	Stop   <-chan struct{} // closed when the node stops
+}
+
+// Scheduler compacts the partitions whose cleanup.policy says so: as many at once as
 // log.cleaner.threads, the one that needs it most first. A thread that finds nothing
 // sleeps for log.cleaner.backoff.ms. Settings are read anew for each cleaning.
-type cleaners struct {
-	m    *Manager
+type Scheduler struct {
+	opts Options
 	pace pacer
 
 	mu      sync.Mutex
-	running []bool                          // guarded by mu; which threads there are
-	busy    map[kafka.TopicPartition]bool   // guarded by mu; being cleaned
-	logs    map[*Partition]*cleaningHistory // guarded by mu
-	total   CleanerStats                    // guarded by mu
+	running []bool                                  // guarded by mu; which threads there are
+	busy    map[kafka.TopicPartition]bool           // guarded by mu; being cleaned
+	logs    map[logmanager.Replica]*cleaningHistory // guarded by mu
+	total   Stats                                   // guarded by mu
 }
 
 // cleaningHistory is what is known of the cleanings of a partition.
@@ -41,8 +54,8 @@ type LastCleaning struct {
 	Stats cleaner.Stats
 }
 
-// CleanerStats are the numbers of all cleanings since the node was started.
-type CleanerStats struct {
+// Stats are the numbers of all cleanings since the node was started.
+type Stats struct {
 	Runs, Failures     int64
 	BytesRead          int64 // in both passes
 	BytesWritten       int64
@@ -56,14 +69,15 @@ type CleanerStats struct {
 	Threads            int
 }
 
-func newCleaners(m *Manager) *cleaners {
-	return &cleaners{m: m, busy: map[kafka.TopicPartition]bool{}, logs: map[*Partition]*cleaningHistory{}}
+// New returns a Scheduler that does nothing until Run.
+func New(o Options) *Scheduler {
+	return &Scheduler{opts: o, busy: map[kafka.TopicPartition]bool{}, logs: map[logmanager.Replica]*cleaningHistory{}}
 }
 
-// run keeps as many threads at work as the configuration asks for, until the node
+// Run keeps as many threads at work as the configuration asks for, until the node
 // stops. It waits for them.
-func (c *cleaners) run() {
-	if !c.m.config().Cleaner.Enable {
+func (c *Scheduler) Run() {
+	if !c.opts.Config().Cleaner.Enable {
 		return // log.cleaner.enable is read at the start
 	}
 	var threads sync.WaitGroup
@@ -71,12 +85,12 @@ func (c *cleaners) run() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		for _, id := range c.missing(c.m.config().Cleaner.Threads) {
+		for _, id := range c.missing(c.opts.Config().Cleaner.Threads) {
 			threads.Go(func() { c.thread(id) })
 		}
 		timer.Reset(cleanerSupervision)
 		select {
-		case <-c.m.stop:
+		case <-c.opts.Stop:
 			return
 		case <-timer.C:
 		}
@@ -87,7 +101,7 @@ func (c *cleaners) run() {
 const cleanerSupervision = time.Second
 
 // missing notes and returns the threads that are to be started.
-func (c *cleaners) missing(want int) (ids []int) {
+func (c *Scheduler) missing(want int) (ids []int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id := range want {
@@ -103,15 +117,15 @@ func (c *cleaners) missing(want int) (ids []int) {
 }
 
 // thread cleans until the node stops, or until there are to be fewer threads.
-func (c *cleaners) thread(id int) {
+func (c *Scheduler) thread(id int) {
 	defer func() {
 		c.mu.Lock()
 		c.running[id] = false
 		c.mu.Unlock()
 	}()
-	key := [2]uint64{c.m.env.draw(), c.m.env.draw()}
+	key := [2]uint64{c.opts.Random(), c.opts.Random()}
 	for {
-		broker := c.m.config()
+		broker := c.opts.Config()
 		settings := &broker.Cleaner
 		if id >= settings.Threads {
 			return
@@ -131,29 +145,56 @@ func (c *cleaners) thread(id int) {
 func mapBytes(all int64, threads int) int { return int(min(all/int64(threads), math.MaxInt32)) }
 
 // sleep waits, and says false if the node stops.
-func (c *cleaners) sleep(d time.Duration) bool {
+func (c *Scheduler) sleep(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
-	case <-c.m.stop:
+	case <-c.opts.Stop:
 		return false
 	case <-timer.C:
 		return true
 	}
 }
 
+func (c *Scheduler) stopping() bool {
+	select {
+	case <-c.opts.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
 // candidate is a partition that wants to be cleaned.
 type candidate struct {
-	part   *Partition
-	role   *role
-	bounds cleaner.Range
-	config *config.Broker // of the memory that it is cleaned with
+	part        logmanager.Replica
+	dir         *logmanager.Dir
+	log         *commitlog.Log
+	topic       *config.Topic
+	truncations uint64 // of the log before it was measured
+	bounds      cleaner.Range
+	config      *config.Broker // of the memory that it is cleaned with
+}
+
+// newCandidate reports false for a replica that is not compacted or not online.
+func newCandidate(d *logmanager.Dir, p logmanager.Replica) (candidate, bool) {
+	log, topic := p.Log()
+	if log == nil || !topic.Compact {
+		return candidate{}, false
+	}
+	return candidate{part: p, dir: d, log: log, topic: topic, truncations: d.Truncations(p)}, true
+}
+
+// current says that the log is still the replica's and has not been truncated.
+func (x *candidate) current() bool {
+	log, _ := x.part.Log()
+	return log == x.log && x.dir.Truncations(x.part) == x.truncations
 }
 
 // cleanOne cleans the partition that needs it most, and says whether there was one. The
 // map is made as the configuration says.
-func (c *cleaners) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) bool {
-	if c.m.stopping() {
+func (c *Scheduler) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) bool {
+	if c.stopping() {
 		return false
 	}
 	next, ok := c.take()
@@ -162,109 +203,99 @@ func (c *cleaners) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) bool
 	}
 	defer c.release(next.part)
 	next.config = broker
-	topic := &next.role.settings.topic
-	t := &cleaningTarget{c: c, part: next.part, role: next.role}
-	begun := c.m.env.now()
+	topic := next.topic
+	t := &cleaningTarget{c: c, candidate: next}
+	begun := c.opts.Now()
 	dirty, stats, err := cleaner.Clean(t, next.bounds, cleaner.Config{
 		SegmentBytes: int64(topic.SegmentBytes), IndexBytes: int64(topic.SegmentIndexBytes),
 		DeleteRetentionMs: topic.DeleteRetentionMs, MaxRecordSize: topic.MaxDecompressedMessageBytes,
 		BufferBytes: broker.Cleaner.IOBufferBytes / broker.Cleaner.Threads / 2,
 	}, keys, begun.UnixMilli())
-	ended := c.m.env.now()
+	ended := c.opts.Now()
 	c.note(next.part, stats, ended, ended.Sub(begun), err)
 	if err != nil {
 		return c.failed(next, err)
 	}
-	d := next.role.dir
-	if err := d.setCleaned(next.part, dirty); err != nil {
-		d.fail("checkpoint cleaner offsets", next.part.id.TopicPartition(), err)
+	d := next.dir
+	if err := d.SetCleaned(next.part, dirty, next.truncations); err != nil {
+		d.Fail("checkpoint cleaner offsets", next.part.TopicPartition(), err)
 		return false
 	}
-	c.m.env.log.Debug("cleaned a log", "partition", next.part.id.TopicPartition().String(), "first_dirty", dirty,
+	c.opts.Log.Debug("cleaned a log", "partition", next.part.TopicPartition().String(), "first_dirty", dirty,
 		"bytes_before", stats.BytesRead, "bytes_after", stats.BytesWritten, "took", ended.Sub(begun))
 	return true
 }
 
 // take chooses the dirtiest of the partitions that are due, and marks it busy.
-func (c *cleaners) take() (best candidate, ok bool) {
-	now := c.m.env.now().UnixMilli()
+func (c *Scheduler) take() (best candidate, ok bool) {
+	now := c.opts.Now().UnixMilli()
 	maxRatio, maxDelay := 0.0, int64(0)
 	var due []candidate
-	for _, p := range c.m.all() {
-		r := p.role.Load()
-		if r.phase != online || !r.settings.topic.Compact || c.isAside(p) {
-			continue
-		}
-		bounds, err := c.measure(p, r, now)
-		if err != nil {
-			c.failed(candidate{part: p, role: r}, err)
-			continue
-		}
-		maxRatio, maxDelay = max(maxRatio, bounds.Ratio()), max(maxDelay, bounds.DelayMs)
-		if bounds.Due(r.settings.topic.MinCleanableDirtyRatio) {
-			due = append(due, candidate{part: p, role: r, bounds: bounds})
+	for _, d := range c.opts.Dirs {
+		for _, p := range d.List() {
+			x, compacted := newCandidate(d, p)
+			if !compacted || c.isAside(p) {
+				continue
+			}
+			var err error
+			if x.bounds, err = c.measure(x, now); err != nil {
+				c.failed(x, err)
+				continue
+			}
+			maxRatio, maxDelay = max(maxRatio, x.bounds.Ratio()), max(maxDelay, x.bounds.DelayMs)
+			if x.bounds.Due(x.topic.MinCleanableDirtyRatio) {
+				due = append(due, x)
+			}
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.total.MaxDirtyRatio, c.total.MaxCompactionDelay = maxRatio, time.Duration(maxDelay)*time.Millisecond
 	for _, x := range due {
-		if !c.busy[x.part.id.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
+		if !c.busy[x.part.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
 			best, ok = x, true
 		}
 	}
 	if ok {
-		c.busy[best.part.id.TopicPartition()] = true
+		c.busy[best.part.TopicPartition()] = true
 	}
 	return best, ok
 }
 
 // measure says what of a partition can be cleaned. A checkpoint that cannot be right
 // is forgotten.
-func (c *cleaners) measure(p *Partition, r *role, now kafka.TimestampMs) (cleaner.Range, error) {
-	checkpoint, known := r.dir.cleanedOffset(p.id.TopicPartition())
+func (c *Scheduler) measure(x candidate, now kafka.TimestampMs) (cleaner.Range, error) {
+	p := x.part
+	checkpoint, known := x.dir.CleanedOffset(p.TopicPartition())
 	if !known {
 		checkpoint = kafka.NoOffset
 	}
-	topic, snap := &r.settings.topic, r.log.Snapshot()
-	if sealed := snap.SegmentBase(snap.LogEnd()); p.flushedOffset() < sealed {
-		p.flushSealed(sealed)
-	}
-	bounds, err := cleaner.Measure(snap, checkpoint, p.flushedOffset(),
+	topic, snap := x.topic, x.log.Snapshot()
+	// The sealed segments are synced: only what is synced is cleaned, and what recovery
+	// found unsynced waits for the next roll else.
+	bounds, err := cleaner.Measure(snap, checkpoint, p.Flush(snap.SegmentBase(snap.LogEnd())),
 		cleaner.Rules{MinLagMs: topic.MinCompactionLagMs, MaxLagMs: topic.MaxCompactionLagMs}, now)
 	if err != nil {
 		return bounds, err
 	}
 	if bounds.Reset != "" {
-		c.m.env.log.Warn("the offset up to which a log was cleaned makes no sense; all of it is taken for dirty",
-			"partition", p.id.TopicPartition().String(), "offset", checkpoint, "reason", bounds.Reset)
+		c.opts.Log.Warn("the offset up to which a log was cleaned makes no sense; all of it is taken for dirty",
+			"partition", p.TopicPartition().String(), "offset", checkpoint, "reason", bounds.Reset)
 	}
 	if bounds.Reset != "" || bounds.BelowStart {
-		r.dir.moveCleaned(p, bounds.FirstDirty)
+		x.dir.MoveCleaned(p, bounds.FirstDirty, x.truncations)
 	}
 	return bounds, nil
 }
 
-// flushSealed has the sealed segments synced: only what is synced is cleaned, and
-// what recovery found unsynced waits for the next roll else.
-func (p *Partition) flushSealed(upTo kafka.Offset) {
-	var e effects
-	p.mu.Lock()
-	if p.role.Load().phase == online {
-		p.wantFlushLocked(upTo, &e)
-	}
-	p.mu.Unlock()
-	p.settleNow(e)
-}
-
-func (c *cleaners) release(p *Partition) {
+func (c *Scheduler) release(p logmanager.Replica) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.busy, p.id.TopicPartition())
+	delete(c.busy, p.TopicPartition())
 }
 
 // history is what is known of a partition's cleanings. c.mu is held.
-func (c *cleaners) history(p *Partition) *cleaningHistory {
+func (c *Scheduler) history(p logmanager.Replica) *cleaningHistory {
 	h := c.logs[p]
 	if h == nil {
 		h = &cleaningHistory{}
@@ -273,20 +304,20 @@ func (c *cleaners) history(p *Partition) *cleaningHistory {
 	return h
 }
 
-func (c *cleaners) isAside(p *Partition) bool {
+func (c *Scheduler) isAside(p logmanager.Replica) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.isAsideLocked(p)
 }
 
-func (c *cleaners) isAsideLocked(p *Partition) bool {
+func (c *Scheduler) isAsideLocked(p logmanager.Replica) bool {
 	h := c.logs[p]
 	return h != nil && h.aside != ""
 }
 
-// resettled lets logs be cleaned again that were set aside for want of memory: there may
+// Resettled lets logs be cleaned again that were set aside for want of memory: there may
 // be more now.
-func (c *cleaners) resettled() {
+func (c *Scheduler) Resettled() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, h := range c.logs {
@@ -296,15 +327,15 @@ func (c *cleaners) resettled() {
 	}
 }
 
-// forget drops what is known of a partition that is gone.
-func (c *cleaners) forget(p *Partition) {
+// Forget drops what is known of a partition that is gone.
+func (c *Scheduler) Forget(p logmanager.Replica) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.logs, p)
 }
 
 // note adds a run to the numbers.
-func (c *cleaners) note(p *Partition, s cleaner.Stats, at time.Time, took time.Duration, err error) {
+func (c *Scheduler) note(p logmanager.Replica, s cleaner.Stats, at time.Time, took time.Duration, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := &c.total
@@ -325,38 +356,38 @@ func (c *cleaners) note(p *Partition, s cleaner.Stats, at time.Time, took time.D
 // failed takes in an error, and says whether the thread goes on at once. What the log
 // is to blame for sets it aside until the next start; an error of the system is the
 // directory's, but for a full disk: nothing is lost by cleaning later.
-func (c *cleaners) failed(x candidate, err error) bool {
-	if now := x.part.role.Load(); now.phase != online || now.log != x.role.log || isRetry(err) {
+func (c *Scheduler) failed(x candidate, err error) bool {
+	if !x.current() || isRetry(err) {
 		return false
 	}
-	tp := x.part.id.TopicPartition()
+	tp := x.part.TopicPartition()
 	switch {
-	case vfs.IsFull(err) && x.part.logUsable(x.role):
+	case vfs.IsFull(err) && logmanager.Usable(x.part, x.log):
 		c.mu.Lock()
 		h := c.history(x.part)
 		first := !h.warned
 		h.warned = true
 		c.mu.Unlock()
 		if first {
-			c.m.env.log.Warn("cannot clean a log: the disk is full; it is tried again", "partition", tp.String(), "dir", x.role.dir.path, "error", err)
+			c.opts.Log.Warn("cannot clean a log: the disk is full; it is tried again", "partition", tp.String(), "dir", x.dir.Path(), "error", err)
 		}
 		return false
 	case isSystem(err):
-		x.role.dir.fail("clean", tp, err)
+		x.dir.Fail("clean", tp, err)
 		return false
 	}
 	small := errors.Is(err, cleaner.ErrMapTooSmall)
 	c.mu.Lock()
-	if small && x.config != c.m.config() {
+	if small && x.config != c.opts.Config() {
 		c.mu.Unlock()
 		return false // there may be more memory with the next map
 	}
 	h := c.history(x.part)
 	h.aside, h.small = err.Error(), small
 	c.mu.Unlock()
-	c.m.env.log.Error("a log cannot be cleaned and is set aside until the next start; the others go on", "partition", tp.String(), "dir", x.role.dir.path, "reason", err)
+	c.opts.Log.Error("a log cannot be cleaned and is set aside until the next start; the others go on", "partition", tp.String(), "dir", x.dir.Path(), "reason", err)
 	return true
 }
 
 // errCleaningStopped ends a cleaning whose partition is gone or whose node stops.
-var errCleaningStopped = errors.New("replica: cleaning stopped")
+var errCleaningStopped = errors.New("compaction: cleaning stopped")

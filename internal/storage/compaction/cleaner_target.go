@@ -1,4 +1,4 @@
-package replica
+package compaction
 
 import (
 	"errors"
@@ -13,40 +13,40 @@ import (
 
 // cleaningTarget lends a partition's log to a cleaning.
 type cleaningTarget struct {
-	c    *cleaners
-	part *Partition
-	role *role // of the beginning
+	c *Scheduler
+	candidate
 }
 
 var _ cleaner.Target = (*cleaningTarget)(nil)
 
 // Snapshot implements cleaner.Target.
-func (t *cleaningTarget) Snapshot() *commitlog.Snapshot { return t.role.log.Snapshot() }
+func (t *cleaningTarget) Snapshot() *commitlog.Snapshot { return t.log.Snapshot() }
 
 // Locked implements cleaner.Target.
 func (t *cleaningTarget) Locked(do func(*commitlog.Log) error) error {
-	t.part.mu.Lock()
-	defer t.part.mu.Unlock()
-	if now := t.part.role.Load(); now.phase != online || now.log != t.role.log {
-		return errCleaningStopped
-	}
-	return do(t.role.log)
+	err := errCleaningStopped
+	t.part.Locked(t.log, func() {
+		if t.current() {
+			err = do(t.log)
+		}
+	})
+	return err
 }
 
 // Swapped implements cleaner.Target.
 func (t *cleaningTarget) Swapped(g commitlog.Garbage) {
-	now := t.c.m.env.now()
-	t.role.dir.deleteLater(deletion{files: g, at: now.Add(t.part.role.Load().settings.topic.FileDeleteDelay)})
+	_, topic := t.part.Log()
+	t.dir.DeleteFiles(g, topic.FileDeleteDelay)
 }
 
 // Pace implements cleaner.Target: it holds the bytes of all cleanings together to
 // log.cleaner.io.max.bytes.per.second, and ends the cleaning when it is in vain.
 func (t *cleaningTarget) Pace(n int) error {
-	if now := t.part.role.Load(); now.phase != online || t.c.m.stopping() {
+	if !t.current() || t.c.stopping() {
 		return errCleaningStopped
 	}
-	rate := t.c.m.config().Cleaner.MaxBytesPerSecond
-	if wait := t.c.pace.take(n, rate, t.c.m.env.now); wait > 0 && !t.c.sleep(wait) {
+	rate := t.c.opts.Config().Cleaner.MaxBytesPerSecond
+	if wait := t.c.pace.take(n, rate, t.c.opts.Now); wait > 0 && !t.c.sleep(wait) {
 		return errCleaningStopped
 	}
 	return nil
@@ -82,14 +82,6 @@ func (p *pacer) take(n int, rate float64, now func() time.Time) time.Duration {
 		return min(wait, paceMost)
 	}
 	return 0
-}
-
-// logUsable says whether the log still takes changes.
-func (p *Partition) logUsable(r *role) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := p.role.Load()
-	return now.phase == online && now.log == r.log && r.log.Err() == nil
 }
 
 // isRetry says that the log changed while it was cleaned, or that the cleaning was

@@ -1,4 +1,4 @@
-package replica
+package logmanager
 
 import (
 	"errors"
@@ -7,16 +7,19 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
 )
 
 // removal is what retention takes from a log, and by which rules.
 type removal struct {
-	part  *Partition
-	role  *role
-	what  commitlog.Removal
-	rules []removed
+	part        Replica
+	log         *commitlog.Log
+	topic       *config.Topic
+	truncations uint64 // when it was planned
+	what        commitlog.Removal
+	rules       []removed
 }
 
 // removed is what one rule takes.
@@ -37,21 +40,25 @@ type removed struct {
 func (d *Dir) retain(now time.Time) error {
 	due, next := d.planRetention(now)
 	d.nextDue.Store(next)
-	d.nextCheck.Store(now.Add(d.m.config().Logs.RetentionCheckInterval).UnixMilli())
+	d.nextCheck.Store(now.Add(d.config().Logs.RetentionCheckInterval).UnixMilli())
 	if len(due) == 0 {
 		return nil
 	}
 	for _, r := range due {
-		r.part.startDue.Store(int64(r.what.Start))
+		d.update(r.part, func(s *replicaState) {
+			if s.truncations == r.truncations {
+				s.startDue = r.what.Start
+			}
+		})
 	}
 	if err := d.checkpointLogStarts(); err != nil && !vfs.IsFull(err) {
 		return err
 	}
 	for _, r := range due {
-		if err := d.carryOut(r, now); vfs.IsFull(err) && r.role.log.Usable() {
-			d.full("delete old segments", r.part.id.TopicPartition(), err) // others may make room
+		if err := d.carryOut(r, now); vfs.IsFull(err) && Usable(r.part, r.log) {
+			d.Full("delete old segments", r.part.TopicPartition(), err) // others may make room
 		} else if err != nil {
-			return fmt.Errorf("partition %s: %w", r.part.id.TopicPartition(), err)
+			return fmt.Errorf("partition %s: %w", r.part.TopicPartition(), err)
 		}
 	}
 	return nil
@@ -60,9 +67,9 @@ func (d *Dir) retain(now time.Time) error {
 // planRetention finds out what is due, and when, as a timestamp, the next segment
 // will be by its age; 0 if none ever is.
 func (d *Dir) planRetention(now time.Time) (due []removal, next kafka.TimestampMs) {
-	for _, p := range d.list() {
-		r, at, err := p.planRetention(now.UnixMilli())
-		p.retentionFailed(err, now)
+	for _, p := range d.List() {
+		r, at, err := d.planRemoval(p, now.UnixMilli())
+		d.retentionFailed(p, r.log, err, now)
 		if err != nil {
 			continue
 		}
@@ -78,22 +85,22 @@ func (d *Dir) planRetention(now time.Time) (due []removal, next kafka.TimestampM
 
 // retentionFailed notes why retention could not look at the log, and logs it when
 // it is new. An error of the system is the directory's end, as that of any read.
-func (p *Partition) retentionFailed(err error, now time.Time) {
+func (d *Dir) retentionFailed(p Replica, log *commitlog.Log, err error, now time.Time) {
 	if err == nil {
-		p.retentionFailure.Store(nil)
+		d.update(p, func(s *replicaState) { s.retentionFailure = nil })
 		return
 	}
-	r := p.role.Load()
-	if r.phase != online {
+	if current, _ := p.Log(); current != log {
 		return // the log was closed under the reader
 	}
 	if system := (*fs.PathError)(nil); errors.As(err, &system) {
-		r.dir.fail("look for old segments", p.id.TopicPartition(), err)
+		d.Fail("look for old segments", p.TopicPartition(), err)
 		return
 	}
-	if p.retentionFailure.Swap(&failure{err.Error(), now}) == nil {
-		p.env.log.Error("retention cannot look at a log; nothing of it is deleted", "partition", p.id.TopicPartition().String(), "error", err)
+	if d.state(p).retentionFailure == nil {
+		d.log.Error("retention cannot look at a log; nothing of it is deleted", "partition", p.TopicPartition().String(), "error", err)
 	}
+	d.update(p, func(s *replicaState) { s.retentionFailure = &failure{err.Error(), now} })
 }
 
 // failure is why something could not be done, and when.
@@ -102,15 +109,18 @@ type failure struct {
 	at   time.Time
 }
 
-// planRetention finds out what of the partition is due. It takes no lock.
-func (p *Partition) planRetention(now kafka.TimestampMs) (out removal, next kafka.TimestampMs, err error) {
+// staleLimit is how often a look at a changing log is tried again.
+const staleLimit = 10
+
+// planRemoval finds out what of the partition is due. It does not take the append lock.
+func (d *Dir) planRemoval(p Replica, now kafka.TimestampMs) (out removal, next kafka.TimestampMs, err error) {
 	for range staleLimit {
-		r := p.role.Load()
-		if r.phase != online {
+		log, topic := p.Log()
+		if log == nil {
 			return removal{}, 0, nil
 		}
-		out = removal{part: p, role: r}
-		if next, err = out.plan(r.log.Snapshot(), now); !errors.Is(err, commitlog.ErrStale) {
+		out = removal{part: p, log: log, topic: topic, truncations: d.Truncations(p)}
+		if next, err = out.plan(log.Snapshot(), now); !errors.Is(err, commitlog.ErrStale) {
 			return out, next, err
 		}
 	}
@@ -119,7 +129,7 @@ func (p *Partition) planRetention(now kafka.TimestampMs) (out removal, next kafk
 
 // plan applies the rules in Apache's order.
 func (r *removal) plan(snap *commitlog.Snapshot, now kafka.TimestampMs) (next kafka.TimestampMs, err error) {
-	t := &r.role.settings.topic
+	t := r.topic
 	start := snap.LogStart()
 	if err := r.apply(snap, commitlog.BelowLogStart(start), func() string { return fmt.Sprintf("below the log start %d", start) }); err != nil {
 		return 0, err
@@ -162,27 +172,26 @@ func (r *removal) apply(snap *commitlog.Snapshot, doomed commitlog.Doomed, why f
 // file.delete.delay.ms from the disk.
 func (d *Dir) carryOut(r removal, now time.Time) error {
 	p := r.part
-	p.mu.Lock()
-	if at := p.role.Load(); at.phase != online || at.log != r.role.log {
-		p.mu.Unlock()
-		return nil
-	}
-	g, err := r.role.log.Remove(r.what, now.UnixMilli())
-	p.appended = true // the epochs that ended are to leave their file
-	p.mu.Unlock()
-	if err != nil {
+	var g commitlog.Garbage
+	var err error
+	removed := false
+	p.Locked(r.log, func() {
+		if removed = d.Truncations(p) == r.truncations; removed {
+			g, err = r.log.Remove(r.what, now.UnixMilli())
+		}
+	})
+	if err != nil || !removed {
 		return err
 	}
-	p.logStartMoved()
 	if err := g.Sync(d.fs); err != nil {
 		return err
 	}
-	p.startDue.Store(0)
-	d.deleteLater(deletion{files: g, at: now.Add(r.role.settings.topic.FileDeleteDelay)})
+	d.update(p, func(s *replicaState) { s.startDue = 0 })
+	d.deleteLater(deletion{files: g, at: now.Add(r.topic.FileDeleteDelay)})
 	for _, x := range r.rules {
 		d.deletedSegments.Add(int64(x.segments))
 		d.deletedBytes.Add(x.bytes)
-		d.m.env.log.Info("deleted old segments", "partition", p.id.TopicPartition().String(), "segments", x.segments, "bytes", x.bytes,
+		d.log.Info("deleted old segments", "partition", p.TopicPartition().String(), "segments", x.segments, "bytes", x.bytes,
 			"because", x.why, "log_start", r.what.Start)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package replica
+package logmanager
 
 import (
 	"slices"
@@ -16,9 +16,9 @@ import (
 // fullEvery is how often a full disk is logged.
 const fullEvery = 60_000
 
-// full logs that there is no space, not too often.
-func (d *Dir) full(doing string, tp kafka.TopicPartition, err error) {
-	now, last := d.m.env.now().UnixMilli(), d.fullLogged.Load()
+// Full logs that there is no space, not too often.
+func (d *Dir) Full(doing string, tp kafka.TopicPartition, err error) {
+	now, last := d.now().UnixMilli(), d.fullLogged.Load()
 	if now-last < fullEvery || !d.fullLogged.CompareAndSwap(last, now) {
 		return
 	}
@@ -26,22 +26,22 @@ func (d *Dir) full(doing string, tp kafka.TopicPartition, err error) {
 	if tp.Topic != "" {
 		about = append(about, "partition", tp.String())
 	}
-	d.m.env.log.Error("a log directory is full: producers are refused until there is space", about...)
+	d.log.Error("a log directory is full: producers are refused until there is space", about...)
 }
 
 // waiting is a replica that has no log yet because there was no space for it.
 type waiting struct {
-	part *Partition
-	// fresh says that it is a new replica; the others were there at the start.
-	fresh bool
+	part Replica
+	// retry makes or opens the log, and says whether it may have made a folder.
+	retry func() (made bool)
 }
 
-// await has the log of a replica made or opened once there is space.
-func (d *Dir) await(w waiting, doing string, err error) {
-	d.full(doing, w.part.id.TopicPartition(), err)
+// Await has the log of a replica made or opened once there is space.
+func (d *Dir) Await(p Replica, doing string, err error, retry func() (made bool)) {
+	d.Full(doing, p.TopicPartition(), err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.waiting = append(d.waiting, w)
+	d.waiting = append(d.waiting, waiting{p, retry})
 }
 
 // openWaiting tries again, once for each replica that waits.
@@ -50,7 +50,7 @@ func (d *Dir) openWaiting() error {
 	n := len(d.waiting)
 	d.mu.Unlock()
 	made := false
-	for ; n > 0 && d.Online() && !d.m.stopping(); n-- {
+	for ; n > 0 && d.Online() && !d.stopping(); n-- {
 		made = d.openNext() || made
 	}
 	if !made || !d.Online() {
@@ -71,21 +71,17 @@ func (d *Dir) openNext() (made bool) {
 	d.waiting = d.waiting[1:]
 	d.atWork, d.workDone = w.part, make(chan struct{})
 	d.mu.Unlock()
-	if w.fresh {
-		d.m.create(w.part)
-	} else {
-		d.openStarted(w.part)
-	}
+	made = w.retry()
 	d.mu.Lock()
 	close(d.workDone)
 	d.atWork, d.workDone = nil, nil
 	d.mu.Unlock()
-	return w.fresh
+	return made
 }
 
-// stopWaiting ends the wait of a replica that has left. It is true if there was
+// StopWaiting ends the wait of a replica that has left. It is true if there was
 // one: then nobody else touches its folder.
-func (d *Dir) stopWaiting(p *Partition) bool {
+func (d *Dir) StopWaiting(p Replica) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.atWork == p {

@@ -1,4 +1,4 @@
-package replica
+package logmanager
 
 import (
 	"time"
@@ -29,8 +29,8 @@ type chore struct {
 	next  time.Time
 }
 
-// chores are the directory's background work.
-func (d *Dir) chores(c *config.Broker) []chore {
+// newChores are the directory's background work.
+func (d *Dir) newChores(c *config.Broker) []chore {
 	flush := c.Logs.FlushSchedulerInterval
 	if flush == config.Forever {
 		flush = flushCheck
@@ -48,44 +48,49 @@ func (d *Dir) chores(c *config.Broker) []chore {
 	}
 }
 
-// background does the chores until stop is closed or the directory fails.
-func (d *Dir) background(stop <-chan struct{}) {
-	now := d.m.env.now()
-	chores := d.chores(d.m.config())
-	for i := range chores {
-		c := &chores[i]
-		if c.next = now.Add(c.every); c.first > 0 {
-			c.next = now.Add(c.first)
-			d.nextCheck.Store(c.next.UnixMilli())
-		}
-	}
+// Background does the chores until the node stops or the directory fails.
+func (d *Dir) Background() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for d.Online() {
-		wake := now.Add(time.Hour)
-		for i := range chores {
-			c := &chores[i]
-			if !c.next.After(now) {
-				if err := c.do(now); vfs.IsFull(err) {
-					d.full(c.name, kafka.TopicPartition{}, err)
-				} else if err != nil {
-					d.fail(c.name, kafka.TopicPartition{}, err)
-					return
-				}
-				c.next = now.Add(max(c.every, time.Millisecond))
-			}
-			if c.next.Before(wake) {
-				wake = c.next
-			}
-		}
-		timer.Reset(wake.Sub(d.m.env.now()))
+		timer.Reset(d.RunChores(d.now()).Sub(d.now()))
 		select {
-		case <-stop:
+		case <-d.opts.Stop:
 			return
 		case <-timer.C:
 		}
-		now = d.m.env.now()
 	}
+}
+
+// RunChores does the chores that are due and returns when the next one is. It is one step
+// of Background, for an owner that drives the clock itself; calls must not overlap.
+func (d *Dir) RunChores(now time.Time) (wake time.Time) {
+	if d.chores == nil {
+		d.chores = d.newChores(d.config())
+		for i := range d.chores {
+			c := &d.chores[i]
+			if c.next = now.Add(c.every); c.first > 0 {
+				c.next = now.Add(c.first)
+				d.nextCheck.Store(c.next.UnixMilli())
+			}
+		}
+	}
+	wake = now.Add(time.Hour)
+	for i := 0; i < len(d.chores) && d.Online(); i++ {
+		c := &d.chores[i]
+		if !c.next.After(now) {
+			if err := c.do(now); vfs.IsFull(err) {
+				d.Full(c.name, kafka.TopicPartition{}, err)
+			} else if err != nil {
+				d.Fail(c.name, kafka.TopicPartition{}, err)
+			}
+			c.next = now.Add(max(c.every, time.Millisecond))
+		}
+		if c.next.Before(wake) {
+			wake = c.next
+		}
+	}
+	return wake
 }
 
 // checkpointRecovery writes what the logs keep in memory beside their bytes, and
@@ -93,34 +98,18 @@ func (d *Dir) background(stop <-chan struct{}) {
 func (d *Dir) checkpointRecovery() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
+	d.files.beginCollecting()
 	offsets := map[kafka.TopicPartition]kafka.Offset{}
-	for _, p := range d.list() {
-		synced, ok, err := p.checkpointLog()
+	for _, p := range d.List() {
+		synced, ok, err := p.CheckpointLog()
 		if err != nil {
 			return err
 		}
 		if ok {
-			offsets[p.id.TopicPartition()] = synced
+			offsets[p.TopicPartition()] = synced
 		}
 	}
 	return d.writeCheckpoint(logdir.RecoveryPoints, offsets)
-}
-
-// checkpointLog writes what the log keeps in memory of the batches below the recovery
-// point that it returns; ok is false if there is no log.
-func (p *Partition) checkpointLog() (synced kafka.Offset, ok bool, err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	r := p.role.Load()
-	if r.phase != online {
-		return 0, false, nil
-	}
-	synced = p.flushedOffset()
-	if p.appended || r.log.OwesEpochs(synced) {
-		err = r.log.Checkpoint(synced)
-		p.appended = err != nil
-	}
-	return synced, true, err
 }
 
 // checkpointLogStarts writes the log starts that are above the first segment's
@@ -129,28 +118,36 @@ func (p *Partition) checkpointLog() (synced kafka.Offset, ok bool, err error) {
 func (d *Dir) checkpointLogStarts() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
+	d.files.beginCollecting()
 	if d.logsClosed {
 		return nil
 	}
 	offsets := map[kafka.TopicPartition]kafka.Offset{}
-	for _, p := range d.list() {
-		if r := p.role.Load(); r.phase == online {
-			start, ok := checkpointedStart(r.log.Snapshot())
-			if due := kafka.Offset(p.startDue.Load()); due > 0 && due >= start {
+	for _, p := range d.List() {
+		if log, _ := p.Log(); log != nil {
+			start, ok := CheckpointedStart(log.Snapshot())
+			if due := d.state(p).startDue; due > 0 && due >= start {
 				start, ok = due, true
 			}
 			if ok {
-				offsets[p.id.TopicPartition()] = start
+				offsets[p.TopicPartition()] = start
 			}
 		}
 	}
 	return d.writeCheckpoint(logdir.LogStartOffsets, offsets)
 }
 
-// checkpointedStart gives the log start if the folder does not tell it.
-func checkpointedStart(snap *commitlog.Snapshot) (kafka.Offset, bool) {
+// CheckpointedStart gives the log start if the folder does not tell it.
+func CheckpointedStart(snap *commitlog.Snapshot) (kafka.Offset, bool) {
 	start := snap.LogStart()
 	return start, start > 0 && snap.SegmentBase(start-1) != kafka.NoOffset
+}
+
+// HighWatermarkMoved makes the next checkpoint of high watermarks write its file.
+func (d *Dir) HighWatermarkMoved() {
+	if !d.highMoved.Load() {
+		d.highMoved.Store(true)
+	}
 }
 
 // checkpointHighWatermarks writes the high watermarks if one has moved.
@@ -160,10 +157,11 @@ func (d *Dir) checkpointHighWatermarks() error {
 	}
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
+	d.files.beginCollecting()
 	offsets := map[kafka.TopicPartition]kafka.Offset{}
-	for _, p := range d.list() {
-		if r := p.role.Load(); r.phase == online {
-			offsets[p.id.TopicPartition()] = r.log.Snapshot().HighWatermark()
+	for _, p := range d.List() {
+		if log, _ := p.Log(); log != nil {
+			offsets[p.TopicPartition()] = log.Snapshot().HighWatermark()
 		}
 	}
 	err := d.writeCheckpoint(logdir.HighWatermarks, offsets)
@@ -176,56 +174,27 @@ func (d *Dir) checkpointHighWatermarks() error {
 // writeCheckpoint keeps the entries of logs that are not open yet: a crash before
 // they are must find them again.
 func (d *Dir) writeCheckpoint(c logdir.Checkpoint, offsets map[kafka.TopicPartition]kafka.Offset) error {
-	for tp, offset := range d.unopenedPoints(c) {
-		if _, ok := offsets[tp]; !ok {
-			offsets[tp] = offset
-		}
+	if !d.allOpened() {
+		d.files.addMissing(c, offsets)
 	}
-	return logdir.WriteCheckpoint(d.fs, d.path, c, offsets)
-}
-
-func (d *Dir) unopenedPoints(c logdir.Checkpoint) map[kafka.TopicPartition]kafka.Offset {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.unopened == 0 {
-		return nil
-	}
-	switch c {
-	case logdir.RecoveryPoints:
-		return d.points.recovery
-	case logdir.LogStartOffsets:
-		return d.points.logStart
-	}
-	return d.points.high
+	return d.files.writeCollected(c, offsets)
 }
 
 // flushDue starts the syncs that flush.ms asks for.
 func (d *Dir) flushDue(now time.Time) {
-	if !d.m.timedFlush.Load() {
+	if !d.opts.TimedFlush() {
 		return
 	}
-	for _, p := range d.list() {
-		every, ok := p.role.Load().settings.flushInterval()
-		if !ok {
-			continue
-		}
-		var e effects
-		p.mu.Lock()
-		if r := p.role.Load(); r.phase == online && now.Sub(p.lastFlush) >= every && r.log.LogEnd() > p.flushedOffset() {
-			p.wantFlushLocked(r.log.LogEnd(), &e)
-		}
-		p.mu.Unlock()
-		p.settleNow(e)
+	for _, p := range d.List() {
+		p.FlushDue(now)
 	}
 }
 
 // expireProducers forgets producers that were silent for too long.
 func (d *Dir) expireProducers(now time.Time) {
-	for _, p := range d.list() {
-		p.mu.Lock()
-		if r := p.role.Load(); r.phase == online {
-			r.log.ExpireProducers(now.UnixMilli())
+	for _, p := range d.List() {
+		if log, _ := p.Log(); log != nil {
+			p.Locked(log, func() { log.ExpireProducers(now.UnixMilli()) })
 		}
-		p.mu.Unlock()
 	}
 }

@@ -1,0 +1,17 @@
+// Package compaction schedules the compaction of the replicas in a node's log directories:
+// which log is next, how many run at once, how fast, and what happens after an error.
+// Package cleaner does the work on one log, and package logmanager keeps the checkpoint.
+//
+// Leaders and followers are compacted alike, each replica on its own. A cleaning stays
+// below the last stable offset and therefore below the high watermark. It ends without
+// effect when its log is truncated, moved or deleted.
+//
+// Scheduler.mu guards the scheduler's state and is never held across I/O or a call that
+// takes an append lock. One thread at a time works on a partition.
+//
+// Files:
+//
+//	cleaner.go         Scheduler: threads, the choice of a partition, errors
+//	cleaner_target.go  a replica as a cleaning sees it; the limit of bytes per second
+//	cleaner_status.go  status and statistics
+package compaction

@@ -1,0 +1,79 @@
+package logmanager
+
+import (
+	"maps"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/storage/logdir"
+)
+
+// CleanedOffset is the first offset of a partition that was never cleaned.
+func (d *Dir) CleanedOffset(tp kafka.TopicPartition) (kafka.Offset, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	o, ok := d.cleaned[tp]
+	return o, ok
+}
+
+// SetCleaned notes how far a partition was cleaned, durably. truncations is what
+// Truncations returned before the cleaning looked at the log.
+func (d *Dir) SetCleaned(p Replica, o kafka.Offset, truncations uint64) error {
+	if !d.MoveCleaned(p, o, truncations) {
+		return nil // it left meanwhile
+	}
+	return d.checkpointCleaned()
+}
+
+// MoveCleaned notes it in memory. It is false for a partition that has left or
+// was truncated since.
+func (d *Dir) MoveCleaned(p Replica, o kafka.Offset, truncations uint64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s, here := d.partitions[p]; !here || s.truncations != truncations {
+		return false
+	}
+	d.cleaned[p.TopicPartition()] = o
+	d.cleanedMoved = true
+	return true
+}
+
+// checkpointCleaned writes the offsets if one has moved. On a full disk it is done
+// later.
+func (d *Dir) checkpointCleaned() error {
+	d.checkpointMu.Lock()
+	defer d.checkpointMu.Unlock()
+	d.files.beginCollecting()
+	d.mu.Lock()
+	moved := d.cleanedMoved
+	d.cleanedMoved = false
+	if moved && d.unopened == 0 {
+		d.dropStrangersLocked()
+	}
+	var offsets offsetMap
+	if moved {
+		offsets = maps.Clone(d.cleaned)
+	}
+	d.mu.Unlock()
+	if !moved {
+		return nil
+	}
+	err := d.files.writeCollected(logdir.CleanerOffsets, offsets)
+	if vfs.IsFull(err) {
+		// Nothing is lost: what the file does not say is cleaned once more.
+		d.mu.Lock()
+		d.cleanedMoved = true
+		d.mu.Unlock()
+		return nil
+	}
+	return err
+}
+
+// dropStrangersLocked forgets the offsets of partitions that are no longer here.
+func (d *Dir) dropStrangersLocked() {
+	here := map[kafka.TopicPartition]bool{}
+	for p := range d.partitions {
+		here[p.TopicPartition()] = true
+	}
+	maps.DeleteFunc(d.cleaned, func(tp kafka.TopicPartition, _ kafka.Offset) bool { return !here[tp] })
+}

@@ -1,0 +1,45 @@
+// Package logmanager maintains one log directory: it opens and creates the logs stored
+// there, writes their checkpoints, applies retention, deletes files after their delay, and
+// handles a full or failed disk.
+//
+//	d := logmanager.New(options)
+//	err := d.Read()                  // directories, checkpoints, clean-shutdown mark
+//	d.Add(replica)
+//	log, err := d.Reopen(o)          // or d.Forget and d.Create
+//	go d.Background()                // or d.RunChores(now) on the owner's clock
+//	err := d.Truncated(replica, log.Snapshot())
+//	d.Close(epoch)
+//
+// It does not know the cluster's metadata or which replica leads. The owner decides which
+// replicas a directory has and lends each through the Replica interface. Package logdir has
+// the file formats, and package compaction schedules the cleaner.
+//
+// # Locks
+//
+// The order is Dir.checkpointMu, a replica's append lock, then either Dir.mu or
+// checkpointFiles.mu. Dir.mu is never held across I/O.
+//
+// # Invariants
+//
+//  1. When a log accepts an append, neither its recovery point nor its cleaner offset on
+//     disk is above its end, whatever truncation, crash or earlier replica came before.
+//  2. Retention or compaction that was planned before a truncation changes nothing after it.
+//  3. Retention removes only segments that are wholly below the high watermark.
+//  4. A full disk leaves the directory online. Any other disk error takes it offline until
+//     the next start.
+//  5. A clean-shutdown mark is written only if every log was opened and closed without error.
+//
+// # Files
+//
+//	dir.go                 Dir: its replicas, failure, delayed deletion
+//	replica.go             the Replica interface
+//	open.go                opening and creating logs
+//	close.go               clean shutdown
+//	background.go          periodic chores and checkpoints
+//	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
+//	cleaner_checkpoint.go  how far each partition was compacted
+//	log_starts.go          durable log starts for DeleteRecords
+//	retention.go           which old segments are deleted, and in which order
+//	full.go                a full disk
+//	stats.go               numbers
+package logmanager

@@ -1,0 +1,45 @@
+package logmanager
+
+import (
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+)
+
+// KeepLogStarts calls done when the log starts of all logs, as they are now, are
+// on disk, or with the error that took the directory out of service. One write is
+// under way; all who come meanwhile share the next one.
+func (d *Dir) KeepLogStarts(done func(error)) {
+	d.mu.Lock()
+	d.startWaits = append(d.startWaits, done)
+	begin := !d.keepingStarts
+	d.keepingStarts = true
+	d.mu.Unlock()
+	if begin {
+		d.opts.Go(d.writeLogStarts)
+	}
+}
+
+// writeLogStarts writes a directory's log starts as long as somebody waits for it.
+func (d *Dir) writeLogStarts() {
+	for {
+		d.mu.Lock()
+		waits := d.startWaits
+		d.startWaits = nil
+		d.keepingStarts = len(waits) > 0
+		d.mu.Unlock()
+		if len(waits) == 0 {
+			return
+		}
+		err := d.checkpointLogStarts()
+		switch {
+		case vfs.IsFull(err):
+			d.log.Warn("the disk is full: log starts that were raised are not written yet, and a crash would undo them", "dir", d.path)
+			err = nil
+		case err != nil:
+			d.Fail("checkpoint log starts", kafka.TopicPartition{}, err)
+		}
+		for _, done := range waits {
+			done(err)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package logmanager
+
+import (
+	"path/filepath"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/logdir"
+)
+
+// LogOptions say which log to open.
+type LogOptions struct {
+	Partition kafka.TopicIDPartition
+	Config    *commitlog.Config
+	Progress  func(commitlog.Progress) // of recovery; may be nil
+}
+
+// BeginOpening notes how many of the logs that Read found will be opened. Until Opened has
+// been called for each, checkpoints keep their old entries and no clean shutdown is marked.
+func (d *Dir) BeginOpening(logs int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.unopened, d.found = logs, nil
+}
+
+// Opened counts one of those logs as done.
+func (d *Dir) Opened() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.unopened--
+}
+
+func (d *Dir) allOpened() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.unopened == 0
+}
+
+// Reopen opens a log that Read found, recovering it from its checkpoints.
+func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
+	tp := o.Partition.TopicPartition()
+	log, err := d.open(o, commitlog.Options{
+		Dir:           d.Folder(tp),
+		Clean:         d.clean.Clean,
+		RecoveryPoint: d.files.offset(logdir.RecoveryPoints, tp),
+		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
+	})
+	if err != nil {
+		return nil, err
+	}
+	log.SetHighWatermark(d.files.offset(logdir.HighWatermarks, tp))
+	// A crash may have come between a truncation and its checkpoints.
+	to := limits{logdir.RecoveryPoints: log.LogEnd(), logdir.CleanerOffsets: log.Snapshot().SegmentBase(log.LogEnd())}
+	if d.files.exceeds(tp, to) {
+		if err := d.lower(tp, to); err != nil {
+			log.Abandon()
+			return nil, err
+		}
+	}
+	return log, nil
+}
+
+// Create makes the directory and the empty log of a new replica. The caller has called
+// Forget for it, and syncs the log directory afterwards.
+func (d *Dir) Create(o LogOptions) (*commitlog.Log, error) {
+	folder := d.Folder(o.Partition.TopicPartition())
+	if err := d.makeFolder(folder, o.Partition.ID); err != nil {
+		return nil, err
+	}
+	return d.open(o, commitlog.Options{Dir: folder, Clean: true})
+}
+
+func (d *Dir) open(o LogOptions, co commitlog.Options) (*commitlog.Log, error) {
+	co.Env, co.Config, co.Now, co.Progress = d.opts.Logs, o.Config, d.now().UnixMilli(), o.Progress
+	log, report, err := commitlog.Open(co)
+	if err != nil {
+		return nil, err
+	}
+	d.report(o.Partition.TopicPartition(), report)
+	return log, nil
+}
+
+func (d *Dir) makeFolder(folder string, id kafka.UUID) error {
+	if err := d.fs.MkdirAll(folder); err != nil {
+		return err
+	}
+	return commitlog.WritePartitionMetadata(d.fs, folder, id)
+}
+
+// EmptyFolder says whether nothing was ever appended in a folder.
+func (d *Dir) EmptyFolder(folder string) (bool, error) {
+	entries, err := d.fs.ReadDir(folder)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries {
+		if filepath.Ext(e.Name) != ".log" {
+			continue
+		}
+		info, err := d.fs.Stat(filepath.Join(folder, e.Name))
+		if err != nil || info.Size > 0 {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// report logs what opening a log has found. A cut that took whole batches, and
+// damage, are errors: data is missing that was written once.
+func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
+	log := d.log.With("partition", tp.String(), "dir", d.path)
+	for _, c := range r.Cuts {
+		if len(c.Kept) > 0 {
+			log.Error("recovery cut a log where whole batches lie behind bad bytes; the bytes are kept",
+				"offset", c.Offset, "first_lost", c.FirstLost, "last_lost", c.LastLost, "bytes", c.Bytes, "reason", c.Reason, "kept", c.Kept)
+		} else {
+			log.Warn("recovery cut a torn tail", "offset", c.Offset, "bytes", c.Bytes, "reason", c.Reason)
+		}
+	}
+	for _, x := range r.Damages {
+		log.Error("records below the recovery point cannot be read", "segment", x.Segment, "first_lost", x.FirstLost, "last_lost", x.LastLost, "reason", x.Reason)
+	}
+	if r.ResetTo != nil {
+		log.Warn("a log ended below its checkpointed start and was emptied", "offset", *r.ResetTo)
+	}
+	if r.BadEpochs != nil {
+		log.Warn("leader-epoch-checkpoint was made anew from the batches", "reason", r.BadEpochs)
+	}
+	if len(r.BadSnapshots) > 0 {
+		log.Warn("snapshots of producers could not be read; what they said was read from the batches", "files", r.BadSnapshots)
+	}
+	if r.SegmentsRecovered+len(r.IndexesRebuilt)+len(r.SwapsFinished) > 0 {
+		log.Debug("recovered a log", "segments", r.SegmentsRecovered, "bytes", r.BytesScanned,
+			"indexes", len(r.IndexesRebuilt), "swaps", r.SwapsFinished)
+	}
+}
