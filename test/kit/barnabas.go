@@ -11,13 +11,28 @@ import (
 // Barnabas is this project's server, built from the tree.
 type Barnabas struct{ Binary string }
 
-// BuildBarnabas builds the binary into dir. The module root is found by walking
-// up from the working directory.
+// BinaryVariable is the environment variable that names a prebuilt binary. It does
+// not start with BARNABAS_, because a server reads such variables as configuration.
+const BinaryVariable = "KIT_BARNABAS"
+
+// BuildBarnabas returns the binary that BinaryVariable names, or else builds one into
+// dir. The module root is found by walking up from the working directory.
 func BuildBarnabas(dir string) (*Barnabas, error) {
+	if prebuilt := os.Getenv(BinaryVariable); prebuilt != "" {
+		if _, err := os.Stat(prebuilt); err != nil {
+			return nil, fmt.Errorf("%s: %w", BinaryVariable, err)
+		}
+		return &Barnabas{Binary: prebuilt}, nil
+	}
 	root, err := moduleRoot()
 	if err != nil {
 		return nil, err
 	}
+	return BuildBarnabasFrom(root, dir)
+}
+
+// BuildBarnabasFrom builds the binary of the source tree at root into dir.
+func BuildBarnabasFrom(root, dir string) (*Barnabas, error) {
 	b := &Barnabas{Binary: filepath.Join(dir, "barnabas")}
 	cmd := exec.Command("go", "build", "-o", b.Binary, "./cmd/barnabas")
 	cmd.Dir = root

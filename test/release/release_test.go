@@ -1,0 +1,95 @@
+package release
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/test/kit"
+)
+
+var record = flag.String("record", "", "source tree of a release; its baselines replace those in testdata")
+
+// patience bounds the wait for a node to reach its expected state.
+const patience = time.Minute
+
+// tree is the source tree under test.
+func tree() string {
+	if *record != "" {
+		return *record
+	}
+	return filepath.Join("..", "..")
+}
+
+// binary is the program built from tree.
+func binary(t *testing.T) *kit.Barnabas {
+	t.Helper()
+	build := kit.BuildBarnabas
+	if *record != "" {
+		build = func(dir string) (*kit.Barnabas, error) { return kit.BuildBarnabasFrom(*record, dir) }
+	}
+	b, err := build(t.TempDir())
+	check(t, err)
+	return b
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newClient(t *testing.T, address string, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(address), kgo.ClientID("release"), kgo.MetadataMinAge(10*time.Millisecond))...)
+	check(t, err)
+	t.Cleanup(cl.Close)
+	return cl
+}
+
+// eventually calls try until it succeeds, and fails the test with its last error
+// after patience.
+func eventually(t *testing.T, try func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+		err := try()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func readLines(t *testing.T, file string) []string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	check(t, err)
+	return strings.Split(strings.TrimSuffix(string(b), "\n"), "\n")
+}
+
+func writeLines(t *testing.T, file string, lines []string) {
+	t.Helper()
+	check(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+}
+
+// without returns the lines of a that b lacks.
+func without(a, b []string) (rest []string) {
+	inB := map[string]bool{}
+	for _, line := range b {
+		inB[line] = true
+	}
+	for _, line := range a {
+		if !inB[line] {
+			rest = append(rest, line)
+		}
+	}
+	return rest
+}

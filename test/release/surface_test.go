@@ -1,0 +1,215 @@
+package release
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/kit"
+)
+
+// TestSurfaceIsKept describes the program as one fact a line. Every line of the
+// release must still be true.
+func TestSurfaceIsKept(t *testing.T) {
+	b := binary(t)
+	node := startUsedNode(t, b)
+	for _, part := range []struct {
+		name  string
+		facts func(*testing.T) []string
+	}{
+		{"commands", func(t *testing.T) []string { return commands(t, b) }},
+		{"configuration", configurationKeys},
+		{"routes", func(t *testing.T) []string { return routes(t, node) }},
+		{"metrics", func(t *testing.T) []string { return append(declaredMetrics(t), servedMetrics(t, node)...) }},
+		{"requests", func(t *testing.T) []string { return requestVersions(t, node) }},
+	} {
+		t.Run(part.name, func(t *testing.T) {
+			file := filepath.Join("testdata", part.name+".txt")
+			if *record != "" {
+				writeLines(t, file, slices.Compact(slices.Sorted(slices.Values(part.facts(t)))))
+			}
+			released := readLines(t, file)
+			// Some metrics appear a moment after their cause.
+			eventually(t, func() error {
+				if gone := without(released, part.facts(t)); len(gone) > 0 {
+					return fmt.Errorf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
+				}
+				return nil
+			})
+		})
+	}
+}
+
+// startUsedNode starts a node that has a topic with a record and a group with an offset.
+func startUsedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
+	node, err := kit.NewNode(b, t.TempDir(), "offsets.topic.num.partitions=1")
+	check(t, err)
+	ports, err := kit.FreePorts(1)
+	check(t, err)
+	node.Admin = fmt.Sprint("127.0.0.1:", ports[0])
+	node.EndWith(t)
+	check(t, node.Start())
+	cl := newClient(t, node.Address())
+	admin := kadm.NewClient(cl)
+	_, err = admin.CreateTopic(t.Context(), 1, 1, nil, "t")
+	check(t, err)
+	check(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, 0, -1)
+	eventually(t, func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
+	return node
+}
+
+var (
+	fishLine    = regexp.MustCompile(`^complete -c barnabas -n ('[^']*'|\S+) (-[als]) (\S+)( -r)?`)
+	fishCommand = regexp.MustCompile(`__fish_seen_subcommand_from ([\w-]+)`)
+	bashScript  = regexp.MustCompile(`(?m)^  ([\w-]+)\|([\w-]+)\)$`)
+)
+
+// commands lists commands, script names and flags. They come from the shell
+// completions, which the program derives from the tables of its parsers.
+func commands(t *testing.T, b *kit.Barnabas) (facts []string) {
+	fish, err := b.Tool("completion", "fish")
+	check(t, err)
+	for line := range strings.Lines(fish.Stdout) {
+		m := fishLine.FindStringSubmatch(line)
+		if m == nil {
+			continue
+		}
+		fact := "barnabas"
+		for _, parent := range fishCommand.FindAllStringSubmatch(m[1], -1) {
+			fact += " " + parent[1]
+		}
+		fact += " " + map[string]string{"-a": "", "-l": "--", "-s": "-"}[m[2]] + m[3]
+		if m[4] != "" {
+			fact += " VALUE"
+		}
+		facts = append(facts, fact)
+	}
+	bash, err := b.Tool("completion", "bash")
+	check(t, err)
+	for _, m := range bashScript.FindAllStringSubmatch(bash.Stdout, -1) {
+		facts = append(facts, fmt.Sprintf("%s is barnabas %s", m[2], m[1]))
+	}
+	return facts
+}
+
+// tableRows calls visit for each row of a Markdown table whose first cell starts with code.
+func tableRows(t *testing.T, page string, visit func(section string, cells []string)) {
+	section := ""
+	for _, line := range readLines(t, filepath.Join(tree(), page)) {
+		if title, ok := strings.CutPrefix(line, "## "); ok {
+			section = title
+		}
+		if strings.HasPrefix(line, "| `") {
+			cells := strings.Split(strings.ReplaceAll(line[1:], "`", ""), "|")
+			for i := range cells {
+				cells[i] = strings.TrimSpace(cells[i])
+			}
+			visit(section, cells)
+		}
+	}
+}
+
+// configurationKeys reads the page that is generated from the key registry; a unit
+// test keeps the two equal. A key may gain an effect, but not lose one.
+func configurationKeys(t *testing.T) (facts []string) {
+	tableRows(t, "docs/configure.md", func(section string, cells []string) {
+		key := section + " " + cells[0]
+		facts = append(facts, key+": "+cells[1])
+		if cells[2] != "" && cells[2] != "at start" {
+			facts = append(facts, key+": "+cells[2])
+		}
+		if !strings.HasPrefix(cells[3], "refused") {
+			facts = append(facts, key+": accepted")
+		}
+		if cells[3] == "yes" {
+			facts = append(facts, key+": honoured")
+		}
+	})
+	return facts
+}
+
+// declaredMetrics reads names, types and labels from the page that a unit test keeps
+// equal to the metrics table.
+func declaredMetrics(t *testing.T) (facts []string) {
+	tableRows(t, "docs/design/metrics.md", func(_ string, cells []string) {
+		facts = append(facts, fmt.Sprintf("declared %s {%s}", cells[0], cells[1]))
+	})
+	return facts
+}
+
+// servedMetrics lists the metrics that a running node exports, without those of the Go runtime.
+func servedMetrics(t *testing.T, node *kit.Node) (facts []string) {
+	_, page := call(t, node, "GET /metrics", "")
+	for line := range strings.Lines(page) {
+		if metric, ok := strings.CutPrefix(strings.TrimSpace(line), "# TYPE "); ok && !strings.HasPrefix(metric, "go_") {
+			facts = append(facts, "served "+metric)
+		}
+	}
+	return facts
+}
+
+// call sends a request such as "GET /livez" to the admin listener.
+func call(t *testing.T, node *kit.Node, route, body string) (*http.Response, string) {
+	method, path, _ := strings.Cut(route, " ")
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+node.Admin+path, strings.NewReader(body))
+	check(t, err)
+	resp, err := http.DefaultClient.Do(req)
+	check(t, err)
+	page, err := io.ReadAll(resp.Body)
+	check(t, err)
+	check(t, resp.Body.Close())
+	return resp, string(page)
+}
+
+// routes calls each route of the admin listener and notes the status, the content
+// type and the top-level JSON fields.
+func routes(t *testing.T, node *kit.Node) (facts []string) {
+	for route, body := range map[string]string{
+		"GET /": "", "GET /metrics": "", "GET /livez": "", "GET /readyz": "",
+		"GET /groups/why?group=g": "", "GET /topics/why?topic=t": "",
+		"GET /loglevel": "", "PUT /loglevel": "info",
+		"GET /debug/pprof/": "", "GET /debug/pprof/heap": "", "GET /debug/pprof/goroutine": "", "GET /debug/pprof/cmdline": "",
+		"GET /debug/pprof/profile?seconds=1": "", "GET /debug/pprof/trace?seconds=0.01": "",
+		"GET /debug/pprof/symbol": "", "POST /debug/pprof/symbol": "",
+	} {
+		resp, page := call(t, node, route, body)
+		kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
+		facts = append(facts, fmt.Sprintf("%s: %d %s", route, resp.StatusCode, kind))
+		var fields map[string]any
+		if json.Unmarshal([]byte(page), &fields) == nil {
+			for name := range fields {
+				facts = append(facts, fmt.Sprintf("%s: field %s", route, name))
+			}
+		}
+	}
+	return facts
+}
+
+// requestVersions lists every version that the two listeners advertise.
+func requestVersions(t *testing.T, node *kit.Node) (facts []string) {
+	for listener, port := range map[string]int{"broker": node.Port, "controller": node.Controller} {
+		cl := newClient(t, fmt.Sprint("127.0.0.1:", port))
+		req := kmsg.NewPtrApiVersionsRequest()
+		req.ClientSoftwareName, req.ClientSoftwareVersion = "release", "1"
+		resp, err := req.RequestWith(t.Context(), cl.SeedBrokers()[0])
+		check(t, err)
+		for _, api := range resp.ApiKeys {
+			for version := api.MinVersion; version <= api.MaxVersion; version++ {
+				facts = append(facts, fmt.Sprintf("%s %s v%d", listener, kmsg.NameForKey(api.ApiKey), version))
+			}
+		}
+	}
+	return facts
+}
