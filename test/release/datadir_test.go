@@ -19,6 +19,7 @@ import (
 // timeless keeps anything from expiring, however old the recorded directories are.
 var timeless = []string{
 	"log.retention.ms=-1",
+	"log.initial.task.delay.ms=86400000", // segments below the log start offset stay, and affect lookups by time
 	"log.cleaner.delete.retention.ms=9000000000000",
 	"log.message.timestamp.after.max.ms=9000000000000",
 	"offsets.retention.minutes=2000000000",
