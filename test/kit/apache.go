@@ -104,27 +104,31 @@ func (a *Apache) Program(heap string, args ...string) *exec.Cmd {
 }
 
 var toolClasses = map[string]string{
-	"topics":              "org.apache.kafka.tools.TopicCommand",
-	"client-metrics":      "org.apache.kafka.tools.ClientMetricsCommand",
-	"configs":             "org.apache.kafka.tools.ConfigCommand",
-	"console-producer":    "org.apache.kafka.tools.ConsoleProducer",
-	"console-consumer":    "org.apache.kafka.tools.consumer.ConsoleConsumer",
-	"get-offsets":         "org.apache.kafka.tools.GetOffsetShell",
-	"dump-log":            "org.apache.kafka.tools.DumpLogSegments",
-	"storage":             "kafka.tools.StorageTool",
-	"cluster":             "org.apache.kafka.tools.ClusterTool",
-	"producer-perf-test":  "org.apache.kafka.tools.ProducerPerformance",
-	"consumer-perf-test":  "org.apache.kafka.tools.ConsumerPerformance",
-	"broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
-	"features":            "org.apache.kafka.tools.FeatureCommand",
-	"metadata-quorum":     "org.apache.kafka.tools.MetadataQuorumCommand",
+	"topics":               "org.apache.kafka.tools.TopicCommand",
+	"client-metrics":       "org.apache.kafka.tools.ClientMetricsCommand",
+	"configs":              "org.apache.kafka.tools.ConfigCommand",
+	"console-producer":     "org.apache.kafka.tools.ConsoleProducer",
+	"console-consumer":     "org.apache.kafka.tools.consumer.ConsoleConsumer",
+	"get-offsets":          "org.apache.kafka.tools.GetOffsetShell",
+	"dump-log":             "org.apache.kafka.tools.DumpLogSegments",
+	"storage":              "kafka.tools.StorageTool",
+	"cluster":              "org.apache.kafka.tools.ClusterTool",
+	"producer-perf-test":   "org.apache.kafka.tools.ProducerPerformance",
+	"consumer-perf-test":   "org.apache.kafka.tools.ConsumerPerformance",
+	"broker-api-versions":  "org.apache.kafka.tools.BrokerApiVersionsCommand",
+	"features":             "org.apache.kafka.tools.FeatureCommand",
+	"metadata-quorum":      "org.apache.kafka.tools.MetadataQuorumCommand",
+	"consumer-groups":      "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"transactions":         "org.apache.kafka.tools.TransactionsCommand",
+	"reassign-partitions":  "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+	"leader-election":      "org.apache.kafka.tools.LeaderElectionCommand",
+	"replica-verification": "org.apache.kafka.tools.ReplicaVerificationTool",
 }
 
 func (a *Apache) flavor() flavor { return a }
 
 func (a *Apache) format(n *Node, clusterID string) error {
-	out, err := Run(a.java("256m", "WARN", fastStart, toolClasses["storage"],
-		"format", "-t", clusterID, "-c", n.Properties(), "--standalone"))
+	out, err := Run(a.java("256m", "WARN", fastStart, append([]string{toolClasses["storage"]}, n.formatCommand(clusterID)...)...))
 	if err == nil && out.Exit != 0 {
 		err = fmt.Errorf("Apache's storage format: exit %d: %s%s", out.Exit, out.Stdout, out.Stderr)
 	}

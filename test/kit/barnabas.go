@@ -70,7 +70,7 @@ func (b *Barnabas) Tool(args ...string) (Output, error) {
 func (b *Barnabas) flavor() flavor { return b }
 
 func (b *Barnabas) format(n *Node, clusterID string) error {
-	out, err := b.Tool("storage", "format", "-t", clusterID, "-c", n.Properties(), "--standalone")
+	out, err := b.Tool(append([]string{"storage"}, n.formatCommand(clusterID)...)...)
 	if err == nil && out.Exit != 0 {
 		err = fmt.Errorf("storage format: exit %d: %s%s", out.Exit, out.Stdout, out.Stderr)
 	}

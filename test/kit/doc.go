@@ -3,6 +3,9 @@
 // from the tree. Both are real processes on loopback with a folder each, so a
 // test can stop, kill and swap them.
 //
+// A Cluster is several such nodes, of one kind or mixed. The environment variable
+// KIT_BARNABAS names a binary to use in the place of one built for each test.
+//
 // Needs: Java 17 or newer and mvn for Apache Kafka, go for ours.
 //
 //	ports.go    free ports
@@ -10,6 +13,9 @@
 //	apache.go   Apache Kafka: install, format, start, tools, Java programs
 //	barnabas.go our binary: build, start
 //	node.go     what both have in common
+//	cluster.go  several nodes of either kind: format, start, stop
+//	cluster_state.go  the active controller, leaders, coordinators, the ISR
+//	replicas.go compares the replicas of each partition on disk
 //	properties.go  the server.properties of a node
 //	output.go   commands that end, and what they printed
 //	untar.go    folders that are kept as archives

@@ -12,11 +12,14 @@ import (
 // log.dirs, Dir/server.properties its configuration.
 type Node struct {
 	Dir        string
-	Port       int    // clients
-	Controller int    // controller listener
+	ID         int32  // node.id
+	Port       int    // clients; 0 without the broker role
+	Controller int    // controller listener; 0 without the controller role
 	Admin      string // admin listener of ours, host:port; "" for none
 	flavor     flavor
+	formatArgs []string // of storage format; nil means --standalone
 	proc       *Process
+	frozen     bool
 }
 
 // flavor starts one kind of server on a folder.
@@ -27,6 +30,9 @@ type flavor interface {
 
 // Address is host and port for clients.
 func (n *Node) Address() string { return fmt.Sprintf("127.0.0.1:%d", n.Port) }
+
+// ControllerAddress is host and port of the controller listener.
+func (n *Node) ControllerAddress() string { return fmt.Sprintf("127.0.0.1:%d", n.Controller) }
 
 // DataDir is the node's only log directory.
 func (n *Node) DataDir() string { return filepath.Join(n.Dir, "data") }
@@ -51,15 +57,93 @@ func (n *Node) Ended() <-chan struct{} {
 // Format formats the folder of a node that PrepareNode made.
 func (n *Node) Format() error { return n.flavor.format(n, ClusterID) }
 
+// formatCommand is the command line of the storage tool that formats the node.
+func (n *Node) formatCommand(clusterID string) []string {
+	command := []string{"format", "-t", clusterID, "-c", n.Properties()}
+	if n.formatArgs == nil {
+		return append(command, "--standalone")
+	}
+	return append(command, n.formatArgs...)
+}
+
 // Start starts the server and waits until it listens for clients.
 func (n *Node) Start() error {
+	if err := n.Launch(); err != nil {
+		return err
+	}
+	return n.WaitListening()
+}
+
+// Launch starts the server's process and does not wait. A broker may not listen
+// before a majority of the controllers runs.
+func (n *Node) Launch() error {
+	if n.proc != nil {
+		select {
+		case <-n.proc.Ended():
+		default:
+			return fmt.Errorf("node %d is running already", n.ID)
+		}
+	}
 	p, err := n.flavor.start(n)
 	if err != nil {
 		return err
 	}
-	n.proc = p
-	return p.waitPort(n.Address())
+	n.proc, n.frozen = p, false
+	return nil
 }
+
+// WaitListening waits until a launched broker listens for clients, or a node without
+// the broker role on its controller listener.
+func (n *Node) WaitListening() error {
+	if n.Port == 0 {
+		return n.proc.waitPort(n.ControllerAddress())
+	}
+	return n.proc.waitPort(n.Address())
+}
+
+// Running reports whether the node was started and is not stopped, killed or frozen.
+func (n *Node) Running() bool { return n.proc != nil && !n.frozen }
+
+// Crashed returns an error with the end of the log if the process has ended by itself.
+func (n *Node) Crashed() error {
+	select {
+	case <-n.Ended():
+		return fmt.Errorf("node %d has ended by itself: %v\n%s", n.ID, n.proc.err, tail(n.LogFile()))
+	default:
+		return nil
+	}
+}
+
+// Freeze suspends the process (SIGSTOP). Its connections stay open and silent.
+func (n *Node) Freeze() error {
+	if n.proc == nil {
+		return fmt.Errorf("node %d is not running", n.ID)
+	}
+	n.frozen = true
+	return n.proc.cmd.Process.Signal(syscall.SIGSTOP)
+}
+
+// Thaw resumes a frozen process (SIGCONT).
+func (n *Node) Thaw() error {
+	if !n.frozen {
+		return nil
+	}
+	n.frozen = false
+	return n.proc.cmd.Process.Signal(syscall.SIGCONT)
+}
+
+// Switch makes a stopped node run as another kind of server from its next start on,
+// with the same directory, ports and configuration.
+func (n *Node) Switch(s Server) error {
+	if n.proc != nil {
+		return fmt.Errorf("node %d must be stopped before it is switched", n.ID)
+	}
+	n.flavor = s.flavor()
+	return nil
+}
+
+// Is reports whether the node runs as s.
+func (n *Node) Is(s Server) bool { return n.flavor == s.flavor() }
 
 // Test is what a node needs of the test that it runs for.
 type Test interface {
@@ -80,13 +164,13 @@ func (n *Node) EndWith(t Test) {
 			t.Error(err)
 		}
 		if b, err := os.ReadFile(n.LogFile()); t.Failed() && err == nil {
-			t.Logf("server log:\n%s", b[max(0, len(b)-shownOfLog):])
+			t.Logf("server log of node %d:\n%s", n.ID, b[max(0, len(b)-shownOfLog):])
 		}
 	})
 }
 
 // Stop asks the server to end (SIGTERM) and waits.
-func (n *Node) Stop() error { return n.signal(syscall.SIGTERM) }
+func (n *Node) Stop() error { return errors.Join(n.Thaw(), n.signal(syscall.SIGTERM)) }
 
 // Kill ends the server without a chance to write anything (SIGKILL).
 func (n *Node) Kill() error { return n.signal(syscall.SIGKILL) }
@@ -96,14 +180,14 @@ func (n *Node) signal(s syscall.Signal) error {
 		return nil
 	}
 	err := n.proc.Signal(s)
-	n.proc = nil
+	n.proc, n.frozen = nil, false
 	return err
 }
 
 // As returns a stopped node of the other flavor on the same folder and ports:
 // a swap.
 func (n *Node) As(s Server) *Node {
-	return &Node{Dir: n.Dir, Port: n.Port, Controller: n.Controller, Admin: n.Admin, flavor: s.flavor()}
+	return &Node{Dir: n.Dir, ID: n.ID, Port: n.Port, Controller: n.Controller, Admin: n.Admin, flavor: s.flavor()}
 }
 
 // Server is a kind of server: Apache or Barnabas.
@@ -128,7 +212,7 @@ func PrepareNode(s Server, dir string, properties ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Dir: dir, Port: ports[0], Controller: ports[1], flavor: s.flavor()}
+	n := &Node{Dir: dir, ID: 1, Port: ports[0], Controller: ports[1], flavor: s.flavor()}
 	if err := os.MkdirAll(n.DataDir(), 0o755); err != nil {
 		return nil, err
 	}
@@ -191,7 +275,7 @@ func AdoptNode(s Server, dir string, drop ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Dir: dir, Port: ports[0], Controller: ports[1], flavor: s.flavor()}
+	n := &Node{Dir: dir, ID: 1, Port: ports[0], Controller: ports[1], flavor: s.flavor()}
 	old, err := os.ReadFile(n.Properties())
 	if err != nil {
 		return nil, err
