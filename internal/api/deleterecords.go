@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/replica"
@@ -14,6 +16,7 @@ import (
 func (b *Broker) deleteRecords(c *call) {
 	req := c.Msg.(*kmsg.DeleteRecordsRequest)
 	a := recordsAnswer{resp: kmsg.NewPtrDeleteRecordsResponse(), topics: map[string]int{}, at: map[kafka.TopicPartition][2]int{}}
+	timeout := time.Duration(req.TimeoutMillis) * time.Millisecond
 	var list []replica.RecordDeletion
 	position := map[kafka.TopicPartition]int{} // in list
 	for i := range req.Topics {
@@ -30,7 +33,7 @@ func (b *Broker) deleteRecords(c *call) {
 			if !again {
 				at = len(list)
 				position[tp] = at
-				list = append(list, replica.RecordDeletion{Topic: t.Topic, Partition: p.Partition})
+				list = append(list, replica.RecordDeletion{Topic: t.Topic, Partition: p.Partition, Timeout: timeout})
 			}
 			list[at].Offset = kafka.Offset(p.Offset)
 		}

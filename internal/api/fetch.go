@@ -21,7 +21,9 @@ type fetchCall struct {
 var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
 
 // fetch serves Fetch v4-v18: v7 sessions (KIP-227), v9 leader epochs, v12
-// diverging epochs, v13 topic ids, v16 leader and endpoints (KIP-951).
+// diverging epochs, v13 topic ids, v15 broker epochs of followers (KIP-903), v16 leader
+// and endpoints (KIP-951), v18 the follower's high watermark (KIP-1166). From v11 on
+// consumers may read from followers (KIP-392).
 func (b *Broker) fetch(c *call) {
 	if req := c.Msg.(*kmsg.FetchRequest); !kafka.IsolationLevel(req.IsolationLevel).Valid() {
 		c.ReplyMessage(refusedFetch(req, kafka.ErrInvalidRequest))
@@ -30,6 +32,7 @@ func (b *Broker) fetch(c *call) {
 	f := fetchCalls.Get().(*fetchCall)
 	f.b, f.call = b, *c
 	f.Request, f.Caller = c.Msg.(*kmsg.FetchRequest), f
+	f.ClusterID, f.Listener = b.ClusterID, c.conn.Listener()
 	b.Replicas.Fetch(&f.Fetch)
 }
 
@@ -52,8 +55,12 @@ func refusedFetch(req *kmsg.FetchRequest, code kafka.ErrorCode) *kmsg.FetchRespo
 	return resp
 }
 
-// MayRead says whether the client may read the topic.
+// MayRead says whether the client may read the topic. A follower needs CLUSTER_ACTION and
+// no permission for the topic.
 func (f *fetchCall) MayRead(_ *replica.Fetch, topic string) bool {
+	if f.FromFollower() {
+		return f.call.mayCluster(kmsg.ACLOperationClusterAction)
+	}
 	return f.call.mayTopic(kmsg.ACLOperationRead, topic)
 }
 

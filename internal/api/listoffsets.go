@@ -96,15 +96,17 @@ func countPartitions(req *kmsg.ListOffsetsRequest) map[kafka.TopicPartition]int 
 	return n
 }
 
-// offsetForLeaderEpoch serves OffsetForLeaderEpoch v2-v4 (KIP-279, KIP-320).
+// offsetForLeaderEpoch serves OffsetForLeaderEpoch v2-v4 (KIP-279, KIP-320). It takes
+// CLUSTER_ACTION, which followers have, or DESCRIBE on the topic.
 func (b *Broker) offsetForLeaderEpoch(c *call) {
 	req := c.Msg.(*kmsg.OffsetForLeaderEpochRequest)
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	follower := c.mayCluster(kmsg.ACLOperationClusterAction)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		out.Topic = t.Topic
-		may := c.mayTopic(kmsg.ACLOperationDescribe, t.Topic)
+		may := follower || c.mayTopic(kmsg.ACLOperationDescribe, t.Topic)
 		for j := range t.Partitions {
 			if may {
 				out.Partitions = append(out.Partitions, b.Replicas.OffsetForLeaderEpoch(t.Topic, &t.Partitions[j]))

@@ -244,6 +244,12 @@ type Replication struct {
 	QuotaWindowSize       time.Duration `key:"replication.quota.window.size.seconds"`
 }
 
+// The values of replica.selector.class. Both are built in; Java classes cannot be loaded.
+const (
+	LeaderSelector           = "org.apache.kafka.common.replica.LeaderSelector"
+	RackAwareReplicaSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+)
+
 // Fetch holds the keys of serving Fetch.
 type Fetch struct {
 	MaxBytes         int `key:"fetch.max.bytes"`

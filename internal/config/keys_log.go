@@ -74,7 +74,7 @@ func logKeys() []Key {
 		{"unclean.leader.election.enable", Boolean, "false", nil, High, ClusterWide, Honoured, public, nil},
 		{"security.inter.broker.protocol", String, "PLAINTEXT", oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), Medium, ReadOnly, Honoured, public, nil},
 		{"inter.broker.listener.name", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
-		{"replica.selector.class", String, null, nil, Medium, ReadOnly, needsNodes, public, nil},
+		{"replica.selector.class", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"follower.fetch.last.tiered.offset.enable", Boolean, "false", nil, Medium, ClusterWide, needsTiering, public, nil},
 
 		// Tiered storage.

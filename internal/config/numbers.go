@@ -31,6 +31,9 @@ func (b *Broker) checkNumbers(v values, static settings) []error {
 	must("offsets.topic.compression.codec", codec >= 0 && codec <= 4, "Unknown compression type id: %d", codec)
 	must("replica.fetch.wait.max.ms", v.int("replica.fetch.wait.max.ms") <= v.int("replica.lag.time.max.ms"),
 		"replica.fetch.wait.max.ms should always be less than or equal to replica.lag.time.max.ms to prevent frequent changes in ISR")
+	selector := b.Fetch.ReplicaSelector
+	must("replica.selector.class", selector == "" || selector == LeaderSelector || selector == RackAwareReplicaSelector,
+		"replica.selector.class %s is not supported: Java classes cannot be loaded. The built-in selectors are %s and %s.", selector, RackAwareReplicaSelector, LeaderSelector)
 	threads, buffer := v.int("log.cleaner.threads"), v.int("log.cleaner.dedupe.buffer.size")
 	must("log.cleaner.dedupe.buffer.size", threads < 1 || buffer/threads > 1<<20, "log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.")
 	for _, kind := range []string{"consumer", "share", "streams"} {

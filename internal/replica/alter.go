@@ -1,7 +1,11 @@
 package replica
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,27 +36,55 @@ type alterSender struct {
 	waiting map[*Partition]isr.Proposal // guarded by mu
 	busy    bool                        // a request, or a pause, is under way; guarded by mu
 	failing bool                        // the last request failed as a whole; guarded by mu
+	holds   int                         // callers that are gathering proposals for one request; guarded by mu
 	closed  bool                        // guarded by mu
 	retry   wheel.Timer
 }
 
-// propose queues a proposal. A newer one of a partition replaces the older.
+// proposed is a proposal on its way.
+type proposed struct {
+	part *Partition
+	isr.Proposal
+}
+
+// propose queues a proposal. Of two for one partition the newer stays, in whichever order
+// they arrive.
 func (s *alterSender) propose(p *Partition, proposal isr.Proposal) {
 	s.mu.Lock()
-	s.waiting[p] = proposal
+	if queued, ok := s.waiting[p]; !ok || queued.PartitionEpoch <= proposal.PartitionEpoch {
+		s.waiting[p] = proposal
+	}
+	s.mu.Unlock()
+	s.send()
+}
+
+// hold keeps proposals back until release.
+func (s *alterSender) hold() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.holds++
+}
+
+func (s *alterSender) release() {
+	s.mu.Lock()
+	s.holds--
 	s.mu.Unlock()
 	s.send()
 }
 
 func (s *alterSender) send() {
 	s.mu.Lock()
-	if s.busy || s.closed || len(s.waiting) == 0 {
+	if s.busy || s.closed || s.holds > 0 || len(s.waiting) == 0 {
 		s.mu.Unlock()
 		return
 	}
-	sent := s.waiting
+	sent := make([]proposed, 0, len(s.waiting))
+	for p, proposal := range s.waiting {
+		sent = append(sent, proposed{p, proposal})
+	}
 	s.waiting, s.busy = map[*Partition]isr.Proposal{}, true
 	s.mu.Unlock()
+	slices.SortFunc(sent, func(a, b proposed) int { return bySeq(a.part, b.part) })
 	s.controller.AlterPartition(s.request(sent), func(a *kmsg.AlterPartitionResponse, err error) { s.answered(sent, a, err) })
 }
 
@@ -63,13 +95,14 @@ func (s *alterSender) close() {
 	s.env.wheel.Cancel(&s.retry)
 }
 
-func (s *alterSender) request(sent map[*Partition]isr.Proposal) *kmsg.AlterPartitionRequest {
+func (s *alterSender) request(sent []proposed) *kmsg.AlterPartitionRequest {
 	q := kmsg.NewPtrAlterPartitionRequest()
 	q.Version = 3
 	own := s.epoch()
 	q.BrokerID, q.BrokerEpoch = int32(s.env.self), int64(own)
 	byTopic := map[kafka.UUID]int{}
-	for p, proposal := range sent {
+	for _, proposal := range sent {
+		p := proposal.part
 		i, ok := byTopic[p.id.ID]
 		if !ok {
 			i = len(q.Topics)
@@ -83,6 +116,7 @@ func (s *alterSender) request(sent map[*Partition]isr.Proposal) *kmsg.AlterParti
 			if m.ID == s.env.self {
 				m.Epoch = own
 			}
+			part.NewISR = append(part.NewISR, int32(m.ID)) // for v2
 			part.NewEpochISR = append(part.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: int32(m.ID), BrokerEpoch: int64(m.Epoch)})
 		}
 		q.Topics[i].Partitions = append(q.Topics[i].Partitions, part)
@@ -92,7 +126,7 @@ func (s *alterSender) request(sent map[*Partition]isr.Proposal) *kmsg.AlterParti
 
 // answered hands each partition its answer. What was not answered is refused
 // with the error of the whole and proposed again after a pause.
-func (s *alterSender) answered(sent map[*Partition]isr.Proposal, a *kmsg.AlterPartitionResponse, err error) {
+func (s *alterSender) answered(sent []proposed, a *kmsg.AlterPartitionResponse, err error) {
 	whole := kafka.ErrNone
 	answers := map[kafka.TopicIDPartition]*kmsg.AlterPartitionResponseTopicPartition{}
 	if err != nil {
@@ -106,7 +140,9 @@ func (s *alterSender) answered(sent map[*Partition]isr.Proposal, a *kmsg.AlterPa
 		}
 	}
 	again := false
-	for p, proposal := range sent {
+	var accepted []proposed
+	for _, proposal := range sent {
+		p := proposal.part
 		code, now := whole, isr.Registration{}
 		if answer := answers[kafka.TopicIDPartition{ID: p.id.ID, Partition: p.id.Partition}]; answer != nil {
 			code, now = kafka.ErrorCode(answer.ErrorCode), registrationOf(answer)
@@ -114,8 +150,15 @@ func (s *alterSender) answered(sent map[*Partition]isr.Proposal, a *kmsg.AlterPa
 			code = kafka.ErrUnknownServerError // left out of the answer
 		}
 		again = again || code != kafka.ErrNone
-		p.altered(proposal, code, now)
+		if code == kafka.ErrNone {
+			accepted = append(accepted, proposal)
+		} else {
+			s.env.count.isrUpdatesFailed.Add(1)
+		}
+		p.altered(proposal.Proposal, code, now)
 	}
+	s.noteAccepted(accepted, isr.Shrink, &s.env.count.isrShrinks, "removed lagging followers from the ISR")
+	s.noteAccepted(accepted, isr.Expand, &s.env.count.isrExpands, "added caught-up followers to the ISR")
 	s.note(whole, err)
 	if again {
 		s.env.wheel.Schedule(&s.retry, s.env.now().Add(alterRetry), s.resume)
@@ -130,6 +173,31 @@ func (s *alterSender) resume() {
 	s.busy = false
 	s.mu.Unlock()
 	s.send()
+}
+
+// changesLogged is how many partitions a log line about ISR changes names.
+const changesLogged = 10
+
+// noteAccepted counts and logs the accepted proposals of one kind.
+func (s *alterSender) noteAccepted(accepted []proposed, change isr.Change, count *atomic.Int64, text string) {
+	var names []string
+	n := 0
+	for _, proposal := range accepted {
+		if proposal.Change != change {
+			continue
+		}
+		if n++; n <= changesLogged {
+			var members []kafka.BrokerID
+			for _, m := range proposal.ISR {
+				members = append(members, m.ID)
+			}
+			names = append(names, fmt.Sprintf("%s %v", proposal.part.id.TopicPartition(), members))
+		}
+	}
+	if n > 0 {
+		count.Add(int64(n))
+		s.env.log.Info(text, "partitions", n, "new_isr", strings.Join(names, ", "))
+	}
 }
 
 // note logs when requests begin to fail as a whole.
@@ -161,7 +229,8 @@ func (p *Partition) altered(proposal isr.Proposal, code kafka.ErrorCode, now isr
 	p.mu.Lock()
 	if p.leader != nil && p.role.Load().leaderEpoch == proposal.LeaderEpoch {
 		if code == kafka.ErrNone {
-			p.leader.Accepted(now)
+			p.leader.Accepted(proposal.PartitionEpoch, now)
+			p.reportsDue.Add(1)
 		} else {
 			p.leader.Refused(proposal.PartitionEpoch, code)
 		}

@@ -63,6 +63,7 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 // sealed segments ended before it.
 func (p *Partition) appendedLocked(r *role, sealed kafka.Offset, bytes int64, e *effects) placement {
 	p.unannounced += bytes
+	e.grown += bytes
 	p.appended = true
 	at := placement{logStart: r.log.LogStart()}
 	if s := r.log.SealedEnd(); s > sealed {

@@ -18,6 +18,7 @@ import (
 // directories and does not wait for it; partitions that are new are ready when
 // Apply returns. Calls come one at a time, in order.
 func (m *Manager) Apply(d *image.Delta) {
+	m.observeBrokers(d)
 	if m.started {
 		m.applyChanges(d)
 	} else {

@@ -42,6 +42,7 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 			d.flushes.close()
 		}
 		m.env.answers.close()
+		m.env.wheel.Cancel(&m.isrCheck.timer)
 	})
 }
 

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/logmanager"
@@ -14,24 +15,42 @@ type RecordDeletion struct {
 	Topic     string
 	Partition int32
 	Offset    kafka.Offset // -1: the high watermark
+	// Timeout is how long the response may wait for followers.
+	Timeout time.Duration
 
-	Code     kafka.ErrorCode
-	LogStart kafka.Offset // the log start afterwards; -1 with an error
+	Code kafka.ErrorCode
+	// LogStart is the low watermark afterwards: the lowest log start offset of the live
+	// replicas. It is -1 with an error other than REQUEST_TIMED_OUT.
+	LogStart kafka.Offset
 }
 
 // highWatermarkOffset as an offset stands for the high watermark (Kafka's
 // DeleteRecordsRequest.HIGH_WATERMARK).
 const highWatermarkOffset kafka.Offset = -1
 
-// DeleteRecords raises log starts. When done is called, the new ones are on disk:
-// Apache answers when all replicas have them in memory, and a cluster of one node
-// has no other that would remember. On a disk that is full the log start counts at
-// once all the same, so that records can be deleted there, and is written as soon
-// as there is space.
+// DeleteRecords raises log start offsets. When done is called, the leader has the new
+// ones on disk and every follower on a live broker has reported them, or the deletion has
+// an error. Apache Kafka does not wait for the disk, but a partition with one replica has
+// no other that would remember. On a full disk the log start counts at once all the same,
+// so that records can be deleted there, and is written as soon as there is space.
 //
 // The records go with their segments, when retention looks the next time.
 func (m *Manager) DeleteRecords(list []RecordDeletion, done func()) {
-	byDir := map[*Dir][]*RecordDeletion{}
+	received := m.env.now()
+	var left atomic.Int64
+	left.Store(1)
+	finish := func() {
+		if left.Add(-1) == 0 {
+			done()
+		}
+	}
+	awaitFollowers := func(w *waitingDeletion) {
+		if w.result.LogStart < w.target {
+			left.Add(1)
+			w.await(received.Add(w.result.Timeout), finish)
+		}
+	}
+	byDir := map[*Dir][]*waitingDeletion{}
 	for i := range list {
 		x := &list[i]
 		x.LogStart = kafka.NoOffset
@@ -40,26 +59,30 @@ func (m *Manager) DeleteRecords(list []RecordDeletion, done func()) {
 			x.Code = code
 			continue
 		}
+		w := &waitingDeletion{result: x, part: p}
 		var d *Dir
-		if x.Code, d = p.raiseLogStart(x); d != nil {
-			byDir[d] = append(byDir[d], x)
+		if x.Code, d = p.raiseLogStart(w); x.Code != kafka.ErrNone {
+			continue
 		}
-		if x.Code == kafka.ErrNone {
-			p.logStartMoved()
-		}
-	}
-	var left atomic.Int64
-	left.Store(int64(len(byDir)) + 1)
-	finish := func() {
-		if left.Add(-1) == 0 {
-			done()
+		p.logStartMoved()
+		if d == nil {
+			awaitFollowers(w)
+		} else {
+			byDir[d] = append(byDir[d], w)
 		}
 	}
-	for d, raised := range byDir {
+	for _, d := range m.dirs {
+		raised := byDir[d]
+		if raised == nil {
+			continue
+		}
+		left.Add(1)
 		d.keepLogStarts(func(err error) {
-			if err != nil {
-				for _, x := range raised {
-					x.Code, x.LogStart = kafka.ErrKafkaStorageError, kafka.NoOffset
+			for _, w := range raised {
+				if err != nil {
+					w.result.Code, w.result.LogStart = kafka.ErrKafkaStorageError, kafka.NoOffset
+				} else {
+					awaitFollowers(w)
 				}
 			}
 			finish()
@@ -68,9 +91,10 @@ func (m *Manager) DeleteRecords(list []RecordDeletion, done func()) {
 	finish()
 }
 
-// raiseLogStart raises the log start in memory. d is the directory that has to
-// remember it, or nil if there is nothing to remember.
-func (p *Partition) raiseLogStart(x *RecordDeletion) (code kafka.ErrorCode, d *Dir) {
+// raiseLogStart raises the log start in memory and fills in what the deletion waits for.
+// d is the directory that has to remember it, or nil if there is nothing to remember.
+func (p *Partition) raiseLogStart(w *waitingDeletion) (code kafka.ErrorCode, d *Dir) {
+	x := w.result
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.role.Load()
@@ -92,8 +116,8 @@ func (p *Partition) raiseLogStart(x *RecordDeletion) (code kafka.ErrorCode, d *D
 	} else if err != nil {
 		return kafka.ErrKafkaStorageError, nil
 	}
-	x.LogStart = r.log.LogStart()
-	if x.LogStart != before {
+	w.epoch, w.target, x.LogStart = r.leaderEpoch, to, p.leader.LowWatermark(r.log.LogStart())
+	if r.log.LogStart() != before {
 		p.appended = true // the epochs that ended are to leave their file
 	} else if _, written := logmanager.CheckpointedStart(r.log.Snapshot()); !written {
 		return kafka.ErrNone, nil // it is where the files begin

@@ -14,16 +14,17 @@ import (
 
 // env is what every partition needs of its surroundings.
 type env struct {
-	self    kafka.BrokerID
-	now     func() time.Time
-	random  io.Reader
-	wheel   *wheel.Wheel
-	answers *executor // answers that timers or many wake-ups bring
-	alter   *alterSender
-	log     *slog.Logger
-	lag     time.Duration       // replica.lag.time.max.ms
-	flushed func(time.Duration) // Options.Flushed
-	count   counters
+	self      kafka.BrokerID
+	now       func() time.Time
+	random    io.Reader
+	wheel     *wheel.Wheel
+	answers   *executor // answers that timers or many wake-ups bring
+	alter     *alterSender
+	followers *followers
+	log       *slog.Logger
+	lag       time.Duration       // replica.lag.time.max.ms
+	flushed   func(time.Duration) // Options.Flushed
+	count     counters
 }
 
 // wokenInline is the number of parked fetches that an appender serves itself: a

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/replica/fetchsession"
+	"barnabas/internal/replica/purgatory"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -14,21 +15,44 @@ import (
 type Fetch struct {
 	Request *kmsg.FetchRequest // its version decides whether topics go by id
 	Caller  FetchCaller
+	// ClusterID is this node's, and Listener is the one on which the request arrived.
+	ClusterID, Listener string
+
+	replica      kafka.BrokerID // negative for consumers
+	replicaEpoch kafka.BrokerEpoch
 
 	session            *session
 	read               fetchRead
 	parked             *parking
-	deadline           time.Time
+	received, deadline time.Time
+	now                time.Time // of the current look
 	minBytes, maxBytes int
 }
 
-func (f *Fetch) isolation() kafka.IsolationLevel {
-	return kafka.IsolationLevel(f.Request.IsolationLevel)
+// FromFollower reports whether the request is a follower's. It is valid from the call of
+// Manager.Fetch on.
+func (f *Fetch) FromFollower() bool { return f.replica >= 0 }
+
+// readCommitted reports whether the fetch ends at the last stable offset.
+func (f *Fetch) readCommitted() bool {
+	return !f.FromFollower() && kafka.IsolationLevel(f.Request.IsolationLevel) == kafka.ReadCommitted
+}
+
+// readEnd is the offset up to which the client may read.
+func (f *Fetch) readEnd(snap *commitlog.Snapshot) kafka.Offset {
+	switch {
+	case f.FromFollower():
+		return snap.LogEnd()
+	case f.readCommitted():
+		return snap.LastStableOffset()
+	}
+	return snap.HighWatermark()
 }
 
 // FetchCaller is whom a fetch belongs to.
 type FetchCaller interface {
-	// MayRead says whether the client may read the topic.
+	// MayRead says whether the client may read the topic. A follower needs
+	// CLUSTER_ACTION instead.
 	MayRead(f *Fetch, topic string) bool
 	// Fetched is called once with the answer, on any goroutine. The caller sends
 	// the answer's slices or gives them back by Release. The answer is the
@@ -65,12 +89,15 @@ func (m *Manager) Fetch(f *Fetch) {
 	f.parked = nil
 	f.maxBytes = max(0, min(int(q.MaxBytes), m.config().Fetch.MaxBytes))
 	f.minBytes = min(int(q.MinBytes), f.maxBytes)
-	if q.ReplicaID >= 0 || q.ReplicaState.ID >= 0 {
-		m.refuseFollower(f)
+	f.replica, f.replicaEpoch = kafka.BrokerID(q.ReplicaID), kafka.NoBrokerEpoch
+	if q.Version >= 15 {
+		f.replica, f.replicaEpoch = kafka.BrokerID(q.ReplicaState.ID), kafka.BrokerEpoch(q.ReplicaState.Epoch)
+	}
+	if f.FromFollower() && !m.admitFollower(f) {
 		return
 	}
 	now := m.env.now()
-	s, ended, code := m.sessions.Begin(q.SessionID, q.SessionEpoch, q.Version >= 13, false, now)
+	s, ended, code := m.sessions.Begin(q.SessionID, q.SessionEpoch, q.Version >= 13, f.FromFollower(), now)
 	if ended != nil {
 		releaseSession(ended)
 	}
@@ -81,12 +108,19 @@ func (m *Manager) Fetch(f *Fetch) {
 		return
 	}
 	f.session, f.deadline = s, now.Add(time.Duration(q.MaxWaitMillis)*time.Millisecond)
+	f.received, f.now = now, now
+	if f.FromFollower() {
+		f.adoptSession()
+	}
 	forgotten := q.ForgottenTopics
 	if !s.Incremental() {
 		forgotten = nil
 	}
 	s.Update(q.Topics, forgotten,
-		func(slot *slot) { s.Value.pending.Add(slot.Number()) },
+		func(slot *slot) {
+			s.Value.pending.Add(slot.Number())
+			slot.Value.report = followerReport{}
+		},
 		func(slot *slot) {
 			s.Value.pending.Remove(slot.Number())
 			slot.Value.watch.Stop()
@@ -97,35 +131,37 @@ func (m *Manager) Fetch(f *Fetch) {
 	m.tryFetch(f)
 }
 
-// refuseFollower answers a follower: this node leads alone, so whoever fetches as
-// a replica is no replica of anything here.
-func (m *Manager) refuseFollower(f *Fetch) {
-	a := newFetchAnswer(f.Request)
-	for i := range f.Request.Topics {
-		t := &f.Request.Topics[i]
-		for j := range t.Partitions {
-			p := newFetchPartition(t.Partitions[j].Partition)
-			p.ErrorCode = int16(kafka.ErrNotLeaderOrFollower)
-			a.add(t.Topic, t.TopicID, p, commitlog.Slice{})
-		}
-	}
-	f.Caller.Fetched(f, a)
-}
-
 // tryFetch answers the request if there is enough to read, if something else ends
-// its wait, or if it does not want to wait; else it parks it.
+// its wait, or if it does not want to wait; else it parks it. Fetches that a follower's
+// progress has woken go on afterwards.
 func (m *Manager) tryFetch(f *Fetch) {
+	var woken purgatory.Woken
 	for {
-		m.readDirty(f)
-		if f.read.enough(f) || !m.env.now().Before(f.deadline) {
+		m.readDirty(f, &woken)
+		deadline, recheck := f.deadline, f.deadline
+		if f.FromFollower() {
+			deadline, recheck = m.followerDeadline(f)
+		}
+		if enough := f.read.enough(f); enough || !f.now.Before(deadline) {
+			if !enough && f.parked != nil && !f.now.Before(f.deadline) {
+				m.env.count.fetchExpired(f).Add(1)
+			}
 			m.answerFetch(f)
-			return
+			break
 		}
 		f.read.release()
-		if m.park(f) {
-			return
+		if m.park(f, recheck) {
+			break
 		}
+		f.now = m.env.now()
 	}
+	m.env.wake(&woken)
+}
+
+// resumeFetch goes on with a parked fetch that the caller has claimed.
+func (m *Manager) resumeFetch(f *Fetch) {
+	f.now = m.env.now()
+	m.tryFetch(f)
 }
 
 // answerFetch answers with what was read last.
@@ -139,7 +175,7 @@ func (m *Manager) answerFetch(f *Fetch) {
 	s := f.session
 	f.session = nil
 	f.read.reset()
-	id, release := m.sessions.Finish(s, m.env.now())
+	id, release := m.sessions.Finish(s, f.now)
 	if release != nil {
 		releaseSession(release)
 	}

@@ -2,8 +2,10 @@ package replica
 
 import (
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/base/wheel"
+	"barnabas/internal/kafka"
 	"barnabas/internal/replica/purgatory"
 	"barnabas/internal/storage/commitlog"
 )
@@ -17,6 +19,12 @@ type sessionState struct {
 	pending purgatory.Slots
 	// current is the fetch that waits now, if one does.
 	current atomic.Pointer[parking]
+
+	// The follower that sent the last request, and the registry that lists the session
+	// since it was first parked.
+	replica      kafka.BrokerID
+	replicaEpoch kafka.BrokerEpoch
+	listedIn     *followers
 }
 
 // slotState is what a partition of a session keeps here.
@@ -24,6 +32,7 @@ type slotState struct {
 	partition *Partition // nil: not found yet
 	watch     purgatory.Watch
 	tail      commitlog.Position // where the last answer ended, if at the end of the log
+	report    followerReport
 }
 
 // releaseSession stops all watching for a session that is not used any more.
@@ -31,16 +40,26 @@ func releaseSession(s *session) {
 	for slot := range s.All {
 		slot.Value.watch.Stop()
 	}
+	if s.Value.listedIn != nil {
+		s.Value.listedIn.removeSession(s)
+	}
 }
 
 // watch watches the slot's partition and says whether it was not watched before.
 func (f *Fetch) watch(slot *slot) bool {
 	v := &slot.Value
-	if v.partition == nil || v.watch.Watching(&v.partition.watchers) {
+	if v.partition == nil {
+		return false
+	}
+	watchers := &v.partition.watchers
+	if f.FromFollower() {
+		watchers = &v.partition.replicaWatchers
+	}
+	if v.watch.Watching(watchers) {
 		return false
 	}
 	v.watch.Stop()
-	v.partition.watchers.Add(&v.watch, &f.session.Value.watcher, slot.Number())
+	watchers.Add(&v.watch, &f.session.Value.watcher, slot.Number())
 	return true
 }
 
@@ -48,6 +67,9 @@ func (f *Fetch) watch(slot *slot) bool {
 // watched before: they have to be looked at once more.
 func (f *Fetch) watchAll() (more bool) {
 	s := f.session
+	if s.Incremental() {
+		return false // readDirty has watched each partition before its first look
+	}
 	s.Value.watcher.Grow(s.Slots())
 	for slot := range s.All {
 		more = f.watch(slot) || more // what was not watched is pending
@@ -61,6 +83,8 @@ type parking struct {
 	m       *Manager
 	fetch   *Fetch // touched only by whoever claims the parking
 	watcher *purgatory.Watcher
+	replica kafka.BrokerID
+	due     time.Time // of the timer; touched only by whoever claims the parking
 	state   atomic.Int32
 	expired atomic.Bool
 	timer   wheel.Timer
@@ -72,22 +96,27 @@ const (
 	parkingIdle              // the fetch waits: whoever makes it busy goes on with it
 )
 
-// park lets the fetch wait; it is false when there is something to look at
-// first. After true the fetch belongs to whoever wakes it.
-func (m *Manager) park(f *Fetch) bool {
+// park lets the fetch wait until the given time at the latest; it is false when there is
+// something to look at first. After true the fetch belongs to whoever wakes it.
+func (m *Manager) park(f *Fetch, until time.Time) bool {
 	if f.watchAll() {
 		return false
 	}
 	s := f.session
 	p := f.parked
 	if p == nil {
-		p = &parking{m: m, fetch: f, watcher: &s.Value.watcher}
-		f.parked = p
-		m.env.count.fetchesWaiting.Add(1)
-		if s.Value.current.Swap(p) == nil {
-			s.Value.watcher.Init(sessionWaker{s}) // once in a session's life
+		p = m.newParking(f)
+		// followers.await may have missed this parking.
+		if f.FromFollower() && m.env.followers.hurried(f.replica, f.now) {
+			until = earlier(until, f.received.Add(hurriedWait))
 		}
-		m.env.wheel.Schedule(&p.timer, f.deadline, p.expire)
+	} else if p.expired.Swap(false) {
+		p.due = time.Time{}
+		return false // the expiry may be younger than the last look
+	}
+	if p.due.IsZero() || until.Before(p.due) {
+		p.due = until
+		m.env.wheel.Schedule(&p.timer, until, p.expire)
 	}
 	need := int64(f.minBytes) - f.read.available
 	p.state.Store(parkingIdle)
@@ -102,10 +131,25 @@ func (m *Manager) park(f *Fetch) bool {
 	return true
 }
 
+func (m *Manager) newParking(f *Fetch) *parking {
+	s := f.session
+	p := &parking{m: m, fetch: f, watcher: &s.Value.watcher, replica: f.replica}
+	f.parked = p
+	m.env.count.fetchesWaiting.Add(1)
+	if s.Value.current.Swap(p) == nil { // once in a session's life
+		s.Value.watcher.Init(sessionWaker{s})
+		if f.FromFollower() {
+			s.Value.listedIn = m.env.followers
+			s.Value.listedIn.addSession(s)
+		}
+	}
+	return p
+}
+
 // claim makes the caller the one who goes on with the fetch.
 func (p *parking) claim() bool { return p.state.CompareAndSwap(parkingIdle, parkingBusy) }
 
-// expire ends the wait when its time is over. The answer is written elsewhere:
+// expire has the fetch looked at because of the time. The answer is written elsewhere:
 // the timing wheel must not wait for a disk.
 func (p *parking) expire() {
 	p.expired.Store(true)
@@ -117,15 +161,14 @@ type parkingExpiry parking
 func (t *parkingExpiry) run() {
 	if p := (*parking)(t); p.claim() {
 		p.watcher.Unpark()
-		p.m.env.count.fetchExpired.Add(1)
-		p.m.tryFetch(p.fetch)
+		p.m.resumeFetch(p.fetch)
 	}
 }
 
 // run goes on with a fetch that was woken.
 func (p *parking) run() {
 	if p.claim() {
-		p.m.tryFetch(p.fetch)
+		p.m.resumeFetch(p.fetch)
 	}
 }
 

@@ -2,11 +2,13 @@ package replica
 
 import (
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/replica/fetchsession"
+	"barnabas/internal/replica/purgatory"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -20,6 +22,11 @@ type fetchRead struct {
 	available int64
 	unknown   int  // entries that are refused without a partition
 	final     bool // something besides enough bytes that ends the wait
+
+	// Of a follower's fetch: it has records that it does not know to be committed; there is
+	// a high watermark that it does not know; the throttle holds records back for so long.
+	uncommitted, highNews bool
+	delay                 time.Duration
 }
 
 // readEntry is one partition of it.
@@ -30,13 +37,16 @@ type readEntry struct {
 	// unknown entries stand at the end of an answer, and a fetch waits though it
 	// has them; any other error ends the wait.
 	unknown bool
+	// throttled entries count against the leader's throttle. With a delay they get no
+	// records.
+	throttled bool
+	delay     time.Duration
 }
 
 func (r *fetchRead) reset() {
 	clear(r.entries)
 	clear(r.slots)
-	r.entries, r.slots = r.entries[:0], r.slots[:0]
-	r.bytes, r.available, r.unknown, r.final = 0, 0, 0, false
+	*r = fetchRead{entries: r.entries[:0], slots: r.slots[:0]}
 }
 
 // release gives back the files of a read that is not answered.
@@ -54,7 +64,7 @@ func (r *fetchRead) enough(f *Fetch) bool {
 
 // readDirty reads every partition of the session that may have something, in
 // order, within the limits of the request.
-func (m *Manager) readDirty(f *Fetch) {
+func (m *Manager) readDirty(f *Fetch, woken *purgatory.Woken) {
 	s, r := f.session, &f.read
 	r.reset()
 	s.Value.watcher.Take(&s.Value.pending)
@@ -84,7 +94,12 @@ func (m *Manager) readDirty(f *Fetch) {
 		if s.Incremental() {
 			f.watch(slot) // before the look
 		}
-		done := m.readPartition(f, e, limit)
+		var done bool
+		if f.FromFollower() {
+			done = m.readForFollower(f, e, limit, woken)
+		} else {
+			done = m.readForConsumer(f, e, limit)
+		}
 		n := int(e.records.Length)
 		r.bytes += n
 		limit = max(0, limit-n)
@@ -104,6 +119,7 @@ func (m *Manager) findPartition(f *Fetch, e *readEntry) bool {
 	if !known {
 		part = nil
 		slot.Value.watch.Stop()
+		slot.Value.report = followerReport{}
 	}
 	img := m.image.Load()
 	if slot.Topic == "" && f.Request.Version >= 13 {
@@ -136,6 +152,7 @@ func (m *Manager) findPartition(f *Fetch, e *readEntry) bool {
 
 func (e *readEntry) refuse(code kafka.ErrorCode) bool {
 	e.out.ErrorCode = int16(code)
+	e.out.HighWatermark, e.out.LastStableOffset, e.out.LogStartOffset = -1, -1, -1
 	return false
 }
 
@@ -166,22 +183,26 @@ func (e *readEntry) told() fetchsession.Told {
 		LogStart:      kafka.Offset(e.out.LogStartOffset),
 		Records:       e.records.Length > 0,
 		Diverging:     e.out.DivergingEpoch.Epoch >= 0,
+		Redirected:    e.out.PreferredReadReplica >= 0,
 	}
 }
 
-// readPartition reads one partition, at most limit bytes unless nothing else was
-// read yet. It says whether there is nothing left to read there.
-func (m *Manager) readPartition(f *Fetch, e *readEntry, limit int) (done bool) {
+// readLog reads the log of a partition that may be read in the role r, at most limit
+// bytes unless nothing else was read yet. It says whether there is nothing left to read.
+func (m *Manager) readLog(f *Fetch, e *readEntry, r *role, limit int) (done bool) {
 	part := e.slot.Value.partition
-	r := part.role.Load()
-	if code := r.forClient(e.slot.CurrentLeaderEpoch); code != kafka.ErrNone {
-		f.read.final = true
-		e.refuse(code)
-		m.tellLeader(e, code)
-		return false
-	}
 	for range staleLimit {
 		snap := r.log.Snapshot()
+		switch now := part.role.Load(); {
+		case now.leaderEpoch != r.leaderEpoch || now.code != r.code:
+			// The snapshot may be that of a follower that has truncated its log since.
+			f.read.final = true
+			m.tellLeader(e, now.gone())
+			return e.refuse(now.gone())
+		case now.log != r.log:
+			r = now // moved to another directory
+			continue
+		}
 		if code := e.checkOffset(snap); code != kafka.ErrNone {
 			f.read.final = true
 			e.refuse(code)
@@ -191,9 +212,9 @@ func (m *Manager) readPartition(f *Fetch, e *readEntry, limit int) (done bool) {
 			f.read.final = true
 			return false
 		}
-		upTo := snap.HighWatermark()
-		if f.isolation() == kafka.ReadCommitted {
-			upTo = snap.LastStableOffset()
+		upTo := f.readEnd(snap)
+		if e.delay > 0 {
+			return e.slot.FetchOffset >= upTo
 		}
 		err := e.read(f, snap, upTo, limit)
 		switch {
@@ -266,7 +287,7 @@ func (e *readEntry) read(f *Fetch, snap *commitlog.Snapshot, upTo kafka.Offset, 
 			return nil // Apache lists no transactions then, not even none
 		}
 	}
-	if f.isolation() == kafka.ReadCommitted {
+	if f.readCommitted() {
 		if err := e.readAborted(snap, slice); err != nil {
 			slice.Release()
 			return err
@@ -297,7 +318,7 @@ func (e *readEntry) readAborted(snap *commitlog.Snapshot, slice commitlog.Slice)
 func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
 	a := newFetchAnswer(f.Request)
 	s := f.session
-	bytes := int64(0)
+	var bytes, throttled int64
 	for _, unknown := range [...]bool{false, true} {
 		for i := range f.read.entries {
 			e := &f.read.entries[i]
@@ -314,10 +335,20 @@ func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
 			}
 			a.add(e.slot.Topic, e.slot.ID, e.out, e.records)
 			bytes += e.records.Length
-			e.slot.Value.tail = e.records.End
+			if e.throttled {
+				throttled += e.records.Length
+			}
+			if told.Records {
+				e.slot.Value.tail = e.records.End
+			}
 			e.records = commitlog.Slice{} // the answer's now
 		}
 	}
-	m.env.count.bytesOut.Add(bytes)
+	if f.FromFollower() {
+		m.env.count.replicationBytesOut.Add(bytes)
+		m.env.followers.throttle.Record(f.now, throttled)
+	} else {
+		m.env.count.bytesOut.Add(bytes)
+	}
 	return a
 }

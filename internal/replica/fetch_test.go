@@ -69,7 +69,7 @@ func TestFetchErrorsEndTheWait(t *testing.T) {
 		o := fetchOptions{epoch: -1, wait: time.Hour}
 		n.expect("a-0 OFFSET_OUT_OF_RANGE", o, from{"a", 0, 4})
 		n.expect("a-0 OFFSET_OUT_OF_RANGE", o, from{"a", 0, -1})
-		f := n.expect("elsewhere-0 NOT_LEADER_OR_FOLLOWER", o, from{"elsewhere", 0, 0})
+		f := n.expect("elsewhere-0 NOT_LEADER_OR_FOLLOWER", fetchOptions{version: 10, epoch: -1, wait: time.Hour}, from{"elsewhere", 0, 0})
 		if l := f.answer.Response.Topics[0].Partitions[0].CurrentLeader; l.LeaderID != 9 || l.LeaderEpoch != 1 {
 			t.Errorf("leader %+v", l)
 		}
@@ -213,7 +213,8 @@ func TestAChangeOfLeaderEndsAFetch(t *testing.T) {
 		n.create("a", 2)
 		n.start()
 		defer n.close()
-		f := newFetch(fetchOptions{epoch: -1, wait: time.Hour, minBytes: 5000}, from{"a", 0, 0}, from{"a", 1, 0})
+		// From v11 on, a consumer that names no leader epoch would read on from the follower.
+		f := newFetch(fetchOptions{version: 10, epoch: -1, wait: time.Hour, minBytes: 5000}, from{"a", 0, 0}, from{"a", 1, 0})
 		n.m.Fetch(&f.Fetch)
 		n.lead("a", 0, 4)
 		f.wait(t)

@@ -74,6 +74,7 @@ type Manager struct {
 	opts     Options
 	dirs     []*Dir
 	sessions *fetchsession.Cache[sessionState, slotState]
+	isrCheck isrCheck
 
 	broker     atomic.Pointer[config.Broker]
 	image      atomic.Pointer[image.Image] // as far as it is applied
@@ -111,6 +112,7 @@ func Open(o Options) (*Manager, error) {
 		self: o.ID, now: o.Now, random: o.Random, wheel: o.Wheel, log: o.Log,
 		answers: newExecutor(answersAtOnce), lag: o.Config.Replication.LagTimeMax, flushed: o.Flushed,
 	}
+	e.followers = newFollowers(o.Config)
 	e.alter = &alterSender{env: e, controller: o.Controller, epoch: o.BrokerEpoch, waiting: map[*Partition]isr.Proposal{}}
 	m := &Manager{
 		env: e, opts: o, topics: map[string]*hostedTopic{}, told: config.Told{},
@@ -122,6 +124,8 @@ func Open(o Options) (*Manager, error) {
 	if err := m.openDirs(); err != nil {
 		return nil, err
 	}
+	m.isrCheck.m = m
+	m.isrCheck.schedule()
 	return m, nil
 }
 

@@ -12,13 +12,14 @@ import (
 // ListOffsets answers what a ListOffsets request asks of one partition. Whether
 // the request's version knows the timestamp is for its caller to check. Clients
 // see the log to the high watermark or the last stable offset; other askers (a
-// replica id other than -1) to its end.
+// replica id other than -1) to its end. Only the debugging id (-2) is served by
+// followers too.
 func (m *Manager) ListOffsets(topic string, replica kafka.BrokerID, isolation kafka.IsolationLevel, q *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition, out.Timestamp, out.Offset, out.LeaderEpoch = q.Partition, kafka.NoTimestamp, int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch)
 	part, code := m.hosted(topic, q.Partition)
 	if code == kafka.ErrNone {
-		code = part.listOffset(view{replica != kafka.NoBroker, isolation}, kafka.LeaderEpoch(q.CurrentLeaderEpoch), q.Timestamp, &out)
+		code = part.listOffset(view{whole: replica != kafka.NoBroker, anyReplica: replica == debugReplica, isolation: isolation}, kafka.LeaderEpoch(q.CurrentLeaderEpoch), q.Timestamp, &out)
 	}
 	out.ErrorCode = int16(code)
 	return out
@@ -26,8 +27,9 @@ func (m *Manager) ListOffsets(topic string, replica kafka.BrokerID, isolation ka
 
 // view is how much of a log someone may see.
 type view struct {
-	whole     bool // to its end
-	isolation kafka.IsolationLevel
+	whole      bool // to its end
+	anyReplica bool // on a follower too
+	isolation  kafka.IsolationLevel
 }
 
 func (v view) end(snap *commitlog.Snapshot) kafka.Offset {
@@ -42,7 +44,11 @@ func (v view) end(snap *commitlog.Snapshot) kafka.Offset {
 
 func (p *Partition) listOffset(v view, epoch kafka.LeaderEpoch, timestamp kafka.TimestampMs, out *kmsg.ListOffsetsResponseTopicPartition) kafka.ErrorCode {
 	r := p.role.Load()
-	if code := r.forClient(epoch); code != kafka.ErrNone {
+	code := r.forClient(epoch)
+	if v.anyReplica {
+		code = r.forAnyReplica(epoch)
+	}
+	if code != kafka.ErrNone {
 		return code
 	}
 	for range staleLimit {

@@ -19,9 +19,16 @@ type Partition struct {
 
 	role atomic.Pointer[role] // written under mu
 
-	highWaits  purgatory.Offsets  // appends that wait for the high watermark
-	flushWaits purgatory.Offsets  // appends that wait to be synced
-	watchers   purgatory.Watchers // fetches that wait for data
+	highWaits       purgatory.Offsets  // appends that wait for the high watermark
+	flushWaits      purgatory.Offsets  // appends that wait to be synced
+	startWaits      purgatory.Offsets  // deletions that wait for the low watermark
+	watchers        purgatory.Watchers // fetches of consumers
+	replicaWatchers purgatory.Watchers // fetches of followers
+
+	// reportsDue grows when the leader state needs the position of every follower again,
+	// although their fetch offsets have not changed. It is written under mu.
+	reportsDue atomic.Uint32
+	deleting   atomic.Int32 // deletions that are in startWaits or on their way there
 
 	flushed  atomic.Int64 // kafka.Offset: all below it is synced; written under mu
 	belowMin atomic.Bool  // fewer in sync than min.insync.replicas; written under mu
@@ -32,6 +39,10 @@ type Partition struct {
 	wanted registration
 	// leader is nil while this node does not lead.
 	leader *isr.Leader
+	// reportsAsked is the value of reportsDue for which followers' sessions were marked.
+	reportsAsked uint32
+	// newLeader says that the followers of this leadership are still to be hurried.
+	newLeader bool
 	// unannounced counts bytes appended since the high watermark last moved.
 	unannounced int64
 	appended    bool // since the log was last checkpointed
@@ -146,6 +157,12 @@ type effects struct {
 	flush         bool  // a flush is to be started
 	propose       bool  // an ISR proposal is to be sent
 	proposal      isr.Proposal
+
+	grown        int64            // bytes appended, which followers can fetch
+	askReports   bool             // followers' sessions have to report their positions again
+	await        []kafka.BrokerID // the replicas of a leadership that has just begun
+	lowKnown     bool             // deletions wait, and lowWatermark is set
+	lowWatermark kafka.Offset
 }
 
 // settle does what has to follow. Watchers that this wakes are added to woken,
@@ -157,11 +174,29 @@ func (p *Partition) settle(e effects, woken *purgatory.Woken) {
 	if e.propose {
 		p.env.alter.propose(p, e.proposal)
 	}
+	p.settleFollowers(&e, woken)
 	if e.moved {
 		p.highWaits.Reached(e.highWatermark).Complete(kafka.ErrNone)
 	}
 	if e.marked {
 		p.watchers.Changed(e.bytes, woken)
+	}
+}
+
+// settleFollowers is the part of settle that concerns the followers of a leader. They
+// come first in woken, because acknowledgements wait for them.
+func (p *Partition) settleFollowers(e *effects, woken *purgatory.Woken) {
+	switch {
+	case e.askReports || e.moved && p.env.followers.rackAware:
+		p.replicaWatchers.Changed(purgatory.Event, woken)
+	case e.grown > 0:
+		p.replicaWatchers.Changed(e.grown, woken)
+	}
+	if e.await != nil {
+		p.env.followers.await(p, e.await, p.env.now())
+	}
+	if e.lowKnown {
+		p.startWaits.Reached(e.lowWatermark).Complete(kafka.ErrNone)
 	}
 }
 
@@ -174,6 +209,12 @@ func (p *Partition) advanceLocked(r *role, e *effects) {
 	counted := r.log.LogEnd()
 	if r.settings.flushEach {
 		counted = min(counted, kafka.Offset(p.flushed.Load()))
+	}
+	if p.leader.Replicas() > 1 {
+		p.leadLocked(e)
+	}
+	if p.deleting.Load() > 0 {
+		e.lowWatermark, e.lowKnown = p.leader.LowWatermark(r.log.LogStart()), true
 	}
 	next := p.leader.LocalEnd(counted)
 	p.belowMin.Store(p.leader.BelowMinISR())
@@ -205,6 +246,7 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 // without the append lock.
 func (p *Partition) logStartMoved() {
 	var woken purgatory.Woken
+	p.replicaWatchers.Changed(purgatory.Event, &woken)
 	p.watchers.Changed(0, &woken)
 	p.env.wake(&woken)
 }
@@ -222,7 +264,9 @@ func (p *Partition) wantFlushLocked(upTo kafka.Offset, e *effects) {
 func (p *Partition) endWaits(code kafka.ErrorCode) {
 	p.highWaits.Drain().Complete(code)
 	p.flushWaits.Drain().Complete(code)
+	p.startWaits.Drain().Complete(code)
 	var woken purgatory.Woken
+	p.replicaWatchers.Changed(purgatory.Event, &woken)
 	p.watchers.Changed(purgatory.Event, &woken)
 	p.env.wake(&woken)
 }

@@ -74,7 +74,7 @@ func (p *Partition) assumeLocked(old, next *role) error {
 	}
 	next.code = kafka.ErrNone
 	if p.leader != nil && old.leaderEpoch == next.leaderEpoch {
-		p.leader.Update(p.wanted.Registration)
+		p.keepLeadingLocked()
 		return nil
 	}
 	if next.log.LatestEpoch() < next.leaderEpoch {
@@ -83,16 +83,7 @@ func (p *Partition) assumeLocked(old, next *role) error {
 		}
 	}
 	next.epochStart = next.log.LogEnd()
-	p.leader = isr.NewLeader(isr.Start{
-		Local:         p.env.self,
-		Registration:  p.wanted.Registration,
-		HighWatermark: next.log.HighWatermark(),
-		LogEnd:        next.log.HighWatermark(), // advanceLocked counts what there is
-		EpochStart:    next.epochStart,
-		MinISR:        next.settings.topic.MinInsyncReplicas,
-		MaxLag:        p.env.lag,
-		Now:           p.env.now(),
-	})
+	p.beginLeadingLocked(next)
 	return nil
 }
 

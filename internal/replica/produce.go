@@ -137,7 +137,7 @@ func (m *Manager) placeRun(s *produceScratch, run []*Produce) {
 	clear(s.appends)
 	s.appends = s.appends[:0]
 	for _, p := range run {
-		m.env.conclude(p)
+		m.conclude(p)
 	}
 }
 
@@ -165,11 +165,11 @@ func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions) bo
 		return a.refuse(kafka.ErrInvalidTopicException)
 	}
 	if code != kafka.ErrNone {
-		return m.refuseNotLeader(a, code)
+		return a.refuse(code)
 	}
 	r := part.role.Load()
 	if code := r.forClient(kafka.NoLeaderEpoch); code != kafka.ErrNone {
-		return m.refuseNotLeader(a, code)
+		return a.refuse(code)
 	}
 	a.partition, a.epoch = part, r.leaderEpoch
 	if p.Acks == AcksAll && part.belowMin.Load() {
@@ -214,14 +214,16 @@ func (a *Append) refuseRecords(refusal *record.Refusal, logStart kafka.Offset) b
 	return a.refuse(refusal.Code)
 }
 
-// refuseNotLeader refuses an append for which this node is the wrong one, and
-// tells who leads (KIP-951).
-func (m *Manager) refuseNotLeader(a *Append, code kafka.ErrorCode) bool {
-	if code == kafka.ErrNotLeaderOrFollower {
-		leader, epoch := m.otherLeader(a.Topic, a.Out.Partition)
-		a.Out.CurrentLeader.LeaderID, a.Out.CurrentLeader.LeaderEpoch = int32(leader), int32(epoch)
+// answerProduce has the request answered. Appends that were refused because this node
+// does not lead, or stopped leading while they waited, name the leader (KIP-951).
+func (m *Manager) answerProduce(p *Produce) {
+	for i := range p.Appends {
+		if a := &p.Appends[i]; kafka.ErrorCode(a.Out.ErrorCode) == kafka.ErrNotLeaderOrFollower {
+			leader, epoch := m.otherLeader(a.Topic, a.Out.Partition)
+			a.Out.CurrentLeader.LeaderID, a.Out.CurrentLeader.LeaderEpoch = int32(leader), int32(epoch)
+		}
 	}
-	return a.refuse(code)
+	p.Caller.Answered(p)
 }
 
 // produceScratch is the memory of one call of Produce.

@@ -11,7 +11,7 @@ import (
 // waitingProduce is a Produce request whose answer waits. It is made only then,
 // and never used again: a late timer finds nothing of another request in it.
 type waitingProduce struct {
-	env     *env
+	m       *Manager
 	request *Produce // not touched any more once the last append is over
 	appends []waitingAppend
 	left    atomic.Int32 // appends that still wait, and one while they are being queued
@@ -32,7 +32,8 @@ type waitingAppend struct {
 
 // conclude has the request answered, now or when it has nothing to wait for any
 // more.
-func (e *env) conclude(p *Produce) {
+func (m *Manager) conclude(p *Produce) {
+	e := m.env
 	n := 0
 	for i := range p.Appends {
 		if p.Appends[i].waits() {
@@ -40,10 +41,10 @@ func (e *env) conclude(p *Produce) {
 		}
 	}
 	if n == 0 {
-		p.Caller.Answered(p)
+		m.answerProduce(p)
 		return
 	}
-	w := &waitingProduce{env: e, request: p, appends: make([]waitingAppend, 0, n)}
+	w := &waitingProduce{m: m, request: p, appends: make([]waitingAppend, 0, n)}
 	w.left.Store(int32(n) + 1)
 	e.count.producesWaiting.Add(1)
 	for i := range p.Appends {
@@ -120,9 +121,9 @@ func (a *waitingAppend) Waited(wait *purgatory.OffsetWait, code kafka.ErrorCode)
 // finish answers the request when nothing of it waits any more.
 func (w *waitingProduce) finish() {
 	if w.left.Add(-1) == 0 {
-		w.env.wheel.Cancel(&w.timer)
-		w.env.count.producesWaiting.Add(-1)
-		w.request.Caller.Answered(w.request)
+		w.m.env.wheel.Cancel(&w.timer)
+		w.m.env.count.producesWaiting.Add(-1)
+		w.m.answerProduce(w.request)
 	}
 }
 
@@ -144,6 +145,6 @@ func (w *waitingProduce) run() {
 		ended++
 	}
 	if ended > 0 {
-		w.env.count.produceExpired.Add(1)
+		w.m.env.count.produceExpired.Add(1)
 	}
 }

@@ -10,11 +10,20 @@ import (
 // counters are written where things happen, each with one atomic a run of
 // requests.
 type counters struct {
-	messagesIn, bytesIn, bytesOut   atomic.Int64
-	producesWaiting, produceExpired atomic.Int64
-	fetchesWaiting, fetchExpired    atomic.Int64
+	messagesIn, bytesIn, bytesOut              atomic.Int64
+	producesWaiting, produceExpired            atomic.Int64
+	fetchesWaiting, deletionsWaiting           atomic.Int64
+	consumerFetchExpired, followerFetchExpired atomic.Int64
 
-	replicationBytesIn, replicationBytesOut atomic.Int64
+	replicationBytesIn, replicationBytesOut  atomic.Int64
+	isrShrinks, isrExpands, isrUpdatesFailed atomic.Int64
+}
+
+func (c *counters) fetchExpired(f *Fetch) *atomic.Int64 {
+	if f.FromFollower() {
+		return &c.followerFetchExpired
+	}
+	return &c.consumerFetchExpired
 }
 
 // Stats are the numbers of all replicas.
@@ -23,6 +32,7 @@ type Stats struct {
 	// Of the partitions led here: fewer in sync than replicas, fewer than
 	// min.insync.replicas, just as many as that.
 	UnderReplicated, BelowMinISR, AtMinISR int
+	Reassigning                            int // partitions led here with a reassignment under way
 
 	Dirs     []DirStats // in the order of Options.Dirs
 	Cleaner  CleanerStats
@@ -34,6 +44,13 @@ type Stats struct {
 	ProducesWaiting, FetchesWaiting int64
 	MessagesIn, BytesIn, BytesOut   int64
 	ProduceExpired, FetchExpired    int64
+
+	DeletionsWaiting int64 // partitions of DeleteRecords requests that wait for followers now
+	// These only grow. ThrottledBytesOut is the part of ReplicationBytesOut that counts
+	// against leader.replication.throttled.rate.
+	ReplicationBytesIn, ReplicationBytesOut, ThrottledBytesOut int64
+	FollowerFetchExpired                                       int64
+	ISRShrinks, ISRExpands, ISRUpdatesFailed                   int64
 }
 
 // DirStats are the numbers of a log directory.
@@ -60,7 +77,12 @@ func (m *Manager) Stats() Stats {
 		Cleaner:         m.cleaners.Stats(),
 		ProducesWaiting: c.producesWaiting.Load(), FetchesWaiting: c.fetchesWaiting.Load(),
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(),
-		ProduceExpired: c.produceExpired.Load(), FetchExpired: c.fetchExpired.Load(),
+		ProduceExpired: c.produceExpired.Load(), FetchExpired: c.consumerFetchExpired.Load(),
+
+		DeletionsWaiting: c.deletionsWaiting.Load(), FollowerFetchExpired: c.followerFetchExpired.Load(),
+		ReplicationBytesIn: c.replicationBytesIn.Load(), ReplicationBytesOut: c.replicationBytesOut.Load(),
+		ThrottledBytesOut: m.env.followers.throttle.Total(),
+		ISRShrinks:        c.isrShrinks.Load(), ISRExpands: c.isrExpands.Load(), ISRUpdatesFailed: c.isrUpdatesFailed.Load(),
 	}
 	byDir := map[*Dir]*DirStats{}
 	s.Dirs = make([]DirStats, len(m.dirs))
@@ -124,10 +146,14 @@ func (m *Manager) addISR(s *Stats, p *Partition, r *role) {
 	if reg == nil {
 		return
 	}
-	if len(reg.ISR) < len(reg.Replicas) {
+	if len(reg.Adding()) > 0 || len(reg.Removing()) > 0 {
+		s.Reassigning++
+	}
+	// Replicas that a reassignment adds are not missed yet.
+	if len(reg.ISR) < len(reg.Replicas)-len(reg.Adding()) {
 		s.UnderReplicated++
 	}
-	if len(reg.ISR) == r.settings.topic.MinInsyncReplicas {
+	if len(reg.ISR) == min(r.settings.topic.MinInsyncReplicas, len(reg.Replicas)) {
 		s.AtMinISR++
 	}
 }

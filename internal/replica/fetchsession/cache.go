@@ -78,7 +78,7 @@ func (c *Cache[S, T]) Begin(id, epoch int32, usesIDs, follower bool, now time.Ti
 	defer sh.mu.Unlock()
 	s = sh.sessions[id]
 	switch {
-	case s == nil:
+	case s == nil || s.privileged != follower:
 		return nil, nil, kafka.ErrFetchSessionIDNotFound
 	case s.epoch != epoch || s.busy:
 		return nil, nil, kafka.ErrInvalidFetchSessionEpoch

@@ -2,6 +2,7 @@ package fetchsession
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,13 @@ type Partition struct {
 	MaxBytes           int32
 	CurrentLeaderEpoch kafka.LeaderEpoch
 	LastFetchedEpoch   kafka.LeaderEpoch
+	// HighWatermark is the follower's own (v18), or noHighWatermark.
+	HighWatermark kafka.Offset
 }
+
+// noHighWatermark is the default of a request's HighWatermark (KIP-1166): the client does
+// not ask to be notified of a higher one.
+const noHighWatermark kafka.Offset = math.MaxInt64
 
 // Slot is a partition of a session.
 type Slot[T any] struct {
@@ -47,13 +54,29 @@ type Told struct {
 	LogStart      kafka.Offset
 	Records       bool
 	Diverging     bool
+	Redirected    bool // to a preferred read replica
 }
 
 // IsNews says whether an incremental answer must name the partition. An error is
 // told each time, and what comes after it too.
 func (s *Slot[T]) IsNews(t Told) bool {
-	return t.Records || t.Diverging || t.Code != kafka.ErrNone ||
+	return t.Records || t.Diverging || t.Redirected || t.Code != kafka.ErrNone ||
 		t.HighWatermark != s.highWatermark || t.LogStart != s.logStart
+}
+
+// KnownHighWatermark is the highest high watermark that the client is known to have: from
+// its request, or from an earlier response of an incremental session. If neither says
+// anything, it is the highest possible offset.
+func (s *Slot[T]) KnownHighWatermark(incremental bool) kafka.Offset {
+	if incremental && s.HighWatermark == noHighWatermark {
+		return s.highWatermark
+	}
+	return max(s.HighWatermark, s.highWatermark)
+}
+
+// LogStartMoved reports whether an earlier response named a lower log start offset.
+func (s *Slot[T]) LogStartMoved(logStart kafka.Offset) bool {
+	return s.logStart != kafka.NoOffset && logStart > s.logStart
 }
 
 // Tell notes that the client is told.
@@ -155,6 +178,7 @@ func (s *Session[S, T]) Update(topics []kmsg.FetchRequestTopic, forgotten []kmsg
 				MaxBytes:           r.PartitionMaxBytes,
 				CurrentLeaderEpoch: max(kafka.LeaderEpoch(r.CurrentLeaderEpoch), kafka.NoLeaderEpoch),
 				LastFetchedEpoch:   max(kafka.LeaderEpoch(r.LastFetchedEpoch), kafka.NoLeaderEpoch),
+				HighWatermark:      kafka.Offset(r.HighWatermark),
 			}
 			s.name(&p, t.Topic, t.TopicID)
 			slot := s.find(keyOf(p))

@@ -7,17 +7,41 @@ import (
 	"barnabas/internal/kafka"
 )
 
+// Broker is the state of a replica's broker in the metadata.
+type Broker struct {
+	Epoch kafka.BrokerEpoch
+	// Alive means registered and not fenced.
+	Alive        bool
+	ShuttingDown bool
+}
+
+// Fetch is what a follower's fetch says about its log.
+type Fetch struct {
+	Replica  kafka.BrokerID
+	Epoch    kafka.BrokerEpoch // NoBrokerEpoch before Fetch v15
+	Offset   kafka.Offset      // the follower's log end
+	LogStart kafka.Offset
+	Time     time.Time
+}
+
+// Verdict is what the leader made of a fetch.
+type Verdict int8
+
+// The verdicts. After NotReplica and StaleBroker nothing has changed.
+const (
+	Counted     Verdict = iota
+	Regressed           // counted, with a lower offset than the fetch before
+	NotReplica          // the broker is not in the assignment
+	StaleBroker         // an earlier incarnation of the broker sent it
+)
+
 // follower is what the leader knows about one other replica.
 type follower struct {
-	id     kafka.BrokerID
-	logEnd kafka.Offset // NoOffset until it fetches from this leader
+	id               kafka.BrokerID
+	logStart, logEnd kafka.Offset // NoOffset until it fetches from this leader
 	// epoch is the broker epoch that the follower's last fetch named.
-	epoch kafka.BrokerEpoch
-
-	// registered is the follower's broker epoch in the metadata, active says
-	// that the broker is neither fenced nor shutting down.
-	registered kafka.BrokerEpoch
-	active     bool
+	epoch  kafka.BrokerEpoch
+	broker Broker
 
 	lastFetch            time.Time
 	leaderEndAtLastFetch kafka.Offset
@@ -27,26 +51,26 @@ type follower struct {
 // eligible says whether the controller would take the follower into the ISR: it
 // must be active, and be the same incarnation that fetched.
 func (f *follower) eligible() bool {
-	return f.active && (f.epoch == kafka.NoBrokerEpoch || f.epoch == f.registered)
+	return f.broker.Alive && !f.broker.ShuttingDown && (f.epoch == kafka.NoBrokerEpoch || f.epoch == f.broker.Epoch)
 }
 
-// caughtUp says whether the follower has everything, or had it not long ago.
+// caughtUp says whether the follower has everything, or had it not long ago. It can be
+// ahead of a leader that counts only what it has synced.
 func (f *follower) caughtUp(leaderEnd kafka.Offset, now time.Time, maxLag time.Duration) bool {
-	return f.logEnd == leaderEnd || now.Sub(f.lastCaughtUp) <= maxLag
+	return f.logEnd >= leaderEnd || now.Sub(f.lastCaughtUp) <= maxLag
 }
 
-// fetched notes a fetch from offset. A follower that reaches what the leader
-// had at its fetch before was caught up at that time, even if the leader has
-// gone on since.
-func (f *follower) fetched(offset kafka.Offset, epoch kafka.BrokerEpoch, leaderEnd kafka.Offset, now time.Time) {
+// fetched notes a fetch. A follower that reaches what the leader had at its fetch
+// before was caught up at that time, even if the leader has gone on since.
+func (f *follower) fetched(q Fetch, leaderEnd kafka.Offset) {
 	switch {
-	case offset >= leaderEnd:
-		f.lastCaughtUp = later(f.lastCaughtUp, now)
-	case offset >= f.leaderEndAtLastFetch:
+	case q.Offset >= leaderEnd:
+		f.lastCaughtUp = later(f.lastCaughtUp, q.Time)
+	case q.Offset >= f.leaderEndAtLastFetch:
 		f.lastCaughtUp = later(f.lastCaughtUp, f.lastFetch)
 	}
-	f.logEnd, f.epoch = offset, epoch
-	f.lastFetch, f.leaderEndAtLastFetch = now, leaderEnd
+	f.logStart, f.logEnd, f.epoch = q.LogStart, q.Offset, q.Epoch
+	f.lastFetch, f.leaderEndAtLastFetch = q.Time, leaderEnd
 }
 
 func later(a, b time.Time) time.Time {
@@ -56,50 +80,96 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// Fetched takes in the fetch of a follower from offset, which is its log end.
-// It is false when the broker is no replica of this partition.
-func (l *Leader) Fetched(id kafka.BrokerID, epoch kafka.BrokerEpoch, offset kafka.Offset, now time.Time) bool {
-	f := l.follower(id)
-	if f == nil {
-		return false
+// Fetched takes in the fetch of a follower whose log does not diverge from the
+// leader's. It may move the high watermark and propose to expand the ISR.
+func (l *Leader) Fetched(q Fetch) Verdict {
+	f := l.follower(q.Replica)
+	switch {
+	case f == nil:
+		return NotReplica
+	case q.Epoch != kafka.NoBrokerEpoch && q.Epoch < f.broker.Epoch:
+		return StaleBroker
 	}
-	f.fetched(offset, epoch, l.localEnd, now)
-	l.now = later(l.now, now)
+	verdict := Counted
+	if q.Offset < f.logEnd {
+		verdict = Regressed
+	}
+	f.fetched(q, l.localEnd)
+	l.now = later(l.now, q.Time)
 	l.advance()
-	if l.pending == nil && !slices.Contains(l.isr, id) && f.eligible() &&
-		offset >= l.highWatermark && offset >= l.epochStart {
+	if l.pending == nil && !l.InSync(f.id) && f.eligible() && q.Offset >= l.highWatermark && q.Offset >= l.epochStart {
 		// The set is sorted by assignment only at the controller; appending
 		// keeps what it had.
-		l.propose(append(slices.Clone(l.isr), id))
+		l.propose(append(slices.Clone(l.isr), f.id), Expand)
 	}
-	return true
+	return verdict
+}
+
+// MarkCaughtUp notes that the members of the ISR that have the whole log are caught up
+// now. The owner calls it before LocalEnd. The lag of an idle follower then counts from
+// the next append, so its fetches need not be reported while nothing changes.
+func (l *Leader) MarkCaughtUp(now time.Time) {
+	l.now = later(l.now, now)
+	for i := range l.followers {
+		if f := &l.followers[i]; f.logEnd >= l.localEnd && l.InSync(f.id) {
+			f.lastCaughtUp = l.now
+		}
+	}
 }
 
 // Tick takes followers out of the ISR that have been behind for longer than the
 // maximal lag. The owner calls it every half of that time.
 func (l *Leader) Tick(now time.Time) {
 	l.now = later(l.now, now)
-	if l.pending != nil {
-		return
-	}
-	rest := make([]kafka.BrokerID, 0, len(l.isr))
-	for _, id := range l.isr {
+	l.advance()
+	lagging := func(id kafka.BrokerID) bool {
 		f := l.follower(id)
-		if f == nil || f.caughtUp(l.localEnd, l.now, l.maxLag) {
-			rest = append(rest, id)
-		}
+		return f != nil && !f.caughtUp(l.localEnd, l.now, l.maxLag)
 	}
-	if len(rest) < len(l.isr) {
-		l.propose(rest)
+	if l.pending == nil && slices.ContainsFunc(l.isr, lagging) {
+		l.propose(slices.DeleteFunc(slices.Clone(l.isr), lagging), Shrink)
 	}
 }
 
-// SetBroker tells the broker epoch of a replica's node in the metadata, and
-// whether the node is active: not fenced and not shutting down.
-func (l *Leader) SetBroker(id kafka.BrokerID, epoch kafka.BrokerEpoch, active bool) {
+// SetBroker sets the state of a replica's broker.
+func (l *Leader) SetBroker(id kafka.BrokerID, b Broker) {
 	if f := l.follower(id); f != nil {
-		f.registered, f.active = epoch, active
+		f.broker = b
 	}
+}
+
+// InSync reports whether the replica is in the committed ISR.
+func (l *Leader) InSync(id kafka.BrokerID) bool { return slices.Contains(l.isr, id) }
+
+// LowWatermark is the lowest log start offset of the leader, whose own is given, and of
+// the followers whose brokers are alive. It is NoOffset while one of them has not fetched.
+func (l *Leader) LowWatermark(logStart kafka.Offset) kafka.Offset {
+	for i := range l.followers {
+		if f := &l.followers[i]; f.broker.Alive {
+			logStart = min(logStart, f.logStart)
+		}
+	}
+	return logStart
+}
+
+// ReadReplica picks the follower from which a consumer reads offset (KIP-392): of those
+// that are near the consumer, in sync and have the offset, the most caught up. It returns
+// NoBroker if there is none.
+func (l *Leader) ReadReplica(offset kafka.Offset, near func(kafka.BrokerID) bool) kafka.BrokerID {
+	var best *follower
+	for i := range l.followers {
+		f := &l.followers[i]
+		if offset < f.logStart || offset > f.logEnd || !f.broker.Alive || !l.InSync(f.id) || !near(f.id) {
+			continue
+		}
+		if best == nil || f.logEnd > best.logEnd || f.logEnd == best.logEnd && f.lastCaughtUp.After(best.lastCaughtUp) {
+			best = f
+		}
+	}
+	if best == nil {
+		return kafka.NoBroker
+	}
+	return best.id
 }
 
 func (l *Leader) follower(id kafka.BrokerID) *follower {

@@ -53,21 +53,34 @@ func TestScripts(t *testing.T) {
 					MinISR: int(c.Int("min", 1)), MaxLag: 30 * time.Second, Now: at(c),
 				})
 			case "append":
+				l.MarkCaughtUp(at(c))
 				l.LocalEnd(kafka.Offset(c.Int("end", 0)))
 			case "fetch":
-				if !l.Fetched(kafka.BrokerID(c.Int("from", 0)), kafka.BrokerEpoch(c.Int("epoch", -1)), kafka.Offset(c.Int("offset", 0)), at(c)) {
+				switch l.Fetched(Fetch{
+					Replica: kafka.BrokerID(c.Int("from", 0)), Epoch: kafka.BrokerEpoch(c.Int("epoch", -1)),
+					Offset: kafka.Offset(c.Int("offset", 0)), LogStart: kafka.Offset(c.Int("start", 0)), Time: at(c),
+				}) {
+				case NotReplica:
 					return "no replica"
+				case StaleBroker:
+					return "stale broker epoch"
 				}
+			case "low":
+				return fmt.Sprint(l.LowWatermark(kafka.Offset(c.Int("start", 0))))
+			case "read":
+				return fmt.Sprint(l.ReadReplica(kafka.Offset(c.Int("offset", 0)), func(id kafka.BrokerID) bool { return slices.Contains(ids(c.Args["near"]), id) }))
 			case "tick":
 				l.Tick(at(c))
 			case "broker":
-				l.SetBroker(kafka.BrokerID(c.Int("id", 0)), kafka.BrokerEpoch(c.Int("epoch", -1)), c.Int("active", 1) == 1)
+				l.SetBroker(kafka.BrokerID(c.Int("id", 0)), Broker{
+					Epoch: kafka.BrokerEpoch(c.Int("epoch", -1)), Alive: c.Int("active", 1) == 1, ShuttingDown: c.Int("stopping", 0) == 1,
+				})
 			case "min":
 				l.SetMinISR(int(c.Int("isr", 1)))
 			case "update":
 				l.Update(registration(c))
 			case "accepted":
-				l.Accepted(registration(c))
+				l.Accepted(kafka.PartitionEpoch(c.Int("at", 7)-1), registration(c))
 			case "refused":
 				l.Refused(kafka.PartitionEpoch(c.Int("at", 7)), kafka.ErrorCode(c.Int("code", 0)))
 			default:
@@ -102,7 +115,7 @@ func TestInvariants(t *testing.T) {
 		reg := Registration{Replicas: replicas, ISR: replicas[:rapid.IntRange(1, len(replicas)).Draw(t, "isr")], LeaderEpoch: 3, PartitionEpoch: 9}
 		l := NewLeader(Start{Local: 1, Registration: reg, MinISR: rapid.IntRange(1, 3).Draw(t, "min"), MaxLag: 30 * time.Second, Now: now})
 		for _, id := range replicas {
-			l.SetBroker(id, 1, true)
+			l.SetBroker(id, Broker{Epoch: 1, Alive: true})
 		}
 		end, hw := kafka.Offset(0), l.HighWatermark()
 		var sent *Proposal
@@ -136,13 +149,14 @@ func TestInvariants(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
 				end += kafka.Offset(rapid.IntRange(1, 5).Draw(t, "n"))
+				l.MarkCaughtUp(now)
 				l.LocalEnd(end)
 				check()
 			},
 			"fetch": func(t *rapid.T) {
 				now = now.Add(time.Duration(rapid.IntRange(0, 20).Draw(t, "s")) * time.Second)
 				id := rapid.SampledFrom(replicas).Draw(t, "id")
-				l.Fetched(id, 1, kafka.Offset(rapid.IntRange(0, int(end)).Draw(t, "offset")), now)
+				l.Fetched(Fetch{Replica: id, Epoch: 1, Offset: kafka.Offset(rapid.IntRange(0, int(end)).Draw(t, "offset")), Time: now})
 				check()
 			},
 			"tick": func(t *rapid.T) {
@@ -168,7 +182,7 @@ func TestInvariants(t *testing.T) {
 					r.ISR = append(r.ISR, m.ID)
 				}
 				sent = nil
-				l.Accepted(r)
+				l.Accepted(p.PartitionEpoch, r)
 				check()
 			},
 		})

@@ -81,8 +81,8 @@ func (l *Leader) register(r Registration) {
 			continue
 		}
 		f := follower{
-			id: id, logEnd: kafka.NoOffset, leaderEndAtLastFetch: l.localEnd,
-			epoch: kafka.NoBrokerEpoch, registered: kafka.NoBrokerEpoch,
+			id: id, logStart: kafka.NoOffset, logEnd: kafka.NoOffset, leaderEndAtLastFetch: l.localEnd,
+			epoch: kafka.NoBrokerEpoch, broker: Broker{Epoch: kafka.NoBrokerEpoch},
 		}
 		if slices.Contains(r.ISR, id) {
 			f.lastCaughtUp, f.lastFetch = l.now, l.now
@@ -90,14 +90,25 @@ func (l *Leader) register(r Registration) {
 		l.followers = append(l.followers, f)
 	}
 	l.leaderEpoch, l.partitionEpoch, l.recovery = r.LeaderEpoch, r.PartitionEpoch, r.Recovery
-	l.isr = r.ISR
-	l.pending, l.unsent = nil, false
-	l.advance()
+	l.commit(r.ISR)
 	if l.recovery == kafka.Recovering {
 		// Nothing needs recovery beyond what opening the log did: say at once
 		// that the partition is whole, or it could not take in other replicas.
-		l.propose(l.isr)
+		l.propose(l.isr, Recover)
 	}
+}
+
+// commit makes isr the committed set and ends the pending proposal. A follower that the
+// controller has removed stops holding the high watermark until it catches up again.
+func (l *Leader) commit(isr []kafka.BrokerID) {
+	for i := range l.followers {
+		if f := &l.followers[i]; l.InSync(f.id) && !slices.Contains(isr, f.id) {
+			f.lastCaughtUp, f.lastFetch = time.Time{}, time.Time{}
+		}
+	}
+	l.isr = isr
+	l.pending, l.unsent = nil, false
+	l.advance()
 }
 
 // LocalEnd tells how far the leader's own log counts, and gives the high

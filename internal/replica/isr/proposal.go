@@ -13,6 +13,16 @@ type Member struct {
 	Epoch kafka.BrokerEpoch
 }
 
+// Change is the purpose of a proposal.
+type Change int8
+
+// The changes.
+const (
+	Expand Change = iota
+	Shrink
+	Recover // ends the recovery state after an unclean election
+)
+
 // Proposal is what the leader asks of the controller by AlterPartition. It
 // always says Recovered: a leader that serves is whole.
 type Proposal struct {
@@ -20,6 +30,7 @@ type Proposal struct {
 	PartitionEpoch kafka.PartitionEpoch
 	ISR            []Member
 	Recovery       kafka.LeaderRecoveryState
+	Change         Change
 }
 
 func (p *Proposal) has(id kafka.BrokerID) bool {
@@ -28,8 +39,8 @@ func (p *Proposal) has(id kafka.BrokerID) bool {
 
 // propose makes isr the pending proposal. The leader's own broker epoch is
 // filled in by whoever sends it.
-func (l *Leader) propose(isr []kafka.BrokerID) {
-	p := &Proposal{LeaderEpoch: l.leaderEpoch, PartitionEpoch: l.partitionEpoch, Recovery: kafka.Recovered}
+func (l *Leader) propose(isr []kafka.BrokerID, change Change) {
+	p := &Proposal{LeaderEpoch: l.leaderEpoch, PartitionEpoch: l.partitionEpoch, Recovery: kafka.Recovered, Change: change}
 	for _, id := range isr {
 		m := Member{ID: id, Epoch: kafka.NoBrokerEpoch}
 		if f := l.follower(id); f != nil {
@@ -49,23 +60,22 @@ func (l *Leader) Proposal() (Proposal, bool) {
 	return *l.pending, true
 }
 
-// Accepted takes in the controller's answer to a proposal: the registration as
-// it now is. An answer for another leader epoch, or an older one, is ignored.
-func (l *Leader) Accepted(r Registration) {
-	if r.LeaderEpoch != l.leaderEpoch || r.PartitionEpoch < l.partitionEpoch || l.pending == nil {
+// Accepted takes in the controller's response to the proposal that was made at the
+// given partition epoch: the registration as it now is. It is ignored if the metadata
+// came first, even if another proposal is pending by now, or if the leader epoch is over.
+func (l *Leader) Accepted(at kafka.PartitionEpoch, r Registration) {
+	if l.pending == nil || l.pending.PartitionEpoch != at || r.LeaderEpoch != l.leaderEpoch || r.PartitionEpoch < at {
 		return
 	}
 	l.partitionEpoch, l.recovery = r.PartitionEpoch, r.Recovery
-	l.isr = r.ISR
-	l.pending, l.unsent = nil, false
-	l.advance()
+	l.commit(r.ISR)
 }
 
 // Refused takes in a refusal of the proposal that was made at the given
 // partition epoch.
 //
 // Only with the first two codes does the controller say that nothing was
-// applied and that our partition epoch is the right one. After the next four
+// applied and that our partition epoch is the right one. After the next six
 // the registration that we miss is under way, and until it comes the larger ISR
 // counts. With any other code the same proposal is sent again.
 func (l *Leader) Refused(at kafka.PartitionEpoch, code kafka.ErrorCode) {

@@ -1,0 +1,151 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"barnabas/internal/base/wheel"
+	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
+	"barnabas/internal/replica/isr"
+)
+
+// beginLeadingLocked creates the leader's state for a new leader epoch, which begins at
+// next.epochStart.
+func (p *Partition) beginLeadingLocked(next *role) {
+	p.leader = isr.NewLeader(isr.Start{
+		Local:         p.env.self,
+		Registration:  p.wanted.Registration,
+		HighWatermark: next.log.HighWatermark(),
+		LogEnd:        next.log.HighWatermark(), // advanceLocked counts what there is
+		EpochStart:    next.epochStart,
+		MinISR:        next.settings.topic.MinInsyncReplicas,
+		MaxLag:        p.env.lag,
+		Now:           p.env.now(),
+	})
+	p.newLeader = true
+	p.syncBrokersLocked()
+}
+
+// keepLeadingLocked takes in a new registration within the same leader epoch.
+func (p *Partition) keepLeadingLocked() {
+	p.leader.Update(p.wanted.Registration)
+	p.syncBrokersLocked()
+}
+
+// syncBrokersLocked copies the state of the followers' brokers from the metadata.
+func (p *Partition) syncBrokersLocked() {
+	cluster := p.env.followers.cluster.Load()
+	for _, id := range p.wanted.Replicas {
+		state := isr.Broker{Epoch: kafka.NoBrokerEpoch}
+		if b := cluster.Broker(id); b != nil {
+			state = isr.Broker{Epoch: b.Epoch, Alive: !b.Fenced, ShuttingDown: b.InControlledShutdown}
+		}
+		p.leader.SetBroker(id, state)
+	}
+	p.reportsDue.Add(1)
+}
+
+// observeBrokers takes in the brokers of a metadata change. Apply calls it before it
+// changes any role.
+func (m *Manager) observeBrokers(d *image.Delta) {
+	cluster := d.New.Cluster
+	m.env.followers.cluster.Store(&cluster)
+	if !slices.ContainsFunc(d.Brokers, func(id kafka.BrokerID) bool { return id != m.env.self }) {
+		return
+	}
+	m.eachLeader(func(p *Partition) { p.syncBrokersLocked() })
+}
+
+// CheckISR proposes to remove the followers that have lagged for longer than
+// replica.lag.time.max.ms from the ISRs of the partitions led here. The manager calls it
+// every half of that time.
+func (m *Manager) CheckISR() {
+	now := m.env.now()
+	m.eachLeader(func(p *Partition) { p.leader.Tick(now) })
+}
+
+// eachLeader calls changeLocked under the append lock of each partition that is led here
+// and has followers, and carries out what follows. Proposals go out in one request.
+func (m *Manager) eachLeader(changeLocked func(*Partition)) {
+	led := slices.DeleteFunc(m.all(), func(p *Partition) bool { return p.role.Load().code != kafka.ErrNone })
+	slices.SortFunc(led, bySeq)
+	m.env.alter.hold()
+	defer m.env.alter.release()
+	for _, p := range led {
+		var e effects
+		p.mu.Lock()
+		if p.leader != nil && p.leader.Replicas() > 1 {
+			changeLocked(p)
+			p.advanceLocked(p.role.Load(), &e)
+		}
+		p.mu.Unlock()
+		p.settleNow(e)
+	}
+}
+
+// isrCheck is the recurring task that calls CheckISR.
+type isrCheck struct {
+	m     *Manager
+	timer wheel.Timer
+}
+
+func (c *isrCheck) schedule() {
+	e := c.m.env
+	e.wheel.Schedule(&c.timer, e.now().Add(max(e.lag/2, time.Millisecond)), func() { e.answers.submit(c) })
+}
+
+func (c *isrCheck) run() {
+	if !c.m.stopping() {
+		c.m.CheckISR()
+		c.schedule()
+	}
+}
+
+// followerFetched takes in a follower's fetch that was checked against the log in the
+// given role. If the verdict counts it, report says how it went.
+func (p *Partition) followerFetched(checked *role, q isr.Fetch, e *effects) (report followerReport, verdict isr.Verdict, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.role.Load()
+	if p.leader == nil || r.leaderEpoch != checked.leaderEpoch {
+		return report, verdict, false
+	}
+	switch verdict = p.leader.Fetched(q); verdict {
+	case isr.NotReplica, isr.StaleBroker:
+		return report, verdict, true
+	case isr.Regressed:
+		// This may be a request that the follower has given up. Its current session has
+		// to correct the offset, even if it is idle.
+		p.reportsDue.Add(1)
+	}
+	p.advanceLocked(r, e)
+	return followerReport{due: p.reportsDue.Load(), inSync: p.leader.InSync(q.Replica)}, verdict, true
+}
+
+// followerReport is the outcome of the last fetch that a session reported to the
+// partition's leader state. The zero value asks for a report.
+type followerReport struct {
+	due    uint32 // Partition.reportsDue at the time
+	inSync bool
+}
+
+// current reports whether the same fetch offset need not be reported again. A follower
+// outside the ISR always reports, because that is what lets it back in.
+func (r followerReport) current(p *Partition) bool {
+	return r.inSync && r.due == p.reportsDue.Load()
+}
+
+// leadLocked is the part of advanceLocked that only a leader with followers needs.
+func (p *Partition) leadLocked(e *effects) {
+	p.leader.MarkCaughtUp(p.env.now())
+	if due := p.reportsDue.Load(); due != p.reportsAsked {
+		p.reportsAsked, e.askReports = due, true
+	}
+	if p.newLeader {
+		p.newLeader, e.await = false, p.wanted.Replicas
+	}
+}
+
+func bySeq(a, b *Partition) int { return cmp.Compare(a.seq, b.seq) }
