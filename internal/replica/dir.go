@@ -3,6 +3,8 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
@@ -89,6 +91,20 @@ func (m *Manager) PreviousEpoch() kafka.BrokerEpoch {
 		epoch = d.CleanShutdown().BrokerEpoch
 	}
 	return epoch
+}
+
+// ReadFailed takes the log directory offline in which a segment could not be read while a
+// response was being written.
+func (m *Manager) ReadFailed(err *fs.PathError) {
+	folder := filepath.Dir(err.Path)
+	tp, _, _ := logdir.ParseName(filepath.Base(folder))
+	for _, d := range m.dirs {
+		if filepath.Clean(d.Path()) == filepath.Dir(folder) {
+			d.Fail("read", tp, err)
+			return
+		}
+	}
+	m.env.log.Error("cannot read a file outside the log directories", "error", err)
 }
 
 // directoryFailed tells the controller, and ends the node with its last directory or

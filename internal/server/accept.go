@@ -22,6 +22,9 @@ type listener struct {
 	rate        pace // guarded by server.quota.mu
 }
 
+// protected says that the limits of the whole server do not apply to the listener.
+func (l *listener) protected() bool { return l.options.Protected && len(l.server.listeners) > 1 }
+
 // acceptRetry is the pause after an error of accept, such as too many open files.
 const acceptRetry = 100 * time.Millisecond
 
@@ -74,7 +77,7 @@ func (l *listener) admit(conn *net.TCPConn) error {
 	}
 	for {
 		own, all, freed := s.quota.full(l)
-		if !own && (!all || l.options.Protected && s.closeIdlest(l)) {
+		if !own && (!all || l.protected() && (s.closeIdlest(l) || !s.quota.outOfSockets())) {
 			break
 		}
 		if s.quota.outOfSockets() {

@@ -154,6 +154,10 @@ func (c *Conn) Closed() bool {
 	return c.closed
 }
 
+// Prioritize marks the connection as one from another node, which the caller has
+// authorized. Its requests no longer wait for memory behind those of clients.
+func (c *Conn) Prioritize() { c.account.Prioritize() }
+
 // Done is closed when the connection ends.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 

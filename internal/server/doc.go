@@ -46,6 +46,9 @@
 // memory for StallTimeout and moved less than leastRate is closed: half a request, a
 // request byte by byte, answers that nobody reads.
 //
+// Connections from other nodes (Prioritize) draw on a reserve of their own when the budget
+// is taken, so replication does not wait for clients even on a listener that both use.
+//
 // The bytes of a Produce request live in a pooled buffer that is given back at
 // Ordered or Reply, whichever comes first: its Msg must not be touched after
 // that. Other requests own their memory.
@@ -69,7 +72,8 @@
 //  4. Nothing is held while a goroutine waits for a client, but what inbound and
 //     outbound show: no lock, and no answer that could leave.
 //  5. Every File of a Piece is released exactly once, sent or not.
-//  6. The end of a file inside a promised range closes the connection.
+//  6. The end of a file inside a promised range closes the connection. So does an
+//     error of the disk, which goes to Options.ReadFailed.
 //  7. A panic of a handler ends the process, and the log says which request it was.
 //
 // Files:
@@ -85,6 +89,7 @@
 //	request.go    Request: Ordered, Reply and the others
 //	queue.go      the order of answers, who writes
 //	outbound.go   pieces to bytes on the socket
+//	file_send.go  sendfile, its fallback, and whose fault an error is
 //	expect.go     what answers will take while they are made
 //	unread.go     what full sockets keep back, of all connections
 //	sleep.go      connections without a goroutine; sentinel_linux.go, sentinel_other.go

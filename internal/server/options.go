@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
 	"net/netip"
@@ -47,7 +48,9 @@ type Listener struct {
 	// Authenticator, if not nil, must let a connection pass before it is served.
 	Authenticator Authenticator
 	// When Protected, a connection beyond Limits.MaxConnections is let in all the
-	// same, and the one that idles longest elsewhere is closed.
+	// same, and the one that idles longest elsewhere is closed. Limits.CreationRate does
+	// not apply either. As in Apache Kafka, a server's only listener is never protected:
+	// clients use it too.
 	Protected bool
 }
 
@@ -102,6 +105,10 @@ type Options struct {
 	// Observe, if not nil, is told of each request whose answer has been written.
 	Observe func(Observation)
 
+	// ReadFailed is called, without a lock, when a file that a response refers to cannot be
+	// read. The connection is closed afterwards. If it is nil the error is logged.
+	ReadFailed func(*fs.PathError)
+
 	// for tests
 	wrapTransport func(transport) transport // nil otherwise
 	sleepAfter    time.Duration             // how long a connection is quiet before it sleeps
@@ -126,7 +133,15 @@ const (
 
 // NewBudget is a budget of a listener's requests: small ones have a reserve of an
 // eighth of it, so that they are served while large ones wait for memory.
-func NewBudget(size int64) *budget.Budget { return budget.NewReserved(size, size/8, smallShare) }
+// Connections from other nodes (Conn.Prioritize) have a second reserve.
+func NewBudget(size int64) *budget.Budget {
+	b := budget.NewReserved(size, size/8, smallShare)
+	b.SetPriorityReserve(max(size/8, minPriorityReserve))
+	return b
+}
+
+// minPriorityReserve holds full fetch requests for some 20,000 partitions at once.
+const minPriorityReserve = 8 << 20
 
 // smallShare is what a connection may hold to be served from the reserve: a short
 // read, and what decoding and answering a small request take. The second buffer of a

@@ -35,6 +35,8 @@ type outbound struct {
 	chunk *bufpool.Buffer // holds those of them that were joined
 	slow  bool            // the socket was full: the chunk is charged
 	file  Piece           // to be sent now, after vecs
+	// buffered says that sendfile does not work for file.
+	buffered bool
 }
 
 func (o *outbound) empty() bool { return len(o.requests) == 0 }
@@ -91,39 +93,6 @@ func (o *outbound) sendVectors(t transport, p patience) (int64, error) {
 		o.vecs = o.vecs[1:]
 	}
 	return int64(n), err
-}
-
-func (o *outbound) sendFile(t transport, p patience, pool *bufpool.Pool) (int64, error) {
-	fd, ok := o.file.File.Fd()
-	if ok {
-		var n int64
-		var eof bool
-		var err error
-		n, eof, ok, err = t.sendFile(fd, o.file.Off, o.file.N, p)
-		if eof {
-			return 0, endOfFile(&o.file)
-		}
-		if ok {
-			o.sentFile(n)
-			return n, err
-		}
-	}
-	// No descriptor, or a transport that must see the bytes: by way of a chunk.
-	n := min(o.file.N, copied)
-	if err := o.readChunk(&o.file, n, pool); err != nil {
-		return 0, err
-	}
-	o.sentFile(n)
-	return o.sendVectors(t, p)
-}
-
-// sentFile takes n bytes off the file that is being sent.
-func (o *outbound) sentFile(n int64) {
-	o.file.Off += n
-	o.file.N -= n
-	if o.file.N == 0 {
-		o.file.Release()
-	}
 }
 
 // load makes vectors of the next pieces, or makes the next file the one to be

@@ -176,9 +176,9 @@ func (t countedTransport) write(b [][]byte, more bool, p patience) (int, error) 
 	return t.transport.write(b, more, p)
 }
 
-func (t countedTransport) sendFile(fd int, off, n int64, p patience) (int64, bool, bool, error) {
+func (t countedTransport) sendFile(f fileRange, p patience) (int64, bool, bool, error) {
 	t.writes.Add(1)
-	return t.transport.sendFile(fd, off, n, p)
+	return t.transport.sendFile(f, p)
 }
 
 // TestFewSystemCallsPerProduceRequest: 4 connections with 5 requests of 16 KB in

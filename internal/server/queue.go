@@ -231,8 +231,7 @@ func (c *Conn) send(p patience) bool {
 		}
 	}
 	if err != nil {
-		c.setReason(readReason(err))
-		c.close()
+		c.sendFailed(err)
 		return false
 	}
 	if !done {

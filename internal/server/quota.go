@@ -100,7 +100,11 @@ func (q *quota) outOfSockets() bool {
 func (q *quota) delay(l *listener, at time.Time) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return max(q.rate.next(q.limits.CreationRate, at), l.rate.next(q.ofLocked(l).CreationRate, at))
+	own := l.rate.next(q.ofLocked(l).CreationRate, at)
+	if l.protected() {
+		return own
+	}
+	return max(q.rate.next(q.limits.CreationRate, at), own)
 }
 
 // pace spaces events evenly, after a burst of one second's worth. A rate of 0 is one

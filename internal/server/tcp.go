@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/base/vfs"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -40,6 +42,7 @@ type fileRange struct {
 	use    bool
 	fd     int
 	off, n int64
+	gate   *vfs.Gate // of the disk; entered for each system call, not while the socket is full
 }
 
 func newTCP(conn *net.TCPConn) (*tcp, error) {
@@ -110,11 +113,12 @@ func (t *tcp) write(bufs [][]byte, more bool, p patience) (int, error) {
 	return int(t.wroteN), err
 }
 
-func (t *tcp) sendFile(fd int, off, n int64, p patience) (int64, bool, bool, error) {
+func (t *tcp) sendFile(f fileRange, p patience) (int64, bool, bool, error) {
 	if !canSendFile {
 		return 0, false, false, nil
 	}
-	t.file = fileRange{use: true, fd: fd, off: off, n: n}
+	t.file = f
+	t.file.use = true
 	err := t.runWriter(p)
 	return t.wroteN, t.eof, true, err
 }
@@ -148,6 +152,8 @@ func (t *tcp) tryWrite(fd uintptr) bool {
 
 func (t *tcp) writeOnce(fd int) (int64, error) {
 	if t.file.use {
+		t.file.gate.Enter()
+		defer t.file.gate.Leave()
 		return sendFile(fd, t.file.fd, t.file.off, t.file.n)
 	}
 	var n int

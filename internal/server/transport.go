@@ -36,10 +36,10 @@ type transport interface {
 	// write sends what fits of the buffers and returns how many bytes that were.
 	// more says that further bytes follow at once.
 	write(bufs [][]byte, more bool, p patience) (int, error)
-	// sendFile sends what fits of n bytes of a file; ok is false if this transport
+	// sendFile sends what fits of a range of a file; ok is false if this transport
 	// cannot, and then nothing was sent. No bytes and no error means that the
 	// socket is full, unless eof.
-	sendFile(fd int, off, n int64, p patience) (sent int64, eof, ok bool, err error)
+	sendFile(f fileRange, p patience) (sent int64, eof, ok bool, err error)
 	// interrupt ends a read that waits, or the next one.
 	interrupt() error
 	// watch calls do with the socket's descriptor, which stays open meanwhile.

@@ -21,6 +21,8 @@ type Budget struct {
 	waiters list.List // of *waiter
 	small   list.List // of *waiter that stay within their share
 	debtor  *Account
+
+	priorityReserve, priorityUsed int64 // guarded by mu
 }
 
 type waiter struct {
@@ -38,6 +40,13 @@ func NewReserved(limit, reserve, share int64) *Budget {
 	return &Budget{limit: limit, reserve: reserve, share: share}
 }
 
+// SetPriorityReserve sets aside n bytes beyond the limit for prioritized accounts.
+func (b *Budget) SetPriorityReserve(n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.priorityReserve = n
+}
+
 // Limit is the number given to New.
 func (b *Budget) Limit() int64 { return b.limit }
 
@@ -45,7 +54,7 @@ func (b *Budget) Limit() int64 { return b.limit }
 func (b *Budget) Used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.used + b.spare
+	return b.used + b.spare + b.priorityUsed
 }
 
 // Waiting is the number of accounts that wait for bytes.
@@ -61,10 +70,21 @@ type Account struct {
 	budget  *Budget
 	balance int64 // guarded by budget.mu
 	spare   int64 // of it from the reserve; guarded by budget.mu
+
+	prioritized bool  // guarded by budget.mu
+	priority    int64 // of balance from the priority reserve; guarded by budget.mu
 }
 
 // Open returns an empty account.
 func (b *Budget) Open() Account { return Account{budget: b} }
+
+// Prioritize lets the account take from the priority reserve without waiting in line.
+// When that is used up, the account is treated like any other.
+func (a *Account) Prioritize() {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.prioritized = true
+}
 
 // TryTake takes n bytes if that needs no waiting.
 func (a *Account) TryTake(n int64) bool {
@@ -160,6 +180,11 @@ func (b *Budget) withinShare(a *Account, n int64) bool { return b.share > 0 && a
 func (b *Budget) tryLocked(a *Account, n int64) bool {
 	small := b.withinShare(a, n)
 	switch {
+	case a.prioritized && b.priorityUsed+n <= b.priorityReserve:
+		b.priorityUsed += n
+		a.priority += n
+		a.balance += n
+		return true
 	case b.debtor == a:
 	case small && b.small.Len() == 0:
 		return b.trySmallLocked(a, n)
@@ -199,10 +224,13 @@ func (b *Budget) returnLocked(a *Account, n int64) {
 	if n < 0 || n > a.balance {
 		panic(fmt.Sprintf("BUG: budget: return of %d bytes to a balance of %d", n, a.balance))
 	}
-	spare := min(n, a.spare)
+	priority := min(n, a.priority)
+	a.priority -= priority
+	b.priorityUsed -= priority
+	spare := min(n-priority, a.spare)
 	a.spare -= spare
 	b.spare -= spare
-	b.used -= n - spare
+	b.used -= n - priority - spare
 	a.balance -= n
 	if d := b.debtor; d != nil && (d.balance == 0 || b.used <= b.limit) {
 		b.debtor = nil

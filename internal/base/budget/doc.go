@@ -13,15 +13,19 @@
 // much: there is a reserve for it when the rest is taken, and a line of its own when
 // the reserve is taken too. So what is small goes on while what is large waits.
 //
+// A prioritized account takes from a second reserve first, without waiting, whatever the
+// others hold.
+//
 // It does not know what the bytes are for, and allocates none.
 //
 // Invariants:
 //
-//  1. used and spare are the sum of all balances, spare at most the reserve.
+//  1. used, spare and priorityUsed are the sum of all balances; the last two are at most
+//     their reserves.
 //  2. used is greater than the limit only while there is a debtor, or after a
 //     debtor yielded or was repaid with bytes still out, by what was charged, and by
 //     what left the reserve.
-//  3. Nobody overtakes a waiter but the debtor, and one within its share those that
+//  3. Nobody overtakes a waiter but the debtor, a prioritized account, and one within its share those that
 //     want more. The reserve is closed while used is above twice the limit.
 //
 // Files:

@@ -158,6 +158,15 @@ type osFile struct {
 	path string
 }
 
+// Origin returns the path and the gate of a file of the operating system, for a caller that
+// uses its descriptor. They are "" and nil for any other File.
+func Origin(f File) (path string, gate *Gate) {
+	if f, ok := f.(*osFile); ok {
+		return f.path, f.gate
+	}
+	return "", nil
+}
+
 // call runs one system call, again after EINTR.
 func (f *osFile) call(op string, do func(fd int) error) error {
 	f.gate.Enter()
