@@ -13,10 +13,10 @@ import (
 )
 
 // configAdmin asks a cluster about configurations, through its brokers or through
-// its controllers, of which the active one is asked.
+// its controllers.
 type configAdmin struct {
 	*door
-	nodes []int32 // brokers; of controllers: the active one
+	nodes []int32 // the live brokers, or the registered controllers
 }
 
 // openConfigAdmin opens the door of brokers, or of controllers if those are named.
@@ -42,7 +42,11 @@ func (a *configAdmin) findNodes(ctx context.Context) ([]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []int32{c.ControllerID}, nil
+	var ids []int32
+	for _, n := range c.Brokers {
+		ids = append(ids, n.NodeID)
+	}
+	return sortedSet(ids), nil
 }
 
 // ofBroker says whether the configuration is that of one broker or of its loggers,
@@ -53,12 +57,18 @@ func ofBroker(kind kmsg.ConfigResourceType, name string) bool {
 
 // send asks the node that is to be asked about a resource.
 func (a *configAdmin) send(ctx context.Context, kind kmsg.ConfigResourceType, name string, req kmsg.Request) (kmsg.Response, error) {
-	if a.controllers || !ofBroker(kind, name) {
+	if !ofBroker(kind, name) {
 		return a.askActive(ctx, req)
 	}
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
 		return nil, err
+	}
+	// Each controller has its own loggers and static settings. Dynamic settings of any node
+	// are in the metadata log, which the active controller writes.
+	_, alters := req.(*kmsg.IncrementalAlterConfigsRequest)
+	if a.controllers && kind == kmsg.ConfigResourceTypeBroker && (alters || !slices.Contains(a.nodes, int32(id))) {
+		return a.askActive(ctx, req)
 	}
 	if !slices.Contains(a.nodes, int32(id)) {
 		return nil, &failure{kafka.ErrRequestTimedOut.Exception(), "Timed out waiting for a node assignment. Call: " + callName(req)}

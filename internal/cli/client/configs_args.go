@@ -148,7 +148,7 @@ func splitOutside(text string) []string {
 	return append(out, text[from:])
 }
 
-var assignment = regexp.MustCompile(`\s*=\s*`)
+var assignmentPattern = regexp.MustCompile(`\s*=\s*`)
 
 // configOps reads --add-config, --add-config-file and --delete-config.
 func configOps(set *options.Set) ([]configOp, error) {
@@ -171,7 +171,7 @@ func configOps(set *options.Set) ([]configOp, error) {
 	}
 	if text := set.Get("add-config"); text != "" {
 		for _, pair := range splitOutside(text) {
-			parts := assignment.Split(pair, 2)
+			parts := assignmentPattern.Split(pair, 2)
 			if len(parts) != 2 {
 				return nil, plain(`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`)
 			}

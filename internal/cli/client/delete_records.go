@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -92,36 +91,31 @@ func deleteRecords(set *options.Set, o IO) error {
 	return nil
 }
 
-// offsetFileVersion is the one version of the file that there is.
-const offsetFileVersion = 1
-
 // parseOffsetFile reads the file of offsets. The partitions come in the order of
 // the file.
 func parseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartition]int64, error) {
-	wrong := func(format string, args ...any) error {
-		return &failure{"org.apache.kafka.tools.AdminOperationException", fmt.Sprintf(format, args...)}
-	}
 	var file struct {
-		Version    *int
+		Version    *int `json:"version"`
 		Partitions *[]struct {
-			Topic             *string
-			Partition, Offset *int64
-		}
+			Topic     *string `json:"topic"`
+			Partition *int64  `json:"partition"`
+			Offset    *int64  `json:"offset"`
+		} `json:"partitions"`
 	}
-	if err := json.Unmarshal(text, &file); err != nil {
-		return nil, nil, wrong("The input string is not a valid JSON")
+	if err := decodeJSONFile(text, &file); err != nil {
+		return nil, nil, err
 	}
-	if file.Version != nil && *file.Version != offsetFileVersion {
-		return nil, nil, wrong("Not supported version field value %d", *file.Version)
+	if err := checkFileVersion(file.Version); err != nil {
+		return nil, nil, err
 	}
 	if file.Partitions == nil {
-		return nil, nil, wrong("Missing partitions field")
+		return nil, nil, adminOperationError("Missing partitions field")
 	}
 	var order []kafka.TopicPartition
 	offsets, twice := map[kafka.TopicPartition]int64{}, map[string]bool{}
 	for _, p := range *file.Partitions {
 		if p.Topic == nil || p.Partition == nil || p.Offset == nil || *p.Partition != int64(int32(*p.Partition)) {
-			return nil, nil, wrong("Each of partitions needs the fields topic, partition and offset")
+			return nil, nil, adminOperationError("Each of partitions needs the fields topic, partition and offset")
 		}
 		tp := kafka.TopicPartition{Topic: *p.Topic, Partition: int32(*p.Partition)}
 		if _, again := offsets[tp]; again {
@@ -131,7 +125,7 @@ func parseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartit
 		order, offsets[tp] = append(order, tp), *p.Offset
 	}
 	if len(twice) > 0 {
-		return nil, nil, wrong("Offset json file contains duplicate topic partitions: %s", strings.Join(slices.Sorted(maps.Keys(twice)), ","))
+		return nil, nil, adminOperationError("Offset json file contains duplicate topic partitions: %s", strings.Join(slices.Sorted(maps.Keys(twice)), ","))
 	}
 	return order, offsets, nil
 }

@@ -13,6 +13,8 @@
 //
 //	tool.go            streams, command lines, errors, connections
 //	door.go            a way into a cluster: by brokers, or by controllers
+//	active_controller.go  finds and follows the active controller
+//	json_file.go       JSON files that users write
 //	output.go          tables, and JSON for programs
 //	why.go             topics why and groups why: what a node tells on its admin listener
 //	flag_tables.go     what shells complete
@@ -63,6 +65,11 @@
 //	features.go            features
 //	metadata_quorum.go     metadata-quorum; quorum_members.go who is a voter
 //	log_dirs.go            log-dirs
+//	reassign.go            reassign-partitions: options and actions; reassign_plan.go its
+//	                       files, reassign_generate.go placement, reassign_throttle.go,
+//	                       reassign_logdirs.go and reassign_requests.go its requests
+//	leader_election.go     leader-election
+//	replica_verification.go  replica-verification; replica_compare.go compares batches
 //
 // Measuring and testing:
 //

@@ -84,40 +84,11 @@ func (d *door) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 		resp, err := d.cl.Request(ctx, req)
 		return resp, asUnsupported(req, err)
 	}
-	var failed error
-	for _, seed := range d.cl.SeedBrokers() {
-		resp, err := seed.RetriableRequest(ctx, req)
-		if err == nil {
-			return resp, nil
-		}
-		failed = err
+	seed, err := reach(ctx, d.cl)
+	if err != nil {
+		return nil, err
 	}
-	return nil, asUnsupported(req, failed)
-}
-
-// askActive sends a request to the active controller, or by a broker that passes
-// it on.
-func (d *door) askActive(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if !d.controllers {
-		return d.ask(ctx, req)
-	}
-	if d.active == nil {
-		nodes, err := d.describeCluster(ctx, false)
-		if err != nil {
-			return nil, err
-		}
-		for _, n := range nodes.Brokers {
-			if n.NodeID == nodes.ControllerID {
-				if d.active, err = d.dial(net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port)))); err != nil {
-					return nil, err
-				}
-			}
-		}
-		if d.active == nil {
-			return nil, codeError(int16(kafka.ErrNotController), nil)
-		}
-	}
-	resp, err := d.active.SeedBrokers()[0].RetriableRequest(ctx, req)
+	resp, err := seed.RetriableRequest(ctx, req)
 	return resp, asUnsupported(req, err)
 }
 

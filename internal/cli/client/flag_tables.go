@@ -14,7 +14,8 @@ func Completion() map[string]completion.Command {
 		"consumer-groups": consumerGroupsOptions(), "groups": groupsOptions(), "configs": configsOptions(),
 		"client-metrics": clientMetricsOptions(), "get-offsets": getOffsetsOptions(), "delete-records": deleteRecordsOptions(),
 		"log-dirs": logDirsOptions(), "broker-api-versions": brokerAPIVersionsOptions(), "consumer-perf-test": consumerPerfOptions(),
-		"e2e-latency": e2eLatencyOptions(),
+		"e2e-latency": e2eLatencyOptions(), "reassign-partitions": reassignOptions(), "leader-election": leaderElectionOptions(),
+		"replica-verification": replicaVerificationOptions(),
 	} {
 		out[name] = completion.OfSet(set)
 	}

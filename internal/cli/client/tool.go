@@ -38,9 +38,15 @@ func (o IO) progressf(format string, args ...any) {
 
 // logf writes a line in the form of Apache's tools' log.
 func (o IO) logf(level, logger, format string, args ...any) {
-	stamp := strings.Replace(time.Now().Format("2006-01-02 15:04:05.000"), ".", ",", 1)
-	fmt.Fprintf(o.Stderr, "[%s] %s %s (%s)\n", stamp, level, fmt.Sprintf(format, args...), logger)
+	o.errorf("[%s] %s %s (%s)\n", logTime(time.Now()), level, fmt.Sprintf(format, args...), logger)
 }
+
+func logTime(t time.Time) string { return t.Format("2006-01-02 15:04:05,000") }
+
+// printf and errorf write to standard output and standard error. A tool has no place to
+// report that these fail, and must not abandon a change to the cluster because they do.
+func (o IO) printf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stdout, format, args...) }
+func (o IO) errorf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stderr, format, args...) }
 
 // parse reads the command line; done is true when there is nothing left to do
 // and exit is the exit code. before stands before the text of a mistake.

@@ -256,16 +256,6 @@ func (t *transactionTool) forceTerminate(ctx context.Context) error {
 			}
 			return nil
 		}
-		pause(ctx, 100*time.Millisecond)
-	}
-}
-
-// pause waits, or until the context ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
+		sleep(ctx, 100*time.Millisecond)
 	}
 }

@@ -23,7 +23,7 @@ const clusterPause = 100 * time.Millisecond
 func waitForCluster(ctx context.Context, cl *kgo.Client, o IO) error {
 	var why error // of the last attempt that was not cut short
 	for {
-		err := reach(ctx, cl)
+		_, err := reach(ctx, cl)
 		if err == nil || !isUnreachable(err) {
 			return nil // the tool's own request meets what else is wrong
 		}
@@ -35,28 +35,57 @@ func waitForCluster(ctx context.Context, cl *kgo.Client, o IO) error {
 		if why == nil || ctx.Err() == nil {
 			why = err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, clusterPause) {
 			return &failure{kafka.ErrRequestTimedOut.Exception(), fmt.Sprintf("Timed out waiting for a node assignment: %s", why)}
-		case <-time.After(clusterPause):
 		}
 	}
 }
 
-// reach asks the nodes that the client was told of, until one answers. Of several errors
-// it returns one that may pass.
-func reach(ctx context.Context, cl *kgo.Client) error {
-	var failed error
-	for _, seed := range cl.SeedBrokers() {
+// sleep waits for d, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// reach returns a bootstrap node that responds.
+func reach(ctx context.Context, cl *kgo.Client) (*kgo.Broker, error) {
+	return firstSeed(ctx, cl, func(ctx context.Context, seed *kgo.Broker) (*kgo.Broker, error) {
 		_, err := seed.Request(ctx, kmsg.NewPtrApiVersionsRequest())
-		if err == nil {
-			return nil
+		return seed, err
+	})
+}
+
+// firstSeed calls ask for all bootstrap nodes in parallel, so that a frozen one delays
+// nothing, and returns the first success. If all fail it prefers an error that may pass.
+func firstSeed[T any](ctx context.Context, cl *kgo.Client, ask func(context.Context, *kgo.Broker) (T, error)) (value T, failed error) {
+	type result struct {
+		value T
+		err   error
+	}
+	seeds := cl.SeedBrokers()
+	results := make(chan result, len(seeds))
+	for _, seed := range seeds {
+		// The slower requests are left to end with ctx or the client. Cancelling one would
+		// close a connection that the next request may already be using.
+		go func() {
+			value, err := ask(ctx, seed)
+			results <- result{value, err}
+		}()
+	}
+	for range seeds {
+		r := <-results
+		if r.err == nil {
+			return r.value, nil
 		}
-		if failed == nil || isUnreachable(err) {
-			failed = err
+		if failed == nil || errors.Is(r.err, errNoActiveController) || isUnreachable(r.err) && !errors.Is(failed, errNoActiveController) {
+			failed = r.err
 		}
 	}
-	return failed
+	return value, failed
 }
 
 // isUnreachable says whether nobody was there to answer. A proxy in front of a broker
