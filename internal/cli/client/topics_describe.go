@@ -181,23 +181,18 @@ func (t topicsTool) addConfigs(topics []*describedTopic) error {
 }
 
 func (t topicsTool) addReassignments(topics []*describedTopic) error {
-	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.ctx, t.cl)
-	if isUnsupported(err) {
+	running, err := (&door{cl: t.cl}).listReassignments(t.ctx)
+	if isUnsupported(err) || codeOf(err) == kafka.ErrClusterAuthorizationFailed {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := codeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return err
-	}
-	for _, r := range resp.Topics {
-		for _, d := range topics {
-			for _, p := range r.Partitions {
-				if d.name == r.Topic && int(p.Partition) < len(d.partitions) {
-					d.partitions[p.Partition].adding, d.partitions[p.Partition].removing = p.AddingReplicas, p.RemovingReplicas
-				}
-			}
+	for _, d := range topics {
+		for i := range d.partitions {
+			p := &d.partitions[i]
+			r := running[kafka.TopicPartition{Topic: d.name, Partition: p.partition}]
+			p.adding, p.removing = r.adding, r.removing
 		}
 	}
 	return nil
@@ -231,8 +226,11 @@ func (d *describedTopic) replicationFactor() int {
 	if len(d.partitions) == 0 {
 		return 0
 	}
-	return len(d.partitions[0].replicas)
+	return d.partitions[0].replicationFactor()
 }
+
+// replicationFactor does not count the replicas that a reassignment is adding.
+func (p describedPartition) replicationFactor() int { return len(withoutIDs(p.replicas, p.adding)) }
 
 func (d *describedTopic) configText() string {
 	var pairs []string
@@ -244,10 +242,9 @@ func (d *describedTopic) configText() string {
 
 // reported says whether one of the report options asks for the partition.
 func (t topicsTool) reported(d *describedTopic, p describedPartition) bool {
-	wanted := len(p.replicas) - len(p.adding)
-	return t.set.Has("under-replicated-partitions") && len(p.isr) < wanted ||
+	return t.set.Has("under-replicated-partitions") && len(p.isr) < p.replicationFactor() ||
 		t.set.Has("unavailable-partitions") && p.leader < 0 ||
-		t.set.Has("under-min-isr-partitions") && len(p.isr) < d.minISR ||
+		t.set.Has("under-min-isr-partitions") && (p.leader < 0 || len(p.isr) < d.minISR) ||
 		t.set.Has("at-min-isr-partitions") && len(p.isr) == d.minISR
 }
 
