@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
+	"net"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/cli/argparse"
-	"barnabas/internal/config/properties"
 	"barnabas/internal/kafka"
 )
 
@@ -39,32 +38,42 @@ func memberToRemove(args *argparse.Args) (quorumMember, error) {
 // removeController takes a voter out of the quorum (KIP-853), and forgets its
 // registration if --unregister asks for it.
 func (d *door) removeController(ctx context.Context, m quorumMember, args *argparse.Args) error {
+	unregister := args.Has("--unregister")
 	if args.Has("--dry-run") {
-		fmt.Fprintf(d.o.Stdout, "DRY RUN of removing KRaft controller %d with directory id %s\n", m.id, m.directory)
+		d.o.printf("DRY RUN of removing KRaft controller %d with directory id %s\n", m.id, m.directory)
+		if unregister {
+			d.o.printf("DRY RUN of unregistering KRaft controller %d\n", m.id)
+		}
 		return nil
 	}
+	advice := fmt.Sprintf("To unregister the controller from the cluster, run `kafka-cluster.sh unregister-controller --id %d`.", m.id)
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = m.id, m.directory
 	resp, err := d.askActive(ctx, req)
-	if err != nil {
+	if r, ok := resp.(*kmsg.RemoveRaftVoterResponse); ok && err == nil {
+		err = codeError(r.ErrorCode, r.ErrorMessage)
+	}
+	switch {
+	case unregister && (codeOf(err) == kafka.ErrVoterNotFound || isUnsupported(err)):
+		return plain("Failed to remove KRaft voter %d: %s. %s", m.id, err, advice)
+	case err != nil:
 		return err
 	}
-	r := resp.(*kmsg.RemoveRaftVoterResponse)
-	if err := codeError(r.ErrorCode, r.ErrorMessage); err != nil {
-		return err
-	}
-	fmt.Fprintf(d.o.Stdout, "Removed KRaft controller %d with directory id %s\n", m.id, m.directory)
-	if !args.Has("--unregister") {
+	d.o.printf("Removed KRaft controller %d with directory id %s\n", m.id, m.directory)
+	if !unregister {
 		return nil
 	}
 	forget := kmsg.NewPtrUnregisterControllerRequest()
 	forget.ControllerID = m.id
-	answer, err := d.askActive(ctx, forget)
-	if err != nil {
-		return err
+	resp, err = d.askActive(ctx, forget)
+	if r, ok := resp.(*kmsg.UnregisterControllerResponse); ok && err == nil {
+		err = codeError(r.ErrorCode, r.ErrorMessage)
 	}
-	u := answer.(*kmsg.UnregisterControllerResponse)
-	return codeError(u.ErrorCode, u.ErrorMessage)
+	if err != nil {
+		return plain("Failed to unregister controller %d: %s. %s", m.id, err, advice)
+	}
+	d.o.printf("Unregistered KRaft controller %d\n", m.id)
+	return nil
 }
 
 // addController makes the controller of a configuration file a voter.
@@ -75,7 +84,7 @@ func (d *door) addController(ctx context.Context, file string, dryRun bool) erro
 	}
 	var endpoints []string
 	for _, l := range m.listeners {
-		endpoints = append(endpoints, fmt.Sprintf("%s://%s:%d", l.Name, l.Host, l.Port))
+		endpoints = append(endpoints, l.Name+"://"+net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
 	}
 	what := fmt.Sprintf("controller %d with directory id %s and endpoints: %s", m.id, m.directory, strings.Join(endpoints, ", "))
 	if dryRun {
@@ -104,25 +113,33 @@ func memberOfFile(file string) (quorumMember, error) {
 	if err != nil {
 		return quorumMember{}, err
 	}
-	id, err := strconv.ParseInt(props["node.id"], 10, 32)
-	if err != nil || id < 0 {
-		return quorumMember{}, plain("node.id not found in configuration file. Is this a valid controller configuration file?")
+	const hint = " Is this a valid controller configuration file?"
+	id, err := strconv.ParseInt(strings.TrimSpace(props["node.id"]), 10, 32)
+	switch {
+	case err != nil:
+		return quorumMember{}, plain("node.id not found in configuration file." + hint)
+	case id < 0:
+		return quorumMember{}, plain("node.id was negative in configuration file." + hint)
+	case !strings.Contains(props["process.roles"], "controller"):
+		return quorumMember{}, plain("process.roles did not contain 'controller' in configuration file." + hint)
+	case props["controller.listener.names"] == "":
+		return quorumMember{}, plain("controller.listener.names was not found." + hint)
 	}
 	m := quorumMember{id: int32(id)}
 	dir := cmp.Or(props["metadata.log.dir"], cmp.Or(props["log.dirs"], props["log.dir"]))
 	dir, _, _ = strings.Cut(dir, ",")
 	if dir == "" {
-		return m, plain("Neither metadata.log.dir, log.dirs nor log.dir was found in the configuration file.")
+		return m, plain("Neither metadata.log.dir nor log.dirs were found." + hint)
 	}
-	text, err := os.ReadFile(filepath.Join(strings.TrimSpace(dir), "meta.properties"))
+	dir = strings.TrimSpace(dir)
+	meta, err := readProperties(filepath.Join(dir, "meta.properties"), nil)
 	if err != nil {
-		return m, err
+		return m, plain("Unable to read meta.properties from %s: %s", dir, err)
 	}
-	list, err := properties.Parse(text)
-	if err != nil {
-		return m, err
+	if meta["directory.id"] == "" {
+		return m, plain("No directory id found in %s", dir)
 	}
-	if m.directory, err = parseUUID(properties.Map(list)["directory.id"]); err != nil {
+	if m.directory, err = parseUUID(meta["directory.id"]); err != nil {
 		return m, err
 	}
 	m.listeners, err = controllerListeners(props)
@@ -132,29 +149,24 @@ func memberOfFile(file string) (quorumMember, error) {
 func controllerListeners(props map[string]string) ([]kmsg.AddRaftVoterRequestListener, error) {
 	var out []kmsg.AddRaftVoterRequestListener
 	for name := range strings.SplitSeq(props["controller.listener.names"], ",") {
-		name = strings.TrimSpace(name)
-		for _, list := range []string{props["advertised.listeners"], props["listeners"]} {
-			l, ok, err := listenerIn(list, name)
-			if err != nil {
-				return nil, err
-			}
-			if ok {
-				out = append(out, l)
-				break
-			}
+		name = strings.ToUpper(strings.TrimSpace(name))
+		l, ok, err := listenerIn(props["advertised.listeners"]+","+props["listeners"], name)
+		if err != nil {
+			return nil, err
 		}
-	}
-	if len(out) == 0 {
-		return nil, plain("controller.listener.names does not name a listener of the configuration file.")
+		if !ok {
+			return nil, plain("Cannot find information about controller listener name: %s", name)
+		}
+		out = append(out, l)
 	}
 	return out, nil
 }
 
-// listenerIn finds NAME://host:port in a list of listeners.
+// listenerIn finds the first NAME://host:port in a list of listeners.
 func listenerIn(list, name string) (l kmsg.AddRaftVoterRequestListener, ok bool, err error) {
 	for entry := range strings.SplitSeq(list, ",") {
 		listener, address, found := strings.Cut(strings.TrimSpace(entry), "://")
-		if !found || listener != name {
+		if !found || !strings.EqualFold(listener, name) {
 			continue
 		}
 		at := strings.LastIndex(address, ":")
