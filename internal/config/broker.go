@@ -237,6 +237,16 @@ type Replication struct {
 	LeaderImbalanceCheckInterval    time.Duration `key:"leader.imbalance.check.interval.seconds"`
 	UncleanElectionInterval         time.Duration `key:"unclean.leader.election.interval.ms"`
 
+	// The replica fetchers.
+	Fetchers                 int           `key:"num.replica.fetchers"`
+	FetchMaxWait             time.Duration `key:"replica.fetch.wait.max.ms"`
+	FetchMinBytes            int           `key:"replica.fetch.min.bytes"`
+	FetchMaxBytes            int           `key:"replica.fetch.max.bytes"`
+	FetchResponseMaxBytes    int           `key:"replica.fetch.response.max.bytes"`
+	FetchBackoff             time.Duration `key:"replica.fetch.backoff.ms"`
+	SocketTimeout            time.Duration `key:"replica.socket.timeout.ms"`
+	SocketReceiveBufferBytes int           `key:"replica.socket.receive.buffer.bytes"`
+
 	// The replication throttles, in bytes per second, and the windows they are measured in.
 	LeaderThrottledRate   int64         `key:"leader.replication.throttled.rate"`
 	FollowerThrottledRate int64         `key:"follower.replication.throttled.rate"`

@@ -27,7 +27,7 @@ func pluginKeys() []Key {
 func dynamicOnlyKeys() []Key {
 	const unlimited = "9223372036854775807"
 	return []Key{
-		{"follower.replication.throttled.rate", Long, unlimited, atLeast(0), Medium, ClusterWide, needsQuotas, public, nil},
+		{"follower.replication.throttled.rate", Long, unlimited, atLeast(0), Medium, ClusterWide, Honoured, public, nil},
 		{"leader.replication.throttled.rate", Long, unlimited, atLeast(0), Medium, ClusterWide, Honoured, public, nil},
 		{"replica.alter.log.dirs.io.max.bytes.per.second", Long, unlimited, atLeast(0), Medium, ClusterWide, needsQuotas, public, nil},
 	}

@@ -32,7 +32,7 @@ func topicKeys() []Key {
 		{"message.timestamp.before.max.ms", Long, "9223372036854775807", atLeast(0), from("log.message.timestamp.before.max.ms"), Medium, Honoured, public},
 		{"message.timestamp.after.max.ms", Long, "3600000", atLeast(0), from("log.message.timestamp.after.max.ms"), Medium, Honoured, public},
 		{"leader.replication.throttled.replicas", List, "", throttledReplicas(), nil, Medium, Honoured, public},
-		{"follower.replication.throttled.replicas", List, "", throttledReplicas(), nil, Medium, needsQuotas, public},
+		{"follower.replication.throttled.replicas", List, "", throttledReplicas(), nil, Medium, Honoured, public},
 		{"remote.storage.enable", Boolean, "false", nil, nil, Medium, needsTiering, public},
 		{"local.retention.ms", Long, "-2", atLeast(-2), from("log.local.retention.ms"), Medium, needsTiering, public},
 		{"local.retention.bytes", Long, "-2", atLeast(-2), from("log.local.retention.bytes"), Medium, needsTiering, public},

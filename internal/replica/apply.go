@@ -19,19 +19,20 @@ import (
 // Apply returns. Calls come one at a time, in order.
 func (m *Manager) Apply(d *image.Delta) {
 	m.observeBrokers(d)
+	m.image.Store(d.New) // lookups below, and the fetchers that begin, read it there
 	if m.started {
 		m.applyChanges(d)
 	} else {
 		m.started = true
 		m.applyFirst(d.New)
 	}
-	m.image.Store(d.New)
 }
 
 // SetConfig gives the node another configuration. The settings of all topics
 // follow it. It is called by who calls Apply.
 func (m *Manager) SetConfig(c *config.Broker) {
 	m.broker.Store(c)
+	m.configureFetchers(c)
 	m.cleaners.Resettled()
 	img := m.image.Load()
 	defaults := m.newSettings(c, "", nil)
@@ -73,7 +74,6 @@ func (m *Manager) applyFirst(img *image.Image) {
 
 // applyChanges looks at what the delta names and at nothing else.
 func (m *Manager) applyChanges(d *image.Delta) {
-	m.image.Store(d.New) // what is looked up below is looked up there
 	defaults := m.newSettings(m.config(), "", nil)
 	var made []newReplica
 	var changed []change

@@ -31,6 +31,7 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 	m.closing.Do(func() {
 		close(m.stop)
 		m.env.alter.close()
+		m.env.fetchers.Close()
 		m.loops.Wait() // the chores, and what is being opened
 		if m.started {
 			m.closeDirs(epoch)

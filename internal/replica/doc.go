@@ -14,9 +14,10 @@
 // no authorizer (its callers ask), and not the controller but through two small
 // interfaces. What a log is on disk, package commitlog knows.
 //
-// This node leads alone: followers are not served and nothing is followed. The
-// arithmetic for more replicas is there (package isr); a partition whose leader
-// is another node answers NOT_LEADER_OR_FOLLOWER.
+// A partition leads or follows. A leader serves its followers' fetches and keeps the
+// ISR and the high watermark (package isr). A follower copies the leader's log (package
+// fetcher) and refuses writes with NOT_LEADER_OR_FOLLOWER. docs/design/replication.md
+// describes both sides.
 //
 // # How a produce request goes
 //
@@ -55,7 +56,8 @@
 //
 // # Invariants
 //
-//  1. No two locks are held together. No callback runs under a lock.
+//  1. Under the append lock only locks are taken under which it is never taken: those
+//     of wait queues, the fetcher pool and checkpoint files. No callback runs under a lock.
 //  2. What is acknowledged lies below the high watermark, or at acks=1 in the log;
 //     with flush.messages=1 it is synced besides.
 //  3. What comes after a failed write or sync in a log directory is never
@@ -65,6 +67,8 @@
 //  5. A clean-shutdown mark is written only where every log was opened and closed
 //     without an error.
 //  6. Each request is answered exactly once.
+//  7. A log is truncated only by Partition.truncate, and only as a follower. A fetcher
+//     changes a log only in the leader epoch for which it sent its request.
 //
 // # Files
 //
@@ -79,6 +83,9 @@
 //	env.go, executor.go    what partitions need of their surroundings
 //	partition.go           Partition, its published role, effects of a change
 //	partition_role.go      becoming leader, another configuration, leaving
+//	follower.go            the follower role: appending what the leader sent
+//	fetchers.go            the pool of fetchers and its settings
+//	truncate.go            truncation
 //	append.go              the append under the lock
 //	flush.go               group commit
 //	produce.go             a run of Produce requests

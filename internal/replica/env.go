@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/kafka"
+	"barnabas/internal/replica/fetcher"
 	"barnabas/internal/replica/purgatory"
 )
 
@@ -19,6 +20,7 @@ type env struct {
 	random    io.Reader
 	wheel     *wheel.Wheel
 	answers   *executor // answers that timers or many wake-ups bring
+	fetchers  *fetcher.Pool
 	alter     *alterSender
 	followers *followers
 	log       *slog.Logger

@@ -21,8 +21,7 @@ func (t *flushTask) run() {
 		p.mu.Unlock()
 		return
 	}
-	upTo := p.flushWanted
-	f, dirty := r.log.BeginFlush(upTo)
+	f, dirty := r.log.BeginFlush(p.flushWanted)
 	p.mu.Unlock()
 	if dirty {
 		begun := p.env.now()
@@ -47,19 +46,27 @@ func (t *flushTask) run() {
 	if dirty {
 		r.log.EndFlush(f)
 	}
-	p.flushed.Store(int64(max(upTo, r.log.RecoveryPoint())))
+	// Only the log knows what the sync is worth: it may have been truncated meanwhile.
+	r = p.role.Load()
+	flushed := r.log.RecoveryPoint()
+	p.flushed.Store(int64(flushed))
 	p.lastFlush = p.env.now()
 	p.flushEndedLocked()
-	if p.flushWanted > upTo {
+	if p.flushWanted = min(p.flushWanted, r.log.LogEnd()); p.flushWanted > flushed {
 		p.wantFlushLocked(p.flushWanted, &e)
+	} else {
+		p.followerSyncedLocked()
 	}
 	p.advanceLocked(r, &e)
+	// The waits are taken under the lock, because after it the offsets may be those of
+	// other records.
+	synced := p.flushWaits.Reached(flushed)
 	p.mu.Unlock()
 	// The next sync starts before this one's waits are told, so that answers are
 	// written while the disk works.
 	var woken purgatory.Woken
 	p.settle(e, &woken)
-	p.flushWaits.Reached(upTo).Complete(kafka.ErrNone)
+	synced.Complete(kafka.ErrNone)
 	p.env.wake(&woken)
 }
 

@@ -13,8 +13,10 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
+	"barnabas/internal/peer"
 	"barnabas/internal/replica/fetchsession"
 	"barnabas/internal/replica/isr"
+	"barnabas/internal/replica/throttle"
 	"barnabas/internal/storage/compaction"
 )
 
@@ -43,6 +45,14 @@ type Options struct {
 	MetadataCuts string
 	// Flushed, if not nil, is told how long each sync of a log took.
 	Flushed func(time.Duration)
+
+	// Peer configures the connections to leaders, whose addresses are those of
+	// InterBrokerListener in the metadata. ClusterID, if set, is sent with each fetch.
+	Peer                peer.Options
+	InterBrokerListener string
+	ClusterID           string
+	// ManualFetchers leaves it to the caller to drive Manager.Fetchers, for simulations.
+	ManualFetchers bool
 }
 
 // DirOptions say where a log directory is. The caller holds its lock, and it is
@@ -75,6 +85,8 @@ type Manager struct {
 	dirs     []*Dir
 	sessions *fetchsession.Cache[sessionState, slotState]
 	isrCheck isrCheck
+
+	followerThrottle *throttle.Limiter
 
 	broker     atomic.Pointer[config.Broker]
 	image      atomic.Pointer[image.Image] // as far as it is applied
@@ -121,6 +133,7 @@ func Open(o Options) (*Manager, error) {
 	m.sessions = fetchsession.NewCache[sessionState, slotState](o.Config.Fetch.SessionCacheSize, func() uint32 { return uint32(e.draw()) })
 	m.broker.Store(o.Config)
 	m.image.Store(image.Empty())
+	m.openFetchers()
 	if err := m.openDirs(); err != nil {
 		return nil, err
 	}

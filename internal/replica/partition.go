@@ -50,6 +50,8 @@ type Partition struct {
 	flushing    bool          // a flush is under way or on its way
 	flushEnded  chan struct{} // closed when a flush ends, made by who waits for it
 	lastFlush   time.Time
+	// following is nil while this node does not follow another.
+	following *following
 }
 
 // phase is where a replica is in its life here.

@@ -2,8 +2,8 @@ package replica
 
 import (
 	"errors"
-	"io/fs"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/replica/isr"
 	"barnabas/internal/replica/purgatory"
@@ -47,6 +47,7 @@ func (p *Partition) assume(next role) {
 		err = p.assumeLocked(old, &next)
 	}
 	p.role.Store(&next)
+	p.followLocked(&next)
 	if err == nil && next.phase == online {
 		p.advanceLocked(&next, &e)
 		if next.settings.flushEach && next.log.LogEnd() > p.flushedOffset() {
@@ -157,6 +158,7 @@ func (p *Partition) leave(to phase) *commitlog.Log {
 	p.leader = nil
 	p.belowMin.Store(false)
 	p.role.Store(&next)
+	p.followLocked(&next)
 	p.mu.Unlock()
 	p.endWaits(code)
 	return log
@@ -169,8 +171,10 @@ func (p *Partition) readFailed(r *role, err error) kafka.ErrorCode {
 	if now := p.role.Load(); now.phase != online {
 		return now.gone() // the log was closed under the reader
 	}
-	var system *fs.PathError
-	if !errors.As(err, &system) {
+	if errors.Is(err, vfs.ErrRevoked) {
+		return kafka.ErrNotLeaderOrFollower // the log was truncated under the reader
+	}
+	if !isDiskError(err) {
 		p.env.log.Error("cannot read a log", "partition", p.id.TopicPartition().String(), "error", err)
 		return kafka.ErrCorruptMessage
 	}

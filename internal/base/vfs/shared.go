@@ -1,9 +1,14 @@
 package vfs
 
 import (
+	"errors"
 	"io/fs"
 	"sync/atomic"
 )
+
+// ErrRevoked is the error of reading a file whose owner has called Slot.Revoke. It is
+// no failure of the disk.
+var ErrRevoked = errors.New("vfs: the file was truncated while it was held")
 
 // Shared is an open file with a count of those who use it. Whoever needs the
 // bytes later than now holds it, so that the descriptor stays what it is; the
@@ -61,14 +66,35 @@ func (s *Shared) Release() {
 	}
 }
 
+// Revoked reports whether the file may have other bytes than it had when it was
+// opened. A holder that reads through the descriptor, as sendfile does, checks it
+// after each read and discards the result if it is true.
+func (s *Shared) Revoked() bool { return s.slot != nil && s.slot.revoked.Load() }
+
+// ReadAt reads as File does. It returns ErrRevoked if the file was revoked before the
+// read ended.
+func (s *Shared) ReadAt(p []byte, off int64) (int, error) {
+	n, err := s.File.ReadAt(p, off)
+	if s.Revoked() {
+		return 0, ErrRevoked
+	}
+	return n, err
+}
+
 // Close is not for holders: they call Release.
 func (s *Shared) Close() error { return fs.ErrInvalid }
 
 // Slot is where an owner keeps its open file while there is one. The zero Slot
 // is closed. A Slot must not move in memory once it was used.
 type Slot struct {
-	file atomic.Pointer[Shared]
+	file    atomic.Pointer[Shared]
+	revoked atomic.Bool
 }
+
+// Revoke fails all further reads of every file that was opened through the slot,
+// including those that have left it. The owner calls it before it changes bytes that a
+// holder may still want, and uses a new slot from then on.
+func (s *Slot) Revoke() { s.revoked.Store(true) }
 
 // TryHold returns the open file with a hold, or nil if it is not open.
 func (s *Slot) TryHold() *Shared {

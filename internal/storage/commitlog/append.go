@@ -71,6 +71,8 @@ type run struct {
 	begun     []openTxn
 	verified  []kafka.ProducerID // whose verification is used up
 
+	headers []record.Header // of all batches of a follower's append
+
 	header   record.Header // of the batch at hand
 	hasState bool          // it has a producer that is kept account of
 	state    producer      // that producer's state, with the batch

@@ -30,29 +30,34 @@ func (l *Log) AppendFollower(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw
 	if err := l.change(); err != nil {
 		return done, err
 	}
-	headers, err := l.checkFollowed(epoch, raw)
-	if err != nil || len(headers) == 0 {
+	r := l.env.getRun()
+	defer l.env.putRun(r)
+	if err := l.checkFollowed(r, epoch, raw); err != nil || len(r.headers) == 0 {
+		return done, err
+	}
+	if err := l.dropEmptyEpochs(); err != nil {
 		return done, err
 	}
 	if err := l.spillIndexes(); err != nil {
 		return done, err
 	}
-	for len(headers) > 0 {
-		n, bytes, err := l.followRun(headers, raw, now, &done)
+	defer l.publish()
+	for headers := r.headers; len(headers) > 0; {
+		n, bytes, err := l.followRun(r, headers, raw, now)
+		if err == nil {
+			err = l.followStates(headers[:n], raw, &done)
+		}
 		if err != nil {
-			l.publish()
 			return done, err
 		}
 		headers, raw = headers[n:], raw[bytes:]
 	}
-	l.publish()
 	return done, nil
 }
 
-// checkFollowed splits what a leader sent into batches and checks all of them
+// checkFollowed splits what a leader sent into r.headers and checks all batches
 // before anything is written.
-func (l *Log) checkFollowed(epoch kafka.LeaderEpoch, raw []byte) ([]record.Header, error) {
-	var headers []record.Header
+func (l *Log) checkFollowed(r *run, epoch kafka.LeaderEpoch, raw []byte) error {
 	next := l.end
 	for len(raw) > 0 {
 		h, err := record.ParseHeader(raw)
@@ -60,31 +65,31 @@ func (l *Log) checkFollowed(epoch kafka.LeaderEpoch, raw []byte) ([]record.Heade
 			break
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if h.LeaderEpoch > epoch {
 			break
 		}
 		if h.BaseOffset < next || h.LastOffset() < h.BaseOffset {
-			return nil, fmt.Errorf("%w: batch [%d, %d], expected %d or more", ErrOffsetOutOfOrder, h.BaseOffset, h.LastOffset(), next)
+			return fmt.Errorf("%w: batch [%d, %d], expected %d or more", ErrOffsetOutOfOrder, h.BaseOffset, h.LastOffset(), next)
 		}
 		if err := record.Verify(raw[:h.Size]); err != nil {
-			return nil, fmt.Errorf("batch at offset %d: %w", h.BaseOffset, err)
+			return fmt.Errorf("batch at offset %d: %w", h.BaseOffset, err)
 		}
 		if _, err := markerOf(&h, raw[:h.Size]); err != nil {
-			return nil, err
+			return err
 		}
 		next = h.NextOffset()
-		headers = append(headers, h)
+		r.headers = append(r.headers, h)
 		raw = raw[h.Size:]
 	}
-	return headers, nil
+	return nil
 }
 
 // followRun appends as many batches as fit into one segment, with one write. As
 // with Apache, one roll check is made for the whole set; only a set that is
 // larger than a segment, or fills an index, is split.
-func (l *Log) followRun(headers []record.Header, raw []byte, now kafka.TimestampMs, done *Followed) (n, bytes int, err error) {
+func (l *Log) followRun(r *run, headers []record.Header, raw []byte, now kafka.TimestampMs) (n, bytes int, err error) {
 	c := l.config.Load()
 	whole := batchFacts{base: headers[0].BaseOffset, maxTimestamp: kafka.NoTimestamp}
 	for i := range headers {
@@ -117,18 +122,23 @@ func (l *Log) followRun(headers []record.Header, raw []byte, now kafka.Timestamp
 		l.act.grow(c, base, factsOfHeader(h))
 		bytes += h.Size
 	}
-	if err := l.write([][]byte{raw[:bytes]}, &before); err != nil {
+	r.iov = append(r.iov[:0], raw[:bytes])
+	if err := l.write(r.iov, &before); err != nil {
 		l.act = before
 		return 0, 0, err
 	}
 	l.end = headers[n-1].NextOffset()
-	return n, bytes, l.followStates(headers[:n], raw, done)
+	return n, bytes, nil
 }
 
 // followEpoch notes the epoch of a batch. An old format knows none: then what is
 // known of epochs no longer tells the whole story and is dropped, as with Apache.
+// A new epoch writes no file, for the reason given at AssignEpoch.
 func (l *Log) followEpoch(h *record.Header) error {
 	switch {
+	case h.Magic >= record.MagicV2 && h.LeaderEpoch > l.epochs.latest():
+		next, _ := l.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+		l.deferEpochs(next)
 	case h.Magic >= record.MagicV2 && h.LeaderEpoch >= 0:
 		return l.assignEpoch(h.LeaderEpoch, h.BaseOffset)
 	case h.Magic < record.MagicV2 && len(l.epochs) > 0:

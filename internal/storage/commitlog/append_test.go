@@ -129,6 +129,7 @@ func TestFollowerTakesBatchesAsTheyAre(t *testing.T) {
 		t.Errorf("%+v", done)
 	}
 	for _, name := range []string{"00000000000000000000.log", "leader-epoch-checkpoint"} {
+		must(t, fx.log.Checkpoint(fx.log.LogEnd()))
 		if !bytes.Equal(fx.file(name), leader.file(name)) {
 			t.Errorf("%s differs from the leader's", name)
 		}

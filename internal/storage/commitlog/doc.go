@@ -21,7 +21,8 @@
 //     what remains of it in the log is a new object. A reader who finds gone set,
 //     before or after a read, has found nothing and asks for a new snapshot
 //     (ErrStale). So a descriptor or a position never serves other bytes than
-//     those that were promised.
+//     those that were promised. A slice that was handed out before its segment was
+//     cut is revoked (vfs.ErrRevoked).
 //  5. Readers see a shorter log before the files are shortened.
 //  6. Below the recovery point everything has been synced: logs, indexes of sealed
 //     segments, names. Indexes of the segment in which it lies may be behind;
@@ -32,6 +33,9 @@
 //  8. Recovery cuts only above the recovery point, or where nothing good follows,
 //     and keeps what it cuts off if any of it was good. Segments behind a cut go
 //     before the cut is made, so that an opening which is interrupted is repeated.
+//  9. The epoch file may lack epochs that begin at or above the checkpointed recovery
+//     point, which recovery finds in the batches. It never has an epoch that is newer
+//     than a batch at or above that epoch's start offset.
 //
 // An idle log costs no descriptor and three objects that the garbage collector
 // looks at: Log, Snapshot and one segment.
@@ -41,7 +45,7 @@
 // not rolled, a duplicate does not roll, damage below the recovery point is left
 // in place, read errors fail the opening instead of emptying the segment, a
 // segment that has offsets of the next one ends before them, an epoch file that
-// cannot be read is made from the batches, becoming leader does not write it, and the
+// cannot be read is made from the batches, a new epoch does not write it, and the
 // recovery point does not follow the log start. Segments whose offsets do not fit into 31 bits, which Kafka before
 // 2.0 could write and Apache splits, are cut there when they are scanned (and what
 // is cut off is kept).

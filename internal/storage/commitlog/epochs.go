@@ -189,6 +189,31 @@ func (l *Log) setEpochs(e epochs) error {
 	return l.writeEpochs()
 }
 
+// deferEpochs takes over a history that differs only at the log end or above, and
+// leaves the file to the next Checkpoint that needs it.
+func (l *Log) deferEpochs(next epochs) {
+	if !l.newEpochs {
+		// The file is up to date, so it has whatever is dropped now.
+		_, dropped := l.epochs.truncateEnd(l.end)
+		l.staleEpochs = dropped
+		l.newEpochs, l.newEpochsFrom = true, l.end
+	}
+	l.epochs, l.newEpochsFrom = next, min(l.newEpochsFrom, l.end)
+}
+
+// dropEmptyEpochs forgets the epochs in which nothing was appended, in the file too.
+// A follower calls it before it appends, because the leader's next batch may be of an
+// older epoch.
+func (l *Log) dropEmptyEpochs() error {
+	if next, changed := l.epochs.truncateEnd(l.end); changed {
+		l.deferEpochs(next)
+	}
+	if !l.staleEpochs {
+		return nil
+	}
+	return l.writeEpochs()
+}
+
 func (l *Log) writeEpochs() error {
 	if !l.epochsDirty && !l.newEpochs {
 		return nil
@@ -196,7 +221,7 @@ func (l *Log) writeEpochs() error {
 	if err := vfs.WriteFileAtomic(l.env.FS, joinPath(l.dir, epochFileName), l.epochs.encode()); err != nil {
 		return err
 	}
-	l.epochsDirty, l.newEpochs = false, false
+	l.epochsDirty, l.newEpochs, l.staleEpochs = false, false, false
 	return nil
 }
 

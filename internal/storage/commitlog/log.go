@@ -41,11 +41,15 @@ type Log struct {
 	// so: what it has of those below is right.
 	newEpochs     bool
 	newEpochsFrom kafka.Offset
-	dirty         bool         // something has been written since Open
-	swap          *Replacement // cleaned segments that are being put in place
-	short         bool         // ReserveAhead could not be kept for lack of space
-	failed        error        // why the log takes no more calls
-	held, hidden  bool         // between Hold and Publish; something has changed since
+	// staleEpochs says that the file has an epoch without batches that the log has
+	// dropped. Recovery would count batches of older epochs at its offsets as its own.
+	staleEpochs bool
+
+	dirty        bool         // something has been written since Open
+	swap         *Replacement // cleaned segments that are being put in place
+	short        bool         // ReserveAhead could not be kept for lack of space
+	failed       error        // why the log takes no more calls
+	held, hidden bool         // between Hold and Publish; something has changed since
 
 	first [1]*segment // what segments is at first: one object less per idle log
 }
@@ -200,10 +204,7 @@ func (l *Log) AssignEpoch(epoch kafka.LeaderEpoch) error {
 	if !changed {
 		return nil
 	}
-	l.epochs = next
-	if !l.newEpochs {
-		l.newEpochs, l.newEpochsFrom = true, l.end
-	}
+	l.deferEpochs(next)
 	l.publish()
 	return nil
 }

@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"syscall"
@@ -31,7 +32,14 @@ type model struct {
 
 	sequences map[kafka.ProducerID]int32
 	epoch     kafka.LeaderEpoch
+	held      []heldSlice
 	gapless   bool
+}
+
+// heldSlice is a slice that a reader has not sent yet, and the bytes it was promised.
+type heldSlice struct {
+	Slice
+	want []byte
 }
 
 func TestLogAgainstModel(t *testing.T) {
@@ -75,6 +83,7 @@ func (m *model) step() {
 		{"append", 30, m.stepAppend},
 		{"marker", 8, m.stepMarker},
 		{"follow", 6, m.stepFollow},
+		{"hold", 3, m.stepHold},
 		{"fail", 3, m.stepFailedAppend},
 		{"high watermark", 8, m.stepHigh},
 		{"log start", 3, m.stepStart},
@@ -184,14 +193,17 @@ func (m *model) mustRead(r ReadRequest) []byte {
 func (m *model) stepFollow() {
 	var raw []byte
 	var batches []record.Batch
-	next := m.end
+	// The leader's log may go on in any epoch from that of the last batch, also in one
+	// that is older than an epoch which this replica has led without appending.
+	next, epoch := m.end, max(0, m.log.Snapshot().LastBatchEpoch())
 	for range rapid.IntRange(1, 4).Draw(m.rt, "batches") {
+		epoch = min(m.epoch, epoch+kafka.LeaderEpoch(rapid.IntRange(0, 2).Draw(m.rt, "epochs")))
 		b := sizedBatch(2, rapid.IntRange(0, 60).Draw(m.rt, "size"), rapid.Int64Range(0, 50).Draw(m.rt, "ts"))
 		b.SetBaseOffset(next)
 		if !m.gapless {
 			b.SetBaseOffset(next + kafka.Offset(rapid.IntRange(0, 3).Draw(m.rt, "gap")))
 		}
-		b.SetLeaderEpoch(m.epoch)
+		b.SetLeaderEpoch(epoch)
 		next = b.NextOffset()
 		raw = append(raw, b...)
 		batches = append(batches, b)
@@ -202,6 +214,25 @@ func (m *model) stepFollow() {
 		m.fatalf("%+v of %d batches", done, len(batches))
 	}
 	m.add(batches...)
+}
+
+func (m *model) stepHold() {
+	r := ReadRequest{From: kafka.Offset(rapid.Int64Range(int64(m.start), int64(m.end)).Draw(m.rt, "from")), UpTo: m.end, MaxBytes: 1 << 20}
+	slice, err := m.log.Snapshot().Read(r)
+	m.must(err)
+	if slice.Length > 0 {
+		m.held = append(m.held, heldSlice{slice, m.mustRead(r)})
+	}
+}
+
+// checkHeld checks that a slice gives the bytes it was promised or is revoked.
+func (m *model) checkHeld() {
+	for _, h := range m.held {
+		got := make([]byte, h.Length)
+		if _, err := h.File.ReadAt(got, h.Position); !errors.Is(err, vfs.ErrRevoked) && (err != nil || !bytes.Equal(got, h.want)) {
+			m.fatalf("the slice from offset %d has other bytes (%v)", h.FirstOffset, err)
+		}
+	}
 }
 
 func (m *model) stepFailedAppend() {
@@ -282,6 +313,10 @@ func (m *model) reopened() {
 }
 
 func (m *model) reopen(o Options) {
+	for i := range m.held {
+		m.held[i].Release()
+	}
+	m.held = nil
 	o.LogStart, o.Gapless = m.start, m.gapless
 	m.must(m.tryOpen(o))
 	for _, d := range m.report.Damages {
@@ -397,6 +432,7 @@ func (m *model) check() {
 			m.fatalf("batch %d of epoch %d is taken for one of %d", i, h.LeaderEpoch, epoch)
 		}
 	}
+	m.checkHeld()
 	m.checkRead(s)
 	m.checkTimestamps(s)
 	m.checkTransactions(s)

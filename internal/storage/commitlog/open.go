@@ -306,7 +306,7 @@ func (ld *loader) loadEpochs() error {
 	// the next to look at it.
 	ld.epochs, ld.epochsDirty = next, cutStart
 	if cutEnd {
-		ld.newEpochs, ld.newEpochsFrom = true, ld.end
+		ld.newEpochs, ld.newEpochsFrom, ld.staleEpochs = true, ld.end, true
 	}
 	return nil
 }

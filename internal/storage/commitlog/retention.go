@@ -94,6 +94,9 @@ func (l *Log) Remove(r Removal, now kafka.TimestampMs) (Garbage, error) {
 	if err := l.usable(); err != nil {
 		return g, err
 	}
+	if r.Start > l.highWatermark {
+		return g, nil // the log was truncated after the removal was planned
+	}
 	n := 0
 	for n+1 < len(l.segments) && l.segments[n+1].base <= r.Start {
 		n++

@@ -70,6 +70,14 @@ func (s *Snapshot) EndOffsetForEpoch(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch
 // LatestEpoch is the newest epoch, or NoLeaderEpoch.
 func (s *Snapshot) LatestEpoch() kafka.LeaderEpoch { return s.epochs.latest() }
 
+// LastBatchEpoch is the epoch of the last record, or NoLeaderEpoch if the log is empty.
+// It differs from LatestEpoch after a leadership in which nothing was appended. A
+// follower sends it as the last fetched epoch.
+func (s *Snapshot) LastBatchEpoch() kafka.LeaderEpoch {
+	withBatches, _ := s.epochs.truncateEnd(s.end)
+	return withBatches.latest()
+}
+
 // EpochOf is the epoch in which the record at offset o was or will be appended, or
 // NoLeaderEpoch.
 func (s *Snapshot) EpochOf(o kafka.Offset) kafka.LeaderEpoch { return s.epochs.at(o) }

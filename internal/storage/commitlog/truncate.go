@@ -42,8 +42,13 @@ func (g Garbage) Sync(fsys vfs.FS) error {
 }
 
 // TruncateTo removes everything at and above o. If o is inside a batch, the whole
-// batch goes, and the log still ends at o. The checkpointed recovery point must
-// be rewritten soon after it, because the log may now end below it.
+// batch goes, and the log still ends at o. Slices of the segment that is cut fail
+// with vfs.ErrRevoked from now on.
+//
+// An owner that has checkpointed a recovery point or a log start above the new log
+// end must lower it durably before the next append, and likewise after Open has
+// found the log shorter than its checkpoint. Otherwise recovery trusts bytes that
+// were never synced.
 func (l *Log) TruncateTo(o kafka.Offset, now kafka.TimestampMs) (Garbage, error) {
 	var g Garbage
 	if err := l.change(); err != nil {
@@ -104,6 +109,7 @@ func (l *Log) truncateTo(o kafka.Offset, now kafka.TimestampMs, g *Garbage) erro
 	l.highWatermark = min(l.highWatermark, o)
 	l.publish()
 	old.retire()
+	old.log.Revoke()
 	if err := l.discard(removed, g); err != nil {
 		return err
 	}
@@ -173,15 +179,18 @@ func (l *Log) startSegment(base kafka.Offset, now kafka.TimestampMs) error {
 
 // discard gives the files of segments that are no longer in the log the names of
 // garbage. When it returns they are durably gone: after a power cut they must not
-// come back beside what is written next.
+// come back beside what is written next. The newest segment goes first, and each is
+// durably gone before the next, so that a crash in between leaves no hole.
 func (l *Log) discard(removed []*segment, g *Garbage) error {
-	if len(removed) == 0 {
-		return nil
+	for i := len(removed) - 1; i >= 0; i-- {
+		if err := l.rename(removed[i:i+1], g); err != nil {
+			return err
+		}
+		if err := l.env.FS.SyncDir(l.dir); err != nil {
+			return err
+		}
 	}
-	if err := l.rename(removed, g); err != nil {
-		return err
-	}
-	return l.env.FS.SyncDir(l.dir)
+	return nil
 }
 
 // rename gives the files of segments the names of garbage, the oldest segment

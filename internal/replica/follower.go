@@ -1,0 +1,195 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/record"
+	"barnabas/internal/replica/fetcher"
+	"barnabas/internal/storage/commitlog"
+)
+
+// following is a partition's role as the follower of one leader in one leader epoch. It is
+// the fetcher's handle on the log, and stops working when Partition.following is no longer
+// this object.
+type following struct {
+	p           *Partition
+	leader      kafka.BrokerID
+	leaderEpoch kafka.LeaderEpoch
+	awaitsSync  bool // the fetcher waits for a flush to end; guarded by p.mu
+}
+
+// followLocked starts, keeps or stops fetching as the role demands.
+func (p *Partition) followLocked(r *role) {
+	wanted := r.phase == online && r.leaderID >= 0 && r.leaderID != p.env.self
+	switch f := p.following; {
+	case wanted && (f == nil || f.leader != r.leaderID || f.leaderEpoch != r.leaderEpoch):
+		p.beginFollowingLocked(r)
+	case !wanted && f != nil:
+		p.following = nil
+		p.env.fetchers.Unfollow(p.id)
+	}
+}
+
+func (p *Partition) beginFollowingLocked(r *role) {
+	p.following = &following{p: p, leader: r.leaderID, leaderEpoch: r.leaderEpoch}
+	p.env.fetchers.Follow(fetcher.Assignment{Partition: p.id, Leader: r.leaderID, LeaderEpoch: r.leaderEpoch, Replica: p.following})
+}
+
+// followerSyncedLocked lets a fetcher go on that waits for a flush.
+func (p *Partition) followerSyncedLocked() {
+	if f := p.following; f != nil && f.awaitsSync {
+		f.awaitsSync = false
+		p.env.fetchers.Wake(p.id)
+	}
+}
+
+// lock takes the append lock and returns the current role. If the partition has stopped
+// following in this epoch it returns nil, without the lock.
+func (f *following) lock() *role {
+	f.p.mu.Lock()
+	if f.p.following != f {
+		f.p.mu.Unlock()
+		return nil
+	}
+	return f.p.role.Load()
+}
+
+// Position implements fetcher.Replica. With flush.messages=1 it reports no offset before
+// everything below it is synced, because the leader counts the offset as acknowledged.
+func (f *following) Position() (fetcher.Position, error) {
+	p, r := f.p, f.lock()
+	if r == nil {
+		return fetcher.Position{}, fetcher.ErrNotFollowing
+	}
+	snap := r.log.Snapshot()
+	if r.settings.flushEach && p.flushedOffset() < snap.LogEnd() {
+		var e effects
+		f.awaitsSync = true
+		p.wantFlushLocked(snap.LogEnd(), &e)
+		p.mu.Unlock()
+		p.settleNow(e)
+		return fetcher.Position{}, fetcher.ErrNotSynced
+	}
+	defer p.mu.Unlock()
+	return fetcher.Position{
+		LogStart: snap.LogStart(), LogEnd: snap.LogEnd(), HighWatermark: snap.HighWatermark(), LastEpoch: snap.LastBatchEpoch(),
+		Throttled: r.settings.followerThrottled.Has(p.id.Partition, p.env.self),
+		InISR:     slices.Contains(p.wanted.ISR, p.env.self),
+	}, nil
+}
+
+// EndOffsetForEpoch implements fetcher.Replica.
+func (f *following) EndOffsetForEpoch(epoch kafka.LeaderEpoch) kafka.Offset {
+	r := f.lock()
+	if r == nil {
+		return kafka.NoOffset
+	}
+	defer f.p.mu.Unlock()
+	_, end := r.log.EndOffsetForEpoch(epoch)
+	return end
+}
+
+// TruncateTo implements fetcher.Replica.
+func (f *following) TruncateTo(o kafka.Offset) error {
+	return f.p.truncate(f, o, (*commitlog.Log).TruncateTo)
+}
+
+// RestartAt implements fetcher.Replica.
+func (f *following) RestartAt(o kafka.Offset) error {
+	return f.p.truncate(f, o, (*commitlog.Log).TruncateFullyAndStartAt)
+}
+
+// Append implements fetcher.Replica.
+func (f *following) Append(in fetcher.Fetched) (kafka.Offset, error) {
+	end, err := f.append(in)
+	if errors.Is(err, commitlog.ErrOffsetOutOfOrder) {
+		if aligned, alignErr := f.alignWith(in.Records); alignErr != nil {
+			return end, alignErr
+		} else if aligned {
+			return f.append(in)
+		}
+	}
+	return end, err
+}
+
+func (f *following) append(in fetcher.Fetched) (kafka.Offset, error) {
+	p, r := f.p, f.lock()
+	if r == nil {
+		return kafka.NoOffset, fetcher.ErrNotFollowing
+	}
+	var e effects
+	var done commitlog.Followed
+	var err error
+	start := r.log.LogStart()
+	r.log.Hold()
+	if len(in.Records) > 0 {
+		sealed := r.log.SealedEnd()
+		done, err = r.log.AppendFollower(f.leaderEpoch, p.env.now().UnixMilli(), in.Records)
+		if done.Batches > 0 {
+			p.appendedLocked(r, sealed, int64(done.Bytes), &e)
+		} else if h, headerErr := record.ParseHeader(in.Records); err == nil && headerErr == nil && h.LeaderEpoch > f.leaderEpoch {
+			err = fetcher.ErrNewerEpoch
+		}
+	}
+	if err == nil {
+		err = p.adoptOffsetsLocked(r, in, &e)
+	}
+	r.log.Publish()
+	end, startMoved, usable := r.log.LogEnd(), r.log.LogStart() > start, r.log.Usable()
+	p.mu.Unlock()
+
+	if done.Bytes > 0 {
+		p.env.count.replicationBytesIn.Add(int64(done.Bytes))
+	}
+	if err != nil && (!usable || isDiskError(err)) {
+		p.appendFailed(r, err, usable && vfs.IsFull(err))
+	}
+	p.settleNow(e)
+	if startMoved {
+		p.logStartMoved()
+		// Otherwise deleted records could come back if this replica crashes and then leads.
+		// The directory handles a failure of the write.
+		r.dir.keepLogStarts(func(error) {})
+	}
+	return end, err
+}
+
+// adoptOffsetsLocked takes over the leader's high watermark and log start offset, as far
+// as this log reaches. Neither ever falls: a new leader's high watermark may lag behind the
+// one that its predecessor reported.
+func (p *Partition) adoptOffsetsLocked(r *role, in fetcher.Fetched, e *effects) error {
+	p.raiseHighWatermarkLocked(r, min(in.HighWatermark, r.log.LogEnd()), e)
+	start := min(in.LogStart, r.log.HighWatermark())
+	if start <= r.log.LogStart() {
+		return nil
+	}
+	p.appended = true // the epochs that ended are to leave their file
+	return r.log.IncrementLogStart(start)
+}
+
+// alignWith handles a first batch that begins below the log end and reaches over it. The
+// log then ends inside a batch of the leader, as it does after a restart at a log start
+// offset that DeleteRecords has put there. If the log has no record of that batch, it is
+// taken back to where the batch begins, and aligned is true.
+func (f *following) alignWith(records []byte) (aligned bool, err error) {
+	h, err := record.ParseHeader(records)
+	if err != nil {
+		return false, err
+	}
+	snap := f.p.role.Load().log.Snapshot()
+	if h.BaseOffset < 0 || h.BaseOffset >= snap.LogEnd() || h.LastOffset() < snap.LogEnd() {
+		return false, nil
+	}
+	if snap.LogStart() == snap.LogEnd() {
+		return true, f.RestartAt(h.BaseOffset)
+	}
+	slice, err := snap.Read(commitlog.ReadRequest{From: max(h.BaseOffset, snap.LogStart()), UpTo: snap.LogEnd()})
+	slice.Release()
+	if err != nil || slice.FirstSize > 0 {
+		return false, err
+	}
+	return true, f.TruncateTo(h.BaseOffset)
+}

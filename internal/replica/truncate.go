@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"errors"
+	"io/fs"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/replica/fetcher"
+	"barnabas/internal/replica/purgatory"
+	"barnabas/internal/storage/commitlog"
+)
+
+// cutFunc is one of the two truncations of a log.
+type cutFunc func(*commitlog.Log, kafka.Offset, kafka.TimestampMs) (commitlog.Garbage, error)
+
+// truncate is the only place where a replica's log loses records at its end. The offsets
+// that it frees are written again with other records, so everything that vouches for them
+// is withdrawn before the append lock is released:
+//
+//   - The log cuts its files durably, writes its leader epochs, and revokes the slices that
+//     fetch responses still hold.
+//   - The synced offset falls, and a sync that is under way counts for nothing.
+//   - The directory lowers its checkpoints durably and cancels compaction and retention.
+//
+// It does nothing unless the partition still follows as f.
+func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
+	r := f.lock()
+	if r == nil {
+		return fetcher.ErrNotFollowing
+	}
+	before := r.log.Snapshot()
+	garbage, err := cut(r.log, to, p.env.now().UnixMilli())
+	if err == nil {
+		p.flushed.Store(int64(r.log.RecoveryPoint()))
+		p.flushWanted = min(p.flushWanted, r.log.LogEnd())
+		p.unannounced, p.appended = 0, true
+		err = p.truncatedLocked(r, garbage)
+	}
+	if err != nil {
+		// No append may follow while the checkpoints can be too high.
+		r.log.Abandon()
+	}
+	p.mu.Unlock()
+	if err != nil {
+		r.dir.fail("truncate", p.id.TopicPartition(), err)
+		return err
+	}
+	p.logTruncation(f, before, to)
+	var woken purgatory.Woken
+	p.watchers.Changed(purgatory.Event, &woken)
+	p.env.wake(&woken)
+	return nil
+}
+
+func (p *Partition) logTruncation(f *following, before *commitlog.Snapshot, to kafka.Offset) {
+	log := p.env.log.With("partition", p.id.TopicPartition().String(), "offset", to, "log_end", before.LogEnd(),
+		"high_watermark", before.HighWatermark(), "leader", f.leader, "leader_epoch", f.leaderEpoch)
+	switch {
+	case to > before.LogEnd() || before.LogStart() == before.LogEnd():
+		log.Info("restarted a log where the leader's log starts")
+	case to < before.HighWatermark():
+		log.Warn("truncated a log below its high watermark: the leader does not have these committed records")
+	default:
+		log.Info("truncated a log to match the leader")
+	}
+}
+
+// isDiskError tells an error of the file system from one about the bytes that a leader sent.
+func isDiskError(err error) bool {
+	var system *fs.PathError
+	return errors.As(err, &system) || vfs.IsFull(err)
+}
