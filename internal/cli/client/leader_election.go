@@ -118,12 +118,14 @@ func electionRequest(set *options.Set) (req *kmsg.ElectLeadersRequest, typeName 
 	}
 	// The list must not be nil even if the file names no partition: nil means all of them.
 	req.Topics = []kmsg.ElectLeadersRequestTopic{}
-	for _, tp := range slices.SortedFunc(slices.Values(partitions), kafka.TopicPartition.Compare) {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != tp.Topic {
-			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
+	index := map[string]int{}
+	for _, tp := range asInHashMap(partitions, partitionHash, smallestTable) {
+		i, ok := index[tp.Topic]
+		if !ok {
+			i, req.Topics = len(req.Topics), append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
+			index[tp.Topic] = i
 		}
-		topic := &req.Topics[len(req.Topics)-1]
-		topic.Partitions = append(topic.Partitions, tp.Partition)
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, tp.Partition)
 	}
 	return req, typeName, nil
 }
@@ -155,14 +157,16 @@ func parseElectionFile(data []byte) ([]kafka.TopicPartition, error) {
 }
 
 func reportElections(o IO, typeName string, resp *kmsg.ElectLeadersResponse) error {
+	var order []kafka.TopicPartition
 	results := map[kafka.TopicPartition]error{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			results[kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = codeError(p.ErrorCode, p.ErrorMessage)
+			tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			order, results[tp] = append(order, tp), codeError(p.ErrorCode, p.ErrorMessage)
 		}
 	}
 	var elected, unneeded, failed []kafka.TopicPartition
-	for _, tp := range asInHashMap(sortedPartitions(results), partitionHash, smallestTable) {
+	for _, tp := range asInHashMap(order, partitionHash, smallestTable) {
 		switch codeOf(results[tp]) {
 		case kafka.ErrNone:
 			elected = append(elected, tp)

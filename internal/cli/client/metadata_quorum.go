@@ -108,6 +108,7 @@ func metadataQuorum(args *argparse.Args, o IO) error {
 	case "remove-controller":
 		removed, err = memberToRemove(args)
 	case "add-controller":
+		o.serverProperties = true
 		if !hasFile {
 			err = plain("You must supply the configuration file of the controller you are adding when using add-controller.")
 		}

@@ -27,6 +27,10 @@ type IO struct {
 	Stderr  io.Writer
 	// Progress is told how far a tool is that takes long; nil if nobody wants to know.
 	Progress func(string)
+
+	// serverProperties is set if the client's properties are a node's configuration, whose
+	// other keys deserve no warning.
+	serverProperties bool
 }
 
 // progressf says how far the tool is.
@@ -185,6 +189,9 @@ func connectAdmin(set *options.Set, o IO, atMost time.Duration) (ctx context.Con
 // open opens a client; properties that have no effect are logged.
 func open(kind kafkaclient.Kind, props map[string]string, o IO, more ...kgo.Opt) (*kgo.Client, error) {
 	cl, warnings, err := kafkaclient.New(kind, props, more...)
+	if o.serverProperties {
+		warnings = nil
+	}
 	for _, w := range warnings {
 		o.logf("WARN", "barnabas.client", "%s", w)
 	}
