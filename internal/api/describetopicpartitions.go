@@ -137,11 +137,9 @@ func (p *partitionPager) partition(id int32, part *image.Partition) kmsg.Describ
 	out.Replicas, out.ISR = ids(part.Replicas), ids(part.ISR)
 	out.EligibleLeaderReplicas, out.LastKnownELR = ids(part.ELR()), ids(part.LastKnownELR())
 	out.OfflineReplicas = p.b.offlineReplicas(p.img, part, p.c)
-	if part.Leader == kafka.NoBroker {
-		out.ErrorCode = int16(kafka.ErrLeaderNotAvailable)
-	} else if _, _, ok := p.b.leaderEndpoint(p.img, part.Leader, p.c.conn); !ok {
+	// Unlike Metadata, this response has no error for a leader that cannot be reached.
+	if _, _, ok := p.b.leaderEndpoint(p.img, part.Leader, p.c.conn); !ok {
 		out.LeaderID = int32(kafka.NoBroker)
-		out.ErrorCode = int16(kafka.ErrListenerNotFound)
 	}
 	return out
 }

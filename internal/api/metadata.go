@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -187,9 +188,25 @@ func (m *metadataAnswer) topic(t *image.Topic) {
 		if o.ErrorCode != 0 {
 			o.Leader = int32(kafka.NoBroker)
 		}
+		if m.req.Version == 0 {
+			m.dropUnavailable(&o)
+		}
 		out.Partitions = append(out.Partitions, o)
 	}
 	m.resp.Topics = append(m.resp.Topics, out)
+}
+
+// dropUnavailable leaves out the replicas on brokers that the client cannot reach.
+// Version 0 has no list of offline replicas and reports them with an error instead.
+func (m *metadataAnswer) dropUnavailable(o *kmsg.MetadataResponseTopicPartition) {
+	unavailable := func(id int32) bool {
+		_, _, ok := m.b.leaderEndpoint(m.img, kafka.BrokerID(id), m.c.conn)
+		return !ok
+	}
+	if o.ErrorCode == 0 && slices.ContainsFunc(o.Replicas, unavailable) {
+		o.ErrorCode = int16(kafka.ErrReplicaNotAvailable)
+	}
+	o.Replicas, o.ISR = slices.DeleteFunc(o.Replicas, unavailable), slices.DeleteFunc(o.ISR, unavailable)
 }
 
 // leaderError says why clients cannot use the leader of a partition.
