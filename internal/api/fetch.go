@@ -16,6 +16,8 @@ type fetchCall struct {
 	replica.Fetch
 	b    *Broker
 	call call
+	// follower says that a replica fetches, and clusterAction that it may.
+	follower, clusterAction bool
 }
 
 var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
@@ -33,6 +35,10 @@ func (b *Broker) fetch(c *call) {
 	f.b, f.call = b, *c
 	f.Request, f.Caller = c.Msg.(*kmsg.FetchRequest), f
 	f.ClusterID, f.Listener = b.ClusterID, c.conn.Listener()
+	f.follower = replica.FetchingReplica(f.Request) >= 0
+	if f.clusterAction = f.follower && c.mayCluster(kmsg.ACLOperationClusterAction); f.clusterAction {
+		c.Request.Conn().Prioritize() // clients' requests that wait for it may hold all request memory
+	}
 	b.Replicas.Fetch(&f.Fetch)
 }
 
@@ -58,8 +64,8 @@ func refusedFetch(req *kmsg.FetchRequest, code kafka.ErrorCode) *kmsg.FetchRespo
 // MayRead says whether the client may read the topic. A follower needs CLUSTER_ACTION and
 // no permission for the topic.
 func (f *fetchCall) MayRead(_ *replica.Fetch, topic string) bool {
-	if f.FromFollower() {
-		return f.call.mayCluster(kmsg.ACLOperationClusterAction)
+	if f.follower {
+		return f.clusterAction
 	}
 	return f.call.mayTopic(kmsg.ACLOperationRead, topic)
 }
@@ -79,7 +85,8 @@ func (f *fetchCall) Fetched(_ *replica.Fetch, a *replica.FetchAnswer) {
 		}
 	}
 	pieces := wire.FetchPieces(&a.Response, records)
-	*f = fetchCall{}
+	f.Reset()
+	f.b, f.call = nil, call{}
 	fetchCalls.Put(f)
 	request.Reply(pieces...)
 }

@@ -23,25 +23,44 @@ type Fetch struct {
 
 	session            *session
 	read               fetchRead
+	answer             FetchAnswer
 	parked             *parking
 	received, deadline time.Time
 	now                time.Time // of the current look
 	minBytes, maxBytes int
 }
 
-// FromFollower reports whether the request is a follower's. It is valid from the call of
-// Manager.Fetch on.
-func (f *Fetch) FromFollower() bool { return f.replica >= 0 }
+// keptPartitions is the size of the largest fetch whose memory Reset keeps.
+const keptPartitions = 256
+
+// Reset makes an answered fetch ready for another request and keeps its memory.
+func (f *Fetch) Reset() {
+	if cap(f.read.entries) > keptPartitions || cap(f.answer.Records) > keptPartitions {
+		*f = Fetch{}
+		return
+	}
+	*f = Fetch{read: f.read, answer: *f.newAnswer()}
+}
+
+// FetchingReplica is the replica id of a Fetch request. That of a consumer is negative.
+func FetchingReplica(q *kmsg.FetchRequest) kafka.BrokerID {
+	if q.Version >= 15 {
+		return kafka.BrokerID(q.ReplicaState.ID)
+	}
+	return kafka.BrokerID(q.ReplicaID)
+}
+
+func (f *Fetch) fromFollower() bool { return f.replica >= 0 }
 
 // readCommitted reports whether the fetch ends at the last stable offset.
 func (f *Fetch) readCommitted() bool {
-	return !f.FromFollower() && kafka.IsolationLevel(f.Request.IsolationLevel) == kafka.ReadCommitted
+	return !f.fromFollower() && kafka.IsolationLevel(f.Request.IsolationLevel) == kafka.ReadCommitted
 }
 
 // readEnd is the offset up to which the client may read.
 func (f *Fetch) readEnd(snap *commitlog.Snapshot) kafka.Offset {
 	switch {
-	case f.FromFollower():
+	case f.fromFollower():
 		return snap.LogEnd()
 	case f.readCommitted():
 		return snap.LastStableOffset()
@@ -55,8 +74,8 @@ type FetchCaller interface {
 	// CLUSTER_ACTION instead.
 	MayRead(f *Fetch, topic string) bool
 	// Fetched is called once with the answer, on any goroutine. The caller sends
-	// the answer's slices or gives them back by Release. The answer is the
-	// caller's.
+	// the answer's slices or gives them back by Release. The answer is part of
+	// the Fetch and valid until that is used again.
 	Fetched(f *Fetch, a *FetchAnswer)
 }
 
@@ -67,6 +86,8 @@ type FetchAnswer struct {
 	Response kmsg.FetchResponse
 	// Records has the records of each partition of Response, in order.
 	Records []commitlog.Slice
+
+	partitions []kmsg.FetchResponseTopicPartition // of all topics of Response
 }
 
 // Release gives back the files of all slices, for an answer that is not sent.
@@ -74,7 +95,7 @@ func (a *FetchAnswer) Release() {
 	for i := range a.Records {
 		a.Records[i].Release()
 	}
-	a.Records = nil
+	a.Records = a.Records[:0]
 }
 
 type (
@@ -89,27 +110,24 @@ func (m *Manager) Fetch(f *Fetch) {
 	f.parked = nil
 	f.maxBytes = max(0, min(int(q.MaxBytes), m.config().Fetch.MaxBytes))
 	f.minBytes = min(int(q.MinBytes), f.maxBytes)
-	f.replica, f.replicaEpoch = kafka.BrokerID(q.ReplicaID), kafka.NoBrokerEpoch
-	if q.Version >= 15 {
-		f.replica, f.replicaEpoch = kafka.BrokerID(q.ReplicaState.ID), kafka.BrokerEpoch(q.ReplicaState.Epoch)
-	}
-	if f.FromFollower() && !m.admitFollower(f) {
+	f.replica, f.replicaEpoch = FetchingReplica(q), kafka.BrokerEpoch(q.ReplicaState.Epoch)
+	if f.fromFollower() && !m.admitFollower(f) {
 		return
 	}
 	now := m.env.now()
-	s, ended, code := m.sessions.Begin(q.SessionID, q.SessionEpoch, q.Version >= 13, f.FromFollower(), now)
+	s, ended, code := m.sessions.Begin(q.SessionID, q.SessionEpoch, q.Version >= 13, f.fromFollower(), now)
 	if ended != nil {
 		releaseSession(ended)
 	}
 	if code != kafka.ErrNone {
-		a := newFetchAnswer(q)
+		a := f.newAnswer()
 		a.Response.ErrorCode = int16(code)
 		f.Caller.Fetched(f, a)
 		return
 	}
 	f.session, f.deadline = s, now.Add(time.Duration(q.MaxWaitMillis)*time.Millisecond)
 	f.received, f.now = now, now
-	if f.FromFollower() {
+	if f.fromFollower() {
 		f.adoptSession()
 	}
 	forgotten := q.ForgottenTopics
@@ -139,7 +157,7 @@ func (m *Manager) tryFetch(f *Fetch) {
 	for {
 		m.readDirty(f, &woken)
 		deadline, recheck := f.deadline, f.deadline
-		if f.FromFollower() {
+		if f.fromFollower() {
 			deadline, recheck = m.followerDeadline(f)
 		}
 		if enough := f.read.enough(f); enough || !f.now.Before(deadline) {
@@ -183,9 +201,14 @@ func (m *Manager) answerFetch(f *Fetch) {
 	f.Caller.Fetched(f, a)
 }
 
-func newFetchAnswer(q *kmsg.FetchRequest) *FetchAnswer {
-	a := &FetchAnswer{}
-	a.Response.Version = q.Version
+// newAnswer empties the answer of the last request and keeps its memory.
+func (f *Fetch) newAnswer() *FetchAnswer {
+	a := &f.answer
+	clear(a.Records)
+	clear(a.partitions)
+	clear(a.Response.Topics)
+	*a = FetchAnswer{Records: a.Records[:0], partitions: a.partitions[:0], Response: kmsg.FetchResponse{Topics: a.Response.Topics[:0]}}
+	a.Response.Version = f.Request.Version
 	return a
 }
 
@@ -204,6 +227,7 @@ func (a *FetchAnswer) add(topic string, id kafka.UUID, p kmsg.FetchResponseTopic
 		a.Response.Topics = topics
 	}
 	t := &topics[len(topics)-1]
-	t.Partitions = append(t.Partitions, p)
+	a.partitions = append(a.partitions, p)
+	t.Partitions = a.partitions[len(a.partitions)-len(t.Partitions)-1:]
 	a.Records = append(a.Records, records)
 }

@@ -31,7 +31,7 @@ func (m *Manager) admitFollower(f *Fetch) bool {
 		const code = kafka.ErrInconsistentClusterID
 		claimed := (*q.ClusterID)[:min(len(*q.ClusterID), 64)]
 		m.env.logRefusal(slog.LevelWarn, refusal{f.replica, wrongCluster}, code, "its_cluster_id", claimed)
-		a := newFetchAnswer(q)
+		a := f.newAnswer()
 		a.Response.ErrorCode = int16(code)
 		f.Caller.Fetched(f, a)
 		return false
@@ -43,7 +43,7 @@ func (m *Manager) admitFollower(f *Fetch) bool {
 	}
 	const code = kafka.ErrNotLeaderOrFollower
 	m.env.logRefusal(slog.LevelWarn, refusal{f.replica, staleBroker}, code, "its_epoch", f.replicaEpoch, "registered_epoch", b.Epoch)
-	a := newFetchAnswer(q)
+	a := f.newAnswer()
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		for j := range t.Partitions {

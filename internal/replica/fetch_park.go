@@ -52,7 +52,7 @@ func (f *Fetch) watch(slot *slot) bool {
 		return false
 	}
 	watchers := &v.partition.watchers
-	if f.FromFollower() {
+	if f.fromFollower() {
 		watchers = &v.partition.replicaWatchers
 	}
 	if v.watch.Watching(watchers) {
@@ -107,7 +107,7 @@ func (m *Manager) park(f *Fetch, until time.Time) bool {
 	if p == nil {
 		p = m.newParking(f)
 		// followers.await may have missed this parking.
-		if f.FromFollower() && m.env.followers.hurried(f.replica, f.now) {
+		if f.fromFollower() && m.env.followers.hurried(f.replica, f.now) {
 			until = earlier(until, f.received.Add(hurriedWait))
 		}
 	} else if p.expired.Swap(false) {
@@ -138,7 +138,7 @@ func (m *Manager) newParking(f *Fetch) *parking {
 	m.env.count.fetchesWaiting.Add(1)
 	if s.Value.current.Swap(p) == nil { // once in a session's life
 		s.Value.watcher.Init(sessionWaker{s})
-		if f.FromFollower() {
+		if f.fromFollower() {
 			s.Value.listedIn = m.env.followers
 			s.Value.listedIn.addSession(s)
 		}

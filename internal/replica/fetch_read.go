@@ -95,7 +95,7 @@ func (m *Manager) readDirty(f *Fetch, woken *purgatory.Woken) {
 			f.watch(slot) // before the look
 		}
 		var done bool
-		if f.FromFollower() {
+		if f.fromFollower() {
 			done = m.readForFollower(f, e, limit, woken)
 		} else {
 			done = m.readForConsumer(f, e, limit)
@@ -316,7 +316,7 @@ func (e *readEntry) readAborted(snap *commitlog.Snapshot, slice commitlog.Slice)
 // buildAnswer makes the answer of what was read last: in an incremental one only
 // what is news, what was not found at the end.
 func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
-	a := newFetchAnswer(f.Request)
+	a := f.newAnswer()
 	s := f.session
 	var bytes, throttled int64
 	for _, unknown := range [...]bool{false, true} {
@@ -344,7 +344,7 @@ func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
 			e.records = commitlog.Slice{} // the answer's now
 		}
 	}
-	if f.FromFollower() {
+	if f.fromFollower() {
 		m.env.count.replicationBytesOut.Add(bytes)
 		m.env.followers.throttle.Record(f.now, throttled)
 	} else {

@@ -56,6 +56,9 @@ func (p *Partition) listOffset(v view, epoch kafka.LeaderEpoch, timestamp kafka.
 		at, code, err := r.lookup(snap, v, timestamp)
 		switch {
 		case errors.Is(err, commitlog.ErrStale):
+			if now := p.role.Load(); now.code == r.code && now.leaderEpoch == r.leaderEpoch {
+				r = now // its log may have moved to another directory
+			}
 			continue
 		case err != nil:
 			return p.readFailed(r, err)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"barnabas/internal/base/wheel"
@@ -14,7 +15,8 @@ type waitingProduce struct {
 	m       *Manager
 	request *Produce // not touched any more once the last append is over
 	appends []waitingAppend
-	left    atomic.Int32 // appends that still wait, and one while they are being queued
+	first   [1]waitingAppend // appends of most requests, without another allocation
+	left    atomic.Int32     // appends that still wait, and one while they are being queued
 	expired atomic.Bool
 	timer   wheel.Timer
 }
@@ -44,7 +46,8 @@ func (m *Manager) conclude(p *Produce) {
 		m.answerProduce(p)
 		return
 	}
-	w := &waitingProduce{m: m, request: p, appends: make([]waitingAppend, 0, n)}
+	w := &waitingProduce{m: m, request: p}
+	w.appends = slices.Grow(w.first[:0], n)
 	w.left.Store(int32(n) + 1)
 	e.count.producesWaiting.Add(1)
 	for i := range p.Appends {

@@ -20,7 +20,7 @@ type counters struct {
 }
 
 func (c *counters) fetchExpired(f *Fetch) *atomic.Int64 {
-	if f.FromFollower() {
+	if f.fromFollower() {
 		return &c.followerFetchExpired
 	}
 	return &c.consumerFetchExpired
