@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,10 @@ import (
 
 // errNoActiveController is the state of a quorum during an election.
 var errNoActiveController = errors.New("the quorum has no active controller")
+
+// activeProbeTimeout bounds the first contact with the active controller. The request
+// itself may take much longer, as when a voter is added.
+const activeProbeTimeout = 5 * time.Second
 
 // askActive sends a request to the active controller, or to a broker that forwards it.
 // With --bootstrap-controller it follows a change of the active controller until ctx ends.
@@ -50,6 +55,12 @@ func (d *door) tryActive(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 			return nil, err
 		}
 		if d.active, err = d.dial(address); err != nil {
+			return nil, err
+		}
+		// A frozen controller is still named as active until the others elect a new one.
+		probe, cancel := context.WithTimeout(ctx, activeProbeTimeout)
+		defer cancel()
+		if _, err := reach(probe, d.active); err != nil {
 			return nil, err
 		}
 	}

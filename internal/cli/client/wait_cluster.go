@@ -17,6 +17,10 @@ import (
 // clusterPause is between two attempts to reach a node.
 const clusterPause = 100 * time.Millisecond
 
+// slowSeedWait is how long the other bootstrap nodes are awaited once one has reported an
+// election. They may be frozen, and the first may know the winner by then.
+const slowSeedWait = 300 * time.Millisecond
+
 // waitForCluster waits until a node answers, as Kafka's admin client does: a script that
 // starts a broker goes on before the broker listens. The first attempt that fails is told,
 // so that a wrong address is seen at once.
@@ -76,10 +80,19 @@ func firstSeed[T any](ctx context.Context, cl *kgo.Client, ask func(context.Cont
 			results <- result{value, err}
 		}()
 	}
+	var giveUp <-chan time.Time
 	for range seeds {
-		r := <-results
+		var r result
+		select {
+		case r = <-results:
+		case <-giveUp:
+			return value, failed
+		}
 		if r.err == nil {
 			return r.value, nil
+		}
+		if giveUp == nil && errors.Is(r.err, errNoActiveController) {
+			giveUp = time.After(slowSeedWait)
 		}
 		if failed == nil || errors.Is(r.err, errNoActiveController) || isUnreachable(r.err) && !errors.Is(failed, errNoActiveController) {
 			failed = r.err
