@@ -39,23 +39,21 @@ func (c *Controller) AlterPartition(ctx Context, req *kmsg.AlterPartitionRequest
 
 // alterPartitions decides on each partition and fills the answer but for the new
 // state of those that are accepted.
-func (a *active) alterPartitions(req *kmsg.AlterPartitionRequest, answer *kmsg.AlterPartitionResponse) (records []metarec.Message) {
+func (a *active) alterPartitions(req *kmsg.AlterPartitionRequest, answer *kmsg.AlterPartitionResponse) []metarec.Message {
+	d := a.newDraft()
 	for _, t := range req.Topics {
 		row := kmsg.NewAlterPartitionResponseTopic()
 		row.TopidID = t.TopicID // kmsg's spelling
-		topic := a.image.Topics.ByID(t.TopicID)
 		for _, p := range t.Partitions {
-			record, code := a.alterPartition(kafka.BrokerID(req.BrokerID), topic, proposal(req.Version, p))
-			if record != nil {
-				records = append(records, record)
-			}
+			record, code := a.alterPartition(kafka.BrokerID(req.BrokerID), d.topics().ByID(t.TopicID), proposal(req.Version, p))
+			d.add(record)
 			pr := kmsg.NewAlterPartitionResponseTopicPartition()
 			pr.Partition, pr.ErrorCode = p.Partition, int16(code)
 			row.Partitions = append(row.Partitions, pr)
 		}
 		answer.Topics = append(answer.Topics, row)
 	}
-	return records
+	return d.records
 }
 
 // fillAltered tells the state of the partitions that were accepted.
@@ -146,6 +144,8 @@ func (a *active) checkProposal(from kafka.BrokerID, p *image.Partition, want pro
 		return kafka.ErrInvalidRequest, "the ISR is not a set of replicas"
 	case !slices.Contains(want.isr, p.Leader):
 		return kafka.ErrInvalidRequest, "the leader is not in the ISR"
+	case want.recovery != kafka.Recovered && want.recovery != kafka.Recovering:
+		return kafka.ErrInvalidRequest, "the leader recovery state is unknown"
 	case want.recovery == kafka.Recovering && len(want.isr) > 1:
 		return kafka.ErrInvalidRequest, "the leader is recovering, but not alone in the ISR"
 	case want.recovery == kafka.Recovering && p.RecoveryState == kafka.Recovered:

@@ -20,7 +20,7 @@ func (a *active) place(partitions, replicas int) (replicaLists, error) {
 // usableBrokers are those that may get new replicas.
 func (a *active) usableBrokers() (out []placement.Broker) {
 	for id, b := range a.image.Cluster.Brokers.All() {
-		if a.brokers.ShuttingDown(id) || !hasUncordoned(b) {
+		if b.InControlledShutdown && !b.Fenced || !hasUncordoned(b) {
 			continue
 		}
 		p := placement.Broker{ID: id, Fenced: b.Fenced}

@@ -51,9 +51,18 @@ func (c *Controller) heard(s heartbeat.Session) bool {
 	return true
 }
 
+// dropSession ends a session now, so that another incarnation may register.
+func (a *active) dropSession(s heartbeat.Session) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sessions.Remove(s)
+}
+
 func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.BrokerHeartbeatResponse) (decision, *refusal) {
 	id := kafka.BrokerID(req.BrokerID)
-	if refused := a.checkEpoch(id, kafka.BrokerEpoch(req.BrokerEpoch)); refused != nil {
+	session := heartbeat.Session{ID: id, Epoch: kafka.BrokerEpoch(req.BrokerEpoch)}
+	if refused := a.checkEpoch(id, session.Epoch); refused != nil {
+		a.dropSession(session)
 		return decision{}, refused
 	}
 	b := a.image.Cluster.Broker(id)
@@ -66,7 +75,10 @@ func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.Broker
 		a.o.Logger.Info("state of a broker in the cluster", "broker", id, "epoch", b.Epoch, "from", current.String(), "to", next.String())
 		records = a.transition(b, next)
 	}
-	records = append(records, a.offlineDirectories(b, uuids(req.OfflineLogDirs))...)
+	if offline := uuids(req.OfflineLogDirs); slices.ContainsFunc(offline, b.HasDirectory) {
+		// The transition may have made the broker a leader in such a directory.
+		records = append(records, a.after(records).offlineDirectories(b, offline)...)
+	}
 	records = append(records, a.cordonedDirectories(b, req.CordonedLogDirs)...)
 	answer.IsCaughtUp = offset >= a.registered[id]
 	answer.IsFenced = next.Fenced()
@@ -76,8 +88,11 @@ func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.Broker
 		divisible: true,
 		applied: func(a *active, last kafka.Offset) {
 			a.brokers.Touch(id, next.Fenced(), offset)
-			if next == heartbeat.ControlledShutdown {
+			switch next {
+			case heartbeat.ControlledShutdown:
 				a.brokers.BeginShutdown(id, last)
+			case heartbeat.ShutdownNow:
+				a.dropSession(session)
 			}
 		},
 	}, nil

@@ -16,7 +16,8 @@ type Registration struct {
 	// HoldsDirectories says that the broker holds the locks of its directories:
 	// it is one of this very process. If the older registration has one of them,
 	// its incarnation is dead, and is replaced at once instead of after its
-	// session.
+	// session. Only a sole voter may set it: in a cluster, a cloned disk on another
+	// machine has the same directory ids.
 	HoldsDirectories bool
 }
 
@@ -57,8 +58,7 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 		return nil, refuse(kafka.ErrInconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", a.o.ClusterID, req.ClusterID)
 	}
 	existing := a.image.Cluster.Broker(kafka.BrokerID(req.BrokerID))
-	if existing != nil && existing.Incarnation != req.IncarnationID && a.hasSession(existing) &&
-		!(reg.HoldsDirectories && sharesDirectory(existing, req)) {
+	if existing != nil && existing.Incarnation != req.IncarnationID && a.hasSession(existing) && !hasStopped(existing, req, reg) {
 		return nil, refuse(kafka.ErrDuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
 	if req.IsMigratingZkBroker {
@@ -71,6 +71,9 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 	r := metarec.NewRegisterBrokerRecord()
 	r.BrokerID, r.IncarnationID, r.Rack = kafka.BrokerID(req.BrokerID), req.IncarnationID, req.Rack
 	for _, l := range req.Listeners {
+		if refused := checkListener(l.Name, l.SecurityProtocol); refused != nil {
+			return nil, refused
+		}
 		r.EndPoints = append(r.EndPoints, metarec.BrokerEndpoint{Name: l.Name, Host: l.Host, Port: l.Port, SecurityProtocol: kafka.SecurityProtocol(l.SecurityProtocol)})
 	}
 	if r.Features, refused = a.checkFeatures(req); refused != nil {
@@ -85,6 +88,22 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 		r.BrokerEpoch = kafka.BrokerEpoch(a.next)
 	}
 	return r, nil
+}
+
+// hasStopped reports whether a registration proves that the old incarnation has
+// stopped. A broker names its previous epoch only if it found the clean-shutdown file,
+// which the incarnation with that epoch wrote as its last act.
+func hasStopped(old *image.Broker, req *kmsg.BrokerRegistrationRequest, reg Registration) bool {
+	stoppedCleanly := req.Version >= 3 && kafka.BrokerEpoch(req.PreviousBrokerEpoch) == old.Epoch
+	return (stoppedCleanly || reg.HoldsDirectories) && sharesDirectory(old, req)
+}
+
+// checkListener rejects an endpoint that an Apache Kafka node could not replay.
+func checkListener(name string, protocol int16) *refusal {
+	if p := kafka.SecurityProtocol(protocol); p < kafka.Plaintext || p > kafka.SASLSSL {
+		return refuse(kafka.ErrInvalidRegistration, "Listener %q has the unknown security protocol %d.", name, protocol)
+	}
+	return nil
 }
 
 // sharesDirectory says whether both incarnations have a directory in common. A

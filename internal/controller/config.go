@@ -2,6 +2,7 @@ package controller
 
 import (
 	"strconv"
+	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
@@ -56,12 +57,12 @@ func (a *active) rulesOf(topic *image.Topic) topicRules {
 	_, rules := a.resolved()
 	set := a.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic.Name})
 	if text, ok := set.Get(minInsyncReplicas); ok {
-		if n, err := strconv.Atoi(text); err == nil {
+		if n, err := strconv.Atoi(strings.TrimSpace(text)); err == nil {
 			rules.minISR = n
 		}
 	}
 	if text, ok := set.Get(uncleanElection); ok {
-		rules.unclean = text == "true"
+		rules.unclean = strings.EqualFold(strings.TrimSpace(text), "true")
 	}
 	if first := topic.Partition(0); first != nil {
 		rules.minISR = min(rules.minISR, len(first.Replicas))

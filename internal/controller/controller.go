@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,18 +19,19 @@ import (
 
 // Log is the metadata log, as its leader writes it.
 type Log interface {
-	// Append puts the records at the end of the log and returns the offset of the
-	// last one; it does not wait for the disk. It fails when this node does not
-	// lead the epoch, and then nothing was appended. An error that is a
-	// kafka.ErrorCode is answered as it is, any other as NOT_CONTROLLER.
+	// Append puts the records at the end of the log, at consecutive offsets, and
+	// returns the offset of the last one; it does not wait for the disk. It fails when
+	// this node does not lead the epoch, and then nothing was appended. An error that
+	// is a kafka.ErrorCode is answered as it is, any other as NOT_CONTROLLER.
 	Append(Records) (last kafka.Offset, err error)
 }
 
 // Records are framed metadata records for one Append.
 type Records struct {
 	Epoch kafka.LeaderEpoch
-	// Next is the offset for which they were decided. A log that was cut back
-	// meanwhile (CutBack) does not take them.
+	// Next is the lowest offset that the first record may get; control records of the
+	// quorum may have taken it. A log that was cut back below it meanwhile (CutBack)
+	// does not take them.
 	Next   kafka.Offset
 	Frames [][]byte
 	// Divisible records may be written as several batches; others are one.
@@ -51,7 +53,7 @@ type Bootstrap struct {
 	Source  string            // where they come from, for people
 }
 
-// Options make a Controller. All are needed.
+// Options make a Controller. All are needed unless their comment says otherwise.
 type Options struct {
 	ID        kafka.BrokerID
 	ClusterID string
@@ -63,6 +65,12 @@ type Options struct {
 	Bootstrap func() (Bootstrap, error)
 	// KRaftVersion is the finalized kraft.version; it stands in no data record.
 	KRaftVersion func() int16
+	// UpgradeKRaftVersion has the quorum append the control records that raise
+	// kraft.version, or only check that it could. It must not block. The text of its
+	// error goes to the client. Nil refuses the upgrade.
+	UpgradeKRaftVersion func(level int16, validateOnly bool) error
+	// Voters returns the ids of the quorum's current voters. Nil is this node alone.
+	Voters func() []kafka.BrokerID
 
 	Log     Log
 	Clock   Clock
@@ -99,6 +107,12 @@ type Controller struct {
 
 // New returns a controller that does not lead.
 func New(o Options) *Controller {
+	if o.Voters == nil {
+		o.Voters = func() []kafka.BrokerID { return nil }
+	}
+	if o.UpgradeKRaftVersion == nil {
+		o.UpgradeKRaftVersion = func(int16, bool) error { return errors.New("this quorum cannot upgrade kraft.version") }
+	}
 	return &Controller{o: o, exec: serial.New(serial.Options{}), committed: -1, told: commit{through: -1}}
 }
 
@@ -129,9 +143,8 @@ func (c *Controller) Resign() { c.callback(c.resign) }
 func (c *Controller) CutBack(l Leadership) { c.callback(func() { c.cutBack(l) }) }
 
 // Committed tells that all records up to and with the offset are committed, and
-// what this node's newest image is, or nil. It is cheap and may be called for each
-// batch; it is called after the image is published, so that a client is answered
-// with what it will then see on this node.
+// what this node's newest image is. It is cheap, and is called for each new image
+// whether the controller is active or a standby.
 //
 // Where the image has all that was appended, it takes the place of the pending one:
 // they are equal, and the memory of one is saved.
@@ -160,10 +173,17 @@ func (c *Controller) takeCommitted() {
 	c.told.published = nil
 	c.telling = false
 	c.mu.Unlock()
-	c.committed = max(c.committed, told.through)
-	if a := c.active; a != nil && told.published != nil && told.published.Position.Offset == a.next-1 {
-		a.image = told.published
+	if a, img := c.active, told.published; a != nil && img != nil {
+		switch {
+		case img.Position.Epoch > a.epoch:
+			// This commit has overtaken Resign. The offsets that operations wait for
+			// may now hold the records of another leader (invariant 7).
+			c.resign()
+		case img.Position.Offset >= a.next-1:
+			a.image = img
+		}
 	}
+	c.committed = max(c.committed, told.through)
 	c.answerCommitted()
 }
 

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 
@@ -36,7 +37,12 @@ func (c *Controller) UpdateFeatures(ctx Context, req *kmsg.UpdateFeaturesRequest
 		name:     "update features",
 		deadline: ctx.deadline(milliseconds(req.TimeoutMillis)),
 		decide: func(a *active) (decision, *refusal) {
-			records, refused := a.updateFeatures(featureUpdates(req))
+			validateOnly := req.Version > 0 && req.ValidateOnly
+			updates := featureUpdates(req)
+			records, refused := a.updateFeatures(updates)
+			if refused == nil {
+				records, refused = a.upgradeKRaftVersion(updates, records, validateOnly)
+			}
 			if refused != nil {
 				return decision{}, refuse(refused.code, "The update failed for all features since the following feature had an error: %s", refused.message)
 			}
@@ -46,7 +52,7 @@ func (c *Controller) UpdateFeatures(ctx Context, req *kmsg.UpdateFeaturesRequest
 				answer.Results = append(answer.Results, r)
 			}
 			d := decision{answer: func() { done(answer) }}
-			if req.Version == 0 || !req.ValidateOnly {
+			if !validateOnly {
 				d.records = records
 				d.applied = func(a *active, _ kafka.Offset) { c.registerSelf(a) }
 			}
@@ -91,7 +97,7 @@ func (a *active) updateFeatures(updates []featureUpdate) (records []metarec.Mess
 			return nil, refused
 		}
 		if u.name == kafka.FeatureKRaftVersion {
-			continue // told by control records, and it is at this level
+			continue // stored in control records, see upgradeKRaftVersion
 		}
 		if u.name == kafka.FeatureELR && u.level > 0 {
 			records = append(records, a.elrRecords()...)
@@ -99,6 +105,24 @@ func (a *active) updateFeatures(updates []featureUpdate) (records []metarec.Mess
 		r := metarec.NewFeatureLevelRecord()
 		r.Name, r.FeatureLevel = u.name, u.level
 		records = append(records, r)
+	}
+	return records, nil
+}
+
+// upgradeKRaftVersion passes a higher kraft.version on to the quorum, after all other
+// checks because it cannot be rolled back. It adds a record that follows the quorum's
+// control records, so that the response waits for their commit.
+func (a *active) upgradeKRaftVersion(updates []featureUpdate, records []metarec.Message, validateOnly bool) ([]metarec.Message, *refusal) {
+	for _, u := range updates {
+		if u.name != kafka.FeatureKRaftVersion || u.level <= a.o.KRaftVersion() {
+			continue
+		}
+		if err := a.o.UpgradeKRaftVersion(u.level, validateOnly); err != nil {
+			code := kafka.ErrInvalidUpdateVersion
+			errors.As(err, &code)
+			return nil, refuse(code, "%s", err)
+		}
+		return append(records, metarec.NewNoOpRecord()), nil
 	}
 	return records, nil
 }
@@ -129,8 +153,6 @@ func (a *active) checkUpdate(u featureUpdate, proposed kafka.MetadataVersion) *r
 		return a.checkMetadataVersion(u)
 	case u.name == kafka.FeatureKRaftVersion && u.level < current:
 		return no("Can't downgrade the version of this feature.")
-	case u.name == kafka.FeatureKRaftVersion && u.level > current:
-		return no("This release does not move voters from controller.quorum.voters into the log.")
 	case u.name == kafka.FeatureKRaftVersion:
 		return nil
 	}
@@ -166,9 +188,17 @@ func (a *active) unsupported(u featureUpdate) string {
 			return reason
 		}
 	}
+	if a.version < kafka.MetadataVersionControllerRecord {
+		return "" // controllers cannot register, so their ranges are unknown
+	}
 	for id, r := range a.image.Cluster.Controllers.All() {
-		if reason := levelReason(u, "Controller", id, r.Features); reason != "" {
+		if reason := levelReason(u, "Controller", id, r.Features); id != a.o.ID && reason != "" {
 			return reason
+		}
+	}
+	for _, id := range a.o.Voters() {
+		if _, registered := a.image.Cluster.Controllers.Get(id); id != a.o.ID && !registered {
+			return "controller " + strconv.Itoa(int(id)) + " has not registered, and may not support this feature"
 		}
 	}
 	return ""

@@ -55,6 +55,10 @@ type cluster struct {
 	bootstrap []metarec.Message
 	refuse    error // what Append returns
 	from      int   // where the log of the running command begins
+
+	voters       []kafka.BrokerID
+	kraftVersion int16
+	upgradeError error // what upgradeKRaftVersion returns
 }
 
 const clusterID = "the-cluster"
@@ -102,6 +106,7 @@ func levels(mv kafka.MetadataVersion) []metarec.Message {
 
 func newCluster(t failer, overrides ...string) *cluster {
 	cl := &cluster{t: t, clock: clock.NewManual(time.Unix(1_000_000, 0)), stream: image.NewStream(image.Empty()), bootstrap: levels(kafka.LatestMetadataVersion)}
+	cl.voters, cl.kraftVersion = []kafka.BrokerID{1}, 1
 	cl.start(1, overrides...)
 	return cl
 }
@@ -120,7 +125,8 @@ func (cl *cluster) start(seed uint64, overrides ...string) {
 	cl.c = New(Options{
 		ID: 1, ClusterID: clusterID, Self: self, Config: b,
 		Bootstrap:    func() (Bootstrap, error) { return Bootstrap{Records: cl.bootstrap, Source: "a test"}, nil },
-		KRaftVersion: func() int16 { return 1 },
+		KRaftVersion: func() int16 { return cl.kraftVersion }, UpgradeKRaftVersion: cl.upgradeKRaftVersion,
+		Voters: func() []kafka.BrokerID { return cl.voters },
 		Log:          cl, Clock: cl.clock, Random: rand.New(rand.NewPCG(seed, 0)), Entropy: entropy(seed),
 		Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { cl.fatal = err },
 	})
@@ -158,6 +164,35 @@ func (cl *cluster) Append(r Records) (kafka.Offset, error) {
 	return b.LastOffset, nil
 }
 
+// appendControl appends a control batch of the quorum.
+func (cl *cluster) appendControl() {
+	cl.uncommit = append(cl.uncommit, image.Batch{BaseOffset: cl.next, LastOffset: cl.next, Epoch: cl.epoch})
+	cl.next++
+	if !cl.held {
+		cl.commit()
+	}
+}
+
+func (cl *cluster) upgradeKRaftVersion(level int16, validateOnly bool) error {
+	if cl.upgradeError == nil && !validateOnly {
+		cl.kraftVersion = level
+		cl.appendControl()
+	}
+	return cl.upgradeError
+}
+
+// overwrite replaces the uncommitted records with as many of another leader, and
+// commits those before the controller is told to resign.
+func (cl *cluster) overwrite() {
+	end := cl.next
+	cl.forget()
+	cl.epoch++
+	for cl.next <= end {
+		cl.appendControl()
+	}
+	cl.commit()
+}
+
 // commit commits all that was appended.
 func (cl *cluster) commit() {
 	if len(cl.uncommit) == 0 {
@@ -183,7 +218,7 @@ func (cl *cluster) lead() {
 func (cl *cluster) forget() {
 	for _, b := range cl.uncommit {
 		cl.log = cl.log[:len(cl.log)-len(b.Records)]
-		cl.next -= kafka.Offset(len(b.Records))
+		cl.next -= b.LastOffset - b.BaseOffset + 1
 	}
 	cl.uncommit = nil
 	cl.from = min(cl.from, len(cl.log))
@@ -256,6 +291,11 @@ func broken(m *image.Image, p *image.Partition) string {
 			}
 		}
 		return false
+	}
+	for _, x := range p.Adding() {
+		if !in(p.Replicas, x) || in(p.Removing(), x) {
+			return "an added replica is no replica, or is also removed"
+		}
 	}
 	for _, x := range p.ISR {
 		if !in(p.Replicas, x) {

@@ -110,9 +110,10 @@ func (c *Controller) write(a *active, d decision) *refusal {
 		if err != nil {
 			return c.appendFailed(err)
 		}
-		if want := a.next + kafka.Offset(len(d.records)) - 1; last != want {
-			panic(fmt.Sprintf("BUG: controller: the records end at offset %d, want %d (invariant 2)", last, want))
+		if last < img.Position.Offset {
+			panic(fmt.Sprintf("BUG: controller: the records end at offset %d, want at least %d (invariant 2)", last, img.Position.Offset))
 		}
+		img.Position.Offset = last // nobody else has the image yet
 		a.took(img, d.records, last)
 	}
 	if d.applied != nil {
@@ -142,10 +143,11 @@ func (c *Controller) appendFailed(err error) *refusal {
 	if code == kafka.ErrKafkaStorageError {
 		return &noSpace
 	}
-	c.o.Logger.Warn("metadata records were not taken by the log", "error", err)
 	if code != kafka.ErrNone {
+		c.o.Logger.Warn("metadata records were not taken by the log", "error", err)
 		return &refusal{code: code}
 	}
+	c.o.Logger.Info("metadata records were not taken by the log", "error", err)
 	return &refusal{code: kafka.ErrNotController}
 }
 

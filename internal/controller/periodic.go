@@ -95,8 +95,8 @@ func (c *Controller) runTasks() {
 // gone or comes back later; the task is due again either way.
 func (c *Controller) do(a *active, d decision) bool {
 	if refused := c.write(a, d); refused != nil {
-		if refused.code == kafka.ErrKafkaStorageError {
-			return false // the owner of the disk has logged it
+		if refused.code == kafka.ErrKafkaStorageError || refused.code == kafka.ErrNotController {
+			return false // both are logged already
 		}
 		c.o.Logger.Warn("a periodic task of the controller failed; it comes again", "error", refused.code)
 		return false
@@ -167,7 +167,7 @@ func (a *active) electionRecords(kind election.Kind) (records []metarec.Message)
 			if len(records) == maxElections {
 				return records
 			}
-			if kind == election.Unclean && p.Leader != kafka.NoBroker || kind == election.Preferred && p.Leader == p.PreferredLeader() {
+			if !needsElection(kind, p) {
 				continue
 			}
 			change := a.change(topic, number, p, rules)

@@ -21,6 +21,10 @@ func TestRandomLifeOfACluster(t *testing.T) {
 		}
 		g := &generator{rt: rt, d: d, incarnation: map[int]string{}}
 		g.do("lead", nil, nil, "")
+		if rapid.Bool().Draw(rt, "running") {
+			g.do("brokers", []string{"1", "2", "3"}, nil, "")
+			g.do("create", nil, nil, "t0 assign=1,2\nt1 assign=2,3 unclean.leader.election.enable=true")
+		}
 		for range rapid.IntRange(1, 60).Draw(rt, "steps") {
 			g.step()
 			d.check(rt)
@@ -59,7 +63,8 @@ func (g *generator) topic() string { return g.pick("topic", "t0", "t1", "t2", "t
 
 func (g *generator) step() {
 	id := g.broker()
-	switch g.pick("what", "register", "heartbeat", "heartbeat", "heartbeat", "heartbeat", "create", "create", "alter", "alter", "alter", "grow", "delete", "assign", "advance", "jump", "hold", "commit", "restart", "producer-ids", "unregister") {
+	switch g.pick("what", "register", "heartbeat", "heartbeat", "heartbeat", "heartbeat", "create", "create", "alter", "alter", "alter", "grow", "delete", "assign", "advance", "jump", "hold", "commit", "restart", "producer-ids", "unregister",
+		"reassign", "reassign", "reassign", "elect", "control") {
 	case "register":
 		args := map[string]string{"dirs": "d" + id, "previous": fmt.Sprint(g.d.epochOf(script.Command{}, number(script.Command{Words: []string{id}}, 0)))}
 		if rapid.Bool().Draw(g.rt, "unclean") {
@@ -73,6 +78,13 @@ func (g *generator) step() {
 		g.do("create", []string{}, nil, g.topic()+g.pick("how", "", " partitions=3 replicas=2", " assign=1,2,3;3,2,1", " replicas=3 unclean.leader.election.enable=true", " replicas=3 min.insync.replicas=1"))
 	case "alter":
 		g.alter()
+	case "reassign":
+		target := func() string { return " 0 " + g.pick("target", "cancel", "1", "3", "2,1", "3,2", "3,1,2") + "\n" }
+		g.do("reassign", nil, nil, g.topic()+target()+g.topic()+target())
+	case "elect":
+		g.do("elect", nil, map[string]string{"type": g.pick("type", "0", "1")}, "")
+	case "control":
+		g.do("control", nil, nil, "")
 	case "grow":
 		g.do("grow", []string{}, nil, g.topic()+" "+g.pick("to", "2", "4", "6"))
 	case "delete":

@@ -50,6 +50,14 @@ func (d *dialogue) request(c script.Command) *string {
 		d.c.UnregisterController(d.ctx(), &kmsg.UnregisterControllerRequest{ControllerID: number(c, 0)}, func(r *kmsg.UnregisterControllerResponse) {
 			say("%s%s", code(r.ErrorCode), message(r.ErrorMessage))
 		})
+	case "register-controller":
+		d.registerController(c, say)
+	case "elect":
+		d.elect(c, say)
+	case "reassign":
+		d.reassign(c, say)
+	case "reassignments":
+		d.listReassignments(c, say)
 	case "unregister":
 		d.c.UnregisterBroker(d.ctx(), &kmsg.UnregisterBrokerRequest{BrokerID: number(c, 0)}, func(r *kmsg.UnregisterBrokerResponse) {
 			say("%s%s", code(r.ErrorCode), message(r.ErrorMessage))
@@ -94,7 +102,7 @@ func (d *dialogue) register(c script.Command, say sayer) {
 	if rack, ok := c.Args["rack"]; ok {
 		r.Rack = &rack
 	}
-	r.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "h", Port: 9092}}
+	r.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "h", Port: 9092, SecurityProtocol: int16(c.Int("protocol", 0))}}
 	for _, f := range strings.Fields(strings.ReplaceAll(c.Input, "\n", " ")) {
 		var fr kmsg.BrokerRegistrationRequestFeature
 		parts := strings.Split(f, ":")
@@ -282,6 +290,9 @@ func (d *dialogue) alterPartition(c script.Command, say sayer) {
 		p.NewEpochISR, p.NewISR = append(p.NewEpochISR, m), append(p.NewISR, m.BrokerID)
 	}
 	t.Partitions = append(t.Partitions, p)
+	if c.Has("twice") {
+		t.Partitions = append(t.Partitions, p)
+	}
 	r.Topics = append(r.Topics, t)
 	d.c.AlterPartition(d.ctx(), &r, func(r *kmsg.AlterPartitionResponse) {
 		text := code(r.ErrorCode)

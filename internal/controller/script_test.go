@@ -112,6 +112,17 @@ func (d *dialogue) command(c script.Command) *string {
 		d.foreign(c.Word(0))
 	case "resign":
 		d.c.Resign()
+	case "control": // a control batch of the quorum
+		d.appendControl()
+	case "overwrite":
+		d.overwrite()
+	case "quorum":
+		d.voters, d.kraftVersion, d.upgradeError = brokerIDs(numbers(c.Args["voters"])), int16(c.Int("kraft", 1)), nil
+		if c.Input != "" {
+			d.upgradeError = errors.New(strings.TrimSpace(c.Input))
+		}
+	case "brokers": // registered and unfenced
+		d.addBrokers(c.Words)
 	case "hold":
 		d.held = true
 	case "commit":
@@ -144,6 +155,15 @@ func (d *dialogue) command(c script.Command) *string {
 		return d.request(c)
 	}
 	return nil
+}
+
+// addBrokers registers and unfences brokers, and prints none of their records.
+func (d *dialogue) addBrokers(ids []string) {
+	for _, n := range ids {
+		d.request(script.Command{Name: "register", Words: []string{n, "a"}, Args: map[string]string{"dirs": "d" + n}})
+		d.request(script.Command{Name: "heartbeat", Words: []string{n}})
+	}
+	d.from = len(d.log)
 }
 
 // foreign writes a record that an older controller left.

@@ -27,5 +27,5 @@
 //
 //	election.go     Change and its record
 //	elr.go          eligible leader replicas and the last known leader
-//	reassignment.go the end of a reassignment
+//	reassignment.go the start, cancellation and completion of a reassignment
 package election

@@ -39,8 +39,8 @@ type Rules struct {
 	MinISR          int  // min.insync.replicas, at most the replication factor
 }
 
-// Change is a partition and what happened to it. ISR is needed; the other zero
-// values change nothing, and Unclean and Directory are left out by NoBroker.
+// Change is a partition and what happened to it. New returns one that changes
+// nothing; the caller then sets the fields that differ.
 type Change struct {
 	Topic     kafka.UUID
 	Partition int32
@@ -57,6 +57,10 @@ type Change struct {
 	// MovedBroker's replica now lies in MovedTo.
 	MovedBroker kafka.BrokerID
 	MovedTo     kafka.UUID
+	// Assignment is the one that is wanted; see Reassign and CancelReassignment.
+	Assignment Assignment
+	// DefaultDirectory is the directory of a replica that Assignment adds.
+	DefaultDirectory func(kafka.BrokerID) kafka.UUID
 
 	// Acceptable says whether a broker may lead: it is active and the directory
 	// of its replica is online.
@@ -69,6 +73,7 @@ func New(topic kafka.UUID, partition int32, current Partition, rules Rules, acce
 		Topic: topic, Partition: partition, Current: current, Rules: rules,
 		ISR: current.ISR, Recovery: current.Recovery,
 		UncleanShutdown: kafka.NoBroker, MovedBroker: kafka.NoBroker,
+		Assignment: Assignment{Replicas: current.Replicas, Removing: current.Removing, Adding: current.Adding},
 		Acceptable: acceptable,
 	}
 }
@@ -87,7 +92,7 @@ type target struct {
 func (c Change) Record() *metarec.PartitionChangeRecord {
 	t := target{
 		Change: &c, isr: c.ISR, elr: c.Current.ELR,
-		replicas: c.Current.Replicas, removing: c.Current.Removing, adding: c.Current.Adding,
+		replicas: c.Assignment.Replicas, removing: c.Assignment.Removing, adding: c.Assignment.Adding,
 		record: metarec.NewPartitionChangeRecord(),
 	}
 	t.record.TopicID, t.record.PartitionID = c.Topic, c.Partition
@@ -207,14 +212,16 @@ func (t *target) setAssignment() {
 	}
 }
 
-// directories returns the directory of each wanted replica; the wanted replicas
-// are among the current ones.
+// directories returns the directory of each wanted replica.
 func (t *target) directories() []kafka.UUID {
 	out := make([]kafka.UUID, len(t.replicas))
 	for i, replica := range t.replicas {
-		if replica == t.MovedBroker {
+		switch at := slices.Index(t.Current.Replicas, replica); {
+		case replica == t.MovedBroker:
 			out[i] = t.MovedTo
-		} else if at := slices.Index(t.Current.Replicas, replica); at < len(t.Current.Directories) {
+		case at < 0:
+			out[i] = t.DefaultDirectory(replica)
+		case at < len(t.Current.Directories):
 			out[i] = t.Current.Directories[at]
 		}
 	}

@@ -76,12 +76,6 @@ func (b *Brokers) BeginShutdown(id kafka.BrokerID, offset kafka.Offset) {
 	}
 }
 
-// ShuttingDown says whether the broker is in controlled shutdown.
-func (b *Brokers) ShuttingDown(id kafka.BrokerID) bool {
-	s := b.byID[id]
-	return s != nil && s.shutdownOffset != noOffset
-}
-
 // Heartbeat is what a broker says of itself and wants.
 type Heartbeat struct {
 	WantFence      bool

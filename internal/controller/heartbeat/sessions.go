@@ -44,7 +44,7 @@ func (s *Sessions) Remove(who Session) { delete(s.heard, who) }
 func (s *Sessions) Expired(now time.Time) (who Session, ok bool) {
 	s.forgive(now)
 	for session, heard := range s.heard {
-		if s.over(heard, now) && (!ok || session.ID < who.ID) {
+		if s.over(heard, now) && (!ok || session.ID < who.ID || session.ID == who.ID && session.Epoch < who.Epoch) {
 			who, ok = session, true
 		}
 	}
