@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/controller/failover"
 	"barnabas/internal/controller/heartbeat"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
@@ -30,6 +31,8 @@ func (c *Controller) lead(l Leadership) {
 	c.sessions = newSessions(a, now)
 	c.mu.Unlock()
 	c.startTasks(now)
+	c.counters.activations.Add(1)
+	c.watch.update((*failover.Detector).Activate)
 	c.o.Logger.Info("controller is active", "epoch", l.Epoch, "offset", l.Next, "metadata_version", a.version.String())
 }
 

@@ -69,6 +69,8 @@ func (a *active) took(img *image.Image, records []metarec.Message, last kafka.Of
 		case *metarec.UnregisterBrokerRecord:
 			a.brokers.Remove(m.BrokerID)
 			delete(a.registered, m.BrokerID)
+		case *metarec.PartitionChangeRecord:
+			a.counters.countElection(before, m)
 		case *metarec.ConfigRecord:
 			if image.ResourceType(m.ResourceType) == image.BrokerResource {
 				a.config = nil

@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"barnabas/internal/controller/failover"
 	"barnabas/internal/controller/heartbeat"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
@@ -18,11 +19,16 @@ import (
 func (c *Controller) BrokerHeartbeat(ctx Context, req *kmsg.BrokerHeartbeatRequest, done func(*kmsg.BrokerHeartbeatResponse)) {
 	answer := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	refuse := func(r refusal) {
+		if r.code == kafka.ErrRequestTimedOut {
+			c.counters.timedOutHeartbeats.Add(1)
+		}
 		answer.ErrorCode = int16(r.code)
 		done(answer)
 	}
 	// A sign of life counts before it waits in the queue.
-	if !c.heard(heartbeat.Session{ID: kafka.BrokerID(req.BrokerID), Epoch: kafka.BrokerEpoch(req.BrokerEpoch)}) {
+	session := heartbeat.Session{ID: kafka.BrokerID(req.BrokerID), Epoch: kafka.BrokerEpoch(req.BrokerEpoch)}
+	c.watch.heard(failover.Registration(session), ctx.Connection)
+	if !c.heard(session) {
 		refuse(refusal{code: kafka.ErrNotController})
 		return
 	}
@@ -89,6 +95,10 @@ func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.Broker
 		applied: func(a *active, last kafka.Offset) {
 			a.brokers.Touch(id, next.Fenced(), offset)
 			switch next {
+			case heartbeat.Unfenced:
+				// Fast failover may have ended the session while this heartbeat was
+				// queued, and an unfenced broker without one would never be fenced.
+				a.heard(session)
 			case heartbeat.ControlledShutdown:
 				a.brokers.BeginShutdown(id, last)
 			case heartbeat.ShutdownNow:

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/base/serial"
 	"barnabas/internal/config"
+	"barnabas/internal/controller/failover"
 	"barnabas/internal/controller/heartbeat"
 	"barnabas/internal/controller/placement"
 	"barnabas/internal/kafka"
@@ -72,6 +73,10 @@ type Options struct {
 	// Voters returns the ids of the quorum's current voters. Nil is this node alone.
 	Voters func() []kafka.BrokerID
 
+	// Prober dials brokers for fast failover. Nil turns that off: a dead broker is
+	// then fenced when its session expires.
+	Prober Prober
+
 	Log     Log
 	Clock   Clock
 	Random  placement.Random // for placement; used by the executor alone
@@ -88,8 +93,10 @@ var errClosed = serial.ErrClosed
 // quorum. All methods may be called by many at once. The functions that receive
 // answers are called once each, from any goroutine, also before the call returns.
 type Controller struct {
-	o    Options
-	exec *serial.Executor
+	o        Options
+	exec     *serial.Executor
+	watch    brokerWatch
+	counters counters
 
 	// owned by the executor
 	active    *active // nil: does not lead
@@ -113,7 +120,9 @@ func New(o Options) *Controller {
 	if o.UpgradeKRaftVersion == nil {
 		o.UpgradeKRaftVersion = func(int16, bool) error { return errors.New("this quorum cannot upgrade kraft.version") }
 	}
-	return &Controller{o: o, exec: serial.New(serial.Options{}), committed: -1, told: commit{through: -1}}
+	c := &Controller{o: o, exec: serial.New(serial.Options{}), committed: -1, told: commit{through: -1}}
+	c.watch = brokerWatch{o: &c.o, dead: c.fenceDead, connections: map[Connection]failover.Registration{}}
+	return c
 }
 
 // Leadership is what begins when this node becomes the leader of the quorum.
@@ -184,11 +193,15 @@ func (c *Controller) takeCommitted() {
 		}
 	}
 	c.committed = max(c.committed, told.through)
+	if told.published != nil {
+		c.watch.setBrokers(told.published)
+	}
 	c.answerCommitted()
 }
 
 // Close ends the leadership, refuses what waits and waits until nothing runs.
 func (c *Controller) Close() {
+	c.watch.close()
 	c.callback(c.resign)
 	c.exec.Close()
 }
@@ -211,6 +224,7 @@ func (c *Controller) resign() {
 	c.sessions = nil
 	c.mu.Unlock()
 	c.stopTasks()
+	c.watch.update((*failover.Detector).Resign)
 	waiters := c.waiters
 	c.waiters = nil
 	for _, w := range waiters {

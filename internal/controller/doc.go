@@ -1,7 +1,7 @@
 // Package controller is the active controller of the cluster: it decides what is
 // written into the metadata log. Registrations and heartbeats of brokers, creation
-// and deletion of topics, who leads a partition and who is in sync, blocks of
-// producer ids.
+// and deletion of topics, who leads a partition and who is in sync,
+// reassignments, blocks of producer ids.
 //
 // The one shape of every operation: decide → append → replay → answer on commit.
 // Deciding reads the pending state, an image that has everything appended, and
@@ -14,12 +14,14 @@
 // It knows nothing of the wire and of the quorum: requests come as kmsg structs
 // with a function for the answer, the log is an interface of one method, and
 // whoever listens to the quorum tells BecomeLeader, Resign and Committed.
-// Authorization is a function in the request's Context. There is no state of a
-// controller that does not lead but the operations that are refused.
+// Authorization is a function in the request's Context. A standby controller refuses
+// operations with NOT_CONTROLLER; its only state is that of fast failover, for which
+// it verifies the addresses of brokers.
 //
 // State belongs to one serial executor: an operation runs on the goroutine that
-// brings it when the controller is free. The exception are the sessions of brokers,
-// which have a lock of their own: a heartbeat counts before it waits.
+// brings it when the controller is free. The exceptions are the sessions of brokers
+// and the state of fast failover, which have a lock each: a heartbeat counts before
+// it waits.
 //
 // Where partitions of a broker are sought (fencing, unfencing, shutdown), all
 // partitions are looked at: at 200,000 that takes a few milliseconds, it happens
@@ -30,16 +32,19 @@
 //
 //  1. Only replay changes the pending image; what was not appended is not in it. What
 //     the log gives up on a full disk leaves it again (CutBack), with its operations.
-//  2. Offsets are as the log gives them: nobody else appends data in our epoch.
+//  2. Offsets are as the log gives them: nobody else appends data in our epoch, but
+//     the quorum's control records may lie between two appends.
 //  3. Each request is answered once: on commit, or with an error code. After
 //     Resign none is left.
-//  4. The records of a user's request are one batch, and at most 10,000.
+//  4. The records of a user's request are one batch, and at most 10,000. Elections
+//     are independent of each other and may be more.
 //  5. After each operation, of each partition: ISR and ELR are subsets of the
 //     replicas without a common member; if there is a leader, it is in the ISR, and
 //     all members of the ISR are active brokers. Without ELR the ISR is never empty.
 //  6. A broker id has one live incarnation: another is refused until the session
-//     is over, but for one that proves it has the old one's directories
-//     (Registration.HoldsDirectories).
+//     is over, unless it proves that the old one has stopped (by its clean-shutdown
+//     epoch, or by Registration.HoldsDirectories).
+//  7. An operation succeeds only by a commit in the epoch in which it was decided.
 //
 // Files:
 //
@@ -52,7 +57,12 @@
 //	config.go         what topics' configuration means here
 //	configs_alter.go  changes of configurations; configs_check.go: which are allowed
 //	broker_*.go       registration, heartbeat, unregistration
-//	controller_unregister.go  a controller that is gone for good
+//	broker_watch.go   fast failover around package failover; prober.go: its dials
+//	controller_*.go   registration and unregistration of controllers
+//	draft.go          partition changes that see the earlier ones of their request
+//	leaders_elect.go  elections on request
+//	reassignments.go  start, cancel and list reassignments
+//	stats.go          counters for metrics
 //	features.go       levels of features
 //	partitions.go     changes of partitions when a broker comes or goes
 //	topics_*.go       create, delete, more partitions; assignments.go: replicas of new ones
@@ -61,5 +71,6 @@
 //	producerids.go    blocks of producer ids
 //
 // Parts with owners of their own: election (who leads, who is in sync), placement
-// (brokers of new partitions), heartbeat (what a heartbeat changes; sessions).
+// (brokers of new partitions), heartbeat (what a heartbeat changes; sessions),
+// failover (when a broker is known to be dead).
 package controller

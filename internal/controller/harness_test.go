@@ -56,6 +56,7 @@ type cluster struct {
 	refuse    error // what Append returns
 	from      int   // where the log of the running command begins
 
+	prober       Prober // of the next controller that is started
 	voters       []kafka.BrokerID
 	kraftVersion int16
 	upgradeError error // what upgradeKRaftVersion returns
@@ -126,8 +127,9 @@ func (cl *cluster) start(seed uint64, overrides ...string) {
 		ID: 1, ClusterID: clusterID, Self: self, Config: b,
 		Bootstrap:    func() (Bootstrap, error) { return Bootstrap{Records: cl.bootstrap, Source: "a test"}, nil },
 		KRaftVersion: func() int16 { return cl.kraftVersion }, UpgradeKRaftVersion: cl.upgradeKRaftVersion,
+		Prober: cl.prober,
 		Voters: func() []kafka.BrokerID { return cl.voters },
-		Log:          cl, Clock: cl.clock, Random: rand.New(rand.NewPCG(seed, 0)), Entropy: entropy(seed),
+		Log:    cl, Clock: cl.clock, Random: rand.New(rand.NewPCG(seed, 0)), Entropy: entropy(seed),
 		Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { cl.fatal = err },
 	})
 }

@@ -19,6 +19,9 @@ type Context struct {
 	// Received is when the request came; its own timeout counts from here. Zero is
 	// for callers in this process that do not time out.
 	Received time.Time
+	// Connection carried the request. Fast failover needs it for heartbeats; it is nil
+	// for callers in this process.
+	Connection Connection
 	// Authorize says whether the client may do that with the topic, or with the
 	// cluster if the name is "". Nil allows everything.
 	Authorize func(op kmsg.ACLOperation, topic string) bool

@@ -124,6 +124,7 @@ func (c *Controller) endSession(a *active, every time.Duration) time.Time {
 		c.mu.Unlock()
 		return a.now.Add(every)
 	}
+	c.counters.expiredSessions.Add(1)
 	return a.now
 }
 

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -102,7 +103,7 @@ func (d *dialogue) register(c script.Command, say sayer) {
 	if rack, ok := c.Args["rack"]; ok {
 		r.Rack = &rack
 	}
-	r.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "h", Port: 9092, SecurityProtocol: int16(c.Int("protocol", 0))}}
+	r.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: cmp.Or(c.Args["host"], "h"), Port: 9092, SecurityProtocol: int16(c.Int("protocol", 0))}}
 	for _, f := range strings.Fields(strings.ReplaceAll(c.Input, "\n", " ")) {
 		var fr kmsg.BrokerRegistrationRequestFeature
 		parts := strings.Split(f, ":")

@@ -31,8 +31,10 @@ type dialogue struct {
 	*cluster
 	t       failer
 	waiting []*string // answers that were not there when their command ended
-	deny    map[string]bool
-	seed    uint64 // of the running controller: no two draw the same topic ids
+	// connection carries the requests; nil is within the process.
+	connection Connection
+	deny       map[string]bool
+	seed       uint64 // of the running controller: no two draw the same topic ids
 }
 
 func (d *dialogue) run(c script.Command) string {
@@ -68,7 +70,7 @@ func (d *dialogue) run(c script.Command) string {
 }
 
 func (d *dialogue) ctx() Context {
-	ctx := Context{Received: d.clock.Now()}
+	ctx := Context{Received: d.clock.Now(), Connection: d.connection}
 	if len(d.deny) > 0 {
 		ctx.Authorize = func(op kmsg.ACLOperation, topic string) bool { return !d.deny[fmt.Sprint(op, " ", topic)] }
 	}
@@ -149,6 +151,9 @@ func (d *dialogue) command(c script.Command) *string {
 		for _, line := range strings.Split(strings.TrimSpace(c.Input), "\n") {
 			d.deny[line] = true
 		}
+	case "stats":
+		text := fmt.Sprintf("%+v", d.c.Stats())
+		return &text
 	case "partitions":
 		return d.partitions()
 	default:
@@ -160,7 +165,7 @@ func (d *dialogue) command(c script.Command) *string {
 // addBrokers registers and unfences brokers, and prints none of their records.
 func (d *dialogue) addBrokers(ids []string) {
 	for _, n := range ids {
-		d.request(script.Command{Name: "register", Words: []string{n, "a"}, Args: map[string]string{"dirs": "d" + n}})
+		d.request(script.Command{Name: "register", Words: []string{n, "a"}, Args: map[string]string{"dirs": "d" + n, "host": "h" + n}})
 		d.request(script.Command{Name: "heartbeat", Words: []string{n}})
 	}
 	d.from = len(d.log)

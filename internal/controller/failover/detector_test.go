@@ -1,0 +1,98 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// TestInvariants drives one broker through random events and compares each verdict with
+// a model of the rule.
+func TestInvariants(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var (
+			d        Detector
+			now      = time.Unix(1000, 0)
+			b        = Broker{Target: Target{Registration{2, 10}, "a:1"}}
+			inFlight []Target
+			open     int
+
+			active, reached, declared, settled, alive bool
+		)
+		d.SetBrokers([]Broker{b})
+		for range 200 {
+			switch rapid.IntRange(0, 11).Draw(t, "event") {
+			case 0:
+				d.Activate()
+				active, settled = true, false
+			case 1:
+				d.Resign()
+				active = false
+			case 2:
+				d.Connected(b.Registration)
+				if got, want := d.Heard(b.Registration), declared && !alive; got != want {
+					t.Fatalf("Heard = %v, want %v", got, want)
+				}
+				open, alive = open+1, declared
+			case 3, 4, 5:
+				if open > 0 {
+					d.Disconnected(b.Registration)
+					open--
+				}
+			case 6:
+				alive = alive || b.Fenced && declared
+				b.Fenced = !b.Fenced
+			case 7:
+				for ; open > 0; open-- {
+					d.Disconnected(b.Registration)
+				}
+				b.Epoch++
+				reached, declared, settled, alive = false, false, false, false
+			default:
+				if len(inFlight) == 0 {
+					break
+				}
+				target, result := inFlight[0], Result(rapid.IntRange(0, 2).Draw(t, "result"))
+				inFlight = inFlight[1:]
+				want := target == b.Target && result == Refused && reached && active && open == 0 && !b.Fenced && !settled && !alive
+				if got := d.Probed(target, result, now); got != want {
+					t.Fatalf("Probed = %v, want %v", got, want)
+				}
+				reached = reached || target == b.Target && result == Reached
+				if want {
+					if !d.Declare(b.Registration) || d.Declare(b.Registration) {
+						t.Fatal("Declare must succeed exactly once")
+					}
+					declared, settled = true, true
+				}
+			}
+			d.SetBrokers([]Broker{b})
+			now = now.Add(maxVerifyPause)
+			probing := len(inFlight) > 0 && inFlight[len(inFlight)-1] == b.Target
+			want := !probing && !b.Fenced && (!reached || active && open == 0 && !settled && !alive)
+			probes, _ := d.Due(now)
+			if (len(probes) == 1) != want {
+				t.Fatalf("Due = %v, want a probe: %v", probes, want)
+			}
+			inFlight = append(inFlight, probes...)
+		}
+	})
+}
+
+func TestNewAddressMustBeVerifiedAgain(t *testing.T) {
+	var d Detector
+	now, b := time.Unix(1000, 0), Broker{Target: Target{Registration{2, 10}, "old:1"}}
+	d.Activate()
+	d.SetBrokers([]Broker{b})
+	d.Due(now)
+	d.Probed(b.Target, Reached, now)
+	b.Address = "new:1"
+	d.SetBrokers([]Broker{b})
+	if probes, _ := d.Due(now); len(probes) != 1 || probes[0] != b.Target {
+		t.Fatalf("Due = %v, want %v", probes, b.Target)
+	}
+	if d.Probed(b.Target, Refused, now) {
+		t.Error("declared dead by an address that was never reached")
+	}
+}
