@@ -40,6 +40,11 @@
 // once more, and the fetch is parked: no goroutine waits. Whoever changes a
 // partition marks it, and goes on with the fetch if that was what it waited for.
 //
+// A follower's fetch is woken by appends, a consumer's by the high watermark. The follower's
+// position is reported to the leader state, under the append lock, only if its request
+// names the partition, if it is out of sync, or if Partition.reportsDue has grown. Idle
+// partitions of a session therefore cost nothing.
+//
 // # Who owns what
 //
 //   - Log, ISR and roles of a partition: its append lock (Partition.mu). It is the
@@ -79,6 +84,7 @@
 //	dir.go                 log directories (package logmanager) and their failure
 //	stored.go              a partition as packages logmanager and compaction see it
 //	deleterecords.go       DeleteRecords
+//	deleterecords_wait.go  its wait for followers
 //	settings.go            what a topic's configuration means here
 //	env.go, executor.go    what partitions need of their surroundings
 //	partition.go           Partition, its published role, effects of a change
@@ -91,10 +97,14 @@
 //	produce.go             a run of Produce requests
 //	produce_wait.go        answers that wait
 //	verify.go              producers whose transaction begins in a partition
+//	leader.go              the leader role: driving package isr
+//	followers.go           what the leaders here share about the brokers that follow
 //	alter.go               proposals to the controller
 //	fetch.go               a Fetch request from begin to answer
 //	fetch_park.go          watching and waiting
 //	fetch_read.go          reading the partitions of a fetch
+//	fetch_follower.go      a follower's fetch: checks, its position, the throttle
+//	fetch_consumer.go      a consumer's fetch: on the leader or a follower (KIP-392)
 //	led.go                 a led partition for a coordinator: append, read, wait
 //	marker.go              markers of transactions
 //	offsets.go             ListOffsets, OffsetForLeaderEpoch, DescribeProducers

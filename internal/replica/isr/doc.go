@@ -25,6 +25,7 @@
 // Files:
 //
 //	leader.go    state, the high watermark, registrations
-//	follower.go  what is known about one follower; expanding and shrinking
+//	follower.go  what is known about one follower; expanding and shrinking; the
+//	             low watermark; the preferred read replica
 //	proposal.go  proposals and their answers
 package isr
