@@ -56,6 +56,9 @@ const (
 	MessagesIn
 	BytesIn
 	BytesOut
+	ReplicationBytesIn
+	ReplicationBytesOut
+	LeaderThrottledBytes
 
 	// Replicas of this node.
 	PartitionCount
@@ -64,6 +67,10 @@ const (
 	UnderReplicated
 	UnderMinISR
 	AtMinISR
+	ReassigningPartitions
+	ISRShrinks
+	ISRExpands
+	ISRUpdatesFailed
 	PurgatorySize
 	ProduceExpired
 	FetchExpired
@@ -204,13 +211,21 @@ var table = [idCount]Metric{
 	BytesIn:    {"kafka_server_brokertopicmetrics_bytesin_total", Counter, "", "Bytes of their batches.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},
 	BytesOut:   {"kafka_server_brokertopicmetrics_bytesout_total", Counter, "", "Bytes of batches in answers to consumers.", "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec"},
 
+	ReplicationBytesIn:   {"kafka_server_brokertopicmetrics_replicationbytesin_total", Counter, "", "Bytes of batches that followers on this node have appended.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesInPerSec"},
+	ReplicationBytesOut:  {"kafka_server_brokertopicmetrics_replicationbytesout_total", Counter, "", "Bytes of batches in responses to followers.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesOutPerSec"},
+	LeaderThrottledBytes: {"kafka_server_leaderreplication_byte_total", Counter, "", "The part of those bytes that counts against leader.replication.throttled.rate.", "kafka.server:type=LeaderReplication: byte-rate"},
+
 	PartitionCount:         {"kafka_server_replicamanager_partitioncount", Gauge, "", "Replicas that lie here, offline ones among them.", "kafka.server:type=ReplicaManager,name=PartitionCount"},
 	LeaderCount:            {"kafka_server_replicamanager_leadercount", Gauge, "", "Replicas that lead.", "kafka.server:type=ReplicaManager,name=LeaderCount"},
 	OfflineReplicas:        {"kafka_server_replicamanager_offlinereplicacount", Gauge, "", "Replicas whose log directory has failed.", "kafka.server:type=ReplicaManager,name=OfflineReplicaCount"},
-	UnderReplicated:        {"kafka_server_replicamanager_underreplicatedpartitions", Gauge, "", "Partitions led here with fewer replicas in sync than there are.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
+	UnderReplicated:        {"kafka_server_replicamanager_underreplicatedpartitions", Gauge, "", "Partitions led here with fewer replicas in sync than the replication factor. Replicas that a reassignment adds do not count towards it.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
 	UnderMinISR:            {"kafka_server_replicamanager_underminisrpartitioncount", Gauge, "", "Partitions led here with fewer in sync than min.insync.replicas: acks=all is refused.", "kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"},
 	AtMinISR:               {"kafka_server_replicamanager_atminisrpartitioncount", Gauge, "", "Partitions led here with just as many.", "kafka.server:type=ReplicaManager,name=AtMinIsrPartitionCount"},
-	PurgatorySize:          {"kafka_server_delayedoperationpurgatory_purgatorysize", Gauge, "delayedOperation", "Requests that wait: Fetch for data, Produce for replicas or the disk.", "kafka.server:type=DelayedOperationPurgatory,name=PurgatorySize,delayedOperation=*"},
+	ReassigningPartitions:  {"kafka_server_replicamanager_reassigningpartitions", Gauge, "", "Partitions led here with a reassignment in progress.", "kafka.server:type=ReplicaManager,name=ReassigningPartitions"},
+	ISRShrinks:             {"kafka_server_replicamanager_isrshrinks_total", Counter, "", "ISR changes by which a leader here removed lagging followers. Removals by the controller, of fenced or stopping brokers, are not counted.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
+	ISRExpands:             {"kafka_server_replicamanager_isrexpands_total", Counter, "", "ISR changes by which a leader here added a follower.", "kafka.server:type=ReplicaManager,name=IsrExpandsPerSec"},
+	ISRUpdatesFailed:       {"kafka_server_replicamanager_failedisrupdates_total", Counter, "", "Proposed ISR changes that the controller rejected or that did not reach it; each attempt counts.", "kafka.server:type=ReplicaManager,name=FailedIsrUpdatesPerSec"},
+	PurgatorySize:          {"kafka_server_delayedoperationpurgatory_purgatorysize", Gauge, "delayedOperation", "Requests that wait: Fetch for data, Produce for replicas or the disk. DeleteRecords counts the partitions that wait for followers.", "kafka.server:type=DelayedOperationPurgatory,name=PurgatorySize,delayedOperation=*"},
 	ProduceExpired:         {"kafka_server_delayedproducemetrics_expires_total", Counter, "", "Produce requests whose time ran out while they waited.", "kafka.server:type=DelayedProduceMetrics,name=ExpiresPerSec"},
 	FetchExpired:           {"kafka_server_delayedfetchmetrics_expires_total", Counter, "fetcherType", "Fetch requests whose time ran out while they waited; that is everyday life.", "kafka.server:type=DelayedFetchMetrics,name=ExpiresPerSec,fetcherType=*"},
 	FetchSessions:          {"kafka_server_fetchsessioncache_numincrementalfetchsessions", Gauge, "", "Fetch sessions.", "kafka.server:type=FetchSessionCache,name=NumIncrementalFetchSessions"},
