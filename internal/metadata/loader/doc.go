@@ -26,9 +26,9 @@
 //
 //  1. Each publisher is given deltas without a gap: the old image of one is the new
 //     image of the one before, the first begins with an empty image.
-//  2. Publishers are called in their order, never two at once, and never before the
-//     first image that is caught up.
-//  3. Image is the last image that all publishers were given.
+//  2. The publishers of one list are called in their order, never two at once, and never
+//     before the first image that is caught up. The controller's list has its own goroutine.
+//  3. Image is the last image that all of Options.Publishers were given.
 //  4. Nothing of an open metadata transaction is ever shown.
 //  5. A snapshot is made of an image that was loaded from the log and ends at the end
 //     of a batch.

@@ -31,6 +31,9 @@ type Publisher struct {
 type Options struct {
 	// Publishers are called in this order.
 	Publishers []Publisher
+	// ControllerPublishers are called in this order too, but independently of Publishers,
+	// so that a broker that waits for a data disk does not delay the controller.
+	ControllerPublishers []Publisher
 	// CaughtUp says whether everything below next is all that is known to be
 	// committed. It is called by the feeder until it has said yes once.
 	CaughtUp func(next kafka.Offset) bool
@@ -63,14 +66,14 @@ type Loader struct {
 	shown  atomic.Pointer[image.Image]
 
 	mu        sync.Mutex
-	pending   []*image.Delta // guarded by mu; what publishers were not given yet
-	bytes     int64          // guarded by mu; of log since the last snapshot
-	since     time.Time      // guarded by mu; of the last snapshot
-	due       *image.Image   // guarded by mu; to be made a snapshot of
-	dueReason string         // guarded by mu
-	writing   bool           // guarded by mu; a snapshot is being written
+	bytes     int64        // guarded by mu; of log since the last snapshot
+	since     time.Time    // guarded by mu; of the last snapshot
+	due       *image.Image // guarded by mu; to be made a snapshot of
+	dueReason string       // guarded by mu
+	writing   bool         // guarded by mu; a snapshot is being written
 
-	wakePublish  chan struct{}
+	broker, controller lane
+
 	wakeSnapshot chan struct{}
 	cancel       context.CancelFunc // nil: not started
 	tasks        sync.WaitGroup
@@ -83,7 +86,8 @@ func New(opts Options) *Loader {
 		opts:         opts,
 		stream:       image.NewStream(empty),
 		since:        opts.Now(),
-		wakePublish:  make(chan struct{}, 1),
+		broker:       lane{wake: make(chan struct{}, 1)},
+		controller:   lane{wake: make(chan struct{}, 1)},
 		wakeSnapshot: make(chan struct{}, 1),
 	}
 	l.loaded.Store(empty)
@@ -208,13 +212,10 @@ func (l *Loader) take(img *image.Image, delta func() *image.Delta) {
 		delta = func() *image.Delta { return image.Diff(image.Empty(), img) }
 	}
 	d := delta()
-	l.mu.Lock()
-	l.pending = append(l.pending, d)
-	if len(l.pending) == maxPending {
-		l.pending = []*image.Delta{image.Merge(l.pending...)}
+	l.broker.add(d)
+	if len(l.opts.ControllerPublishers) > 0 {
+		l.controller.add(d)
 	}
-	l.mu.Unlock()
-	signal(l.wakePublish)
 }
 
 func signal(c chan struct{}) {
