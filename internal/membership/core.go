@@ -191,6 +191,10 @@ func (c *core) maySendCordoned() bool {
 // onRegistered takes the answer to a registration.
 func (c *core) onRegistered(now time.Time, code kafka.ErrorCode, epoch kafka.BrokerEpoch) {
 	c.inFlight = false
+	if code == kafka.ErrInconsistentClusterID {
+		c.fail("the controller belongs to another cluster than this broker's log directories, which are formatted for " + c.o.ClusterID)
+		return
+	}
 	if code != kafka.ErrNone {
 		c.retry(now)
 		return

@@ -3,8 +3,7 @@
 // at the end asks for a controlled shutdown. It also tells the controller in
 // which log directory each replica lies (AssignReplicasToDirs, in batches).
 //
-// It knows nothing of the wire (the controller is an interface: a call in this
-// process today), of logs, or of what the metadata says beyond its offset and
+// It knows nothing of the wire (the controller is an interface), of logs, or of what the metadata says beyond its offset and
 // level.
 //
 // There are no fixed waits: the next heartbeat leaves at once when something has

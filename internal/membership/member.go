@@ -67,12 +67,13 @@ type Member struct {
 	metadata  Metadata // guarded by mu
 	listening atomic.Bool
 
-	state    atomic.Uint32
-	epoch    atomic.Int64
-	caughtUp chan struct{}
-	unfenced chan struct{}
-	stopped  chan struct{}
-	failure  atomic.Pointer[string]
+	state     atomic.Uint32
+	epoch     atomic.Int64
+	caughtUp  chan struct{}
+	unfenced  chan struct{}
+	stopped   chan struct{}
+	failure   atomic.Pointer[string]
+	lastError atomic.Pointer[error]
 }
 
 // New returns a member that has not begun. It can be told of metadata already, so
@@ -105,6 +106,33 @@ func (m *Member) Unfenced() <-chan struct{} { return m.unfenced }
 // shutdown, or when membership has failed (see Failure).
 func (m *Member) Stopped() <-chan struct{} { return m.stopped }
 
+// LastError is why the last registration or heartbeat failed, or nil if it succeeded.
+func (m *Member) LastError() error {
+	if p := m.lastError.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// noteOutcome keeps the outcome of a request for LastError. It logs a failure unless it is
+// the same as the one before, since requests are retried many times a second.
+func (m *Member) noteOutcome(request string, err error) {
+	if err == nil {
+		m.lastError.Store(nil)
+		return
+	}
+	if before := m.lastError.Swap(&err); m.State() != Stopped && (before == nil || (*before).Error() != err.Error()) {
+		m.o.Log.Warn(request+" failed and is retried", "error", err)
+	}
+}
+
+func errorOf(code int16) error {
+	if code == 0 {
+		return nil
+	}
+	return kafka.ErrorCode(code)
+}
+
 // Failure is why membership ended without being asked to, or "".
 func (m *Member) Failure() string {
 	if p := m.failure.Load(); p != nil {
@@ -134,6 +162,14 @@ func (m *Member) MetadataApplied(to Metadata) {
 
 // Ready asks for the broker to be unfenced: its logs are loaded.
 func (m *Member) Ready() { m.input(func(time.Time) { m.core.onReady() }) }
+
+// HeartbeatNow sends a heartbeat without waiting for the interval. The controller learns
+// of this broker's metadata offset by heartbeats, and a new one has not heard of it at all.
+func (m *Member) HeartbeatNow() {
+	if m.State() != Stopped {
+		m.input(func(time.Time) { m.core.changed = true })
+	}
+}
 
 // DirectoryFailed tells of a log directory that went offline.
 func (m *Member) DirectoryFailed(id kafka.UUID) {
@@ -192,13 +228,11 @@ func (m *Member) act(now time.Time) {
 func (m *Member) registered(a *kmsg.BrokerRegistrationResponse, err error) {
 	m.run(m.exec.Callback, func(now time.Time) {
 		if err != nil {
-			m.o.Log.Warn("registration got no answer", "error", err)
+			m.noteOutcome("registration", err)
 			m.core.onFailed(now)
 			return
 		}
-		if code := kafka.ErrorCode(a.ErrorCode); code != kafka.ErrNone {
-			m.o.Log.Warn("registration refused", "error", code)
-		}
+		m.noteOutcome("registration", errorOf(a.ErrorCode))
 		m.core.onRegistered(now, kafka.ErrorCode(a.ErrorCode), kafka.BrokerEpoch(a.BrokerEpoch))
 	})
 }
@@ -206,13 +240,11 @@ func (m *Member) registered(a *kmsg.BrokerRegistrationResponse, err error) {
 func (m *Member) heartbeatAnswered(a *kmsg.BrokerHeartbeatResponse, err error) {
 	m.run(m.exec.Callback, func(now time.Time) {
 		if err != nil {
-			m.o.Log.Warn("heartbeat got no answer", "error", err)
+			m.noteOutcome("heartbeat", err)
 			m.core.onFailed(now)
 			return
 		}
-		if code := kafka.ErrorCode(a.ErrorCode); code != kafka.ErrNone {
-			m.o.Log.Warn("heartbeat refused", "error", code)
-		}
+		m.noteOutcome("heartbeat", errorOf(a.ErrorCode))
 		m.core.onHeartbeat(now, a)
 	})
 }
