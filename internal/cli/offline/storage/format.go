@@ -76,7 +76,7 @@ func (r *run) voters(args *argparse.Args, c *config.Broker) (set raft.VoterSet, 
 	case (hasInitial || standalone) && static:
 		return nil, false, fmt.Errorf("You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. If you want to use dynamic quorum, please remove controller.quorum.voters and specify controller.quorum.bootstrap.servers instead.")
 	case hasInitial:
-		set, err = parseVoters(initial, controllerListener(c))
+		set, err = quorum.ParseVoters(initial, controllerListener(c))
 	case standalone:
 		id, err := kafka.RandomUUID(r.random)
 		if err != nil {
