@@ -15,8 +15,10 @@ import (
 // Readiness is what /readyz tells.
 type Readiness struct {
 	Ready bool `json:"ready"`
-	// State is a word for people: starting, recovering, serving, stopping, failed.
+	// State is a word for people: starting, recovering, serving, fenced, stopping, failed.
 	State string `json:"state"`
+	// WaitingFor names what the node needs next, such as a leader of the metadata quorum.
+	WaitingFor string `json:"waitingFor,omitempty"`
 	// Recovery is how far the logs of the start are open.
 	Recovery Recovery `json:"recovery"`
 	// Groups is how far the coordinators of groups are.

@@ -15,18 +15,21 @@ const duplicateResource = kafka.ErrInvalidRequest
 func (b *Broker) legacyAlterConfigs(c *call) {
 	req := c.Msg.(*kmsg.AlterConfigsRequest)
 	changes := replacements(req)
-	how := controller.AlterConfigsOptions{ValidateOnly: req.ValidateOnly, FromBroker: true}
-	b.alterConfigs(c, changes, how, b.screenAtBroker(c, changes, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
+	forward := b.forwardConfigs(c, changes, func(indexes []int) kmsg.Request {
+		subset := *req
+		subset.Resources = pick(req.Resources, indexes)
+		return &subset
+	})
+	alterConfigs(changes, b.screenAtBroker(c, changes, req.ValidateOnly), forward, func(answers []controller.ConfigAnswer) {
 		c.ReplyMessage(alterAnswer(req, changes, answers))
 	})
 }
 
-// legacyAlterConfigs serves what comes to a controller directly.
+// legacyAlterConfigs serves the request at a controller, sent directly or forwarded.
 func (c *Controller) legacyAlterConfigs(call *call) {
 	req := call.Msg.(*kmsg.AlterConfigsRequest)
 	changes, repeated := withoutRepeated(replacements(req))
-	how := controller.AlterConfigsOptions{ValidateOnly: req.ValidateOnly}
-	c.alterConfigs(call, changes, how, c.screenAtController(call, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
+	alterConfigs(changes, c.screenAtController(call, req.ValidateOnly), c.applyConfigs(call, changes, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
 		all := append(duplicates(repeated), answers...)
 		call.ReplyMessage(alterAnswer(req, append(repeated, changes...), all))
 	})

@@ -74,6 +74,7 @@ func tables() []table {
 		}},
 		{"CONTROLLER", api.NewController(api.Options{}).Served().List(), map[kmsg.Key][]kafka.ErrorCode{
 			kmsg.ApiVersions: {none}, kmsg.CreateTopics: {topic}, kmsg.DeleteTopics: {topic}, kmsg.CreatePartitions: {topic},
+			kmsg.Envelope:       {cluster},
 			kmsg.AlterPartition: {cluster}, kmsg.DescribeCluster: {cluster}, kmsg.BrokerRegistration: {cluster}, kmsg.BrokerHeartbeat: {cluster},
 			kmsg.UnregisterBroker: {cluster}, kmsg.AllocateProducerIDs: {cluster}, kmsg.AssignReplicasToDirs: {cluster},
 			kmsg.DescribeConfigs: {topic, cluster, group}, kmsg.AlterConfigs: {topic, cluster, group}, kmsg.IncrementalAlterConfigs: {topic, cluster, group},

@@ -38,11 +38,18 @@ type Options struct {
 	KRaftVersion func() int16
 	Quorum       func() quorum.Status
 	Authorizer   security.Authorizer
-	Controller   *controller.Controller
 	Loggers      *loglevel.Loggers
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
 	Log          *slog.Logger
 
+	// Controller is the controller of this process; the Controller handler alone needs it.
+	Controller *controller.Controller
+
+	// Forwarding leads to the active controller; Broker alone needs it.
+	Forwarding ControllerChannel
+	// AwaitMetadata calls done when this broker serves what the controller has committed
+	// so far, or after a bounded wait. It lets a client read its own admin changes.
+	AwaitMetadata func(done func())
 	// Replicas, ProducerIDs and Telemetry are needed by Broker alone.
 	Replicas    *replica.Manager
 	ProducerIDs *producerid.Manager
@@ -87,8 +94,8 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.DescribeGroups:          (*Broker).describeGroups,
 		kmsg.ListGroups:              (*Broker).listGroups,
 		kmsg.ApiVersions:             (*Broker).apiVersions,
-		kmsg.CreateTopics:            (*Broker).createTopics,
-		kmsg.DeleteTopics:            (*Broker).deleteTopics,
+		kmsg.CreateTopics:            (*Broker).forward,
+		kmsg.DeleteTopics:            (*Broker).forward,
 		kmsg.DeleteRecords:           (*Broker).deleteRecords,
 		kmsg.InitProducerID:          (*Broker).initProducerID,
 		kmsg.OffsetForLeaderEpoch:    (*Broker).offsetForLeaderEpoch,
@@ -97,18 +104,18 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.IncrementalAlterConfigs: (*Broker).incrementalAlterConfigs,
 		kmsg.ListConfigResources:     (*Broker).listConfigResources,
 		kmsg.DescribeLogDirs:         (*Broker).describeLogDirs,
-		kmsg.CreatePartitions:        (*Broker).createPartitions,
+		kmsg.CreatePartitions:        (*Broker).forward,
 		kmsg.DeleteGroups:            (*Broker).deleteGroups,
 		kmsg.ConsumerGroupHeartbeat:  (*Broker).consumerGroupHeartbeat,
 		kmsg.ConsumerGroupDescribe:   (*Broker).consumerGroupDescribe,
 		kmsg.OffsetDelete:            (*Broker).offsetDelete,
 		kmsg.DescribeCluster:         (*Broker).describeCluster,
 		kmsg.DescribeProducers:       (*Broker).describeProducers,
-		kmsg.UnregisterBroker:        (*Broker).unregisterBroker,
+		kmsg.UnregisterBroker:        (*Broker).forward,
 		kmsg.DescribeTopicPartitions: (*Broker).describeTopicPartitions,
-		kmsg.DescribeQuorum:          (*Broker).describeQuorum,
-		kmsg.UpdateFeatures:          (*Broker).updateFeatures,
-		kmsg.UnregisterController:    (*Broker).unregisterController,
+		kmsg.DescribeQuorum:          (*Broker).forward,
+		kmsg.UpdateFeatures:          (*Broker).forward,
+		kmsg.UnregisterController:    (*Broker).forward,
 
 		kmsg.AddPartitionsToTxn:   (*Broker).addPartitionsToTxn,
 		kmsg.AddOffsetsToTxn:      (*Broker).addOffsetsToTxn,

@@ -15,18 +15,41 @@ import (
 // call is one request with what its function needs to know.
 type call struct {
 	*server.Request
-	conn       *server.Conn
+	conn       *server.Conn // nil for a request from this process
 	authorizer security.Authorizer
 	errors     *errorCounter
+
+	// A request that came in an Envelope or from this process has no place in a
+	// connection's queue. It is answered by ReplyMessage only, which calls reply.
+	reply      func(kmsg.Response)
+	onBehalfOf *security.Client
+	forwarded  bool // it came in an Envelope
 }
 
 // ReplyMessage answers, and counts the errors in the answer.
 func (c *call) ReplyMessage(resp kmsg.Response) {
 	c.errors.count(c.Header.Key, resp)
+	if c.reply != nil {
+		resp.SetVersion(c.Header.Version)
+		c.reply(resp)
+		return
+	}
 	c.Request.ReplyMessage(resp)
 }
 
+// listener is the name of the listener that the request came to, or own for a request from
+// this process.
+func (c *call) listener(own string) string {
+	if c.conn == nil {
+		return own
+	}
+	return c.conn.Listener()
+}
+
 func (c *call) client() security.Client {
+	if c.onBehalfOf != nil {
+		return *c.onBehalfOf
+	}
 	return security.Client{Principal: c.conn.Principal(), Address: c.conn.RemoteAddr().Addr()}
 }
 
@@ -53,7 +76,7 @@ func (c *call) mayTransactionalID(op kmsg.ACLOperation, id string) bool {
 // context is what the controller needs to know of the request.
 func (c *call) context() controller.Context {
 	return controller.Context{
-		Principal: c.conn.Principal(),
+		Principal: c.client().Principal,
 		ClientID:  c.Header.ClientID,
 		Received:  c.Arrived,
 		Authorize: func(op kmsg.ACLOperation, topic string) bool {

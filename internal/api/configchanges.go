@@ -45,29 +45,77 @@ func configRefusal(code kafka.ErrorCode, format string, args ...any) *controller
 }
 
 // alterConfigs answers each change: those that screen has an answer for with that,
-// the others with the controller's.
-func (o *Options) alterConfigs(c *call, changes []controller.ConfigChange, how controller.AlterConfigsOptions,
-	screen func(*controller.ConfigChange) *controller.ConfigAnswer, done func([]controller.ConfigAnswer)) {
+// the others with what apply gives for their indexes.
+func alterConfigs(changes []controller.ConfigChange, screen func(*controller.ConfigChange) *controller.ConfigAnswer,
+	apply func(indexes []int, done func([]controller.ConfigAnswer)), done func([]controller.ConfigAnswer)) {
 	answers := make([]controller.ConfigAnswer, len(changes))
-	var ask []controller.ConfigChange
 	var asked []int
 	for i := range changes {
 		if answer := screen(&changes[i]); answer != nil {
 			answers[i] = *answer
 			continue
 		}
-		ask, asked = append(ask, changes[i]), append(asked, i)
+		asked = append(asked, i)
 	}
-	if len(ask) == 0 {
+	if len(asked) == 0 {
 		done(answers)
 		return
 	}
-	o.Controller.AlterConfigs(c.context(), ask, how, func(made []controller.ConfigAnswer) {
+	apply(asked, func(made []controller.ConfigAnswer) {
 		for i, answer := range made {
 			answers[asked[i]] = answer
 		}
 		done(answers)
 	})
+}
+
+// applyConfigs has the controller of this process make the changes at some indexes.
+func (c *Controller) applyConfigs(call *call, changes []controller.ConfigChange, validateOnly bool) func([]int, func([]controller.ConfigAnswer)) {
+	how := controller.AlterConfigsOptions{ValidateOnly: validateOnly, FromBroker: call.forwarded}
+	return func(indexes []int, done func([]controller.ConfigAnswer)) {
+		c.Controller.AlterConfigs(call.context(), pick(changes, indexes), how, done)
+	}
+}
+
+// forwardConfigs has the active controller make the changes at some indexes. subset builds
+// the request that holds only those.
+func (b *Broker) forwardConfigs(c *call, changes []controller.ConfigChange, subset func([]int) kmsg.Request) func([]int, func([]controller.ConfigAnswer)) {
+	return func(indexes []int, done func([]controller.ConfigAnswer)) {
+		b.forwardRequest(c, subset(indexes), func(resp kmsg.Response) {
+			results := configResults(resp) // in any order
+			answers := make([]controller.ConfigAnswer, len(indexes))
+			for i, at := range indexes {
+				var ok bool
+				if answers[i], ok = results[configResource{changes[at].Type, changes[at].Name}]; !ok {
+					answers[i] = *configRefusal(kafka.ErrUnknownServerError, "The controller's response does not mention this resource.")
+				}
+			}
+			done(answers)
+		})
+	}
+}
+
+func configResults(resp kmsg.Response) map[configResource]controller.ConfigAnswer {
+	results := map[configResource]controller.ConfigAnswer{}
+	switch r := resp.(type) {
+	case *kmsg.AlterConfigsResponse:
+		for _, x := range r.Resources {
+			results[configResource{x.ResourceType, x.ResourceName}] = controller.ConfigAnswer{Code: kafka.ErrorCode(x.ErrorCode), Text: x.ErrorMessage}
+		}
+	case *kmsg.IncrementalAlterConfigsResponse:
+		for _, x := range r.Resources {
+			results[configResource{x.ResourceType, x.ResourceName}] = controller.ConfigAnswer{Code: kafka.ErrorCode(x.ErrorCode), Text: x.ErrorMessage}
+		}
+	}
+	return results
+}
+
+func pick[T any](all []T, indexes []int) []T {
+	out := make([]T, len(indexes))
+	for i, at := range indexes {
+		out[i] = all[at]
+	}
+	return out
 }
 
 // screenAtBroker answers what a client's listener can answer by itself; nil leaves

@@ -15,6 +15,7 @@ type Controller struct {
 	served    *wire.Served
 	functions [kmsg.MaxKey + 1]func(*Controller, *call)
 	errors    *errorCounter
+	uncounted *errorCounter // for responses that no listener of the controller sends
 }
 
 func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
@@ -26,6 +27,7 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 		kmsg.DescribeConfigs:         (*Controller).describeConfigs,
 		kmsg.AlterConfigs:            (*Controller).legacyAlterConfigs,
 		kmsg.IncrementalAlterConfigs: (*Controller).incrementalAlterConfigs,
+		kmsg.Envelope:                (*Controller).envelope,
 		kmsg.AlterPartition:          (*Controller).alterPartition,
 		kmsg.DescribeCluster:         (*Controller).describeCluster,
 		kmsg.BrokerRegistration:      (*Controller).registerBroker,
@@ -48,6 +50,7 @@ func NewController(o Options) *Controller {
 		c.functions[key] = f
 	}
 	c.served, c.errors = wire.NewServed(keys...), newErrorCounter(o.Errors, keys)
+	c.uncounted = &errorCounter{places: c.errors.places}
 	return c
 }
 
@@ -77,7 +80,10 @@ func (c *Controller) registerBroker(call *call) {
 	req := call.Msg.(*kmsg.BrokerRegistrationRequest)
 	refused := kmsg.NewPtrBrokerRegistrationResponse()
 	if clusterAction(call, refused, func(code int16) { refused.ErrorCode = code }) {
-		c.Options.Controller.RegisterBroker(call.context(), req, controller.Registration{},
+		// The locks of this process prove that the broker's previous incarnation is dead only
+		// if no other controller exists: a cloned disk on another machine has the same ids.
+		own := call.conn == nil && c.Quorum().SoleVoter(c.NodeID)
+		c.Options.Controller.RegisterBroker(call.context(), req, controller.Registration{HoldsDirectories: own},
 			func(resp *kmsg.BrokerRegistrationResponse) { call.ReplyMessage(resp) })
 	}
 }

@@ -49,7 +49,7 @@ func (c *Controller) describeCluster(call *call) {
 	}
 	resp, ok := c.beginDescribeCluster(call, req, endpointController)
 	if ok {
-		resp.ControllerID = int32(c.NodeID)
+		resp.ControllerID = int32(c.Quorum().LeaderID)
 		for id, r := range c.Image().Cluster.Controllers.All() {
 			for _, e := range r.EndPoints {
 				if e.Name != call.conn.Listener() {

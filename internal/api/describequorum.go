@@ -13,8 +13,6 @@ const metadataTopic = "__cluster_metadata"
 
 // describeQuorum serves DescribeQuorum v0-v2: v1 times of fetches (KIP-836), v2
 // directories and endpoints of voters (KIP-853).
-func (b *Broker) describeQuorum(c *call) { describeQuorum(b.Options, c) }
-
 func (c *Controller) describeQuorum(call *call) { describeQuorum(c.Options, call) }
 
 func describeQuorum(o Options, c *call) {

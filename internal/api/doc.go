@@ -20,6 +20,9 @@
 //
 //	broker.go, controller.go   the handlers and their tables
 //	call.go                    what is known of one request
+//	forward.go                 a broker sends admin requests to the active controller
+//	forward_errors.go          responses to requests that could not be forwarded
+//	envelope.go                a controller serves forwarded and in-process requests
 //	errors.go                  error codes of answers, counted for the metrics
 //	configchanges.go           what a node checks of changes to configurations by itself
 //	brokerloggers.go           levels of this node's loggers

@@ -7,33 +7,25 @@ import (
 )
 
 // updateFeatures serves UpdateFeatures v0-v2.
-func (b *Broker) updateFeatures(c *call) { updateFeatures(b.Options, c) }
-
-func (c *Controller) updateFeatures(call *call) { updateFeatures(c.Options, call) }
-
-func updateFeatures(o Options, c *call) {
-	req := c.Msg.(*kmsg.UpdateFeaturesRequest)
-	if !c.mayCluster(kmsg.ACLOperationAlter) {
+func (c *Controller) updateFeatures(call *call) {
+	req := call.Msg.(*kmsg.UpdateFeaturesRequest)
+	if !call.mayCluster(kmsg.ACLOperationAlter) {
 		resp, text := kmsg.NewPtrUpdateFeaturesResponse(), textClusterRefused
 		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrClusterAuthorizationFailed), &text
-		c.ReplyMessage(resp)
+		call.ReplyMessage(resp)
 		return
 	}
-	o.Controller.UpdateFeatures(c.context(), req, func(resp *kmsg.UpdateFeaturesResponse) { c.ReplyMessage(resp) })
+	c.Controller.UpdateFeatures(call.context(), req, func(resp *kmsg.UpdateFeaturesResponse) { call.ReplyMessage(resp) })
 }
 
 // unregisterController serves UnregisterController v0.
-func (b *Broker) unregisterController(c *call) { unregisterController(b.Options, c) }
-
-func (c *Controller) unregisterController(call *call) { unregisterController(c.Options, call) }
-
-func unregisterController(o Options, c *call) {
-	req := c.Msg.(*kmsg.UnregisterControllerRequest)
-	if !c.mayCluster(kmsg.ACLOperationAlter) {
+func (c *Controller) unregisterController(call *call) {
+	req := call.Msg.(*kmsg.UnregisterControllerRequest)
+	if !call.mayCluster(kmsg.ACLOperationAlter) {
 		resp, text := kmsg.NewPtrUnregisterControllerResponse(), textClusterRefused
 		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrClusterAuthorizationFailed), &text
-		c.ReplyMessage(resp)
+		call.ReplyMessage(resp)
 		return
 	}
-	o.Controller.UnregisterController(c.context(), req, func(resp *kmsg.UnregisterControllerResponse) { c.ReplyMessage(resp) })
+	c.Controller.UnregisterController(call.context(), req, func(resp *kmsg.UnregisterControllerResponse) { call.ReplyMessage(resp) })
 }

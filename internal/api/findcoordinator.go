@@ -1,7 +1,6 @@
 package api
 
 import (
-	"barnabas/internal/controller"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 
@@ -127,7 +126,6 @@ func (f *coordinatorSearch) locate(key string, out *kmsg.FindCoordinatorResponse
 // create has the topic made if somebody needed it. Clients come back.
 func (f *coordinatorSearch) create() {
 	if f.missing {
-		ctx := controller.Context{Principal: f.c.conn.Principal(), ClientID: f.c.Header.ClientID, Received: f.c.Arrived}
-		f.b.createOnDemand(ctx, []string{f.topic()})
+		f.b.createOnDemand(f.c.Arrived, []string{f.topic()})
 	}
 }

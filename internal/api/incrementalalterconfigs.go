@@ -10,18 +10,21 @@ import (
 func (b *Broker) incrementalAlterConfigs(c *call) {
 	req := c.Msg.(*kmsg.IncrementalAlterConfigsRequest)
 	changes := incrementalChanges(req)
-	how := controller.AlterConfigsOptions{ValidateOnly: req.ValidateOnly, FromBroker: true}
-	b.alterConfigs(c, changes, how, b.screenAtBroker(c, changes, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
+	forward := b.forwardConfigs(c, changes, func(indexes []int) kmsg.Request {
+		subset := *req
+		subset.Resources = pick(req.Resources, indexes)
+		return &subset
+	})
+	alterConfigs(changes, b.screenAtBroker(c, changes, req.ValidateOnly), forward, func(answers []controller.ConfigAnswer) {
 		c.ReplyMessage(incrementalAnswer(req, changes, answers))
 	})
 }
 
-// incrementalAlterConfigs serves what comes to a controller directly.
+// incrementalAlterConfigs serves the request at a controller, sent directly or forwarded.
 func (c *Controller) incrementalAlterConfigs(call *call) {
 	req := call.Msg.(*kmsg.IncrementalAlterConfigsRequest)
 	changes, repeated := withoutRepeated(incrementalChanges(req))
-	how := controller.AlterConfigsOptions{ValidateOnly: req.ValidateOnly}
-	c.alterConfigs(call, changes, how, c.screenAtController(call, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
+	alterConfigs(changes, c.screenAtController(call, req.ValidateOnly), c.applyConfigs(call, changes, req.ValidateOnly), func(answers []controller.ConfigAnswer) {
 		all := append(duplicates(repeated), answers...)
 		call.ReplyMessage(incrementalAnswer(req, append(repeated, changes...), all))
 	})

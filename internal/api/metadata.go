@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"barnabas/internal/controller"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 
@@ -264,19 +263,18 @@ func (m *metadataAnswer) create(topics []string) {
 		}
 		m.notThere(&name, code)
 	}
-	ctx := controller.Context{Principal: m.c.conn.Principal(), ClientID: m.c.Header.ClientID, Received: m.c.Arrived}
-	m.b.createOnDemand(ctx, wanted)
+	m.b.createOnDemand(m.c.Arrived, wanted)
 }
 
 // createOnDemand asks the controller for topics that somebody needs, but for those
 // that it was asked for already. It does not wait.
-func (b *Broker) createOnDemand(ctx controller.Context, topics []string) {
+func (b *Broker) createOnDemand(now time.Time, topics []string) {
 	var asked []string
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.TimeoutMillis = 30_000
 	for _, name := range topics {
-		if b.autoCreate.begin(name, ctx.Received) {
+		if b.autoCreate.begin(name, now) {
 			asked = append(asked, name)
 			req.Topics = append(req.Topics, b.newTopic(name))
 		}
@@ -284,11 +282,15 @@ func (b *Broker) createOnDemand(ctx controller.Context, topics []string) {
 	if len(asked) == 0 {
 		return
 	}
-	b.Controller.CreateTopics(ctx, req, func(resp *kmsg.CreateTopicsResponse) {
+	// The broker asks in its own name: it has authorized the client already.
+	b.Forwarding.Send(req, forwardTimeout, func(resp kmsg.Response, err error) {
+		if err != nil {
+			resp = errorResponse(req, kafka.ErrRequestTimedOut, err.Error())
+		}
 		b.autoCreate.end(asked)
-		for _, t := range resp.Topics {
+		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
-				b.notCreated(t, code, ctx.Received)
+				b.notCreated(t, code, now)
 			}
 		}
 	})

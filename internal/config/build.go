@@ -164,16 +164,10 @@ func (b *Broker) unsupported(set settings) error {
 	refuse := func(key, format string, args ...any) {
 		errs = append(errs, set.at(key, fmt.Errorf(key+": not supported by this release: "+format, args...)))
 	}
-	if !b.Node.IsBroker || !b.Node.IsController {
-		refuse("process.roles", "a node is broker and controller together; set process.roles=broker,controller")
-	}
 	for _, l := range slices.Concat(b.Network.Listeners, b.Network.Advertised) {
 		if l.Protocol != kafka.Plaintext {
 			refuse("listeners", "listener %s uses %s, and there is only PLAINTEXT", l.Name, l.Protocol)
 		}
-	}
-	if len(b.Quorum.Voters) > 1 {
-		refuse("controller.quorum.voters", "the quorum has one voter, and %d are named", len(b.Quorum.Voters))
 	}
 	return errors.Join(errs...)
 }

@@ -14,6 +14,10 @@ type Options struct {
 	Environ   []string // as os.Environ gives it
 	Overrides []string // "key=value"
 
+	// Controllers are the host:port of the initial controllers, where those are given. They
+	// are the default of controller.quorum.bootstrap.servers.
+	Controllers []string
+
 	// Tool leaves out what only a running node needs: that this release can
 	// serve what is configured. Kafka's own rules hold all the same.
 	Tool bool
@@ -44,12 +48,18 @@ func Load(o Options) (*Broker, []Warning, error) {
 	if err := set.resolveProviders(o.Environ); err != nil {
 		return nil, nil, err
 	}
+	if _, ok := set["controller.quorum.bootstrap.servers"]; !ok && len(o.Controllers) > 0 {
+		set["controller.quorum.bootstrap.servers"] = setting{strings.Join(o.Controllers, ","), origin{name: "initial controllers"}}
+	}
 	if o.File == "" {
 		if err := set.addProductDefaults(o.Environ); err != nil {
 			return nil, nil, err
 		}
 	}
 	b, err := build(set)
+	if err == nil && o.File == "" {
+		b, err = withClusterDefaults(b, set)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,11 +92,7 @@ func (s settings) addProductDefaults(environ []string) error {
 	if l := s["listeners"]; !named && !strings.Contains(strings.ToUpper(l.value), "CONTROLLER://") {
 		s["listeners"] = setting{l.value + ",CONTROLLER://127.0.0.1:9093", l.origin}
 	}
-	for _, key := range []string{
-		"offsets.topic.replication.factor",
-		"transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-		"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
-	} {
+	for _, key := range singleReplicaKeys() {
 		add(key, "1")
 	}
 	_, dir := s["log.dir"]
@@ -101,6 +107,29 @@ func (s settings) addProductDefaults(environ []string) error {
 		}
 	}
 	return errors.New("there is no home folder to keep data in (HOME is not set): name a folder by log.dirs")
+}
+
+// singleReplicaKeys are 1 by default on a single node without a file.
+func singleReplicaKeys() []string {
+	return []string{
+		"offsets.topic.replication.factor",
+		"transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+		"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+	}
+}
+
+// withClusterDefaults gives a node of a cluster Kafka's defaults for the internal topics
+// back. With one replica, losing a node would lose offsets and transactions.
+func withClusterDefaults(b *Broker, s settings) (*Broker, error) {
+	if _, clustered := b.OtherController(); !clustered {
+		return b, nil
+	}
+	for _, key := range singleReplicaKeys() {
+		if s[key].origin.name == "product default" {
+			delete(s, key)
+		}
+	}
+	return build(s)
 }
 
 const listenerPrefix = "listener.name."

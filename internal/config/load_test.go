@@ -211,14 +211,8 @@ func TestWhatWouldOpenADoorIsRefused(t *testing.T) {
 		"create.topic.policy.class.name=com.example.Policy":                "create.topic.policy.class.name",
 		"remote.log.storage.system.enable=true":                            "remote.log.storage.system.enable",
 		"listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SASL_SSL": "listeners",
-		"process.roles=controller\nlisteners=CONTROLLER://:9093":           "process.roles",
-		"controller.quorum.voters=1@a:9093,2@b:9093":                       "controller.quorum.voters",
 	} {
-		text := shipped
-		if strings.HasPrefix(setting, "process.roles") {
-			text = strings.ReplaceAll(text, "advertised", "#")
-		}
-		file := writeFile(t, "server.properties", text+setting+"\n")
+		file := writeFile(t, "server.properties", shipped+setting+"\n")
 		got := loadError(t, Options{File: file})
 		if !strings.Contains(got, wantKey) || !strings.Contains(got, "not supported by this release") || !strings.Contains(got, "server.properties:") {
 			t.Errorf("%s: %s", setting, got)

@@ -21,9 +21,13 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 		return err
 	}
 	log := n.log.With("part", "admin")
+	topicsWhy, groupsWhy := notABroker, notABroker
+	if n.broker != nil {
+		topicsWhy, groupsWhy = n.broker.topicsWhy, n.broker.groupsWhy
+	}
 	n.admin, err = admin.Listen(admin.Options{
 		Address: c.Address, Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness,
-		Level: level, Log: log, TopicsWhy: n.topicsWhy, GroupsWhy: n.groupsWhy,
+		Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy,
 	})
 	if err != nil && c.Configured {
 		return fmt.Errorf("barnabas.admin.listener: %w", err)
@@ -34,8 +38,12 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 	return nil
 }
 
+func notABroker(string) (any, error) {
+	return nil, admin.Absent("this node is a controller only: it has no partitions and no groups")
+}
+
 // topicsWhy says why old records of a topic are still there.
-func (n *Node) topicsWhy(topic string) (answer any, err error) {
+func (n *broker) topicsWhy(topic string) (answer any, err error) {
 	partitions := n.replicas.Why(topic)
 	if len(partitions) == 0 {
 		return nil, admin.Absent(fmt.Sprintf("no partition of topic %q lies on this node", topic))
@@ -54,7 +62,10 @@ func (n *Node) AdminAddress() netip.AddrPort {
 
 // LogsOpen is how many of the logs that were there at the start are open.
 func (n *Node) LogsOpen() (open, all int64) {
-	p := n.replicas.Progress()
+	if n.broker == nil {
+		return 0, 0
+	}
+	p := n.broker.replicas.Progress()
 	return p.LogsOpen, p.Logs
 }
 
@@ -64,39 +75,6 @@ func (n *Node) failureNow() error {
 		return n.failure
 	}
 	return nil
-}
-
-// readiness is how far the node is.
-func (n *Node) readiness() admin.Readiness {
-	p := n.replicas.Progress()
-	r := admin.Readiness{State: "starting", Recovery: admin.Recovery{
-		Logs:     admin.Progress{Done: p.LogsOpen, Total: p.Logs},
-		Segments: admin.Progress{Done: p.SegmentsDone, Total: p.Segments},
-		Bytes:    admin.Progress{Done: p.BytesDone, Total: p.Bytes},
-	}}
-	st := n.groups.Stats()
-	r.Groups = admin.Groups{
-		Partitions: admin.Progress{Done: int64(st.Active), Total: int64(st.Active + st.Loading + st.Failed)},
-		Loading:    admin.Progress{Done: st.LoadOffsetsDone, Total: st.LoadOffsets},
-		Failed:     st.Failed,
-	}
-	for _, d := range n.replicas.Dirs() {
-		if !d.Online() {
-			r.OfflineDirectories = append(r.OfflineDirectories, d.Path())
-		}
-	}
-	switch {
-	case isClosed(n.failed):
-		r.State = "failed"
-	case n.stopping.Load():
-		r.State = "stopping"
-	case !isClosed(n.serving):
-	case !isClosed(n.replicas.Recovered()):
-		r.State = "recovering"
-	default:
-		r.State, r.Ready = "serving", true
-	}
-	return r
 }
 
 func isClosed(c <-chan struct{}) bool {

@@ -23,7 +23,7 @@ import (
 )
 
 // makeGroups makes the coordinator of groups. It leads nothing yet.
-func (n *Node) makeGroups() error {
+func (n *broker) makeGroups() error {
 	c := n.config
 	settings, err := groupSettings(&c.Groups)
 	if err != nil {
@@ -38,7 +38,7 @@ func (n *Node) makeGroups() error {
 				Topics: func() consumergroup.Topics { return n.topics.Load() },
 			})
 		},
-		Wheel: n.wheel, Now: time.Now, Log: n.log.With("part", "groups"),
+		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "groups"),
 		Linger: appendLinger(&c.Groups), CommitTimeout: c.Groups.CommitTimeout, LoadBuffer: c.Groups.LoadBufferSize,
 		Compression: record.Compression{Codec: record.Codec(c.InternalTopics.OffsetsCompressionCodec)},
 		Loaded:      n.meters.groupLoads.Observe, Appended: n.meters.groupAppends.Observe,
@@ -47,7 +47,7 @@ func (n *Node) makeGroups() error {
 }
 
 // groupConfig is what is configured for a consumer group now.
-func (n *Node) groupConfig(id string) group.GroupConfig {
+func (n *broker) groupConfig(id string) group.GroupConfig {
 	var overrides map[string]string
 	if img := n.topics.Load(); img != nil {
 		if set := img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}); set.Len() > 0 {
@@ -104,7 +104,7 @@ func builtinAssignors(list []string) ([]string, error) {
 // publishGroups has the coordinators follow the leaders of the partitions that they
 // live in, and forget the offsets of topics that are deleted. The replicas know of
 // the change already.
-func (n *Node) publishGroups(d *image.Delta) {
+func (n *broker) publishGroups(d *image.Delta) {
 	n.topics.Store(n.topics.Load().next(d))
 	deleted := map[string]kafka.UUID{}
 	for i := range d.Topics {
@@ -129,10 +129,10 @@ func (n *Node) publishGroups(d *image.Delta) {
 }
 
 // followGroups takes in a change of the topic of groups.
-func (n *Node) followGroups(c *image.TopicChange) { n.follow(c, n.groups.Lead, n.groups.Resign) }
+func (n *broker) followGroups(c *image.TopicChange) { n.follow(c, n.groups.Lead, n.groups.Resign) }
 
 // follow has coordinators follow the leaders of the partitions of their topic.
-func (n *Node) follow(c *image.TopicChange, lead func(int32, runtime.Leadership), resign func(int32)) {
+func (n *broker) follow(c *image.TopicChange, lead func(int32, runtime.Leadership), resign func(int32)) {
 	gone := 0
 	defer func() {
 		if gone > 0 {
@@ -175,7 +175,7 @@ func (l ledLog) State() (runtime.LogState, kafka.ErrorCode) {
 }
 
 // tellGroups tells the numbers of the coordinators of groups.
-func (n *Node) tellGroups(s *metrics.Scrape) {
+func (n *broker) tellGroups(s *metrics.Scrape) {
 	st := n.groups.Stats()
 	s.Set(metrics.GroupPartitions, float64(st.Active), "active")
 	s.Set(metrics.GroupPartitions, float64(st.Loading), "loading")
@@ -205,7 +205,7 @@ func (n *Node) tellGroups(s *metrics.Scrape) {
 const censusPatience = time.Second
 
 // groupCensus counts the groups of all partitions that are loaded.
-func (n *Node) groupCensus() (groups group.Census, offsets int, ok bool) {
+func (n *broker) groupCensus() (groups group.Census, offsets int, ok bool) {
 	type count struct {
 		groups  group.Census
 		offsets int

@@ -36,7 +36,7 @@ func (f *fixture) findGroup(c *kgo.Client, group string) {
 // when it is run.
 func (f *fixture) groupCode(partition int32) kafka.ErrorCode {
 	answer := make(chan kafka.ErrorCode, 1)
-	f.groups.Do(partition, func(*group.Core, time.Time) machine.Decision {
+	f.broker.groups.Do(partition, func(*group.Core, time.Time) machine.Decision {
 		answer <- kafka.ErrNone
 		return machine.Decision{}
 	}, func(code kafka.ErrorCode) { answer <- code })
@@ -60,7 +60,7 @@ func TestTopicOfGroupsIsMadeWhenSomebodyLooksForACoordinator(t *testing.T) {
 	if code := f.groupCode(7); code != kafka.ErrNotCoordinator {
 		t.Errorf("behind the last partition: %v", code)
 	}
-	if st := f.groups.Stats(); st.Active != 7 || st.Loads != 7 {
+	if st := f.broker.groups.Stats(); st.Active != 7 || st.Loads != 7 {
 		t.Errorf("%+v", st)
 	}
 }

@@ -14,8 +14,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
-	"barnabas/internal/quorum"
-	"barnabas/internal/raft"
+	"barnabas/internal/peer"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -47,12 +46,13 @@ type directories struct {
 func ownFS() vfs.FS { return vfs.NewOS(vfs.NewGate(gateSlots)) }
 
 // openDirectories locks the node's directories and reads whose they are. With
-// format set, a node that was never formatted is. A directory that cannot be read is
+// AutoFormat, a node that was never formatted is. A directory that cannot be read is
 // offline until the next start; the node needs that of the metadata log and one of
 // log.dirs (class MetaPropertiesEnsemble, verify; class LogManager,
 // createAndValidateLogDirs).
-func openDirectories(c *config.Broker, format bool, newFS func() vfs.FS, log *slog.Logger) (_ *directories, err error) {
-	d := &directories{newFS: newFS, log: log}
+func openDirectories(o Options, peers peer.Options, log *slog.Logger) (_ *directories, err error) {
+	c, format := o.Config, o.AutoFormat
+	d := &directories{newFS: o.NewFS, log: log}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.release(false))
@@ -67,14 +67,17 @@ func openDirectories(c *config.Broker, format bool, newFS func() vfs.FS, log *sl
 		return nil, err
 	}
 	if format && d.unformatted() > 0 {
-		if err := d.format(c, log); err != nil {
+		if err := d.format(o, peers); err != nil {
 			return nil, err
 		}
 		if err := d.readMeta(c); err != nil {
 			return nil, err
 		}
 	}
-	return d, d.verify(c)
+	if err := d.verify(c); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 // fail takes a directory out of service. The error says why the node cannot start
@@ -217,50 +220,4 @@ func (d *directories) release(clean bool) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// format makes the directories of a new cluster of this one node. A format that
-// was interrupted is finished; a folder with data of an unknown node is not: a
-// metadata log is there already, or none of the directories is new.
-func (d *directories) format(c *config.Broker, log *slog.Logger) error {
-	if d.find(c.Node.MetadataLogDir).meta.ClusterID != "" {
-		return nil // verify names the directory that is not formatted
-	}
-	cluster, err := d.newClusterID()
-	if err != nil {
-		return err
-	}
-	directory, err := kafka.RandomUUID(rand.Reader)
-	if err != nil {
-		return err
-	}
-	o := quorum.FormatOptions{
-		FS: d.newFS(), ClusterID: cluster, IgnoreFormatted: true, NodeID: c.Node.ID,
-		LogDirs: c.Node.LogDirs, MetadataDir: c.Node.MetadataLogDir, Controller: true,
-		Levels: quorum.ServedLevels(kafka.LatestMetadataVersion), Now: time.Now, Random: rand.Reader,
-	}
-	if len(c.Quorum.Voters) == 0 {
-		o.KRaftVersion = raft.KRaftVersion1
-		o.Voters = raft.VoterSet{{
-			ReplicaKey:      raft.ReplicaKey{ID: c.Node.ID, Directory: directory},
-			Endpoints:       quorum.ControllerEndpoints(c.Network, hostName()),
-			MaxKRaftVersion: raft.KRaftVersion1,
-		}}
-	}
-	n, err := quorum.Format(o)
-	if err == nil {
-		log.Info("formatted", "directories", n, "cluster", o.ClusterID, "metadata", filepath.Join(c.Node.MetadataLogDir, "__cluster_metadata-0"))
-	}
-	return err
-}
-
-// newClusterID is that of a directory which is formatted already, else a new one.
-func (d *directories) newClusterID() (string, error) {
-	for _, dir := range d.all {
-		if dir.meta.ClusterID != "" {
-			return dir.meta.ClusterID, nil
-		}
-	}
-	id, err := kafka.RandomUUID(rand.Reader)
-	return id.String(), err
 }

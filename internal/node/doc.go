@@ -1,45 +1,52 @@
-// Package node assembles a node from its configuration: the only package that
-// knows all others. It opens the log directories, wires controller, quorum,
-// metadata loader, replicas, membership and listeners, and takes them apart again
-// in the right order.
+// Package node assembles a node from its configuration. It is the only package that knows
+// all others.
 //
-// A node of this release is broker and controller at once, and the only one of
-// its quorum.
+// A node has a broker, a controller or both (process.roles). They share the log directories,
+// the replica of the metadata log and its loader. Each has its own server and its own list of
+// metadata publishers, so neither a slow data disk nor a flood of clients delays the
+// controller. The broker reaches the active controller through peer.ControllerChannel, also
+// when both run in this process; the channel then calls the controller's handler directly.
 //
-// How it starts: lock and check the directories (format them if that was asked
-// for) → open the metadata log and the replicas' checkpoints → bind the listeners
-// → start the quorum, which elects this node → the controller writes what an empty
-// log needs → the first image is published: replicas open their logs → membership
-// registers and is unfenced → clients are let in, when all logs are open or after 2 seconds.
+// Start:
 //
-// How it stops: a controlled shutdown, which gives leaderships away and needs everything
-// below → whoever waits is answered, and what the shutdown has left is led no longer →
-// no new connections, answers leave → replicas close their logs and mark the stop as clean
-// → controller, loader and quorum close → the locks are given back.
+//  1. Lock and check the directories, formatting them if allowed.
+//  2. Open the metadata log and start the quorum and the controller listeners.
+//  3. When the metadata has caught up, the first image opens the replicas' logs.
+//  4. The broker registers, waits for its logs if there are other brokers, binds its
+//     listeners, and asks to be unfenced.
+//  5. Once it is unfenced it accepts clients.
 //
-// Publishers of the metadata image, in order: configuration, replicas, groups,
-// transactions, this node's own pointer (from which requests are answered), membership, controller.
-// So whoever is answered "committed" by the controller finds the change here.
+// Stop:
 //
-// How it fails: what a part cannot go on after (a metadata log that cannot be
-// written, the last log directory gone) ends the node in order, without asking the
-// controller; directories that work are closed clean. A panic, which is an error of
-// ours, ends the process at once, as a kill does.
+//  1. The controlled shutdown moves leaderships to other brokers.
+//  2. Waiting requests are failed, and the broker's listeners close.
+//  3. The controller hands the leadership of the quorum over.
+//  4. The logs close and are marked as cleanly shut down.
+//  5. The controller, the quorum and the controller listeners close, and the locks are released.
+//
+// An error that a part cannot survive (a metadata log that cannot be written, the last log
+// directory gone) stops the node without steps 1 and 3; directories that work are closed
+// cleanly. A panic is a bug and ends the process at once.
 //
 // Files:
 //
-//	node.go      Node: start, stop, failure
-//	dirs.go      log directories: lock, format, check
-//	assemble.go  the parts and how they know each other
-//	publish.go   what happens to a new image
-//	coordinator.go  the group coordinators and what they follow
-//	transactions.go the transaction coordinator, and markers in partitions that are led here
-//	adapters.go  small interfaces between layers that are blind to each other
-//	register.go  what this node registers as: endpoints, features
-//	admin.go     the admin listener, readiness
-//	metrics.go   where the numbers come from
-//	telemetry.go what clients push of theirs
-//	groupwatch.go where groups stand, and why
-//	holdups.go      which open transactions hold up consumers, and who is told
-//	grouptopics.go the topics as consumer groups see them, and what they ask about them
+//	node.go, stop.go        Node: assembly, start, stop, failure
+//	dirs.go, format.go      log directories: lock, check, automatic format
+//	metadata_log.go         the quorum, the loader and the controller's log
+//	listeners.go            the server of one role
+//	dynamic_config.go       configuration overrides from the metadata log
+//	register.go             endpoints and features that the node registers
+//	controller.go           the controller role
+//	controller_client.go    channels to the active controller
+//	broker.go               the broker role
+//	broker_*.go             its membership, publishers, directories and metrics
+//	metadata_waits.go       responses held until the broker has the metadata they describe
+//	coordinator.go          the group coordinators
+//	grouptopics.go          topics as consumer groups see them
+//	groupwatch.go           lag and rebalances of groups
+//	transactions.go         the transaction coordinator and markers
+//	holdups.go              open transactions that block consumers
+//	telemetry.go            metrics that clients push
+//	admin.go, readiness.go  the admin listener
+//	metrics.go              metrics of the node as a whole
 package node

@@ -86,7 +86,7 @@ func TestADirectoryThatCannotBeReadAtTheStart(t *testing.T) {
 			f := watched(t, n, log)
 			f.awaitServing()
 			eventually(t, "the directory is offline", func() bool { return strings.Contains(log.String(), "level=ERROR") })
-			<-f.replicas.Recovered()
+			<-f.broker.replicas.Recovered()
 			f.leads("u", good)
 			if code := f.produceOnce("u", good); code != kafka.ErrNone {
 				t.Errorf("a producer to the other directory is told %v", code)
@@ -128,7 +128,7 @@ func (f *fixture) leads(topic string, partition int32) {
 		if t == nil || t.Partition(partition).Leader != 1 {
 			return false
 		}
-		led := f.replicas.Led(topic, partition, t.Partition(partition).LeaderEpoch)
+		led := f.broker.replicas.Led(topic, partition, t.Partition(partition).LeaderEpoch)
 		if led == nil {
 			return false
 		}

@@ -32,7 +32,7 @@ func twoDirectories(t *testing.T) (*fixture, *vfs.Mem) {
 func (f *fixture) partitionIn(dir, topic string, configs map[string]*string) int32 {
 	f.t.Helper()
 	f.create(topic, 4, configs)
-	for _, d := range f.replicas.Dirs() {
+	for _, d := range f.broker.replicas.Dirs() {
 		if d.Path() != dir {
 			continue
 		}

@@ -99,7 +99,7 @@ func (t *groupTopics) topic(topic *image.Topic) (of consumergroup.Topic, ok bool
 const maxResolutions = 1000
 
 // askLater takes a question of a coordinator.
-func (n *Node) askLater(q group.Resolution) {
+func (n *broker) askLater(q group.Resolution) {
 	select {
 	case n.resolutions <- q:
 	default:
@@ -107,7 +107,7 @@ func (n *Node) askLater(q group.Resolution) {
 }
 
 // resolve answers questions, one after the other, until the node stops.
-func (n *Node) resolve() {
+func (n *broker) resolve() {
 	stopped := func() bool {
 		select {
 		case <-n.stop:

@@ -32,7 +32,7 @@ const (
 func newGroupWatch() *groupWatch { return &groupWatch{watch: lag.New(watchedRows)} }
 
 // lookAround looks at groups and open transactions until the node stops.
-func (n *Node) lookAround() {
+func (n *broker) lookAround() {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	for {
@@ -46,7 +46,7 @@ func (n *Node) lookAround() {
 	}
 }
 
-func (n *Node) observeGroups(now time.Time) {
+func (n *broker) observeGroups(now time.Time) {
 	var samples []lag.Sample
 	dropped := 0
 	ends := map[kafka.TopicPartition]kafka.Offset{}
@@ -72,7 +72,7 @@ func (n *Node) observeGroups(now time.Time) {
 
 // progress asks the coordinator that lives in a partition. left is the number of
 // offsets that it does not tell, for there are too many.
-func (n *Node) progress(partition int32) (list []group.Progress, left int) {
+func (n *broker) progress(partition int32) (list []group.Progress, left int) {
 	type answer struct {
 		list []group.Progress
 		left int
@@ -86,7 +86,7 @@ func (n *Node) progress(partition int32) (list []group.Progress, left int) {
 
 // askCoordinator asks the core of a partition and waits for what it says; ok is false
 // if it does not answer.
-func askCoordinator[T any](n *Node, partition int32, question func(*group.Core, time.Time) T) (answer T, ok bool) {
+func askCoordinator[T any](n *broker, partition int32, question func(*group.Core, time.Time) T) (answer T, ok bool) {
 	answers, refused := make(chan T, 1), make(chan struct{}, 1)
 	n.groups.Do(partition, func(core *group.Core, now time.Time) machine.Decision {
 		answers <- question(core, now)
@@ -105,7 +105,7 @@ func askCoordinator[T any](n *Node, partition int32, question func(*group.Core, 
 }
 
 // endOf is the high watermark of a partition that is led here, else -1.
-func (n *Node) endOf(p kafka.TopicPartition) kafka.Offset {
+func (n *broker) endOf(p kafka.TopicPartition) kafka.Offset {
 	topic := n.Image().Topics.ByName(p.Topic)
 	if topic == nil {
 		return -1
@@ -125,14 +125,14 @@ func (n *Node) endOf(p kafka.TopicPartition) kafka.Offset {
 	return state.HighWatermark
 }
 
-func (n *Node) groupRows() ([]lag.Row, int) {
+func (n *broker) groupRows() ([]lag.Row, int) {
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
 	return n.watch.watch.Rows(), n.watch.watch.Dropped()
 }
 
 // tellGroupLag tells where groups stood when the watch looked last.
-func (n *Node) tellGroupLag(s *metrics.Scrape) {
+func (n *broker) tellGroupLag(s *metrics.Scrape) {
 	rows, dropped := n.groupRows()
 	for i := range rows {
 		r := &rows[i]
@@ -183,7 +183,7 @@ type partitionReport struct {
 }
 
 // groupsWhy says what became of a group lately.
-func (n *Node) groupsWhy(id string) (answer any, err error) {
+func (n *broker) groupsWhy(id string) (answer any, err error) {
 	partitions := int32(n.offsetsPartitions())
 	if partitions == 0 {
 		return nil, admin.Absent("no group has ever been here")
@@ -229,7 +229,7 @@ func reportOf(r group.Rebalance) rebalanceReport {
 
 // offsetsPartitions is the number of partitions of the topic of groups, 0 if it is not
 // there yet.
-func (n *Node) offsetsPartitions() int {
+func (n *broker) offsetsPartitions() int {
 	topic := n.Image().Topics.ByName(kafka.ConsumerOffsetsTopic)
 	if topic == nil {
 		return 0

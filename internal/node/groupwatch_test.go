@@ -33,7 +33,7 @@ func (n *fixture) onGroups(op func(core *group.Core, now time.Time) machine.Deci
 	n.t.Helper()
 	eventually(n.t, "the coordinator takes an operation", func() bool {
 		answer := make(chan bool, 1)
-		n.groups.Do(0, func(core *group.Core, now time.Time) machine.Decision {
+		n.broker.groups.Do(0, func(core *group.Core, now time.Time) machine.Decision {
 			answer <- true
 			return op(core, now)
 		}, func(kafka.ErrorCode) { answer <- false })
@@ -95,8 +95,8 @@ func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
 	n.produce("a", 0, 10)
 	n.joinAndCommit("g", "a", 4)
 	begin := time.Now()
-	n.observeGroups(begin)
-	n.observeGroups(begin.Add(lag.StuckAfter + time.Second))
+	n.broker.observeGroups(begin)
+	n.broker.observeGroups(begin.Add(lag.StuckAfter + time.Second))
 	report, status := n.why("g")
 	if status != http.StatusOK || report.State != "Stable" || report.Members != 1 || len(report.Rebalances) == 0 {
 		t.Fatalf("status %d, %+v", status, report)
@@ -109,9 +109,9 @@ func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
 		t.Errorf("partitions %+v", report.Partitions)
 	}
 	families := n.scrape()
-	n.watch.mu.Lock()
-	n.watch.watch.Observe(begin.Add(2*lag.StuckAfter), nil, 6)
-	n.watch.mu.Unlock()
+	n.broker.watch.mu.Lock()
+	n.broker.watch.watch.Observe(begin.Add(2*lag.StuckAfter), nil, 6)
+	n.broker.watch.mu.Unlock()
 	if report, _ := n.why("g"); len(report.Partitions) > 0 || !report.Unwatched {
 		t.Errorf("a group for which there is no room: %+v", report)
 	}

@@ -25,7 +25,7 @@ func newHoldupWatch() *holdupWatch { return &holdupWatch{watch: holdup.New()} }
 
 // observeTransactions looks at the partitions led here, and has the log tell of
 // transactions that hold them up.
-func (n *Node) observeTransactions(now time.Time) {
+func (n *broker) observeTransactions(now time.Time) {
 	open := n.replicas.OpenTransactions()
 	samples := make([]holdup.Sample, len(open))
 	for i, o := range open {
@@ -41,7 +41,7 @@ func (n *Node) observeTransactions(now time.Time) {
 }
 
 // askWhose fills in what the transaction coordinator knows.
-func (n *Node) askWhose(samples []holdup.Sample) {
+func (n *broker) askWhose(samples []holdup.Sample) {
 	lists, all := askTransactions(n, (*txn.Core).Open)
 	known := map[kafka.ProducerID]*txn.Open{}
 	for _, list := range lists {
@@ -61,7 +61,7 @@ func (n *Node) askWhose(samples []holdup.Sample) {
 }
 
 // tellOf writes a line for each notice.
-func (n *Node) tellOf(told holdup.Notices) {
+func (n *broker) tellOf(told holdup.Notices) {
 	log := n.log.With("part", "transactions")
 	for _, t := range told.List {
 		attributes := []any{"topic", t.Topic, "partition", t.Partition, "offset", t.Start,
@@ -85,14 +85,14 @@ var holdupText = map[holdup.Knowledge]string{
 }
 
 // bootstrap is an address at which tools reach this node.
-func (n *Node) bootstrap() string {
+func (n *broker) bootstrap() string {
 	l := n.brokerListeners()[0]
 	return net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
 }
 
 // explainHoldups says whose the transactions are that hold up partitions of a topic, as
 // of the last look.
-func (n *Node) explainHoldups(topic string, partitions []replica.PartitionReasons) {
+func (n *broker) explainHoldups(topic string, partitions []replica.PartitionReasons) {
 	n.holdups.mu.Lock()
 	defer n.holdups.mu.Unlock()
 	for i := range partitions {
@@ -120,12 +120,12 @@ func (n *Node) explainHoldups(topic string, partitions []replica.PartitionReason
 const lateAfter = 5 * time.Minute
 
 // tellHoldups tells how many partitions are held up, and for how long.
-func (n *Node) tellHoldups(s *metrics.Scrape) {
+func (n *broker) tellHoldups(s *metrics.Scrape) {
 	n.holdups.mu.Lock()
 	ages := n.holdups.watch.Ages()
 	n.holdups.mu.Unlock()
 	tellAges(s, metrics.HeldUpPartitions, ages)
-	late, limit := 0, time.Now().Add(-n.config.Transactions.MaxTimeout-lateAfter).UnixMilli()
+	late, limit := 0, n.clock.Now().Add(-n.config.Transactions.MaxTimeout-lateAfter).UnixMilli()
 	for _, o := range n.replicas.OpenTransactions() {
 		if o.LastTimestamp > 0 && o.LastTimestamp < limit {
 			late++

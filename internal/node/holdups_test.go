@@ -33,12 +33,12 @@ func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
 	p.write("known")
 	p.write("hanging") // which the coordinator is not told of
 	began := time.Now()
-	f.observeTransactions(began)
+	f.broker.observeTransactions(began)
 	if strings.Contains(f.log.String(), "holds up") {
 		t.Error("told of at once")
 	}
-	f.observeTransactions(began.Add(holdup.Patience + time.Second))
-	f.observeTransactions(began.Add(2 * holdup.Patience))
+	f.broker.observeTransactions(began.Add(holdup.Patience + time.Second))
+	f.broker.observeTransactions(began.Add(2 * holdup.Patience))
 	known := fmt.Sprintf("barnabas transactions --bootstrap-server %s forceTerminateTransaction --transactionalId 'my id'", f.address())
 	hanging := fmt.Sprintf("barnabas transactions --bootstrap-server %s abort --topic hanging --partition 0 --start-offset 0", f.address())
 	for _, want := range []string{

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
-	"time"
 
 	"barnabas/internal/base/budget"
 	"barnabas/internal/kafka"
@@ -13,7 +12,7 @@ import (
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/metrics"
 	"barnabas/internal/raft"
-	"barnabas/internal/replica"
+	"barnabas/internal/server"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +42,11 @@ func newMeters() *meters {
 
 // metricSources tell all numbers of a node that is assembled.
 func (n *Node) metricSources() []metrics.Source {
-	return []metrics.Source{n.tellNode, n.tellRequests, n.tellConnections, n.tellReplicas, n.tellGroups, n.tellTransactions, n.tellHoldups, n.tellDirectories, n.tellRecovery, n.tellQuorum, n.tellCluster, n.tellTelemetry, n.tellGroupLag}
+	sources := []metrics.Source{n.tellNode, n.tellRequests, n.tellConnections, n.tellQuorum, n.tellCluster}
+	if n.broker != nil {
+		sources = append(sources, n.broker.metricSources()...)
+	}
+	return sources
 }
 
 func requestName(key int16) string {
@@ -63,7 +66,6 @@ func oneIf(b bool) float64 {
 func (n *Node) tellNode(s *metrics.Scrape) {
 	s.Set(metrics.BuildInfo, 1, kafka.Release, revision(), runtime.Version())
 	s.Set(metrics.NodeInfo, 1, fmt.Sprint(n.config.Node.ID), n.ClusterID())
-	s.Set(metrics.BrokerState, brokerState(n.member.Load()))
 	s.Set(metrics.Ready, oneIf(n.readiness().Ready))
 }
 
@@ -90,12 +92,16 @@ func brokerState(m *membership.Member) float64 {
 }
 
 func (n *Node) tellRequests(s *metrics.Scrape) {
-	st := n.server.Stats()
-	for key := range st.Requests {
-		r := &st.Requests[key]
-		if count := r.Count.Load(); count > 0 {
-			s.Set(metrics.RequestCount, float64(count), requestName(int16(key)))
-			s.Set(metrics.RequestBytes, float64(r.Bytes.Load()), requestName(int16(key)))
+	servers := n.servers()
+	for key := range int16(kmsg.MaxKey + 1) {
+		var count, bytes int64
+		for _, srv := range servers {
+			r := &srv.Stats().Requests[key]
+			count, bytes = count+r.Count.Load(), bytes+r.Bytes.Load()
+		}
+		if count > 0 {
+			s.Set(metrics.RequestCount, float64(count), requestName(key))
+			s.Set(metrics.RequestBytes, float64(bytes), requestName(key))
 		}
 	}
 	n.meters.requests.Collect(s, requestName)
@@ -103,8 +109,14 @@ func (n *Node) tellRequests(s *metrics.Scrape) {
 }
 
 func (n *Node) tellConnections(s *metrics.Scrape) {
-	st := n.server.Stats()
-	for _, l := range st.Listeners {
+	var listeners []*server.ListenerStats
+	var refused, memoryWaits, unread int64
+	for _, srv := range n.servers() {
+		st := srv.Stats()
+		listeners = append(listeners, st.Listeners...)
+		refused, memoryWaits, unread = refused+st.Refused.Load(), memoryWaits+st.MemoryWaits.Load(), unread+st.Unread.Load()
+	}
+	for _, l := range listeners {
 		s.Set(metrics.RequestsUnanswered, float64(l.Unanswered.Load()), l.Name)
 		s.Set(metrics.ConnectionCount, float64(l.Open.Load()), l.Name)
 		s.Set(metrics.ConnectionsAccepted, float64(l.Accepted.Load()), l.Name)
@@ -112,97 +124,15 @@ func (n *Node) tellConnections(s *metrics.Scrape) {
 		s.Set(metrics.IncomingBytes, float64(l.BytesIn.Load()), l.Name)
 		s.Set(metrics.OutgoingBytes, float64(l.BytesOut.Load()), l.Name)
 	}
-	s.Set(metrics.ConnectionsRefused, float64(st.Refused.Load()))
-	s.Set(metrics.MemoryWaits, float64(st.MemoryWaits.Load()))
-	s.Set(metrics.ConnectionsUnread, float64(st.Unread.Load()))
+	s.Set(metrics.ConnectionsRefused, float64(refused))
+	s.Set(metrics.MemoryWaits, float64(memoryWaits))
+	s.Set(metrics.ConnectionsUnread, float64(unread))
 	for _, p := range n.meters.pools {
 		used := p.budget.Used()
 		s.Set(metrics.MemoryUsed, float64(used), p.name)
 		s.Set(metrics.MemoryAvailable, float64(max(0, p.budget.Limit()-used)), p.name)
 		s.Set(metrics.MemoryWaiting, float64(p.budget.Waiting()), p.name)
 	}
-}
-
-func tellCleaner(s *metrics.Scrape, c *replica.CleanerStats) {
-	s.Set(metrics.CleanerRuns, float64(c.Runs))
-	s.Set(metrics.CleanerFailures, float64(c.Failures))
-	s.Set(metrics.CleanerTime, c.Seconds)
-	s.Set(metrics.CleanerRead, float64(c.BytesRead))
-	s.Set(metrics.CleanerWritten, float64(c.BytesWritten))
-	s.Set(metrics.CleanerThreads, float64(c.Threads))
-	s.Set(metrics.CleanerLastTime, c.LastSeconds)
-	since := -1.0
-	if !c.LastEnd.IsZero() {
-		since = float64(time.Since(c.LastEnd).Milliseconds())
-	}
-	s.Set(metrics.CleanerLastEnd, since)
-	s.Set(metrics.CleanerBufferUse, 100*c.LastBufferUse)
-	s.Set(metrics.CleanerRecopy, 100*c.LastRecopy)
-	s.Set(metrics.CleanerMaxDirty, 100*c.MaxDirtyRatio)
-	s.Set(metrics.CleanerMaxDelay, c.MaxCompactionDelay.Seconds())
-}
-
-func (n *Node) tellReplicas(s *metrics.Scrape) {
-	st := n.replicas.Stats()
-	tellCleaner(s, &st.Cleaner)
-	s.Set(metrics.MessagesIn, float64(st.MessagesIn))
-	s.Set(metrics.BytesIn, float64(st.BytesIn))
-	s.Set(metrics.BytesOut, float64(st.BytesOut))
-	s.Set(metrics.ReplicationBytesIn, float64(st.ReplicationBytesIn))
-	s.Set(metrics.ReplicationBytesOut, float64(st.ReplicationBytesOut))
-	s.Set(metrics.LeaderThrottledBytes, float64(st.ThrottledBytesOut))
-	s.Set(metrics.ReassigningPartitions, float64(st.Reassigning))
-	s.Set(metrics.ISRShrinks, float64(st.ISRShrinks))
-	s.Set(metrics.ISRExpands, float64(st.ISRExpands))
-	s.Set(metrics.ISRUpdatesFailed, float64(st.ISRUpdatesFailed))
-	s.Set(metrics.PartitionCount, float64(st.Partitions))
-	s.Set(metrics.LeaderCount, float64(st.Leaders))
-	s.Set(metrics.OfflineReplicas, float64(st.Offline))
-	s.Set(metrics.UnderReplicated, float64(st.UnderReplicated))
-	s.Set(metrics.UnderMinISR, float64(st.BelowMinISR))
-	s.Set(metrics.AtMinISR, float64(st.AtMinISR))
-	s.Set(metrics.PurgatorySize, float64(st.ProducesWaiting), "Produce")
-	s.Set(metrics.PurgatorySize, float64(st.FetchesWaiting), "Fetch")
-	s.Set(metrics.PurgatorySize, float64(st.DeletionsWaiting), "DeleteRecords")
-	s.Set(metrics.ProduceExpired, float64(st.ProduceExpired))
-	s.Set(metrics.FetchExpired, float64(st.FetchExpired), "consumer")
-	s.Set(metrics.FetchExpired, float64(st.FollowerFetchExpired), "follower")
-	s.Set(metrics.FetchSessions, float64(st.Sessions.Sessions))
-	s.Set(metrics.FetchSessionPartitions, float64(st.Sessions.Partitions))
-	s.Set(metrics.FetchSessionEvictions, float64(st.Sessions.Evictions))
-	offline, cordoned := 0, 0
-	for _, d := range st.Dirs {
-		if !d.Online {
-			offline++
-		}
-		if d.Cordoned {
-			cordoned++
-		}
-		s.Set(metrics.DirectoryOffline, oneIf(!d.Online), d.Path)
-		s.Set(metrics.DirectoryBytes, float64(d.Bytes), d.Path)
-		s.Set(metrics.DirectorySegments, float64(d.Segments), d.Path)
-		s.Set(metrics.DirectoryReplicas, float64(d.Replicas), d.Path)
-		s.Set(metrics.DeletedSegments, float64(d.DeletedSegments), d.Path)
-		s.Set(metrics.DeletedBytes, float64(d.DeletedBytes), d.Path)
-		s.Set(metrics.RetentionDue, float64(d.RetentionDue)/1000, d.Path)
-		s.Set(metrics.UncleanablePartitions, float64(d.Uncleanable), d.Path)
-		s.Set(metrics.UncleanableBytes, float64(d.UncleanableBytes), d.Path)
-	}
-	s.Set(metrics.DirectoriesOffline, float64(offline))
-	s.Set(metrics.DirectoriesCordoned, float64(cordoned))
-}
-
-func (n *Node) tellDirectories(s *metrics.Scrape) {
-	s.Histogram(metrics.FlushTime, &n.meters.flushes)
-}
-
-func (n *Node) tellRecovery(s *metrics.Scrape) {
-	p := n.replicas.Progress()
-	s.Set(metrics.RecoveryLogs, float64(p.Logs))
-	s.Set(metrics.RecoveryLogsLeft, float64(p.Logs-p.LogsOpen))
-	s.Set(metrics.RecoverySegmentsLeft, float64(p.Segments-p.SegmentsDone))
-	s.Set(metrics.RecoveryBytes, float64(p.Bytes))
-	s.Set(metrics.RecoveryBytesDone, float64(p.BytesDone))
 }
 
 func (n *Node) tellQuorum(s *metrics.Scrape) {

@@ -1,46 +1,47 @@
 package node
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/admin"
+	"barnabas/internal/api"
 	"barnabas/internal/base/clock"
 	"barnabas/internal/base/loglevel"
 	"barnabas/internal/base/vfs"
-	"barnabas/internal/base/wheel"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/coordinator/group"
-	"barnabas/internal/coordinator/runtime"
-	"barnabas/internal/coordinator/transactions"
 	"barnabas/internal/kafka"
-	"barnabas/internal/membership"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/metadata/loader"
-	"barnabas/internal/metadata/metarec"
-	"barnabas/internal/producerid"
+	"barnabas/internal/peer"
 	"barnabas/internal/quorum"
-	"barnabas/internal/replica"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
-	"barnabas/internal/telemetry"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// Clock is the time and a way to be called later; f runs on any goroutine.
+type Clock interface {
+	Now() time.Time
+	AfterFunc(d time.Duration, f func()) (stop func() bool)
+}
 
 // Options are what a node is started with.
 type Options struct {
 	Config *config.Broker
 	// AutoFormat allows a node whose directories were never formatted to do so.
 	AutoFormat bool
-	Log        *slog.Logger
+	// Cluster says which cluster AutoFormat formats for. The zero value founds a cluster of
+	// this one node, and is refused if the configuration names other nodes.
+	Cluster Cluster
+	Log     *slog.Logger
 	// Level is the level of lines that no logger has its own for; the admin listener
 	// and the root logger of broker-loggers change it. Nil: INFO.
 	Level *slog.LevelVar
@@ -51,138 +52,145 @@ type Options struct {
 	// of the operating system with a gate for each. A node on a file system in memory
 	// is one that a test throws away.
 	NewFS func() vfs.FS
+	// Clock is the node's time; nil is the system's. Socket deadlines do not use it.
+	Clock Clock
+	// Dial opens all connections to other nodes; nil is plain TCP.
+	Dial peer.Dialer
 }
 
-// Node is a running node.
-type Node struct {
+// shared is what the broker and the controller of a node have in common.
+type shared struct {
 	config      *config.Broker
 	authorizer  security.Authorizer
 	log         *slog.Logger
 	loggers     *loglevel.Loggers
+	clock       Clock
+	peers       peer.Options
 	incarnation kafka.UUID
+	meters      *meters
 
-	dirs         *directories
-	quorum       *quorum.Quorum
-	replicas     *replica.Manager
-	controller   *controller.Controller
-	loader       *loader.Loader
-	producerIDs  *producerid.Manager
-	groups       *runtime.Runtime[*group.Core]
-	transactions *transactions.Coordinator
-	// transactionLevel is the finalized level of transaction.version; written by the loader.
-	transactionLevel atomic.Int32
-	telemetry        *telemetry.Manager
-	watch            *groupWatch
-	holdups          *holdupWatch
-	groupRules       group.Settings        // what the coordinators of groups go by
-	resolutions      chan group.Resolution // what consumer groups ask; taken by resolve
-	assignments      *membership.Assignments
-	server           *server.Server
-	admin            *admin.Server // nil: off
-	meters           *meters
-	wheel            *wheel.Wheel
+	// set while the node is assembled
+	dirs       *directories
+	quorum     *quorum.Quorum
+	loader     *loader.Loader
+	channels   []*peer.ControllerChannel
+	serveLocal func(kmsg.Request, func(kmsg.Response)) // nil without the controller role
 
-	controllerRegistration metarec.RegisterControllerRecord
+	serving  chan struct{} // closed when clients are accepted
+	failed   chan struct{} // closed by fatal
+	failure  error         // written before failed is closed
+	failOnce sync.Once
+	stopping atomic.Bool
+	stop     chan struct{} // ends the background goroutines
+	tasks    sync.WaitGroup
+}
 
-	image     atomic.Pointer[image.Image]   // as requests see it
-	effective atomic.Pointer[config.Broker] // config with what the metadata log says
-	member    atomic.Pointer[membership.Member]
-	topics    atomic.Pointer[groupTopics] // as consumer groups see them; written by the publishing goroutine
-	dynamic   config.Dynamic              // owned by the publishing goroutine
-	told      config.Told                 // keys without effect that were named; owned by the publishing goroutine
-	assigned  []assigned                  // not handed to assignments yet; owned by the publishing goroutine
+// Node is a running node: a broker, a controller, or both.
+type Node struct {
+	*shared
+	broker     *broker           // nil without the broker role
+	controller *controllerServer // nil without the controller role
+	admin      *admin.Server     // nil: off
 
-	serving   chan struct{} // closed when clients are let in
-	failed    chan struct{} // closed by fatal
-	failure   error         // written before failed is closed
-	failOnce  sync.Once
-	stopping  atomic.Bool
-	stop      chan struct{} // ends the background goroutines
-	tasks     sync.WaitGroup
+	lastLeader quorum.LeaderChange // owned by the quorum's loop
+
 	stopOnce  sync.Once
 	stopError error
+}
+
+func (o Options) withDefaults() Options {
+	if o.Level == nil {
+		o.Level = new(slog.LevelVar)
+	}
+	if o.Authorizer == nil {
+		o.Authorizer = security.AllowAll{}
+	}
+	if o.NewFS == nil {
+		o.NewFS = ownFS
+	}
+	if o.Clock == nil {
+		o.Clock = clock.System{}
+	}
+	if o.Dial == nil {
+		o.Dial = peer.DialTCP
+	}
+	return o
 }
 
 // Start starts a node. It returns when everything is under way; Serving says when
 // clients are let in.
 func Start(o Options) (*Node, error) {
-	if o.Level == nil {
-		o.Level = new(slog.LevelVar)
-	}
+	o = o.withDefaults()
 	loggers := loglevel.New(o.Level)
-	n := &Node{
+	n := &Node{shared: &shared{
 		config: o.Config, authorizer: o.Authorizer, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
-		told:        config.Told{},
-		resolutions: make(chan group.Resolution, maxResolutions),
-		serving:     make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial},
+		serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+	}}
+	if o.Config.Node.IsBroker {
+		n.broker = newBroker(n.shared)
 	}
-	if n.authorizer == nil {
-		n.authorizer = security.AllowAll{}
+	if o.Config.Node.IsController {
+		n.controller = newControllerServer(n.shared)
 	}
-	n.image.Store(image.Empty())
-	n.effective.Store(o.Config)
 	var err error
 	if n.incarnation, err = kafka.RandomUUID(rand.Reader); err != nil {
 		return nil, err
 	}
-	if o.NewFS == nil {
-		o.NewFS = ownFS
-	}
-	if n.dirs, err = openDirectories(o.Config, o.AutoFormat, o.NewFS, n.log); err != nil {
+	if n.dirs, err = openDirectories(o, n.peers, n.log); err != nil {
 		return nil, err
 	}
 	if err := n.listenAdmin(o.Level); err != nil {
-		return nil, errors.Join(err, n.disassemble())
+		return nil, errors.Join(err, n.discard())
 	}
 	if err := n.assemble(); err != nil {
-		return nil, errors.Join(err, n.disassemble())
+		return nil, errors.Join(err, n.discard())
 	}
 	if n.admin != nil {
 		n.admin.Start()
 	}
-	n.tasks.Go(func() { n.wheel.Run(time.Now, n.stop) })
-	n.loader.Start()
-	n.quorum.Start(follower{n.loader, n.controller})
-	n.tasks.Go(n.limitStart)
-	n.tasks.Go(n.lookAround)
-	n.tasks.Go(n.resolve)
-	for _, l := range o.Config.Network.Listeners {
-		if l.Controller {
-			n.server.Start(l.Name)
-		}
+	if n.broker != nil {
+		n.broker.start()
 	}
+	n.loader.Start()
+	n.quorum.Start(follower{n})
+	if n.controller != nil {
+		n.controller.server.Start()
+	}
+	n.tasks.Go(n.limitStart)
 	return n, nil
 }
 
-// limitStart ends a node that takes longer to start than it may.
-func (n *Node) limitStart() {
-	timer := time.NewTimer(n.config.Lifecycle.MaxStartupTime)
-	defer timer.Stop()
-	select {
-	case <-n.serving:
-	case <-n.stop:
-	case <-timer.C:
-		n.fatal(fmt.Errorf("the node was not ready within server.max.startup.time.ms (%v)", n.config.Lifecycle.MaxStartupTime))
+// assemble makes all parts. After an error the caller calls discard.
+func (n *Node) assemble() error {
+	if err := n.openQuorum(); err != nil {
+		return err
 	}
+	o := n.loaderOptions()
+	if n.controller != nil {
+		if err := n.controller.assemble(); err != nil {
+			return err
+		}
+		o.ControllerPublishers = n.controller.publishers()
+	}
+	if n.broker != nil {
+		if err := n.broker.assemble(); err != nil {
+			return err
+		}
+		o.Publishers = n.broker.publishers()
+	}
+	n.loader = loader.New(o)
+	return nil
 }
 
-// disassemble closes what assemble has made before it failed.
-func (n *Node) disassemble() error {
+// discard closes what assemble has made before it failed.
+func (n *Node) discard() error {
 	var errs []error
-	if n.server != nil {
-		errs = append(errs, n.server.Close())
+	if n.broker != nil {
+		errs = append(errs, n.broker.discard())
 	}
 	if n.controller != nil {
-		n.controller.Close()
-	}
-	if n.transactions != nil {
-		n.transactions.Close()
-	}
-	if n.groups != nil {
-		n.groups.Close()
-	}
-	if n.replicas != nil {
-		n.replicas.Close(kafka.NoBrokerEpoch)
+		errs = append(errs, n.controller.discard())
 	}
 	if n.quorum != nil {
 		errs = append(errs, n.quorum.Close())
@@ -193,93 +201,82 @@ func (n *Node) disassemble() error {
 	return errors.Join(append(errs, n.dirs.release(false))...)
 }
 
-// startMembership begins to register, with the first image.
-func (n *Node) startMembership(at membership.Metadata) {
-	c := n.config
-	all, cordoned := n.brokerDirectories()
-	m := membership.New(membership.Options{
-		ID: c.Node.ID, ClusterID: n.dirs.clusterID, Incarnation: n.incarnation, Rack: rack(c.Node.Rack),
-		Listeners: n.brokerListeners(), Features: brokerFeatures(), LogDirs: all, CordonedLogDirs: cordoned,
-		PreviousEpoch:     n.replicas.PreviousEpoch(),
-		HeartbeatInterval: c.Lifecycle.HeartbeatInterval, InitialRegistrationTimeout: c.Lifecycle.InitialRegistrationTimeout,
-		DirFailureTimeout: c.Logs.DirFailureTimeout, ControlledShutdown: c.Lifecycle.ControlledShutdownEnable,
-		Controller: ownController{n.controller}, Clock: clock.System{}, Log: n.log.With("part", "membership"),
-	})
-	m.MetadataApplied(at)
-	n.member.Store(m)
-	// Those that have failed since their ids were taken found no member to tell.
-	for _, d := range n.replicas.Dirs() {
-		if !d.Online() && slices.Contains(all, d.ID()) {
-			m.DirectoryFailed(d.ID())
-		}
+// apiOptions are the options that the request handlers of both roles need.
+func (n *shared) apiOptions() api.Options {
+	return api.Options{
+		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
+		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
 	}
-	m.Start()
-	n.tasks.Go(func() { n.join(m) })
 }
 
-// join has the broker unfenced as soon as its metadata has its registration:
-// partitions answer when their logs are open, each for itself.
-func (n *Node) join(m *membership.Member) {
-	for _, step := range []struct {
-		reached <-chan struct{}
-		then    func()
-	}{
-		{m.CaughtUp(), m.Ready},
-		{m.Unfenced(), func() { n.letClientsIn(m) }},
-	} {
+// limitStart ends a node that takes longer to start than it may, and says in the log what a
+// slow start is waiting for.
+func (n *Node) limitStart() {
+	late, cancel := n.after(n.config.Lifecycle.MaxStartupTime)
+	defer cancel()
+	for pause := 2 * time.Second; ; pause = min(2*pause, time.Minute) {
+		report, cancel := n.after(pause)
 		select {
-		case <-step.reached:
-			step.then()
-		case <-m.Stopped():
-			if why := m.Failure(); why != "" {
-				n.fatal(errors.New(why))
-			}
-			return
+		case <-report:
+			n.log.Info("not ready yet", "waiting_for", n.readiness().WaitingFor)
+			continue
+		case <-n.serving:
 		case <-n.stop:
-			return
+		case <-late:
+			n.fatal(fmt.Errorf("the node was not ready within server.max.startup.time.ms (%v); it was waiting for %s", n.config.Lifecycle.MaxStartupTime, n.readiness().WaitingFor))
 		}
-	}
-	select {
-	case <-m.Stopped():
-		if why := m.Failure(); why != "" {
-			n.fatal(errors.New(why))
-		}
-	case <-n.stop:
-	}
-}
-
-// logsPatience is how long clients wait at the door for logs that are not open yet. Whoever
-// is told that a partition has no leader waits as well, and mostly longer: franz-go asks
-// again after 5 seconds.
-const logsPatience = 2 * time.Second
-
-// letClientsIn accepts clients when all logs are open, or after a while those who can be
-// served.
-func (n *Node) letClientsIn(m *membership.Member) {
-	n.producerIDs.Prefetch()
-	late := time.NewTimer(logsPatience)
-	defer late.Stop()
-	select {
-	case <-n.replicas.Recovered():
-	case <-late.C:
-	case <-m.Stopped():
+		cancel()
 		return
 	}
-	n.server.Start()
-	close(n.serving)
 }
 
-func rack(name string) *string {
-	if name == "" {
-		return nil
+// after returns a channel that closes after d on the node's clock, unless cancel is called.
+func (n *shared) after(d time.Duration) (_ <-chan struct{}, cancel func() bool) {
+	c := make(chan struct{})
+	return c, n.clock.AfterFunc(d, func() { close(c) })
+}
+
+// controllerChanged redirects requests to a new leader of the metadata quorum.
+func (n *Node) controllerChanged(change quorum.LeaderChange) {
+	// Without a leader a request in flight may still succeed, and has nowhere else to go.
+	if change.LeaderID == kafka.NoBroker || change == n.lastLeader {
+		return
 	}
-	return &name
+	n.lastLeader = change
+	for _, c := range n.channels {
+		c.ControllerChanged()
+	}
+	if n.broker == nil {
+		return
+	}
+	if m := n.broker.member.Load(); m != nil {
+		m.HeartbeatNow()
+	}
+}
+
+// servers are those whose listeners are bound.
+func (n *Node) servers() (all []*server.Server) {
+	if n.broker != nil {
+		if srv := n.broker.server.Load(); srv != nil {
+			all = append(all, srv)
+		}
+	}
+	if n.controller != nil {
+		all = append(all, n.controller.server)
+	}
+	return all
 }
 
 // Image is the metadata that requests are answered from.
-func (n *Node) Image() *image.Image { return n.image.Load() }
+func (n *Node) Image() *image.Image {
+	if n.broker != nil {
+		return n.broker.Image()
+	}
+	return n.controller.image.Load()
+}
 
-// Serving closes when clients are let in.
+// Serving closes when a broker accepts clients, or when a node that is only a controller
+// has loaded the metadata log.
 func (n *Node) Serving() <-chan struct{} { return n.serving }
 
 // Failed closes when the node cannot go on; Failure says why then.
@@ -288,101 +285,32 @@ func (n *Node) Failed() <-chan struct{} { return n.failed }
 // Failure is why the node cannot go on. It is to be asked when Failed has closed.
 func (n *Node) Failure() error { return n.failure }
 
-// Address is the address that a listener is bound to.
-func (n *Node) Address(listener string) netip.AddrPort { return n.server.Addr(listener) }
+// Address is the address that a listener is bound to. It is not valid before that, which
+// for a broker in a cluster may be until it serves.
+func (n *Node) Address(listener string) netip.AddrPort {
+	for _, srv := range n.servers() {
+		if at := srv.Addr(listener); at.IsValid() {
+			return at
+		}
+	}
+	return netip.AddrPort{}
+}
 
 // ClusterID is the id of the cluster.
-func (n *Node) ClusterID() string { return n.dirs.clusterID }
+func (n *shared) ClusterID() string { return n.dirs.clusterID }
 
-// brokerEpoch is the epoch of this broker's registration.
-func (n *Node) brokerEpoch() kafka.BrokerEpoch {
-	if m := n.member.Load(); m != nil {
-		return m.Epoch()
-	}
-	return kafka.NoBrokerEpoch
+// ActiveController is the leader of the metadata quorum as this node knows it, or
+// kafka.NoBroker.
+func (n *Node) ActiveController() kafka.BrokerID {
+	leader, _, _ := n.quorum.Leader()
+	return leader
 }
 
 // fatal says that the node must stop.
-func (n *Node) fatal(err error) {
+func (n *shared) fatal(err error) {
 	n.failOnce.Do(func() {
 		n.failure = err
 		n.log.Error("the node cannot go on", "error", err)
 		close(n.failed)
 	})
-}
-
-// answersTimeout bounds how long a stop waits for answers to leave.
-const answersTimeout = 5 * time.Second
-
-// Stop stops the node in order. When ctx ends, the controlled shutdown is cut
-// short. It may be called again.
-func (n *Node) Stop(ctx context.Context) error {
-	n.stopOnce.Do(func() { n.stopError = n.stopInOrder(ctx) })
-	return n.stopError
-}
-
-func (n *Node) stopInOrder(ctx context.Context) error {
-	n.stopping.Store(true)
-	n.log.Info("stopping")
-	clean := n.leave(ctx)
-	epoch := n.brokerEpoch()
-	// Who waits for a rebalance or for records is answered before the answers are
-	// waited for.
-	n.transactions.Close()
-	n.groups.Close()
-	n.replicas.Resign()
-	answers, cancel := context.WithTimeout(context.Background(), answersTimeout)
-	defer cancel()
-	var errs []error
-	if err := n.server.Shutdown(answers); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-		errs = append(errs, err)
-	}
-	n.assignments.Close()
-	// The loader is the one who calls the replicas; it stops first.
-	n.loader.Close()
-	n.replicas.Close(epoch)
-	n.producerIDs.Close()
-	if m := n.member.Load(); m != nil {
-		m.Close()
-	}
-	n.controller.Close()
-	errs = append(errs, n.quorum.Close())
-	close(n.stop)
-	n.tasks.Wait()
-	if n.admin != nil {
-		errs = append(errs, n.admin.Close())
-	}
-	for _, d := range n.replicas.Dirs() {
-		n.dirs.find(d.Path()).failed = !d.Online()
-	}
-	errs = append(errs, n.dirs.release(clean))
-	n.log.Info("stopped", "clean", clean)
-	return errors.Join(errs...)
-}
-
-// leave is the controlled shutdown. It is false where the node has failed: what
-// is on disk is left as it is then.
-func (n *Node) leave(ctx context.Context) (clean bool) {
-	select {
-	case <-n.failed:
-		return false
-	default:
-	}
-	m := n.member.Load()
-	if m == nil {
-		return true
-	}
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		deadline = time.Now().Add(5 * time.Minute)
-	}
-	m.Shutdown(deadline)
-	select {
-	case <-m.Stopped():
-	case <-n.failed:
-		return false
-	case <-ctx.Done():
-		n.log.Warn("the controlled shutdown was cut short")
-	}
-	return true
 }

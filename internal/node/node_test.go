@@ -122,11 +122,11 @@ func TestClientsWaitForLogsThatAreAboutToOpen(t *testing.T) {
 	release := hold(&o, "held-0")
 	defer release()
 	n = launch(t, o, log)
-	eventually(t, "there is a member", func() bool { return n.member.Load() != nil })
-	<-n.member.Load().Unfenced()
+	eventually(t, "there is a member", func() bool { return n.broker.member.Load() != nil })
+	<-n.broker.member.Load().Unfenced()
 	release()
 	n.awaitServing()
-	if p := n.replicas.Progress(); p.LogsOpen != p.Logs {
+	if p := n.broker.replicas.Progress(); p.LogsOpen != p.Logs {
 		t.Errorf("%d of %d logs are open", p.LogsOpen, p.Logs)
 	}
 }
@@ -184,7 +184,7 @@ func TestEveryMetricIsTold(t *testing.T) {
 	n.produce("a", 0, 30)
 	n.consume("a", 30)
 	n.pushTelemetry([16]byte{1, 2, 3})
-	n.watch.watch.Observe(time.Now(), []lag.Sample{{Key: lag.Key{Group: "g", TopicPartition: kafka.TopicPartition{Topic: "a"}}}}, 0)
+	n.broker.watch.watch.Observe(time.Now(), []lag.Sample{{Key: lag.Key{Group: "g", TopicPartition: kafka.TopicPartition{Topic: "a"}}}}, 0)
 	c, done := n.client()
 	if _, err := kadm.NewClient(c).CreateTopic(n.context(), 1, 1, nil, "a"); err == nil {
 		t.Error("the topic was made twice")

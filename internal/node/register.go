@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/netip"
 	"os"
 	"slices"
 
@@ -23,19 +24,19 @@ func hostName() string {
 
 // endpoint is a listener as it is registered: with a host, and the port that it is
 // bound to.
-func (n *Node) endpoint(l config.Listener) (host string, port uint16) {
+func endpoint(l config.Listener, bound func(listener string) netip.AddrPort) (host string, port uint16) {
 	host, port = l.Host, uint16(l.Port)
 	if host == "" {
 		host = hostName()
 	}
 	if port == 0 {
-		port = n.server.Addr(l.Name).Port()
+		port = bound(l.Name).Port()
 	}
 	return host, port
 }
 
 // brokerListeners are the endpoints of the broker's registration.
-func (n *Node) brokerListeners() []kmsg.BrokerRegistrationRequestListener {
+func (n *broker) brokerListeners() []kmsg.BrokerRegistrationRequestListener {
 	var out []kmsg.BrokerRegistrationRequestListener
 	for _, l := range n.config.Network.Advertised {
 		if l.Controller {
@@ -43,14 +44,14 @@ func (n *Node) brokerListeners() []kmsg.BrokerRegistrationRequestListener {
 		}
 		e := kmsg.NewBrokerRegistrationRequestListener()
 		e.Name, e.SecurityProtocol = l.Name, int16(l.Protocol)
-		e.Host, e.Port = n.endpoint(l)
+		e.Host, e.Port = endpoint(l, n.address)
 		out = append(out, e)
 	}
 	return out
 }
 
 // controllerRecord is the controller's registration.
-func (n *Node) controllerRecord() *metarec.RegisterControllerRecord {
+func (n *controllerServer) controllerRecord() *metarec.RegisterControllerRecord {
 	r := &metarec.RegisterControllerRecord{ControllerID: n.config.Node.ID, IncarnationID: n.incarnation}
 	for _, l := range n.config.Network.Listeners {
 		if !l.Controller {
@@ -59,7 +60,7 @@ func (n *Node) controllerRecord() *metarec.RegisterControllerRecord {
 		if at := slices.IndexFunc(n.config.Network.Advertised, func(a config.Listener) bool { return a.Name == l.Name }); at >= 0 {
 			l = n.config.Network.Advertised[at]
 		}
-		host, port := n.endpoint(l)
+		host, port := endpoint(l, n.server.Addr)
 		r.EndPoints = append(r.EndPoints, metarec.BrokerEndpoint{Name: l.Name, Host: host, Port: port, SecurityProtocol: l.Protocol})
 	}
 	for _, f := range api.SupportedFeatures() {
@@ -80,7 +81,7 @@ func brokerFeatures() []kmsg.BrokerRegistrationRequestFeature {
 
 // brokerDirectories are the ids of log.dirs that work, and of those that are cordoned
 // now.
-func (n *Node) brokerDirectories() (all, cordoned []kafka.UUID) {
+func (n *broker) brokerDirectories() (all, cordoned []kafka.UUID) {
 	now := n.effective.Load().Node.CordonedLogDirs
 	for _, d := range n.replicas.Dirs() {
 		if !d.Online() {

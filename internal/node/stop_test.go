@@ -34,8 +34,8 @@ func TestWhoWaitsIsAnsweredWhenTheNodeStops(t *testing.T) {
 				}()
 			}
 			eventually(t, "both wait", func() bool {
-				groups, _, _ := f.groupCensus()
-				return f.replicas.Stats().FetchesWaiting == 1 && groups[group.CensusKey{Type: "classic", State: "PreparingRebalance"}] == 1
+				groups, _, _ := f.broker.groupCensus()
+				return f.broker.replicas.Stats().FetchesWaiting == 1 && groups[group.CensusKey{Type: "classic", State: "PreparingRebalance"}] == 1
 			})
 			f.stop()
 			for r, got := range answers {

@@ -12,7 +12,7 @@ import (
 
 // telemetryResources are the client-metrics resources of the newest image. The
 // controller has checked their values.
-func (n *Node) telemetryResources() []telemetry.Resource {
+func (n *broker) telemetryResources() []telemetry.Resource {
 	var out []telemetry.Resource
 	for r, values := range n.Image().Configs.All() {
 		if r.Type != image.ClientMetricsResource {
@@ -29,13 +29,13 @@ func (n *Node) telemetryResources() []telemetry.Resource {
 }
 
 // tellTelemetry tells what clients have pushed.
-func (n *Node) tellTelemetry(s *metrics.Scrape) {
+func (n *broker) tellTelemetry(s *metrics.Scrape) {
 	st := n.telemetry.Stats()
 	s.Set(metrics.TelemetryClients, float64(st.Clients))
 	s.Set(metrics.TelemetrySeries, float64(st.Series))
 	s.Set(metrics.TelemetryPushes, float64(st.Pushes))
 	s.Set(metrics.TelemetryDropped, float64(st.Dropped))
-	n.telemetry.Each(time.Now(), func(t telemetry.Series) {
+	n.telemetry.Each(n.clock.Now(), func(t telemetry.Series) {
 		s.Set(metrics.TelemetryValue, t.Value, t.Client.InstanceID.String(), t.Client.ID, t.Metric, t.Attributes)
 	})
 }

@@ -21,14 +21,14 @@ import (
 const stateTimeout = 30 * time.Second
 
 // makeTransactions makes the transaction coordinator. It leads nothing yet.
-func (n *Node) makeTransactions() {
+func (n *broker) makeTransactions() {
 	c := n.config
 	n.transactions = transactions.New(transactions.Options{
 		Settings:           transactionSettings(&c.Transactions),
 		TransactionVersion: n.transactionVersion, PartitionOf: n.transactionPartition,
 		NewProducerID: func(answer func(kafka.ProducerID, kafka.ErrorCode)) { n.producerIDs.Next(answer) },
 		Partitions:    localMarkers{n}, Disks: len(n.replicas.Dirs()),
-		Wheel: n.wheel, Now: time.Now, Log: n.log.With("part", "transactions"),
+		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "transactions"),
 		EnlistPause: c.Transactions.EnlistPause, EnlistFor: c.Transactions.EnlistFor,
 		CommitTimeout: stateTimeout, LoadBuffer: c.Transactions.LoadBufferSize,
 		Loaded: n.meters.transactionLoads.Observe,
@@ -40,11 +40,11 @@ func transactionSettings(c *config.Transactions) txn.Settings {
 }
 
 // transactionVersion is the finalized level of the feature.
-func (n *Node) transactionVersion() int16 { return int16(n.transactionLevel.Load()) }
+func (n *broker) transactionVersion() int16 { return int16(n.transactionLevel.Load()) }
 
 // transactionPartition is the partition of __transaction_state in which an id lives.
 // While there is no such topic it is one of those that there will be.
-func (n *Node) transactionPartition(id string) int32 {
+func (n *broker) transactionPartition(id string) int32 {
 	count := int32(n.config.InternalTopics.TransactionPartitions)
 	if t := n.Image().Topics.ByName(kafka.TransactionStateTopic); t != nil {
 		count = int32(t.Len())
@@ -54,7 +54,7 @@ func (n *Node) transactionPartition(id string) int32 {
 
 // publishTransactions has the coordinator follow the leaders of the partitions that it
 // lives in. The replicas know of the change already.
-func (n *Node) publishTransactions(d *image.Delta) {
+func (n *broker) publishTransactions(d *image.Delta) {
 	n.transactionLevel.Store(int32(d.New.Features.Level(kafka.FeatureTransaction)))
 	for i := range d.Topics {
 		if c := &d.Topics[i]; c.Topic().Name == kafka.TransactionStateTopic {
@@ -68,7 +68,7 @@ const produceAbortable = 11
 
 // enlister asks the transaction coordinator of this node, which in a cluster of one is
 // that of every id.
-type enlister struct{ n *Node }
+type enlister struct{ n *broker }
 
 // Enlist implements replica.Transactions.
 func (e enlister) Enlist(r replica.Enlistment, answer func([]kafka.ErrorCode)) {
@@ -82,7 +82,7 @@ func (e enlister) Enlist(r replica.Enlistment, answer func([]kafka.ErrorCode)) {
 }
 
 // coordinated says whether the partition in which a transactional id lives has a leader.
-func (n *Node) coordinated(id string) bool {
+func (n *broker) coordinated(id string) bool {
 	t := n.Image().Topics.ByName(kafka.TransactionStateTopic)
 	if t == nil {
 		return false
@@ -92,7 +92,7 @@ func (n *Node) coordinated(id string) bool {
 }
 
 // tellTransactions tells the numbers of the transaction coordinator.
-func (n *Node) tellTransactions(s *metrics.Scrape) {
+func (n *broker) tellTransactions(s *metrics.Scrape) {
 	st := n.transactions.Stats()
 	s.Set(metrics.TransactionPartitions, float64(st.Active), "active")
 	s.Set(metrics.TransactionPartitions, float64(st.Loading), "loading")
@@ -110,7 +110,7 @@ func (n *Node) tellTransactions(s *metrics.Scrape) {
 	}
 	var census txn.Census
 	var ages []time.Duration
-	now, oldest := time.Now(), time.Duration(0)
+	now, oldest := n.clock.Now(), time.Duration(0)
 	for _, c := range counts {
 		for state, n := range c.census {
 			census[state] += n
@@ -129,7 +129,7 @@ func (n *Node) tellTransactions(s *metrics.Scrape) {
 
 // askTransactions asks the core of each partition that is coordinated here; ok is false
 // if not all have answered, for one is being loaded or busy.
-func askTransactions[T any](n *Node, question func(*txn.Core) T) (answers []T, ok bool) {
+func askTransactions[T any](n *broker, question func(*txn.Core) T) (answers []T, ok bool) {
 	var mu sync.Mutex
 	var all []T // guarded by mu
 	done := make(chan kafka.ErrorCode, 1)
@@ -151,7 +151,7 @@ func askTransactions[T any](n *Node, question func(*txn.Core) T) (answers []T, o
 
 // localMarkers writes markers to the partitions that this node leads. In a cluster of
 // one node those are all there are.
-type localMarkers struct{ n *Node }
+type localMarkers struct{ n *broker }
 
 // Exists implements transactions.Partitions.
 func (l localMarkers) Exists(tp kafka.TopicPartition) bool { return l.n.replicas.Exists(tp) }

@@ -144,7 +144,7 @@ func TestConsumeProcessProduceMovesOffsetsWithTheTransaction(t *testing.T) {
 	if o, ok := offsets.Lookup("in", 0); !ok || o.At != n {
 		t.Errorf("committed offset %+v", o)
 	}
-	if st := f.groups.Stats(); st.Loads != int64(f.Image().Topics.ByName(kafka.ConsumerOffsetsTopic).Len()) {
+	if st := f.broker.groups.Stats(); st.Loads != int64(f.Image().Topics.ByName(kafka.ConsumerOffsetsTopic).Len()) {
 		t.Errorf("%d loads: somebody else has written to a partition of groups", st.Loads)
 	}
 }

@@ -102,7 +102,7 @@ func (p *producer) awaitState(want string) {
 // end is the log end of a partition.
 func (f *fixture) end(topic string, partition int32) int64 {
 	f.t.Helper()
-	led := f.replicas.Led(topic, partition, 0)
+	led := f.broker.replicas.Led(topic, partition, 0)
 	st, code := led.State()
 	if code != kafka.ErrNone {
 		f.t.Fatalf("%s-%d: %v", topic, partition, code)
@@ -149,7 +149,7 @@ func TestTransactionEndsWithAMarkerInEachPartition(t *testing.T) {
 	if a, b := f.end("t", 0), f.end("t", 1); a != 1 || b != 2 {
 		t.Errorf("ends %d and %d", a, b)
 	}
-	if n := f.transactions.Sending(); n != 0 {
+	if n := f.broker.transactions.Sending(); n != 0 {
 		t.Errorf("%d transactions are being ended", n)
 	}
 	p.add("t", 0)
@@ -206,7 +206,7 @@ func TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator(t *testing.T) {
 	if end := f.end(kafka.ConsumerOffsetsTopic, 0); end != 1 {
 		t.Errorf("log end %d", end)
 	}
-	if st := f.groups.Stats(); st.Loads != 1 {
+	if st := f.broker.groups.Stats(); st.Loads != 1 {
 		t.Errorf("%d loads", st.Loads)
 	}
 }
@@ -301,5 +301,5 @@ func (f *fixture) transactionsAt(level int16) {
 	if err != nil || resp.ErrorCode != 0 {
 		f.t.Fatal(err, resp)
 	}
-	eventually(f.t, "the level is finalized", func() bool { return f.transactionVersion() == level })
+	eventually(f.t, "the level is finalized", func() bool { return f.broker.transactionVersion() == level })
 }

@@ -6,5 +6,6 @@ import "barnabas/internal/cli/completion"
 func Completion() completion.Command {
 	return completion.Command{Flags: []completion.Flag{
 		{Text: "--override", Value: true}, {Text: "--auto-format"}, {Text: "--memory", Value: true}, {Text: "--help"}, {Text: "--version"},
+		{Text: "--cluster-id", Value: true}, {Text: "--initial-controllers", Value: true},
 	}}
 }

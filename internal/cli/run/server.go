@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +15,19 @@ import (
 	"barnabas/internal/node"
 )
 
-const usage = `Usage: barnabas server [server.properties] [--override key=value]... [--auto-format] [--memory SIZE]
+const usage = `Usage: barnabas server [server.properties] [--override key=value]... [--memory SIZE]
+                       [--auto-format [--cluster-id ID] [--initial-controllers LIST]]
 
 Runs a node. Without a configuration file it is a broker and controller for this
 machine, which formats its folder at the first start.
 
   --override key=value   a setting that goes before the file
   --auto-format          format log directories that were never formatted
+  --cluster-id ID        the cluster to format for; needed if there are other nodes
+                         (or KAFKA_CLUSTER_ID or CLUSTER_ID in the environment)
+  --initial-controllers LIST
+                         the first voters of a new cluster, the same on each node:
+                         id@host:port[:directory-id],... (or KAFKA_INITIAL_CONTROLLERS)
   --memory SIZE          memory to keep within, such as 512M or 2G (as GOMEMLIMIT);
                          requests in service may take a quarter of it
   --version              print the version and end
@@ -31,20 +38,31 @@ error. The first SIGTERM or SIGINT stops the node cleanly, the second at once.
 
 // arguments are what the command line says.
 type arguments struct {
-	file       string
-	overrides  []string
-	autoFormat bool
-	memory     string
-	version    bool
-	help       bool
+	file               string
+	overrides          []string
+	autoFormat         bool
+	clusterID          string
+	initialControllers string
+	memory             string
+	version            bool
+	help               bool
 }
 
 func parse(args []string) (arguments, error) {
 	var a arguments
+	valued := map[string]*string{"--memory": &a.memory, "--cluster-id": &a.clusterID, "--initial-controllers": &a.initialControllers}
 	for len(args) > 0 {
 		word := args[0]
 		args = args[1:]
+		name, value, joined := strings.Cut(word, "=")
 		switch {
+		case valued[name] != nil && joined:
+			*valued[name] = value
+		case valued[name] != nil:
+			if len(args) == 0 {
+				return a, fmt.Errorf("Option %s requires an argument", name[2:]) //nolint:staticcheck // Apache Kafka's text
+			}
+			*valued[name], args = args[0], args[1:]
 		case word == "--override":
 			if len(args) == 0 {
 				return a, fmt.Errorf("Option override requires an argument")
@@ -52,13 +70,6 @@ func parse(args []string) (arguments, error) {
 			a.overrides, args = append(a.overrides, args[0]), args[1:]
 		case strings.HasPrefix(word, "--override="):
 			a.overrides = append(a.overrides, strings.TrimPrefix(word, "--override="))
-		case word == "--memory":
-			if len(args) == 0 {
-				return a, fmt.Errorf("Option memory requires an argument")
-			}
-			a.memory, args = args[0], args[1:]
-		case strings.HasPrefix(word, "--memory="):
-			a.memory = strings.TrimPrefix(word, "--memory=")
 		case word == "--auto-format":
 			a.autoFormat = true
 		case word == "--version":
@@ -76,6 +87,16 @@ func parse(args []string) (arguments, error) {
 		}
 	}
 	return a, nil
+}
+
+// cluster is the cluster that the flags, or else the environment, say to format for.
+func (a arguments) cluster(getenv func(string) string) (node.Cluster, error) {
+	if a.clusterID+a.initialControllers != "" && !a.autoFormat && a.file != "" {
+		return node.Cluster{}, errors.New("--cluster-id and --initial-controllers need --auto-format")
+	}
+	return node.ParseCluster(
+		cmp.Or(a.clusterID, getenv("KAFKA_CLUSTER_ID"), getenv("CLUSTER_ID")),
+		cmp.Or(a.initialControllers, getenv("KAFKA_INITIAL_CONTROLLERS")))
 }
 
 // Server runs a node until ctx ends or the node fails, and returns the exit code: 0
@@ -115,16 +136,23 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 	}
 	memory := keepMemory(os.Environ())
 	defer memory.close()
-	c, warnings, err := config.Load(config.Options{File: a.file, Environ: os.Environ(), Overrides: a.overrides})
+	cluster, err := a.cluster(os.Getenv)
+	if err != nil {
+		return err
+	}
+	c, warnings, err := config.Load(config.Options{File: a.file, Environ: os.Environ(), Overrides: a.overrides, Controllers: cluster.Addresses()})
 	for _, w := range warnings {
 		log.Warn(w.Text, "key", w.Key, "origin", w.Origin)
 	}
 	if err != nil {
 		return err
 	}
-	n, err := node.Start(node.Options{Config: c, AutoFormat: a.autoFormat || c.Node.FromDefaults, Log: log, Level: level})
+	n, err := node.Start(node.Options{Config: c, AutoFormat: a.autoFormat || c.Node.FromDefaults, Cluster: cluster, Log: log, Level: level})
 	if err != nil {
 		return err
+	}
+	if cluster.ID != "" && cluster.ID != n.ClusterID() {
+		log.Warn("the log directories are already formatted for another cluster, and the node keeps its id", "formatted", n.ClusterID(), "given", cluster.ID)
 	}
 	tell := func(state string) {
 		if err := notify(os.Environ(), state); err != nil {

@@ -1,0 +1,244 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/base/budget"
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/base/wheel"
+	"barnabas/internal/config"
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/coordinator/runtime"
+	"barnabas/internal/coordinator/transactions"
+	"barnabas/internal/kafka"
+	"barnabas/internal/membership"
+	"barnabas/internal/metadata/image"
+	"barnabas/internal/producerid"
+	"barnabas/internal/replica"
+	"barnabas/internal/server"
+	"barnabas/internal/telemetry"
+	"barnabas/internal/wire"
+)
+
+const (
+	// openFiles bounds the descriptors of log segments; the usual limit of a
+	// process is 20,000 or more, and connections need theirs.
+	openFiles = 10_000
+	wheelTick = time.Millisecond
+)
+
+// broker is the broker role of a node: replicas, coordinators, and the listeners for clients
+// and other brokers. It reaches the controller only through toController.
+type broker struct {
+	*shared
+	toController *controllerClient
+	effective    *liveConfig
+	wheel        *wheel.Wheel
+
+	replicas     *replica.Manager
+	producerIDs  *producerid.Manager
+	assignments  *membership.Assignments
+	groups       *runtime.Runtime[*group.Core]
+	groupRules   group.Settings        // what the coordinators of groups go by
+	resolutions  chan group.Resolution // what consumer groups ask; taken by resolve
+	transactions *transactions.Coordinator
+	telemetry    *telemetry.Manager
+	watch        *groupWatch
+	holdups      *holdupWatch
+
+	handler *api.Broker
+	memory  *budget.Budget                // for requests
+	server  atomic.Pointer[server.Server] // nil until the listeners are bound
+	member  atomic.Pointer[membership.Member]
+	joined  chan struct{} // closed when join has ended
+	waits   metadataWaits
+
+	// written by the publishing goroutine
+	image            atomic.Pointer[image.Image] // as requests see it
+	topics           atomic.Pointer[groupTopics] // as consumer groups see them
+	transactionLevel atomic.Int32                // the finalized level of transaction.version
+	assigned         []assigned                  // not handed to assignments yet
+}
+
+func newBroker(s *shared) *broker {
+	n := &broker{
+		shared: s, effective: newLiveConfig(s.config, s.log), wheel: wheel.New(wheelTick, s.clock.Now()),
+		resolutions: make(chan group.Resolution, maxResolutions), joined: make(chan struct{}),
+	}
+	n.image.Store(image.Empty())
+	return n
+}
+
+// assemble makes the parts of the broker. After an error the caller calls discard.
+func (n *broker) assemble() error {
+	c := n.config
+	n.toController = newControllerClient(n.shared)
+	if err := n.openReplicas(); err != nil {
+		return err
+	}
+	n.producerIDs = producerid.New(producerid.Options{Allocate: n.allocateProducerIDs, Now: n.clock.Now, Log: n.log.With("part", "producer ids")})
+	if err := n.makeGroups(); err != nil {
+		return err
+	}
+	n.makeTransactions()
+	n.watch, n.holdups = newGroupWatch(), newHoldupWatch()
+	n.telemetry = telemetry.New(telemetry.Options{
+		Resources: n.telemetryResources, NewID: func() (kafka.UUID, error) { return kafka.RandomUUID(rand.Reader) },
+		MaxBytes: func() int { return int(n.effective.Load().Telemetry.MaxBytes) },
+	})
+	n.assignments = membership.NewAssignments(membership.AssignmentOptions{
+		ID: c.Node.ID, Epoch: n.brokerEpoch, Controller: n.toController,
+		Valid: n.validAssignment, Clock: n.clock, Log: n.log.With("part", "membership"),
+	})
+	n.handler, n.memory = api.NewBroker(n.handlerOptions()), n.pool("clients", clientBudget(c))
+	if n.bindsEarly() {
+		return n.bind()
+	}
+	return nil
+}
+
+func (n *broker) openReplicas() error {
+	c := n.config
+	closeFailed := func(err error) { n.log.Error("closing a file failed", "error", err) }
+	o := replica.Options{
+		ID: c.Node.ID, Config: c, Files: vfs.NewCache(openFiles, closeFailed), Wheel: n.wheel, Now: n.clock.Now,
+		Random: rand.Reader, Log: n.log.With("part", "replicas"), BrokerEpoch: n.brokerEpoch,
+		Controller: n.toController, Membership: replicaMembership{n}, Transactions: enlister{n}, Fatal: n.fatal,
+		Peer: n.peers, InterBrokerListener: c.Network.InterBrokerListenerName, ClusterID: n.dirs.clusterID,
+		Flushed: n.meters.flushes.Observe,
+	}
+	if n.soleVoter() {
+		o.MetadataCuts = n.quorum.Cuts() // any other node fetches the lost records again
+	}
+	for _, path := range c.Node.LogDirs {
+		d := n.dirs.find(path)
+		o.Dirs = append(o.Dirs, replica.DirOptions{Path: d.path, ID: d.meta.DirectoryID, FS: d.fs, Metadata: path == c.Node.MetadataLogDir, Failed: d.failed})
+	}
+	var err error
+	n.replicas, err = replica.Open(o)
+	return err
+}
+
+func (n *broker) handlerOptions() api.Options {
+	o := n.apiOptions()
+	o.Effective, o.Image = n.effective.Load, n.Image
+	o.Forwarding, o.AwaitMetadata = n.toController.forwarding, n.awaitMetadata
+	o.Replicas, o.ProducerIDs, o.Telemetry = n.replicas, n.producerIDs, n.telemetry
+	o.Groups, o.GroupSettings = n.groups, &n.groupRules
+	o.Transactions, o.Markers = n.transactions, localMarkers{n}
+	o.Ports = func(name string) int { return int(n.address(name).Port()) }
+	return o
+}
+
+// bindsEarly reports whether the listeners are bound at start. In a cluster they are bound
+// only once the broker is registered and its logs are open. Until then its address refuses
+// connections, which is how clients and the controller learn that the previous process is
+// gone. A port that the system chooses has to be known before registration.
+func (n *broker) bindsEarly() bool {
+	return n.soleVoter() || slices.ContainsFunc(n.config.Network.Listeners, func(l config.Listener) bool { return !l.Controller && l.Port == 0 })
+}
+
+// bind binds the broker's listeners unless they are bound.
+func (n *broker) bind() error {
+	if n.server.Load() != nil {
+		return nil
+	}
+	c := n.effective.Load()
+	srv, err := n.listen(role{wire.Broker, n.handler, n.memory, n.replicas.ReadFailed}, c)
+	if err != nil {
+		return err
+	}
+	n.server.Store(srv)
+	if now := n.effective.Load(); now != c {
+		srv.SetLimits(limits(now))
+	}
+	return nil
+}
+
+// address is what a listener is bound to; not valid while it is not bound.
+func (n *broker) address(listener string) netip.AddrPort {
+	if srv := n.server.Load(); srv != nil {
+		return srv.Addr(listener)
+	}
+	return netip.AddrPort{}
+}
+
+// Image is the metadata that requests are answered from.
+func (n *broker) Image() *image.Image { return n.image.Load() }
+
+func (n *broker) start() {
+	n.tasks.Go(func() { n.wheel.Run(n.clock.Now, n.stop) })
+	n.tasks.Go(n.lookAround)
+	n.tasks.Go(n.resolve)
+}
+
+// discard closes what assemble has made of a broker that never started.
+func (n *broker) discard() error {
+	var err error
+	if srv := n.server.Load(); srv != nil {
+		err = srv.Close()
+	}
+	if n.transactions != nil {
+		n.transactions.Close()
+	}
+	if n.groups != nil {
+		n.groups.Close()
+	}
+	if n.replicas != nil {
+		n.replicas.Close(kafka.NoBrokerEpoch)
+	}
+	return err
+}
+
+// answersTimeout bounds how long a stop waits for answers to leave.
+const answersTimeout = 5 * time.Second
+
+// stopServing fails what clients wait for, and closes the listeners once the responses are
+// written or ctx ends.
+func (n *broker) stopServing(ctx context.Context) error {
+	n.endMembership()
+	// Who waits for a rebalance or for records is answered before the answers are
+	// waited for.
+	n.transactions.Close()
+	n.groups.Close()
+	n.replicas.Resign()
+	n.toController.forwarding.Close()
+	n.waits.close()
+	return shutDown(ctx, n.server.Load())
+}
+
+// close closes the logs. The loader, which calls the replicas, has stopped.
+func (n *broker) close() (err error) {
+	// The first image may have arrived during the stop, and with it membership and listeners.
+	n.endMembership()
+	if srv := n.server.Load(); srv != nil {
+		err = srv.Close()
+	}
+	n.assignments.Close()
+	n.replicas.Close(n.brokerEpoch())
+	n.producerIDs.Close()
+	for _, d := range n.replicas.Dirs() {
+		n.dirs.find(d.Path()).failed = !d.Online()
+	}
+	return err
+}
+
+// shutDown closes a server, if there is one, after a bounded wait for its responses.
+func shutDown(ctx context.Context, srv *server.Server) error {
+	if srv == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answersTimeout)
+	defer cancel()
+	if err := srv.Shutdown(ctx); err != nil && !errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return nil
+}

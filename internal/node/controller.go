@@ -1,0 +1,162 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	mathrand "math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/controller"
+	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
+	"barnabas/internal/metadata/loader"
+	"barnabas/internal/metadata/metarec"
+	"barnabas/internal/peer"
+	"barnabas/internal/server"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// controllerServer is the controller role of a node: the controller, active or standby, and
+// the controller listeners.
+type controllerServer struct {
+	*shared
+	controller *controller.Controller
+	server     *server.Server
+	effective  *liveConfig
+	image      atomic.Pointer[image.Image] // as requests see it
+
+	registration metarec.RegisterControllerRecord
+	toActive     *peer.ControllerChannel
+	registering  atomic.Bool // a registration is in flight, or has just been sent
+}
+
+func newControllerServer(s *shared) *controllerServer {
+	log := s.log
+	if s.config.Node.IsBroker {
+		log = slog.New(slog.DiscardHandler) // the broker logs the same problems
+	}
+	n := &controllerServer{shared: s, effective: newLiveConfig(s.config, log)}
+	n.image.Store(image.Empty())
+	return n
+}
+
+// assemble makes the controller and binds its listeners. After an error the caller calls
+// discard.
+func (n *controllerServer) assemble() error {
+	n.controller = controller.New(controller.Options{
+		ID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Self: &n.registration, Config: n.config,
+		Bootstrap:    func() (controller.Bootstrap, error) { return bootstrapRecords(n.quorum) },
+		KRaftVersion: n.kraftVersion,
+		Log:          controllerLog{n.quorum}, Clock: n.clock,
+		Random:  mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64())),
+		Entropy: rand.Reader, Logger: n.log.With("part", "controller"), Fatal: n.fatal,
+	})
+	o := n.apiOptions()
+	o.Effective, o.Image, o.Controller = n.effective.Load, n.image.Load, n.controller
+	o.Ports = func(name string) int { return int(n.server.Addr(name).Port()) }
+	handler := api.NewController(o)
+	n.serveLocal = handler.ServeLocal
+	n.toActive = n.newChannel(1, ownQueueLimit)
+	var err error
+	if n.server, err = n.listen(role{scope: wire.Controller, handler: handler, memory: n.pool("controllers", controllerBudget)}, n.config); err != nil {
+		return err
+	}
+	n.registration = *n.controllerRecord()
+	return nil
+}
+
+// publishers are given each new image, in this order. A client that gets the controller's
+// response therefore finds the change on the controller listener.
+func (n *controllerServer) publishers() []loader.Publisher {
+	return []loader.Publisher{
+		{Name: "configuration", Publish: n.publishConfig},
+		{Name: "image", Publish: n.publishImage},
+		{Name: "controller", Publish: func(d *image.Delta) { n.controller.Committed(d.New.Position.Offset, d.New) }},
+		{Name: "registration", Publish: func(*image.Delta) { n.register() }},
+	}
+}
+
+func (n *controllerServer) publishConfig(d *image.Delta) {
+	if n.effective.update(d.New) {
+		n.server.SetLimits(limits(n.effective.Load()))
+	}
+}
+
+func (n *controllerServer) publishImage(d *image.Delta) {
+	n.image.Store(d.New)
+	if !n.config.Node.IsBroker && !isClosed(n.serving) {
+		close(n.serving)
+	}
+}
+
+// registrationRetry is the least time between two registrations of a standby controller.
+const registrationRetry = time.Second
+
+// register sends this controller's registration to the active one (KIP-919) unless the
+// metadata has it. The active controller writes its own.
+func (n *controllerServer) register() {
+	img := n.image.Load()
+	known, ok := img.Cluster.Controllers.Get(n.config.Node.ID)
+	if ok && known.IncarnationID == n.incarnation || img.Features.MetadataVersion < kafka.MetadataVersionControllerRecord {
+		return
+	}
+	if _, local := n.findController(); local || n.stopping.Load() || !n.registering.CompareAndSwap(false, true) {
+		return
+	}
+	send(n.toActive, registrationRequest(&n.registration), controllerTimeout, func(r *kmsg.ControllerRegistrationResponse, err error) {
+		if err == nil && r.ErrorCode != 0 {
+			err = kafka.ErrorCode(r.ErrorCode)
+		}
+		if err != nil && !n.stopping.Load() {
+			n.log.Warn("controller registration failed and is retried", "error", err)
+		}
+		n.clock.AfterFunc(registrationRetry, func() {
+			n.registering.Store(false)
+			n.register()
+		})
+	})
+}
+
+func registrationRequest(r *metarec.RegisterControllerRecord) *kmsg.ControllerRegistrationRequest {
+	req := kmsg.NewPtrControllerRegistrationRequest()
+	req.ControllerID, req.IncarnationID = int32(r.ControllerID), r.IncarnationID
+	for _, e := range r.EndPoints {
+		req.Listeners = append(req.Listeners, kmsg.ControllerRegistrationRequestListener{Name: e.Name, Host: e.Host, Port: e.Port, SecurityProtocol: int16(e.SecurityProtocol)})
+	}
+	for _, f := range r.Features {
+		req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.MinSupportedVersion, MaxSupportedVersion: f.MaxSupportedVersion})
+	}
+	return req
+}
+
+// othersShutdownWait bounds how long a stopping voter stays for brokers that are stopping too.
+const othersShutdownWait = 2 * time.Second
+
+// leave hands the leadership of the quorum over. When a whole cluster stops at once, it
+// first keeps the majority until the other brokers have finished their controlled shutdown.
+func (n *controllerServer) leave(ctx context.Context) {
+	until := n.clock.Now().Add(othersShutdownWait)
+	for n.othersShuttingDown(n.loader.Loaded()) && n.hasController() && ctx.Err() == nil && n.clock.Now().Before(until) {
+		tick, _ := n.after(stopPollInterval)
+		<-tick
+	}
+	if err := n.quorum.Shutdown(ctx); err != nil {
+		n.log.Warn("the leadership of the metadata quorum was not handed over", "error", err)
+	}
+}
+
+// discard closes what assemble has made of a controller that never started.
+func (n *controllerServer) discard() error {
+	if n.controller != nil {
+		n.controller.Close()
+	}
+	if n.server != nil {
+		return n.server.Close()
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package node
+
+import (
+	"time"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/peer"
+	"barnabas/internal/producerid"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// controllerTimeout bounds a request to the controller that its sender repeats anyway.
+	controllerTimeout = 30 * time.Second
+	// ownQueueLimit is ample for senders that keep one request in flight.
+	ownQueueLimit = 64
+	// Forwarded requests have several connections, because one that adds a voter or waits
+	// for a large commit blocks its connection. Beyond the queue limit they fail at once.
+	forwardingConnections = 4
+	forwardingQueueLimit  = 10_000
+)
+
+// findController says where the active controller is.
+func (n *shared) findController() (address string, local bool) {
+	leader, _, address := n.quorum.Leader()
+	// A sole voter is the only candidate, also while it is still electing itself.
+	return address, n.serveLocal != nil && (leader == n.config.Node.ID || leader == kafka.NoBroker && n.soleVoter())
+}
+
+func (n *shared) hasController() bool {
+	leader, _, _ := n.quorum.Leader()
+	return leader != kafka.NoBroker
+}
+
+// newChannel returns a channel to the active controller that the node closes when it stops.
+// It is called only while the node is assembled.
+func (n *shared) newChannel(connections, queueLimit int) *peer.ControllerChannel {
+	c := peer.NewControllerChannel(peer.ControllerOptions{
+		Options: n.peers, Find: n.findController, Local: n.serveLocal, Connections: connections, QueueLimit: queueLimit,
+	})
+	n.channels = append(n.channels, c)
+	return c
+}
+
+// send sends a request on a channel and gives done the response in its own type.
+func send[R kmsg.Response](c *peer.ControllerChannel, req kmsg.Request, timeout time.Duration, done func(R, error)) {
+	c.Send(req, timeout, func(resp kmsg.Response, err error) {
+		typed, _ := resp.(R)
+		done(typed, err)
+	})
+}
+
+// controllerClient is the active controller as a broker sees it. Each kind of traffic has
+// its own channel, so that a heartbeat never waits behind another request.
+type controllerClient struct {
+	heartbeats, partitions, background, forwarding *peer.ControllerChannel
+	// heartbeatTimeout leaves time for a second attempt within the session.
+	heartbeatTimeout time.Duration
+}
+
+func newControllerClient(n *shared) *controllerClient {
+	return &controllerClient{
+		heartbeats: n.newChannel(1, ownQueueLimit), partitions: n.newChannel(1, ownQueueLimit), background: n.newChannel(1, ownQueueLimit),
+		forwarding:       n.newChannel(forwardingConnections, forwardingQueueLimit),
+		heartbeatTimeout: n.config.Lifecycle.SessionTimeout / 2,
+	}
+}
+
+// RegisterBroker implements membership.Controller.
+func (c *controllerClient) RegisterBroker(req *kmsg.BrokerRegistrationRequest, done func(*kmsg.BrokerRegistrationResponse, error)) {
+	send(c.heartbeats, req, c.heartbeatTimeout, done)
+}
+
+// BrokerHeartbeat implements membership.Controller.
+func (c *controllerClient) BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest, done func(*kmsg.BrokerHeartbeatResponse, error)) {
+	send(c.heartbeats, req, c.heartbeatTimeout, done)
+}
+
+// AssignReplicasToDirs reports in which log directories replicas are stored.
+func (c *controllerClient) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
+	send(c.background, req, controllerTimeout, done)
+}
+
+// AlterPartition implements replica.Controller.
+func (c *controllerClient) AlterPartition(req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
+	send(c.partitions, req, controllerTimeout, done)
+}
+
+// allocateProducerIDs asks the controller for a block of ids.
+func (n *broker) allocateProducerIDs(done func(producerid.Block, kafka.ErrorCode)) {
+	req := kmsg.NewPtrAllocateProducerIDsRequest()
+	req.BrokerID, req.BrokerEpoch = int32(n.config.Node.ID), int64(n.brokerEpoch())
+	send(n.toController.background, req, controllerTimeout, func(r *kmsg.AllocateProducerIDsResponse, err error) {
+		if err != nil {
+			done(producerid.Block{}, kafka.ErrRequestTimedOut)
+			return
+		}
+		done(producerid.Block{First: kafka.ProducerID(r.ProducerIDStart), Len: r.ProducerIDLen}, kafka.ErrorCode(r.ErrorCode))
+	})
+}

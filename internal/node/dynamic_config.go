@@ -1,0 +1,59 @@
+package node
+
+import (
+	"log/slog"
+	"maps"
+	"strconv"
+	"sync/atomic"
+
+	"barnabas/internal/config"
+	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
+)
+
+// liveConfig is the static configuration with the overrides of the metadata log. Each role
+// has its own, because each follows the metadata at its own pace.
+type liveConfig struct {
+	atomic.Pointer[config.Broker]
+	static *config.Broker
+	log    *slog.Logger
+
+	// owned by the publishing goroutine
+	dynamic config.Dynamic
+	told    config.Told // keys without effect that were logged
+}
+
+func newLiveConfig(static *config.Broker, log *slog.Logger) *liveConfig {
+	l := &liveConfig{static: static, log: log, told: config.Told{}}
+	l.Store(static)
+	return l
+}
+
+// update applies the overrides of img, and reports whether they have changed.
+func (l *liveConfig) update(img *image.Image) bool {
+	next := dynamicConfig(img, l.static.Node.ID)
+	if maps.Equal(next.Broker, l.dynamic.Broker) && maps.Equal(next.Default, l.dynamic.Default) {
+		return false
+	}
+	l.dynamic = next
+	c, problems := l.static.With(next)
+	for _, p := range problems {
+		l.log.Error("dynamic configuration ignored", "error", p)
+	}
+	for _, w := range l.told.New(next.WithoutEffect()) {
+		l.log.Warn("a setting of the running node has no effect in this release", "key", w.Key, "reason", w.Text)
+	}
+	l.Store(c)
+	return true
+}
+
+func dynamicConfig(img *image.Image, id kafka.BrokerID) config.Dynamic {
+	values := func(name string) map[string]string {
+		out := map[string]string{}
+		for k, v := range img.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}).All() {
+			out[k] = v
+		}
+		return out
+	}
+	return config.Dynamic{Broker: values(strconv.Itoa(int(id))), Default: values("")}
+}

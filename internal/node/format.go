@@ -1,0 +1,209 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/kafka"
+	"barnabas/internal/peer"
+	"barnabas/internal/quorum"
+	"barnabas/internal/raft"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Cluster names the cluster that a node formats its directories for. All nodes of a cluster
+// are given the same value.
+type Cluster struct {
+	ID string
+	// InitialControllers are the first voters of a new cluster with dynamic voters. It is
+	// empty for static voters and for a node that joins a running cluster.
+	InitialControllers raft.VoterSet
+}
+
+// ParseCluster reads a cluster id and a list of id@host:port[:directory-id]. A directory id
+// that is left out is derived from the cluster id and the node id, so all nodes agree on it.
+func ParseCluster(id, initialControllers string) (Cluster, error) {
+	c := Cluster{ID: strings.TrimSpace(id)}
+	if strings.TrimSpace(initialControllers) == "" {
+		return c, nil
+	}
+	if c.ID == "" {
+		return c, errors.New("initial controllers need a cluster id: run 'barnabas storage random-uuid' once and give the result to every node with --cluster-id")
+	}
+	items := strings.Split(initialControllers, ",")
+	for i, item := range items {
+		item = strings.TrimSpace(item)
+		node, address, _ := strings.Cut(item, "@")
+		if _, _, err := net.SplitHostPort(address); err == nil {
+			items[i] = item + ":" + derivedDirectoryID(c.ID, node).String()
+		}
+	}
+	var err error
+	if c.InitialControllers, err = quorum.ParseVoters(strings.Join(items, ","), ""); err != nil {
+		return c, fmt.Errorf("initial controllers %q, expected id@host:port,...: %w", initialControllers, err)
+	}
+	return c, nil
+}
+
+func derivedDirectoryID(cluster, node string) (id kafka.UUID) {
+	sum := sha256.Sum256([]byte(cluster + "\x00" + node))
+	copy(id[:], sum[:])
+	id[0] &= 0x7f // its text must not begin with a dash
+	return id
+}
+
+// Addresses are the host:port of the initial controllers.
+func (c Cluster) Addresses() (out []string) {
+	for _, v := range c.InitialControllers {
+		out = append(out, net.JoinHostPort(v.Endpoints[0].Host, strconv.Itoa(int(v.Endpoints[0].Port))))
+	}
+	return out
+}
+
+// format makes the directories of a new node. A format that
+// was interrupted is finished; a folder with data of an unknown node is not: a
+// metadata log is there already, or none of the directories is new.
+func (d *directories) format(o Options, peers peer.Options) error {
+	c := o.Config
+	if d.find(c.Node.MetadataLogDir).meta.ClusterID != "" {
+		return nil // verify names the directory that is not formatted
+	}
+	f := quorum.FormatOptions{
+		FS: d.newFS(), ClusterID: o.Cluster.ID, IgnoreFormatted: true, NodeID: c.Node.ID,
+		LogDirs: c.Node.LogDirs, MetadataDir: c.Node.MetadataLogDir, Controller: c.Node.IsController,
+		Levels: quorum.ServedLevels(kafka.LatestMetadataVersion), Now: o.Clock.Now, Random: rand.Reader,
+	}
+	var err error
+	if f.Voters, err = d.firstVoters(o, peers); err != nil {
+		return err
+	}
+	if len(c.Quorum.Voters) == 0 {
+		f.KRaftVersion = raft.KRaftVersion1
+	}
+	if f.ClusterID == "" {
+		if f.ClusterID, err = d.newClusterID(); err != nil {
+			return err
+		}
+	}
+	n, err := quorum.Format(f)
+	if err == nil {
+		d.log.Info("formatted", "directories", n, "cluster", f.ClusterID, "metadata", filepath.Join(c.Node.MetadataLogDir, "__cluster_metadata-0"))
+	}
+	return err
+}
+
+// firstVoters returns the voter set to write into a new metadata log. It is nil if the voters
+// are static, or if the node is to learn them from a running cluster.
+func (d *directories) firstVoters(o Options, peers peer.Options) (raft.VoterSet, error) {
+	c, static := o.Config, len(o.Config.Quorum.Voters) > 0
+	if initial := o.Cluster.InitialControllers; len(initial) > 0 {
+		if static {
+			return nil, errors.New("initial controllers cannot be combined with controller.quorum.voters: use controller.quorum.bootstrap.servers instead, or give only the cluster id")
+		}
+		return d.initialVoters(o, peers)
+	}
+	other, clustered := c.OtherController()
+	switch {
+	case clustered && o.Cluster.ID == "":
+		return nil, fmt.Errorf("log directory %s is not formatted, and the configuration names another controller (%s), so formatting it alone would found a second cluster: give --cluster-id to join that cluster, and also --initial-controllers if it is new", c.Node.MetadataLogDir, other)
+	case clustered || static:
+		return nil, nil
+	}
+	directory, err := kafka.RandomUUID(rand.Reader)
+	return raft.VoterSet{{
+		ReplicaKey:      raft.ReplicaKey{ID: c.Node.ID, Directory: directory},
+		Endpoints:       quorum.ControllerEndpoints(c.Network, hostName()),
+		MaxKRaftVersion: raft.KRaftVersion1,
+	}}, err
+}
+
+// initialVoters returns the initial controllers if this node is one of them and is new.
+//
+// An initial controller that the cluster already knows has lost its disk. With its old
+// directory id it would vote as if it still had the records that it acknowledged, so it gets
+// a new id and joins as an observer.
+func (d *directories) initialVoters(o Options, peers peer.Options) (raft.VoterSet, error) {
+	c := o.Config
+	if _, listed := o.Cluster.InitialControllers.ByID(c.Node.ID); !listed {
+		return nil, nil
+	}
+	if !c.Node.IsController {
+		return nil, fmt.Errorf("node %d is one of the initial controllers, but process.roles lacks controller", c.Node.ID)
+	}
+	for address, running := range describeControllers(o.Cluster, c.Node.ID, peers) {
+		if running.ClusterID != o.Cluster.ID {
+			return nil, fmt.Errorf("the controller at %s belongs to cluster %q, not to %q", address, running.ClusterID, o.Cluster.ID)
+		}
+		if slices.ContainsFunc(running.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return kafka.BrokerID(b.NodeID) == c.Node.ID }) {
+			d.log.Warn("this controller was part of the cluster and has lost its metadata log; it joins as an observer with a new directory id. Replace its old voter entry with 'barnabas metadata-quorum remove-controller' and 'add-controller', or set controller.quorum.auto.join.enable", "reported_by", address)
+			return nil, nil
+		}
+	}
+	return namedEndpoints(o.Cluster.InitialControllers, c), nil
+}
+
+// namedEndpoints is a copy of voters whose endpoints have the name of the controller listener.
+func namedEndpoints(voters raft.VoterSet, c *config.Broker) raft.VoterSet {
+	voters = slices.Clone(voters)
+	for i := range voters {
+		e := voters[i].Endpoints[0]
+		e.Listener = c.Network.ControllerListenerNames[0]
+		voters[i].Endpoints = []raft.Endpoint{e}
+	}
+	return voters
+}
+
+// describeTimeout bounds the wait for initial controllers that neither respond nor refuse.
+const describeTimeout = 2 * time.Second
+
+// describeControllers returns, by address, what the other initial controllers that are
+// running report about their cluster.
+func describeControllers(cluster Cluster, self kafka.BrokerID, peers peer.Options) map[string]*kmsg.DescribeClusterResponse {
+	ctx, cancel := context.WithTimeout(context.Background(), describeTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	out := map[string]*kmsg.DescribeClusterResponse{}
+	for i, address := range cluster.Addresses() {
+		if cluster.InitialControllers[i].ID == self {
+			continue
+		}
+		asking.Go(func() {
+			client := peer.NewClient(address, peers)
+			defer client.Close()
+			req := kmsg.NewPtrDescribeClusterRequest()
+			req.EndpointType = 2 // controllers
+			resp, _ := client.Do(ctx, req)
+			if r, ok := resp.(*kmsg.DescribeClusterResponse); ok && r.ErrorCode == 0 {
+				mu.Lock()
+				defer mu.Unlock()
+				out[address] = r
+			}
+		})
+	}
+	asking.Wait()
+	return out
+}
+
+// newClusterID is that of a directory which is formatted already, else a new one.
+func (d *directories) newClusterID() (string, error) {
+	for _, dir := range d.all {
+		if dir.meta.ClusterID != "" {
+			return dir.meta.ClusterID, nil
+		}
+	}
+	id, err := kafka.RandomUUID(rand.Reader)
+	return id.String(), err
+}

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"io/fs"
+	"net"
+	"net/netip"
+	"strconv"
+
+	"barnabas/internal/base/budget"
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/config"
+	"barnabas/internal/server"
+	"barnabas/internal/wire"
+)
+
+// controllerBudget is the memory for requests of controller listeners, apart
+// from that of clients, so that clients cannot starve the cluster.
+const controllerBudget = 32 << 20
+
+// handler serves the listeners of one role.
+type handler interface {
+	server.Handler
+	Served() *wire.Served
+}
+
+// role is what differs between the broker's server and the controller's.
+type role struct {
+	scope      wire.Scope
+	handler    handler
+	memory     *budget.Budget
+	readFailed func(*fs.PathError) // nil where no response refers to a file
+}
+
+// listen binds the listeners of one role. Connections are accepted after Start. Each role has
+// its own server, so clients at a connection limit never shut out the quorum.
+func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
+	l := limits(c)
+	o := server.Options{
+		Limits: &l, MaxFrame: c.Network.SocketRequestMaxBytes, IdleTimeout: c.Network.ConnectionsMaxIdle,
+		SendBuffer:    explicitBuffer(c, "socket.send.buffer.bytes", c.Network.SocketSendBufferBytes),
+		ReceiveBuffer: explicitBuffer(c, "socket.receive.buffer.bytes", c.Network.SocketReceiveBufferBytes),
+		AcceptBacklog: c.Network.SocketListenBacklogSize,
+		Descriptors:   descriptorShare(c, r.scope),
+		Logger:        n.log.With("part", "server"),
+		Budget:        r.memory,
+		ReadFailed:    r.readFailed,
+		Observe: func(o server.Observation) {
+			n.meters.requests.Observe(o.Connection, o.Key, o.Queue, o.Serve, o.Send)
+		},
+	}
+	for _, cl := range c.Network.Listeners {
+		if cl.Controller != (r.scope == wire.Controller) {
+			continue
+		}
+		o.Listeners = append(o.Listeners, server.Listener{
+			Name: cl.Name, Address: net.JoinHostPort(cl.Host, strconv.Itoa(cl.Port)), Protocol: cl.Protocol,
+			Scope: r.scope, Handler: r.handler, Served: r.handler.Served(), Protected: cl.Name == c.Network.InterBrokerListenerName,
+		})
+	}
+	return server.Listen(o)
+}
+
+// descriptorShare divides the process's file descriptors between the two servers of a
+// combined node. A server keeps some of its share free, which the extra 128 make up for.
+func descriptorShare(c *config.Broker, scope wire.Scope) int {
+	all := vfs.DescriptorLimit()
+	switch {
+	case !c.Node.IsBroker || !c.Node.IsController:
+		return all
+	case scope == wire.Controller:
+		return all/8 + 128
+	}
+	return all - all/8
+}
+
+// limits are the limits of connections. An override for a host that is no address
+// is for the addresses it had at the start.
+func limits(c *config.Broker) server.Limits {
+	l := server.Limits{
+		MaxConnections: c.Network.MaxConnections, MaxConnectionsPerIP: c.Network.MaxConnectionsPerIP,
+		CreationRate: c.Network.MaxConnectionCreationRate, PerIP: map[netip.Addr]int{},
+		Listeners: map[string]server.ListenerLimits{},
+	}
+	for _, own := range c.Network.Listeners {
+		l.Listeners[own.Name] = server.ListenerLimits{MaxConnections: own.MaxConnections, CreationRate: own.MaxConnectionCreationRate}
+	}
+	for host, most := range c.Network.MaxConnectionsPerIPOverrides {
+		for _, ip := range addresses(host) {
+			l.PerIP[ip] = most
+		}
+	}
+	return l
+}
+
+// clientBudget is the memory for requests of clients.
+func clientBudget(c *config.Broker) int64 {
+	if q := c.Network.QueuedMaxRequestBytes; q > 0 {
+		return q
+	}
+	return server.DefaultBudget()
+}
+
+// pool makes a budget that the metrics know.
+func (n *shared) pool(name string, size int64) *budget.Budget {
+	b := server.NewBudget(size)
+	n.meters.pools = append(n.meters.pools, pool{name, b})
+	return b
+}
+
+// explicitBuffer is the size of a socket buffer where the operator chose one: left
+// alone, the operating system does better than Kafka's default.
+func explicitBuffer(c *config.Broker, key string, value int) int {
+	if !c.IsSet(key) || value < 0 {
+		return 0
+	}
+	return value
+}
+
+// addresses are the addresses of a host, or none.
+func addresses(host string) []netip.Addr {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip.Unmap()}
+	}
+	var out []netip.Addr
+	found, err := net.LookupIP(host)
+	if err != nil {
+		return nil
+	}
+	for _, ip := range found {
+		if a, ok := netip.AddrFromSlice(ip); ok {
+			out = append(out, a.Unmap())
+		}
+	}
+	return out
+}
