@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -60,6 +61,7 @@ type member struct {
 	wrap    func(vfs.FS) vfs.FS // may be nil
 	applied *image.Image
 	logs    lockedBuffer
+	killed  atomic.Bool // its disk fails on purpose
 
 	// Written under cluster.mu; m is nil while the broker is down.
 	m     *Manager
@@ -189,8 +191,12 @@ func (c *cluster) start(id kafka.BrokerID) {
 		Dirs:   []DirOptions{{Path: "/data", ID: kafka.UUID{0: 0xd, 15: byte(id)}, FS: disk}},
 		Random: &lockedReader{r: rand.NewChaCha8([32]byte{byte(id), byte(r.BrokerEpoch)})}, Log: slog.New(slog.NewTextHandler(&b.logs, nil)),
 		Controller: c, BrokerEpoch: func() kafka.BrokerEpoch { return r.BrokerEpoch }, Membership: others, Transactions: others,
-		Fatal: func(err error) { c.t.Errorf("broker %d: %v", id, err) },
-		Peer:  peer.Options{Dial: c.dial}, InterBrokerListener: "REPLICAS", ClusterID: "test", ManualFetchers: c.manual,
+		Fatal: func(err error) {
+			if !b.killed.Load() {
+				c.t.Errorf("broker %d: %v", id, err)
+			}
+		},
+		Peer: peer.Options{Dial: c.dial}, InterBrokerListener: "REPLICAS", ClusterID: "test", ManualFetchers: c.manual,
 	})
 	c.must(err)
 	c.mu.Lock()
@@ -217,6 +223,16 @@ func (c *cluster) stop(id kafka.BrokerID) {
 func (c *cluster) crash(id kafka.BrokerID, left *vfs.Mem) {
 	c.stop(id)
 	c.member(id).disk = left
+}
+
+// kill ends a broker's process: its disk keeps what was written, synced or not.
+func (c *cluster) kill(id kafka.BrokerID) {
+	b := c.member(id)
+	b.killed.Store(true)
+	b.disk.Inject(func(vfs.Op) vfs.Fault { return vfs.Fault{Err: syscall.EIO} })
+	c.stop(id)
+	b.disk.Inject(nil)
+	b.killed.Store(false)
 }
 
 func (c *cluster) fence(id kafka.BrokerID) {
@@ -453,8 +469,19 @@ func (c *cluster) batches(id kafka.BrokerID) (all []record.Batch) {
 	return all
 }
 
-// expectReplicas checks that the running brokers have the same bytes, and what those are:
-// the log start, each batch as epoch:first..last, and the high watermark.
+// show describes a replica: the log start, each batch as epoch:first..last, and the high
+// watermark.
+func (c *cluster) show(id kafka.BrokerID) string {
+	s := c.snapshot(id)
+	out := []string{fmt.Sprintf("start=%d", s.LogStart())}
+	for _, b := range c.batches(id) {
+		out = append(out, fmt.Sprintf("%d:%d..%d", b.LeaderEpoch(), b.BaseOffset(), b.LastOffset()))
+	}
+	return fmt.Sprintf("%s hw=%d", strings.Join(out, " "), s.HighWatermark())
+}
+
+// expectReplicas checks that the running brokers have the same bytes, and what show says
+// of them.
 func (c *cluster) expectReplicas(want string) {
 	c.t.Helper()
 	var first []record.Batch
@@ -462,12 +489,8 @@ func (c *cluster) expectReplicas(want string) {
 		if b.m == nil {
 			continue
 		}
-		s, batches := c.snapshot(b.id), c.batches(b.id)
-		out := []string{fmt.Sprintf("start=%d", s.LogStart())}
-		for _, x := range batches {
-			out = append(out, fmt.Sprintf("%d:%d..%d", x.LeaderEpoch(), x.BaseOffset(), x.LastOffset()))
-		}
-		if got := fmt.Sprintf("%s hw=%d", strings.Join(out, " "), s.HighWatermark()); got != want {
+		batches := c.batches(b.id)
+		if got := c.show(b.id); got != want {
 			c.t.Fatalf("broker %d has %s, want %s", b.id, got, want)
 		}
 		if first == nil {

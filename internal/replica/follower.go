@@ -94,7 +94,7 @@ func (f *following) EndOffsetForEpoch(epoch kafka.LeaderEpoch) kafka.Offset {
 
 // TruncateTo implements fetcher.Replica.
 func (f *following) TruncateTo(o kafka.Offset) error {
-	return f.p.truncate(f, o, (*commitlog.Log).TruncateTo)
+	return f.p.truncate(f, o, truncateToBatch)
 }
 
 // RestartAt implements fetcher.Replica.
@@ -105,14 +105,17 @@ func (f *following) RestartAt(o kafka.Offset) error {
 // Append implements fetcher.Replica.
 func (f *following) Append(in fetcher.Fetched) (kafka.Offset, error) {
 	end, err := f.append(in)
-	if errors.Is(err, commitlog.ErrOffsetOutOfOrder) {
-		if aligned, alignErr := f.alignWith(in.Records); alignErr != nil {
-			return end, alignErr
-		} else if aligned {
-			return f.append(in)
-		}
+	if !errors.Is(err, commitlog.ErrOffsetOutOfOrder) {
+		return end, err
 	}
-	return end, err
+	base, ok := f.straddlesEmptyLog(in.Records)
+	if !ok {
+		return end, err
+	}
+	if err := f.RestartAt(base); err != nil {
+		return end, err
+	}
+	return f.append(in)
 }
 
 func (f *following) append(in fetcher.Fetched) (kafka.Offset, error) {
@@ -170,26 +173,12 @@ func (p *Partition) adoptOffsetsLocked(r *role, in fetcher.Fetched, e *effects) 
 	return r.log.IncrementLogStart(start)
 }
 
-// alignWith handles a first batch that begins below the log end and reaches over it. The
-// log then ends inside a batch of the leader, as it does after a restart at a log start
-// offset that DeleteRecords has put there. If the log has no record of that batch, it is
-// taken back to where the batch begins, and aligned is true.
-func (f *following) alignWith(records []byte) (aligned bool, err error) {
+// straddlesEmptyLog reports whether the log is empty and starts inside the first batch of
+// records, and where that batch begins. DeleteRecords can leave a leader's log start
+// offset inside a batch, and a follower that restarts there needs the whole batch.
+func (f *following) straddlesEmptyLog(records []byte) (base kafka.Offset, ok bool) {
 	h, err := record.ParseHeader(records)
-	if err != nil {
-		return false, err
-	}
 	snap := f.p.role.Load().log.Snapshot()
-	if h.BaseOffset < 0 || h.BaseOffset >= snap.LogEnd() || h.LastOffset() < snap.LogEnd() {
-		return false, nil
-	}
-	if snap.LogStart() == snap.LogEnd() {
-		return true, f.RestartAt(h.BaseOffset)
-	}
-	slice, err := snap.Read(commitlog.ReadRequest{From: max(h.BaseOffset, snap.LogStart()), UpTo: snap.LogEnd()})
-	slice.Release()
-	if err != nil || slice.FirstSize > 0 {
-		return false, err
-	}
-	return true, f.TruncateTo(h.BaseOffset)
+	end := snap.LogEnd()
+	return h.BaseOffset, err == nil && snap.LogStart() == end && 0 <= h.BaseOffset && h.BaseOffset < end && end <= h.LastOffset()
 }

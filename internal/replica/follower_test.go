@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -301,6 +302,25 @@ func TestTruncationLowersTheCheckpointsBeforeTheNextAppend(t *testing.T) {
 		if flushed := c.partition(2).flushedOffset(); flushed != 10 {
 			t.Errorf("synced up to %d", flushed)
 		}
+	})
+}
+
+// A power cut can take the end of a segment and spare the segment after it.
+func TestFollowerFetchesWhatAPowerCutTookFromTheMiddle(t *testing.T) {
+	inRunningCluster(t, 2, []string{"segment.ms=1000"}, func(c *cluster) {
+		c.produce(1, -1, batch(2, nil))
+		kept := c.snapshot(2).Size()
+		c.produce(1, -1, batch(2, nil))
+		c.run(2 * time.Second)
+		c.produce(1, -1, batch(2, nil))
+		c.kill(2)
+		f, err := c.member(2).disk.Open("/data/a-0/00000000000000000000.log", vfs.ReadWrite)
+		c.must(err)
+		c.must(errors.Join(f.Truncate(kept), f.Close()))
+		c.start(2)
+		c.publish()
+		c.run(time.Second)
+		c.expectReplicas("start=0 0:0..1 0:2..3 0:4..5 hw=6")
 	})
 }
 

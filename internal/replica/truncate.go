@@ -14,6 +14,20 @@ import (
 // cutFunc is one of the two truncations of a log.
 type cutFunc func(*commitlog.Log, kafka.Offset, kafka.TimestampMs) (commitlog.Garbage, error)
 
+// truncateToBatch truncates to an offset, or to the start of the batch that holds it. The
+// log must end where a batch does, or it would report offsets that it does not have.
+func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs) (commitlog.Garbage, error) {
+	if snap := log.Snapshot(); o > snap.LogStart() && o < snap.LogEnd() {
+		first, err := snap.Read(commitlog.ReadRequest{From: o, UpTo: snap.LogEnd()})
+		if err != nil {
+			return commitlog.Garbage{}, err
+		}
+		first.Release()
+		o = min(o, first.FirstOffset)
+	}
+	return log.TruncateTo(o, now)
+}
+
 // truncate is the only place where a replica's log loses records at its end. The offsets
 // that it frees are written again with other records, so everything that vouches for them
 // is withdrawn before the append lock is released:
@@ -41,6 +55,7 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 		// No append may follow while the checkpoints can be too high.
 		r.log.Abandon()
 	}
+	to = r.log.LogEnd()
 	p.mu.Unlock()
 	if err != nil {
 		r.dir.fail("truncate", p.id.TopicPartition(), err)

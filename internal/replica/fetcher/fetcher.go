@@ -157,7 +157,7 @@ func (f *Fetcher) Handle(now time.Time, response kmsg.Response, err error) {
 
 // requestFailed starts a new session, because the leader may or may not have seen the request.
 func (f *Fetcher) requestFailed(now time.Time, err error) {
-	f.session.epoch = 0
+	f.session.restart()
 	if errors.Is(err, ErrInterrupted) {
 		f.shortUntil = now.Add(settleTime)
 		return

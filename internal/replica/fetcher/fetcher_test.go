@@ -233,6 +233,14 @@ func TestDivergedLogConverges(t *testing.T) {
 	}
 }
 
+func TestTruncationAsksForTheHighWatermarkAgain(t *testing.T) {
+	fx := newFixture(t)
+	fx.follow(0, "000")
+	fx.expect("fetch session=0/0 wait=500 p0@3")
+	fx.respond(diverging(0, 0, 2))
+	fx.expect("fetch session=9/0 wait=500 p0@2")
+}
+
 func TestLogWithoutEpochsIsCutToItsHighWatermark(t *testing.T) {
 	fx := newFixture(t)
 	fx.follow(0, "----").high = 1

@@ -36,7 +36,7 @@ type Replica interface {
 	// EndOffsetForEpoch returns the end of the largest local epoch that is not above the
 	// given one, or kafka.NoOffset if the log cannot tell.
 	EndOffsetForEpoch(kafka.LeaderEpoch) kafka.Offset
-	// TruncateTo removes the records at and above an offset.
+	// TruncateTo removes the records at and above an offset, and the rest of its batch.
 	TruncateTo(kafka.Offset) error
 	// RestartAt removes all records and lets the log start at an offset.
 	RestartAt(kafka.Offset) error

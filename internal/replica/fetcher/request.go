@@ -54,6 +54,10 @@ func (s *session) advance(id int32) {
 	}
 }
 
+// restart makes the next request a full one. It also follows a response whose offsets were
+// not adopted, because within a session the leader does not repeat them.
+func (s *session) restart() { s.epoch = 0 }
+
 func (f *Fetcher) buildFetch(brokerEpoch kafka.BrokerEpoch, wait time.Duration) *kmsg.FetchRequest {
 	o, s := &f.pool.o, &f.session
 	f.round++

@@ -57,7 +57,7 @@ func (f *Fetcher) handleFetch(now time.Time, r *kmsg.FetchResponse) error {
 func (f *Fetcher) sessionFailed(code kafka.ErrorCode) error {
 	s := &f.session
 	incremental := s.epoch > 0
-	s.epoch = 0
+	s.restart()
 	switch code {
 	case kafka.ErrFetchSessionIDNotFound:
 		s.id = 0
@@ -85,6 +85,7 @@ func (f *Fetcher) applyPartition(now time.Time, p *partition, in *kmsg.FetchResp
 		return code
 	}
 	if d := &in.DivergingEpoch; d.Epoch >= 0 {
+		f.session.restart() // the high watermark may cover records that are about to be cut
 		return truncateDiverging(p, kafka.LeaderEpoch(d.Epoch), kafka.Offset(d.EndOffset))
 	}
 	if p.sent.Throttled && len(in.RecordBatches) > 0 {
@@ -93,6 +94,9 @@ func (f *Fetcher) applyPartition(now time.Time, p *partition, in *kmsg.FetchResp
 	end, err := p.Replica.Append(Fetched{
 		Records: in.RecordBatches, HighWatermark: kafka.Offset(in.HighWatermark), LogStart: kafka.Offset(in.LogStartOffset),
 	})
+	if errors.Is(err, ErrNotFollowing) {
+		f.session.restart() // the partition may stay in the session with its next leader epoch
+	}
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,10 @@ type LogOptions struct {
 	Partition kafka.TopicIDPartition
 	Config    *commitlog.Config
 	Progress  func(commitlog.Progress) // of recovery; may be nil
+	// Refillable says that the topic is not compacted and that other replicas have its
+	// records. If a power cut has taken the end of one segment and spared the next,
+	// recovery then ends the log at the gap, and replication fetches the rest again.
+	Refillable bool
 }
 
 // BeginOpening notes how many of the logs that Read found will be opened. Until Opened has
@@ -39,8 +43,10 @@ func (d *Dir) allOpened() bool {
 // Reopen opens a log that Read found, recovering it from its checkpoints.
 func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	tp := o.Partition.TopicPartition()
+	_, onceCompacted := d.CleanedOffset(tp)
 	log, err := d.open(o, commitlog.Options{
 		Dir:           d.Folder(tp),
+		Gapless:       o.Refillable && !onceCompacted,
 		Clean:         d.clean.Clean,
 		RecoveryPoint: d.files.offset(logdir.RecoveryPoints, tp),
 		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
