@@ -9,7 +9,7 @@
 //	}
 //
 // Start stops the node when the test ends, and shows the node's log if the test has
-// failed. Open is for what has no testing.TB, such as TestMain. Nodes don't know
+// failed. Open is for what has no testing.TB, such as TestMain. Such nodes don't know
 // each other: as many as memory allows run in one process, one for each test that
 // runs in parallel.
 //
@@ -22,12 +22,21 @@
 // Records take the memory of their bytes until the node is stopped for good; with
 // Dir they lie in a folder, in Kafka's formats. Data in memory survives Restart.
 //
+// StartCluster runs several nodes as one replicated cluster, for tests of failover:
+//
+//	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 3))
+//	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...))
+//	...
+//	cluster.Node(cluster.Leader("orders", 0)).Crash()
+//
 // Once Stop has returned nothing is left: no goroutine, no descriptor, no port.
 //
 // Files:
 //
 //	options.go  what a node is started with
-//	node.go     Node: start, stop, restart
+//	node.go     Node: start, stop, crash, restart
+//	cluster.go  Cluster: several nodes
+//	ports.go    the ports of a cluster
 //	topics.go   topics made before a test begins
 //	log.go      the log that a failed test shows
 package kafkatest

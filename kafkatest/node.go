@@ -24,45 +24,51 @@ const memoryDir = "/kafkatest"
 // Node is a broker of this process.
 type Node struct {
 	options options
-	client  netip.AddrPort // chosen by the system at the first start; it stays
+	client  netip.AddrPort // chosen at the first start; it stays
+	member  member
 
 	mu      sync.Mutex
 	running *node.Node // nil when stopped; guarded by mu
+}
+
+// member is a node's place in a Cluster. It is zero for a single node.
+type member struct {
+	cluster    *Cluster
+	controller netip.AddrPort
 }
 
 // Start starts a node and waits until it serves clients. It is stopped when the
 // test ends. What goes wrong ends the test.
 func Start(t testing.TB, opts ...Option) *Node {
 	t.Helper()
+	return startFor(t, opts, Open)
+}
+
+// startFor opens a node or a cluster for a test. When the test ends it is stopped, and its log
+// is shown if the test has failed.
+func startFor[T interface{ Stop() error }](t testing.TB, opts []Option, open func(...Option) (T, error)) T {
+	t.Helper()
 	kept := &tail{}
-	n, err := Open(append([]Option{Logger(slog.New(slog.NewTextHandler(kept, nil)))}, opts...)...)
-	if err != nil {
-		t.Fatalf("kafkatest: %v", err)
-	}
 	t.Cleanup(func() {
-		if err := n.Stop(); err != nil {
-			t.Errorf("kafkatest: %v", err)
-		}
 		if text := kept.String(); t.Failed() && text != "" {
 			t.Logf("log of the Kafka node:\n%s", text)
 		}
 	})
-	return n
+	opened, err := open(append([]Option{Logger(slog.New(slog.NewTextHandler(kept, nil)))}, opts...)...)
+	if err != nil {
+		t.Fatalf("kafkatest: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := opened.Stop(); err != nil {
+			t.Errorf("kafkatest: %v", err)
+		}
+	})
+	return opened
 }
 
 // Open is Start for what is no test, such as TestMain. Whoever calls it calls Stop.
 func Open(opts ...Option) (*Node, error) {
-	o := options{overrides: []string{
-		"barnabas.admin.listener=none",
-		"group.initial.rebalance.delay.ms=0",
-		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-	}}
-	for _, option := range opts {
-		option(&o)
-	}
-	if o.log == nil {
-		o.log = slog.New(slog.DiscardHandler)
-	}
+	o := applyOptions(opts)
 	if o.dir == "" {
 		o.dir, o.memory = memoryDir, vfs.NewVolatile(time.Now)
 	}
@@ -73,7 +79,7 @@ func Open(opts ...Option) (*Node, error) {
 	n.client = n.running.Address("PLAINTEXT")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := createTopics(ctx, n.Addr(), o.topics); err != nil {
+	if err := createTopics(ctx, n.Addr(), o.topics, 1); err != nil {
 		return nil, errors.Join(err, n.Stop())
 	}
 	return n, nil
@@ -82,8 +88,21 @@ func Open(opts ...Option) (*Node, error) {
 // start starts a node on n.client and waits until it lets clients in. It is called
 // with mu held, or before anybody else knows the node.
 func (n *Node) start() error {
-	c, warnings, err := config.Load(config.Options{Overrides: append([]string{
-		"log.dirs=" + n.options.dir, "listeners=PLAINTEXT://" + n.client.String() + ",CONTROLLER://127.0.0.1:0",
+	if err := n.launch(); err != nil {
+		return err
+	}
+	return n.awaitServing()
+}
+
+// launch starts a node and does not wait. It is called as start is.
+func (n *Node) launch() error {
+	o := node.Options{AutoFormat: true, Log: n.options.log}
+	controller := "127.0.0.1:0"
+	if m := n.member; m.cluster != nil {
+		o.Cluster, controller = m.cluster.identity, m.controller.String()
+	}
+	c, warnings, err := config.Load(config.Options{Controllers: o.Cluster.Addresses(), Overrides: append([]string{
+		"log.dirs=" + n.options.dir, "listeners=PLAINTEXT://" + n.client.String() + ",CONTROLLER://" + controller,
 	}, n.options.overrides...)})
 	for _, w := range warnings {
 		n.options.log.Warn(w.Text, "key", w.Key)
@@ -91,7 +110,7 @@ func (n *Node) start() error {
 	if err != nil {
 		return err
 	}
-	o := node.Options{Config: c, AutoFormat: true, Log: n.options.log}
+	o.Config = c
 	if m := n.options.memory; m != nil {
 		o.NewFS = func() vfs.FS { return m }
 	}
@@ -99,6 +118,18 @@ func (n *Node) start() error {
 		n.running = nil
 		return err
 	}
+	n.countRunning(+1)
+	return nil
+}
+
+func (n *Node) countRunning(change int32) {
+	if c := n.member.cluster; c != nil {
+		c.running.Add(change)
+	}
+}
+
+// awaitServing waits for a node that was launched, and stops it if it does not come up.
+func (n *Node) awaitServing() error {
 	limit := time.NewTimer(patience)
 	defer limit.Stop()
 	select {
@@ -141,16 +172,40 @@ func (n *Node) stopLocked() error {
 	defer cancel()
 	err := n.running.Stop(ctx)
 	n.running = nil
+	n.countRunning(-1)
+	return err
+}
+
+// Crash ends the node as kill -9 would: its connections close without warning, it hands no
+// leadership over, and its next start recovers its logs. What it had written is kept.
+func (n *Node) Crash() error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.running == nil {
+		return nil
+	}
+	err := n.running.Kill()
+	n.running = nil
+	n.countRunning(-1)
 	return err
 }
 
 // Restart stops the node if it runs, and starts it on the same data and address: what
 // clients see is a broker that was away for a moment.
+//
+// It waits until the node serves clients, unless most nodes of its cluster are down: no node
+// can become ready then, so it returns at once and the test can restart the others.
 func (n *Node) Restart() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if err := n.stopLocked(); err != nil {
 		return err
 	}
-	return n.start()
+	if err := n.launch(); err != nil {
+		return err
+	}
+	if c := n.member.cluster; c != nil && !c.hasMajority() {
+		return nil
+	}
+	return n.awaitServing()
 }

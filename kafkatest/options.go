@@ -39,3 +39,19 @@ func Dir(path string) Option {
 func Logger(log *slog.Logger) Option {
 	return func(o *options) { o.log = log }
 }
+
+// applyOptions returns the defaults of all test nodes, changed by opts.
+func applyOptions(opts []Option) options {
+	o := options{overrides: []string{
+		"barnabas.admin.listener=none",
+		"group.initial.rebalance.delay.ms=0",
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+	}}
+	for _, option := range opts {
+		option(&o)
+	}
+	if o.log == nil {
+		o.log = slog.New(slog.DiscardHandler)
+	}
+	return o
+}

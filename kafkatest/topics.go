@@ -18,9 +18,9 @@ type topic struct {
 	configs    []string // "key=value"
 }
 
-func (t topic) request() (kmsg.CreateTopicsRequestTopic, error) {
+func (t topic) request(replicas int16) (kmsg.CreateTopicsRequestTopic, error) {
 	r := kmsg.NewCreateTopicsRequestTopic()
-	r.Topic, r.NumPartitions, r.ReplicationFactor = t.name, int32(t.partitions), 1
+	r.Topic, r.NumPartitions, r.ReplicationFactor = t.name, int32(t.partitions), replicas
 	if t.partitions == 0 {
 		r.NumPartitions = -1
 	}
@@ -38,13 +38,13 @@ func (t topic) request() (kmsg.CreateTopicsRequestTopic, error) {
 
 // createTopics makes topics by the protocol, as any client would. One that is there
 // already, in a folder of an earlier node, is left as it is.
-func createTopics(ctx context.Context, address string, topics []topic) (err error) {
+func createTopics(ctx context.Context, address string, topics []topic, replicas int16) (err error) {
 	if len(topics) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	for _, t := range topics {
-		r, err := t.request()
+		r, err := t.request(replicas)
 		if err != nil {
 			return err
 		}
