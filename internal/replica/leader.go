@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/base/wheel"
@@ -55,40 +56,73 @@ func (m *Manager) observeBrokers(d *image.Delta) {
 	if !slices.ContainsFunc(d.Brokers, func(id kafka.BrokerID) bool { return id != m.env.self }) {
 		return
 	}
-	m.eachLeader(func(p *Partition) { p.syncBrokersLocked() })
+	for _, p := range m.tryEachLeader((*Partition).syncBrokersLocked) {
+		p.mu.Lock()
+		p.changeLeader((*Partition).syncBrokersLocked)
+	}
 }
 
 // CheckISR proposes to remove the followers that have lagged for longer than
 // replica.lag.time.max.ms from the ISRs of the partitions led here. The manager calls it
-// every half of that time.
+// every half of that time. It does not wait for appends, so a disk that hangs does not stop
+// the checks of partitions on other disks.
 func (m *Manager) CheckISR() {
-	now := m.env.now()
-	m.eachLeader(func(p *Partition) { p.leader.Tick(now) })
+	busy := m.tryEachLeader((*Partition).tickLocked)
+	if len(busy) > 0 && !m.isrCheck.waiting.Swap(true) {
+		m.env.answers.submit(&busyCheck{&m.isrCheck, busy})
+	}
 }
 
-// eachLeader calls changeLocked under the append lock of each partition that is led here
-// and has followers, and carries out what follows. Proposals go out in one request.
-func (m *Manager) eachLeader(changeLocked func(*Partition)) {
+func (p *Partition) tickLocked() { p.leader.Tick(p.env.now()) }
+
+// tryEachLeader calls changeLeader for each partition that is led here, and returns those
+// whose append lock was taken. The proposals that follow go out in one request.
+func (m *Manager) tryEachLeader(changeLocked func(*Partition)) (busy []*Partition) {
 	led := slices.DeleteFunc(m.all(), func(p *Partition) bool { return p.role.Load().code != kafka.ErrNone })
 	slices.SortFunc(led, bySeq)
 	m.env.alter.hold()
 	defer m.env.alter.release()
 	for _, p := range led {
-		var e effects
-		p.mu.Lock()
-		if p.leader != nil && p.leader.Replicas() > 1 {
-			changeLocked(p)
-			p.advanceLocked(p.role.Load(), &e)
+		if p.mu.TryLock() {
+			p.changeLeader(changeLocked)
+		} else {
+			busy = append(busy, p)
 		}
-		p.mu.Unlock()
-		p.settleNow(e)
 	}
+	return busy
+}
+
+// changeLeader calls changeLocked if the partition is led here and has followers, and
+// carries out what follows. It is called with the append lock and releases it.
+func (p *Partition) changeLeader(changeLocked func(*Partition)) {
+	var e effects
+	if p.leader != nil && p.leader.Replicas() > 1 {
+		changeLocked(p)
+		p.advanceLocked(p.role.Load(), &e)
+	}
+	p.mu.Unlock()
+	p.settleNow(e)
+}
+
+// busyCheck is the rest of a CheckISR: the partitions whose lock it has to wait for.
+type busyCheck struct {
+	check      *isrCheck
+	partitions []*Partition
+}
+
+func (c *busyCheck) run() {
+	for _, p := range c.partitions {
+		p.mu.Lock()
+		p.changeLeader((*Partition).tickLocked)
+	}
+	c.check.waiting.Store(false)
 }
 
 // isrCheck is the recurring task that calls CheckISR.
 type isrCheck struct {
-	m     *Manager
-	timer wheel.Timer
+	m       *Manager
+	timer   wheel.Timer
+	waiting atomic.Bool // a busyCheck is under way
 }
 
 func (c *isrCheck) schedule() {
@@ -104,7 +138,8 @@ func (c *isrCheck) run() {
 }
 
 // followerFetched takes in a follower's fetch that was checked against the log in the
-// given role. If the verdict counts it, report says how it went.
+// given role. ok is false if that leadership is over. The report is set if the verdict
+// counts the fetch.
 func (p *Partition) followerFetched(checked *role, q isr.Fetch, e *effects) (report followerReport, verdict isr.Verdict, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/metarec"
@@ -19,6 +20,10 @@ import (
 // in sync. Broker n has epoch 100+n and rack "rack-n". The controller accepts every
 // proposal. Settings with the prefix "broker:" are the node's, the others the topic's.
 func leading(t *testing.T, partitions int, settings ...string) *node {
+	return leadingOn(t, vfs.NewMem(nil), partitions, settings...)
+}
+
+func leadingOn(t *testing.T, disk vfs.FS, partitions int, settings ...string) *node {
 	var ofNode, ofTopic []string
 	for _, s := range settings {
 		if key, ok := strings.CutPrefix(s, "broker:"); ok {
@@ -27,7 +32,7 @@ func leading(t *testing.T, partitions int, settings ...string) *node {
 			ofTopic = append(ofTopic, s)
 		}
 	}
-	n := newNode(t, oneDisk(), ofNode...)
+	n := newNode(t, map[string]vfs.FS{"/data": disk}, ofNode...)
 	n.answer = func(q *kmsgAlter) (*kmsgAltered, error) { return alteredAs(q, kafka.ErrNone), nil }
 	for id := range kafka.BrokerID(3) {
 		n.registerFollower(id+1, kafka.BrokerEpoch(101+id), false)
