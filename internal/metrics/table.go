@@ -59,6 +59,10 @@ const (
 	ReplicationBytesIn
 	ReplicationBytesOut
 	LeaderThrottledBytes
+	FollowerThrottledBytes
+	FetcherMaxLag
+	FetcherFailedPartitions
+	FetcherRequests
 
 	// Replicas of this node.
 	PartitionCount
@@ -211,9 +215,13 @@ var table = [idCount]Metric{
 	BytesIn:    {"kafka_server_brokertopicmetrics_bytesin_total", Counter, "", "Bytes of their batches.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},
 	BytesOut:   {"kafka_server_brokertopicmetrics_bytesout_total", Counter, "", "Bytes of batches in answers to consumers.", "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec"},
 
-	ReplicationBytesIn:   {"kafka_server_brokertopicmetrics_replicationbytesin_total", Counter, "", "Bytes of batches that followers on this node have appended.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesInPerSec"},
-	ReplicationBytesOut:  {"kafka_server_brokertopicmetrics_replicationbytesout_total", Counter, "", "Bytes of batches in responses to followers.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesOutPerSec"},
-	LeaderThrottledBytes: {"kafka_server_leaderreplication_byte_total", Counter, "", "The part of those bytes that counts against leader.replication.throttled.rate.", "kafka.server:type=LeaderReplication: byte-rate"},
+	ReplicationBytesIn:      {"kafka_server_brokertopicmetrics_replicationbytesin_total", Counter, "", "Bytes of batches that followers on this node have appended.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesInPerSec"},
+	ReplicationBytesOut:     {"kafka_server_brokertopicmetrics_replicationbytesout_total", Counter, "", "Bytes of batches in responses to followers.", "kafka.server:type=BrokerTopicMetrics,name=ReplicationBytesOutPerSec"},
+	LeaderThrottledBytes:    {"kafka_server_leaderreplication_byte_total", Counter, "", "The part of those bytes that counts against leader.replication.throttled.rate.", "kafka.server:type=LeaderReplication: byte-rate"},
+	FollowerThrottledBytes:  {"kafka_server_followerreplication_byte_total", Counter, "", "Fetched bytes that count against follower.replication.throttled.rate.", "kafka.server:type=FollowerReplication: byte-rate"},
+	FetcherMaxLag:           {"kafka_server_replicafetchermanager_maxlag", Gauge, "clientId", "The most offsets by which a follower on this node is behind the high watermark that its leader reported last.", "kafka.server:type=ReplicaFetcherManager,name=MaxLag"},
+	FetcherFailedPartitions: {"kafka_server_replicafetchermanager_failedpartitionscount", Gauge, "clientId", "Followers on this node that could not apply their leader's last response. They keep retrying, and the log says why.", "kafka.server:type=ReplicaFetcherManager,name=FailedPartitionsCount"},
+	FetcherRequests:         {"kafka_server_fetcherstats_requests_total", Counter, "", "Fetch requests of the followers on this node, to all leaders.", "kafka.server:type=FetcherStats,name=RequestsPerSec"},
 
 	PartitionCount:         {"kafka_server_replicamanager_partitioncount", Gauge, "", "Replicas that lie here, offline ones among them.", "kafka.server:type=ReplicaManager,name=PartitionCount"},
 	LeaderCount:            {"kafka_server_replicamanager_leadercount", Gauge, "", "Replicas that lead.", "kafka.server:type=ReplicaManager,name=LeaderCount"},

@@ -321,7 +321,7 @@ func TestThrottleHoldsBackOnlyReplicasThatAreCatchingUp(t *testing.T) {
 	fx.respond(records(0, hundred, 1000), records(1, hundred, 100), records(2, hundred, 1000), records(3, hundred, 1000))
 	fx.expect("fetch session=9/1 wait=250 p1@100 p2@100 p3@100 forget[0]")
 	fx.respond()
-	if n := fx.pool.o.Throttle.Total(); n != 300 {
+	if n := fx.pool.Stats().ThrottledBytes; n != 300 {
 		t.Errorf("%d bytes count against the throttle", n)
 	}
 	fx.now = fx.now.Add(time.Second)

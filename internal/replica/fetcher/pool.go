@@ -203,15 +203,16 @@ type Stats struct {
 	// MaxLag is the largest number of offsets by which a log is behind the high watermark
 	// that its leader reported last.
 	MaxLag int64
-	// Requests counts the Fetch requests since the start.
-	Requests int64
+	// Requests counts the Fetch requests since the start, and ThrottledBytes the bytes
+	// fetched for throttled replicas.
+	Requests, ThrottledBytes int64
 }
 
 // Stats counts. It takes time in proportion to the followed partitions.
 func (p *Pool) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := Stats{Fetchers: len(p.fetchers), Partitions: len(p.assigned), Requests: p.requests.Load()}
+	s := Stats{Fetchers: len(p.fetchers), Partitions: len(p.assigned), Requests: p.requests.Load(), ThrottledBytes: p.o.Throttle.Total()}
 	for _, a := range p.assigned {
 		s.MaxLag = max(s.MaxLag, a.lag.Load())
 		if a.failed.Load() {
