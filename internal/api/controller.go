@@ -38,6 +38,11 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 		kmsg.DescribeQuorum:          (*Controller).describeQuorum,
 		kmsg.UpdateFeatures:          (*Controller).updateFeatures,
 		kmsg.UnregisterController:    (*Controller).unregisterController,
+
+		kmsg.ControllerRegistration:     (*Controller).registerController,
+		kmsg.ElectLeaders:               (*Controller).electLeaders,
+		kmsg.AlterPartitionAssignments:  (*Controller).alterPartitionReassignments,
+		kmsg.ListPartitionReassignments: (*Controller).listPartitionReassignments,
 	}
 }
 
@@ -93,7 +98,11 @@ func (c *Controller) brokerHeartbeat(call *call) {
 	req := call.Msg.(*kmsg.BrokerHeartbeatRequest)
 	refused := kmsg.NewPtrBrokerHeartbeatResponse()
 	if clusterAction(call, refused, func(code int16) { refused.ErrorCode = code }) {
-		c.Options.Controller.BrokerHeartbeat(call.context(), req,
+		ctx := call.context()
+		if call.conn != nil {
+			ctx.Connection = call.conn
+		}
+		c.Options.Controller.BrokerHeartbeat(ctx, req,
 			func(resp *kmsg.BrokerHeartbeatResponse) { call.ReplyMessage(resp) })
 	}
 }

@@ -15,7 +15,7 @@ import (
 //	v1 AllowReplicationFactorChange (KIP-860)
 func (c *Controller) AlterPartitionReassignments(ctx Context, req *kmsg.AlterPartitionAssignmentsRequest, done func(*kmsg.AlterPartitionAssignmentsResponse)) {
 	if len(req.Topics) == 0 {
-		done(req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse))
+		done(AlterPartitionReassignmentsError(req, kafka.ErrNone, new(string))) // an empty message, as Apache Kafka's
 		return
 	}
 	c.submit(operation{
@@ -89,7 +89,7 @@ func (a *active) alterReassignment(d *draft, want reassignment) *refusal {
 	change := a.change(topic, want.number, p, rules)
 	if want.target == nil {
 		if !reassigning(p) {
-			return refuse(kafka.ErrNoReassignmentInProgress, "No partition reassignment is in progress.")
+			return &refusal{code: kafka.ErrNoReassignmentInProgress}
 		}
 		switch clean := change.CancelReassignment(); {
 		case len(change.Assignment.Replicas) == 0:
@@ -118,15 +118,14 @@ func reassigning(p *image.Partition) bool { return len(p.Adding()) > 0 || len(p.
 
 // ListPartitionReassignments serves ListPartitionReassignments v0. A null topic list
 // means all topics. Unknown partitions and those without a reassignment are omitted.
-func (c *Controller) ListPartitionReassignments(ctx Context, req *kmsg.ListPartitionReassignmentsRequest, done func(*kmsg.ListPartitionReassignmentsResponse)) {
+func (c *Controller) ListPartitionReassignments(_ Context, req *kmsg.ListPartitionReassignmentsRequest, done func(*kmsg.ListPartitionReassignmentsResponse)) {
 	response := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
 	if req.Topics != nil && len(req.Topics) == 0 {
 		done(response)
 		return
 	}
 	c.submit(operation{
-		name:     "list partition reassignments",
-		deadline: ctx.deadline(milliseconds(req.TimeoutMillis)),
+		name: "list partition reassignments",
 		decide: func(a *active) (decision, *refusal) {
 			response.Topics = a.listReassignments(req.Topics)
 			return decision{answer: func() { done(response) }}, nil

@@ -26,6 +26,7 @@ import (
 type controllerServer struct {
 	*shared
 	controller *controller.Controller
+	prober     *controller.DialProber
 	server     *server.Server
 	effective  *liveConfig
 	image      atomic.Pointer[image.Image] // as requests see it
@@ -48,11 +49,14 @@ func newControllerServer(s *shared) *controllerServer {
 // assemble makes the controller and binds its listeners. After an error the caller calls
 // discard.
 func (n *controllerServer) assemble() error {
+	n.prober = controller.NewDialProber(n.peers.Dial, n.clock)
 	n.controller = controller.New(controller.Options{
 		ID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Self: &n.registration, Config: n.config,
 		Bootstrap:    func() (controller.Bootstrap, error) { return bootstrapRecords(n.quorum) },
-		KRaftVersion: n.kraftVersion,
-		Log:          controllerLog{n.quorum}, Clock: n.clock,
+		KRaftVersion: n.kraftVersion, UpgradeKRaftVersion: n.quorum.UpgradeKRaftVersion,
+		Voters: func() []kafka.BrokerID { return n.quorum.Status().Voters.IDs() },
+		Prober: n.prober,
+		Log:    controllerLog{n.quorum}, Clock: n.clock,
 		Random:  mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64())),
 		Entropy: rand.Reader, Logger: n.log.With("part", "controller"), Fatal: n.fatal,
 	})
@@ -150,10 +154,15 @@ func (n *controllerServer) leave(ctx context.Context) {
 	}
 }
 
+func (n *controllerServer) closeController() {
+	n.controller.Close()
+	n.prober.Close()
+}
+
 // discard closes what assemble has made of a controller that never started.
 func (n *controllerServer) discard() error {
 	if n.controller != nil {
-		n.controller.Close()
+		n.closeController()
 	}
 	if n.server != nil {
 		return n.server.Close()

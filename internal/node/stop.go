@@ -79,7 +79,7 @@ func (n *Node) closeAll() error {
 		errs = append(errs, n.broker.close())
 	}
 	if n.controller != nil {
-		n.controller.controller.Close()
+		n.controller.closeController()
 	}
 	// Closing the quorum fails the fetches that wait in it, so it precedes the listeners.
 	errs = append(errs, n.quorum.Close())
