@@ -127,6 +127,12 @@ func (r *Runtime[M]) shard(partition int32) *shard[M] {
 	return r.shards[partition]
 }
 
+// LeaderEpoch returns the leader epoch under which the core of a partition runs. Only
+// code that the shard is running may call it: an operation, Loaded, Tick or a Done.
+func (r *Runtime[M]) LeaderEpoch(partition int32) kafka.LeaderEpoch {
+	return r.shard(partition).led.Epoch
+}
+
 // Operation is what is done with the core of a partition. now is the time at which
 // it begins.
 type Operation[M machine.Machine] func(core M, now time.Time) machine.Decision

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/base/workers"
+	"barnabas/internal/coordinator/cluster"
 	"barnabas/internal/coordinator/machine"
 	"barnabas/internal/coordinator/runtime"
 	"barnabas/internal/coordinator/txn"
@@ -29,14 +30,18 @@ type Options struct {
 	// NewProducerID gives a producer id that nobody has, or an error; once, on any
 	// goroutine, possibly before it returns.
 	NewProducerID func(answer func(kafka.ProducerID, kafka.ErrorCode))
-	Partitions    Partitions
-	Disks         int // on which partitions lie
+	// Cluster locates partition leaders, and Partitions writes markers on this broker.
+	Cluster    Cluster
+	Partitions Partitions
+	Disks      int // on which partitions lie
 
 	Wheel *wheel.Wheel
 	Now   func() time.Time
 	Log   *slog.Logger
 	// CommitTimeout is how long an answer waits for its record to be committed.
 	CommitTimeout time.Duration
+	// RequestTimeout bounds a request to another broker.
+	RequestTimeout time.Duration
 	// EnlistPause and EnlistFor say how Enlist tries again:
 	// add.partitions.to.txn.retry.backoff.ms and add.partitions.to.txn.retry.backoff.max.ms.
 	EnlistPause, EnlistFor time.Duration
@@ -45,6 +50,17 @@ type Options struct {
 	// Loaded and Appended, if not nil, are told how long each load and each append took.
 	Loaded, Appended func(time.Duration)
 }
+
+// Cluster is the metadata of the cluster and the way to other brokers. *cluster.View
+// implements it.
+type Cluster interface {
+	// Leader returns the leadership of a partition and whether the partition exists.
+	Leader(tp kafka.TopicPartition) (cluster.Leader, bool)
+	Connect(id kafka.BrokerID) cluster.Connection
+}
+
+// responsesAtOnce bounds the goroutines that continue after a remote coordinator's response.
+const responsesAtOnce = 64
 
 // runsAtOnce is how many runs of markers are written to a disk at a time.
 const runsAtOnce = 32
@@ -56,17 +72,23 @@ type Coordinator struct {
 	runtime *runtime.Runtime[*txn.Core]
 	disks   []*disk
 
+	markers     *channels[kafka.ProducerID, *share] // to remote partition leaders
+	enlistments *channels[string, *enlistment]      // to remote coordinators
+	responses   *workers.Pool
+
 	enlisting sync.WaitGroup // calls of Enlist that have not answered; added to under mu
 
 	mu     sync.Mutex
-	epochs map[int32]kafka.LeaderEpoch // of the partitions that are led here; guarded by mu
-	closed bool                        // guarded by mu
-	ending map[string]*ending          // by transactional id; guarded by mu
+	paused map[*job]struct{}  // jobs that wait to resend markers; guarded by mu
+	closed bool               // guarded by mu
+	ending map[string]*ending // by transactional id; guarded by mu
 }
 
 // New returns a coordinator of nothing yet.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o, epochs: map[int32]kafka.LeaderEpoch{}, ending: map[string]*ending{}}
+	c := &Coordinator{o: o, paused: map[*job]struct{}{}, ending: map[string]*ending{}, responses: workers.New(responsesAtOnce)}
+	c.markers = newChannels[kafka.ProducerID](&o, protocol[*share]{writeTxnMarkersRequest, completeMarkers})
+	c.enlistments = newChannels[string](&o, protocol[*enlistment]{addPartitionsRequest, completeEnlistments})
 	for range o.Disks + 1 {
 		c.disks = append(c.disks, &disk{workers: workers.New(runsAtOnce)})
 	}
@@ -81,7 +103,7 @@ func (c *Coordinator) newCore(partition int32, r *timeline.Registry) (core *txn.
 	core = txn.New(txn.Options{
 		Registry: r, Settings: c.o.Settings, TransactionVersion: c.o.TransactionVersion,
 		Send: func(m txn.Markers) {
-			c.send(&job{c: c, partition: partition, core: core, markers: m, left: m.Partitions})
+			c.send(&job{c: c, partition: partition, core: core, epoch: c.runtime.LeaderEpoch(partition), markers: m, left: m.Partitions})
 		},
 		Late: func(id string) { c.home(partition).workers.Submit(func() { c.abortLate(id) }) },
 	})
@@ -90,11 +112,17 @@ func (c *Coordinator) newCore(partition int32, r *timeline.Registry) (core *txn.
 
 // Lead makes this node the coordinator of a partition, or gives it a newer leader
 // epoch. It does not wait.
-func (c *Coordinator) Lead(partition int32, l runtime.Leadership) {
-	c.mu.Lock()
-	c.epochs[partition] = l.Epoch
-	c.mu.Unlock()
-	c.runtime.Lead(partition, l)
+func (c *Coordinator) Lead(partition int32, l runtime.Leadership) { c.runtime.Lead(partition, l) }
+
+// MetadataChanged reacts to a change that Options.Cluster already shows. Requests to the
+// lost brokers fail now instead of at their timeout, and markers whose partition has a
+// new leader are resent without a pause.
+func (c *Coordinator) MetadataChanged(lost []kafka.BrokerID) {
+	for _, id := range lost {
+		c.markers.disconnect(id)
+		c.enlistments.disconnect(id)
+	}
+	c.wakeMoved()
 }
 
 // Resign ends the coordination of a partition. It does not wait.
@@ -107,7 +135,10 @@ func (c *Coordinator) Close() {
 	c.closed = true
 	c.mu.Unlock()
 	c.runtime.Close()
+	c.markers.close()
+	c.enlistments.close()
 	c.enlisting.Wait() // those that pause are told now
+	c.responses.Close()
 	for _, d := range c.disks {
 		d.workers.Close()
 	}

@@ -83,7 +83,7 @@ func TestWhoIsNotTheCoordinatorAnyMoreSendsNoMarkers(t *testing.T) {
 	inWorld(t, func(w *world) {
 		never := make([]kafka.ErrorCode, 1000)
 		for i := range never {
-			never[i] = kafka.ErrTransactionCoordinatorFenced
+			never[i] = kafka.ErrNotEnoughReplicas
 		}
 		w.answerNext(tp("t", 0), never...)
 		w.end("a", w.begin("a", tp("t", 0)), true)

@@ -7,38 +7,46 @@
 //	c.AddPartitions(txn.Partitions{...}, func(code kafka.ErrorCode) { ... })
 //	c.Close()
 //
-// Who leads a partition to which a client writes makes sure by Enlist that it is part of
-// the client's transaction (KIP-890).
+// A partition leader calls Enlist before the first write of a transaction (KIP-890).
+// Enlist goes to the local coordinator, or by AddPartitionsToTxn to a remote one.
 //
-// Answers come once, on any goroutine, possibly before the call returns. Beside those
-// of package txn the errors are those of package runtime: COORDINATOR_LOAD_IN_PROGRESS,
+// Callbacks run once, on any goroutine, possibly before the call returns. Besides those
+// of package txn, the errors are those of package runtime: COORDINATOR_LOAD_IN_PROGRESS,
 // NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE.
-//
-// It does not know where partitions are: Partitions writes markers, here or on another
-// broker.
 //
 // # Markers
 //
-// A job per transaction, from its decision in the log to its completion in the log. A
-// partition that does not exist any more needs no marker. One that has an epoch above
-// the marker's has no open transaction of the marker's producer and epoch, so it needs
-// none either (Apache Kafka gives such a transaction up and leaves its id blocked).
-// All other errors are tried again, with a pause, as long as this broker
-// is the coordinator: when it is not any more, or loads anew, the next load finds the
-// transaction and sends its markers again. Markers carry the leader epoch of the
-// partition of __transaction_state, by which partitions refuse those of a coordinator
-// that was replaced.
+// Each transaction has one job, from its committed decision to its committed completion.
+// The job has a share for each local disk and each remote leader of its partitions.
+// Shares that queue for a disk are written together, with one append per partition.
+// Shares that queue for a broker form one WriteTxnMarkers request. A disk or a broker
+// that hangs blocks only the transactions that need it.
 //
-// The number of jobs is bounded by that of transactional ids, and each id has one at a
-// time. A job has a share in each disk on which its partitions lie. The shares that queue
-// for a disk when a worker of it is free are a run: what a partition needs of them is one
-// append there. A disk that hangs holds up the transactions with partitions on it, and
-// those whose ids live there, and no others. Who has begun the next transaction meanwhile
-// goes on when the job is over.
+// The response of a partition decides what happens next:
+//
+//   - INVALID_PRODUCER_EPOCH: the partition has a later producer epoch, so it has no open
+//     transaction of this one and needs no marker. Apache Kafka gives the transaction up
+//     and leaves its id blocked.
+//   - TRANSACTION_COORDINATOR_FENCED: a newer coordinator exists, and the job ends.
+//   - Any other error: the marker is resent after a pause, or at once when the leader
+//     changes, for as long as the job's core is the coordinator. The next load of the
+//     partition, on any broker, finds the transaction and starts a new job.
+//
+// A deleted partition needs no marker.
+//
+// # Invariants
+//
+//  1. A marker carries the coordinator epoch under which its job began.
+//  2. A transactional id has one running job on this broker, so the number of ids bounds
+//     the number of jobs.
+//  3. A partition that a response omits is neither marked nor verified.
 //
 // Files:
 //
-//	coordinator.go  Coordinator: operations
-//	enlist.go       partitions that are written to
-//	sender.go       markers
+//	coordinator.go     Coordinator: operations
+//	enlist.go          partitions that are written to
+//	sender.go          marker jobs
+//	channel.go         one bounded, batching queue per remote broker
+//	remote_markers.go  WriteTxnMarkers to remote leaders
+//	remote_enlist.go   AddPartitionsToTxn to remote coordinators
 package transactions

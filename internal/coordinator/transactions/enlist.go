@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"slices"
 	"time"
 
 	"barnabas/internal/base/wheel"
@@ -35,34 +36,24 @@ func SpeaksIn(version, abortable int16) Speaks {
 	return SpeaksV1
 }
 
-// Enlist makes sure, before something is written, that partitions are part of the
-// transaction of a producer: it adds them for clients that speak v2, and looks for
-// others. There is one code for each partition. While the markers of the transaction
-// before are on their way it waits for them for a while
-// (add.partitions.to.txn.retry.backoff.max.ms), then, and for clients that do not speak
-// v2 at once, it is CONCURRENT_TRANSACTIONS.
+// Enlist makes sure, before a write, that partitions are part of the transaction of a
+// producer: it adds them for clients that speak v2 and verifies them for others. The
+// coordinator of the transactional id may be on any broker. answer gets one code for
+// each partition.
 //
-// What clients would not understand from who leads a partition is translated as in
-// Apache Kafka: PRODUCER_FENCED is INVALID_PRODUCER_EPOCH, and for those that speak v1
-// TRANSACTION_ABORTABLE is INVALID_TXN_STATE.
+// While the markers of the previous transaction are being written, clients that speak
+// v2 wait for up to add.partitions.to.txn.retry.backoff.max.ms. After that time, and for
+// other clients at once, the code is CONCURRENT_TRANSACTIONS. A coordinator without a
+// leader is COORDINATOR_NOT_AVAILABLE, and an unreachable one NETWORK_EXCEPTION.
+//
+// Codes that clients do not expect from a partition leader are translated as in Apache
+// Kafka: PRODUCER_FENCED to INVALID_PRODUCER_EPOCH and, for clients that speak v1,
+// TRANSACTION_ABORTABLE to INVALID_TXN_STATE.
 func (c *Coordinator) Enlist(r txn.Partitions, s Speaks, answer func([]kafka.ErrorCode)) {
-	told := func(codes []kafka.ErrorCode) {
-		for i, code := range codes {
-			switch {
-			case code == kafka.ErrProducerFenced:
-				codes[i] = kafka.ErrInvalidProducerEpoch
-			case code == kafka.ErrTransactionAbortable && s == SpeaksV1:
-				codes[i] = kafka.ErrInvalidTxnState
-			}
-		}
-		answer(codes)
+	if s == SpeaksV2 {
+		r.Client = 2
 	}
-	if s != SpeaksV2 {
-		c.Verify(r, told)
-		return
-	}
-	r.Client = 2
-	e := &enlistment{c: c, r: r, answer: told, until: c.o.Now().Add(c.o.EnlistFor)}
+	e := &enlistment{c: c, r: r, speaks: s, answer: answer, until: c.o.Now().Add(c.o.EnlistFor)}
 	c.mu.Lock()
 	closed := c.closed
 	if !closed {
@@ -70,33 +61,63 @@ func (c *Coordinator) Enlist(r txn.Partitions, s Speaks, answer func([]kafka.Err
 	}
 	c.mu.Unlock()
 	if closed {
-		e.end(kafka.ErrNotCoordinator)
+		answer(e.all(kafka.ErrNotCoordinator))
 		return
 	}
 	e.run()
 }
 
-// enlistment is an addition that may have to be tried again: when the transaction before
-// has ended, or after a pause. Whoever takes its timer out of the wheel, the wheel
-// included, runs it.
+// enlistment is one call of Enlist. An addition may be retried, when the previous
+// transaction has ended or after a pause. Whoever takes its timer out of the wheel, the
+// wheel included, runs it.
 type enlistment struct {
 	c      *Coordinator
 	r      txn.Partitions
+	speaks Speaks
 	answer func([]kafka.ErrorCode)
 	until  time.Time
 	timer  wheel.Timer
-	missed bool // the end of the transaction may have come before it waited for it
+	missed bool          // the end of the transaction may have come before it waited for it
+	pause  time.Duration // before the last retry at a remote coordinator
 }
 
+// run makes one attempt at the broker that is the coordinator now.
 func (e *enlistment) run() {
-	e.c.AddPartitions(e.r, func(code kafka.ErrorCode) {
-		if now := e.c.o.Now(); code == kafka.ErrConcurrentTransactions && now.Before(e.until) {
-			e.wait(now)
-			return
-		}
-		e.end(code)
-		e.c.enlisting.Done()
-	})
+	c := e.c
+	leader, _ := c.o.Cluster.Leader(kafka.TopicPartition{Topic: kafka.TransactionStateTopic, Partition: c.o.PartitionOf(e.r.TransactionalID)})
+	switch {
+	case leader.ID == kafka.NoBroker:
+		e.end(e.all(kafka.ErrCoordinatorNotAvailable))
+	case leader.Remote:
+		c.enlistments.add(leader.ID, e)
+	case e.speaks != SpeaksV2:
+		c.Verify(e.r, e.end)
+	default:
+		c.AddPartitions(e.r, func(code kafka.ErrorCode) {
+			if now := c.o.Now(); code == kafka.ErrConcurrentTransactions && now.Before(e.until) {
+				e.wait(now)
+				return
+			}
+			e.end(e.all(code))
+		})
+	}
+}
+
+// firstRemotePause is the pause before the first retry at a remote coordinator. It
+// doubles up to Options.EnlistPause. Markers usually need a few milliseconds, and a
+// producer that starts its next transaction at once would otherwise always pay the full
+// pause.
+const firstRemotePause = time.Millisecond
+
+// remoteResult handles the response of a remote coordinator.
+func (e *enlistment) remoteResult(codes []kafka.ErrorCode) {
+	c, now := e.c, e.c.o.Now()
+	if e.speaks != SpeaksV2 || !slices.Contains(codes, kafka.ErrConcurrentTransactions) || !now.Before(e.until) {
+		e.end(codes)
+		return
+	}
+	e.pause = min(max(2*e.pause, firstRemotePause), c.o.EnlistPause)
+	c.o.Wheel.Schedule(&e.timer, now.Add(e.pause), func() { c.responses.Submit(e.run) })
 }
 
 // maxWaiting bounds the attempts that are kept for the end of one transaction, which a
@@ -122,10 +143,20 @@ func (e *enlistment) wait(now time.Time) {
 	}
 }
 
-func (e *enlistment) end(code kafka.ErrorCode) {
-	codes := make([]kafka.ErrorCode, len(e.r.List))
-	for i := range codes {
-		codes[i] = code
+// all returns the same code for every partition.
+func (e *enlistment) all(code kafka.ErrorCode) []kafka.ErrorCode {
+	return slices.Repeat([]kafka.ErrorCode{code}, len(e.r.List))
+}
+
+func (e *enlistment) end(codes []kafka.ErrorCode) {
+	for i, code := range codes {
+		switch {
+		case code == kafka.ErrProducerFenced:
+			codes[i] = kafka.ErrInvalidProducerEpoch
+		case code == kafka.ErrTransactionAbortable && e.speaks == SpeaksV1:
+			codes[i] = kafka.ErrInvalidTxnState
+		}
 	}
 	e.answer(codes)
+	e.c.enlisting.Done()
 }

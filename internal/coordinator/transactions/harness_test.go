@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/wheel"
+	"barnabas/internal/coordinator/cluster"
 	"barnabas/internal/coordinator/runtime"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
@@ -147,13 +148,15 @@ type world struct {
 	log *memoryLog
 	out strings.Builder // of the logger; guarded by mu
 
-	mu     sync.Mutex
-	codes  map[kafka.TopicPartition][]kafka.ErrorCode // the next answers; then none
-	gone   map[kafka.TopicPartition]bool
-	asked  []string // markers, in order
-	runs   []int    // how many transactions had theirs written at once
-	nextID kafka.ProducerID
-	idCode kafka.ErrorCode
+	mu      sync.Mutex
+	codes   map[kafka.TopicPartition][]kafka.ErrorCode // the next answers; then none
+	gone    map[kafka.TopicPartition]bool
+	leaders map[kafka.TopicPartition]cluster.Leader
+	brokers map[kafka.BrokerID]*remoteBroker
+	asked   []string // markers, in order
+	runs    []int    // how many transactions had theirs written at once
+	nextID  kafka.ProducerID
+	idCode  kafka.ErrorCode
 
 	before func()                                                   // markers are written; nil: nothing
 	mark   func(kafka.Marker, kafka.TopicPartition) kafka.ErrorCode // what answers then instead of codes
@@ -172,11 +175,20 @@ func (w *world) logged() string {
 	return w.out.String()
 }
 
-// Exists implements Partitions.
-func (w *world) Exists(tp kafka.TopicPartition) bool {
+// self is the broker of the coordinator.
+const self kafka.BrokerID = 1
+
+// Leader implements Cluster. Partitions are led here until a test moves them.
+func (w *world) Leader(tp kafka.TopicPartition) (cluster.Leader, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.gone[tp]
+	if w.gone[tp] {
+		return cluster.Leader{ID: kafka.NoBroker}, false
+	}
+	if leader, ok := w.leaders[tp]; ok {
+		return leader, true
+	}
+	return cluster.Leader{ID: self}, true
 }
 
 // Disk implements Partitions. The topic of another disk is called so.
@@ -242,6 +254,7 @@ func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		stop := make(chan struct{})
 		w := &world{t: t, log: &memoryLog{}, codes: map[kafka.TopicPartition][]kafka.ErrorCode{}, gone: map[kafka.TopicPartition]bool{}}
+		w.leaders, w.brokers = map[kafka.TopicPartition]cluster.Leader{}, map[kafka.BrokerID]*remoteBroker{}
 		timers := wheel.New(time.Millisecond, time.Now())
 		var wait sync.WaitGroup
 		wait.Go(func() { timers.Run(time.Now, stop) })
@@ -250,7 +263,7 @@ func inWorld(t *testing.T, test func(*world)) {
 				MaxTimeout: 15 * time.Minute, Expiration: 24 * time.Hour, AbortInterval: 10 * time.Second, RemoveInterval: time.Hour,
 			},
 			TransactionVersion: func() int16 { return 2 }, PartitionOf: func(string) int32 { return 0 },
-			NewProducerID: w.newID, Partitions: w, Disks: 2, Wheel: timers, Now: time.Now, Log: slog.New(slog.NewTextHandler(w, nil)),
+			NewProducerID: w.newID, Cluster: w, RequestTimeout: requestTimeout, Partitions: w, Disks: 2, Wheel: timers, Now: time.Now, Log: slog.New(slog.NewTextHandler(w, nil)),
 			CommitTimeout: 5 * time.Second, EnlistPause: 20 * time.Millisecond, EnlistFor: enlistFor, LoadBuffer: 1 << 20,
 		})
 		defer func() { // also of a test that fails: time would go on for ever

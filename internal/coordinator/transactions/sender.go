@@ -8,15 +8,14 @@ import (
 
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/base/workers"
+	"barnabas/internal/coordinator/cluster"
 	"barnabas/internal/coordinator/machine"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
 )
 
-// Partitions are where markers go.
+// Partitions are the replicas on this broker.
 type Partitions interface {
-	// Exists says whether there is such a partition in the cluster.
-	Exists(tp kafka.TopicPartition) bool
 	// Disk is the number of the disk on which the partition lies, below Options.Disks; -1
 	// if it is not here.
 	Disk(tp kafka.TopicPartition) int
@@ -65,20 +64,33 @@ type job struct {
 	c         *Coordinator
 	partition int32
 	core      *txn.Core // that has decided the end
-	markers   txn.Markers
-	left      []kafka.TopicPartition // without a marker
-	shares    []*share               // of the markers that are being written
-	writing   atomic.Int32           // shares that are not through
-	tries     int
-	timer     wheel.Timer
+	// epoch is the coordinator epoch under which the job began. It never changes: after
+	// another broker has coordinated the id, partitions must reject this job's markers.
+	epoch    kafka.LeaderEpoch
+	markers  txn.Markers
+	left     []kafka.TopicPartition // without a marker
+	leaders  []cluster.Leader       // of left, at the attempt that failed
+	shares   []*share               // of the markers that are being written
+	writing  atomic.Int32           // shares that are not through
+	tries    int
+	backoffs int // pauses since a leader last changed
+	timer    wheel.Timer
 }
 
-// share is what one disk has of the markers of a job.
+// share is the part of a job's markers for one local disk or one remote broker.
 type share struct {
-	j     *job
-	disk  *disk
-	to    []kafka.TopicPartition
-	codes []kafka.ErrorCode // what became of them
+	j *job
+	destination
+	to      []kafka.TopicPartition
+	leaders []cluster.Leader  // of to
+	codes   []kafka.ErrorCode // what became of them
+	err     error             // why the broker did not respond
+}
+
+// destination is a local disk or, if disk is nil, a remote broker.
+type destination struct {
+	disk   *disk
+	broker kafka.BrokerID
 }
 
 // ending is an id whose markers are being written.
@@ -129,33 +141,50 @@ func (j *job) over() {
 // runLimit is how many transactions have their markers written with one call.
 const runLimit = 64
 
-// write has the markers written that are missing: on each disk soon, together with those
-// of all transactions that queue for it by then.
+// write queues the missing markers for their local disks and remote leaders.
 func (j *job) write() {
-	c := j.c
-	j.left = slices.DeleteFunc(j.left, func(tp kafka.TopicPartition) bool { return !c.o.Partitions.Exists(tp) })
-	if len(j.left) == 0 {
+	c, shares := j.c, j.route()
+	if len(shares) == 0 {
 		c.home(j.partition).workers.Submit(j.complete)
 		return
 	}
-	j.shares = j.shares[:0]
-	for _, tp := range j.left {
-		d := c.disk(tp)
-		i := slices.IndexFunc(j.shares, func(s *share) bool { return s.disk == d })
-		if i < 0 {
-			i, j.shares = len(j.shares), append(j.shares, &share{j: j, disk: d})
-		}
-		j.shares[i].to = append(j.shares[i].to, tp)
-	}
-	j.writing.Store(int32(len(j.shares)))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, s := range j.shares {
+	j.shares = shares
+	j.writing.Store(int32(len(shares)))
+	for _, s := range shares {
 		d := s.disk
+		if d == nil {
+			c.markers.add(s.broker, s)
+			continue
+		}
+		c.mu.Lock()
 		if d.queue = append(d.queue, s); len(d.queue) == 1 {
 			d.workers.Submit(func() { c.writeQueued(d) })
 		}
+		c.mu.Unlock()
 	}
+}
+
+// route groups the missing markers by destination and drops those of deleted partitions.
+// A partition without a leader counts as local, where its marker is refused.
+func (j *job) route() []*share {
+	var shares []*share
+	for _, tp := range j.left {
+		leader, exists := j.c.o.Cluster.Leader(tp)
+		if !exists {
+			continue
+		}
+		to := destination{broker: leader.ID}
+		if !leader.Remote {
+			to = destination{disk: j.c.disk(tp)}
+		}
+		i := slices.IndexFunc(shares, func(s *share) bool { return s.destination == to })
+		if i < 0 {
+			i, shares = len(shares), append(shares, &share{j: j, destination: to})
+		}
+		s := shares[i]
+		s.to, s.leaders = append(s.to, tp), append(s.leaders, leader)
+	}
+	return shares
 }
 
 // writeQueued writes markers that queue for a disk.
@@ -172,7 +201,7 @@ func (c *Coordinator) writeQueued(d *disk) {
 	closed := c.closed
 	run := make([]MarkerRequest, 0, n)
 	for _, s := range shares {
-		run = append(run, s.request(c.epochs[s.j.partition]))
+		run = append(run, MarkerRequest{Marker: s.j.marker(), To: s.to, Done: s.wrote})
 	}
 	c.mu.Unlock()
 	if !closed {
@@ -184,14 +213,10 @@ func (c *Coordinator) writeQueued(d *disk) {
 	}
 }
 
-// request asks for the markers, as the coordinator in the epoch.
-func (s *share) request(epoch kafka.LeaderEpoch) MarkerRequest {
-	m := &s.j.markers
-	return MarkerRequest{
-		Marker: kafka.Marker{
-			ProducerID: m.ProducerID, ProducerEpoch: m.Epoch, CoordinatorEpoch: int32(epoch), Commit: m.Commit, TransactionVersion: m.TransactionVersion,
-		},
-		To: s.to, Done: s.wrote,
+func (j *job) marker() kafka.Marker {
+	m := &j.markers
+	return kafka.Marker{
+		ProducerID: m.ProducerID, ProducerEpoch: m.Epoch, CoordinatorEpoch: int32(j.epoch), Commit: m.Commit, TransactionVersion: m.TransactionVersion,
 	}
 }
 
@@ -203,26 +228,38 @@ func (s *share) wrote(codes []kafka.ErrorCode) {
 	}
 }
 
-// wrote goes on when all shares are through, at last that of the disk.
+// wrote continues the job when all shares are done. last is the disk of the share that
+// finished last, nil for a remote one.
 func (j *job) wrote(last *disk) {
-	var again []kafka.TopicPartition
+	j.left, j.leaders = nil, nil
+	var failed *share // the first with a marker to resend
 	why := kafka.ErrNone
 	for _, s := range j.shares {
 		for i, code := range s.codes {
 			switch code {
 			case kafka.ErrNone:
 			case kafka.ErrInvalidProducerEpoch:
-				j.c.o.Log.Warn("a partition has a later epoch of the producer than the marker of its transaction, and needs none",
-					"transactional_id", j.markers.TransactionalID, "producer_id", j.markers.ProducerID, "producer_epoch", j.markers.Epoch,
-					"partition", s.to[i].String())
+				j.warn("a partition has a later epoch of the producer than the marker of its transaction, and needs none", "partition", s.to[i].String())
+			case kafka.ErrTransactionCoordinatorFenced:
+				j.warn("a newer transaction coordinator has written to the partition; this one stops sending the transaction's markers",
+					"partition", s.to[i].String(), "coordinator_epoch", j.epoch)
+				j.over()
+				return
 			default:
-				again, why = append(again, s.to[i]), code
+				if failed == nil {
+					failed, why = s, code
+				}
+				j.left, j.leaders = append(j.left, s.to[i]), append(j.leaders, s.leaders[i])
 			}
 		}
 	}
-	if j.left = again; len(again) > 0 {
-		j.failed(why, "partition", again[0].String())
-		j.later(j.write)
+	if failed != nil {
+		about := []any{"partition", j.left[0].String(), "leader", j.leaders[0].ID}
+		if failed.err != nil {
+			about = append(about, "reason", failed.err)
+		}
+		j.failed(why, about...)
+		j.resendLater()
 		return
 	}
 	if home := j.c.home(j.partition); home != last {
@@ -276,18 +313,76 @@ func (j *job) with(op func(now time.Time) machine.Decision, refuse func(kafka.Er
 func (j *job) failed(code kafka.ErrorCode, about ...any) {
 	j.tries++
 	if j.tries >= warnAt && j.tries&(j.tries-1) == 0 {
-		j.c.o.Log.Warn("the end of a transaction cannot be written; it is tried again", append([]any{
-			"transactional_id", j.markers.TransactionalID, "producer_id", j.markers.ProducerID, "producer_epoch", j.markers.Epoch,
-			"tries", j.tries, "error", code}, about...)...)
+		j.warn("the end of a transaction cannot be written; it is tried again", append([]any{"tries", j.tries, "error", code}, about...)...)
 	}
+}
+
+func (j *job) warn(message string, about ...any) {
+	m := &j.markers
+	j.c.o.Log.Warn(message, append([]any{"transactional_id", m.TransactionalID, "producer_id", m.ProducerID, "producer_epoch", m.Epoch}, about...)...)
+}
+
+// nextTry returns the end of the next pause.
+func (j *job) nextTry() time.Time {
+	j.backoffs++
+	return j.c.o.Now().Add(min(lastPause, firstPause<<min(j.backoffs-1, 10)))
 }
 
 // later tries again after a pause, if the coordinator is still the same.
 func (j *job) later(again func()) {
-	pause := min(lastPause, firstPause<<min(j.tries-1, 10))
-	j.c.o.Wheel.Schedule(&j.timer, j.c.o.Now().Add(pause), func() {
-		j.c.home(j.partition).workers.Submit(func() { j.resume(again) })
+	j.c.o.Wheel.Schedule(&j.timer, j.nextTry(), func() { j.resumeSoon(again) })
+}
+
+// resendLater resends the missing markers after a pause, or as soon as one of their
+// partitions has another leader. Whoever takes the timer out of the wheel resumes the job.
+func (j *job) resendLater() {
+	c := j.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if j.moved() {
+		j.resendNow()
+		return
+	}
+	c.paused[j] = struct{}{}
+	c.o.Wheel.Schedule(&j.timer, j.nextTry(), func() {
+		c.mu.Lock()
+		delete(c.paused, j)
+		c.mu.Unlock()
+		j.resumeSoon(j.write)
 	})
+}
+
+// wakeMoved ends the pause of the jobs whose partitions have changed leaders.
+func (c *Coordinator) wakeMoved() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for j := range c.paused {
+		if j.moved() && c.o.Wheel.Cancel(&j.timer) {
+			delete(c.paused, j)
+			j.resendNow()
+		}
+	}
+}
+
+// moved reports whether a partition that lacks its marker was deleted or has a new leader
+// epoch since the last attempt.
+func (j *job) moved() bool {
+	for i, tp := range j.left {
+		if leader, _ := j.c.o.Cluster.Leader(tp); leader != j.leaders[i] {
+			return true
+		}
+	}
+	return false
+}
+
+// resendNow also resets the backoff: the new leader may learn of its role a moment later.
+func (j *job) resendNow() {
+	j.backoffs = 0
+	j.resumeSoon(j.write)
+}
+
+func (j *job) resumeSoon(again func()) {
+	j.c.home(j.partition).workers.Submit(func() { j.resume(again) })
 }
 
 func (j *job) resume(again func()) {

@@ -207,6 +207,7 @@ func (s *simulation) disturb(kinds int, done <-chan struct{}) {
 			return
 		case <-time.After(time.Duration(s.draw(800)) * time.Millisecond):
 		}
+		s.moveLeaders()
 		switch s.draw(kinds) {
 		case 0, 1:
 			refusals := []kafka.ErrorCode{kafka.ErrKafkaStorageError, kafka.ErrNotLeaderOrFollower, kafka.ErrNotEnoughReplicas}
@@ -223,6 +224,11 @@ func (s *simulation) disturb(kinds int, done <-chan struct{}) {
 			s.world.log.write(s.t, record.Record{Key: (&kmsg.TxnMetadataKey{TransactionalID: "of somebody else"}).AppendTo(nil)})
 		}
 	}
+}
+
+// moveLeaders gives one partition to this broker or to one of two others.
+func (s *simulation) moveLeaders() {
+	s.move(tp([]string{"t", "other"}[s.draw(2)], int32(s.draw(3))), self+kafka.BrokerID(s.draw(3)))
 }
 
 // TestTransactionsEndAsTheClientsWereTold, in all their partitions, whatever happens to
