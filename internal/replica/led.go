@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 
 	"barnabas/internal/kafka"
@@ -74,7 +75,7 @@ func (l *Led) Append(batch record.Batch, guard commitlog.Guard) (end, highWaterm
 	in, guards, out := [1]record.Batch{batch}, [1]commitlog.Guard{guard}, [1]commitlog.Appended{}
 	var woken purgatory.Woken
 	if _, code = l.p.appendLeader(coordinator, l.epoch, in[:], guards[:], out[:], &woken); code != kafka.ErrNone {
-		return 0, 0, l.code(l.p.role.Load())
+		return 0, 0, cmp.Or(l.code(l.p.role.Load()), code)
 	}
 	l.p.env.wake(&woken)
 	if out[0].Err != kafka.ErrNone {
@@ -145,7 +146,7 @@ func readSlice(slice *commitlog.Slice, buf []byte) ([]byte, error) {
 // before Await returns, or by whoever moves the high watermark: it must not take
 // long.
 func (l *Led) Await(offset kafka.Offset, done func(kafka.ErrorCode)) {
-	w := &ledWait{done: done}
+	w := &ledWait{led: l, offset: offset, done: done}
 	q := &l.p.highWaits
 	q.Add(&w.wait, w, offset)
 	r := l.p.role.Load()
@@ -158,9 +159,13 @@ func (l *Led) Await(offset kafka.Offset, done func(kafka.ErrorCode)) {
 
 // ledWait is one wait of a coordinator.
 type ledWait struct {
-	done func(kafka.ErrorCode)
-	wait purgatory.OffsetWait
+	led    *Led
+	offset kafka.Offset
+	done   func(kafka.ErrorCode)
+	wait   purgatory.OffsetWait
 }
 
-// Waited implements purgatory.Waiter.
-func (w *ledWait) Waited(_ *purgatory.OffsetWait, code kafka.ErrorCode) { w.done(code) }
+// Waited implements purgatory.Waiter. The queue is shared by all roles of the partition,
+// so the code may belong to another one: the end of an earlier role, or the high
+// watermark of a later one. Await decides by the present role.
+func (w *ledWait) Waited(*purgatory.OffsetWait, kafka.ErrorCode) { w.led.Await(w.offset, w.done) }

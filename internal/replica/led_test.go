@@ -191,3 +191,24 @@ func TestCoordinatorOfAFailedDirectory(t *testing.T) {
 		t.Errorf("read: %v", err)
 	}
 }
+
+// A role change ends its waits after the append lock is released, and by then the
+// coordinator of the new role may be waiting too.
+func TestCoordinatorWaitIgnoresEventsOfOtherRoles(t *testing.T) {
+	n := newNode(t, oneDisk())
+	n.create("a", 1)
+	n.start()
+	defer n.close()
+	l, p := n.led("a", 0), n.m.Partition("a", 0)
+	var w ended
+	l.Await(2, w.done)
+	p.endWaits(kafka.ErrNotLeaderOrFollower)
+	p.highWaits.Reached(2).Complete(kafka.ErrNone)
+	if w.String() != "[]" {
+		t.Fatalf("the wait ended with %v although the leadership lasts and offset 2 is not committed", &w)
+	}
+	l.mustAppend(t, batch(2, nil), 2, 2)
+	if w.String() != "[NONE]" {
+		t.Errorf("the wait ended with %v", &w)
+	}
+}

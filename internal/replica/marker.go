@@ -178,6 +178,9 @@ func (a *markerWait) begin() {
 
 // Waited implements purgatory.Waiter.
 func (a *markerWait) Waited(_ *purgatory.OffsetWait, code kafka.ErrorCode) {
+	if code == kafka.ErrNone && a.partition.committedIn(a.epoch) < a.end {
+		code = kafka.ErrNotLeaderOrFollower // the high watermark is that of a later role
+	}
 	a.Code = code
 	a.owner.finish()
 }
