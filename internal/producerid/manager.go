@@ -51,6 +51,7 @@ type Manager struct {
 	next     Block // Len 0: none
 	asking   bool
 	retryAt  time.Time
+	problem  string           // of the last request for a block; "" if it succeeded
 	highest  kafka.ProducerID // of all blocks taken
 	waiting  []Answer
 	shutdown bool
@@ -133,6 +134,8 @@ func (m *Manager) arrived(b Block, code kafka.ErrorCode) {
 	m.mu.Lock()
 	m.asking = false
 	problem := m.problemLocked(b, code)
+	repeated := problem == m.problem
+	m.problem = problem
 	if problem == "" {
 		m.next, m.highest = b, b.last()
 	} else {
@@ -152,7 +155,7 @@ func (m *Manager) arrived(b Block, code kafka.ErrorCode) {
 	ask := problem == "" && m.lowLocked() && m.beginAskingLocked()
 	m.mu.Unlock()
 
-	if problem != "" {
+	if problem != "" && !repeated { // producers retry all through an outage of the controller
 		m.log.Warn("no producer ids from the controller", "reason", problem, "waiting", len(waiting))
 	}
 	for i, id := range ids {

@@ -3,6 +3,7 @@ package producerid
 import (
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -230,4 +231,21 @@ func TestEveryRequestIsAnsweredOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOutageOfTheControllerIsLoggedOnce(t *testing.T) {
+	c := &controller{size: 1, code: kafka.ErrRequestTimedOut}
+	m, now := manager(c)
+	var log strings.Builder
+	m.log = slog.New(slog.NewTextHandler(&log, nil))
+	for range 10 {
+		*now = now.Add(time.Second)
+		if r := next(m); r.code != kafka.ErrCoordinatorLoadInProgress {
+			t.Fatalf("%+v", r)
+		}
+	}
+	c.code, *now = kafka.ErrNone, now.Add(time.Second)
+	if r := next(m); r.code != kafka.ErrNone || strings.Count(log.String(), "\n") != 1 {
+		t.Errorf("%+v, log:\n%s", r, &log)
+	}
 }
