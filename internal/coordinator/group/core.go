@@ -70,6 +70,9 @@ type Options struct {
 
 	// Topics are those of the cluster now.
 	Topics func() consumergroup.Topics
+	// RecentlyDeleted lists the last topics that were deleted. A core removes their offsets
+	// after its load, because the partition may have had no active coordinator then.
+	RecentlyDeleted func() []DeletedTopic
 	// Config is the configuration of a group now.
 	Config func(group string) GroupConfig
 	// Background has a question answered, at some time, by a call of Resolved. It may
@@ -94,10 +97,11 @@ type Core struct {
 	// replayed yet: between an operation and its replay.
 	fresh map[string]*classicGroup
 
-	timers   timers
-	cleanup  timer // expiry of offsets
-	deleted  []deletedTopic
-	deletion timer // offsets of deleted topics
+	timers      timers
+	cleanup     timer // expiry of offsets
+	deleted     []DeletedTopic
+	deletedLate []DeletedTopic
+	deletion    timer // offsets of deleted topics
 
 	// latest is the newest time that a caller gave: for what a decision's end sets.
 	latest time.Time
@@ -105,11 +109,12 @@ type Core struct {
 	pendingMembers int
 	heldBytes      int64
 
-	topics     func() consumergroup.Topics
-	configOf   func(group string) GroupConfig
-	background func(Resolution)
-	hashes     consumergroup.Hashes
-	softGroups map[string]*softGroup
+	topics          func() consumergroup.Topics
+	recentlyDeleted func() []DeletedTopic
+	configOf        func(group string) GroupConfig
+	background      func(Resolution)
+	hashes          consumergroup.Hashes
+	softGroups      map[string]*softGroup
 	// consumerBytes has one number: what the members of consumer groups hold.
 	consumerBytes *timeline.Map[struct{}, int64]
 }
@@ -132,7 +137,7 @@ func New(o Options) *Core {
 		offsets:  newOffsetStore(o.Registry),
 		fresh:    map[string]*classicGroup{},
 
-		topics: o.Topics, configOf: o.Config, background: o.Background, softGroups: map[string]*softGroup{},
+		topics: o.Topics, recentlyDeleted: o.RecentlyDeleted, configOf: o.Config, background: o.Background, softGroups: map[string]*softGroup{},
 		consumerBytes: timeline.NewMap[struct{}, int64](o.Registry),
 	}
 	c.cleanup.kind, c.deletion.kind = timerCleanup, timerDeletion
@@ -147,6 +152,7 @@ func (c *Core) Loaded(now time.Time) {
 	c.loaded = true
 	c.tell(now)
 	c.timers.set(&c.cleanup, now.Add(c.settings.RetentionCheck))
+	c.deleteLate(now, c.recentlyDeleted())
 	for _, id := range c.ids() {
 		if g := c.consumer(id); g != nil {
 			c.loadedConsumer(now, g)

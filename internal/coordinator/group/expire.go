@@ -8,11 +8,14 @@ import (
 	"barnabas/internal/kafka"
 )
 
-// deletedTopic is a topic whose offsets have to go.
-type deletedTopic struct {
-	name string
-	id   kafka.UUID
+// DeletedTopic is a topic whose offsets have to be removed.
+type DeletedTopic struct {
+	Name string
+	ID   kafka.UUID
 }
+
+// deletionRetry is the pause after the tombstones of a deleted topic were refused.
+const deletionRetry = 5 * time.Second
 
 // expireOffsets takes out what is older than the retention time, and empty groups
 // with nothing left. Groups of other kinds are not ours to judge.
@@ -101,20 +104,33 @@ func (c *Core) isExpired(now time.Time, v *committed, sinceMs int64) bool {
 // new topics with the same names.
 func (c *Core) TopicsDeleted(now time.Time, topics map[string]kafka.UUID) {
 	for name, id := range topics {
-		c.deleted = append(c.deleted, deletedTopic{name, id})
+		c.deleted = append(c.deleted, DeletedTopic{name, id})
 	}
 	c.timers.set(&c.deletion, now)
 }
 
-func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
-	gone := make(map[deletedTopic]struct{}, 2*len(c.deleted))
-	for _, t := range c.deleted {
-		gone[t] = struct{}{}
-		gone[deletedTopic{name: t.name}] = struct{}{} // the offset says nothing of an id
+// deleteLate schedules deletions that this core missed or could not write.
+func (c *Core) deleteLate(at time.Time, topics []DeletedTopic) {
+	if len(topics) > 0 {
+		c.deletedLate = append(c.deletedLate, topics...)
+		c.timers.set(&c.deletion, at)
 	}
-	c.deleted = nil
+}
+
+func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
+	topics := slices.Concat(c.deleted, c.deletedLate)
+	gone := make(map[DeletedTopic]struct{}, 2*len(topics))
+	for i, t := range topics {
+		gone[t] = struct{}{}
+		// Offsets without a topic id match by name. If the deletion is late, they may
+		// belong to a new topic of that name.
+		if _, recreated := c.topics().ByName(t.Name); i < len(c.deleted) || !recreated {
+			gone[DeletedTopic{Name: t.Name}] = struct{}{}
+		}
+	}
+	c.deleted, c.deletedLate = nil, nil
 	ofDeleted := func(key offsetKey, v *committed) bool {
-		_, is := gone[deletedTopic{key.Topic, v.topicID}]
+		_, is := gone[DeletedTopic{key.Topic, v.topicID}]
 		return is
 	}
 	var keys []offsetKey
@@ -131,7 +147,11 @@ func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
 		}
 	}
 	slices.SortFunc(keys, compareKeys)
-	var d machine.Decision
+	d := machine.Decision{Done: func(code kafka.ErrorCode) {
+		if code == kafka.ErrCoordinatorNotAvailable { // for example, too few replicas are in sync
+			c.deleteLate(c.latest.Add(deletionRetry), topics)
+		}
+	}}
 	for _, key := range slices.Compact(keys) {
 		d.Records = append(d.Records, offsetTombstone(key))
 	}

@@ -20,6 +20,7 @@ type rig struct {
 	random   io.Reader
 
 	cluster   *cluster
+	recent    []DeletedTopic
 	config    GroupConfig
 	questions []Resolution // that nobody has answered yet
 }
@@ -65,9 +66,10 @@ func (r *rig) restart() {
 func (r *rig) options(registry *timeline.Registry) Options {
 	return Options{
 		Registry: registry, Settings: r.settings, Random: r.random,
-		Topics:     func() consumergroup.Topics { return r.cluster.now() },
-		Config:     func(string) GroupConfig { return r.config },
-		Background: func(q Resolution) { r.questions = append(r.questions, q) },
+		Topics:          func() consumergroup.Topics { return r.cluster.now() },
+		RecentlyDeleted: func() []DeletedTopic { return r.recent },
+		Config:          func(string) GroupConfig { return r.config },
+		Background:      func(q Resolution) { r.questions = append(r.questions, q) },
 	}
 }
 

@@ -433,7 +433,12 @@ func (s *stage) showLog(script.Command) {
 	s.shown = len(s.rig.Log)
 }
 
+// topicDeleted deletes a topic; with "unseen", while no core is loaded.
 func (s *stage) topicDeleted(c script.Command) {
+	if c.Word(1) == "unseen" {
+		s.recent = append(s.recent, DeletedTopic{c.Word(0), topicID(c.Word(0))})
+		return
+	}
 	s.TopicsDeleted(s.Now, map[string]kafka.UUID{c.Word(0): topicID(cmp.Or(c.Args["id"], c.Word(0)))})
 	s.Pass(0)
 }
