@@ -14,32 +14,43 @@ import (
 // Description is a coordinator's description of one transactional id.
 type Description = kmsg.DescribeTransactionsResponseTransactionState
 
-// Transactions asks the transaction coordinators on the other brokers about producers,
-// and returns the transactional ids that have one of these producer ids, in any state.
-// leaders is the result of Leaders for __transaction_state.
+// LocalSearch returns the open transactions of the producers in a partition of
+// __transaction_state that this broker leads. ok is false if the coordinator of that
+// partition does not respond.
+type LocalSearch func(ctx context.Context, partition int32, producers []kafka.ProducerID) (found []Description, ok bool)
+
+// Transactions asks all transaction coordinators of the cluster about producers. The
+// descriptions may include transactional ids that have no open transaction.
 //
-// complete reports that every partition with a remote leader was searched, so that a
-// producer without a description has no transaction there. An empty ListTransactions
+// complete reports that every partition of __transaction_state was searched, so that a
+// producer without a description has no open transaction. An empty ListTransactions
 // response does not prove that: a broker that has not yet learned of its leadership, or
-// failed to load a partition, lists nothing and reports no error. Therefore each
+// failed to load a partition, lists nothing and reports no error. Therefore each remote
 // partition is probed before and after the listing, by describing an id that maps to it.
-func (v *View) Transactions(ctx context.Context, leaders []Leader, producers []kafka.ProducerID) (found []Description, complete bool) {
+func (v *View) Transactions(ctx context.Context, producers []kafka.ProducerID, local LocalSearch) (found []Description, complete bool) {
+	leaders := v.leaders(kafka.TransactionStateTopic)
 	probes := probeIDs(len(leaders))
 	work := map[kafka.BrokerID][]string{}
+	complete = true
 	for partition, leader := range leaders {
-		if leader.Remote {
+		switch {
+		case leader.Remote:
 			work[leader.ID] = append(work[leader.ID], probes[partition])
+		case leader.ID == kafka.NoBroker:
+			complete = false
+		default:
+			list, ok := local(ctx, int32(partition), producers)
+			found, complete = append(found, list...), complete && ok
 		}
 	}
 	var mu sync.Mutex // guards the results
-	complete = true
 	queryEach(ctx, v, work, func(probes []string, do roundTrip) {
 		list, ok := searchBroker(do, probes, producers)
 		mu.Lock()
 		defer mu.Unlock()
 		found, complete = append(found, list...), complete && ok
 	})
-	return found, complete
+	return found, complete && slices.Equal(leaders, v.leaders(kafka.TransactionStateTopic))
 }
 
 // searchBroker returns what one broker knows of the producers, and whether that is all.

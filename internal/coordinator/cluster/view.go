@@ -79,9 +79,9 @@ func (v *View) leaderOf(p *image.Partition) Leader {
 	return Leader{ID: p.Leader, Epoch: p.LeaderEpoch, Remote: p.Leader != kafka.NoBroker && p.Leader != v.o.Self}
 }
 
-// Leaders returns the leadership of every partition of a topic, indexed by partition.
+// leaders returns the leadership of every partition of a topic, indexed by partition.
 // It is empty if the topic does not exist.
-func (v *View) Leaders(topic string) []Leader {
+func (v *View) leaders(topic string) []Leader {
 	t := v.image.Load().Topics.ByName(topic)
 	if t == nil {
 		return nil

@@ -20,5 +20,6 @@
 // Files:
 //
 //	watch.go    Watch, Sample, Row
+//	attribute.go  matching samples with the coordinators' descriptions
 //	notice.go   what is told, and the command that ends a transaction
 package holdup

@@ -137,6 +137,15 @@ func (w *Watch) row(s watched) Row {
 	return r
 }
 
+// LastEnd returns the highest end that was sampled for a partition. It is a lower bound
+// to use while the partition's leader does not respond, so that the history is kept.
+func (w *Watch) LastEnd(tp kafka.TopicPartition) (end kafka.Offset, ok bool) {
+	if h := w.ends[tp]; h != nil {
+		return h.steps[len(h.steps)-1].end, true
+	}
+	return 0, false
+}
+
 // Dropped is the number of partitions of groups for which there was no room the last
 // time.
 func (w *Watch) Dropped() int { return w.dropped }

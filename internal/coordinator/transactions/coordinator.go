@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -298,4 +299,23 @@ func (c *Coordinator) EachCore(op func(core *txn.Core, now time.Time), done func
 		})
 	}
 	finish()
+}
+
+// SearchPartition implements cluster.LocalSearch.
+func (c *Coordinator) SearchPartition(ctx context.Context, partition int32, producers []kafka.ProducerID) ([]cluster.Description, bool) {
+	type outcome struct {
+		found []cluster.Description
+		ok    bool
+	}
+	done := make(chan outcome, 1)
+	c.runtime.Do(partition, func(core *txn.Core, _ time.Time) machine.Decision {
+		done <- outcome{core.DescribeOpen(producers), true}
+		return machine.Decision{}
+	}, func(kafka.ErrorCode) { done <- outcome{} })
+	select {
+	case o := <-done:
+		return o.found, o.ok
+	case <-ctx.Done():
+		return nil, false
+	}
 }

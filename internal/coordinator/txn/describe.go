@@ -123,40 +123,16 @@ func (c *Core) Begun() []time.Time {
 	return begun
 }
 
-// Open is a transaction that is under way, or whose markers are.
-type Open struct {
-	TransactionalID string
-	ProducerID      kafka.ProducerID
-	Epoch           kafka.ProducerEpoch
-	State           State
-	Since           time.Time
-	Timeout         time.Duration
-	partitions      partitionSet
-}
-
-// Partitions is how many it has.
-func (o *Open) Partitions() int { return o.partitions.Len() }
-
-// Has says whether the partition is one of them.
-func (o *Open) Has(p kafka.TopicPartition) bool {
-	_, ok := o.partitions.Get(p)
-	return ok
-}
-
-// Open are the transactions that are open, the oldest first.
-func (c *Core) Open() []Open {
-	var list []Open
+// DescribeOpen describes the transactions of the producers that are ongoing or ending,
+// in order of their ids.
+func (c *Core) DescribeOpen(producers []kafka.ProducerID) []kmsg.DescribeTransactionsResponseTransactionState {
+	var list []kmsg.DescribeTransactionsResponseTransactionState
 	for id := range c.open.AllCommitted() {
-		t, _ := c.ids.GetCommitted(id)
-		list = append(list, Open{
-			TransactionalID: id, ProducerID: t.producer, Epoch: t.epoch, State: t.state, Since: time.UnixMilli(t.startMs),
-			Timeout: time.Duration(t.timeoutMs) * time.Millisecond, partitions: t.partitions,
-		})
-	}
-	slices.SortFunc(list, func(a, b Open) int {
-		if n := a.Since.Compare(b.Since); n != 0 {
-			return n
+		if t, _ := c.ids.GetCommitted(id); slices.Contains(producers, t.producer) {
+			list = append(list, c.Describe(id))
 		}
+	}
+	slices.SortFunc(list, func(a, b kmsg.DescribeTransactionsResponseTransactionState) int {
 		return strings.Compare(a.TransactionalID, b.TransactionalID)
 	})
 	return list

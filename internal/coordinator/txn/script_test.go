@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/base/script"
 	"barnabas/internal/kafka"
@@ -211,8 +212,9 @@ func (s *stage) census(script.Command) {
 }
 
 func (s *stage) open(script.Command) {
-	for _, o := range s.Open() {
-		s.say("%s producer %d epoch %d %s since %+d timeout %v partitions %d", o.TransactionalID, o.ProducerID, o.Epoch, o.State, o.Since.Sub(beginning).Milliseconds(), o.Timeout, o.Partitions())
+	for _, d := range s.DescribeOpen([]kafka.ProducerID{1000}) {
+		s.say("%s producer %d epoch %d %s since %+d timeout %v partitions %d", d.TransactionalID, d.ProducerID, d.ProducerEpoch, d.State,
+			d.StartTimestamp-beginning.UnixMilli(), time.Duration(d.TimeoutMillis)*time.Millisecond, len(d.Topics[0].Partitions))
 	}
 }
 
