@@ -11,6 +11,9 @@
 //	/topics/why     why old records of a topic (?topic=NAME) are still there, as JSON
 //	/debug/pprof/   Go's profiles; heap?gc=1 gives free memory back to the system first
 //
+// Every response of a why page has the headers Barnabas-Cluster-Id and Barnabas-Node-Id,
+// so that a tool can check that it has reached the node it meant.
+//
 // It knows nothing of a node: it is given functions. Nothing here asks who the
 // client is, so it listens on loopback unless told otherwise, and answers there only
 // what was sent to an address or to localhost.

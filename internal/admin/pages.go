@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"runtime/debug"
+	"strconv"
 	"strings"
 )
 
@@ -109,6 +110,8 @@ func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 // why serves a page about something with a name, which the parameter what gives.
 func (s *Server) why(what string, ask func(name string) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Barnabas-Cluster-Id", s.options.ClusterID)
+		w.Header().Set("Barnabas-Node-Id", strconv.Itoa(int(s.options.NodeID)))
 		name := r.FormValue(what)
 		if name == "" {
 			s.text(w, http.StatusBadRequest, fmt.Sprintf("which %s? %s?%s=NAME\n", what, r.URL.Path, what))

@@ -16,7 +16,10 @@ import (
 // Options say where the listener is and what it tells. All are needed.
 type Options struct {
 	Address string // host:port; port 0 is a free one
-	Metrics http.Handler
+	// ClusterID and NodeID identify the node in the headers of the why pages.
+	ClusterID string
+	NodeID    int32
+	Metrics   http.Handler
 	// Failure is why the process is not worth keeping, or nil.
 	Failure func() error
 	Ready   func() Readiness

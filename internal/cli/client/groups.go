@@ -32,8 +32,8 @@ const groupsTimeout = 30 * time.Second
 //
 // "groups why GROUP" is a command of this project: see groups_why.go.
 func Groups(args []string, o IO) int {
-	if len(args) > 0 && args[0] == "why" {
-		return why("group", &groupWhy{}, args[1:], o)
+	if rest, ok := whyArguments(args); ok {
+		return why(&groupWhy{}, rest, o)
 	}
 	set := groupsOptions()
 	if done, exit := parse(set, args, o, ""); done {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"barnabas/internal/kafka"
 )
 
 // groupWhy is what became of a group lately.
@@ -38,10 +40,29 @@ type groupWhy struct {
 	Unwatched bool `json:"unwatched"`
 }
 
+func (*groupWhy) subject() string { return "group" }
+
+// collect asks the group's coordinator. It is derived from the metadata, because
+// FindCoordinator would create __consumer_offsets in a cluster that has no groups.
+func (*groupWhy) collect(c *whyCluster, group string) ([]byte, error) {
+	partitions, err := c.partitions(kafka.ConsumerOffsetsTopic)
+	if err != nil {
+		return nil, err
+	}
+	if len(partitions) == 0 {
+		return nil, fmt.Errorf("there is no group %q: cluster %s has never had a group", group, c.id)
+	}
+	p := partitions[kafka.CoordinatorPartition(group, int32(len(partitions)))]
+	if _, running := c.hosts[p.Leader]; !running {
+		return nil, fmt.Errorf("group %q has no coordinator now: %s-%d has no leader", group, kafka.ConsumerOffsetsTopic, p.Partition)
+	}
+	return c.ask(p.Leader, whyQuery{"group", group})
+}
+
 func (w *groupWhy) print(out io.Writer, now time.Time) {
 	fmt.Fprintf(out, "Group %s is %s with %s.\n", w.Group, w.State, counted(w.Members, "member"))
 	if len(w.Rebalances) == 0 {
-		fmt.Fprint(out, "\nNo rebalance since this node started.\n")
+		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
 		fmt.Fprint(out, "\nLast rebalances, the newest first:\n")
 	}

@@ -50,7 +50,7 @@ func TestTopicsWhy(t *testing.T) {
 		"why":             "Usage: barnabas topics why TOPIC",
 		"why a b":         "Usage: barnabas topics why TOPIC",
 		"why a -o xml":    "-o xml is not supported",
-		"why a --admin :": "topics why:",
+		"why a --admin :": "topics why: --admin :: it must be host:port",
 	} {
 		if stdout, stderr, exit := call(Topics, strings.Fields(args)...); exit != 1 || stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%s: %q %q %d", args, stdout, stderr, exit)
@@ -97,7 +97,7 @@ Behind:
 	if stdout != want || stderr != "" || exit != 0 {
 		t.Errorf("exit %d, %s\n%s", exit, stderr, stdout)
 	}
-	if stdout, _, exit := call(Groups, "why", "calm", "--admin", address); exit != 0 || stdout != "Group calm is Empty with 0 members.\n\nNo rebalance since this node started.\n\nNo partition is stuck.\n" {
+	if stdout, _, exit := call(Groups, "why", "calm", "--admin", address); exit != 0 || stdout != "Group calm is Empty with 0 members.\n\nNo rebalance since this node became the coordinator.\n\nNo partition is stuck.\n" {
 		t.Errorf("exit %d, %s", exit, stdout)
 	}
 	if stdout, _, exit := call(Groups, "why", "unwatched", "--admin", address); exit != 0 || !strings.Contains(stdout, "Its partitions are not watched") || strings.Contains(stdout, "stuck") {
@@ -109,7 +109,7 @@ Behind:
 	for args, want := range map[string]string{
 		"why nosuch --admin " + address:  "groups why: there is no such group\n",
 		"why loading --admin " + address: "groups why: it is being loaded\n",
-		"why":                            "Usage: barnabas groups why GROUP [--admin HOST:PORT] [-o json]\n",
+		"why":                            "Usage: barnabas groups why GROUP [--bootstrap-server HOST:PORT] [--admin HOST:PORT] [-o json]\n",
 	} {
 		if stdout, stderr, exit := call(Groups, strings.Fields(args)...); exit != 1 || stdout != "" || !strings.HasPrefix(stderr, want) {
 			t.Errorf("%s: %q %q %d", args, stdout, stderr, exit)
