@@ -1,0 +1,113 @@
+package client
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/kafkatest"
+)
+
+func withAdminListener() kafkatest.Option { return kafkatest.Config(adminListenerKey, "127.0.0.1:0") }
+
+// commitOffset makes a group exist.
+func commitOffset(t *testing.T, bootstrap, group, topic string) {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, 0, -1)
+	if err := kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWhyFindsItsNodeAmongSeveral(t *testing.T) {
+	mine := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("hello", 2), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	other := kafkatest.Start(t, withAdminListener())
+	silent := kafkatest.Start(t, kafkatest.Topic("hello", 1))
+	commitOffset(t, mine.Addr(), "readers", "hello")
+	addresses := strings.NewReplacer("MINE_ADMIN", mine.AdminAddr(), "MINE", mine.Addr(),
+		"OTHER_ADMIN", other.AdminAddr(), "OTHER", other.Addr(), "SILENT", silent.Addr())
+	for _, c := range []struct {
+		tool           func([]string, IO) int
+		args           string
+		stdout, stderr string
+	}{
+		{Topics, "why hello --bootstrap-server MINE", "hello-1: offsets 0 to 0", ""},
+		{Topics, "--bootstrap-server MINE why hello -o json", `{"topic":"hello","partitions":[{`, ""},
+		{Groups, "--bootstrap-server=MINE why readers", "Group readers is Empty", ""},
+		{Groups, "why readers --bootstrap-server MINE --admin MINE_ADMIN", "Group readers is Empty", ""},
+		{Groups, "why nosuch --bootstrap-server MINE", "", `node 1: there is no group "nosuch"`},
+		{Groups, "why readers --bootstrap-server OTHER", "", "has never had a group"},
+		{Groups, "why readers --admin OTHER_ADMIN", "", "(response of node 1 of cluster "},
+		{Groups, "why readers --bootstrap-server MINE --admin OTHER_ADMIN", "", "and --bootstrap-server names cluster"},
+		{Groups, "why readers --admin MINE_ADMIN --command-config x", "", "it needs --bootstrap-server"},
+		{Topics, "why hello --bootstrap-server OTHER", "", `there is no topic "hello"`},
+		{Topics, "why hello --bootstrap-server SILENT", "", "node 1: its admin listener is off"},
+	} {
+		stdout, stderr, exit := call(c.tool, strings.Fields(addresses.Replace(c.args))...)
+		if !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) || (exit == 0) != (c.stderr == "") || stdout != "" && stderr != "" {
+			t.Errorf("%s: exit %d\n%s\n%s", c.args, exit, stdout, stderr)
+		}
+	}
+	if stdout, _, _ := call(Topics, "--bootstrap-server", other.Addr(), "--list"); strings.TrimSpace(stdout) != "" {
+		t.Errorf("why has created topics:\n%s", stdout)
+	}
+
+	// A server that hangs up is at the default client address, or a node is.
+	hangsUp := httptest.NewServer(http.NotFoundHandler())
+	defer hangsUp.Close()
+	for _, defaults := range []whyDefaults{
+		{bootstrap: mine.Addr(), admin: other.AdminAddr()},
+		{bootstrap: strings.TrimPrefix(hangsUp.URL, "http://"), admin: mine.AdminAddr()},
+	} {
+		var out bytes.Buffer
+		exit := whyWithDefaults(&groupWhy{}, []string{"readers"}, IO{Context: t.Context(), Stdout: &out, Stderr: &out}, defaults)
+		if exit != 0 || !strings.HasPrefix(out.String(), "Group readers is Empty") {
+			t.Errorf("defaults %+v: exit %d\n%s", defaults, exit, &out)
+		}
+	}
+}
+
+func TestWhyIsACommandOnlyWhereItIsNoValue(t *testing.T) {
+	for args, want := range map[string][]string{
+		"why why":                               {"why"},
+		"--bootstrap-server why why t":          {"--bootstrap-server", "why", "t"},
+		"--bootstrap-server h:1 --topic why":    nil,
+		"--bootstrap-server why --list":         nil,
+		"--describe --bootstrap-server h:1 why": nil,
+	} {
+		if got, ok := whyArguments(strings.Fields(args)); ok != (want != nil) || !slices.Equal(got, want) {
+			t.Errorf("%s: %q, %v", args, got, ok)
+		}
+	}
+}
+
+func TestAdminAddress(t *testing.T) {
+	for _, c := range []struct{ listener, broker, want string }{
+		{"127.0.0.1:7", "here", "127.0.0.1:7"},
+		{"0.0.0.0:7", "there", "there:7"},
+		{":7", "2001:db8::1", "[2001:db8::1]:7"},
+		{"[::]:7", "there", "there:7"},
+		{"admin.example:7", "there", "admin.example:7"},
+		{"127.0.0.1:7", "there", "accepts only local connections; run this command on there"},
+		{"localhost:7", "there", "accepts only local connections"},
+		{"none", "here", "is off"},
+	} {
+		address, err := adminAddress(c.listener, c.broker, func(host string) bool { return host == "here" })
+		if address != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s on %s: %q, %v", c.listener, c.broker, address, err)
+		}
+	}
+}
