@@ -42,6 +42,9 @@ type Options struct {
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
 	Log          *slog.Logger
 
+	// AdminPort is the port that the admin listener is bound to, 0 if there is none.
+	AdminPort func() int
+
 	// Controller is the controller of this process; the Controller handler alone needs it.
 	Controller *controller.Controller
 

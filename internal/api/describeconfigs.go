@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 
@@ -120,7 +121,23 @@ func (o *Options) brokerConfigEntries(name string) ([]config.Entry, kafka.ErrorC
 	case kafka.BrokerID(id) != o.NodeID:
 		return nil, kafka.ErrInvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", o.NodeID, name)
 	}
-	return o.Effective().DescribeBroker(), kafka.ErrNone, ""
+	entries := o.Effective().DescribeBroker()
+	for i := range entries {
+		if entries[i].Name == "barnabas.admin.listener" {
+			entries[i].Value = kmsg.StringPtr(o.boundAdminListener())
+		}
+	}
+	return entries, kafka.ErrNone, ""
+}
+
+// boundAdminListener is barnabas.admin.listener as it is in effect: with the bound port,
+// or "none". Tools find the admin listener of a broker by it.
+func (o *Options) boundAdminListener() string {
+	host, _, err := net.SplitHostPort(o.Config.Admin.Address)
+	if err != nil || o.AdminPort() == 0 {
+		return "none"
+	}
+	return net.JoinHostPort(host, strconv.Itoa(o.AdminPort()))
 }
 
 func configAnswer(e *config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {

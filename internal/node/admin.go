@@ -26,7 +26,8 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 		topicsWhy, groupsWhy = n.broker.topicsWhy, n.broker.groupsWhy
 	}
 	n.admin, err = admin.Listen(admin.Options{
-		Address: c.Address, Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness,
+		Address: c.Address, ClusterID: n.dirs.clusterID, NodeID: int32(n.config.Node.ID),
+		Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness,
 		Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy,
 	})
 	if err != nil && c.Configured {
@@ -34,7 +35,9 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 	}
 	if err != nil {
 		log.Warn("no metrics and health: the admin listener cannot be bound; set barnabas.admin.listener to another address, or to none", "error", err)
+		return nil
 	}
+	n.adminPort.Store(int32(n.admin.Addr().Port()))
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/config"
+	"barnabas/internal/coordinator/cluster"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/runtime"
 	"barnabas/internal/coordinator/transactions"
@@ -45,6 +46,7 @@ type broker struct {
 	replicas     *replica.Manager
 	producerIDs  *producerid.Manager
 	assignments  *membership.Assignments
+	cluster      *cluster.View // the other brokers, as the coordinators see them
 	groups       *runtime.Runtime[*group.Core]
 	groupRules   group.Settings        // what the coordinators of groups go by
 	resolutions  chan group.Resolution // what consumer groups ask; taken by resolve
@@ -64,6 +66,7 @@ type broker struct {
 	image            atomic.Pointer[image.Image] // as requests see it
 	topics           atomic.Pointer[groupTopics] // as consumer groups see them
 	transactionLevel atomic.Int32                // the finalized level of transaction.version
+	unservedLogged   bool                        // the log says that share and streams groups are not served
 	assigned         []assigned                  // not handed to assignments yet
 }
 

@@ -35,7 +35,8 @@ func (n *broker) makeGroups() error {
 		New: func(_ int32, r *timeline.Registry) *group.Core {
 			return group.New(group.Options{
 				Registry: r, Settings: settings, Random: rand.Reader, Background: n.askLater, Config: n.groupConfig,
-				Topics: func() consumergroup.Topics { return n.topics.Load() },
+				Topics:          func() consumergroup.Topics { return n.topics.Load() },
+				RecentlyDeleted: func() []group.DeletedTopic { return n.topics.Load().deleted },
 			})
 		},
 		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "groups"),
@@ -106,6 +107,7 @@ func builtinAssignors(list []string) ([]string, error) {
 // the change already.
 func (n *broker) publishGroups(d *image.Delta) {
 	n.topics.Store(n.topics.Load().next(d))
+	n.logUnservedGroups(d.New)
 	deleted := map[string]kafka.UUID{}
 	for i := range d.Topics {
 		c := &d.Topics[i]
@@ -119,13 +121,24 @@ func (n *broker) publishGroups(d *image.Delta) {
 		return
 	}
 	for _, partition := range n.groups.Partitions() {
-		// A partition that is being loaded refuses this, and serves the offsets of
-		// the topic until they expire, as in Apache.
+		// A partition that is being loaded refuses this, and catches up after the load.
 		n.groups.Do(partition, func(core *group.Core, now time.Time) machine.Decision {
 			core.TopicsDeleted(now, maps.Clone(deleted))
 			return machine.Decision{}
 		}, func(kafka.ErrorCode) {})
 	}
+}
+
+// logUnservedGroups warns, once, if the cluster enables types of groups that this broker
+// does not serve.
+func (n *broker) logUnservedGroups(img *image.Image) {
+	share, streams := img.Features.Level(kafka.FeatureShare), img.Features.Level(kafka.FeatureStreams)
+	if n.unservedLogged || share == 0 && streams == 0 {
+		return
+	}
+	n.unservedLogged = true
+	n.log.Warn("share groups and streams groups are not served by this broker: their records are kept, but their clients fail "+
+		"while this broker leads a partition that they need", kafka.FeatureShare, share, kafka.FeatureStreams, streams)
 }
 
 // followGroups takes in a change of the topic of groups.

@@ -18,7 +18,13 @@ type groupTopics struct {
 	// created, changed and racked are the positions of the last images in which a topic
 	// came, something of a topic changed, and a broker got another rack.
 	created, changed, racked int64
+	// deleted are the last topics that were deleted, the oldest first.
+	deleted []group.DeletedTopic
 }
+
+// maxRecentlyDeleted bounds the deletions that a coordinator catches up on after its load.
+// The offsets of earlier ones stay until they expire.
+const maxRecentlyDeleted = 1000
 
 // next is what an image makes of it.
 func (t *groupTopics) next(d *image.Delta) *groupTopics {
@@ -26,7 +32,13 @@ func (t *groupTopics) next(d *image.Delta) *groupTopics {
 	if t == nil {
 		return &groupTopics{img: d.New, created: at, changed: at, racked: at}
 	}
-	next := &groupTopics{img: d.New, created: t.created, changed: t.changed, racked: t.racked}
+	next := &groupTopics{img: d.New, created: t.created, changed: t.changed, racked: t.racked, deleted: slices.Clip(t.deleted)}
+	for i := range d.Topics {
+		if c := &d.Topics[i]; c.New == nil {
+			next.deleted = append(next.deleted, group.DeletedTopic{Name: c.Old.Name, ID: c.Old.ID})
+		}
+	}
+	next.deleted = next.deleted[max(0, len(next.deleted)-maxRecentlyDeleted):]
 	if len(d.Topics) > 0 {
 		next.changed = at
 	}

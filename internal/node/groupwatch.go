@@ -1,8 +1,10 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -49,25 +51,57 @@ func (n *broker) lookAround() {
 func (n *broker) observeGroups(now time.Time) {
 	var samples []lag.Sample
 	dropped := 0
-	ends := map[kafka.TopicPartition]kafka.Offset{}
 	for _, partition := range n.groups.Partitions() {
 		list, left := n.progress(partition)
 		dropped += left
 		for _, p := range list {
-			end, known := ends[p.TopicPartition]
-			if !known {
-				if end = n.endOf(p.TopicPartition); end < 0 {
-					continue
-				}
-				ends[p.TopicPartition] = end
-			}
-			samples = append(samples, lag.Sample{Key: lag.Key{Group: p.Group, TopicPartition: p.TopicPartition}, Committed: p.Committed, End: end,
+			samples = append(samples, lag.Sample{Key: lag.Key{Group: p.Group, TopicPartition: p.TopicPartition}, Committed: p.Committed,
 				Alive: p.Alive, Members: p.Members})
 		}
 	}
+	samples = slices.DeleteFunc(samples, func(s lag.Sample) bool {
+		_, exists := n.cluster.Leader(s.TopicPartition)
+		return !exists
+	})
+	samples, left := lag.FitSamples(samples, watchedRows) // before any leader is asked
+	ends := n.highWatermarks(samples)
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
-	n.watch.watch.Observe(now, samples, dropped)
+	n.watch.watch.Observe(now, n.watch.watch.WithEnds(samples, ends), dropped+left)
+}
+
+// highWatermarks returns the ends of the sampled partitions whose leaders respond.
+func (n *broker) highWatermarks(samples []lag.Sample) map[kafka.TopicPartition]kafka.Offset {
+	partitions := make([]kafka.TopicPartition, len(samples))
+	for i := range samples {
+		partitions[i] = samples[i].TopicPartition
+	}
+	ctx, cancel := n.reportContext()
+	defer cancel()
+	ends := n.cluster.HighWatermarks(ctx, partitions)
+	for _, tp := range partitions {
+		if end := n.endOf(tp); end >= 0 {
+			ends[tp] = end
+		}
+	}
+	return ends
+}
+
+// reportContext bounds the requests of one report. It also ends when the node stops.
+func (n *broker) reportContext() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		select {
+		case <-n.stop:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() {
+		cancel()
+		watcher.Wait()
+	}
 }
 
 // progress asks the coordinator that lives in a partition. left is the number of
@@ -188,12 +222,16 @@ func (n *broker) groupsWhy(id string) (answer any, err error) {
 	if partitions == 0 {
 		return nil, admin.Absent("no group has ever been here")
 	}
-	report, answered := askCoordinator(n, kafka.CoordinatorPartition(id, partitions), func(core *group.Core, now time.Time) *groupReport {
+	partition := kafka.CoordinatorPartition(id, partitions)
+	if leader, _ := n.cluster.Leader(kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: partition}); leader.Remote {
+		return nil, fmt.Errorf("the coordinator of group %q is node %d", id, leader.ID)
+	}
+	report, answered := askCoordinator(n, partition, func(core *group.Core, now time.Time) *groupReport {
 		return reportOfGroup(core, now, id)
 	})
 	switch {
 	case !answered:
-		return nil, errors.New("the coordinator of the group does not answer here: it is being loaded, or lives elsewhere")
+		return nil, errors.New("the coordinator of the group does not respond: its partition is being loaded or has no leader")
 	case report == nil:
 		return nil, admin.Absent(fmt.Sprintf("there is no group %q of the classic or the consumer protocol", id))
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator/holdup"
-	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
 	"barnabas/internal/replica"
@@ -32,7 +31,7 @@ func (n *broker) observeTransactions(now time.Time) {
 		samples[i] = holdup.Sample{TopicPartition: o.TopicPartition, Start: o.TxnStart, ProducerID: o.ID, ProducerEpoch: o.Epoch}
 	}
 	if len(samples) > 0 {
-		n.askWhose(samples)
+		n.attributeTransactions(now, samples)
 	}
 	n.holdups.mu.Lock()
 	told := n.holdups.watch.Observe(now, samples)
@@ -40,24 +39,15 @@ func (n *broker) observeTransactions(now time.Time) {
 	n.tellOf(told)
 }
 
-// askWhose fills in what the transaction coordinator knows.
-func (n *broker) askWhose(samples []holdup.Sample) {
-	lists, all := askTransactions(n, (*txn.Core).Open)
-	known := map[kafka.ProducerID]*txn.Open{}
-	for _, list := range lists {
-		for i := range list {
-			known[list[i].ProducerID] = &list[i]
-		}
-	}
-	for i := range samples {
-		s := &samples[i]
-		if t := known[s.ProducerID]; t != nil && t.Has(s.TopicPartition) {
-			s.Knowledge = holdup.UnderWay
-			s.Transaction = holdup.Transaction{ID: t.TransactionalID, State: t.State, Since: t.Since, Timeout: t.Timeout}
-		} else if all {
-			s.Knowledge = holdup.Unknown
-		}
-	}
+// attributeTransactions fills in what the transaction coordinators of the cluster know.
+func (n *broker) attributeTransactions(now time.Time, samples []holdup.Sample) {
+	n.holdups.mu.Lock()
+	search := holdup.Search{Producers: n.holdups.watch.Producers(now, samples)}
+	n.holdups.mu.Unlock()
+	ctx, cancel := n.reportContext()
+	defer cancel()
+	search.Found, search.Complete = n.cluster.Transactions(ctx, search.Producers, n.transactions.SearchPartition)
+	search.Attribute(samples)
 }
 
 // tellOf writes a line for each notice.
@@ -107,6 +97,8 @@ func (n *broker) explainHoldups(topic string, partitions []replica.PartitionReas
 			text += fmt.Sprintf(", transactional id %q: %s since %s, with a timeout of %v", r.Transaction.ID, r.Transaction.State, r.Since.UTC().Format(time.RFC3339), r.Transaction.Timeout)
 		case holdup.Unknown:
 			text += ", and no coordinator knows it: it hangs"
+		case holdup.Unsure:
+			text += "; not every transaction coordinator has responded, so it may well be in progress"
 		}
 		if r.Endable() {
 			text += ". This ends it: " + r.Command(n.bootstrap())

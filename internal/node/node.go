@@ -70,6 +70,7 @@ type shared struct {
 	meters      *meters
 
 	// set while the node is assembled
+	adminPort  atomic.Int32 // 0 while the admin listener is not bound
 	dirs       *directories
 	quorum     *quorum.Quorum
 	loader     *loader.Loader
@@ -206,6 +207,7 @@ func (n *shared) apiOptions() api.Options {
 	return api.Options{
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
 		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
+		AdminPort: func() int { return int(n.adminPort.Load()) },
 	}
 }
 

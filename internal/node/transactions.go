@@ -1,17 +1,19 @@
 package node
 
 import (
-	"slices"
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/coordinator/cluster"
 	"barnabas/internal/coordinator/transactions"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/metrics"
+	"barnabas/internal/peer"
 	"barnabas/internal/replica"
 )
 
@@ -23,11 +25,16 @@ const stateTimeout = 30 * time.Second
 // makeTransactions makes the transaction coordinator. It leads nothing yet.
 func (n *broker) makeTransactions() {
 	c := n.config
+	n.cluster = cluster.New(cluster.Options{
+		Self: c.Node.ID, Listener: c.Network.InterBrokerListenerName,
+		// The coordinators queue for themselves and have one request in flight.
+		Connect: func(address func() (string, bool)) cluster.Connection { return peer.NewSender(address, n.peers, 1) },
+	})
 	n.transactions = transactions.New(transactions.Options{
 		Settings:           transactionSettings(&c.Transactions),
 		TransactionVersion: n.transactionVersion, PartitionOf: n.transactionPartition,
 		NewProducerID: func(answer func(kafka.ProducerID, kafka.ErrorCode)) { n.producerIDs.Next(answer) },
-		Partitions:    localMarkers{n}, Disks: len(n.replicas.Dirs()),
+		Cluster:       n.cluster, RequestTimeout: stateTimeout, Partitions: localMarkers{n}, Disks: len(n.replicas.Dirs()),
 		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "transactions"),
 		EnlistPause: c.Transactions.EnlistPause, EnlistFor: c.Transactions.EnlistFor,
 		CommitTimeout: stateTimeout, LoadBuffer: c.Transactions.LoadBufferSize,
@@ -45,10 +52,7 @@ func (n *broker) transactionVersion() int16 { return int16(n.transactionLevel.Lo
 // transactionPartition is the partition of __transaction_state in which an id lives.
 // While there is no such topic it is one of those that there will be.
 func (n *broker) transactionPartition(id string) int32 {
-	count := int32(n.config.InternalTopics.TransactionPartitions)
-	if t := n.Image().Topics.ByName(kafka.TransactionStateTopic); t != nil {
-		count = int32(t.Len())
-	}
+	count := cmp.Or(n.cluster.PartitionCount(kafka.TransactionStateTopic), int32(n.config.InternalTopics.TransactionPartitions))
 	return kafka.CoordinatorPartition(id, count)
 }
 
@@ -56,39 +60,28 @@ func (n *broker) transactionPartition(id string) int32 {
 // lives in. The replicas know of the change already.
 func (n *broker) publishTransactions(d *image.Delta) {
 	n.transactionLevel.Store(int32(d.New.Features.Level(kafka.FeatureTransaction)))
+	lost := n.cluster.Publish(d) // first: a coordinator drops the markers of partitions that the view lacks
 	for i := range d.Topics {
 		if c := &d.Topics[i]; c.Topic().Name == kafka.TransactionStateTopic {
 			n.follow(c, n.transactions.Lead, n.transactions.Resign)
 		}
+	}
+	if len(d.Topics) > 0 || len(lost) > 0 {
+		n.transactions.MetadataChanged(lost)
 	}
 }
 
 // produceAbortable is the version of Produce that knows TRANSACTION_ABORTABLE.
 const produceAbortable = 11
 
-// enlister asks the transaction coordinator of this node, which in a cluster of one is
-// that of every id.
+// enlister verifies the transactions of Produce requests with their coordinator.
 type enlister struct{ n *broker }
 
 // Enlist implements replica.Transactions.
 func (e enlister) Enlist(r replica.Enlistment, answer func([]kafka.ErrorCode)) {
-	if !e.n.coordinated(r.TransactionalID) {
-		answer(slices.Repeat([]kafka.ErrorCode{kafka.ErrCoordinatorNotAvailable}, len(r.Partitions)))
-		return
-	}
 	e.n.transactions.Enlist(txn.Partitions{
 		TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, List: r.Partitions,
 	}, transactions.SpeaksIn(r.Version, produceAbortable), answer)
-}
-
-// coordinated says whether the partition in which a transactional id lives has a leader.
-func (n *broker) coordinated(id string) bool {
-	t := n.Image().Topics.ByName(kafka.TransactionStateTopic)
-	if t == nil {
-		return false
-	}
-	p := t.Partition(kafka.CoordinatorPartition(id, int32(t.Len())))
-	return p != nil && p.Leader != kafka.NoBroker
 }
 
 // tellTransactions tells the numbers of the transaction coordinator.
@@ -149,12 +142,9 @@ func askTransactions[T any](n *broker, question func(*txn.Core) T) (answers []T,
 	}
 }
 
-// localMarkers writes markers to the partitions that this node leads. In a cluster of
-// one node those are all there are.
+// localMarkers writes markers to the partitions that this broker leads, for its own
+// transaction coordinator and for those of other brokers.
 type localMarkers struct{ n *broker }
-
-// Exists implements transactions.Partitions.
-func (l localMarkers) Exists(tp kafka.TopicPartition) bool { return l.n.replicas.Exists(tp) }
 
 // Disk implements transactions.Partitions: a log directory.
 func (l localMarkers) Disk(tp kafka.TopicPartition) int { return l.n.replicas.DirOf(tp) }

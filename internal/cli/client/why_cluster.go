@@ -58,7 +58,7 @@ func connectWhyDefault(set *options.Set, o IO, address string) (*whyCluster, err
 	probe, cancelProbe := context.WithTimeout(o.Context, defaultProbeTimeout)
 	defer cancelProbe()
 	c := &whyCluster{ctx: probe, client: client}
-	if reach(probe, client) != nil || !c.hasBarnabas() {
+	if _, err := reach(probe, client); err != nil || !c.hasBarnabas() {
 		client.Close()
 		return nil, nil
 	}

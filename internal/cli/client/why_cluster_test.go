@@ -3,11 +3,11 @@ package client
 import (
 	"bytes"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -66,7 +66,9 @@ func TestWhyFindsItsNodeAmongSeveral(t *testing.T) {
 	}
 
 	// A server that hangs up is at the default client address, or a node is.
-	hangsUp := httptest.NewServer(http.NotFoundHandler())
+	hangsUp := httptest.NewUnstartedServer(nil)
+	hangsUp.Config.ReadHeaderTimeout = time.Nanosecond
+	hangsUp.Start()
 	defer hangsUp.Close()
 	for _, defaults := range []whyDefaults{
 		{bootstrap: mine.Addr(), admin: other.AdminAddr()},

@@ -67,7 +67,7 @@ func New(limit int) *Watch {
 // forgotten. Where there are more than there is room for, Fit chooses; dropped is how
 // many there are of which no sample was taken, for the same reason.
 func (w *Watch) Observe(now time.Time, samples []Sample, dropped int) {
-	samples, left := fitting(samples, w.limit)
+	samples, left := FitSamples(samples, w.limit)
 	w.dropped = dropped + left
 	rows, ends := make(map[Key]watched, len(samples)), map[kafka.TopicPartition]*history{}
 	for _, s := range samples {
@@ -91,8 +91,8 @@ func (w *Watch) Observe(now time.Time, samples []Sample, dropped int) {
 	w.rows, w.ends, w.now = rows, ends, now
 }
 
-// fitting are the samples of the groups that Fit takes.
-func fitting(samples []Sample, limit int) (taken []Sample, left int) {
+// FitSamples keeps, in place, the samples of the groups that Fit takes.
+func FitSamples(samples []Sample, limit int) (taken []Sample, left int) {
 	if len(samples) <= limit {
 		return samples, 0
 	}
@@ -137,13 +137,23 @@ func (w *Watch) row(s watched) Row {
 	return r
 }
 
-// LastEnd returns the highest end that was sampled for a partition. It is a lower bound
-// to use while the partition's leader does not respond, so that the history is kept.
-func (w *Watch) LastEnd(tp kafka.TopicPartition) (end kafka.Offset, ok bool) {
-	if h := w.ends[tp]; h != nil {
-		return h.steps[len(h.steps)-1].end, true
+// WithEnds sets the End of each sample, in place. A partition that ends lacks, because its
+// leader did not respond, keeps the highest end seen so far: that is a lower bound, and
+// its history survives a failover. Without one the sample is dropped.
+func (w *Watch) WithEnds(samples []Sample, ends map[kafka.TopicPartition]kafka.Offset) []Sample {
+	kept := samples[:0]
+	for _, s := range samples {
+		var ok bool
+		if s.End, ok = ends[s.TopicPartition]; !ok {
+			h := w.ends[s.TopicPartition]
+			if h == nil {
+				continue
+			}
+			s.End = h.steps[len(h.steps)-1].end
+		}
+		kept = append(kept, s)
 	}
-	return 0, false
+	return kept
 }
 
 // Dropped is the number of partitions of groups for which there was no room the last

@@ -86,3 +86,14 @@ func TestHistoryForgetsByAge(t *testing.T) {
 		t.Error("behind the end")
 	}
 }
+
+func TestLagOutlastsALeaderThatDoesNotRespond(t *testing.T) {
+	w, start := New(10), time.Unix(1000, 0)
+	seen, never := kafka.TopicPartition{Topic: "seen"}, kafka.TopicPartition{Topic: "never"}
+	samples := func() []Sample { return []Sample{{Key: Key{"g", never}}, {Key: Key{"g", seen}, Committed: 4}} }
+	w.Observe(start, w.WithEnds(samples(), map[kafka.TopicPartition]kafka.Offset{seen: 10}), 0)
+	w.Observe(start.Add(time.Minute), w.WithEnds(samples(), nil), 0)
+	if rows := w.Rows(); len(rows) != 1 || rows[0].Lag() != 6 || rows[0].Behind != time.Minute {
+		t.Errorf("rows %+v", rows)
+	}
+}
