@@ -51,6 +51,9 @@ func OpenCluster(nodes int, opts ...Option) (*Cluster, error) {
 		return nil, fmt.Errorf("a cluster has 1 to %d nodes, not %d", maxNodes, nodes)
 	}
 	o := applyOptions(opts)
+	if err := o.checkNodeIDs(nodes); err != nil {
+		return nil, err
+	}
 	c := &Cluster{}
 	if err := c.prepare(nodes, o); err != nil {
 		return nil, errors.Join(err, c.Stop())
@@ -75,7 +78,7 @@ func (c *Cluster) prepare(nodes int, o options) error {
 	var voters []string
 	for id := 1; id <= nodes; id++ {
 		n := &Node{options: o, member: member{cluster: c}}
-		n.options.overrides = slices.Concat(defaults, o.overrides, []string{fmt.Sprint("node.id=", id)})
+		n.options.overrides = slices.Concat(defaults, o.overrides, o.byNode[id], []string{fmt.Sprint("node.id=", id)})
 		n.options.log = o.log.With("node", id)
 		if n.options.dir = filepath.Join(o.dir, fmt.Sprint("node-", id)); o.dir == "" {
 			n.options.dir, n.options.memory = memoryDir, vfs.NewVolatile(time.Now)

@@ -69,6 +69,10 @@ func startFor[T interface{ Stop() error }](t testing.TB, opts []Option, open fun
 // Open is Start for what is no test, such as TestMain. Whoever calls it calls Stop.
 func Open(opts ...Option) (*Node, error) {
 	o := applyOptions(opts)
+	if err := o.checkNodeIDs(1); err != nil {
+		return nil, err
+	}
+	o.overrides = append(o.overrides, o.byNode[1]...)
 	if o.dir == "" {
 		o.dir, o.memory = memoryDir, vfs.NewVolatile(time.Now)
 	}

@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"fmt"
 	"log/slog"
 
 	"barnabas/internal/base/vfs"
@@ -11,6 +12,7 @@ type Option func(*options)
 
 type options struct {
 	overrides []string // "key=value", the later wins
+	byNode    map[int][]string
 	topics    []topic
 	dir       string // "" is memory
 	memory    *vfs.Mem
@@ -29,6 +31,12 @@ func Config(key, value string) Option {
 	return func(o *options) { o.overrides = append(o.overrides, key+"="+value) }
 }
 
+// NodeConfig sets a configuration key of one node of a cluster, such as its broker.rack.
+// It takes precedence over Config.
+func NodeConfig(id int, key, value string) Option {
+	return func(o *options) { o.byNode[id] = append(o.byNode[id], key+"="+value) }
+}
+
 // Dir keeps the data in a folder, in Kafka's formats, in place of memory. The folder
 // is formatted if it is new; data of an earlier node in it is served.
 func Dir(path string) Option {
@@ -40,9 +48,19 @@ func Logger(log *slog.Logger) Option {
 	return func(o *options) { o.log = log }
 }
 
+// checkNodeIDs rejects a NodeConfig for a node other than 1 to nodes.
+func (o options) checkNodeIDs(nodes int) error {
+	for id := range o.byNode {
+		if id < 1 || id > nodes {
+			return fmt.Errorf("NodeConfig names node %d, and the ids are 1 to %d", id, nodes)
+		}
+	}
+	return nil
+}
+
 // applyOptions returns the defaults of all test nodes, changed by opts.
 func applyOptions(opts []Option) options {
-	o := options{overrides: []string{
+	o := options{byNode: map[int][]string{}, overrides: []string{
 		"barnabas.admin.listener=none",
 		"group.initial.rebalance.delay.ms=0",
 		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
