@@ -177,6 +177,12 @@ const (
 	PartitionsGlobal
 	PartitionsOffline
 	PreferredImbalance
+	BrokersShuttingDown
+	UncleanElections
+	ELRElections
+	HeartbeatsTimedOut
+	ControllerActivations
+	BrokerFencings
 
 	idCount
 )
@@ -327,4 +333,11 @@ var table = [idCount]Metric{
 	PartitionsGlobal:   {"kafka_controller_kafkacontroller_globalpartitioncount", Gauge, "", "Partitions of the cluster.", "kafka.controller:type=KafkaController,name=GlobalPartitionCount"},
 	PartitionsOffline:  {"kafka_controller_kafkacontroller_offlinepartitionscount", Gauge, "", "Partitions without a leader.", "kafka.controller:type=KafkaController,name=OfflinePartitionsCount"},
 	PreferredImbalance: {"kafka_controller_kafkacontroller_preferredreplicaimbalancecount", Gauge, "", "Partitions that another than their preferred replica leads.", "kafka.controller:type=KafkaController,name=PreferredReplicaImbalanceCount"},
+
+	BrokersShuttingDown:   {"kafka_controller_kafkacontroller_controlledshutdownbrokercount", Gauge, "", "Unfenced brokers that are in controlled shutdown.", "kafka.controller:type=KafkaController,name=ControlledShutdownBrokerCount"},
+	UncleanElections:      {"kafka_controller_controllerstats_uncleanleaderelections_total", Counter, "", "Leaders that this controller elected from outside the ISR and the ELR. Each may have lost records.", "kafka.controller:type=ControllerStats,name=UncleanLeaderElectionsPerSec"},
+	ELRElections:          {"kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total", Counter, "", "Leaders that this controller elected from the eligible leader replicas.", "kafka.controller:type=ControllerStats,name=ElectionFromEligibleLeaderReplicasPerSec"},
+	HeartbeatsTimedOut:    {"kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount_total", Counter, "", "Broker heartbeats that timed out in this controller's queue.", "kafka.controller:type=KafkaController,name=TimedOutBrokerHeartbeatCount"},
+	ControllerActivations: {"barnabas_controller_activations_total", Counter, "", "Times that this controller became the active one.", ""},
+	BrokerFencings:        {"barnabas_controller_broker_fencings_total", Counter, "reason", "Brokers that this controller fenced as dead: connection_refused (fast failover) or session_timeout.", ""},
 }

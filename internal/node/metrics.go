@@ -43,6 +43,9 @@ func newMeters() *meters {
 // metricSources tell all numbers of a node that is assembled.
 func (n *Node) metricSources() []metrics.Source {
 	sources := []metrics.Source{n.tellNode, n.tellRequests, n.tellConnections, n.tellQuorum, n.tellCluster}
+	if n.controller != nil {
+		sources = append(sources, n.controller.collectMetrics)
+	}
 	if n.broker != nil {
 		sources = append(sources, n.broker.metricSources()...)
 	}
@@ -185,16 +188,20 @@ func (c *census) take(img *image.Image) {
 func (n *Node) tellCluster(s *metrics.Scrape) {
 	img, c := n.Image(), &n.meters.census
 	c.take(img)
-	active, fenced := 0, 0
+	active, fenced, shuttingDown := 0, 0, 0
 	for b := range img.Cluster.Brokers.Values() {
 		if b.Fenced {
 			fenced++
 		} else {
 			active++
 		}
+		if b.InControlledShutdown && !b.Fenced {
+			shuttingDown++
+		}
 	}
 	s.Set(metrics.BrokersActive, float64(active))
 	s.Set(metrics.BrokersFenced, float64(fenced))
+	s.Set(metrics.BrokersShuttingDown, float64(shuttingDown))
 	s.Set(metrics.TopicsGlobal, float64(img.Topics.Len()))
 	s.Set(metrics.PartitionsGlobal, float64(img.Topics.Partitions()))
 	s.Set(metrics.PartitionsOffline, float64(c.offline))
