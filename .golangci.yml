@@ -1,0 +1,14 @@
+# Run by .ci/lint, which pins the version and exempts the findings of the last release.
+version: "2"
+run:
+  allow-serial-runners: true
+linters:
+  default: standard
+  settings:
+    errcheck:
+      # Text for a terminal or a buffer. Data is written with Write, which is checked.
+      exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln]
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
+  uniq-by-line: false
