@@ -307,20 +307,58 @@ func TestTruncationLowersTheCheckpointsBeforeTheNextAppend(t *testing.T) {
 
 // A power cut can take the end of a segment and spare the segment after it.
 func TestFollowerFetchesWhatAPowerCutTookFromTheMiddle(t *testing.T) {
-	inRunningCluster(t, 2, []string{"segment.ms=1000"}, func(c *cluster) {
-		c.produce(1, -1, batch(2, nil))
-		kept := c.snapshot(2).Size()
-		c.produce(1, -1, batch(2, nil))
-		c.run(2 * time.Second)
-		c.produce(1, -1, batch(2, nil))
-		c.kill(2)
-		f, err := c.member(2).disk.Open("/data/a-0/00000000000000000000.log", vfs.ReadWrite)
-		c.must(err)
-		c.must(errors.Join(f.Truncate(kept), f.Close()))
+	for _, policy := range []string{"delete", "compact"} {
+		inRunningCluster(t, 2, []string{"segment.ms=1000", "cleanup.policy=" + policy}, func(c *cluster) {
+			produce := func(key string) { c.produce(1, -1, keyedBatch(key, 10, record.BatchOptions{})) }
+			produce("a")
+			c.run(2 * time.Second)
+			produce("b")
+			kept := c.snapshot(2).Size() / 2
+			produce("c")
+			c.run(2 * time.Second)
+			produce("d")
+			c.kill(2)
+			f, err := c.member(2).disk.Open("/data/a-0/00000000000000000001.log", vfs.ReadWrite)
+			c.must(err)
+			c.must(errors.Join(f.Truncate(kept), f.Close()))
+			c.start(2)
+			c.publish()
+			c.run(time.Second)
+			c.expectReplicas("start=0 0:0..0 0:1..1 0:2..2 0:3..3 hw=4")
+		})
+	}
+}
+
+// Recovery must not take the gaps of compaction for a loss, whether the replica has made
+// them or copied them.
+func TestGapsOfCompactionSurviveAKill(t *testing.T) {
+	inRunningCluster(t, 2, []string{"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.bytes=1048576"}, func(c *cluster) {
+		c.produce(1, -1, keyedBatch("first", 1, record.BatchOptions{}))
+		c.stop(2)
+		c.change(keepLeader, 1)
+		c.fence(2)
+		c.publish()
+		for _, key := range []string{"a", "b", "c", "a", "e", "c", "d"} {
+			c.produce(1, -1, keyedBatch(key, 700_000, record.BatchOptions{}))
+		}
+		c.run(5 * time.Second)
 		c.start(2)
 		c.publish()
+		c.run(200 * time.Millisecond)
+		want := "start=0 0:0..0 0:2..2 0:4..4 0:5..5 0:6..6 0:7..7 hw=8"
+		c.expectReplicas(want)
+		for _, b := range c.members {
+			c.kill(b.id)
+		}
+		// As if the kill had come before the cleaner's own checkpoint.
+		c.must(c.member(1).disk.Remove("/data/" + string(logdir.CleanerOffsets)))
+		for _, b := range c.members {
+			c.start(b.id)
+			c.expectLogged(b.id, 0, "recovery cut")
+		}
+		c.publish()
 		c.run(time.Second)
-		c.expectReplicas("start=0 0:0..1 0:2..3 0:4..5 hw=6")
+		c.expectReplicas(want)
 	})
 }
 
@@ -342,23 +380,6 @@ func TestRetentionAndCompactionRunOnFollowers(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestEmptyFollowerCopiesACompactedLog(t *testing.T) {
-	inRunningCluster(t, 2, []string{"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.bytes=1048576"}, func(c *cluster) {
-		c.stop(2)
-		c.change(keepLeader, 1)
-		c.fence(2)
-		c.publish()
-		for _, key := range []string{"a", "b", "c", "b", "a", "d"} {
-			c.produce(1, -1, keyedBatch(key, 700_000, record.BatchOptions{}))
-		}
-		c.run(5 * time.Second)
-		c.start(2)
-		c.publish()
-		c.run(200 * time.Millisecond)
-		c.expectReplicas("start=0 0:2..2 0:3..3 0:4..4 0:5..5 hw=6")
-	})
 }
 
 func TestFollowerThrottleAndFetcherCountChangeWhileRunning(t *testing.T) {

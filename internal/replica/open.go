@@ -177,7 +177,7 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 	var last commitlog.Progress
 	o := logmanager.LogOptions{Partition: p.id, Config: p.role.Load().settings.log}
 	if reg := d.m.image.Load().Topics.Partition(p.id.ID, p.id.Partition); reg != nil {
-		o.Refillable = len(reg.Replicas) > 1 && !p.role.Load().settings.topic.Compact
+		o.Replicated, o.Compacted = len(reg.Replicas) > 1, p.role.Load().settings.topic.Compact
 	}
 	o.Progress = func(now commitlog.Progress) {
 		c := &d.m.progress

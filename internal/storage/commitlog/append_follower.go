@@ -103,7 +103,13 @@ func (l *Log) followRun(r *run, headers []record.Header, raw []byte, now kafka.T
 		n++
 	}
 	if l.act.mustRoll(c, l.active().base, whole, now) {
-		if err := l.rollAt(whole.base, now); err != nil {
+		// A gap that compaction left before the batch goes inside the new segment, where
+		// recovery does not take it for a loss (Options.Adjoining).
+		base := l.end
+		if whole.last-l.active().base > maxRelativeOffset {
+			base = whole.base
+		}
+		if err := l.rollAt(base, now); err != nil {
 			return 0, 0, err
 		}
 	}

@@ -46,7 +46,9 @@
 // in place, read errors fail the opening instead of emptying the segment, a
 // segment that has offsets of the next one ends before them, an epoch file that
 // cannot be read is made from the batches, a new epoch does not write it, and the
-// recovery point does not follow the log start. Segments whose offsets do not fit into 31 bits, which Kafka before
+// recovery point does not follow the log start. A segment that a follower rolls begins at
+// the log end, even if its first batch comes after a gap.
+// Segments whose offsets do not fit into 31 bits, which Kafka before
 // 2.0 could write and Apache splits, are cut there when they are scanned (and what
 // is cut off is kept).
 //

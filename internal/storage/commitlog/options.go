@@ -79,6 +79,10 @@ type Options struct {
 	// gap, so that it is a prefix of what it was and can be filled up from another
 	// replica. Without it such a log has a hole that nobody sees, as with Apache.
 	Gapless bool
+	// Adjoining is Gapless for a log that may be compacted: it looks only for gaps between
+	// two segments, and only at or above the offset AdjoiningFrom.
+	Adjoining     bool
+	AdjoiningFrom kafka.Offset
 
 	// Progress, which may be nil, is called as recovery advances.
 	Progress func(Progress)

@@ -142,7 +142,7 @@ func (ld *loader) recoverSegment(i int) (*Cut, error) {
 		v.limit = ld.segments[i+1].base
 	}
 	cut, err := ld.scan(i, v, &r)
-	if err == nil && cut == nil && v.gapless {
+	if err == nil && cut == nil && (v.gapless || ld.o.Adjoining && !ld.o.Clean) {
 		cut, err = ld.gapBehind(i, v)
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (ld *loader) gapBehind(i int, v *verifier) (*Cut, error) {
 		return nil, nil
 	}
 	end, next := max(v.next, v.base), ld.segments[i+1].base
-	if end >= next || end < ld.o.RecoveryPoint {
+	if end >= next || end < max(ld.o.RecoveryPoint, ld.o.AdjoiningFrom) {
 		return nil, nil
 	}
 	cut := &Cut{

@@ -203,6 +203,10 @@ func (c *Scheduler) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) boo
 	}
 	defer c.release(next.part)
 	next.config = broker
+	if err := next.dir.CheckpointSynced(next.part, next.bounds.FirstUncleanable); err != nil {
+		c.note(next.part, cleaner.Stats{}, c.opts.Now(), 0, err)
+		return c.failed(next, err)
+	}
 	topic := next.topic
 	t := &cleaningTarget{c: c, candidate: next}
 	begun := c.opts.Now()

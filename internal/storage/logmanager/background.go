@@ -112,6 +112,16 @@ func (d *Dir) checkpointRecovery() error {
 	return d.writeCheckpoint(logdir.RecoveryPoints, offsets)
 }
 
+// CheckpointSynced makes sure that the recovery point checkpoint of a replica covers the
+// synced offsets below upTo. Compaction calls it first, because recovery takes a gap
+// between segments above the checkpoint for a loss (LogOptions.Replicated).
+func (d *Dir) CheckpointSynced(p Replica, upTo kafka.Offset) error {
+	if d.files.offset(logdir.RecoveryPoints, p.TopicPartition()) >= upTo {
+		return nil
+	}
+	return d.checkpointRecovery()
+}
+
 // checkpointLogStarts writes the log starts that are above the first segment's
 // base offset; the others are found in the folders. Starts of removals that may
 // be undone by a power cut are written too.

@@ -13,10 +13,10 @@ type LogOptions struct {
 	Partition kafka.TopicIDPartition
 	Config    *commitlog.Config
 	Progress  func(commitlog.Progress) // of recovery; may be nil
-	// Refillable says that the topic is not compacted and that other replicas have its
-	// records. If a power cut has taken the end of one segment and spared the next,
-	// recovery then ends the log at the gap, and replication fetches the rest again.
-	Refillable bool
+	// Replicated says that other replicas have the log's records. If a power cut has taken
+	// the end of one segment and spared the next, recovery then ends the log at the gap,
+	// and replication fetches the rest again. Compacted is the topic's cleanup.policy.
+	Replicated, Compacted bool
 }
 
 // BeginOpening notes how many of the logs that Read found will be opened. Until Opened has
@@ -43,10 +43,13 @@ func (d *Dir) allOpened() bool {
 // Reopen opens a log that Read found, recovering it from its checkpoints.
 func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	tp := o.Partition.TopicPartition()
-	_, onceCompacted := d.CleanedOffset(tp)
+	// Compaction leaves gaps too, but only below these checkpoints. Without any, they
+	// cannot be told from a loss.
+	gapsBelow := max(d.files.offset(logdir.RecoveryPoints, tp), d.files.offset(logdir.CleanerOffsets, tp))
 	log, err := d.open(o, commitlog.Options{
 		Dir:           d.Folder(tp),
-		Gapless:       o.Refillable && !onceCompacted,
+		Adjoining:     o.Replicated && (gapsBelow > 0 || !o.Compacted),
+		AdjoiningFrom: gapsBelow,
 		Clean:         d.clean.Clean,
 		RecoveryPoint: d.files.offset(logdir.RecoveryPoints, tp),
 		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
