@@ -143,6 +143,7 @@ type Lifecycle struct {
 	HeartbeatInterval          time.Duration `key:"broker.heartbeat.interval.ms"`
 	SessionTimeout             time.Duration `key:"broker.session.timeout.ms"`
 	ControlledShutdownEnable   bool          `key:"controlled.shutdown.enable"`
+	FastFailoverEnable         bool          `key:"barnabas.fast.failover.enable"`
 	MaxStartupTime             time.Duration `key:"server.max.startup.time.ms"`
 	UnstableFeatureVersions    bool          `key:"unstable.feature.versions.enable"`
 }

@@ -4,6 +4,7 @@ package config
 func ownKeys() []Key {
 	return []Key{
 		{"barnabas.admin.listener", String, defaultAdminListener, nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.fast.failover.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
 	}
 }
 

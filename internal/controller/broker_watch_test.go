@@ -222,6 +222,19 @@ func TestStandbyFencesADeadBrokerOnActivation(t *testing.T) {
 	w.wantFenced(2)
 }
 
+func TestFastFailoverCanBeTurnedOff(t *testing.T) {
+	w := newWatched(t, map[string]failover.Result{})
+	clear(w.dials)
+	w.restart(2, "barnabas.fast.failover.enable=false")
+	w.c.Committed(w.next-1, w.image())
+	w.results[address(2)] = failover.Refused
+	w.clock.Advance(8 * time.Second)
+	w.wantFenced()
+	if len(w.dials) > 0 {
+		t.Errorf("dials: %v", w.dials)
+	}
+}
+
 func TestFencingLostWithTheLeadershipIsRepeated(t *testing.T) {
 	w := newWatched(t, map[string]failover.Result{})
 	w.held = true

@@ -73,8 +73,8 @@ type Options struct {
 	// Voters returns the ids of the quorum's current voters. Nil is this node alone.
 	Voters func() []kafka.BrokerID
 
-	// Prober dials brokers for fast failover. Nil turns that off: a dead broker is
-	// then fenced when its session expires.
+	// Prober dials brokers for fast failover. Nil turns that off, as does
+	// barnabas.fast.failover.enable=false.
 	Prober Prober
 
 	Log     Log
@@ -114,6 +114,9 @@ type Controller struct {
 
 // New returns a controller that does not lead.
 func New(o Options) *Controller {
+	if !o.Config.Lifecycle.FastFailoverEnable {
+		o.Prober = nil
+	}
 	if o.Voters == nil {
 		o.Voters = func() []kafka.BrokerID { return nil }
 	}
