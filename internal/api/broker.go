@@ -120,6 +120,10 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.UpdateFeatures:          (*Broker).forward,
 		kmsg.UnregisterController:    (*Broker).forward,
 
+		kmsg.ElectLeaders:               (*Broker).forward,
+		kmsg.AlterPartitionAssignments:  (*Broker).forward,
+		kmsg.ListPartitionReassignments: (*Broker).forward,
+
 		kmsg.AddPartitionsToTxn:   (*Broker).addPartitionsToTxn,
 		kmsg.AddOffsetsToTxn:      (*Broker).addOffsetsToTxn,
 		kmsg.TxnOffsetCommit:      (*Broker).txnOffsetCommit,
