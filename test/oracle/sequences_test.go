@@ -23,6 +23,7 @@ func sequences() []sequence {
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,
+		reassignmentSequences,
 		featureSequences,
 		configSequences,
 		adminSequences,
