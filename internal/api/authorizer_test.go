@@ -63,6 +63,7 @@ func tables() []table {
 			kmsg.DescribeConfigs: {topic, cluster, group}, kmsg.CreatePartitions: {topic}, kmsg.DescribeCluster: {none}, kmsg.DescribeProducers: {topic},
 			kmsg.UnregisterBroker: {cluster}, kmsg.DescribeTopicPartitions: {topic}, kmsg.AlterConfigs: {topic, cluster, group},
 			kmsg.IncrementalAlterConfigs: {topic, cluster, group}, kmsg.ListConfigResources: {cluster},
+			kmsg.AddRaftVoter: {cluster}, kmsg.RemoveRaftVoter: {cluster},
 			kmsg.DescribeQuorum: {cluster}, kmsg.UpdateFeatures: {cluster}, kmsg.UnregisterController: {cluster},
 			kmsg.ElectLeaders: {cluster, none}, kmsg.AlterPartitionAssignments: {cluster}, kmsg.ListPartitionReassignments: {cluster},
 			kmsg.GetTelemetrySubscriptions: {none}, kmsg.PushTelemetry: {none, kafka.ErrInvalidRequest},
@@ -81,6 +82,9 @@ func tables() []table {
 			kmsg.AlterPartition:         {cluster}, kmsg.DescribeCluster: {cluster}, kmsg.BrokerRegistration: {cluster}, kmsg.BrokerHeartbeat: {cluster},
 			kmsg.UnregisterBroker: {cluster}, kmsg.AllocateProducerIDs: {cluster}, kmsg.AssignReplicasToDirs: {cluster},
 			kmsg.DescribeConfigs: {topic, cluster, group}, kmsg.AlterConfigs: {topic, cluster, group}, kmsg.IncrementalAlterConfigs: {topic, cluster, group},
+			kmsg.AddRaftVoter: {cluster}, kmsg.RemoveRaftVoter: {cluster},
+			kmsg.Vote: {cluster}, kmsg.BeginQuorumEpoch: {cluster}, kmsg.EndQuorumEpoch: {cluster}, kmsg.Fetch: {cluster},
+			kmsg.FetchSnapshot: {cluster}, kmsg.UpdateRaftVoter: {cluster},
 			kmsg.DescribeQuorum: {cluster}, kmsg.UpdateFeatures: {cluster}, kmsg.UnregisterController: {cluster},
 		}},
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	// KRaftVersion is the finalized kraft.version; it stands in no image.
 	KRaftVersion func() int16
 	Quorum       func() quorum.Status
+	// HandleQuorum is quorum.Quorum.Handle; Controller alone needs it.
+	HandleQuorum func(req kmsg.Request, listener string, reply func(kmsg.Response))
 	Authorizer   security.Authorizer
 	Loggers      *loglevel.Loggers
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
@@ -117,6 +119,8 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.UnregisterBroker:        (*Broker).forward,
 		kmsg.DescribeTopicPartitions: (*Broker).describeTopicPartitions,
 		kmsg.DescribeQuorum:          (*Broker).forward,
+		kmsg.AddRaftVoter:            (*Broker).forward,
+		kmsg.RemoveRaftVoter:         (*Broker).forward,
 		kmsg.UpdateFeatures:          (*Broker).forward,
 		kmsg.UnregisterController:    (*Broker).forward,
 

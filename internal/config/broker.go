@@ -122,6 +122,7 @@ type Quorum struct {
 	RetryBackoff          time.Duration `key:"controller.quorum.retry.backoff.ms"`
 	FetchMaxBytes         int           `key:"controller.quorum.fetch.max.bytes"`
 	FetchSnapshotMaxBytes int           `key:"controller.quorum.fetch.snapshot.max.bytes"`
+	AutoJoin              bool          `key:"controller.quorum.auto.join.enable"`
 }
 
 // MetadataLog holds the keys of __cluster_metadata and its snapshots.

@@ -99,7 +99,7 @@ func (n *shared) openQuorum() error {
 	var err error
 	n.quorum, err = quorum.Open(quorum.Options{
 		FS: metadataDir.fs, Dir: metadataDir.path, NodeID: c.Node.ID, DirectoryID: metadataDir.meta.DirectoryID,
-		ClusterID: n.dirs.clusterID, BrokerOnly: !c.Node.IsController, Config: c.Quorum,
+		ClusterID: n.dirs.clusterID, BrokerOnly: !c.Node.IsController, Config: c.Quorum, Peer: n.peers,
 		ListenerName: c.Network.ControllerListenerNames[0],
 		Endpoints:    quorum.ControllerEndpoints(c.Network, hostName()),
 		StaticVoters: quorum.StaticVoters(c.Quorum, c.Network.ControllerListenerNames[0]),
@@ -115,7 +115,7 @@ func (n *shared) loaderOptions() loader.Options {
 	c := n.config
 	return loader.Options{
 		CaughtUp: func(next kafka.Offset) bool {
-			hw := n.quorum.Status().HighWatermark
+			hw := n.quorum.Status().LeaderHighWatermark
 			return hw != kafka.NoOffset && next >= hw
 		},
 		CreateSnapshot: createSnapshot(n.quorum),

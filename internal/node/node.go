@@ -206,7 +206,8 @@ func (n *Node) discard() error {
 func (n *shared) apiOptions() api.Options {
 	return api.Options{
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
-		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
+		HandleQuorum: n.quorum.Handle,
+		Authorizer:   n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
 		AdminPort: func() int { return int(n.adminPort.Load()) },
 	}
 }

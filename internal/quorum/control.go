@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -48,6 +49,9 @@ func votersRecord(set raft.VoterSet) *metarec.VotersRecord {
 
 // voterSet reads the record back; the set is in order of id.
 func voterSet(m *metarec.VotersRecord) (raft.VoterSet, error) {
+	if len(m.Voters) == 0 {
+		return nil, errors.New("the voter set is empty")
+	}
 	set := make(raft.VoterSet, 0, len(m.Voters))
 	for _, r := range m.Voters {
 		v := raft.Voter{

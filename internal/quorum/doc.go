@@ -1,36 +1,40 @@
 // Package quorum keeps this node's replica of the metadata log, the partition
 // __cluster_metadata-0: its bytes, its snapshots, the election state, and the loop
-// that carries out what the machine of package raft asks for. It also formats a
-// folder, because that is writing the first snapshot.
+// that connects the machine of package raft to the disk, the clock and other nodes.
+// It also formats a directory, because that is writing the first snapshot.
 //
-// What comes in is framed metadata records from the controller; what goes out is
-// committed batches, snapshots and news of leaders to one Listener. It does not
-// know what the records mean, but for the control records of the log itself
-// (LeaderChange, KRaftVersion, Voters, snapshot header and footer).
+// The active controller appends framed metadata records; one Listener gets committed
+// batches, snapshots and leader changes. The package interprets only the control
+// records of the log (LeaderChange, KRaftVersion, Voters, snapshot header and footer).
 //
-// One goroutine, the loop, owns the log and the machine; see loop.go. Append only
-// gives out offsets and queues bytes, under a mutex. The loop writes all that is
-// queued with one write and one fdatasync, commits it, tells the listener, and
-// looks at the queue again: what arrived meanwhile rides on the next sync, and an
-// append that finds the loop idle is written at once (KIP-595's linger of 25 ms is
-// not needed). Snapshots are written by the goroutine that asks for them.
+// One goroutine, the loop, owns the log and the machine. Append, Handle and the
+// transport's callbacks only queue work under a mutex. Each Step takes the queued
+// responses and requests, writes all queued records with one write and one fdatasync,
+// and runs the timers. Records that arrive meanwhile share the next sync, and an append
+// that finds the loop idle is written at once, so there is no linger. Snapshots are
+// written by the goroutine that asks for them.
+//
+// A simulation calls Attach and Step instead of Start, and sets Options.Transport, Now,
+// Random and Wake. The package then starts no goroutine.
 //
 // Invariants:
 //
-//  1. Offsets are given out in the order of the log: the queue and the log are
-//     neighbours without a gap. A failed write cannot break this: what a full disk
-//     does not take is cut off the queue and given up together with all behind it,
-//     before the listener is told (CutBack) and before an offset is given out again;
-//     any other failure ends the quorum (Options.Fatal) and with it the node.
-//  2. The listener sees the whole log in order, from the latest snapshot on, and
-//     nothing that is not committed, which means flushed here. Offsets are missing
-//     only where the log itself has a hole (open.go, cutHole).
-//  3. The listener learns that this node leads only after it has been given
-//     everything below the leader's own first record.
-//  4. The election state is on disk before anything of its epoch is.
-//  5. A snapshot file has its final name only when it is whole and synced; it is
-//     never changed after that.
+//  1. Offsets are given out in the order of the log: the queue continues the log without
+//     a gap. The queue is dropped when the leadership ends or a full disk does not take
+//     it; any other failure of the disk ends the quorum (Options.Fatal) and the node.
+//  2. The listener sees the whole log in order, from the latest snapshot on, and nothing
+//     that is not committed. Offsets are missing only where the log itself has a hole
+//     (open.go, cutHole).
+//  3. The listener learns that this node leads, and appends are taken, only after the
+//     first record of its epoch is committed and delivered.
+//  4. The election state is on disk before anything of its epoch is written or sent.
+//  5. A snapshot file has its final name only when it is whole and synced, and a fetched
+//     one only when it is verified. It is never changed after that.
 //  6. The log never starts above the end of the oldest snapshot that is kept.
+//  7. The log is synced whenever the machine gets an input, so a vote or a fetch never
+//     claims a record that a power cut could take.
+//  8. The recovery point is stored nowhere and responses carry copies of the log's bytes,
+//     so a truncation outdates neither a checkpoint nor a response in flight.
 //
 // Files on disk, all in <metadata.log.dir>/__cluster_metadata-0, are those of
 // Apache Kafka 4.4; folders of metadata.version 3.3 to 4.4 are opened:
@@ -44,21 +48,37 @@
 //
 // Files of the package:
 //
-//	quorum.go         options, listener, Append, Status
+//	quorum.go         options, listener, Append
+//	settings.go       defaults, and the machine's configuration
+//	status.go         Status and Leader
 //	open.go           Open: recovery of log, snapshots and voters
-//	loop.go           the loop: write, flush, commit, deliver
+//	loop.go           the loop and its step; shutdown
+//	effects.go        carrying out the machine's effects
+//	log_view.go       the log as the machine sees it
+//	append.go         the leader's writes; the upgrade of kraft.version
+//	replicate.go      the follower's writes and truncation
+//	deliver.go        calls of the listener
+//	serve.go          requests of other nodes; held fetches
+//	describe.go       DescribeQuorum
+//	wire_request.go   requests between kmsg and package raft
+//	wire_response.go  responses between kmsg and package raft
+//	transport.go      connections to other nodes
+//	log_limiter.go    rate-limited log lines
 //	full.go           a disk that is full
 //	election.go       quorum-state
 //	history.go        kraft.version and voters by offset
-//	control.go        control records from and to the words of package raft
+//	control.go        control records from and to the types of package raft
 //	batch.go          records into batches and back
 //	snapshotid.go     names of snapshots
 //	snapshotread.go   reading one
 //	snapshotwrite.go  writing one
-//	snapshots.go      the set of them, retention
+//	snapshot_fetch.go fetching, verifying, installing and serving one
+//	snapshots.go      the set of them
+//	retention.go      removing old snapshots and the log below them
 //	snapshotapi.go    snapshots as the rest of the node asks for them
 //	bootstrap.go      what the first leader writes
 //	levels.go         feature levels of a new cluster
-//	format.go         formatting a folder
+//	format.go         formatting a directory
+//	parse_voters.go   the list of initial controllers
 //	endpoints.go      controller endpoints and static voters from the configuration
 package quorum

@@ -5,7 +5,9 @@ import "time"
 // A full disk does not end the quorum. Space for some thousand records is kept
 // reserved behind the end of the log. When it can no longer be, records that let the
 // cluster grow are refused and the others are still written. When that is used up
-// too, or a segment cannot be begun, what was appended is cut off and given up.
+// too, or a segment cannot be begun, what was appended is cut off and given up. A
+// leader that is not the only voter resigns at either point, since another voter may
+// have space.
 
 // reserve is how many bytes are kept reserved.
 const reserve = 1 << 20
@@ -57,6 +59,9 @@ func (q *Quorum) setSpace(now space, cause any) {
 	switch {
 	case before == enough && now != enough:
 		q.opts.Logger.Error("the disk of the metadata log is full: the cluster does not grow until there is space", "dir", q.dir, "error", cause)
+		if !q.machine.SoleVoter() {
+			q.machine.Resign(q.opts.Now())
+		}
 	case before != enough && now == enough:
 		q.opts.Logger.Info("the disk of the metadata log has space again", "dir", q.dir)
 	}
@@ -64,11 +69,16 @@ func (q *Quorum) setSpace(now space, cause any) {
 
 // cutBack gives up what could not be written, and all that was appended behind it.
 func (q *Quorum) cutBack(cause error) {
+	q.machine.AppendFailed()
 	q.setSpace(none, cause)
 	q.mu.Lock()
-	q.pending, q.pendingBytes = nil, 0
+	q.pending, q.pendingBytes, q.upgrade.queued = nil, 0, false
 	q.next = q.log.LogEnd()
-	at := LeaderChange{Epoch: q.epoch, LeaderID: q.leaderID, IsLeader: true, NextOffset: q.next}
+	at := LeaderChange{Epoch: q.status.Epoch, LeaderID: q.opts.NodeID, IsLeader: true, NextOffset: q.next}
 	q.mu.Unlock()
-	q.listener.CutBack(at)
+	if q.machine.SoleVoter() {
+		q.listener.CutBack(at)
+	} else {
+		q.machine.Resign(q.opts.Now())
+	}
 }

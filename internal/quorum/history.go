@@ -40,6 +40,22 @@ func (h *history) voterSet() (raft.VoterSet, kafka.Offset) {
 	return h.static, kafka.NoOffset
 }
 
+// membership is what the machine needs to know of the history.
+func (h *history) membership() raft.Membership {
+	m := raft.Membership{KRaftVersion: h.kraftVersion()}
+	m.Voters, m.Offset = h.voterSet()
+	if n := len(h.voters); n > 1 {
+		m.Previous = h.voters[n-2].value
+	}
+	return m
+}
+
+// truncate drops what the records from end on said.
+func (h *history) truncate(end kafka.Offset) {
+	h.versions = below(h.versions, end)
+	h.voters = below(h.voters, end)
+}
+
 // before is what was in force below end. The voters are nil where no record had
 // named them.
 func (h *history) before(end kafka.Offset) (kraftVersion int16, voters raft.VoterSet) {

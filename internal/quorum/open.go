@@ -23,21 +23,26 @@ const (
 )
 
 // Open recovers the metadata log in o.Dir, which it creates if it is not there,
-// and checks that this node can lead it. Nothing is written by others meanwhile:
-// the caller holds the lock of the directory.
+// and checks that this node can lead it or find a leader.
+// Nothing is written by others meanwhile: the caller holds the lock of the directory.
 func Open(o Options) (*Quorum, error) {
 	q := &Quorum{
-		opts:    o,
-		dir:     filepath.Join(o.Dir, folderName),
-		wake:    make(chan struct{}, 1),
-		closing: make(chan struct{}),
-		done:    make(chan struct{}),
+		opts:       o.withDefaults(),
+		changes:    map[uint64]*incoming{},
+		handedOver: make(chan struct{}),
+		dir:        filepath.Join(o.Dir, folderName),
+		wake:       make(chan struct{}, 1),
+		closing:    make(chan struct{}),
+		done:       make(chan struct{}),
 	}
 	if err := q.open(); err != nil {
 		if q.log != nil {
 			q.log.Abandon()
 		}
 		return nil, fmt.Errorf("metadata log %s: %w", q.dir, err)
+	}
+	if q.transport = o.Transport; q.transport == nil {
+		q.transport = newPeerTransport(o.Peer)
 	}
 	return q, nil
 }
@@ -154,9 +159,15 @@ func (q *Quorum) matchSnapshots() error {
 	return q.snapshots.remove(q.snapshots.dropBelow(start))
 }
 
+// aheadOfLog reports whether the log does not continue the snapshot. That is so after a
+// crash between storing a fetched snapshot and emptying the log.
 func (q *Quorum) aheadOfLog(id SnapshotID) bool {
-	epoch := q.log.LatestEpoch()
-	return id.Epoch > epoch || id.Epoch == epoch && id.EndOffset > q.log.LogEnd()
+	log := q.log.Snapshot()
+	if id.EndOffset <= log.LogStart() {
+		return false
+	}
+	epoch := log.EpochOf(id.EndOffset - 1)
+	return id.EndOffset > log.LogEnd() || epoch != kafka.NoLeaderEpoch && epoch != id.Epoch
 }
 
 // nameTopic writes the file that names the topic, unless it is there.
@@ -223,36 +234,16 @@ func (q *Quorum) makeMachine() error {
 	if err != nil {
 		return err
 	}
-	voters, at := q.history.voterSet()
-	lastEpoch := max(q.log.LatestEpoch(), 0)
-	if latest, ok := q.snapshots.latest(); ok {
-		lastEpoch = max(lastEpoch, latest.Epoch)
-	}
-	q.machine, err = raft.New(raft.Config{
-		Self: raft.Voter{
-			ReplicaKey:      raft.ReplicaKey{ID: q.opts.NodeID, Directory: q.opts.DirectoryID},
-			Endpoints:       q.opts.Endpoints,
-			MinKRaftVersion: raft.KRaftVersion0,
-			MaxKRaftVersion: raft.KRaftVersion1,
-		},
-		KRaftVersion: q.history.kraftVersion(),
-		Voters:       voters,
-		VotersOffset: at,
-		Election:     election,
-		LogEnd:       q.log.LogEnd(),
-		LastEpoch:    lastEpoch,
-	})
-	if err != nil {
+	members := q.history.membership()
+	if q.machine, err = raft.New(q.opts.machineConfig(logView{q}), election, members); err != nil {
 		return err
 	}
-	q.next = q.log.LogEnd()
-	q.highWatermark = kafka.NoOffset
-	q.epoch = election.Epoch
-	q.leaderID = kafka.NoBroker
 	q.delivered = kafka.NoOffset
+	q.reported = LeaderChange{Epoch: election.Epoch, LeaderID: kafka.NoBroker}
 	q.cleanDue = true
+	q.publish()
 	q.opts.Logger.Info("metadata log opened", "dir", q.dir, "start", q.log.LogStart(), "end", q.log.LogEnd(),
-		"epoch", lastEpoch, "kraft_version", q.history.kraftVersion(), "voters", voters.String())
+		"epoch", logView{q}.End().Epoch, "kraft_version", members.KRaftVersion, "voters", members.Voters.String())
 	return nil
 }
 
@@ -264,7 +255,7 @@ func (q *Quorum) electionPath() string { return filepath.Join(q.dir, electionFil
 // some where records that were not committed got lost (see cutHole).
 func (q *Quorum) readLog(from, upTo kafka.Offset, use func([]record.Batch) error) (kafka.Offset, error) {
 	for from < upTo {
-		raw, err := q.readPortion(from, upTo)
+		raw, err := q.readPortion(from, upTo, readChunk)
 		if err != nil {
 			return from, err
 		}
@@ -286,8 +277,8 @@ func (q *Quorum) readLog(from, upTo kafka.Offset, use func([]record.Batch) error
 	return from, nil
 }
 
-func (q *Quorum) readPortion(from, upTo kafka.Offset) ([]byte, error) {
-	slice, err := q.log.Snapshot().Read(commitlog.ReadRequest{From: from, UpTo: upTo, MaxBytes: readChunk, WholeFirst: true})
+func (q *Quorum) readPortion(from, upTo kafka.Offset, maxBytes int) ([]byte, error) {
+	slice, err := q.log.Snapshot().Read(commitlog.ReadRequest{From: from, UpTo: upTo, MaxBytes: maxBytes, WholeFirst: true})
 	if err != nil {
 		return nil, err
 	}

@@ -31,19 +31,19 @@ func life(t *testing.T, fsys vfs.FS, c *clock, number int) (f *follower, err err
 	if err != nil {
 		return f, err
 	}
-	q.listener = f
-	if err := q.begin(); err != nil {
+	q.Attach(f)
+	if _, err := q.step(); err != nil {
 		q.log.Abandon()
 		return f, err
 	}
 	for i := range 12 {
-		if _, err := q.Append(q.epoch, [][]byte{configFrame(t, number*100+i)}, Atomic); err != nil {
+		if _, err := q.Append(q.Status().Epoch, [][]byte{configFrame(t, number*100+i)}, Atomic); err != nil {
 			t.Fatal(err)
 		}
 		if i%3 == 1 {
 			continue // shares the sync of the next
 		}
-		if err := q.step(); err != nil {
+		if _, err := q.step(); err != nil {
 			q.log.Abandon()
 			return f, err
 		}
@@ -63,7 +63,7 @@ func life(t *testing.T, fsys vfs.FS, c *clock, number int) (f *follower, err err
 }
 
 func snapshotNow(q *Quorum, f *follower, c *clock) error {
-	w, err := q.CreateSnapshot(SnapshotID{f.end(), q.epoch}, c.Now().UnixMilli())
+	w, err := q.CreateSnapshot(SnapshotID{f.end(), q.Status().Epoch}, c.Now().UnixMilli())
 	if err != nil {
 		return err
 	}

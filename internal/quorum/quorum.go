@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
+	"barnabas/internal/peer"
 	"barnabas/internal/raft"
 	"barnabas/internal/record"
 	"barnabas/internal/storage/commitlog"
@@ -36,6 +37,13 @@ type Options struct {
 	// Config holds the timeouts, size limits, bootstrap servers and auto-join. Zero
 	// timeouts and limits take Kafka's defaults.
 	Config config.Quorum
+	// Peer configures the connections to other nodes. Transport, if set, replaces them.
+	Peer      peer.Options
+	Transport Transport
+	// Random returns a number in [0, n). Nil is the global source.
+	Random func(n int64) int64
+	// Wake, if set, is called whenever Step has new work. It must not block or call Step.
+	Wake func()
 
 	SegmentBytes int           // metadata.log.segment.bytes
 	SegmentAge   time.Duration // metadata.log.segment.ms
@@ -63,10 +71,11 @@ type Listener interface {
 	// Committed gives the next batches, control batches included. They may be kept
 	// and must not be changed.
 	Committed([]record.Batch) error
-	// LeaderChanged tells of a leader. When it is this node, the listener has
-	// been given everything below NextOffset.
+	// LeaderChanged reports every change of leader or epoch. This node is reported as
+	// the leader only once the first record of its epoch is committed, and the listener
+	// has been given everything below NextOffset.
 	LeaderChanged(LeaderChange)
-	// CutBack tells the leader that the disk is full: nothing that was appended at
+	// CutBack tells a sole voter that the disk is full: nothing that was appended at
 	// NextOffset and above is in the log, nor will it be. The listener has been
 	// given everything below.
 	CutBack(LeaderChange)
@@ -75,9 +84,9 @@ type Listener interface {
 // LeaderChange says who leads an epoch.
 type LeaderChange struct {
 	Epoch    kafka.LeaderEpoch
-	LeaderID kafka.BrokerID // kafka.NoBroker: nobody, the leader resigned
+	LeaderID kafka.BrokerID // kafka.NoBroker: none is known
 	IsLeader bool           // this node leads
-	// NextOffset is the offset of the next record, meant if IsLeader.
+	// NextOffset is the lowest offset that the next record can get, set if IsLeader.
 	NextOffset kafka.Offset
 }
 
@@ -113,56 +122,56 @@ const (
 	MaxBatchRecords = 10_000
 )
 
-// Status is a view of the quorum, for DescribeQuorum and metrics.
-type Status struct {
-	Role          raft.Role
-	Epoch         kafka.LeaderEpoch
-	LeaderID      kafka.BrokerID
-	LogStart      kafka.Offset
-	LogEnd        kafka.Offset // end of what is appended, flushed or not
-	HighWatermark kafka.Offset // kafka.NoOffset: unknown
-	KRaftVersion  int16
-	Voters        raft.VoterSet
-}
-
 // maxPending bounds the bytes that wait to be written.
 const maxPending = 64 << 20
 
-// Quorum is this node's replica of the metadata log. All methods but Start and
-// Close may be called from any goroutine, also from the listener's calls.
+// Quorum is this node's replica of the metadata log. All methods but Start, Attach,
+// Step, Shutdown and Close may be called from any goroutine, also by the listener.
 type Quorum struct {
-	opts Options
-	dir  string
-	cut  []string // written by Open only
+	opts      Options
+	dir       string
+	cut       []string // written by Open only
+	transport Transport
 
 	// Owned by the loop, after Open.
 	log       *commitlog.Log // its Snapshot may be taken by anyone
 	machine   *raft.Machine
 	listener  Listener
-	delivered kafka.Offset  // what the listener has; NoOffset: nothing yet
-	change    *LeaderChange // to be told when the listener has caught up
+	begun     bool
+	delivered kafka.Offset         // what the listener has; NoOffset: it needs a snapshot first
+	reported  LeaderChange         // what the listener knows of the leader
+	held      []*incoming          // fetches that wait for news
+	heldAt    heldState            // when they were last looked at
+	changes   map[uint64]*incoming // voter changes that await their reply
+	lastToken uint64
+	download  *download
+	limiter   logLimiter
 
-	mu            sync.Mutex // guards all below
-	pending       []record.Batch
-	pendingBytes  int
-	next          kafka.Offset // of the next record
-	role          raft.Role
-	epoch         kafka.LeaderEpoch
-	leaderID      kafka.BrokerID
-	highWatermark kafka.Offset
-	history       history
-	snapshots     *snapshotSet
-	cleanDue      bool  // snapshots and log are to be held against retention
-	space         space // what the disk had when it was last written
+	mu           sync.Mutex     // guards all below
+	inbox        []func() error // responses and decisions of the node
+	requests     []*incoming    // of other nodes, oldest first
+	pending      []record.Batch
+	pendingBytes int
+	next         kafka.Offset // of the next record
+	accepting    bool         // appends of status.Epoch are taken
+	status       Status
+	upgrade      upgrade
+	history      history
+	snapshots    *snapshotSet
+	cleanDue     bool  // snapshots and log are to be held against retention
+	space        space // what the disk had when it was last written
 	// retryAt is when, without space, the next try is due.
 	retryAt   time.Time
 	reserving bool  // the loop is to try to reserve space
+	leaving   bool  // a shutdown has begun
 	stopped   error // why nothing is appended any more
 
-	wake    chan struct{}
-	closing chan struct{}
-	closed  sync.Once
-	done    chan struct{}
+	looping    bool // set by Start
+	wake       chan struct{}
+	handedOver chan struct{} // closed when a graceful shutdown is complete
+	closing    chan struct{}
+	closed     sync.Once
+	done       chan struct{}
 	// closeErr is written before done is closed.
 	closeErr error
 }
@@ -180,9 +189,9 @@ func (q *Quorum) Append(epoch kafka.LeaderEpoch, frames [][]byte, how Atomicity)
 // Records are what is to be appended.
 type Records struct {
 	Epoch kafka.LeaderEpoch
-	// At is the offset for which they were decided, or NoOffset. If it is not the next
-	// one, the log was cut back on a full disk, of which the listener is about to be
-	// told, and the error is ErrFull.
+	// At is the lowest offset that they may get, or NoOffset. Control records can move
+	// them further back. If the log ends below At, it was cut back on a full disk, of
+	// which the listener is about to be told, and the error is ErrFull.
 	At     kafka.Offset
 	Frames [][]byte
 	How    Atomicity
@@ -206,39 +215,35 @@ func (q *Quorum) AppendRecords(r Records) (kafka.Offset, error) {
 	switch {
 	case q.stopped != nil:
 		return kafka.NoOffset, q.stopped
-	case q.role != raft.Leader || epoch != q.epoch:
+	case !q.accepting || q.leaving || epoch != q.status.Epoch:
 		return kafka.NoOffset, fmt.Errorf("%w in epoch %d", ErrNotLeader, epoch)
 	case q.pendingBytes >= maxPending:
 		return kafka.NoOffset, ErrBusy
 	case r.At > q.next || q.space != enough && q.refuseLocked(r.Growing):
 		return kafka.NoOffset, ErrFull
 	}
+	q.queueLocked(batches...)
+	q.signal()
+	return q.next - 1, nil
+}
+
+// queueLocked gives the batches their offsets and queues them for the loop.
+func (q *Quorum) queueLocked(batches ...record.Batch) {
 	for _, b := range batches {
 		b.SetBaseOffset(q.next)
 		q.next = b.NextOffset()
 		q.pendingBytes += b.Size()
 	}
 	q.pending = append(q.pending, batches...)
-	q.signal()
-	return q.next - 1, nil
 }
 
 // signal wakes the loop.
 func (q *Quorum) signal() {
+	if q.opts.Wake != nil {
+		q.opts.Wake()
+	}
 	select {
 	case q.wake <- struct{}{}:
 	default:
-	}
-}
-
-// Status is a view of the quorum now.
-func (q *Quorum) Status() Status {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	voters, _ := q.history.voterSet()
-	return Status{
-		Role: q.role, Epoch: q.epoch, LeaderID: q.leaderID,
-		LogStart: q.log.Snapshot().LogStart(), LogEnd: q.next, HighWatermark: q.highWatermark,
-		KRaftVersion: q.history.kraftVersion(), Voters: voters,
 	}
 }

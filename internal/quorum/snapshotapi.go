@@ -41,7 +41,7 @@ func (q *Quorum) CreateSnapshot(id SnapshotID, lastContained kafka.TimestampMs) 
 // snapshotHead checks the id and collects what was in force at its end.
 func (q *Quorum) snapshotHead(id SnapshotID) (snapshotHead, error) {
 	q.mu.Lock()
-	hw := q.highWatermark
+	hw := q.status.HighWatermark
 	exists := q.snapshots.has(id)
 	kraftVersion, voters := q.history.before(id.EndOffset)
 	q.mu.Unlock()

@@ -1,32 +1,48 @@
-// Package raft is KRaft (KIP-595, 630, 853, 996) as a deterministic state
-// machine. It takes what happened, one thing at a time, and returns what has to
-// be done, in order. It knows no clock, file, goroutine, record format or
-// network; internal/quorum carries its effects out and feeds results back.
+// Package raft is KRaft (KIP-595, 630, 853, 996, 1166) as a deterministic state
+// machine: elections with pre-vote, check-quorum, resignation, replication by fetch,
+// truncation, snapshot transfer, observers and voter changes.
 //
-// The machine serves a quorum of one voter, this node. Of the way that KIP-996
-// describes, Unattached, Prospective, Candidate, Leader, it takes all in the one
-// step of Start, because its own vote is a majority. A voter set that has other
-// members, or lacks this node, is refused by New. The exchange with other voters
-// (votes, fetches, truncation) joins this machine as further inputs.
+// It has no clock, file, goroutine, record format or network. Its owner, package
+// quorum, calls it from one goroutine and passes the time with each input:
 //
-// Its owner calls it from one goroutine at a time.
+//	Start, Tick                  start-up, timeouts and requests that are due
+//	Handle, ChangeVoters         a request of another node
+//	Receive, Fail                the outcome of a request of this node
+//	Flushed, SetMembership, ...  results of effects
+//	Resign, Stop                 decisions of the node
+//
+// After each input the owner carries out Effects in order. The machine reads the log
+// through the Log interface, so it keeps no copy that a truncation could outdate.
 //
 // Invariants:
 //
-//	R1  A Persist effect precedes every effect that depends on what it says.
-//	    Nothing leaves the node between two Persists that are neighbours, so
-//	    whoever carries out the effects may write the last of them only.
-//	R2  The epoch never falls, neither below the persisted one nor below the
-//	    epoch of the last record in the log.
-//	R3  An epoch is led once. A node that led before a restart (its persisted
-//	    leader is itself) moves to a new epoch; only one that had voted for
-//	    itself and never led may go on in the persisted epoch.
-//	R4  The high watermark never falls, never passes the flushed end of the log,
-//	    and is unknown until a record of the leader's own epoch is flushed.
+//	R1  A Persist precedes every request, response and append that depends on it.
+//	    Of adjacent Persists the owner may write only the last.
+//	R2  The epoch never falls, neither below the persisted one nor below that of the
+//	    last record in the log.
+//	R3  A node votes for one candidate per epoch, and for none once it knows the
+//	    leader. It never leads an epoch again after a restart or a resignation.
+//	R4  The high watermark never falls. A leader advances it to what a majority of the
+//	    voters has flushed, and only past a record of its own epoch. A follower advances
+//	    it only with a response that accepted its fetch position.
+//	R5  Nothing below the high watermark or the latest snapshot is truncated or replaced.
+//	R6  A response counts only in the role and epoch in which its request was sent, and
+//	    only once.
+//	R7  The latest voter set in the log is in force. A leader changes it by one voter
+//	    at a time, after the previous change and a record of its epoch are committed.
+//	R8  The epoch rises by this node's own decision only after a majority of pre-votes.
 //
 // Files:
 //
-//	words.go    replica keys, voters, the persisted election state
-//	effect.go   what the machine asks for
-//	machine.go  the machine
+//	words.go     replica keys, voters, the persisted election state
+//	log.go       positions, the view of the log, membership
+//	message.go   requests and responses
+//	effect.go    what the machine needs done
+//	machine.go   state, role changes, timers
+//	link.go      requests in flight and their backoff
+//	election.go  pre-votes, votes, BeginQuorumEpoch and EndQuorumEpoch received
+//	follower.go  leader discovery, fetching, truncation, snapshots
+//	leader.go    fetches served, the high watermark, check-quorum
+//	resign.go    resignation and graceful shutdown
+//	voters.go    adding, removing and updating voters; auto-join
 package raft

@@ -1,39 +1,75 @@
 package raft
 
-import "barnabas/internal/kafka"
+import (
+	"time"
 
-// Effect is one thing that the machine wants done. Effects are carried out in
-// the order in which they are returned.
+	"barnabas/internal/kafka"
+)
+
+// Effect is one thing that the machine needs done. The owner carries effects out in
+// order, before it gives the machine another input or sends a response.
 type Effect interface{ effect() }
 
-// Persist: the election state must be on disk before the effects after it are
-// carried out (R1).
+// Persist makes the election state durable (R1).
 type Persist struct{ State ElectionState }
 
-// AppendEpochStart: the first batch of a leader's epoch, a control batch of
-// LeaderChange and, if WithVoters, KRaftVersion and Voters, must be appended at
-// the end of the log.
+// Send sends a request. The owner reports the outcome with Receive or Fail.
+type Send struct {
+	ID      uint64
+	Address string
+	Request Request
+	Timeout time.Duration
+}
+
+// Reply completes the voter change that ChangeVoters was given with Token.
+type Reply struct {
+	Token    uint64
+	Response Response
+}
+
+// AppendEpochStart appends the first batch of a leader's epoch: a LeaderChange
+// record and, if WithVoters is set, KRaftVersion and Voters records.
 type AppendEpochStart struct {
 	Epoch        kafka.LeaderEpoch
 	LeaderID     kafka.BrokerID
 	Voters       []kafka.BrokerID
 	Granting     []kafka.BrokerID
 	WithVoters   bool
-	KRaftVersion int16    // meant if WithVoters
-	VoterSet     VoterSet // meant if WithVoters
+	KRaftVersion int16    // set if WithVoters
+	VoterSet     VoterSet // set if WithVoters
 }
 
-// LeaderChanged: the leader of the epoch is known, or with kafka.NoBroker is no
-// longer known.
-type LeaderChanged struct {
-	Epoch    kafka.LeaderEpoch
-	LeaderID kafka.BrokerID
+// AppendVoters appends a Voters record. The owner calls SetMembership when it is
+// written, or AppendFailed.
+type AppendVoters struct{ Voters VoterSet }
+
+// Replicate appends and flushes the leader's batches, of which there may be none.
+// The owner then calls Replicated, or Reject.
+type Replicate struct{ Batches []byte }
+
+// Truncate removes the log from Offset on.
+type Truncate struct{ Offset kafka.Offset }
+
+// StoreSnapshot writes a chunk of a snapshot; position 0 starts a new file. After
+// the last chunk the owner verifies the file, replaces the log with it and calls
+// SnapshotInstalled. It calls Reject if any of this fails.
+type StoreSnapshot struct {
+	ID    Position
+	At    int64
+	Bytes []byte
+	Last  bool
 }
 
-// HighWatermark: everything below Offset is committed.
-type HighWatermark struct{ Offset kafka.Offset }
+// Warn logs that a peer's response was rejected or that the leader resigned.
+// Message is a constant, so that the owner can limit the rate by it.
+type Warn struct{ Message, Detail string }
 
 func (Persist) effect()          {}
+func (Send) effect()             {}
+func (Reply) effect()            {}
 func (AppendEpochStart) effect() {}
-func (LeaderChanged) effect()    {}
-func (HighWatermark) effect()    {}
+func (AppendVoters) effect()     {}
+func (Replicate) effect()        {}
+func (Truncate) effect()         {}
+func (StoreSnapshot) effect()    {}
+func (Warn) effect()             {}

@@ -1,7 +1,11 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
+	"math"
+	"slices"
+	"time"
 
 	"barnabas/internal/kafka"
 )
@@ -9,83 +13,185 @@ import (
 // Role is the part that a node plays in the current epoch.
 type Role int8
 
-// The roles that a voter can be found in. Prospective and Candidate are passed
-// within one step, since the node's own vote is a majority.
+// The roles of KIP-595 and KIP-996. An observer is Unattached or a Follower.
 const (
-	Unattached Role = iota // no leader known
+	Unattached Role = iota // follows no leader and is not campaigning
 	Leader
-	Resigned // led this epoch, and does no longer
+	Resigned // led this epoch and asks the voters to elect a successor
+	Follower
+	Prospective // asks for pre-votes
+	Candidate   // asks for votes
 )
 
 // String is the role's name in lower case.
 func (r Role) String() string {
-	switch r {
-	case Unattached:
-		return "unattached"
-	case Leader:
-		return "leader"
-	case Resigned:
-		return "resigned"
-	}
-	return fmt.Sprintf("role %d", int8(r))
+	return [...]string{"unattached", "leader", "resigned", "follower", "prospective", "candidate"}[r]
 }
 
-// Config is what a machine starts from: this node, and what its disk says.
+// maxEpoch is never entered, because no epoch could follow it.
+const maxEpoch = math.MaxInt32
+
+// Config describes this node. The durations and sizes are the controller.quorum.*
+// settings of the same names and must be positive.
 type Config struct {
-	// Self is this node as it would enter the voter set now.
+	// Self is this node as it would enter the voter set.
 	Self Voter
-	// KRaftVersion is the finalized level of kraft.version.
-	KRaftVersion int16
-	// Voters is the voter set in force; VotersOffset is the offset of the record
-	// that holds it, or kafka.NoOffset where no record of the log does: the set
-	// comes from the configuration or from the bootstrap checkpoint.
-	Voters       VoterSet
-	VotersOffset kafka.Offset
-	// Election is the persisted election state.
-	Election ElectionState
-	// LogEnd is the end of the log; all below it is flushed. LastEpoch is the
-	// epoch of the last record, 0 in an empty log.
-	LogEnd    kafka.Offset
-	LastEpoch kafka.LeaderEpoch
+	// BrokerOnly says that the node can never be a voter.
+	BrokerOnly bool
+	// Listener names the endpoint on which other nodes are reached.
+	Listener string
+	// Bootstrap are addresses at which to look for the leader, besides the voters'.
+	Bootstrap []string
+	AutoJoin  bool
+
+	ElectionTimeout    time.Duration
+	ElectionBackoffMax time.Duration
+	FetchTimeout       time.Duration
+	RequestTimeout     time.Duration
+	RetryBackoff       time.Duration
+
+	FetchMaxBytes         int
+	FetchSnapshotMaxBytes int
+
+	Log Log
+	// Random returns a number in [0, n).
+	Random func(n int64) int64
 }
 
 // Machine is one node's part in the quorum.
 type Machine struct {
-	cfg  Config
-	role Role
+	cfg      Config
+	members  Membership
+	election ElectionState
+	role     Role
+	// deadline is when the role times out. A leader has none.
+	deadline time.Time
 
-	election   ElectionState
-	epochStart kafka.Offset // of the epoch this node leads
-	flushed    kafka.Offset // end of what is flushed
-	hw         kafka.Offset // kafka.NoOffset: unknown
+	hw       kafka.Offset // never falls; kafka.NoOffset until a leader has reported one
+	leaderHW kafka.Offset // the highest that a leader has reported
+
+	epoch    epochState
+	ballot   ballot      // of a Prospective or Candidate
+	follow   followState // of a Follower
+	lead     *leadState  // of a Leader or a Resigned leader
+	stop     *stopState  // set by Stop
+	lostRuns int         // elections lost since a leader was last known
+	joined   bool        // auto-join is done: this process has been a voter
+
+	links  []*link
+	lastID uint64
+	wake   time.Time // the earliest time that the running Tick waits for
+	out    []Effect
 }
 
-// New makes a machine that waits for Start. It refuses a quorum that this node
-// cannot lead alone.
-func New(cfg Config) (*Machine, error) {
-	if err := soleVoter(cfg); err != nil {
-		return nil, err
-	}
-	return &Machine{cfg: cfg, election: cfg.Election, flushed: cfg.LogEnd, hw: kafka.NoOffset}, nil
+// epochState is volatile knowledge that is dropped when the epoch changes.
+type epochState struct {
+	endpoints []Endpoint // of the leader, as a message named them
+	address   string     // where the leader itself has responded
+	ended     bool       // the leader said that it no longer leads
+	yielded   bool       // this node has delayed its campaign for another's
+	reported  bool       // the leader has accepted this node's UpdateVoter
 }
 
-// soleVoter checks that this node, in this directory, is the only voter.
-func soleVoter(cfg Config) error {
-	self := cfg.Self.ReplicaKey
-	if len(cfg.Voters) == 0 {
-		return fmt.Errorf("the metadata quorum has no voters: format the folder with --standalone, or set controller.quorum.voters")
+// New returns a machine that waits for Start. The whole log must be durable by the
+// time the machine sends a request. New refuses a node that can neither lead nor
+// find a leader.
+func New(cfg Config, election ElectionState, members Membership) (*Machine, error) {
+	m := &Machine{cfg: cfg, election: election, members: members, hw: kafka.NoOffset, leaderHW: kafka.NoOffset}
+	self := cfg.Self
+	listed, isListed := members.Voters.ByID(self.ID)
+	switch {
+	case cfg.BrokerOnly && isListed && members.KRaftVersion == KRaftVersion0:
+		return nil, fmt.Errorf("node %d has only the broker role, so it must not be in controller.quorum.voters", self.ID)
+	case m.IsVoter() || len(m.contacts()) > 0:
+		return m, nil
+	case len(members.Voters) == 0:
+		return nil, errors.New("the metadata quorum has no voters: format the directory with --standalone or --initial-controllers, or name other nodes in controller.quorum.bootstrap.servers or controller.quorum.voters")
+	case isListed:
+		return nil, fmt.Errorf("voter %d of the metadata quorum has directory.id %s, but this directory has %s", self.ID, listed.Directory, self.Directory)
 	}
-	voter, ok := cfg.Voters.ByID(self.ID)
-	if !ok {
-		return fmt.Errorf("node %d is not among the voters %s of the metadata quorum; a node that only observes the quorum is not supported by this release", self.ID, cfg.Voters)
+	return nil, fmt.Errorf("node %d is not among the voters %s of the metadata quorum, and controller.quorum.bootstrap.servers names no other node", self.ID, members.Voters)
+}
+
+// Start takes up the persisted state. A voter asks for pre-votes at once: that
+// disturbs no leader, and finds the leader if there is one.
+func (m *Machine) Start(now time.Time) {
+	last := m.cfg.Log.End().Epoch
+	if m.election.Epoch < last {
+		// quorum-state was lost or is older than the log (R2).
+		m.persist(ElectionState{Epoch: last, LeaderID: kafka.NoBroker, Voted: NoReplica()})
 	}
-	if len(cfg.Voters) > 1 {
-		return fmt.Errorf("the metadata quorum has the voters %s; a quorum of more than one voter is not supported by this release", cfg.Voters)
+	if m.SoleVoter() && m.election.votedFor(m.cfg.Self.ReplicaKey) && m.election.Epoch > last {
+		// The vote is on disk, the leadership is not: the epoch was never led (R3).
+		m.askVoters(now, Candidate)
+		return
 	}
-	if cfg.KRaftVersion >= KRaftVersion1 && voter.Directory != self.Directory {
-		return fmt.Errorf("voter %d of the metadata quorum has directory.id %s, but this folder has %s", self.ID, voter.Directory, self.Directory)
+	m.campaign(now)
+}
+
+// Effects returns what the inputs since the last call require, in order.
+func (m *Machine) Effects() []Effect {
+	out := m.out
+	m.out = nil
+	return out
+}
+
+// Tick handles timeouts and sends the requests that are due. The owner calls it after
+// other inputs, and again by the time it returns, which is zero if nothing is awaited.
+func (m *Machine) Tick(now time.Time) time.Time {
+	m.wake = time.Time{}
+	m.expireRequests(now)
+	if m.role == Leader {
+		m.tickLeader(now)
 	}
-	return nil
+	if m.role != Leader && !m.deadline.IsZero() && m.due(now, m.deadline) {
+		m.campaign(now)
+	}
+	switch m.role {
+	case Unattached:
+		m.discover(now)
+	case Prospective:
+		m.requestVotes(now)
+		m.discover(now)
+	case Candidate:
+		m.requestVotes(now)
+	case Follower:
+		m.fetch(now)
+		m.maintainMembership(now)
+	case Resigned:
+		m.announceEnd(now)
+	}
+	m.wakeAt(m.deadline)
+	m.tickStop(now)
+	return m.wake
+}
+
+// Handle processes any request but AddVoter and RemoveVoter. The owner carries out
+// the effects before it sends the response.
+func (m *Machine) Handle(now time.Time, r Request) Response {
+	switch r.Kind {
+	case Vote:
+		return m.handleVote(now, r)
+	case BeginEpoch:
+		return m.handleBeginEpoch(now, r)
+	case EndEpoch:
+		return m.handleEndEpoch(now, r)
+	case Fetch:
+		return m.handleFetch(now, r)
+	case FetchSnapshot:
+		return m.handleFetchSnapshot(now, r)
+	case UpdateVoter:
+		return m.handleUpdateVoter(r)
+	}
+	return m.respond(kafka.ErrInvalidRequest)
+}
+
+// SetMembership reports the voters after an append, a truncation or a snapshot.
+func (m *Machine) SetMembership(now time.Time, members Membership) {
+	m.members = members
+	if m.role == Leader {
+		m.trackVoters(now)
+	}
 }
 
 // Role is the current role.
@@ -94,88 +200,186 @@ func (m *Machine) Role() Role { return m.role }
 // Epoch is the current epoch.
 func (m *Machine) Epoch() kafka.LeaderEpoch { return m.election.Epoch }
 
-// LeaderID is the leader of the current epoch, or kafka.NoBroker.
+// Voted is the replica that has this node's vote while no leader is known.
+func (m *Machine) Voted() ReplicaKey { return m.election.Voted }
+
+// LeaderID is the leader that this node is or follows, or kafka.NoBroker.
 func (m *Machine) LeaderID() kafka.BrokerID {
-	if m.role != Leader {
-		return kafka.NoBroker
+	if m.role == Leader || m.role == Follower && !m.follow.lost {
+		return m.election.LeaderID
 	}
-	return m.cfg.Self.ID
+	return kafka.NoBroker
 }
 
-// HighWatermark is the end of what is committed, or kafka.NoOffset.
+// LeaderAddress is the address of LeaderID, or "".
+func (m *Machine) LeaderAddress() string {
+	if m.LeaderID() == kafka.NoBroker {
+		return ""
+	}
+	return m.leaderAddress()
+}
+
+// HighWatermark is the end of what is committed and in the local log, or
+// kafka.NoOffset.
 func (m *Machine) HighWatermark() kafka.Offset { return m.hw }
 
-// Start takes up the persisted state and stands for election.
-func (m *Machine) Start() []Effect {
-	var out []Effect
-	self := m.cfg.Self.ReplicaKey
-	switch e := m.election; {
-	case e.Epoch < m.cfg.LastEpoch:
-		// The log knows a later epoch than quorum-state, which was lost or is
-		// older: whatever it says of leader and vote is void (R2).
-		m.election = ElectionState{Epoch: m.cfg.LastEpoch, LeaderID: kafka.NoBroker, Voted: NoReplica()}
-		out = append(out, Persist{m.election})
-	case e.LeaderID == self.ID:
-		m.role = Resigned
-	case e.votedFor(self) && e.Epoch > m.cfg.LastEpoch:
-		// The vote for itself is on disk, the leadership is not, and nothing was
-		// written in this epoch (R3).
-		return m.lead(out)
+// LeaderHighWatermark is the highest high watermark that a leader has reported, or
+// kafka.NoOffset. It is above HighWatermark while the node catches up.
+func (m *Machine) LeaderHighWatermark() kafka.Offset { return m.leaderHW }
+
+// IsVoter reports whether this node is in the voter set.
+func (m *Machine) IsVoter() bool {
+	return !m.cfg.BrokerOnly && m.members.Voters.Contains(m.cfg.Self.ReplicaKey)
+}
+
+// SoleVoter reports whether this node is the only voter.
+func (m *Machine) SoleVoter() bool { return len(m.members.Voters) == 1 && m.IsVoter() }
+
+func (m *Machine) emit(e Effect) { m.out = append(m.out, e) }
+
+func (m *Machine) warn(message, format string, args ...any) {
+	m.emit(Warn{message, fmt.Sprintf(format, args...)})
+}
+
+// persist changes the election state. A new epoch also clears what was known of the
+// old one, including the backoff of every peer.
+func (m *Machine) persist(s ElectionState) {
+	if s == m.election {
+		return
 	}
-	return m.campaign(out)
-}
-
-// campaign goes from any role without a leader to a new epoch. The node's own
-// pre-vote and vote are the majority of a set of one.
-func (m *Machine) campaign(out []Effect) []Effect {
-	m.election = ElectionState{Epoch: m.election.Epoch + 1, LeaderID: kafka.NoBroker, Voted: m.cfg.Self.ReplicaKey}
-	return m.lead(append(out, Persist{m.election}))
-}
-
-// lead makes the candidate the leader of the current epoch.
-func (m *Machine) lead(out []Effect) []Effect {
-	self := m.cfg.Self
-	m.role = Leader
-	m.election = ElectionState{Epoch: m.election.Epoch, LeaderID: self.ID, Voted: NoReplica()}
-	m.epochStart = m.cfg.LogEnd
-	start := AppendEpochStart{Epoch: m.election.Epoch, LeaderID: self.ID, Voters: m.cfg.Voters.IDs(), Granting: []kafka.BrokerID{self.ID}}
-	if m.votersBelongInLog() {
-		m.cfg.Voters = m.cfg.Voters.With(self)
-		start.WithVoters, start.KRaftVersion, start.VoterSet = true, m.cfg.KRaftVersion, m.cfg.Voters
+	if s.Epoch != m.election.Epoch {
+		m.epoch, m.links = epochState{}, nil
 	}
-	return append(out, Persist{m.election}, start, LeaderChanged{Epoch: m.election.Epoch, LeaderID: self.ID})
+	m.election = s
+	m.emit(Persist{s})
 }
 
-// votersBelongInLog says whether a new leader writes the voter set: no record of
-// the log holds it yet, or what it says of this node is out of date.
-func (m *Machine) votersBelongInLog() bool {
-	if m.cfg.KRaftVersion < KRaftVersion1 {
+// enter changes the role. Responses to the requests of the old role are ignored (R6).
+func (m *Machine) enter(role Role, deadline time.Time) {
+	if m.role == Leader {
+		m.finishChange(kafka.ErrNotLeaderOrFollower, "The leader changed before the voter change was committed.")
+	}
+	if role != Resigned {
+		m.lead = nil
+	}
+	m.role, m.deadline, m.follow = role, deadline, followState{snapshot: NoPosition()}
+	for _, l := range m.links {
+		l.id = 0
+	}
+}
+
+// enterEpoch moves to a higher epoch whose leader is not known yet. A voter leaves the
+// candidate of that epoch, if there is one, time to ask for its vote.
+func (m *Machine) enterEpoch(now time.Time, epoch kafka.LeaderEpoch) {
+	m.persist(ElectionState{Epoch: epoch, LeaderID: kafka.NoBroker, Voted: NoReplica()})
+	m.enter(Unattached, now.Add(m.yieldTime()+m.stagger()))
+}
+
+// followLeader accepts leader for the epoch, which is not below the current one.
+func (m *Machine) followLeader(now time.Time, epoch kafka.LeaderEpoch, leader kafka.BrokerID, endpoints []Endpoint) {
+	m.persist(ElectionState{Epoch: epoch, LeaderID: leader, Voted: NoReplica()})
+	if len(endpoints) > 0 {
+		m.epoch.endpoints = endpoints
+	}
+	m.epoch.ended, m.lostRuns = false, 0
+	m.enter(Follower, now.Add(m.cfg.FetchTimeout))
+}
+
+// observe takes the epoch and leader from a response and reports whether the role
+// changed. direct says that the responder is the leader that it names. Only that
+// brings back a leader that this node has given up on, since other nodes may not have
+// noticed the failure yet.
+func (m *Machine) observe(now time.Time, r Response, direct bool) bool {
+	named := r.LeaderID >= 0 && r.LeaderID != m.cfg.Self.ID
+	known := m.election.LeaderID
+	switch {
+	case r.Epoch < m.election.Epoch || r.Epoch == maxEpoch:
+		return false
+	case r.Epoch > m.election.Epoch && !named:
+		m.enterEpoch(now, r.Epoch)
+		return true
+	case r.Epoch > m.election.Epoch, named && known == kafka.NoBroker:
+	case !named || known != r.LeaderID || m.role == Follower:
+		return false
+	case !direct || m.epoch.ended:
+		if len(r.LeaderEndpoints) > 0 {
+			m.epoch.endpoints = r.LeaderEndpoints
+		}
 		return false
 	}
-	listed, _ := m.cfg.Voters.ByID(m.cfg.Self.ID)
-	return m.cfg.VotersOffset == kafka.NoOffset || !listed.Equal(m.cfg.Self)
+	m.followLeader(now, r.Epoch, r.LeaderID, r.LeaderEndpoints)
+	return true
 }
 
-// Flushed says that all below end is durable in this node's log.
-func (m *Machine) Flushed(end kafka.Offset) []Effect {
-	if end < m.flushed {
-		panic(fmt.Sprintf("BUG: raft: flushed end went back from %d to %d", m.flushed, end))
+// respond starts a response with this node's epoch and leader.
+func (m *Machine) respond(code kafka.ErrorCode) Response {
+	r := ErrorResponse(code)
+	r.Epoch, r.LeaderID = m.election.Epoch, m.LeaderID()
+	if r.LeaderID != kafka.NoBroker {
+		r.LeaderEndpoints = m.leaderEndpoints()
 	}
-	m.flushed = end
-	// The leader is the whole quorum: what it flushed a majority has. Records of
-	// earlier epochs are committed with the first of its own (R4).
-	if m.role != Leader || end <= m.epochStart || end <= m.hw {
-		return nil
-	}
-	m.hw = end
-	return []Effect{HighWatermark{end}}
+	return r
 }
 
-// Resign gives the leadership up: the node is going to stop.
-func (m *Machine) Resign() []Effect {
-	if m.role != Leader {
-		return nil
+// leaderEndpoints are those of the epoch's leader, whether it is followed or not.
+// The configured address of a static voter takes precedence over what it advertises.
+func (m *Machine) leaderEndpoints() []Endpoint {
+	listed, isListed := m.members.Voters.ByID(m.election.LeaderID)
+	advertised := m.epoch.endpoints
+	if m.election.LeaderID == m.cfg.Self.ID {
+		advertised = m.cfg.Self.Endpoints
 	}
-	m.role = Resigned
-	return []Effect{LeaderChanged{Epoch: m.election.Epoch, LeaderID: kafka.NoBroker}}
+	if len(advertised) == 0 {
+		return listed.Endpoints
+	}
+	if !isListed || m.members.KRaftVersion > KRaftVersion0 {
+		return advertised
+	}
+	out := slices.Clone(listed.Endpoints)
+	for _, e := range advertised {
+		if _, ok := FindEndpoint(out, e.Listener); !ok {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+func (m *Machine) leaderAddress() string {
+	if address := m.address(m.leaderEndpoints()); address != "" {
+		return address
+	}
+	return m.epoch.address
+}
+
+// address picks the endpoint of the configured listener, or else the first.
+func (m *Machine) address(endpoints []Endpoint) string {
+	if e, ok := FindEndpoint(endpoints, m.cfg.Listener); ok {
+		return e.Address()
+	}
+	if len(endpoints) > 0 {
+		return endpoints[0].Address()
+	}
+	return ""
+}
+
+// due reports whether t has come, and otherwise has Tick wait for it.
+func (m *Machine) due(now, t time.Time) bool {
+	if now.Before(t) {
+		m.wakeAt(t)
+		return false
+	}
+	return true
+}
+
+func (m *Machine) wakeAt(t time.Time) {
+	if !t.IsZero() && (m.wake.IsZero() || t.Before(m.wake)) {
+		m.wake = t
+	}
+}
+
+// hurry moves the role's deadline forward to t, never back.
+func (m *Machine) hurry(t time.Time) {
+	if t.Before(m.deadline) {
+		m.deadline = t
+	}
 }

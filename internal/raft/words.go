@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,10 +57,32 @@ type Voter struct {
 	MaxKRaftVersion int16
 }
 
-// Equal compares every field; the order of the endpoints counts.
+// Equal compares every field. The order of the endpoints does not count, because
+// Apache Kafka does not keep it.
 func (v Voter) Equal(o Voter) bool {
-	return v.ReplicaKey == o.ReplicaKey && slices.Equal(v.Endpoints, o.Endpoints) &&
-		v.MinKRaftVersion == o.MinKRaftVersion && v.MaxKRaftVersion == o.MaxKRaftVersion
+	return v.ReplicaKey == o.ReplicaKey && v.MinKRaftVersion == o.MinKRaftVersion && v.MaxKRaftVersion == o.MaxKRaftVersion &&
+		len(v.Endpoints) == len(o.Endpoints) &&
+		!slices.ContainsFunc(v.Endpoints, func(e Endpoint) bool { return !slices.Contains(o.Endpoints, e) })
+}
+
+// Is reports whether key names this voter. A static voter has no directory id and
+// is identified by its node id alone.
+func (v Voter) Is(key ReplicaKey) bool {
+	return v.ID == key.ID && (v.Directory.IsZero() || v.Directory == key.Directory)
+}
+
+func (v Voter) supports(kraftVersion int16) bool {
+	return v.MinKRaftVersion <= kraftVersion && kraftVersion <= v.MaxKRaftVersion
+}
+
+// FindEndpoint returns the endpoint of the named listener.
+func FindEndpoint(endpoints []Endpoint, listener string) (Endpoint, bool) {
+	for _, e := range endpoints {
+		if strings.EqualFold(e.Listener, listener) {
+			return e, true
+		}
+	}
+	return Endpoint{}, false
 }
 
 // VoterSet is the members of the quorum in order of id. It is not changed in
@@ -85,16 +108,25 @@ func (s VoterSet) IDs() []kafka.BrokerID {
 	return ids
 }
 
-// With returns a set in which v has taken the place of the voter with its id.
+// Contains reports whether the replica is a voter.
+func (s VoterSet) Contains(key ReplicaKey) bool {
+	v, ok := s.ByID(key.ID)
+	return ok && v.Is(key)
+}
+
+// With returns a set that has v, in place of the voter with its id if there is one.
 func (s VoterSet) With(v Voter) VoterSet {
-	out := slices.Clone(s)
-	for i := range out {
-		if out[i].ID == v.ID {
-			out[i] = v
-		}
-	}
+	out := append(s.Without(v.ID), v)
+	slices.SortFunc(out, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
+
+// Without returns a set that lacks the voter with this node id.
+func (s VoterSet) Without(id kafka.BrokerID) VoterSet {
+	return slices.DeleteFunc(slices.Clone(s), func(v Voter) bool { return v.ID == id })
+}
+
+func (s VoterSet) majority() int { return len(s)/2 + 1 }
 
 // String lists the keys.
 func (s VoterSet) String() string {
