@@ -1,5 +1,5 @@
 # Rules for Prometheus. What to do about each is in docs/operate.md, under the
-# alert's name.
+# alert's name. Scrape each cluster as a job of its own.
 groups:
   - name: barnabas
     rules:
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader"
       - alert: KafkaNoController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -32,6 +32,46 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions refuse acks=all"
+      - alert: KafkaNodeDown
+        expr: up == 0 and on (job, instance) last_over_time(barnabas_build_info[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+      - alert: KafkaUnderReplicated
+        expr: kafka_server_replicamanager_underreplicatedpartitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have a replica outside the ISR"
+      - alert: KafkaIsrFlapping
+        expr: increase(kafka_server_replicamanager_isrshrinks_total[10m]) > 0 and increase(kafka_server_replicamanager_isrexpands_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "followers of {{ $labels.instance }} keep leaving and rejoining the ISR"
+      - alert: KafkaFollowerFailed
+        expr: kafka_server_replicafetchermanager_failedpartitionscount > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped replicating {{ $value }} partitions"
+      - alert: KafkaBrokerFenced
+        expr: kafka_controller_kafkacontroller_fencedbrokercount > 0 and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} registered brokers are fenced"
+      - alert: KafkaUncleanElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "a replica that was not in sync became leader; records may be lost"
+      - alert: KafkaControllerUnstable
+        expr: sum by (job) (increase(barnabas_controller_activations_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "the active controller changed {{ $value }} times in 15 minutes"
       - alert: KafkaDiskFillsUp
         expr: predict_linear(node_filesystem_avail_bytes{mountpoint="/var/lib/barnabas"}[6h], 86400) < 0
         for: 30m
