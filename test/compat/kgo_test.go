@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,7 +36,33 @@ func TestFranzGoOwnTests(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	node := startServer(t, apache)
+	runFranzGoTests(t, startServer(t, apache).Address(), 1)
+}
+
+// TestFranzGoOwnTestsOnThreeNodes runs them against a cluster, with three replicas.
+func TestFranzGoOwnTestsOnThreeNodes(t *testing.T) {
+	var s kit.Server
+	var err error
+	if *server == "apache" {
+		s, err = kit.InstallApache()
+	} else {
+		s, err = kit.BuildBarnabas(t.TempDir())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, err := kit.NewCluster(s, t.TempDir(), kit.ClusterOptions{Combined: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster.EndWith(t)
+	if err := cluster.Start(); err != nil {
+		t.Fatal(err)
+	}
+	runFranzGoTests(t, cluster.Bootstrap(), 3)
+}
+
+func runFranzGoTests(t *testing.T, seeds string, replicationFactor int) {
 	binary := filepath.Join(t.TempDir(), "kgo.test")
 	if out, err := exec.Command("go", "test", "-c", "-o", binary, "github.com/twmb/franz-go/pkg/kgo").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -47,7 +74,7 @@ func TestFranzGoOwnTests(t *testing.T) {
 	run := func(args []string, env ...string) (passed int) {
 		cmd := exec.CommandContext(t.Context(), binary, append(args, "-test.v", "-test.timeout=10m")...)
 		cmd.Dir = strings.TrimSpace(string(dir))
-		cmd.Env = append(append(os.Environ(), "KGO_SEEDS="+node.Address(), "KGO_TEST_RF=1", "KGO_TEST_RECORDS=20000", "KGO_TEST_UNSAFE=1"), env...)
+		cmd.Env = append(append(os.Environ(), "KGO_SEEDS="+seeds, fmt.Sprint("KGO_TEST_RF=", replicationFactor), "KGO_TEST_RECORDS=20000", "KGO_TEST_UNSAFE=1"), env...)
 		out, runErr := cmd.CombinedOutput()
 		for name, result := range results(out) {
 			_, listed := notServed[name]
@@ -62,6 +89,7 @@ func TestFranzGoOwnTests(t *testing.T) {
 		if runErr != nil {
 			t.Errorf("%v\n%s", runErr, out[max(0, len(out)-20_000):])
 		}
+		t.Logf("%d tests have passed (%v)", passed, append(args, env...))
 		return passed
 	}
 	if passed := run(nil); passed < 152 {
