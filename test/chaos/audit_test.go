@@ -17,10 +17,10 @@ import (
 // ask writes down what the group has committed. The end of a transaction is answered
 // before its offsets count, so it asks for what is stable; and by name, for whoever asks
 // for everything is not told of a partition that has a first offset on its way.
-func (w *world) ask(ctx context.Context, client string, cl *kgo.Client) error {
+func (w *world) ask(ctx context.Context, client, group string, cl *kgo.Client) error {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.RequireStable = true
-	asked := kmsg.OffsetFetchRequestGroup{Group: group, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: inputs}}, MemberEpoch: -1}
+	asked := kmsg.OffsetFetchRequestGroup{Group: group, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: w.inputs}}, MemberEpoch: -1}
 	for i := range int32(partitions) {
 		asked.Topics[0].Partitions = append(asked.Topics[0].Partitions, i)
 	}
@@ -38,7 +38,7 @@ func (w *world) ask(ctx context.Context, client string, cl *kgo.Client) error {
 		var refused error
 		for _, p := range resp.Groups[0].Topics[0].Partitions {
 			refused = errors.Join(refused, kerr.ErrorForCode(p.ErrorCode))
-			e.Offsets = append(e.Offsets, history.Position{Partition: history.Partition{Topic: inputs, Index: p.Partition}, Offset: p.Offset})
+			e.Offsets = append(e.Offsets, history.Position{Partition: history.Partition{Topic: w.inputs, Index: p.Partition}, Offset: p.Offset})
 		}
 		if refused == nil {
 			w.history.Add(e)
@@ -52,16 +52,41 @@ func (w *world) ask(ctx context.Context, client string, cl *kgo.Client) error {
 
 // observe asks all the time, until the context ends.
 func (w *world) observe(ctx context.Context) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.address))
+	cl, err := newClient(w.address)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	for ctx.Err() == nil {
 		asking, done := context.WithTimeout(ctx, 5*time.Second)
-		_ = w.ask(asking, "observer", cl) // the node may be dead
+		_ = w.ask(asking, "observer", w.group, cl) // the node may be dead
 		done()
 		wait(ctx, 50*time.Millisecond)
+	}
+	return nil
+}
+
+// count commits growing offsets outside of transactions, for a group of its own, and
+// reads them back, until the context ends.
+func (w *world) count(ctx context.Context) error {
+	cl, err := newClient(w.address)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	group := w.group + "-counter"
+	for n := int64(1); ctx.Err() == nil; n++ {
+		at := history.Position{Partition: history.Partition{Topic: w.inputs, Index: int32(n % partitions)}, Offset: n}
+		e := history.Event{Kind: history.Commit, Client: "counter", Group: group, Outcome: history.OK, Begun: w.now(), Offsets: []history.Position{at}}
+		var offsets kadm.Offsets
+		offsets.AddOffset(at.Topic, at.Index, at.Offset, -1)
+		if err := kadm.NewClient(cl).CommitAllOffsets(ctx, group, offsets); err != nil {
+			e.Outcome = history.Unknown
+		}
+		e.Ended = w.now()
+		w.history.Add(e)
+		_ = w.ask(ctx, "counter", group, cl) // the coordinator may be dead
+		wait(ctx, 20*time.Millisecond)
 	}
 	return nil
 }
@@ -69,7 +94,7 @@ func (w *world) observe(ctx context.Context) error {
 // follow reads committed outputs as they come, until the context ends. A last stable offset
 // that runs ahead shows only here: in the end all transactions are over.
 func (w *world) follow(ctx context.Context) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.address), kgo.ConsumeTopics(outputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	cl, err := newClient(w.address, kgo.ConsumeTopics(w.outputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return err
 	}
@@ -93,17 +118,17 @@ func (w *world) follow(ctx context.Context) error {
 // audit waits until no transaction is open, asks the group for its offsets and reads
 // everything.
 func (w *world) audit(ctx context.Context) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.address))
+	cl, err := newClient(w.address)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	ends, err := stable(ctx, adm, inputs, outputs)
+	ends, err := stable(ctx, adm, w.inputs, w.outputs)
 	if err != nil {
 		return err
 	}
-	if err := w.ask(ctx, "audit", cl); err != nil {
+	if err := w.ask(ctx, "audit", w.group, cl); err != nil {
 		return err
 	}
 	for p, end := range ends {
@@ -172,7 +197,7 @@ func readCommitted(ctx context.Context, address string, p history.Partition, end
 	if end == 0 {
 		return nil, nil
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+	cl, err := newClient(address, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{p.Topic: {p.Index: kgo.NewOffset().At(0)}}))
 	if err != nil {
 		return nil, err

@@ -69,8 +69,8 @@ func report(t *testing.T, h *history.History) {
 	}
 }
 
-// newNode starts the server that the flags say.
-func newNode(t *testing.T) *kit.Node {
+// chosenServer is the server that the flags say.
+func chosenServer(t *testing.T) kit.Server {
 	t.Helper()
 	var server kit.Server
 	var err error
@@ -82,7 +82,13 @@ func newNode(t *testing.T) *kit.Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := kit.NewNode(server, filepath.Join(t.TempDir(), "node"),
+	return server
+}
+
+// newNode starts a single node.
+func newNode(t *testing.T) *kit.Node {
+	t.Helper()
+	n, err := kit.NewNode(chosenServer(t), filepath.Join(t.TempDir(), "node"),
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000", "group.initial.rebalance.delay.ms=0")
 	if err != nil {
 		t.Fatal(err)

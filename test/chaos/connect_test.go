@@ -73,7 +73,7 @@ const copied = "copied"
 type worker struct {
 	*testing.T
 	install  *kit.Apache
-	program  *javaProgram
+	program  *clientProgram
 	url      string
 	settings string // file
 	classes  string // folder of what the connectors need beside Connect
@@ -122,7 +122,7 @@ func (w *worker) start() {
 	w.Helper()
 	cmd := w.install.Program("256m", "org.apache.kafka.connect.cli.ConnectDistributed", w.settings)
 	cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + w.classes
-	w.program = newJavaProgram(w.T, cmd)
+	w.program = newProgram(w.T, cmd)
 	if err := w.program.start(func([]byte) error { return nil }); err != nil {
 		w.Fatal(err)
 	}

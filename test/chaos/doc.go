@@ -1,9 +1,10 @@
-// Package chaos runs clients against a node that dies and comes back, and has what
-// they saw checked by package history.
+// Package chaos runs clients against a node that dies and comes back, or a cluster whose
+// nodes are killed and frozen, and has what they saw checked by package history.
 //
 //	go test .                                     ours, killed
 //	go test . -apache                             the same on Apache Kafka: a check of the checks
 //	go test . -kills 100 -transactions 100000 -java-transactions 50000 -timeout 5h
+//	go test . -v -run TestCluster -faults 100 -seed 7 -keep DIR -timeout 1h
 //
 // franz-go (transform_test.go) and Apache's Java clients (java/Transform.java, with both
 // protocols of groups and both versions of transactions) consume, process and produce.
@@ -15,5 +16,7 @@
 //	java_test.go       transformers in Java
 //	streams_test.go    Kafka Streams
 //	connect_test.go    Kafka Connect
-//	program_test.go    Java programs as processes
+//	program_test.go    Java and Python programs as processes
+//	cluster_test.go    three nodes; Java, librdkafka (python/transform.py) and franz-go
+//	nemesis_test.go    seeded kills and freezes of leaders, the controller and coordinators
 package chaos

@@ -37,7 +37,7 @@ func transformInJava(t *testing.T, install *kit.Apache, protocol string) {
 	w := newWorld(t, node.Address())
 	setTransactionVersion(t, w.address, 1)
 	w.run("transformers in Java", func(ctx context.Context) error {
-		return w.runJava(ctx, newJavaProgram(t, install.Program("256m", "java/Transform.java", w.address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.began.UnixNano(), 10))))
+		return w.runProgram(ctx, newProgram(t, install.Program("256m", "java/Transform.java", w.address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.began.UnixNano(), 10))))
 	})
 	for round := range *kills {
 		if round == *kills/2 {
@@ -93,8 +93,8 @@ func setTransactionVersion(t *testing.T, address string, level int16) {
 	}
 }
 
-// runJava runs a program that writes events, until the context ends.
-func (w *world) runJava(ctx context.Context, program *javaProgram) error {
+// runProgram runs a program that writes events, until the context ends.
+func (w *world) runProgram(ctx context.Context, program *clientProgram) error {
 	if err := program.start(w.addEvent(map[string]int64{})); err != nil {
 		return err
 	}
@@ -118,6 +118,8 @@ func (w *world) addEvent(inputs map[string]int64) func(line []byte) error {
 		switch {
 		case e.Kind == history.Poll:
 			inputs[e.Client] = int64(len(e.Records))
+		case e.Kind == history.Send && e.Txn == "" && e.Outcome == history.OK:
+			w.sent.Add(1)
 		case e.Kind != history.End:
 		case e.Outcome != history.OK:
 			w.unknown.Add(1)

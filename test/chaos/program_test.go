@@ -15,8 +15,8 @@ import (
 	"barnabas/test/kit"
 )
 
-// javaProgram is a Java program that ends when its standard input does.
-type javaProgram struct {
+// clientProgram is a program that ends when its standard input does.
+type clientProgram struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	stderr string        // file
@@ -24,10 +24,10 @@ type javaProgram struct {
 	failed error         // set before ended is closed
 }
 
-// newJavaProgram is a program that dies with the test, and whose complaints are shown if
+// newProgram is a program that dies with the test, and whose complaints are shown if
 // the test has failed.
-func newJavaProgram(t *testing.T, cmd *exec.Cmd) *javaProgram {
-	p := &javaProgram{cmd: cmd, stderr: filepath.Join(t.TempDir(), "stderr"), ended: make(chan struct{})}
+func newProgram(t *testing.T, cmd *exec.Cmd) *clientProgram {
+	p := &clientProgram{cmd: cmd, stderr: filepath.Join(t.TempDir(), "stderr"), ended: make(chan struct{})}
 	t.Cleanup(func() {
 		if cmd.Process != nil {
 			_ = cmd.Process.Kill()
@@ -41,7 +41,7 @@ func newJavaProgram(t *testing.T, cmd *exec.Cmd) *javaProgram {
 }
 
 // start starts the program; each line that it writes is given to line.
-func (p *javaProgram) start(line func([]byte) error) error {
+func (p *clientProgram) start(line func([]byte) error) error {
 	stderr, err := os.OpenFile(p.stderr, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func eachLine(r io.Reader, do func([]byte) error) error {
 }
 
 // end tells the program to end, and waits until it has.
-func (p *javaProgram) end() error {
+func (p *clientProgram) end() error {
 	p.stdin.Close()
 	select {
 	case <-p.ended:
@@ -97,7 +97,7 @@ func (p *javaProgram) end() error {
 }
 
 // signal ends a program that listens to signals, and waits until it has ended.
-func (p *javaProgram) signal(s syscall.Signal) error {
+func (p *clientProgram) signal(s syscall.Signal) error {
 	if err := p.cmd.Process.Signal(s); err != nil {
 		return err
 	}

@@ -32,8 +32,8 @@ func TestKafkaStreamsIsExactlyOnce(t *testing.T) {
 	s := newShop(t, node.Address(), rand.New(rand.NewPCG(*seed, 1)))
 	ctx, done := context.WithTimeout(context.Background(), 15*time.Minute)
 	defer done()
-	start := func() *javaProgram {
-		p := newJavaProgram(t, install.Program("256m", "java/Words.java", node.Address(), t.TempDir()))
+	start := func() *clientProgram {
+		p := newProgram(t, install.Program("256m", "java/Words.java", node.Address(), t.TempDir()))
 		if err := p.start(func([]byte) error { return nil }); err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,12 +17,15 @@ import (
 	"barnabas/test/chaos/history"
 )
 
-const (
-	inputs     = "inputs"
-	outputs    = "outputs"
-	partitions = 3
-	group      = "transformers"
-)
+const partitions = 3
+
+// newClient is a client of the brokers at addresses that are separated by commas.
+func newClient(addresses string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(addresses, ",")...), quickMetadata())...)
+}
+
+// quickMetadata lets a client find a new leader before the next fault.
+func quickMetadata() kgo.Opt { return kgo.MetadataMinAge(100 * time.Millisecond) }
 
 // payload is what a record's value says of itself.
 type payload struct {
@@ -52,11 +56,12 @@ func position(r *kgo.Record) history.Position {
 
 // world is what the clients of a test share.
 type world struct {
-	t       *testing.T
-	address string
-	history *history.History
-	began   time.Time
-	options []kgo.Opt // of those who join the group
+	t                      *testing.T
+	address                string // bootstrap.servers
+	inputs, outputs, group string // the two topics, and the group that transforms
+	history                *history.History
+	began                  time.Time
+	options                []kgo.Opt // of those who join the group
 
 	ctx     context.Context // of all clients; stop ends it
 	stop    context.CancelFunc
@@ -73,13 +78,20 @@ type world struct {
 // newWorld makes the topics and runs all clients but the transformers. They end with the test.
 func newWorld(t *testing.T, address string) *world {
 	t.Helper()
-	w := &world{t: t, address: address, history: &history.History{}, began: time.Now()}
-	w.ctx, w.stop = context.WithCancel(context.Background())
-	t.Cleanup(w.end)
-	createTopics(t, address, partitions, inputs, outputs)
-	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000) })
+	w := emptyWorld(t, address, "")
+	createTopics(t, address, partitions, w.inputs, w.outputs)
+	w.run("feeder", func(ctx context.Context) error { return w.feed(ctx, 2000, 0) })
 	w.run("observer", w.observe)
 	w.run("reader", w.follow)
+	return w
+}
+
+// emptyWorld has no topics and no clients yet. Its names start with prefix.
+func emptyWorld(t *testing.T, address, prefix string) *world {
+	w := &world{t: t, address: address, history: &history.History{}, began: time.Now(),
+		inputs: prefix + "inputs", outputs: prefix + "outputs", group: prefix + "transformers"}
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	t.Cleanup(w.end)
 	return w
 }
 
@@ -87,7 +99,7 @@ func newWorld(t *testing.T, address string) *world {
 func (w *world) run(what string, do func(context.Context) error) {
 	w.clients.Go(func() {
 		if err := do(w.ctx); err != nil {
-			w.t.Errorf("%s: %v", what, err)
+			w.t.Errorf("%s: %s: %v", w.group, what, err)
 			w.stop()
 		}
 	})
@@ -115,24 +127,37 @@ func (w *world) waitForTransactions(n int64) {
 func (w *world) conclude(transactions int64) {
 	w.t.Helper()
 	w.waitForTransactions(transactions)
+	w.stopWhenRead()
+	w.verify()
+}
+
+// stopWhenRead asks the clients to end once the reader has what is committed now.
+func (w *world) stopWhenRead() {
+	w.t.Helper()
 	made := w.consumed.Load()
 	waitFor(w.t, w.ctx, fmt.Sprintf("%d outputs to be read", made), func() bool { return w.read.Load() >= made })
+	w.stop()
+}
+
+// verify waits for the clients to end, reads the topics and checks the history.
+func (w *world) verify() {
+	w.t.Helper()
 	w.end()
 	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer done()
 	if err := w.audit(auditing); err != nil {
 		w.t.Fatal(err)
 	}
-	w.t.Logf("%d transactions committed, %d aborted, %d ended unknown; %d inputs, %d consumed", w.committed.Load(), w.aborted.Load(), w.unknown.Load(), w.sent.Load(), w.consumed.Load())
+	w.t.Logf("%s: %d transactions committed, %d aborted, %d ended unknown; %d inputs, %d consumed", w.group, w.committed.Load(), w.aborted.Load(), w.unknown.Load(), w.sent.Load(), w.consumed.Load())
 	report(w.t, w.history)
 }
 
 func (w *world) now() int64 { return int64(time.Since(w.began)) }
 
-// feed sends inputs, never more than ahead of what is consumed, until the context
-// ends.
-func (w *world) feed(ctx context.Context, ahead int64) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.address), kgo.DefaultProduceTopic(inputs), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+// feed sends inputs with a pause after each, never more than ahead of what is consumed,
+// until the context ends.
+func (w *world) feed(ctx context.Context, ahead int64, pause time.Duration) error {
+	cl, err := newClient(w.address, kgo.DefaultProduceTopic(w.inputs), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
 		return err
 	}
@@ -152,6 +177,7 @@ func (w *world) feed(ctx context.Context, ahead int64) error {
 				w.sent.Add(1)
 			}
 		})
+		wait(ctx, pause)
 	}
 	flushing, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
@@ -216,9 +242,9 @@ func (t *transformer) open() (*kgo.GroupTransactSession, error) {
 		t.history.Add(e)
 	}
 	return kgo.NewGroupTransactSession(append([]kgo.Opt{
-		kgo.SeedBrokers(t.address), kgo.TransactionalID(t.name), kgo.TransactionTimeout(transactionTimeout),
-		kgo.ConsumerGroup(group), kgo.ConsumeTopics(inputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DefaultProduceTopic(outputs), kgo.BlockRebalanceOnPoll(),
+		kgo.SeedBrokers(strings.Split(t.address, ",")...), quickMetadata(), kgo.TransactionalID(t.name), kgo.TransactionTimeout(transactionTimeout),
+		kgo.ConsumerGroup(t.group), kgo.ConsumeTopics(t.inputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DefaultProduceTopic(t.outputs), kgo.BlockRebalanceOnPoll(),
 		kgo.FetchMaxWait(200 * time.Millisecond), kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(500 * time.Millisecond), kgo.RebalanceTimeout(10 * time.Second),
 		kgo.OnPartitionsAssigned(forget), kgo.OnPartitionsRevoked(forget), kgo.OnPartitionsLost(forget),
 	}, t.options...)...)
@@ -245,7 +271,7 @@ func (t *transformer) transact(ctx context.Context) error {
 		return nil
 	}
 	client, txn := t.client(), fmt.Sprintf("%s/%d", t.client(), t.made)
-	poll := history.Event{Kind: history.Poll, Client: client, Group: group, Outcome: history.OK, ReadCommitted: true, Begun: t.now()}
+	poll := history.Event{Kind: history.Poll, Client: client, Group: t.group, Outcome: history.OK, ReadCommitted: true, Begun: t.now()}
 	next := map[history.Partition]int64{}
 	for _, r := range records {
 		in, err := seen(r)
@@ -268,7 +294,7 @@ func (t *transformer) transact(ctx context.Context) error {
 			t.noteSend(client, txn, begun, r, id, origin, err)
 		})
 	}
-	commit := history.Event{Kind: history.Commit, Client: client, Group: group, Txn: txn, Outcome: history.OK, Begun: t.now(), Ended: t.now()}
+	commit := history.Event{Kind: history.Commit, Client: client, Group: t.group, Txn: txn, Outcome: history.OK, Begun: t.now(), Ended: t.now()}
 	for p, offset := range next {
 		commit.Offsets = append(commit.Offsets, history.Position{Partition: p, Offset: offset})
 	}

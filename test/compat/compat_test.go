@@ -72,10 +72,10 @@ func installClients(t *testing.T) (apache *kit.Apache, python string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if python, err = pythonEnvironment(); err != nil {
+	if python, err = kit.InstallPython(); err != nil {
 		t.Fatal(err)
 	}
-	nodeModules, err := kafkajsFolder()
+	nodeModules, err := kit.InstallKafkaJS()
 	if err != nil {
 		t.Fatal(err)
 	}

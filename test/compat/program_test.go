@@ -3,9 +3,7 @@ package compat
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -132,53 +130,4 @@ func sameLines(got, want string) error {
 		}
 	}
 	return fmt.Errorf("%d lines, want %d", len(g), len(w))
-}
-
-// pythonEnvironment makes a virtual environment with the newest clients, once
-// per user and list of versions, and returns its interpreter.
-func pythonEnvironment() (string, error) {
-	packages := []string{"confluent-kafka==2.16.2", "kafka-python==3.0.13"}
-	return installed(packages, func(dir string) error {
-		return commands(dir,
-			[]string{"python3", "-m", "venv", "."},
-			append([]string{"bin/pip", "install", "-q", "--disable-pip-version-check"}, packages...))
-	}, "bin/python")
-}
-
-// kafkajsFolder installs kafkajs, once per user and version, and returns the folder.
-func kafkajsFolder() (string, error) {
-	packages := []string{"kafkajs@2.2.4"}
-	return installed(packages, func(dir string) error {
-		return commands(dir, append([]string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", "."}, packages...))
-	}, "node_modules")
-}
-
-func installed(packages []string, install func(dir string) error, result string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "barnabas-test", "compat-"+strings.NewReplacer("==", "-", "@", "-").Replace(strings.Join(packages, "-")))
-	mark := filepath.Join(dir, "complete")
-	if _, err := os.Stat(mark); err == nil {
-		return filepath.Join(dir, result), nil
-	}
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return "", err
-	}
-	if err := install(dir); err != nil {
-		return "", fmt.Errorf("install %s: %w", packages, err)
-	}
-	return filepath.Join(dir, result), os.WriteFile(mark, nil, 0o644)
-}
-
-func commands(dir string, lines ...[]string) error {
-	for _, l := range lines {
-		cmd := exec.Command(l[0], l[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", strings.Join(l, " "), err, out)
-		}
-	}
-	return nil
 }

@@ -12,6 +12,7 @@
 //	process.go  a child process with a log file and a condition for readiness
 //	apache.go   Apache Kafka: install, format, start, tools, Java programs
 //	barnabas.go our binary: build, start
+//	clients.go  third-party clients in Python and JavaScript: install
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR

@@ -3,6 +3,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.*;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.KafkaException;
@@ -15,30 +16,38 @@ import org.apache.kafka.common.serialization.*;
  * input ends. What it does goes to standard output as events of package history.
  *
  * Arguments: bootstrap, group.protocol, number of transformers, begin of the history in
- * nanoseconds since 1970.
+ * nanoseconds since 1970; optionally a prefix of all names and a pause in milliseconds,
+ * with which an idempotent producer also writes the inputs.
  */
 public class Transform implements Runnable {
-    private static final String GROUP = "transformers", INPUTS = "inputs", OUTPUTS = "outputs";
     private static final ObjectMapper JSON = new ObjectMapper().setSerializationInclusion(JsonInclude.Include.NON_NULL);
     private static final int ABORT_EACH = 10; // of the transactions, with records and offsets in the logs
     private static final Object OUT = new Object();
     private static volatile boolean stopped;
-    private static String bootstrap, protocol;
+    private static String bootstrap, protocol, group, inputTopic, outputTopic;
     private static long began;
 
     public static void main(String[] args) throws Exception {
         bootstrap = args[0];
         protocol = args[1];
         began = Long.parseLong(args[3]);
+        String prefix = args.length > 4 ? args[4] : "";
+        group = prefix + "transformers";
+        inputTopic = prefix + "inputs";
+        outputTopic = prefix + "outputs";
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < Integer.parseInt(args[2]); i++) {
-            Thread t = new Thread(new Transform("java-" + protocol + "-" + i));
+            threads.add(new Thread(new Transform("java-" + protocol + "-" + i)));
+        }
+        if (args.length > 5) {
+            threads.add(new Thread(() -> new Transform("feeder").feed(Long.parseLong(args[5]))));
+        }
+        for (Thread t : threads) {
             t.setUncaughtExceptionHandler((thread, e) -> {
                 e.printStackTrace();
                 System.exit(1);
             });
             t.start();
-            threads.add(t);
         }
         while (System.in.read() >= 0) {
         }
@@ -80,6 +89,24 @@ public class Transform implements Runnable {
         return name + "." + life;
     }
 
+    /** Writes inputs to all partitions in turn, with a pause after each. */
+    private void feed(long pauseMs) {
+        try (KafkaProducer<String, String> feeder = new KafkaProducer<>(Map.of("bootstrap.servers", bootstrap, "enable.idempotence", true,
+            "reconnect.backoff.max.ms", 500), new StringSerializer(), new StringSerializer())) {
+            int partitions = feeder.partitionsFor(inputTopic).size();
+            while (!stopped) {
+                String id = "i" + ++made;
+                int partition = made % partitions;
+                long begun = now();
+                feeder.send(new ProducerRecord<>(inputTopic, partition, null, write(new Payload(id, null))), (at, failure) -> {
+                    Sent s = new Sent(inputTopic, partition, failure == null ? at.offset() : -1, id, null);
+                    event("send", begun, Map.of("outcome", failure == null ? "ok" : "unknown", "records", List.of(s)));
+                });
+                LockSupport.parkNanos(pauseMs * 1_000_000);
+            }
+        }
+    }
+
     /** Clients that are of no use any more are replaced by others with the same transactional id. */
     public void run() {
         while (!stopped) {
@@ -98,14 +125,14 @@ public class Transform implements Runnable {
     }
 
     private void open() {
-        Map<String, Object> c = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "group.id", GROUP, "group.protocol", protocol,
+        Map<String, Object> c = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "group.id", group, "group.protocol", protocol,
             "isolation.level", "read_committed", "enable.auto.commit", false, "auto.offset.reset", "earliest", "max.poll.records", 20,
             "fetch.max.wait.ms", 200, "reconnect.backoff.max.ms", 500));
         if (protocol.equals("classic")) {
             c.putAll(Map.of("session.timeout.ms", 6000, "heartbeat.interval.ms", 500));
         }
         consumer = new KafkaConsumer<>(c, new StringDeserializer(), new StringDeserializer());
-        consumer.subscribe(List.of(INPUTS), new ConsumerRebalanceListener() {
+        consumer.subscribe(List.of(inputTopic), new ConsumerRebalanceListener() {
             public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
                 forget(partitions);
             }
@@ -145,7 +172,7 @@ public class Transform implements Runnable {
         if (inputs.isEmpty()) {
             return;
         }
-        event("poll", begun, Map.of("readCommitted", true, "group", GROUP, "records", inputs));
+        event("poll", begun, Map.of("readCommitted", true, "group", group, "records", inputs));
         String txn = client() + "/" + made;
         boolean ending = false;
         try {
@@ -153,7 +180,7 @@ public class Transform implements Runnable {
             for (Sent in : inputs) {
                 send(txn, in);
             }
-            event("commit", now(), Map.of("group", GROUP, "txn", txn, "offsets", positions(next)));
+            event("commit", now(), Map.of("group", group, "txn", txn, "offsets", positions(next)));
             producer.sendOffsetsToTransaction(next, consumer.groupMetadata());
             if (++transactions % ABORT_EACH != 0) {
                 ending = true;
@@ -174,9 +201,9 @@ public class Transform implements Runnable {
         String id = client() + "/" + ++made;
         Position origin = new Position(in.topic, in.index, in.offset);
         long begun = now();
-        producer.send(new ProducerRecord<>(OUTPUTS, write(new Payload(id, origin))), (at, failure) -> {
+        producer.send(new ProducerRecord<>(outputTopic, write(new Payload(id, origin))), (at, failure) -> {
             boolean there = failure == null;
-            Sent s = new Sent(OUTPUTS, at.partition(), there ? at.offset() : -1, id, origin);
+            Sent s = new Sent(outputTopic, at.partition(), there ? at.offset() : -1, id, origin);
             event("send", begun, Map.of("outcome", there ? "ok" : "unknown", "txn", txn, "records", List.of(s)));
         });
     }

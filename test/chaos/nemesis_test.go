@@ -1,0 +1,104 @@
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"barnabas/test/kit"
+)
+
+// fault is one kill or freeze of the node that holds a role.
+type fault struct {
+	role   string
+	holder func() (*kit.Node, error) // waits until a running node holds the role
+	freeze bool
+	brief  bool          // the node returns without waiting for the role to move
+	linger time.Duration // how much longer the node stays away
+}
+
+// nemesis injects faults into a cluster. The seed decides their order, roles and lengths.
+type nemesis struct {
+	t         *testing.T
+	cluster   *kit.Cluster
+	pipelines []pipeline
+	rng       *rand.Rand
+}
+
+// plan draws faults. Each run of eight has a kill and a freeze of each kind of role.
+func (n *nemesis) plan(count int) (plan []fault) {
+	for len(plan) < count {
+		for _, kind := range n.rng.Perm(8) {
+			f := n.drawRole(kind / 2)
+			f.freeze, f.brief = kind%2 == 0, n.rng.IntN(4) == 0
+			f.linger = time.Duration(n.rng.IntN(600)) * time.Millisecond
+			plan = append(plan, f)
+		}
+	}
+	return plan[:count]
+}
+
+func (n *nemesis) drawRole(kind int) fault {
+	c, p := n.cluster, n.pipelines[n.rng.IntN(len(n.pipelines))]
+	switch kind {
+	case 0:
+		topic, index := []string{p.inputs, p.outputs}[n.rng.IntN(2)], n.rng.Int32N(partitions)
+		return fault{role: fmt.Sprintf("leader of %s-%d", topic, index), holder: func() (*kit.Node, error) { return c.Leader(topic, index) }}
+	case 1:
+		return fault{role: "coordinator of group " + p.group, holder: func() (*kit.Node, error) { return c.GroupCoordinator(p.group) }}
+	case 2:
+		id := p.transactionalID(n.rng.IntN(transformersPerGroup))
+		return fault{role: "coordinator of transactional id " + id, holder: func() (*kit.Node, error) { return c.TransactionCoordinator(id) }}
+	default:
+		return fault{role: "active controller", holder: c.ActiveController}
+	}
+}
+
+// inject takes a node away, brings it back and waits for the cluster to recover.
+func (n *nemesis) inject(number int, f fault) {
+	node, err := f.holder()
+	check(n.t, errors.Join(err, n.cluster.Crashed()))
+	action, begin, end := "kill", node.Kill, node.Start
+	switch {
+	case f.freeze:
+		action, begin, end = "freeze", node.Freeze, node.Thaw
+	case *apache: // see restart
+		action, begin = "stop", node.Stop
+	}
+	began := time.Now()
+	n.t.Logf("%s fault %d: %s node %d, the %s (brief: %t)", began.UTC().Format("15:04:05.000"), number, action, node.ID, f.role, f.brief)
+	check(n.t, begin())
+	if !f.brief {
+		_, err = f.holder()
+		check(n.t, err)
+	}
+	wait(n.t.Context(), f.linger)
+	away := time.Since(began)
+	check(n.t, end())
+	n.awaitRecovery()
+	n.t.Logf("    away for %v, recovered after %v", away.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
+}
+
+// awaitRecovery waits until all replicas are in sync and every pipeline has written an
+// input and committed a transaction, so that the next fault meets all clients at work.
+func (n *nemesis) awaitRecovery() {
+	sent, committed := make([]int64, len(n.pipelines)), make([]int64, len(n.pipelines))
+	for i, p := range n.pipelines {
+		sent[i], committed[i] = p.sent.Load(), p.committed.Load()
+	}
+	check(n.t, n.cluster.WaitBrokers())
+	check(n.t, n.cluster.WaitFullISR())
+	for i, p := range n.pipelines {
+		check(n.t, n.cluster.Await("progress of "+p.name, func() error {
+			if n.t.Failed() {
+				n.t.FailNow() // a client has ended
+			}
+			if p.sent.Load() == sent[i] || p.committed.Load() == committed[i] {
+				return fmt.Errorf("%d new inputs, %d new transactions", p.sent.Load()-sent[i], p.committed.Load()-committed[i])
+			}
+			return nil
+		}))
+	}
+}
