@@ -58,6 +58,9 @@ func TestRoleChangesAndCrashes(t *testing.T) {
 	for seed := range uint64(*roleSeeds) {
 		seeds = append(seeds, 10_000+seed)
 	}
+	if testing.Short() {
+		seeds = seeds[:min(len(seeds), 12)]
+	}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			inCluster(t, 3, overrides, func(c *cluster) {

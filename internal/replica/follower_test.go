@@ -332,8 +332,9 @@ func TestFollowerFetchesWhatAPowerCutTookFromTheMiddle(t *testing.T) {
 // Recovery must not take the gaps of compaction for a loss, whether the replica has made
 // them or copied them.
 func TestGapsOfCompactionSurviveAKill(t *testing.T) {
-	inRunningCluster(t, 2, []string{"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.bytes=1048576"}, func(c *cluster) {
+	inRunningCluster(t, 2, []string{"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.bytes=1048576", "flush.messages=1"}, func(c *cluster) {
 		c.produce(1, -1, keyedBatch("first", 1, record.BatchOptions{}))
+		c.run(61 * time.Second) // until both have checkpointed a recovery point
 		c.stop(2)
 		c.change(keepLeader, 1)
 		c.fence(2)
