@@ -1,0 +1,96 @@
+package node
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strings"
+	"testing"
+)
+
+// reservePort returns a loopback address below the ephemeral range. A UDP socket of the same
+// port keeps other tests from choosing it.
+func reservePort(t *testing.T) string {
+	t.Helper()
+	for range 1000 {
+		address := fmt.Sprint("127.0.0.1:", 10_000+rand.IntN(10_000))
+		marker, err := net.ListenPacket("udp", address)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = marker.Close() })
+		if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil {
+			return address
+		}
+	}
+	t.Fatal("no free port")
+	return ""
+}
+
+// plan is the layout of a cluster whose nodes a test launches one by one.
+type plan struct {
+	t           *testing.T
+	cluster     Cluster
+	roles       map[int]string
+	dirs        map[int]string
+	controllers map[int]string
+	clients     map[int]string
+}
+
+// newPlan gives nodes 1, 2, … their process.roles. The first `voters` are the initial controllers.
+func newPlan(t *testing.T, voters int, roles ...string) *plan {
+	p := &plan{t: t, roles: map[int]string{}, dirs: map[int]string{}, controllers: map[int]string{}, clients: map[int]string{}}
+	var initial []string
+	for i, role := range roles {
+		id := i + 1
+		p.roles[id], p.dirs[id], p.controllers[id], p.clients[id] = role, t.TempDir(), reservePort(t), reservePort(t)
+		if id <= voters {
+			initial = append(initial, fmt.Sprintf("%d@%s", id, p.controllers[id]))
+		}
+	}
+	var err error
+	if p.cluster, err = ParseCluster("AAAAAAAAAAAAAAAAAAAAZA", strings.Join(initial, ",")); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func (p *plan) options(id int, overrides ...string) (Options, *lines) {
+	var listeners []string
+	if strings.Contains(p.roles[id], "broker") {
+		listeners = append(listeners, "PLAINTEXT://"+p.clients[id])
+	}
+	if strings.Contains(p.roles[id], "controller") {
+		listeners = append(listeners, "CONTROLLER://"+p.controllers[id])
+	}
+	o, log := options(p.t, p.dirs[id], append([]string{
+		fmt.Sprint("node.id=", id), "process.roles=" + p.roles[id], "controller.listener.names=CONTROLLER", "listeners=" + strings.Join(listeners, ","),
+		"controller.quorum.bootstrap.servers=" + strings.Join(p.cluster.Addresses(), ","),
+	}, overrides...)...)
+	o.Cluster = p.cluster
+	return o, log
+}
+
+func (p *plan) launch(id int, overrides ...string) *fixture {
+	p.t.Helper()
+	o, log := p.options(id, overrides...)
+	return launch(p.t, o, log)
+}
+
+// start launches nodes and waits until all serve. They are killed when the test ends, since a
+// controlled shutdown of the last ones would wait for a quorum that is gone.
+func (p *plan) start(ids ...int) map[int]*fixture {
+	p.t.Helper()
+	nodes := map[int]*fixture{}
+	for _, id := range ids {
+		n := p.launch(id)
+		p.t.Cleanup(func() { _ = n.Kill() })
+		nodes[id] = n
+	}
+	for _, n := range nodes {
+		n.awaitServing()
+	}
+	return nodes
+}
+
+const combined = "broker,controller"

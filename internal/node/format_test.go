@@ -1,0 +1,82 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/kafka"
+)
+
+func expectRefusedFormat(t *testing.T, o Options, want string) {
+	t.Helper()
+	n, err := Start(o)
+	if err == nil {
+		t.Fatalf("the node started; stopping it: %v", n.Kill())
+	}
+	if !strings.Contains(err.Error(), want) {
+		t.Errorf("error %q lacks %q", err, want)
+	}
+	if _, err := os.Stat(filepath.Join(o.Config.Node.MetadataLogDir, "meta.properties")); err == nil {
+		t.Error("the directory was formatted")
+	}
+}
+
+func TestAutoFormatNeverFoundsASecondCluster(t *testing.T) {
+	p := newPlan(t, 1, combined, combined, "broker")
+	for _, id := range []int{2, 3} {
+		o, _ := p.options(id)
+		o.Cluster = Cluster{}
+		expectRefusedFormat(t, o, "would found a second cluster")
+	}
+	o, _ := p.options(2, "controller.quorum.voters=1@"+p.controllers[1]+",2@"+p.controllers[2])
+	expectRefusedFormat(t, o, "cannot be combined with controller.quorum.voters")
+	o.Cluster = Cluster{}
+	expectRefusedFormat(t, o, "would found a second cluster")
+}
+
+func TestInitialControllersOfAnotherClusterAreRefused(t *testing.T) {
+	p := newPlan(t, 3, combined, combined, combined)
+	p.start(1, 2)
+	o, _ := p.options(3)
+	o.Cluster.ID = "another"
+	expectRefusedFormat(t, o, "belongs to cluster")
+}
+
+func TestAWipedInitialControllerGetsANewIdentity(t *testing.T) {
+	p := newPlan(t, 3, combined, combined, combined)
+	nodes := p.start(1, 2)
+	late := p.start(3)[3]
+	voter, _ := p.cluster.InitialControllers.ByID(3)
+	if got := late.dirs.all[0].meta.DirectoryID; got != voter.Directory {
+		t.Fatalf("a controller that starts late has directory id %v, not that of its voter, %v", got, voter.Directory)
+	}
+	eventually(t, "controller 3 is registered", func() bool {
+		_, ok := nodes[1].controller.image.Load().Cluster.Controllers.Get(3)
+		return ok
+	})
+	late.stop()
+	p.dirs[3] = t.TempDir()
+	wiped := p.start(3)[3]
+	if wiped.dirs.all[0].meta.DirectoryID == voter.Directory || !strings.Contains(wiped.log.String(), "joins as an observer") {
+		t.Error("the wiped controller took its old directory id, or did not warn")
+	}
+}
+
+func TestParseCluster(t *testing.T) {
+	const directory = "AAAAAAAAAAAAAAAAAAAAZQ"
+	c, err := ParseCluster(" id ", "2@[::1]:9093, 1@a:9193:"+directory+",")
+	if err != nil || c.ID != "id" || strings.Join(c.Addresses(), " ") != "a:9193 [::1]:9093" || c.InitialControllers[0].Directory.String() != directory {
+		t.Fatalf("%+v, %v", c, err)
+	}
+	other, err := ParseCluster("other", "2@[::1]:9093")
+	if derived := c.InitialControllers[1].Directory; err != nil || derived == kafka.ZeroUUID || derived == other.InitialControllers[0].Directory {
+		t.Errorf("derived directory id %v, error %v", derived, err)
+	}
+	for _, bad := range [][2]string{{"", "1@a:1"}, {"id", "a:1"}, {"id", "1@a"}, {"id", "1@a:x"}, {"id", "1@a:1,1@b:1"}} {
+		if _, err := ParseCluster(bad[0], bad[1]); err == nil {
+			t.Errorf("%q was accepted", bad)
+		}
+	}
+}
