@@ -52,7 +52,7 @@ func logDir(d replica.LogDir) kmsg.DescribeLogDirsResponseDir {
 		}
 		t := &out.Topics[len(out.Topics)-1]
 		p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
-		p.Partition, p.Size, p.OffsetLag = r.Partition, r.Size, int64(r.Lag)
+		p.Partition, p.Size, p.OffsetLag, p.IsFuture = r.Partition, r.Size, int64(r.Lag), r.Future
 		t.Partitions = append(t.Partitions, p)
 	}
 	return out

@@ -159,6 +159,12 @@ type Logs struct {
 	InitialTaskDelay              time.Duration `key:"log.initial.task.delay.ms"`
 	DirFailureTimeout             time.Duration `key:"log.dir.failure.timeout.ms"`
 	RecoveryThreadsPerDataDir     int           `key:"num.recovery.threads.per.data.dir"`
+
+	// Moves between log directories. MoveThreads is 0 if it is not set.
+	MoveThreads        int           `key:"num.replica.alter.log.dirs.threads"`
+	MoveBytesPerSecond int64         `key:"replica.alter.log.dirs.io.max.bytes.per.second"`
+	MoveQuotaWindows   int           `key:"alter.log.dirs.replication.quota.window.num"`
+	MoveQuotaWindow    time.Duration `key:"alter.log.dirs.replication.quota.window.size.seconds"`
 }
 
 // Cleaner holds the keys of compaction; those of a topic are in Topic.

@@ -128,11 +128,11 @@ func groupCoordinatorKeys() []Key {
 		// Quotas.
 		{"quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
 		{"replication.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
-		{"alter.log.dirs.replication.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
+		{"alter.log.dirs.replication.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"controller.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
 		{"quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
 		{"replication.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
-		{"alter.log.dirs.replication.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
+		{"alter.log.dirs.replication.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"controller.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
 		{"client.quota.callback.class", Class, null, nil, Low, ReadOnly, needsQuotas, public, nil},
 

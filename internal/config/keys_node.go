@@ -45,7 +45,7 @@ func nodeKeys() []Key {
 		{"broker.id", Int, "-1", nil, High, ReadOnly, Honoured, public, nil},
 		{"message.max.bytes", Int, "1048588", atLeast(0), High, ClusterWide, Honoured, public, nil},
 		{"num.io.threads", Int, "8", atLeast(1), High, ClusterWide, meaningless, public, nil},
-		{"num.replica.alter.log.dirs.threads", Int, null, nil, High, ReadOnly, needsNodes, public, nil},
+		{"num.replica.alter.log.dirs.threads", Int, null, nil, High, ReadOnly, Honoured, public, nil},
 		{"background.threads", Int, "10", atLeast(1), High, ClusterWide, meaningless, public, nil},
 		{"request.timeout.ms", Int, "30000", nil, High, ReadOnly, needsNodes, public, nil},
 		{"socket.connection.setup.timeout.ms", Long, "10000", nil, Medium, ReadOnly, needsNodes, public, nil},

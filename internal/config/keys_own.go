@@ -30,7 +30,7 @@ func dynamicOnlyKeys() []Key {
 	return []Key{
 		{"follower.replication.throttled.rate", Long, unlimited, atLeast(0), Medium, ClusterWide, Honoured, public, nil},
 		{"leader.replication.throttled.rate", Long, unlimited, atLeast(0), Medium, ClusterWide, Honoured, public, nil},
-		{"replica.alter.log.dirs.io.max.bytes.per.second", Long, unlimited, atLeast(0), Medium, ClusterWide, needsQuotas, public, nil},
+		{"replica.alter.log.dirs.io.max.bytes.per.second", Long, unlimited, atLeast(0), Medium, ClusterWide, Honoured, public, nil},
 	}
 }
 

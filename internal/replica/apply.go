@@ -43,6 +43,7 @@ func (m *Manager) SetConfig(c *config.Broker) {
 }
 
 func (m *Manager) applyFirst(img *image.Image) {
+	m.image.Store(img) // what is looked up below is looked up there
 	defaults := m.newSettings(m.config(), "", nil)
 	for t := range img.Topics.All() {
 		for number, p := range t.All() {
@@ -54,7 +55,6 @@ func (m *Manager) applyFirst(img *image.Image) {
 	m.openFound(img)
 	// What has no folder is new here, whatever its age.
 	var made []newReplica
-	mayExist := m.anyOffline()
 	for t := range img.Topics.All() {
 		for number, p := range t.All() {
 			part := m.Partition(t.Name, number)
@@ -63,13 +63,14 @@ func (m *Manager) applyFirst(img *image.Image) {
 			}
 			part.follow(registrationFrom(p))
 			if part.role.Load().dir == nil {
-				made = append(made, newReplica{part, p, mayExist})
+				made = append(made, m.missingReplica(part, p))
 			} else {
 				m.tellDirectory(part, p, img)
 			}
 		}
 	}
 	m.createAll(made, img)
+	m.startCheck.firstImageApplied()
 }
 
 // applyChanges looks at what the delta names and at nothing else.
@@ -87,9 +88,10 @@ func (m *Manager) applyChanges(d *image.Delta) {
 		case here && part == nil:
 			part = m.host(c.Topic, c.Number, m.settingsFor(m.config(), d.New, c.Topic.Name, defaults))
 			part.follow(registrationFrom(c.New))
-			made = append(made, newReplica{part, c.New, c.Old != nil && m.anyOffline()})
+			made = append(made, newReplica{part: part, reg: c.New})
 		case here:
 			changed = append(changed, change{part, registrationFrom(c.New)})
+			m.directoryAssigned(part, c.Old, c.New, d.New)
 		case part != nil:
 			m.drop(part)
 		}
@@ -235,6 +237,8 @@ func (m *Manager) unhost(p *Partition) {
 // drop ends a replica and has its folder deleted after a while.
 func (m *Manager) drop(p *Partition) {
 	m.unhost(p)
+	m.cancelMove(p)
+	m.withdrawals.remove(p)
 	d := p.role.Load().dir
 	log := p.leave(stopped)
 	if d == nil {

@@ -32,6 +32,7 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 		close(m.stop)
 		m.env.alter.close()
 		m.env.fetchers.Close()
+		m.closeMoves()
 		m.loops.Wait() // the chores, and what is being opened
 		if m.started {
 			m.closeDirs(epoch)

@@ -29,6 +29,8 @@ type Dir struct {
 
 // openDirs reads the log directories and prepares their compaction.
 func (m *Manager) openDirs() error {
+	m.moves.init(&m.config().Logs, len(m.opts.Dirs))
+	m.startCheck.done, m.startCheck.pending = make(chan struct{}), map[*Partition]bool{}
 	var dirs []*logmanager.Dir
 	for _, o := range m.opts.Dirs {
 		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce)}
@@ -36,9 +38,9 @@ func (m *Manager) openDirs() error {
 			Path: o.Path, ID: o.ID, Failed: o.Failed,
 			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow},
 			Config: m.config, Now: m.env.now, NewID: m.env.drawUUID, Log: m.env.log, Stop: m.stop,
-			TimedFlush: m.timedFlush.Load,
-			Go:         func(f func()) { d.flushes.submit(dirTask(f)) },
-			OnFailure:  func(err error) { m.directoryFailed(d, err) },
+			TimedFlush: m.timedFlush.Load, EverySecond: d.restoreWithdrawn,
+			Go:        func(f func()) { d.flushes.submit(dirTask(f)) },
+			OnFailure: func(err error) { m.directoryFailed(d, err) },
 		})
 		m.dirs, dirs = append(m.dirs, d), append(dirs, d.Dir)
 	}
@@ -77,20 +79,12 @@ func (d *Dir) start() error {
 }
 
 func (d *Dir) fail(doing string, tp kafka.TopicPartition, err error) { d.Fail(doing, tp, err) }
-func (d *Dir) full(doing string, tp kafka.TopicPartition, err error) { d.Full(doing, tp, err) }
 func (d *Dir) keepLogStarts(done func(error))                        { d.KeepLogStarts(done) }
 
-// PreviousEpoch is the broker epoch of the last clean shutdown, for the
-// registration: NoBrokerEpoch unless all directories name the same.
-func (m *Manager) PreviousEpoch() kafka.BrokerEpoch {
-	epoch := kafka.NoBrokerEpoch
-	for i, d := range m.dirs {
-		if !d.CleanShutdown().Clean || i > 0 && d.CleanShutdown().BrokerEpoch != epoch {
-			return kafka.NoBrokerEpoch
-		}
-		epoch = d.CleanShutdown().BrokerEpoch
-	}
-	return epoch
+// full takes in that a replica could not be written for lack of space. No lock is held.
+func (d *Dir) full(doing string, tp kafka.TopicPartition, err error) {
+	d.Full(doing, tp, err)
+	d.m.withdraw(tp)
 }
 
 // ReadFailed takes the log directory offline in which a segment could not be read while a

@@ -25,7 +25,7 @@ func (t *flushTask) run() {
 	p.mu.Unlock()
 	if dirty {
 		begun := p.env.now()
-		if err := f.Sync(); err != nil {
+		if err := f.Sync(); err != nil && p.role.Load().log == r.log {
 			// The directory is gone for good: what failed to be synced may never
 			// be read back, so nothing may be acknowledged any more. Nor if the log
 			// was given up meanwhile, but that is no fault of the directory.
@@ -43,7 +43,9 @@ func (t *flushTask) run() {
 	}
 	var e effects
 	p.mu.Lock()
-	if dirty {
+	if now := p.role.Load(); now.log != r.log {
+		r = now // it has moved to another directory, where it was synced
+	} else if dirty {
 		r.log.EndFlush(f)
 	}
 	// Only the log knows what the sync is worth: it may have been truncated meanwhile.

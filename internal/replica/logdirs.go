@@ -19,13 +19,32 @@ type LogDirReplica struct {
 	kafka.TopicPartition
 	Size int64 // of its segments, without their indexes
 	// Lag is by how much the log ends below the high watermark.
+	// For a future replica it is by how much it ends below the replica.
 	Lag kafka.Offset
+	// Future says that it is the copy of a replica that is moving here.
+	Future bool
 }
 
 // LogDirs describes all log directories, in the order of the configuration, with
 // the replicas that wanted says so of.
 func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 	out := make([]LogDir, 0, len(m.dirs))
+	// A replica is listed by one look at its role, so that it is live in exactly one
+	// directory even while a move swaps it.
+	replicas := map[*Dir][]LogDirReplica{}
+	for _, p := range m.all() {
+		mv := m.moves.of(p)
+		r, tp := p.role.Load(), p.id.TopicPartition()
+		if r.phase != online || !wanted(tp) {
+			continue
+		}
+		snap := r.log.Snapshot()
+		replicas[r.dir] = append(replicas[r.dir], describeReplica(tp, snap))
+		if mv != nil && mv.target != r.dir {
+			copied := mv.future.Snapshot()
+			replicas[mv.target] = append(replicas[mv.target], LogDirReplica{TopicPartition: tp, Size: copied.Size(), Lag: max(0, snap.LogEnd()-copied.LogEnd()), Future: true})
+		}
+	}
 	for _, d := range m.dirs {
 		x := LogDir{Path: d.Path(), Cordoned: d.Cordoned(), Total: -1, Usable: -1}
 		if !d.Online() {
@@ -37,11 +56,7 @@ func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 		if x.Total, x.Usable, err = d.FS().Space(d.Path()); err != nil {
 			m.env.log.Warn("cannot find out how large a volume is", "dir", d.Path(), "error", err)
 		}
-		for _, p := range d.List() {
-			if log, _ := p.Log(); log != nil && wanted(p.TopicPartition()) {
-				x.Replicas = append(x.Replicas, describeReplica(p.TopicPartition(), log.Snapshot()))
-			}
-		}
+		x.Replicas = replicas[d]
 		out = append(out, x)
 	}
 	return out

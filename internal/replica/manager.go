@@ -73,7 +73,8 @@ type DirOptions struct {
 // directories.
 type Membership interface {
 	// AssignDirectory says that a replica lies in another directory than the
-	// metadata has. It is called by Apply.
+	// metadata has. It is called from any goroutine, without locks, and must not block.
+	// The newest assignment of a replica counts.
 	AssignDirectory(topic kafka.UUID, partition int32, dir kafka.UUID)
 	DirectoryFailed(dir kafka.UUID)
 }
@@ -91,6 +92,10 @@ type Manager struct {
 	broker     atomic.Pointer[config.Broker]
 	image      atomic.Pointer[image.Image] // as far as it is applied
 	timedFlush atomic.Bool                 // some topic has flush.ms
+
+	moves       moves
+	withdrawals withdrawals
+	startCheck  startCheck
 
 	mu     sync.RWMutex
 	topics map[string]*hostedTopic // guarded by mu

@@ -50,6 +50,10 @@ func (m *Manager) openFound(img *image.Image) {
 	work := make([][]*Partition, len(m.dirs))
 	for i, d := range m.dirs {
 		work[i] = d.sort(img)
+	}
+	for i, d := range m.dirs {
+		work[i] = append(work[i], d.claimFutures(img)...)
+		m.startCheck.await(work[i], img)
 		m.progress.logs.Add(int64(len(work[i])))
 		d.BeginOpening(len(work[i]))
 	}
@@ -92,8 +96,6 @@ func (d *Dir) sort(img *image.Image) (work []*Partition) {
 		switch f.Kind {
 		case logdir.Deleted:
 			d.DeleteRetired(f.Name, d.m.newSettings(d.m.config(), "", nil).topic.FileDeleteDelay)
-		case logdir.Future:
-			d.m.env.log.Warn("left alone: the copy of a replica that was moving between log directories", "dir", d.Path(), "folder", f.Name)
 		case logdir.Live:
 			p, err := d.claim(f.TopicPartition, img)
 			if err != nil {
@@ -130,7 +132,8 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 		}
 	}
 	if !ok || p == nil || p.id.ID != id {
-		if cuts := d.m.opts.MetadataCuts; cuts != "" {
+		// A partition that the metadata knows was reassigned, not lost with the end of its log.
+		if cuts := d.m.opts.MetadataCuts; cuts != "" && img.Topics.Partition(id, tp.Partition) == nil {
 			d.m.opts.Fatal(fmt.Errorf("%s holds a replica that the metadata log does not have, and bytes were cut off the end of that log, %s: records of it are lost. "+
 				"Put back __cluster_metadata-0 from a copy; or, to go on without the topics that are lost, remove its files *%s and start again", folder, cuts, commitlog.CutSuffix))
 			return nil, nil
@@ -141,16 +144,49 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 		}
 		return nil, err
 	}
-	r := *p.role.Load()
-	if r.dir != nil {
+	if other := d.assignedCopy(p, img); other != nil {
+		name, err := d.Retire(tp, logdir.Stray)
+		if err == nil {
+			d.m.env.log.Warn("set aside: a second copy of a replica that the metadata has in another log directory", "dir", d.Path(), "folder", name, "replica_in", other.Path())
+		}
+		return nil, err
+	}
+	if r := p.role.Load(); r.dir != nil {
 		// Which one is right only an operator can say.
 		d.m.opts.Fatal(fmt.Errorf("replica %s lies in two log directories, %s and %s", tp, r.dir.Path(), d.Path()))
 		return nil, nil
 	}
+	d.adopt(p)
+	return p, nil
+}
+
+// assignedCopy returns the other log directory that the metadata names for a replica, if the
+// replica is there too. A crash in the swap of a move leaves two copies, and so does a
+// reassignment to this broker while the directory with an older copy was offline.
+func (d *Dir) assignedCopy(p *Partition, img *image.Image) *Dir {
+	assigned := d.m.assignedDirectory(img.Topics.Partition(p.id.ID, p.id.Partition))
+	for _, other := range d.m.dirs {
+		if other == d || other.ID() != assigned || !other.Online() {
+			continue
+		}
+		id, ok, err := commitlog.ReadPartitionMetadata(other.FS(), other.Folder(p.id.TopicPartition()))
+		if err != nil {
+			other.fail("look at folders", p.id.TopicPartition(), err)
+		} else if ok && id == p.id.ID {
+			return other
+		}
+	}
+	return nil
+}
+
+// adopt makes d the directory of a partition that has none.
+func (d *Dir) adopt(p *Partition) {
+	p.mu.Lock()
+	r := *p.role.Load()
 	r.dir = d
 	p.role.Store(&r)
+	p.mu.Unlock()
 	d.Add(p.stored())
-	return p, nil
 }
 
 // openStarted opens a log of the start, and lets its partition serve. Where there is
@@ -161,9 +197,14 @@ func (d *Dir) openStarted(p *Partition) {
 		return
 	default:
 	}
+	defer d.m.startCheck.opened(p)
 	if d.Online() {
 		if err := d.open(p, d.Reopen); err != nil {
+			if d.m.startCheck.awaits(p) && d.CleanShutdown().Clean {
+				d.m.replicaIncomplete(p, "there is no space to open and check it")
+			}
 			d.Await(p.stored(), "open", err, func() bool { d.openStarted(p); return false })
+			d.m.withdraw(p.id.TopicPartition())
 			return
 		}
 	}
@@ -179,6 +220,7 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 	if reg := d.m.image.Load().Topics.Partition(p.id.ID, p.id.Partition); reg != nil {
 		o.Replicated, o.Compacted = len(reg.Replicas) > 1, p.role.Load().settings.topic.Compact
 	}
+	o.Incomplete = func(reason string) { d.m.replicaIncomplete(p, reason) }
 	o.Progress = func(now commitlog.Progress) {
 		c := &d.m.progress
 		c.segments.Add(int64(now.Segments - last.Segments))
@@ -266,19 +308,6 @@ func (d *Dir) forgetEarlier(replicas []newReplica) {
 	}
 }
 
-// tellDirectory tells the controller where a replica lies, if that is not what the
-// metadata says (KIP-858): of a new one on a node with several directories it says
-// nothing, and a folder may have been moved while the node was down.
-func (m *Manager) tellDirectory(p *Partition, reg *image.Partition, img *image.Image) {
-	if img.Features.MetadataVersion < kafka.MetadataVersionDirectories {
-		return
-	}
-	assigned, _ := reg.Directory(m.env.self)
-	if d := p.role.Load().dir; d != nil && d.Online() && d.ID() != assigned {
-		m.opts.Membership.AssignDirectory(p.id.ID, p.id.Partition, d.ID())
-	}
-}
-
 // choose chooses the directory of a new replica. It is false if there is none, because
 // the replica may lie in one that is offline.
 func (m *Manager) choose(n *newReplica) bool {
@@ -289,16 +318,12 @@ func (m *Manager) choose(n *newReplica) bool {
 		m.env.log.Error("a replica is offline: its topic's name cannot be that of a folder", "partition", n.part.id.TopicPartition().String(), "error", err)
 		return true
 	}
-	assigned, _ := n.reg.Directory(m.env.self)
-	d := m.place(assigned)
+	d := m.place(m.assignedDirectory(n.reg), m.moves.takePreferred(n.part.id.TopicPartition()))
 	if n.mayExist || d == nil {
 		n.part.leave(offline)
 		return false
 	}
-	r := *n.part.role.Load()
-	r.dir = d
-	n.part.role.Store(&r)
-	d.Add(n.part.stored())
+	d.adopt(n.part)
 	return true
 }
 
@@ -311,12 +336,13 @@ func (m *Manager) create(p *Partition) {
 	}
 	if err := d.open(p, d.Create); err != nil {
 		d.Await(p.stored(), "create", err, func() bool { m.create(p); return true })
+		m.withdraw(p.id.TopicPartition())
 	}
 }
 
-// place chooses the directory of a new replica: the one that the metadata names,
-// or else the one with the fewest replicas, if possible one that is not cordoned.
-func (m *Manager) place(assigned kafka.UUID) *Dir {
+// place chooses the directory of a new replica: the one that the metadata names, or the
+// preferred one (nil: none), or else the one with the fewest replicas, if possible one that is not cordoned.
+func (m *Manager) place(assigned kafka.UUID, preferred *Dir) *Dir {
 	var best *Dir
 	var least [2]int
 	for _, d := range m.dirs {
@@ -329,6 +355,8 @@ func (m *Manager) place(assigned kafka.UUID) *Dir {
 		rank := [2]int{0, d.Count()}
 		if d.Cordoned() {
 			rank[0] = 1
+		} else if d == preferred {
+			rank[0] = -1
 		}
 		if best == nil || slices.Compare(rank[:], least[:]) < 0 {
 			best, least = d, rank

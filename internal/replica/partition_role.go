@@ -168,8 +168,8 @@ func (p *Partition) leave(to phase) *commitlog.Log {
 // told. Bytes that make no sense are the log's trouble alone; an error of the
 // system is the directory's.
 func (p *Partition) readFailed(r *role, err error) kafka.ErrorCode {
-	if now := p.role.Load(); now.phase != online {
-		return now.gone() // the log was closed under the reader
+	if now := p.role.Load(); now.phase != online || now.log != r.log {
+		return now.gone() // the log was closed or moved under the reader
 	}
 	if errors.Is(err, vfs.ErrRevoked) {
 		return kafka.ErrNotLeaderOrFollower // the log was truncated under the reader

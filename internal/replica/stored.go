@@ -9,10 +9,22 @@ import (
 	"barnabas/internal/storage/logmanager"
 )
 
-// storedReplica is a partition as its log directory and compaction see it.
-type storedReplica Partition
+// storedReplica is a partition as one log directory and its compaction see it. During a move
+// two directories list the partition; it has a log only for the one that its role names.
+type storedReplica struct {
+	p   *Partition
+	dir *Dir
+}
 
-func (p *Partition) stored() logmanager.Replica { return (*storedReplica)(p) }
+func (p *Partition) stored() logmanager.Replica         { return p.storedIn(p.role.Load().dir) }
+func (p *Partition) storedIn(d *Dir) logmanager.Replica { return storedReplica{p, d} }
+
+// here says whether the partition is in this directory, waiting for a swap that is under way.
+func (s storedReplica) here() bool {
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	return s.p.role.Load().dir == s.dir
+}
 
 // truncatedLocked follows every truncation of r.log, after p.flushed has been lowered and
 // before the append lock is released. It lowers the checkpoints durably, cancels the
@@ -24,38 +36,41 @@ func (p *Partition) truncatedLocked(r *role, g commitlog.Garbage) error {
 }
 
 // TopicPartition implements logmanager.Replica.
-func (s *storedReplica) TopicPartition() kafka.TopicPartition { return s.id.TopicPartition() }
+func (s storedReplica) TopicPartition() kafka.TopicPartition { return s.p.id.TopicPartition() }
 
 // Log implements logmanager.Replica.
-func (s *storedReplica) Log() (*commitlog.Log, *config.Topic) {
-	r := s.role.Load()
-	if r.phase != online {
+func (s storedReplica) Log() (*commitlog.Log, *config.Topic) {
+	r := s.p.role.Load()
+	if r.phase != online || r.dir != s.dir {
 		return nil, &r.settings.topic
 	}
 	return r.log, &r.settings.topic
 }
 
 // Locked implements logmanager.Replica.
-func (s *storedReplica) Locked(log *commitlog.Log, do func()) bool {
-	s.mu.Lock()
-	if r := s.role.Load(); r.phase != online || r.log != log {
-		s.mu.Unlock()
+func (s storedReplica) Locked(log *commitlog.Log, do func()) bool {
+	s.p.mu.Lock()
+	if r := s.p.role.Load(); r.phase != online || r.log != log {
+		s.p.mu.Unlock()
 		return false
 	}
 	start := log.LogStart()
 	do()
 	moved := log.LogStart() != start
-	s.appended = s.appended || moved // the epochs that ended are to leave their file
-	s.mu.Unlock()
+	s.p.appended = s.p.appended || moved // the epochs that ended are to leave their file
+	s.p.mu.Unlock()
 	if moved {
-		(*Partition)(s).logStartMoved()
+		s.p.logStartMoved()
 	}
 	return true
 }
 
 // CheckpointLog implements logmanager.Replica.
-func (s *storedReplica) CheckpointLog() (synced kafka.Offset, ok bool, err error) {
-	return (*Partition)(s).checkpointLog()
+func (s storedReplica) CheckpointLog() (synced kafka.Offset, ok bool, err error) {
+	if s.p.role.Load().dir != s.dir {
+		return 0, false, nil
+	}
+	return s.p.checkpointLog()
 }
 
 // checkpointLog writes what the log keeps in memory of the batches below the recovery
@@ -76,8 +91,8 @@ func (p *Partition) checkpointLog() (synced kafka.Offset, ok bool, err error) {
 }
 
 // Flush implements logmanager.Replica.
-func (s *storedReplica) Flush(upTo kafka.Offset) kafka.Offset {
-	p := (*Partition)(s)
+func (s storedReplica) Flush(upTo kafka.Offset) kafka.Offset {
+	p := s.p
 	if p.flushedOffset() < upTo {
 		var e effects
 		p.mu.Lock()
@@ -91,8 +106,8 @@ func (s *storedReplica) Flush(upTo kafka.Offset) kafka.Offset {
 }
 
 // FlushDue implements logmanager.Replica.
-func (s *storedReplica) FlushDue(now time.Time) {
-	p := (*Partition)(s)
+func (s storedReplica) FlushDue(now time.Time) {
+	p := s.p
 	every, ok := p.role.Load().settings.flushInterval()
 	if !ok {
 		return
@@ -107,8 +122,11 @@ func (s *storedReplica) FlushDue(now time.Time) {
 }
 
 // Abandon implements logmanager.Replica.
-func (s *storedReplica) Abandon() {
-	p := (*Partition)(s)
+func (s storedReplica) Abandon() {
+	if !s.here() {
+		return
+	}
+	p := s.p
 	if log := p.leave(offline); log != nil {
 		p.mu.Lock()
 		log.Abandon()
@@ -117,8 +135,11 @@ func (s *storedReplica) Abandon() {
 }
 
 // Stop implements logmanager.Replica.
-func (s *storedReplica) Stop() (*commitlog.Log, kafka.Offset) {
-	p := (*Partition)(s)
+func (s storedReplica) Stop() (*commitlog.Log, kafka.Offset) {
+	if !s.here() {
+		return nil, 0
+	}
+	p := s.p
 	log := p.leave(stopped)
 	p.awaitFlush()
 	return log, p.flushedOffset()

@@ -238,7 +238,7 @@ func (c *Scheduler) take() (best candidate, ok bool) {
 	for _, d := range c.opts.Dirs {
 		for _, p := range d.List() {
 			x, compacted := newCandidate(d, p)
-			if !compacted || c.isAside(p) {
+			if !compacted || c.isAside(p) || d.Moving(p) {
 				continue
 			}
 			var err error

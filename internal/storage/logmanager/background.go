@@ -44,6 +44,7 @@ func (d *Dir) newChores(c *config.Broker) []chore {
 		{name: "remove deleted files", every: deleteCheck, do: d.removeDue},
 		{name: "checkpoint cleaner offsets", every: deleteCheck, do: func(time.Time) error { return d.checkpointCleaned() }},
 		{name: "open logs that had no space", every: deleteCheck, do: func(time.Time) error { return d.openWaiting() }},
+		{name: "look for free space", every: time.Second, do: d.opts.EverySecond},
 		{name: "expire producers", every: c.Producers.IDExpirationCheckInterval, do: func(now time.Time) error { d.expireProducers(now); return nil }},
 	}
 }

@@ -3,6 +3,7 @@ package logmanager
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"sync"
 
@@ -29,6 +30,10 @@ type checkpointFiles struct {
 	// lowered holds the limits set since beginCollecting. Offsets that were collected
 	// before a truncation must not undo it. Guarded by mu.
 	lowered map[kafka.TopicPartition]limits
+	// adopted are the partitions that a move has brought here, whose entries a collection may
+	// have missed. The value says that collections that begin from now on see them.
+	// Guarded by mu.
+	adopted map[kafka.TopicPartition]bool
 }
 
 // Truncations counts the truncations of a replica's log. Work that was planned on a
@@ -40,8 +45,10 @@ func (d *Dir) Truncations(p Replica) uint64 { return d.state(p).truncations }
 // not appended since the truncation. Nothing is written if no checkpoint is too high. It
 // succeeds on a full disk; an error means that the directory has failed.
 func (d *Dir) Truncated(p Replica, snap *commitlog.Snapshot) error {
-	d.update(p, func(s *replicaState) { s.truncations, s.startDue = s.truncations+1, 0 })
 	end := snap.LogEnd()
+	d.update(p, func(s *replicaState) {
+		s.truncations, s.startDue, s.truncatedTo = s.truncations+1, 0, min(s.truncatedTo, end)
+	})
 	return d.lower(p.TopicPartition(), limits{
 		logdir.RecoveryPoints: end, logdir.HighWatermarks: end,
 		logdir.LogStartOffsets: snap.LogStart(),
@@ -98,12 +105,20 @@ func (f *checkpointFiles) beginCollecting() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lowered = nil
+	maps.DeleteFunc(f.adopted, func(_ kafka.TopicPartition, released bool) bool { return released })
 }
 
 // writeCollected replaces a file and takes ownership of offsets.
 func (f *checkpointFiles) writeCollected(c logdir.Checkpoint, offsets offsetMap) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	for tp := range f.adopted {
+		if _, ok := offsets[tp]; !ok {
+			if offset, ok := f.written[c][tp]; ok {
+				offsets[tp] = offset
+			}
+		}
+	}
 	for tp, to := range f.lowered {
 		if limit, ok := to[c]; ok && offsets[tp] > limit {
 			offsets[tp] = limit
@@ -137,6 +152,44 @@ func (f *checkpointFiles) lower(tp kafka.TopicPartition, to limits) error {
 	}
 	f.lowered[tp] = to
 	return nil
+}
+
+// adopt writes the entries of a replica that is about to move here, and keeps them until
+// release.
+func (f *checkpointFiles) adopt(tp kafka.TopicPartition, points limits) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.adopted == nil {
+		f.adopted = map[kafka.TopicPartition]bool{}
+	}
+	f.adopted[tp] = false
+	for _, c := range logdir.Checkpoints() {
+		offset, ok := points[c]
+		if !ok {
+			continue
+		}
+		if f.written[c] == nil {
+			f.written[c] = offsetMap{}
+		}
+		f.written[c][tp] = offset
+		if err := logdir.WriteCheckpoint(f.fs, f.path, c, f.written[c]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *checkpointFiles) release(tp kafka.TopicPartition) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, ok := f.adopted[tp]; ok {
+		f.adopted[tp] = true
+	}
+}
+
+// HadRecords says whether the checkpoints show that a log of that name had records here.
+func (d *Dir) HadRecords(tp kafka.TopicPartition) bool {
+	return d.files.exceeds(tp, limits{logdir.RecoveryPoints: 0, logdir.HighWatermarks: 0})
 }
 
 // exceeds says whether a file has a higher offset for the partition than its limit.

@@ -34,6 +34,8 @@ type Options struct {
 	Log    *slog.Logger
 	// TimedFlush says whether any topic has flush.ms.
 	TimedFlush func() bool
+	// EverySecond is the owner's chore. An error is one of the disk.
+	EverySecond func(now time.Time) error
 	// Go runs a write of checkpoints off the caller's goroutine.
 	Go func(func())
 	// Stop is closed when the node stops.
@@ -101,6 +103,10 @@ type replicaState struct {
 	// startDue is the log start of a removal whose names are not durable yet, 0 for none.
 	startDue         kafka.Offset
 	retentionFailure *failure
+	// moving says that a Future copies the log; truncatedTo is the lowest log end of the
+	// truncations that it has not seen yet.
+	moving      bool
+	truncatedTo kafka.Offset
 }
 
 // New returns a directory that has not been read yet.
@@ -273,8 +279,12 @@ func (d *Dir) tellFailed(doing string, tp kafka.TopicPartition, err error) {
 // Retire renames a replica's folder, which is to be deleted or kept as a stray,
 // and gives its new name.
 func (d *Dir) Retire(tp kafka.TopicPartition, kind logdir.Kind) (name string, err error) {
+	return d.retireNamed(tp, logdir.Name(tp), kind)
+}
+
+func (d *Dir) retireNamed(tp kafka.TopicPartition, folder string, kind logdir.Kind) (name string, err error) {
 	name = logdir.Mark(tp, kind, d.opts.NewID())
-	if err := d.fs.Rename(filepath.Join(d.path, logdir.Name(tp)), filepath.Join(d.path, name)); err != nil {
+	if err := d.fs.Rename(filepath.Join(d.path, folder), filepath.Join(d.path, name)); err != nil {
 		return "", err
 	}
 	return name, d.fs.SyncDir(d.path)
@@ -283,18 +293,25 @@ func (d *Dir) Retire(tp kafka.TopicPartition, kind logdir.Kind) (name string, er
 // DeleteFolder renames a replica's folder and has it removed after a delay. Where there is no
 // space for the new name it is removed at once.
 func (d *Dir) DeleteFolder(tp kafka.TopicPartition, delay time.Duration) {
-	name, err := d.Retire(tp, logdir.Deleted)
+	if err := d.deleteNamed(tp, logdir.Name(tp), delay); err != nil {
+		d.Fail("delete", tp, err)
+	}
+}
+
+func (d *Dir) deleteNamed(tp kafka.TopicPartition, folder string, delay time.Duration) error {
+	name, err := d.retireNamed(tp, folder, logdir.Deleted)
 	if vfs.IsFull(err) {
-		if err = d.removeNow(deletion{folder: logdir.Name(tp)}); err == nil {
-			return
+		if err := d.removeNow(deletion{folder: folder}); err != nil {
+			return err
 		}
+		return d.fs.SyncDir(d.path)
 	}
 	if err != nil {
-		d.Fail("delete", tp, err)
-		return
+		return err
 	}
 	d.DeleteRetired(name, delay)
 	d.log.Debug("a replica is to be deleted", "partition", tp.String(), "folder", name, "in", delay)
+	return nil
 }
 
 // DeleteRetired removes a directory that already has its -delete name after a delay.

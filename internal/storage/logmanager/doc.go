@@ -38,6 +38,7 @@
 //	background.go          periodic chores and checkpoints
 //	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
 //	cleaner_checkpoint.go  how far each partition was compacted
+//	future.go              the copy of a replica that moves to this directory
 //	log_starts.go          durable log starts for DeleteRecords
 //	retention.go           which old segments are deleted, and in which order
 //	full.go                a full disk

@@ -1,6 +1,7 @@
 package logmanager
 
 import (
+	"fmt"
 	"path/filepath"
 
 	"barnabas/internal/kafka"
@@ -17,6 +18,8 @@ type LogOptions struct {
 	// the end of one segment and spared the next, recovery then ends the log at the gap,
 	// and replication fetches the rest again. Compacted is the topic's cleanup.policy.
 	Replicated, Compacted bool
+	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
+	Incomplete func(reason string)
 }
 
 // BeginOpening notes how many of the logs that Read found will be opened. Until Opened has
@@ -46,16 +49,20 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	// Compaction leaves gaps too, but only below these checkpoints. Without any, they
 	// cannot be told from a loss.
 	gapsBelow := max(d.files.offset(logdir.RecoveryPoints, tp), d.files.offset(logdir.CleanerOffsets, tp))
-	log, err := d.open(o, commitlog.Options{
+	synced := d.files.offset(logdir.RecoveryPoints, tp)
+	log, report, err := d.open(o, commitlog.Options{
 		Dir:           d.Folder(tp),
 		Adjoining:     o.Replicated && (gapsBelow > 0 || !o.Compacted),
 		AdjoiningFrom: gapsBelow,
 		Clean:         d.clean.Clean,
-		RecoveryPoint: d.files.offset(logdir.RecoveryPoints, tp),
+		RecoveryPoint: synced,
 		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
 	})
 	if err != nil {
 		return nil, err
+	}
+	if reason := d.incomplete(log, report, synced); reason != "" && o.Incomplete != nil {
+		o.Incomplete(reason)
 	}
 	log.SetHighWatermark(d.files.offset(logdir.HighWatermarks, tp))
 	// A crash may have come between a truncation and its checkpoints.
@@ -69,6 +76,17 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	return log, nil
 }
 
+// incomplete says why a log that was just opened is not what the last node left, or "".
+func (d *Dir) incomplete(log *commitlog.Log, r commitlog.OpenReport, synced kafka.Offset) string {
+	switch {
+	case log.LogEnd() < synced:
+		return fmt.Sprintf("it ends at offset %d but was synced up to %d", log.LogEnd(), synced)
+	case d.clean.Clean && (len(r.Cuts)+len(r.Damages) > 0 || r.ResetTo != nil):
+		return "it was damaged after the shutdown"
+	}
+	return ""
+}
+
 // Create makes the directory and the empty log of a new replica. The caller has called
 // Forget for it, and syncs the log directory afterwards.
 func (d *Dir) Create(o LogOptions) (*commitlog.Log, error) {
@@ -76,17 +94,17 @@ func (d *Dir) Create(o LogOptions) (*commitlog.Log, error) {
 	if err := d.makeFolder(folder, o.Partition.ID); err != nil {
 		return nil, err
 	}
-	return d.open(o, commitlog.Options{Dir: folder, Clean: true})
+	log, _, err := d.open(o, commitlog.Options{Dir: folder, Clean: true})
+	return log, err
 }
 
-func (d *Dir) open(o LogOptions, co commitlog.Options) (*commitlog.Log, error) {
+func (d *Dir) open(o LogOptions, co commitlog.Options) (*commitlog.Log, commitlog.OpenReport, error) {
 	co.Env, co.Config, co.Now, co.Progress = d.opts.Logs, o.Config, d.now().UnixMilli(), o.Progress
 	log, report, err := commitlog.Open(co)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		d.report(o.Partition.TopicPartition(), report)
 	}
-	d.report(o.Partition.TopicPartition(), report)
-	return log, nil
+	return log, report, err
 }
 
 func (d *Dir) makeFolder(folder string, id kafka.UUID) error {

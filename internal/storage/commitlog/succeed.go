@@ -1,0 +1,14 @@
+package commitlog
+
+import "maps"
+
+// Succeed prepares a log that has the same batches as old to take its place. It takes over
+// what no batch records: a leader epoch in which nothing was appended yet, and the
+// verifications under way, whose guards stay valid.
+func (l *Log) Succeed(old *Log) error {
+	l.producers.verifying, l.producers.lastGuard = maps.Clone(old.producers.verifying), old.producers.lastGuard
+	if epoch := old.LatestEpoch(); epoch > l.LatestEpoch() {
+		return l.AssignEpoch(epoch)
+	}
+	return l.usable()
+}
