@@ -108,6 +108,7 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.AlterConfigs:            (*Broker).legacyAlterConfigs,
 		kmsg.IncrementalAlterConfigs: (*Broker).incrementalAlterConfigs,
 		kmsg.ListConfigResources:     (*Broker).listConfigResources,
+		kmsg.AlterReplicaLogDirs:     (*Broker).alterReplicaLogDirs,
 		kmsg.DescribeLogDirs:         (*Broker).describeLogDirs,
 		kmsg.CreatePartitions:        (*Broker).forward,
 		kmsg.DeleteGroups:            (*Broker).deleteGroups,

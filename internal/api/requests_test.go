@@ -95,6 +95,8 @@ func (g target) fill(r kmsg.Request) {
 	case *kmsg.DeleteRecordsRequest:
 		r.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: g.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}
 		r.TimeoutMillis = 30_000
+	case *kmsg.AlterReplicaLogDirsRequest:
+		r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/data", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: g.topic, Partitions: []int32{0}}}}}
 	case *kmsg.DescribeLogDirsRequest:
 		r.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: g.topic, Partitions: []int32{0}}}
 	case *kmsg.DescribeProducersRequest:

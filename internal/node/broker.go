@@ -67,7 +67,6 @@ type broker struct {
 	topics           atomic.Pointer[groupTopics] // as consumer groups see them
 	transactionLevel atomic.Int32                // the finalized level of transaction.version
 	unservedLogged   bool                        // the log says that share and streams groups are not served
-	assigned         []assigned                  // not handed to assignments yet
 }
 
 func newBroker(s *shared) *broker {

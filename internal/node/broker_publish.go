@@ -14,7 +14,6 @@ func (n *broker) publishers() []loader.Publisher {
 		{Name: "groups", Publish: n.publishGroups},
 		{Name: "transactions", Publish: n.publishTransactions},
 		{Name: "image", Publish: func(d *image.Delta) { n.image.Store(d.New) }},
-		{Name: "directories", Publish: n.publishAssigned},
 		{Name: "membership", Publish: n.publishMembership},
 		{Name: "forwarded requests", Publish: func(d *image.Delta) { n.waits.advance(d.New.Position.Offset) }},
 	}

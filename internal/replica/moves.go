@@ -84,7 +84,7 @@ func (m *Manager) AlterReplicaLogDir(tp kafka.TopicPartition, path string) kafka
 	if len(tp.Topic) > maxFolderName || len(logdir.Mark(tp, logdir.Future, kafka.UUID{})) > maxFolderName {
 		return kafka.ErrInvalidTopicException
 	}
-	i := slices.IndexFunc(m.dirs, func(d *Dir) bool { return filepath.Clean(d.Path()) == filepath.Clean(path) })
+	i := slices.IndexFunc(m.dirs, func(d *Dir) bool { return path == d.Path() || path == filepath.Clean(d.Path()) })
 	switch {
 	case i < 0:
 		return kafka.ErrLogDirNotFound

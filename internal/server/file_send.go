@@ -13,9 +13,14 @@ import (
 // buffer elsewhere.
 func (o *outbound) sendFile(t transport, p patience, pool *bufpool.Pool) (int64, error) {
 	if fd, ok := o.file.File.Fd(); ok && !o.buffered {
+		if o.file.File.Revoked() {
+			return 0, vfs.ErrRevoked
+		}
 		path, gate := vfs.Origin(o.file.File.File)
 		n, eof, ok, err := t.sendFile(fileRange{fd: fd, off: o.file.Off, n: o.file.N, gate: gate}, p)
 		switch {
+		case o.file.File.Revoked():
+			return 0, vfs.ErrRevoked // what was sent may be other records; the response stays incomplete
 		case eof:
 			return 0, endOfFile(&o.file)
 		case ok && (err == nil || isSocketError(err)):
@@ -55,6 +60,10 @@ func (o *outbound) sentFile(n int64) {
 // sendFailed closes the connection after an error of outbound.send. An error of the disk
 // is reported to the owner of the file and is not logged as the client's.
 func (c *Conn) sendFailed(err error) {
+	if errors.Is(err, vfs.ErrRevoked) {
+		c.close() // the log was truncated; the client fetches again
+		return
+	}
 	var disk *fs.PathError
 	if !errors.As(err, &disk) {
 		c.setReason(readReason(err))

@@ -144,3 +144,40 @@ func allStacks() string {
 	buf := make([]byte, 1<<20)
 	return string(buf[:runtime.Stack(buf, true)])
 }
+
+// revokingSendFile truncates the log while sendfile runs.
+type revokingSendFile struct {
+	transport
+	slot *vfs.Slot
+}
+
+func (t revokingSendFile) sendFile(f fileRange, p patience) (int64, bool, bool, error) {
+	t.slot.Revoke()
+	return t.transport.sendFile(f, p)
+}
+
+func TestRevokedFileEndsTheResponseQuietly(t *testing.T) {
+	for _, during := range []bool{false, true} {
+		plain, data := dataFile(t, copied+1)
+		var slot vfs.Slot
+		f := vfs.NewCache(1, nil).Adopt(&slot, plain.File)
+		if !during {
+			slot.Revoke()
+		}
+		s := start(t, func(_ *Conn, run []*Request) {
+			run[0].Reply(Piece{File: f, N: int64(len(data))}, Piece{Bytes: []byte{0}})
+		}, func(o *Options) {
+			o.wrapTransport = func(t transport) transport { return revokingSendFile{t, &slot} }
+		})
+		c := s.dial(t)
+		c.send(frame(1, metadata()))
+		if _, _, err := c.tryReceive(); err == nil {
+			t.Errorf("revoked during the call: %v: got a whole response", during)
+		}
+		eventually(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
+		if log := s.log.String(); log != "" {
+			t.Errorf("logged %s", log)
+		}
+		slot.Drop()
+	}
+}
