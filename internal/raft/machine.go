@@ -103,7 +103,7 @@ func New(cfg Config, election ElectionState, members Membership) (*Machine, erro
 	switch {
 	case cfg.BrokerOnly && isListed && members.KRaftVersion == KRaftVersion0:
 		return nil, fmt.Errorf("node %d has only the broker role, so it must not be in controller.quorum.voters", self.ID)
-	case m.IsVoter() || len(m.contacts()) > 0:
+	case m.IsVoter() || m.mayCampaign() || len(m.contacts()) > 0:
 		return m, nil
 	case len(members.Voters) == 0:
 		return nil, errors.New("the metadata quorum has no voters: format the directory with --standalone or --initial-controllers, or name other nodes in controller.quorum.bootstrap.servers or controller.quorum.voters")
