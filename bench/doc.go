@@ -24,4 +24,6 @@
 //	partitions.go creating many partitions, and restarts with them
 //	start.go      start to first acknowledged record
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere
+//	cluster.go    three nodes: start, memory, CPU, latency
+//	failover.go   three nodes: pauses when nodes are killed or restarted
 package main

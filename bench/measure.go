@@ -23,13 +23,24 @@ func measure(s *side, n *kit.Node, work func() (load.Result, error)) (load.Resul
 	return result, cost, s.takeProfile(n, work)
 }
 
-// window runs work in a window over the node's process, once the machine is quiet or
+// measured are the processes that count as the server: n, or all nodes of its cluster.
+func (s *side) measured(n *kit.Node) (pids []int) {
+	if s.cluster == nil {
+		return []int{n.PID()}
+	}
+	for _, n := range s.cluster.Nodes {
+		pids = append(pids, n.PID())
+	}
+	return pids
+}
+
+// window runs work in a window over those processes, once the machine is quiet or
 // the patience for that is at its end.
 func (s *side) window(n *kit.Node, work func() (load.Result, error)) (load.Result, proc.Cost, error) {
 	if err := s.waitQuiet(); err != nil {
 		return load.Result{}, proc.Cost{}, err
 	}
-	window, err := proc.Open(n.PID())
+	window, err := proc.Open(s.measured(n)...)
 	if err != nil {
 		return load.Result{}, proc.Cost{}, err
 	}

@@ -34,15 +34,16 @@ type side struct {
 	name     string
 	server   kit.Server
 	ours     bool
-	settings []string  // properties beside the kit's
-	root     string    // nodes are folders in here
-	template string    // log directory of a node that was formatted and never started
-	nodes    int       // how many were made
-	topics   int       // how many were named
-	workload string    // the one that runs
-	noisy    bool      // it was disturbed
-	profiles int       // that were taken of it
-	node     *kit.Node // the one that lives
+	settings []string     // properties beside the kit's
+	root     string       // nodes are folders in here
+	template string       // log directory of a node that was formatted and never started
+	nodes    int          // how many were made
+	topics   int          // how many were named
+	workload string       // the one that runs
+	noisy    bool         // it was disturbed
+	profiles int          // that were taken of it
+	node     *kit.Node    // the one that lives
+	cluster  *kit.Cluster // or the cluster
 
 	mu   sync.Mutex
 	pid  int  // guarded by mu; of the node that runs
@@ -176,6 +177,10 @@ func (s *side) end() error {
 	s.mu.Lock()
 	s.pid = 0
 	s.mu.Unlock()
+	if c := s.cluster; c != nil {
+		s.cluster = nil
+		return errors.Join(c.Kill(), os.RemoveAll(filepath.Dir(c.Nodes[0].Dir)))
+	}
 	n := s.node
 	s.node = nil
 	if n == nil {

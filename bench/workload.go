@@ -78,7 +78,11 @@ func workloads() []workload {
 		all = append(all, workload{name: "swap-" + variant, run: swap(variant).run,
 			about: "start on a folder of Apache Kafka's (" + variant + ") until each partition has a leader"})
 	}
-	return all
+	return append(all,
+		workload{name: "cluster-start", about: "three nodes: start to the first record acknowledged by all, then idle memory", run: runClusterStart},
+		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", run: runClusterProduce},
+		workload{name: "cluster-failover", about: "three nodes: produce pause after kill -9 and during a rolling restart", run: runClusterFailover},
+	)
 }
 
 var third = table.Goal{RatioAtMost: 0.333}

@@ -43,7 +43,7 @@ func (l Paced) Run() (PacedResult, error) {
 	sockets := make([]int, l.Connections)
 	for i := range sockets {
 		frames[i] = produceFrame(l.Topic, int32(i)%l.Topic.Partitions, l.Acks, batch)
-		fd, err := connect(l.Address)
+		fd, err := connect(l.Topic.leader(i, l.Address))
 		if err != nil {
 			return PacedResult{}, err
 		}

@@ -36,7 +36,7 @@ func (l Produce) Run() (Result, error) {
 	each := max(1, l.Requests/l.Connections)
 	producers := make([]*producer, l.Connections)
 	for i := range producers {
-		c, err := net.DialTimeout("tcp", l.Address, patience)
+		c, err := net.DialTimeout("tcp", l.Topic.leader(i, l.Address), patience)
 		if err != nil {
 			return Result{}, err
 		}

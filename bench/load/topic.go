@@ -15,6 +15,15 @@ const pollInterval = 2 * time.Millisecond
 type Topic struct {
 	ID         [16]byte
 	Partitions int32
+	Leaders    []string // addresses by partition; nil on a single node
+}
+
+// leader is the address for the i-th connection of a load, which writes to partition i.
+func (t Topic) leader(i int, single string) string {
+	if t.Leaders == nil {
+		return single
+	}
+	return t.Leaders[i%len(t.Leaders)]
 }
 
 // CreateTopic creates a topic with one replica and waits until each of its

@@ -53,18 +53,21 @@ type moment struct {
 	switches               int64
 }
 
-// now reads all clocks; pid 0 is a process that does not run yet.
-func now(pid int) (moment, error) {
+// now reads all clocks, those of the servers as a sum.
+func now(pids []int) (moment, error) {
 	var m moment
-	var err error
-	if pid != 0 {
-		if m.server, err = cpuTime(pid); err != nil {
+	for _, pid := range pids {
+		cpu, err := cpuTime(pid)
+		if err != nil {
 			return m, err
 		}
-		if m.switches, err = contextSwitches(pid); err != nil {
+		switches, err := contextSwitches(pid)
+		if err != nil {
 			return m, err
 		}
+		m.server, m.switches = m.server+cpu, m.switches+switches
 	}
+	var err error
 	if m.client, err = cpuTime(os.Getpid()); err != nil {
 		return m, err
 	}
@@ -73,9 +76,9 @@ func now(pid int) (moment, error) {
 	return m, err
 }
 
-// Window is a span of time over one process.
+// Window is a span of time over the processes of a server or a cluster.
 type Window struct {
-	pid   int
+	pids  []int
 	begin moment
 }
 
@@ -89,24 +92,24 @@ type Cost struct {
 }
 
 // Open begins a window.
-func Open(pid int) (*Window, error) {
-	begin, err := now(pid)
-	return &Window{pid: pid, begin: begin}, err
+func Open(pids ...int) (*Window, error) {
+	begin, err := now(pids)
+	return &Window{pids: pids, begin: begin}, err
 }
 
 // OpenBeforeStart begins a window over a process that is about to be started;
 // CloseOn says which it was.
-func OpenBeforeStart() (*Window, error) { return Open(0) }
+func OpenBeforeStart() (*Window, error) { return Open() }
 
 // CloseOn is Close for a window of OpenBeforeStart.
 func (w *Window) CloseOn(pid int) (Cost, error) {
-	w.pid = pid
+	w.pids = []int{pid}
 	return w.Close()
 }
 
 // Close ends the window.
 func (w *Window) Close() (Cost, error) {
-	end, err := now(w.pid)
+	end, err := now(w.pids)
 	if err != nil {
 		return Cost{}, err
 	}

@@ -1,0 +1,132 @@
+package load
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// probeInterval is the pause after each acknowledgement or failure.
+	probeInterval = 5 * time.Millisecond
+	// metadataTimeout keeps a broker that is starting or stopping from holding a probe up.
+	metadataTimeout = 250 * time.Millisecond
+)
+
+// Probe measures how long partitions accept no writes. For each partition it keeps one
+// acks=all request in flight, and looks for a new leader 5 ms after any failure, so the
+// pauses are the cluster's and not those of a client's backoff.
+type Probe struct {
+	brokers []string
+	topic   Topic
+	stop    atomic.Bool
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	last    []time.Time   // guarded by mu; of each partition's latest acknowledgement
+	longest time.Duration // guarded by mu
+}
+
+// StartProbe begins to write to each partition of a replicated topic. brokers are the
+// addresses of brokers 1, 2, ….
+func StartProbe(brokers []string, topic Topic) *Probe {
+	p := &Probe{brokers: brokers, topic: topic, last: make([]time.Time, topic.Partitions)}
+	for partition := range topic.Partitions {
+		p.running.Go(func() {
+			leader := topic.Leaders[partition]
+			for asked := 0; !p.stop.Load(); asked++ {
+				p.write(leader, partition)
+				time.Sleep(probeInterval)
+				if found, ok := p.findLeader(brokers[asked%len(brokers)], partition); ok {
+					leader = found
+				}
+			}
+		})
+	}
+	return p
+}
+
+// write produces to a partition at one broker until that fails.
+func (p *Probe) write(address string, partition int32) {
+	c, err := net.DialTimeout("tcp", address, patience)
+	if err != nil {
+		return
+	}
+	defer func() { _ = c.Close() }()
+	batch, _ := encodeBatch(1<<10, 100)
+	one := newProducer(c, produceFrame(p.topic, partition, -1, batch), 1)
+	for !p.stop.Load() && one.run(1) == nil {
+		now := time.Now()
+		p.mu.Lock()
+		if last := p.last[partition]; !last.IsZero() {
+			p.longest = max(p.longest, now.Sub(last))
+		}
+		p.last[partition] = now
+		p.mu.Unlock()
+		time.Sleep(probeInterval)
+	}
+}
+
+func (p *Probe) findLeader(broker string, partition int32) (string, bool) {
+	c, err := Dial(broker)
+	if err != nil {
+		return "", false
+	}
+	closing := time.AfterFunc(metadataTimeout, func() { _ = c.Close() })
+	defer func() { closing.Reset(0) }()
+	resp, err := c.ask(&kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{TopicID: p.topic.ID}}})
+	if err != nil {
+		return "", false
+	}
+	for _, t := range resp.(*kmsg.MetadataResponse).Topics {
+		for _, found := range t.Partitions {
+			if found.Partition == partition && found.Leader >= 1 && int(found.Leader) <= len(p.brokers) {
+				return p.brokers[found.Leader-1], true
+			}
+		}
+	}
+	return "", false
+}
+
+// LongestPause runs fault, waits until every partition has acknowledged a write after it, and
+// returns the longest time between two acknowledgements of one partition.
+func (p *Probe) LongestPause(fault func() error) (time.Duration, error) {
+	if err := p.awaitWrites(); err != nil {
+		return 0, fmt.Errorf("before the fault: %w", err)
+	}
+	p.mu.Lock()
+	p.longest = 0
+	p.mu.Unlock()
+	// The first acknowledgements after a fault may be of requests that were sent before it.
+	if err := errors.Join(fault(), p.awaitWrites(), p.awaitWrites()); err != nil {
+		return 0, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.longest, nil
+}
+
+func (p *Probe) awaitWrites() error {
+	since := time.Now()
+	return poll(func() (bool, error) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		for _, last := range p.last {
+			if !last.After(since) {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+}
+
+// Stop ends the probe and waits for its requests.
+func (p *Probe) Stop() {
+	p.stop.Store(true)
+	p.running.Wait()
+}

@@ -1,0 +1,53 @@
+package load
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// CreateReplicatedTopic creates a topic with a replica on every broker and
+// min.insync.replicas=2, and waits until its leaders serve. addresses are those of brokers
+// 1, 2, …, which lead the partitions in turn.
+func CreateReplicatedTopic(addresses []string, name string, partitions int32) (Topic, error) {
+	brokers, minISR := int32(len(addresses)), "2"
+	wanted := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: &minISR}}}
+	topic := Topic{Partitions: partitions}
+	for p := range partitions {
+		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p}
+		for i := range brokers {
+			assignment.Replicas = append(assignment.Replicas, (p+i)%brokers+1)
+		}
+		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, assignment)
+		topic.Leaders = append(topic.Leaders, addresses[p%brokers])
+	}
+	resp, err := askOnce(addresses[0], &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(patience.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{wanted}})
+	if err != nil {
+		return Topic{}, err
+	}
+	created := resp.(*kmsg.CreateTopicsResponse).Topics
+	if len(created) != 1 || created[0].ErrorCode != 0 {
+		return Topic{}, fmt.Errorf("create topic %s: %+v", name, created)
+	}
+	topic.ID = created[0].TopicID
+	for p, leader := range topic.Leaders {
+		req := endOffsets(name, partitions)
+		req.Topics[0].Partitions = req.Topics[0].Partitions[p : p+1]
+		err = errors.Join(err, poll(func() (bool, error) {
+			resp, err := askOnce(leader, req)
+			return err == nil && resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode == 0, err
+		}))
+	}
+	return topic, err
+}
+
+func askOnce(address string, req kmsg.Request) (kmsg.Response, error) {
+	c, err := Dial(address)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.ask(req)
+	return resp, errors.Join(err, c.Close())
+}
