@@ -249,6 +249,58 @@ func TestMovesUnderLoad(t *testing.T) {
 	}
 }
 
+// slowSource holds the syncs of /data/a-0's first segment until it is given their result.
+type slowSource struct {
+	vfs.FS
+	result chan error
+}
+
+type slowSourceFile struct {
+	vfs.File
+	result chan error
+}
+
+func (s slowSource) Open(path string, mode vfs.Mode) (vfs.File, error) {
+	f, err := s.FS.Open(path, mode)
+	if err == nil && path == "/data/a-0/00000000000000000000.log" {
+		f = slowSourceFile{f, s.result}
+	}
+	return f, err
+}
+
+func (f slowSourceFile) SyncData() error { return <-f.result }
+
+// A sync of the old log that ends after the swap, even with an error, leaves no producer
+// waiting: the records were synced in the new directory.
+func TestMoveOvertakesASyncOfTheSource(t *testing.T) {
+	for _, result := range []error{nil, syscall.ENOENT} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := slowSource{vfs.NewMem(nil), make(chan error)}
+			n := moveNode(t, disk, 0, "flush.messages=1")
+			defer n.close()
+			var waiting []*produced
+			produce := func() {
+				p := newProduce(AcksAll, time.Minute, put{"a", 0, batch(1, nil)})
+				n.m.Produce([]*Produce{&p.Produce})
+				synctest.Wait()
+				waiting = append(waiting, p)
+			}
+			produce()
+			n.moveTo("/data2")
+			n.finishMove()
+			produce()
+			disk.result <- result
+			for i, p := range waiting {
+				p.wait(t)
+				p.must(t, int64(i))
+			}
+			if !n.m.Dirs()[0].Online() {
+				t.Error("the source directory is offline")
+			}
+		})
+	}
+}
+
 func TestMoveIsThrottledAndCanceledByMovingBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := moveNode(t, vfs.NewMem(nil), 50)
