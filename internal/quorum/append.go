@@ -56,9 +56,7 @@ func (q *Quorum) commitWritten(written []record.Batch) error {
 	if err := q.learnBatches(written); err != nil {
 		return err
 	}
-	if err := q.releaseFetches(); err != nil {
-		return err
-	}
+	q.releaseFetches()
 	if err := q.flush(); err != nil {
 		return err
 	}

@@ -189,6 +189,24 @@ func TestALeaderWithAFullDiskResigns(t *testing.T) {
 	leader.commit(1, old)
 }
 
+func TestALeaderThatCannotReadItsLogIsReplaced(t *testing.T) {
+	c := newCluster(t, 1, 3)
+	old := c.awaitLeader(time.Second)
+	old.commit(1, c.others(old)...)
+	old.disk.Inject(func(op vfs.Op) vfs.Fault {
+		if op.Kind == vfs.OpRead {
+			return vfs.Fault{Err: syscall.EMFILE}
+		}
+		return vfs.Fault{}
+	})
+	if err := old.write(1); err != nil {
+		t.Fatal(err)
+	}
+	c.await("resignation", 5*time.Second, func() bool { return old.q.Status().Role != raft.Leader })
+	old.disk.Inject(nil)
+	c.awaitLeader(time.Second, old).commit(1, old)
+}
+
 // behind returns a cluster whose leader has cut its log beyond what a running, isolated
 // follower has.
 func behind(t *testing.T) (c *cluster, leader, lagging *member) {

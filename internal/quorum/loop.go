@@ -119,9 +119,7 @@ func (q *Quorum) settle() error {
 	if !q.machine.FetchingSnapshot() {
 		q.discardDownload()
 	}
-	if err := q.releaseFetches(); err != nil {
-		return err
-	}
+	q.releaseFetches()
 	if err := q.deliver(nil); err != nil {
 		return err
 	}

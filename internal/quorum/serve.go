@@ -129,7 +129,8 @@ func (q *Quorum) serve(in *incoming) error {
 		q.held = append(q.held, in)
 		return nil
 	}
-	return q.completeFetch(in, resp)
+	q.completeFetch(in, resp)
+	return nil
 }
 
 // logRejected logs a request that is refused for what it says. A stale epoch is normal
@@ -152,25 +153,26 @@ func (q *Quorum) hasNews(in *incoming, resp raft.Response) bool {
 	return !resp.ServesRecords() || in.request.Position.Offset < q.log.LogEnd() || in.request.HighWatermark < resp.HighWatermark
 }
 
-// completeFetch adds the records to a response and sends it.
-func (q *Quorum) completeFetch(in *incoming, resp raft.Response) error {
+// completeFetch adds the records to a response and sends it. A failed read may be a lack
+// of file descriptors, so it is not fatal; if it persists, the voters elect another leader.
+func (q *Quorum) completeFetch(in *incoming, resp raft.Response) {
 	if from, end := in.request.Position.Offset, q.log.LogEnd(); resp.ServesRecords() && from < end {
 		raw, err := q.readPortion(from, end, responseLimit(in.request.MaxBytes))
 		if err != nil {
-			return fmt.Errorf("reading offset %d for replica %d: %w", from, in.request.From.ID, err)
+			q.logLimited(slog.LevelError, "the metadata log cannot be read for a replica", "", "offset", from, "replica", in.request.From.ID, "error", err)
+			resp.Err = kafka.ErrUnknownServerError
 		}
 		resp.Bytes = raw
 	}
 	out := encodeResponse(in.msg, resp, in.listener).(*kmsg.FetchResponse)
 	out.Topics[0].Partitions[0].LogStartOffset = int64(q.log.LogStart())
 	in.send(out)
-	return nil
 }
 
 // releaseFetches completes the held fetches that have news or have waited long enough.
-func (q *Quorum) releaseFetches() error {
+func (q *Quorum) releaseFetches() {
 	if len(q.held) == 0 {
-		return nil
+		return
 	}
 	now := q.opts.Now()
 	state := heldState{q.machine.Role(), q.machine.Epoch(), q.log.LogEnd(), q.machine.HighWatermark()}
@@ -182,13 +184,10 @@ func (q *Quorum) releaseFetches() error {
 			continue
 		}
 		if resp := q.machine.FetchResult(in.request); expired || q.hasNews(in, resp) {
-			if err := q.completeFetch(in, resp); err != nil {
-				return err
-			}
+			q.completeFetch(in, resp)
 		}
 	}
 	q.held = slices.DeleteFunc(q.held, func(in *incoming) bool { return in.reply == nil })
-	return nil
 }
 
 // heldState is what held fetches wait to change.
