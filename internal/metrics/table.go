@@ -162,6 +162,12 @@ const (
 	QuorumHighWatermark
 	QuorumLogEnd
 	QuorumLogStart
+	QuorumLogEndEpoch
+	QuorumState
+	QuorumVote
+	QuorumVoters
+	QuorumObservers
+	QuorumVoterChange
 	MetadataOffset
 	MetadataTimestamp
 	MetadataLag
@@ -319,6 +325,12 @@ var table = [idCount]Metric{
 	QuorumHighWatermark: {"kafka_server_raft_metrics_high_watermark", Gauge, "", "Offset below which the metadata log is committed; -1 is not known.", "kafka.server:type=raft-metrics: high-watermark"},
 	QuorumLogEnd:        {"kafka_server_raft_metrics_log_end_offset", Gauge, "", "Next offset of the metadata log: the number of records that were ever in it.", "kafka.server:type=raft-metrics: log-end-offset"},
 	QuorumLogStart:      {"barnabas_quorum_log_start_offset", Gauge, "", "First offset of it that is still there, behind a snapshot.", ""},
+	QuorumLogEndEpoch:   {"kafka_server_raft_metrics_log_end_epoch", Gauge, "", "Epoch of the last record of the metadata log.", "kafka.server:type=raft-metrics: log-end-epoch"},
+	QuorumState:         {"kafka_server_raft_metrics_current_state", Gauge, "state", "Always 1; the label is leader, follower, observer, candidate, prospective, prospective-voted, unattached, unattached-voted or resigned.", "kafka.server:type=raft-metrics: current-state"},
+	QuorumVote:          {"kafka_server_raft_metrics_current_vote", Gauge, "", "The node that has this node's vote while the epoch has no known leader; otherwise -1.", "kafka.server:type=raft-metrics: current-vote"},
+	QuorumVoters:        {"kafka_server_raft_metrics_number_of_voters", Gauge, "", "Voters of the metadata quorum.", "kafka.server:type=raft-metrics: number-of-voters"},
+	QuorumObservers:     {"kafka_server_raft_metrics_number_of_observers", Gauge, "", "Observers that have fetched from this leader lately; 0 on other nodes.", "kafka.server:type=raft-metrics: number-of-observers"},
+	QuorumVoterChange:   {"kafka_server_raft_metrics_uncommitted_voter_change", Gauge, "", "1 while a change of the voters is not committed.", "kafka.server:type=raft-metrics: uncommitted-voter-change"},
 	MetadataOffset:      {"kafka_server_broker_metadata_metrics_last_applied_record_offset", Gauge, "", "Offset of the last metadata record that requests are answered by.", "kafka.server:type=broker-metadata-metrics: last-applied-record-offset"},
 	MetadataTimestamp:   {"kafka_server_broker_metadata_metrics_last_applied_record_timestamp", Gauge, "", "Its time, in milliseconds since 1970.", "kafka.server:type=broker-metadata-metrics: last-applied-record-timestamp"},
 	MetadataLag:         {"barnabas_metadata_lag", Gauge, "", "Committed metadata records that requests are not answered by yet.", "kafka.server:type=broker-metadata-metrics: last-applied-record-lag-ms (a time)"},
