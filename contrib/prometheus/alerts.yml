@@ -55,7 +55,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has stopped replicating {{ $value }} partitions"
+          summary: "{{ $labels.instance }} cannot replicate {{ $value }} partitions"
       - alert: KafkaBrokerFenced
         expr: kafka_controller_kafkacontroller_fencedbrokercount > 0 and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
         for: 10m
