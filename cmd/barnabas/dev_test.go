@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/storage/logdir"
+)
+
+// startDev starts barnabas dev and returns its bootstrap servers once it is ready.
+func startDev(t *testing.T, dir string, args ...string) (dev *program, servers string) {
+	t.Helper()
+	t.Cleanup(func() { // runs after the process has been killed
+		awaitNodesGone(t, dir)
+		if logs, _ := filepath.Glob(dir + "/node-*/server.log"); t.Failed() {
+			for _, path := range logs {
+				text, err := os.ReadFile(path)
+				t.Logf("%s (%v):\n%s", path, err, text)
+			}
+		}
+	})
+	dev = startProgram(t, []string{"KAFKA_NODE_ID=7"}, append([]string{"dev", "--dir", dir}, args...)...)
+	return dev, dev.await(t, `bootstrap +(\S+)\n`)[1]
+}
+
+// awaitNodesGone waits until no process holds a log directory of the cluster.
+func awaitNodesGone(t *testing.T, dir string) {
+	t.Helper()
+	dirs, err := filepath.Glob(dir + "/node-*/data-1")
+	must(t, err)
+	for _, path := range dirs {
+		eventually(t, func() error {
+			lock, err := logdir.Acquire(vfs.NewOS(nil), path)
+			if err != nil {
+				return err
+			}
+			return lock.Abandon()
+		})
+	}
+}
+
+func nodePID(t *testing.T, dev *program, id string) int {
+	t.Helper()
+	pid, err := strconv.Atoi(dev.await(t, `(?m)^  `+id+` +(\d+) `)[1])
+	must(t, err)
+	return pid
+}
+
+func TestDevClusterSurvivesAKilledLeaderAndResumes(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	dev, servers := startDev(t, dir, "--port", "0")
+	_, err := tool(t, servers, "", "topics --create --topic t")
+	must(t, err)
+	leader := awaitReplicated(t, servers)
+	produce(t, servers, "one")
+	awaitOutput(t, servers, "console-consumer --topic t --group g --from-beginning --max-messages 1", "^one\n$")
+	awaitOutput(t, servers, "topics --describe --topic __consumer_offsets", "ReplicationFactor: 3\t")
+
+	pid := nodePID(t, dev, leader)
+	must(t, syscall.Kill(pid, syscall.SIGKILL))
+	dev.await(t, fmt.Sprintf(`node %s \(pid %d\) was ended by signal 9`, leader, pid))
+	produce(t, servers, "two")
+	dev.await(t, "node "+leader+" is ready again")
+	awaitReplicated(t, servers)
+
+	second := startProgram(t, nil, "dev", "--dir", dir)
+	if second.await(t, "is in use by another barnabas dev"); second.exitCode(t) != 1 {
+		t.Errorf("a second barnabas dev exits with %d", second.exitCode(t))
+	}
+
+	must(t, dev.cmd.Process.Signal(syscall.SIGTERM))
+	if code := dev.exitCode(t); code != 0 {
+		t.Fatalf("exit code %d after SIGTERM", code)
+	}
+	for address := range strings.SplitSeq(servers, ",") {
+		if conn, err := net.Dial("tcp", address); err == nil {
+			t.Fatal(errors.Join(fmt.Errorf("%s still accepts connections", address), conn.Close()))
+		}
+	}
+
+	dev, resumed := startDev(t, dir)
+	if resumed != servers {
+		t.Errorf("resumed on %s, was on %s", resumed, servers)
+	}
+	expectRecords(t, servers, "one", "two")
+	awaitOutput(t, servers, "consumer-groups --describe --group g", `g +t +0 +1 +2 +1 `)
+
+	must(t, dev.cmd.Process.Kill())
+	awaitNodesGone(t, dir)
+}
+
+func TestDevNeverFormatsANodeThatLostItsData(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	dev, _ := startDev(t, dir, "--port", "0", "--nodes", "1")
+	must(t, dev.cmd.Process.Signal(syscall.SIGINT))
+	if code := dev.exitCode(t); code != 0 || strings.Contains(dev.String(), "did not stop in time") {
+		t.Fatalf("exit code %d after SIGINT", code)
+	}
+	must(t, os.RemoveAll(filepath.Join(dir, "node-1", "data-1")))
+	dev = startProgram(t, nil, "dev", "--dir", dir)
+	if dev.await(t, `node 1 \(pid \d+\) exited with code 1: .*(format|meta.properties)`); dev.exitCode(t) != 1 {
+		t.Errorf("exit code %d", dev.exitCode(t))
+	}
+}

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"barnabas/internal/cli"
+)
+
+// runAsProgram, in the environment, makes the test binary act as barnabas.
+const runAsProgram = "TEST_RUN_AS_BARNABAS"
+
+// patience bounds every wait; it is long because the machine may be overloaded.
+const patience = 90 * time.Second
+
+func TestMain(m *testing.M) {
+	if os.Getenv(runAsProgram) != "" {
+		main()
+	}
+	os.Exit(m.Run())
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// eventually waits until check returns nil.
+func eventually(t *testing.T, check func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// program is a barnabas process with its combined output.
+type program struct {
+	cmd    *exec.Cmd
+	exited chan struct{}
+
+	mu     sync.Mutex
+	output bytes.Buffer // guarded by mu
+}
+
+func startProgram(t *testing.T, environ []string, args ...string) *program {
+	t.Helper()
+	self, err := os.Executable()
+	must(t, err)
+	p := &program{cmd: exec.Command(self, args...), exited: make(chan struct{})}
+	p.cmd.Env = append([]string{runAsProgram + "=1", "GORACE=atexit_sleep_ms=0 halt_on_error=1"}, environ...)
+	p.cmd.Stdout, p.cmd.Stderr = p, p
+	must(t, p.cmd.Start())
+	go func() {
+		_ = p.cmd.Wait() // exitCode reads the status
+		close(p.exited)
+	}()
+	t.Cleanup(func() {
+		_ = p.cmd.Process.Kill() // it may have exited
+		if <-p.exited; t.Failed() {
+			t.Logf("barnabas %s:\n%s", strings.Join(args, " "), p)
+		}
+	})
+	return p
+}
+
+func (p *program) Write(data []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.output.Write(data)
+}
+
+func (p *program) String() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.output.String()
+}
+
+// await waits until the output matches pattern, and returns the submatches.
+func (p *program) await(t *testing.T, pattern string) (match []string) {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	eventually(t, func() error {
+		select {
+		case <-p.exited:
+			if !re.MatchString(p.String()) {
+				t.Fatalf("the program ended without printing %q", pattern)
+			}
+		default:
+		}
+		if match = re.FindStringSubmatch(p.String()); match == nil {
+			return fmt.Errorf("the program has not printed %q", pattern)
+		}
+		return nil
+	})
+	return match
+}
+
+// exitCode waits for the end of the process.
+func (p *program) exitCode(t *testing.T) int {
+	t.Helper()
+	select {
+	case <-p.exited:
+	case <-time.After(patience):
+		t.Fatal("the program does not end")
+	}
+	return p.cmd.ProcessState.ExitCode()
+}
+
+// tool runs a client tool in this process and returns its standard output.
+func tool(t *testing.T, servers, stdin, line string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var stdout, stderr strings.Builder
+	argv := append(append([]string{"barnabas"}, strings.Fields(line)...), "--bootstrap-server", servers)
+	if code := cli.Main(ctx, argv, cli.Streams{Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr}); code != 0 {
+		return "", fmt.Errorf("%s: exit %d\n%s%s", line, code, &stdout, &stderr)
+	}
+	return stdout.String(), nil
+}
+
+// awaitOutput repeats a tool until its output matches pattern, and returns the submatches.
+func awaitOutput(t *testing.T, servers, line, pattern string) (match []string) {
+	t.Helper()
+	eventually(t, func() error {
+		out, err := tool(t, servers, "", line)
+		if match = regexp.MustCompile(pattern).FindStringSubmatch(out); err == nil && match == nil {
+			err = fmt.Errorf("%s does not print %q:\n%s", line, pattern, out)
+		}
+		return err
+	})
+	return match
+}
+
+// awaitReplicated waits until topic t has three in-sync replicas, and returns its leader.
+func awaitReplicated(t *testing.T, servers string) string {
+	t.Helper()
+	return awaitOutput(t, servers, "topics --describe --topic t", `(?s)ReplicationFactor: 3\t.*min.insync.replicas=2.*Leader: (\d)\t.*Isr: \d,\d,\d`)[1]
+}
+
+func produce(t *testing.T, servers, value string) {
+	t.Helper()
+	_, err := tool(t, servers, value+"\n", "console-producer --topic t --sync --request-required-acks all --message-send-max-retries 1000")
+	must(t, err)
+}
+
+// expectRecords checks the first records of topic t.
+func expectRecords(t *testing.T, servers string, values ...string) {
+	t.Helper()
+	awaitOutput(t, servers, fmt.Sprint("console-consumer --topic t --partition 0 --offset earliest --max-messages ", len(values)), "^"+strings.Join(values, "\n")+"\n$")
+}
