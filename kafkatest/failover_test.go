@@ -1,0 +1,94 @@
+package kafkatest
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// awaitPartition waits until partition 0 of a topic meets a condition.
+func awaitPartition(t *testing.T, cl *kgo.Client, topic, what string, ok func(kmsg.MetadataResponseTopicPartition) bool) {
+	t.Helper()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	for ctx := testContext(t); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+		if resp, err := req.RequestWith(ctx, cl); err == nil && len(resp.Topics[0].Partitions) > 0 && ok(resp.Topics[0].Partitions[0]) {
+			return
+		}
+	}
+	t.Fatalf("gave up waiting for %s", what)
+}
+
+func reassign(t *testing.T, cl *kgo.Client, topic string, target ...int32) {
+	t.Helper()
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
+		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}
+	resp, err := req.RequestWith(testContext(t), cl)
+	if err != nil || resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+		t.Fatalf("reassignment to %v: %+v, %v", target, resp, err)
+	}
+}
+
+// TestFailoverDoesNotWaitForTheSession makes the session longer than the test may take.
+func TestFailoverDoesNotWaitForTheSession(t *testing.T) {
+	c := StartCluster(t, 3, Topic("a", 1), Config("broker.session.timeout.ms", "3600000"))
+	cl := clusterClient(t, c, kgo.DefaultProduceTopic("a"))
+	for _, step := range []struct {
+		end        func(*Node) error
+		controller bool
+	}{{(*Node).Crash, false}, {(*Node).Stop, false}, {(*Node).Stop, true}, {(*Node).Crash, true}} {
+		awaitPartition(t, cl, "a", "a full ISR", func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 3 && c.Controller() > 0 })
+		victim := int32(c.Controller())
+		if !step.controller {
+			victim = victim%3 + 1
+		}
+		reassign(t, cl, "a", victim, victim%3+1, (victim+1)%3+1)
+		awaitPartition(t, cl, "a", "the preferred leader", func(p kmsg.MetadataResponseTopicPartition) bool {
+			_, err := kmsg.NewPtrElectLeadersRequest().RequestWith(testContext(t), cl)
+			return err == nil && p.Leader == victim
+		})
+		if err := step.end(c.Node(int(victim))); err != nil {
+			t.Fatal(err)
+		}
+		awaitPartition(t, cl, "a", "another leader", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader > 0 && p.Leader != victim })
+		if err := cl.ProduceSync(testContext(t), kgo.StringRecord("x")).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Node(int(victim)).Restart(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestReassignmentMovesRecordsAndChangesTheReplicationFactor(t *testing.T) {
+	c := StartCluster(t, 3, Topic("a", 1))
+	cl := clusterClient(t, c, kgo.DefaultProduceTopic("a"))
+	var want []string
+	for _, target := range [][]int32{{1}, {2, 3}, {3, 1, 2}, {1}} {
+		want = append(want, string(rune('a'+len(want))))
+		if err := cl.ProduceSync(testContext(t), kgo.StringRecord(want[len(want)-1])).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		reassign(t, cl, "a", target...)
+		awaitPartition(t, cl, "a", "the reassignment", func(p kmsg.MetadataResponseTopicPartition) bool {
+			return slices.Equal(p.Replicas, target) && len(p.ISR) == len(target) && slices.Contains(target, p.Leader)
+		})
+	}
+	consumer := clusterClient(t, c, kgo.ConsumeTopics("a"))
+	var got []string
+	for ctx := testContext(t); len(got) < len(want) && ctx.Err() == nil; {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("read %q, want %q", got, want)
+	}
+	// The others lead nothing. Stopped together with it, they could take the quorum away
+	// during its controlled shutdown.
+	if err := c.Node(1).Stop(); err != nil {
+		t.Fatal(err)
+	}
+}
