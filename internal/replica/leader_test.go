@@ -553,3 +553,22 @@ func TestOlderProposalDoesNotReplaceANewerOne(t *testing.T) {
 		expect(t, "partition epoch", n.asked()[0].Topics[0].Partitions[0].PartitionEpoch, 8)
 	})
 }
+
+func TestFollowersGetNoPartOfALargeBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		for range 40 {
+			n.appendAll(0, 1)
+		}
+		two := n.puller(2)
+		two.options.partitionBytes = int32(3*one - 1)
+		expect(t, "first fetch", two.pull(a0(0)), "a-0 hw=0 [0..0 1..1]")
+		expect(t, "second fetch", two.pull(a0(2)), "a-0 hw=0 [2..2 3..3]")
+		// Walking over many small batches would cost more than the bytes that it saves.
+		two.options.partitionBytes = int32(20*one + 5)
+		expect(t, "small batches", strings.HasSuffix(two.pull(a0(4)), "23..23 +5]"), true)
+		// Fewer bytes must not make a fetch wait that the cut batch satisfies.
+		two.options.partitionBytes, two.options.minBytes = int32(2*one-1), int32(2*one-1)
+		expect(t, "with a minimum", isDone(two.send(time.Minute, a0(24)).done), true)
+	})
+}

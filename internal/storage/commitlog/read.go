@@ -15,6 +15,9 @@ type ReadRequest struct {
 	MaxBytes int
 	// WholeFirst returns the first batch whole even if it is larger than MaxBytes.
 	WholeFirst bool
+	// TrimLast leaves out a last batch that MaxBytes would cut, if batches are large: then
+	// a few header reads save sending up to half of the bytes twice.
+	TrimLast bool
 	// Hint is where the reader's last slice ended (Slice.End). It saves the search
 	// if From is there, and is ignored if it is not. The zero Hint is none.
 	Hint Position
@@ -44,7 +47,7 @@ type Slice struct {
 	FirstSize   int
 	// Segment is the base offset of the segment.
 	Segment kafka.Offset
-	// End is where the reader will go on if the slice reaches UpTo; else zero.
+	// End is where the reader will go on if the slice reaches UpTo or was trimmed; else zero.
 	End Position
 }
 
@@ -113,12 +116,39 @@ func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, foun
 	if atEnd && first.pos+slice.Length == limit {
 		slice.End = Position{segment: v.segment, Position: limit, Offset: r.UpTo}
 	}
+	if r.TrimLast && first.pos+slice.Length < limit {
+		v.trimLast(f, first, &slice)
+	}
 	slice.File = f
 	if err := v.check(nil); err != nil {
 		slice.File = nil
 		return Slice{}, false, err
 	}
 	return slice, true, nil
+}
+
+// trimSteps bounds the headers that trimLast reads.
+const trimSteps = 16
+
+// trimLast ends a slice before the batch that it cuts, and sets End. It leaves the slice as
+// it is if the first batch is cut, or if the slice has more than trimSteps batches.
+func (v *view) trimLast(f io.ReaderAt, first place, slice *Slice) {
+	if int64(first.size) > slice.Length || int64(first.size)*trimSteps < slice.Length {
+		return
+	}
+	last := first
+	for range trimSteps {
+		next, ok := v.entryAt(f, last.pos+int64(last.size))
+		if !ok {
+			return
+		}
+		if next.pos+int64(next.size) > slice.Position+slice.Length {
+			slice.Length = next.pos - slice.Position
+			slice.End = Position{segment: v.segment, Position: next.pos, Offset: last.last + 1}
+			return
+		}
+		last = next
+	}
 }
 
 // first finds the entry to begin with.
