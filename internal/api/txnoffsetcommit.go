@@ -75,7 +75,14 @@ func (b *Broker) enlistGroup(req *kmsg.TxnOffsetCommitRequest, t *machine.Transa
 	default:
 		b.Transactions.Enlist(txn.Partitions{
 			TransactionalID: req.TransactionalID, ProducerID: t.ProducerID, Epoch: t.Epoch, List: []kafka.TopicPartition{tp},
-		}, speaks, func(codes []kafka.ErrorCode) { done(codes[0]) })
+		}, speaks, func(codes []kafka.ErrorCode) {
+			code := codes[0]
+			if code == kafka.ErrNetworkException {
+				// Every producer retries this error, and keeps its group coordinator.
+				code = kafka.ErrCoordinatorLoadInProgress
+			}
+			done(code)
+		})
 	}
 }
 
