@@ -77,7 +77,7 @@ func (m *Manager) reportDirectory(p *Partition) {
 func (m *Manager) directoryAssigned(p *Partition, old, reg *image.Partition, img *image.Image) {
 	switch {
 	case old == nil:
-	case reg.Leader == kafka.NoBroker && m.withdrawals.remove(p):
+	case reg.Leader == kafka.NoBroker && m.restore(p):
 		m.reportDirectory(p) // a leader on a full disk is better than none
 	case m.assignedDirectory(old) == m.assignedDirectory(reg):
 	case reg.Leader == kafka.NoBroker && m.assignedDirectory(old) == kafka.DirectoryLost:
@@ -93,7 +93,7 @@ const (
 	// withdrawAgain is the least time between two reports for a replica that keeps failing.
 	withdrawAgain = 500 * time.Millisecond
 	// withdrawAtLeast is how long after its last failed write a replica stays withdrawn.
-	withdrawAtLeast = 10 * time.Second
+	withdrawAtLeast = 3 * time.Second
 	// enoughSpace is the free space, or 1% of a smaller volume, that ends a withdrawal.
 	enoughSpace = 64 << 20
 )
@@ -162,11 +162,31 @@ func (m *Manager) withdraw(tp kafka.TopicPartition) {
 	}
 	added, first := m.withdrawals.add(p, m.env.now())
 	if first {
+		m.updateWithdrawn(p)
 		m.env.log.Warn("a replica leaves the ISR and gives up any leadership because its log directory is full", "partition", tp.String())
 	}
 	if added {
 		m.reportDirectory(p)
 	}
+}
+
+// restore ends a withdrawal, and returns false if there was none.
+func (m *Manager) restore(p *Partition) bool {
+	was := m.withdrawals.remove(p)
+	if was {
+		m.updateWithdrawn(p)
+	}
+	return was
+}
+
+// updateWithdrawn stops or resumes fetching. A withdrawn replica that fetched would catch up
+// and rejoin the ISR, and an Apache Kafka controller does not remove it for the same
+// assignment a second time.
+func (m *Manager) updateWithdrawn(p *Partition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.withdrawn = m.withdrawals.has(p)
+	p.followLocked(p.role.Load())
 }
 
 // hasSuccessor says whether the controller could elect another member of the ISR.
@@ -192,7 +212,7 @@ func (d *Dir) restoreWithdrawn(now time.Time) error {
 		return nil
 	}
 	for _, p := range due {
-		d.m.withdrawals.remove(p)
+		d.m.restore(p)
 		d.m.reportDirectory(p)
 	}
 	d.m.env.log.Info("a log directory has space again; its replicas may lead again", "dir", d.Path(), "replicas", len(due))

@@ -164,11 +164,23 @@ func TestFullDiskGivesUpLeadershipOnlyToASuccessor(t *testing.T) {
 		refused()
 		n.equal("with a follower", assignments(), lost)
 		n.assignDirectory("a", 0, kafka.DirectoryLost)
+		n.lead("a", 0, 2)
+		fetches := func() bool {
+			p := n.m.Partition("a", 0)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			return p.following != nil
+		}
 		time.Sleep(20 * time.Second)
-		n.equal("still full", assignments(), "")
+		if n.equal("still full", assignments(), ""); fetches() {
+			t.Error("the replica fetches, and would rejoin the ISR")
+		}
 		disk.SetCapacity(0)
 		time.Sleep(2 * time.Second)
-		n.equal("with space", assignments(), "a-0 0")
+		if n.equal("with space", assignments(), "a-0 0"); !fetches() {
+			t.Error("the replica does not fetch again")
+		}
+		n.lead("a", 0, self)
 		n.assignDirectory("a", 0, n.dirIDs["/data"])
 
 		disk.SetCapacity(disk.Used())

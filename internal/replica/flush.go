@@ -43,9 +43,7 @@ func (t *flushTask) run() {
 	}
 	var e effects
 	p.mu.Lock()
-	if now := p.role.Load(); now.log != r.log {
-		r = now // it has moved to another directory, where it was synced
-	} else if dirty {
+	if dirty {
 		r.log.EndFlush(f)
 	}
 	// Only the log knows what the sync is worth: it may have been truncated meanwhile.

@@ -23,7 +23,7 @@ type following struct {
 
 // followLocked starts, keeps or stops fetching as the role demands.
 func (p *Partition) followLocked(r *role) {
-	wanted := r.phase == online && r.leaderID >= 0 && r.leaderID != p.env.self
+	wanted := r.phase == online && r.leaderID >= 0 && r.leaderID != p.env.self && !p.withdrawn
 	switch f := p.following; {
 	case wanted && (f == nil || f.leader != r.leaderID || f.leaderEpoch != r.leaderEpoch):
 		p.beginFollowingLocked(r)

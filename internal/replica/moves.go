@@ -169,7 +169,7 @@ func (m *Manager) endMove(mv *move) {
 		return
 	}
 	if mv.p.role.Load().dir == mv.target {
-		m.withdrawals.remove(mv.p) // it has left the full disk
+		m.restore(mv.p) // it has left the full disk
 	}
 	m.reportDirectory(mv.p)
 }

@@ -52,6 +52,9 @@ type Partition struct {
 	lastFlush   time.Time
 	// following is nil while this node does not follow another.
 	following *following
+	// withdrawn stops fetching while the disk is full, so that the leader does not take the
+	// replica back into the ISR.
+	withdrawn bool
 }
 
 // phase is where a replica is in its life here.
