@@ -154,7 +154,23 @@ func TestComposeFileFormsAReplicatedCluster(t *testing.T) {
 		t.Fatalf("%s exits with %d", leader, code)
 	}
 	produce(t, inside, "two")
+	nodes[leader] = c.start(leader)
+	nodes[leader].await(t, "is ready after")
+	awaitReplicated(t, inside)
+
+	// On a lost volume it becomes a voter under a new directory id, and copies its partitions.
+	voter := `"id": ` + strings.TrimPrefix(leader, "kafka-") + `, "directoryId": "([^"]+)", "endpoints"`
+	oldID := awaitOutput(t, inside, "metadata-quorum describe --status", voter)[1]
+	must(t, nodes[leader].cmd.Process.Signal(syscall.SIGTERM))
+	nodes[leader].exitCode(t)
+	c.volumes[leader+"-data"] = t.TempDir()
 	c.start(leader).await(t, "is ready after")
+	eventually(t, func() error {
+		if awaitOutput(t, inside, "metadata-quorum describe --status", voter)[1] == oldID {
+			return fmt.Errorf("%s votes under its old directory id", leader)
+		}
+		return nil
+	})
 	awaitReplicated(t, inside)
 	expectRecords(t, outside, "one", "two")
 }

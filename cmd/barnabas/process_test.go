@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -127,7 +128,7 @@ func tool(t *testing.T, servers, stdin, line string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	var stdout, stderr strings.Builder
-	argv := append(append([]string{"barnabas"}, strings.Fields(line)...), "--bootstrap-server", servers)
+	argv := slices.Insert(strings.Fields("barnabas "+line), 2, "--bootstrap-server", servers)
 	if code := cli.Main(ctx, argv, cli.Streams{Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr}); code != 0 {
 		return "", fmt.Errorf("%s: exit %d\n%s%s", line, code, &stdout, &stderr)
 	}
