@@ -15,6 +15,6 @@
 //  2. Nodes are formatted only before the cluster's first start. A voter that lost its
 //     data is never formatted again under its old directory id, because it would vote
 //     without the records that it has acknowledged.
-//  3. No node outlives barnabas dev, however that ends (ExitWithParent).
+//  3. The nodes stop when barnabas dev ends, even by SIGKILL (ExitWithParent).
 //  4. One goroutine, the supervisor's, owns all node state and writes all output.
 package dev

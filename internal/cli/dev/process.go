@@ -10,22 +10,27 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // childVariable marks a node started by barnabas dev. It has neither the KAFKA_ nor the
 // BARNABAS_ prefix, so it is not read as a setting.
 const childVariable = "_BARNABAS_DEV_NODE"
 
-// ExitWithParent makes a node that barnabas dev started exit as soon as barnabas dev is
+// ExitWithParent makes a node that barnabas dev started stop as soon as barnabas dev is
 // gone, and does nothing in any other process. The parent holds the write end of the
-// node's standard input, which the kernel closes even after SIGKILL. The node exits as in
-// a crash: all nodes exit together, so none could finish a controlled shutdown.
+// node's standard input, which the kernel closes even after SIGKILL. The node tries a clean
+// stop first, because after a crash of all nodes the next start waits for their sessions
+// to expire.
 func ExitWithParent(stdin io.Reader) {
 	if os.Getenv(childVariable) == "" {
 		return
 	}
 	go func() {
 		_, _ = io.Copy(io.Discard, stdin) // an error also means that the pipe is gone
+		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err == nil {
+			time.Sleep(minorityTimeout)
+		}
 		os.Exit(1)
 	}()
 }

@@ -23,7 +23,7 @@ const (
 	// stopTimeout bounds a stop. Once the majority of voters has exited, the others cannot
 	// finish a controlled shutdown, and have minorityTimeout to close their logs.
 	stopTimeout     = 20 * time.Second
-	minorityTimeout = 3 * time.Second
+	minorityTimeout = 5 * time.Second
 )
 
 // node is the supervisor's state of one node.
