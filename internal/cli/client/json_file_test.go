@@ -78,6 +78,7 @@ func TestMistakesInJSONFilesAreLocated(t *testing.T) {
 		{"plan", `{"partitions": [{"topic": "a", "replicas": [1]}]}`, "Entry 1 of partitions needs"},
 		{"plan", `{"partitions": [{"topic": "a", "partition": 0, "replicas": [1, null]}]}`, "Entry 1 of partitions needs"},
 		{"plan", `{"partitions": [{"topic": "a", "partition": 0, "replicas": [1], "log_dirs": [null]}]}`, `must be an absolute path or "any"`},
+		{"plan", `{"partitions": [{"topic": "a", "partition": 0, "replicas": [1], "log_dirs": ["Any"]}]}`, `"Any" in log_dirs of partition a-0 must be`},
 		{"plan", `{"topics": [{"topic": "a"}]}`, `missing "partitions" field`},
 		{"plan", "{\"partitions\": [{\"topic\": \"caf\xe9\"}]}", "neither UTF-8 nor UTF-16"},
 		{"plan", "\xff\xfe{", "odd number of bytes"},

@@ -92,8 +92,9 @@ func parseReassignmentPlan(data []byte) (*reassignmentPlan, error) {
 				joinAll(replicas, ", "), strings.Join(p.LogDirs, ", "), tp)
 		}
 		for j, dir := range p.LogDirs {
-			if dir == "" {
-				return nil, adminOperationError(`Each of log_dirs of partition %s must be an absolute path or "any"`, tp)
+			// The broker checks the path, but only after the reassignment has started.
+			if dir != anyLogDir && !strings.ContainsAny(dir, `/\`) {
+				return nil, adminOperationError(`%q in log_dirs of partition %s must be an absolute path or "any"`, dir, tp)
 			}
 			if dir != anyLogDir {
 				plan.logDirs[replicaID{tp, replicas[j]}] = dir
