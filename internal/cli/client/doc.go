@@ -17,6 +17,7 @@
 //	json_file.go       JSON files that users write
 //	output.go          tables, and JSON for programs
 //	why.go             topics why and groups why: what a node tells on its admin listener
+//	why_cluster.go     finds the node to ask
 //	flag_tables.go     what shells complete
 //	java_order.go      the order in which Apache's tools print maps
 //	java_date.go       times as Java writes them

@@ -55,7 +55,7 @@ func (d *door) removeController(ctx context.Context, m quorumMember, args *argpa
 	}
 	switch {
 	case unregister && (codeOf(err) == kafka.ErrVoterNotFound || isUnsupported(err)):
-		return plain("Failed to remove KRaft voter %d: %s. %s", m.id, err, advice)
+		return plain("Failed to remove KRaft voter %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
 	case err != nil:
 		return err
 	}
@@ -70,7 +70,7 @@ func (d *door) removeController(ctx context.Context, m quorumMember, args *argpa
 		err = codeError(r.ErrorCode, r.ErrorMessage)
 	}
 	if err != nil {
-		return plain("Failed to unregister controller %d: %s. %s", m.id, err, advice)
+		return plain("Failed to unregister controller %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
 	}
 	d.o.printf("Unregistered KRaft controller %d\n", m.id)
 	return nil
