@@ -147,12 +147,14 @@ func (c *Consumer) open(properties Properties, inGroup bool, options ...kgo.Opt)
 	}
 	engine = append(engine, kgo.WithLogger(engineLog{s.log}), kgo.KeepControlRecords(), c.reset.engine(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())) // begin says where, this only that nothing is committed
+	// The engine joins its group at once. The lock keeps its callbacks waiting until
+	// they find it in c.engine. NewClient itself does no I/O.
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	e, err := kgo.NewClient(append(append(engine, options...), c.more...)...)
 	if err != nil {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.engine, c.inGroup = e, inGroup
 	return nil
 }
