@@ -140,8 +140,18 @@ func startPipelines(t *testing.T, c *kit.Cluster) (all []pipeline) {
 
 func (p pipeline) startProgram(cmd *exec.Cmd) {
 	program := newProgram(p.t, cmd)
-	p.t.Cleanup(p.end) // in order, before the program is killed
-	p.run("program", func(ctx context.Context) error { return p.runProgram(ctx, program) })
+	check(p.t, program.start(p.addEvent(map[string]int64{})))
+	p.run("program", func(ctx context.Context) error {
+		select {
+		case <-ctx.Done():
+			return program.end()
+		case <-program.ended:
+			if p.t.Failed() {
+				return nil // killed by the test's cleanup
+			}
+			return errors.Join(errors.New("it has ended by itself"), program.failed)
+		}
+	})
 }
 
 func (p pipeline) startFranzGo(protocol string) {

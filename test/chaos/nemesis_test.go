@@ -81,6 +81,9 @@ func (n *nemesis) inject(number int, f fault) {
 	n.t.Logf("    away for %v, recovered after %v", away.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 }
 
+// stallLimit is how long clients may make no progress on a healthy cluster.
+const stallLimit = 75 * time.Second
+
 // awaitRecovery waits until all replicas are in sync and every pipeline has written an
 // input and committed a transaction, so that the next fault meets all clients at work.
 func (n *nemesis) awaitRecovery() {
@@ -91,14 +94,10 @@ func (n *nemesis) awaitRecovery() {
 	check(n.t, n.cluster.WaitBrokers())
 	check(n.t, n.cluster.WaitFullISR())
 	for i, p := range n.pipelines {
-		check(n.t, n.cluster.Await("progress of "+p.name, func() error {
-			if n.t.Failed() {
-				n.t.FailNow() // a client has ended
+		for deadline := time.Now().Add(stallLimit); p.sent.Load() == sent[i] || p.committed.Load() == committed[i]; wait(p.ctx, 10*time.Millisecond) {
+			if check(n.t, n.cluster.Crashed()); n.t.Failed() || time.Now().After(deadline) {
+				n.t.Fatalf("%s makes no progress: %d new inputs, %d new transactions", p.name, p.sent.Load()-sent[i], p.committed.Load()-committed[i])
 			}
-			if p.sent.Load() == sent[i] || p.committed.Load() == committed[i] {
-				return fmt.Errorf("%d new inputs, %d new transactions", p.sent.Load()-sent[i], p.committed.Load()-committed[i])
-			}
-			return nil
-		}))
+		}
 	}
 }

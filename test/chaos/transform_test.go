@@ -179,6 +179,9 @@ func (w *world) feed(ctx context.Context, ahead int64, pause time.Duration) erro
 		})
 		wait(ctx, pause)
 	}
+	if w.t.Failed() {
+		return nil
+	}
 	flushing, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
 	return cl.Flush(flushing)

@@ -8,6 +8,7 @@ in milliseconds."""
 
 import json
 import os
+import queue
 import sys
 import threading
 import time
@@ -20,6 +21,7 @@ GROUP, INPUTS, OUTPUTS = PREFIX + "transformers", PREFIX + "inputs", PREFIX + "o
 COMMON = {"bootstrap.servers": BOOTSTRAP, "reconnect.backoff.max.ms": 500, "log_level": 2}
 ABORT_EACH = 10  # of the transactions, with records and offsets in the logs
 TIMEOUT = 30  # seconds, of one call
+HANG = 4  # seconds; see send_offsets
 
 stopped = threading.Event()
 output = threading.Lock()
@@ -91,7 +93,7 @@ class Transformer:
             while not stopped.is_set():
                 if self.poll():
                     self.transact()
-        except KafkaException as e:
+        except (KafkaException, TimeoutError) as e:
             print(self.client, "is over:", e, file=sys.stderr)
             self.producer.purge()
             self.producer.flush(TIMEOUT)  # for the delivery reports
@@ -126,7 +128,7 @@ class Transformer:
                 payload = {"id": f"{self.client}/{self.made}", "origin": position(INPUTS, r["index"], r["offset"])}
                 send(self.producer, self.client, OUTPUTS, r["index"], payload, txn=txn)
             event(self.client, "commit", now(), group=GROUP, txn=txn, offsets=[position(INPUTS, *p) for p in following.items()])
-            retry(self.producer.send_offsets_to_transaction, [TopicPartition(INPUTS, *p) for p in following.items()], member)
+            self.send_offsets([TopicPartition(INPUTS, *p) for p in following.items()], member)
             if self.transactions % ABORT_EACH != 0:
                 begun = now()
                 retry(self.producer.commit_transaction)
@@ -136,6 +138,26 @@ class Transformer:
         except KafkaException as e:
             print(txn, "does not commit:", e, file=sys.stderr)
         self.abort(txn)
+
+    def send_offsets(self, offsets, member):
+        """librdkafka can hang in this call, past its timeout, when the group coordinator has
+        left the metadata (confluentinc/librdkafka issues 5511 and 5456). The producer is then
+        abandoned. Its transaction was never asked to commit, so none of it may be seen."""
+        result = queue.SimpleQueue()
+
+        def call():
+            try:
+                result.put(retry(self.producer.send_offsets_to_transaction, offsets, member))
+            except KafkaException as e:
+                result.put(e)
+
+        threading.Thread(target=call, daemon=True).start()
+        try:
+            error = result.get(timeout=HANG)
+        except queue.Empty:
+            raise TimeoutError("send_offsets_to_transaction hangs") from None
+        if error:
+            raise error
 
     def abort(self, txn):
         """If the producer says that it aborted, nothing of the transaction may be seen."""
@@ -173,3 +195,4 @@ sys.stdin.read()
 stopped.set()
 for t in threads:
     t.join()
+os._exit(0)  # without waiting for abandoned producers
