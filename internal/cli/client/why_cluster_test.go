@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ import (
 func withAdminListener() kafkatest.Option { return kafkatest.Config(adminListenerKey, "127.0.0.1:0") }
 
 // commitOffset makes a group exist.
-func commitOffset(t *testing.T, bootstrap, group, topic string) {
+func commitOffset(t *testing.T, bootstrap, group, topic string, partition int32) {
 	t.Helper()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
 	if err != nil {
@@ -26,7 +27,7 @@ func commitOffset(t *testing.T, bootstrap, group, topic string) {
 	}
 	defer cl.Close()
 	var offsets kadm.Offsets
-	offsets.AddOffset(topic, 0, 0, -1)
+	offsets.AddOffset(topic, partition, 0, -1)
 	if err := kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +37,7 @@ func TestWhyFindsItsNodeAmongSeveral(t *testing.T) {
 	mine := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("hello", 2), kafkatest.Config("offsets.topic.num.partitions", "1"))
 	other := kafkatest.Start(t, withAdminListener())
 	silent := kafkatest.Start(t, kafkatest.Topic("hello", 1))
-	commitOffset(t, mine.Addr(), "readers", "hello")
+	commitOffset(t, mine.Addr(), "readers", "hello", 0)
 	addresses := strings.NewReplacer("MINE_ADMIN", mine.AdminAddr(), "MINE", mine.Addr(),
 		"OTHER_ADMIN", other.AdminAddr(), "OTHER", other.Addr(), "SILENT", silent.Addr())
 	for _, c := range []struct {
@@ -111,5 +112,71 @@ func TestAdminAddress(t *testing.T) {
 		if address != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s on %s: %q, %v", c.listener, c.broker, address, err)
 		}
+	}
+}
+
+// The reports of a broker are refreshed every ten seconds, which this test waits for once.
+func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3, withAdminListener(), kafkatest.Topic("t", 3),
+		kafkatest.Config("offsets.topic.num.partitions", "1"), kafkatest.Config("transaction.state.log.num.partitions", "3"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	var wantTopic, wantGroup []string
+	for p := range int32(3) {
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		commitOffset(t, cluster.Addrs()[0], "readers", "t", p)
+		wantTopic = append(wantTopic, fmt.Sprintf("t-%d on node %d: offsets 0 to 1", p, cluster.Leader("t", int(p))), `transactional id "open": Ongoing`)
+		wantGroup = append(wantGroup, fmt.Sprintf("t-%d by 1 record", p))
+	}
+	await := func(tool func([]string, IO) int, name string, want []string) {
+		t.Helper()
+		for i := range want {
+			want[i] = regexp.QuoteMeta(want[i])
+		}
+		inOrder := regexp.MustCompile("(?s)" + strings.Join(want, ".*"))
+		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+			stdout, stderr, exit := call(tool, "--bootstrap-server", cluster.Addrs()[2], "why", name)
+			if strings.Contains(stdout, "it hangs") || time.Now().After(deadline) {
+				t.Fatalf("why %s: exit %d\n%s\n%s", name, exit, stdout, stderr)
+			}
+			if exit == 0 && inOrder.MatchString(stdout) {
+				return
+			}
+		}
+	}
+	await(Topics, "t", wantTopic)
+	await(Groups, "readers", wantGroup)
+
+	coordinator := cluster.Leader("__consumer_offsets", 0)
+	_, stderr, _ := call(Groups, "why", "readers", "--admin", cluster.Node(coordinator%3+1).AdminAddr())
+	if want := fmt.Sprintf(`the coordinator of group "readers" is node %d`, coordinator); !strings.Contains(stderr, want) {
+		t.Errorf("another node says: %s", stderr)
+	}
+}
+
+func TestWhyRefusesAnAddressThatLeadsToAnotherNode(t *testing.T) {
+	node := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("t", 1))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	c := &whyCluster{ctx: t.Context(), client: cl}
+	if _, err := c.metadata(); err != nil {
+		t.Fatal(err)
+	}
+	c.id = "another" // as if a port of the expected node were taken by this one
+	if page, err := c.ask(1, whyQuery{"topic", "t"}); page != nil || !strings.Contains(fmt.Sprint(err), "that address leads to node 1 of cluster") {
+		t.Errorf("%s, %v", page, err)
 	}
 }
