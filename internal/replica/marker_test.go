@@ -69,9 +69,6 @@ func TestMarkersEndTransactionsInSeveralPartitions(t *testing.T) {
 	n.wantCodes(n.writeMarkers(
 		MarkerWrite{Topic: "a", Marker: markerOf(1)}, MarkerWrite{Topic: "a", Marker: markerOf(0)}, MarkerWrite{Topic: "a", Marker: old},
 	), kafka.ErrNone, kafka.ErrInvalidProducerEpoch, kafka.ErrTransactionCoordinatorFenced)
-	if !n.m.Exists(kafka.TopicPartition{Topic: "a", Partition: 1}) || n.m.Exists(kafka.TopicPartition{Topic: "a", Partition: 2}) || n.m.Exists(kafka.TopicPartition{Topic: "b"}) {
-		t.Error("which partitions there are")
-	}
 	if end, hw, code := l.AppendMarker(markerOf(3)); end != 4 || hw != 4 || code != kafka.ErrNone {
 		t.Errorf("a coordinator's marker ends at %d, high watermark %d, %v", end, hw, code)
 	}

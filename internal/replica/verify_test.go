@@ -226,9 +226,7 @@ func TestACoordinatorVerifiesWhatItAppends(t *testing.T) {
 	}
 }
 
-// TestAPartitionThatIsNotLedExists: the coordinator of a transaction drops the marker of a
-// partition only where the metadata says that it is gone, whoever leads it.
-func TestAPartitionThatIsNotLedExists(t *testing.T) {
+func TestPartitionThatIsNotLedRefusesMarkers(t *testing.T) {
 	n := newNode(t, oneDisk())
 	n.create("a", 1)
 	n.create("elsewhere", 1)
@@ -237,16 +235,6 @@ func TestAPartitionThatIsNotLedExists(t *testing.T) {
 	n.lead("nobody", 0, -1)
 	n.start()
 	defer n.close()
-	for _, topic := range []string{"a", "elsewhere", "nobody"} {
-		if !n.m.Exists(kafka.TopicPartition{Topic: topic}) {
-			t.Errorf("%s-0 is taken for gone", topic)
-		}
-	}
-	for _, tp := range []kafka.TopicPartition{{Topic: "a", Partition: 1}, {Topic: "a", Partition: -1}, {Topic: "nosuch"}} {
-		if n.m.Exists(tp) {
-			t.Errorf("%v is taken for being there", tp)
-		}
-	}
 	writes := []MarkerWrite{{Topic: "nobody", Marker: kafka.Marker{ProducerID: 7}}, {Topic: "elsewhere", Marker: kafka.Marker{ProducerID: 7}}}
 	done := make(chan struct{})
 	n.m.WriteMarkers([]MarkerRequest{{List: writes, Done: func() { close(done) }}}, time.Minute)

@@ -242,3 +242,14 @@ func TestProbeIDsCoverEveryPartition(t *testing.T) {
 		}
 	}
 }
+
+// Markers are dropped only for partitions that do not exist.
+func TestPartitionWithoutALeaderExists(t *testing.T) {
+	f := newFixture(t)
+	f.lead("a", 1, 2, kafka.NoBroker)
+	for partition, want := range map[int32]string{0: "{1 0 false} true", 1: "{2 0 true} true", 2: "{-1 0 false} true", 3: "{-1 -1 false} false", -1: "{-1 -1 false} false"} {
+		if got := fmt.Sprint(f.Leader(kafka.TopicPartition{Topic: "a", Partition: partition})); got != want {
+			t.Errorf("partition %d: %s, want %s", partition, got, want)
+		}
+	}
+}
