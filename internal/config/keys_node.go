@@ -47,7 +47,7 @@ func nodeKeys() []Key {
 		{"num.io.threads", Int, "8", atLeast(1), High, ClusterWide, meaningless, public, nil},
 		{"num.replica.alter.log.dirs.threads", Int, null, nil, High, ReadOnly, Honoured, public, nil},
 		{"background.threads", Int, "10", atLeast(1), High, ClusterWide, meaningless, public, nil},
-		{"request.timeout.ms", Int, "30000", nil, High, ReadOnly, needsNodes, public, nil},
+		{"request.timeout.ms", Int, "30000", nil, High, ReadOnly, Honoured, public, nil},
 		{"socket.connection.setup.timeout.ms", Long, "10000", nil, Medium, ReadOnly, needsNodes, public, nil},
 		{"socket.connection.setup.timeout.max.ms", Long, "30000", nil, Medium, ReadOnly, needsNodes, public, nil},
 		{"config.providers", List, "", anyList(), Low, ClusterWide, Honoured, public, nil},

@@ -17,9 +17,8 @@ import (
 	"barnabas/internal/replica"
 )
 
-// stateTimeout is how long an answer waits for its record of __transaction_state to be
-// committed, and a marker for its partition. Apache Kafka waits for the timeout of the
-// transaction, and for request.timeout.ms, which has this default.
+// stateTimeout is how long a response waits for its record of __transaction_state to be
+// committed. Apache Kafka waits for the timeout of the transaction.
 const stateTimeout = 30 * time.Second
 
 // makeTransactions makes the transaction coordinator. It leads nothing yet.
@@ -34,7 +33,7 @@ func (n *broker) makeTransactions() {
 		Settings:           transactionSettings(&c.Transactions),
 		TransactionVersion: n.transactionVersion, PartitionOf: n.transactionPartition,
 		NewProducerID: func(answer func(kafka.ProducerID, kafka.ErrorCode)) { n.producerIDs.Next(answer) },
-		Cluster:       n.cluster, RequestTimeout: stateTimeout, Partitions: localMarkers{n}, Disks: len(n.replicas.Dirs()),
+		Cluster:       n.cluster, RequestTimeout: c.Transactions.RequestTimeout, Partitions: localMarkers{n}, Disks: len(n.replicas.Dirs()),
 		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "transactions"),
 		EnlistPause: c.Transactions.EnlistPause, EnlistFor: c.Transactions.EnlistFor,
 		CommitTimeout: stateTimeout, LoadBuffer: c.Transactions.LoadBufferSize,
@@ -156,7 +155,7 @@ func (l localMarkers) WriteMarkers(run []transactions.MarkerRequest) {
 	for i := range run {
 		requests = append(requests, l.split(&run[i]))
 	}
-	l.n.replicas.WriteMarkers(requests, stateTimeout)
+	l.n.replicas.WriteMarkers(requests, l.n.config.Transactions.RequestTimeout)
 }
 
 // split gives the coordinator of groups what is its own of a request, and returns the
