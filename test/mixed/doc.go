@@ -1,0 +1,10 @@
+// Package mixed tests clusters in which Apache Kafka 4.4 and Barnabas nodes run side by side.
+//
+//	go test -timeout 20m .                    both kinds of quorum
+//	go test -run 'TestRollingReplacement/dynamic' .
+//
+// Files:
+//
+//	replace_test.go  nodes are replaced one at a time, and back
+//	load_test.go     the clients that run meanwhile, and what they must have seen
+package mixed
