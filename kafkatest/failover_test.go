@@ -33,9 +33,20 @@ func reassign(t *testing.T, cl *kgo.Client, topic string, target ...int32) {
 	}
 }
 
+// crashAll ends a cluster quickly. When all nodes stop at once, those that lead nothing
+// can take the quorum away from another's controlled shutdown, which then times out.
+func crashAll(t *testing.T, c *Cluster) {
+	for id := 1; c.Node(id) != nil; id++ {
+		if err := c.Node(id).Crash(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // TestFailoverDoesNotWaitForTheSession makes the session longer than the test may take.
 func TestFailoverDoesNotWaitForTheSession(t *testing.T) {
 	c := StartCluster(t, 3, Topic("a", 1), Config("broker.session.timeout.ms", "3600000"))
+	defer crashAll(t, c)
 	cl := clusterClient(t, c, kgo.DefaultProduceTopic("a"))
 	for _, step := range []struct {
 		end        func(*Node) error
@@ -66,6 +77,7 @@ func TestFailoverDoesNotWaitForTheSession(t *testing.T) {
 
 func TestReassignmentMovesRecordsAndChangesTheReplicationFactor(t *testing.T) {
 	c := StartCluster(t, 3, Topic("a", 1))
+	defer crashAll(t, c)
 	cl := clusterClient(t, c, kgo.DefaultProduceTopic("a"))
 	var want []string
 	for _, target := range [][]int32{{1}, {2, 3}, {3, 1, 2}, {1}} {
@@ -85,10 +97,5 @@ func TestReassignmentMovesRecordsAndChangesTheReplicationFactor(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("read %q, want %q", got, want)
-	}
-	// The others lead nothing. Stopped together with it, they could take the quorum away
-	// during its controlled shutdown.
-	if err := c.Node(1).Stop(); err != nil {
-		t.Fatal(err)
 	}
 }
