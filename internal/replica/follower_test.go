@@ -207,7 +207,7 @@ func TestFollowerWithAFullDiskGoesOnLater(t *testing.T) {
 			t.Fatal("acknowledged without the follower")
 		}
 		disk.Inject(nil)
-		c.run(2 * time.Second)
+		c.run(withdrawAtLeast + 2*time.Second)
 		c.expectReplicas("start=0 0:0..1 hw=2")
 	})
 }
