@@ -138,20 +138,37 @@ func registrationRequest(r *metarec.RegisterControllerRecord) *kmsg.ControllerRe
 	return req
 }
 
-// othersShutdownWait bounds how long a stopping voter stays for brokers that are stopping too.
-const othersShutdownWait = 2 * time.Second
+// A stopping voter stays at least long enough to see brokers that were signalled at the same
+// moment enter controlled shutdown, and at most a bounded time for them to finish.
+const (
+	othersShutdownNotice = 100 * time.Millisecond
+	othersShutdownWait   = 2 * time.Second
+)
 
 // leave hands the leadership of the quorum over. When a whole cluster stops at once, it
 // first keeps the majority until the other brokers have finished their controlled shutdown.
 func (n *controllerServer) leave(ctx context.Context) {
-	until := n.clock.Now().Add(othersShutdownWait)
-	for n.othersShuttingDown(n.loader.Loaded()) && n.hasController() && ctx.Err() == nil && n.clock.Now().Before(until) {
+	for began := n.clock.Now(); ctx.Err() == nil && n.othersMayNeedQuorum(n.clock.Now().Sub(began)); {
 		tick, _ := n.after(stopPollInterval)
 		<-tick
 	}
 	if err := n.quorum.Shutdown(ctx); err != nil {
 		n.log.Warn("the leadership of the metadata quorum was not handed over", "error", err)
 	}
+}
+
+func (n *controllerServer) othersMayNeedQuorum(waited time.Duration) bool {
+	img := n.loader.Loaded()
+	if waited >= othersShutdownNotice {
+		quorumLost := !n.hasController() && waited >= n.config.Quorum.ElectionTimeout/2
+		return waited < othersShutdownWait && !quorumLost && n.othersShuttingDown(img)
+	}
+	for b := range img.Cluster.Brokers.Values() {
+		if b.ID != n.config.Node.ID && !b.Fenced {
+			return true
+		}
+	}
+	return false
 }
 
 func (n *controllerServer) closeController() {
