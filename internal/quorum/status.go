@@ -3,6 +3,7 @@ package quorum
 import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
+	"barnabas/internal/storage/commitlog"
 )
 
 // Status is a view of the quorum from this node.
@@ -56,6 +57,9 @@ func (q *Quorum) Status() Status {
 	s.LogStart, s.LogEnd = q.log.Snapshot().LogStart(), q.next
 	return s
 }
+
+// Log returns a read-only view of the metadata log, uncommitted records included.
+func (q *Quorum) Log() *commitlog.Snapshot { return q.log.Snapshot() }
 
 // Leader returns the leader that this node knows, its epoch, and the address of its
 // controller listener. The id is kafka.NoBroker and the address empty when unknown.

@@ -97,7 +97,7 @@ func (m *Manager) applyChanges(d *image.Delta) {
 		}
 	}
 	m.createAll(made, d.New)
-	inParallel(len(changed), func(i int) { changed[i].part.follow(changed[i].to) })
+	m.inParallel(len(changed), func(i int) { changed[i].part.follow(changed[i].to) })
 	for _, r := range d.Configs {
 		if r.Type == image.TopicResource && m.hosts(r.Name) {
 			m.reconfigure(r.Name, m.settingsFor(m.config(), d.New, r.Name, defaults))
@@ -116,10 +116,10 @@ type change struct {
 // one.
 const atOnce = 32
 
-func inParallel(n int, do func(i int)) {
-	if n <= 1 {
-		if n == 1 {
-			do(0)
+func (m *Manager) inParallel(n int, do func(i int)) {
+	if n <= 1 || m.env.scheduler != nil {
+		for i := range n {
+			do(i)
 		}
 		return
 	}

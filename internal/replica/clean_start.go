@@ -39,6 +39,7 @@ func (m *Manager) PreviousEpoch() kafka.BrokerEpoch {
 	if !applied || epoch == kafka.NoBrokerEpoch {
 		return kafka.NoBrokerEpoch
 	}
+	m.env.runScheduled()
 	select {
 	case <-c.done:
 	case <-m.stop:

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"sync"
-
 	"barnabas/internal/kafka"
 )
 
@@ -50,11 +48,7 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 
 // closeDirs closes all directories at once.
 func (m *Manager) closeDirs(epoch kafka.BrokerEpoch) {
-	var closed sync.WaitGroup
-	for _, d := range m.dirs {
-		closed.Go(func() { d.Close(epoch) })
-	}
-	closed.Wait()
+	m.inParallel(len(m.dirs), func(i int) { m.dirs[i].Close(epoch) })
 }
 
 // putBackMarks leaves directories that were never used as they were found.

@@ -33,9 +33,9 @@ func (m *Manager) openDirs() error {
 	m.startCheck.done, m.startCheck.pending = make(chan struct{}), map[*Partition]bool{}
 	var dirs []*logmanager.Dir
 	for _, o := range m.opts.Dirs {
-		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce)}
+		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce, m.env.scheduler)}
 		d.Dir = logmanager.New(logmanager.Options{
-			Path: o.Path, ID: o.ID, Failed: o.Failed,
+			Path: o.Path, ID: o.ID, Failed: o.Failed, Sequential: m.env.scheduler != nil,
 			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow},
 			Config: m.config, Now: m.env.now, NewID: m.env.drawUUID, Log: m.env.log, Stop: m.stop,
 			TimedFlush: m.timedFlush.Load, EverySecond: d.restoreWithdrawn,

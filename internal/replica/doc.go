@@ -92,6 +92,7 @@
 //	deleterecords_wait.go  its wait for followers
 //	settings.go            what a topic's configuration means here
 //	env.go, executor.go    what partitions need of their surroundings
+//	simulation.go          running without goroutines; a replica as a checker sees it
 //	partition.go           Partition, its published role, effects of a change
 //	partition_role.go      becoming leader, another configuration, leaving
 //	follower.go            the follower role: appending what the leader sent

@@ -20,6 +20,7 @@ type env struct {
 	random    io.Reader
 	wheel     *wheel.Wheel
 	answers   *executor // answers that timers or many wake-ups bring
+	scheduler Scheduler // nil outside simulations
 	fetchers  *fetcher.Pool
 	alter     *alterSender
 	followers *followers

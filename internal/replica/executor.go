@@ -10,7 +10,8 @@ type task interface{ run() }
 // no more than its limit. It keeps work off goroutines that must not wait: the
 // timing wheel's, and those of connections.
 type executor struct {
-	limit int
+	limit     int
+	scheduler Scheduler // if not nil, it runs the tasks
 
 	mu      sync.Mutex
 	queue   []task // guarded by mu
@@ -19,7 +20,7 @@ type executor struct {
 	workers sync.WaitGroup
 }
 
-func newExecutor(limit int) *executor { return &executor{limit: limit} }
+func newExecutor(limit int, s Scheduler) *executor { return &executor{limit: limit, scheduler: s} }
 
 // submit lets t run soon. After close it runs at once, on the caller.
 func (e *executor) submit(t task) {
@@ -27,6 +28,11 @@ func (e *executor) submit(t task) {
 	if e.closed {
 		e.mu.Unlock()
 		t.run()
+		return
+	}
+	if e.scheduler != nil {
+		e.mu.Unlock()
+		e.scheduler.Go(t.run)
 		return
 	}
 	if e.running == e.limit {
@@ -68,5 +74,8 @@ func (e *executor) close() {
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
+	if e.scheduler != nil {
+		e.scheduler.RunPending()
+	}
 	e.workers.Wait()
 }

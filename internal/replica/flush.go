@@ -92,5 +92,6 @@ func (p *Partition) awaitFlush() {
 	}
 	ended := p.flushEnded
 	p.mu.Unlock()
+	p.env.runScheduled()
 	<-ended
 }

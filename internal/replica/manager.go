@@ -53,6 +53,8 @@ type Options struct {
 	ClusterID           string
 	// ManualFetchers leaves it to the caller to drive Manager.Fetchers, for simulations.
 	ManualFetchers bool
+	// Scheduler, if set, replaces the Manager's other goroutines, for simulations.
+	Scheduler Scheduler
 }
 
 // DirOptions say where a log directory is. The caller holds its lock, and it is
@@ -127,7 +129,7 @@ type hostedTopic struct {
 func Open(o Options) (*Manager, error) {
 	e := &env{
 		self: o.ID, now: o.Now, random: o.Random, wheel: o.Wheel, log: o.Log,
-		answers: newExecutor(answersAtOnce), lag: o.Config.Replication.LagTimeMax, flushed: o.Flushed,
+		scheduler: o.Scheduler, answers: newExecutor(answersAtOnce, o.Scheduler), lag: o.Config.Replication.LagTimeMax, flushed: o.Flushed,
 	}
 	e.followers = newFollowers(o.Config)
 	e.alter = &alterSender{env: e, controller: o.Controller, epoch: o.BrokerEpoch, waiting: map[*Partition]isr.Proposal{}}

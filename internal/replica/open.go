@@ -57,6 +57,10 @@ func (m *Manager) openFound(img *image.Image) {
 		m.progress.logs.Add(int64(len(work[i])))
 		d.BeginOpening(len(work[i]))
 	}
+	if m.env.scheduler != nil {
+		m.scheduleOpening(work)
+		return
+	}
 	var opened sync.WaitGroup
 	for i, d := range m.dirs {
 		work := work[i]
@@ -280,7 +284,7 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	for _, d := range m.dirs {
 		d.forgetEarlier(replicas)
 	}
-	inParallel(len(replicas), func(i int) { m.create(replicas[i].part) })
+	m.inParallel(len(replicas), func(i int) { m.create(replicas[i].part) })
 	for _, d := range m.dirs {
 		if d.Online() {
 			// The names of the new folders.

@@ -52,13 +52,18 @@ func (d *Dir) Close(epoch kafka.BrokerEpoch) {
 	}
 	close(queue)
 	points := newOffsets()
+	closeQueued := func() {
+		for p := range queue {
+			d.closeLog(p, points)
+		}
+	}
 	var workers sync.WaitGroup
 	for range max(closesAtOnce, d.config().Logs.RecoveryThreadsPerDataDir) {
-		workers.Go(func() {
-			for p := range queue {
-				d.closeLog(p, points)
-			}
-		})
+		if d.opts.Sequential {
+			closeQueued()
+		} else {
+			workers.Go(closeQueued)
+		}
 	}
 	workers.Wait()
 	d.keep("checkpoint recovery points", func() error { return d.writeCheckpoint(logdir.RecoveryPoints, points.recovery) })

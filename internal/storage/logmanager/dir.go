@@ -38,6 +38,8 @@ type Options struct {
 	EverySecond func(now time.Time) error
 	// Go runs a write of checkpoints off the caller's goroutine.
 	Go func(func())
+	// Sequential makes Close work on the caller's goroutine, for simulations.
+	Sequential bool
 	// Stop is closed when the node stops.
 	Stop <-chan struct{}
 	// OnFailure is called once, after the replicas have been abandoned.
