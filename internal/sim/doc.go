@@ -1,0 +1,29 @@
+// Package sim runs a whole cluster in one goroutine, from one seed, under faults.
+//
+// The quorum, the metadata loader, the controller, membership, the replicas with their
+// fetchers, and the logs are the real code. Time, randomness, disks, the network, the order
+// of background work and the producers are simulated. The invariants of history.go are
+// checked after every event, and liveness once the faults have ended.
+// docs/design/simulation.md says what is modelled and how to replay a failure.
+//
+// A run depends on its Scenario alone. Nothing here may read a real clock, start a goroutine
+// or let the order of a map decide anything.
+//
+// Files:
+//
+//	scenario.go        what a seed decides before the run
+//	world.go           Run, the event queue, the trace
+//	network.go         requests, their loss, duplication and delay
+//	node.go            machines: configuration, formatting, the topic
+//	process.go         a server process: quorum, loader, death, clean stop
+//	controller.go      its controller role
+//	broker.go          its broker role
+//	channel.go         a broker's requests to the active controller
+//	producer.go        the load
+//	faults.go          crashes, freezes, cuts, administrative changes, the fault budget
+//	mirror.go          the checkers' copy of one log
+//	history.go         the invariants, and the checks common to all logs
+//	check_metadata.go  the checks of the quorum
+//	check_records.go   the checks of the partitions
+//	recovery.go        liveness
+package sim

@@ -1,0 +1,61 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// Scenario is the cluster, the load and the kinds of faults of one run.
+type Scenario struct {
+	Seed uint64
+
+	Brokers int
+	Voters  int // at the start
+	// Spares are controllers that start as observers. They need dynamic voters.
+	Spares int
+	// Combined puts the controllers on the brokers' nodes, as far as there are any.
+	Combined      bool
+	DynamicVoters bool // KIP-853; voters are then added and removed
+
+	Partitions        int
+	ReplicationFactor int
+	MinISR            int
+	FlushEach         bool // flush.messages=1
+	Retention         bool // retention.bytes is small, so that lagging followers fall off the log
+	Reassignments     bool
+	FetchBytes        int // the most that one fetch of either kind of log returns
+	SnapshotBytes     int // of metadata log between snapshots
+
+	// Loss and Duplication are the shares of messages affected, and Stall is the share of
+	// messages and background tasks that take up to seconds.
+	Loss, Duplication, Stall float64
+	// FaultInterval is the mean time between two crashes, cuts or administrative changes.
+	FaultInterval time.Duration
+	// Duration is how long faults go on.
+	Duration time.Duration
+
+	// KillsAreFree lets brokers be killed beyond the guarantee of KIP-966; see mayStopUncleanly.
+	KillsAreFree bool
+}
+
+// NewScenario draws the scenario of a seed.
+func NewScenario(seed uint64) Scenario {
+	r := rand.New(rand.NewPCG(seed, 0))
+	s := Scenario{
+		Seed: seed, Brokers: pick(r, 3, 3, 4, 5), Voters: pick(r, 1, 2, 3, 3, 3, 4, 5), Combined: r.IntN(2) == 0, DynamicVoters: r.IntN(2) == 0,
+		Partitions: 1 + r.IntN(3), ReplicationFactor: 3, MinISR: pick(r, 1, 2, 2, 2, 2, 3),
+		FlushEach: r.IntN(2) == 0, Retention: r.IntN(4) == 0, Reassignments: r.IntN(3) == 0,
+		FetchBytes: pick(r, 300, 2000, 1<<20), SnapshotBytes: pick(r, 600, 3000, 1<<20),
+		Loss: pick(r, 0, 0.002, 0.01, 0.03), Duplication: pick(r, 0, 0.01, 0.05), Stall: pick(r, 0, 0.005, 0.03),
+		FaultInterval: pick[time.Duration](r, 300, 700, 1500) * time.Millisecond, Duration: 20 * time.Second,
+	}
+	if s.DynamicVoters {
+		s.Spares = r.IntN(min(3, 6-s.Voters))
+	}
+	if r.IntN(4) == 0 {
+		s.ReplicationFactor = max(s.MinISR, 2+r.IntN(s.Brokers-1))
+	}
+	return s
+}
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"testing"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 0, "the first seed; without -seeds, the only one")
+	seedCount = flag.Uint64("seeds", 0, "how many seeds to run")
+	traceFile = flag.String("trace", "", "write the trace of -seed to this file")
+)
+
+// gateSeeds take about eight seconds.
+const gateSeeds = 50
+
+// check runs one scenario and reports a violation with the command that replays it.
+func check(t *testing.T, s Scenario, trace io.Writer) Result {
+	t.Helper()
+	r := Run(s, trace)
+	if r.Violation != nil {
+		t.Errorf("seed %d: %v\n%+v\nreplay: go test ./internal/sim -run 'TestSeeds$' -seed %d -trace /tmp/trace", s.Seed, r.Violation, s, s.Seed)
+	}
+	return r
+}
+
+func TestSeeds(t *testing.T) {
+	first, count := max(*firstSeed, 1), *seedCount
+	switch {
+	case count > 0:
+	case *firstSeed > 0:
+		count = 1
+	case testing.Short():
+		count = 3
+	default:
+		count = gateSeeds
+	}
+	var trace bytes.Buffer
+	counts := map[string]int{}
+	for seed := first; seed < first+count; seed++ {
+		var to io.Writer
+		if *traceFile != "" {
+			to = &trace
+		}
+		for what, n := range check(t, NewScenario(seed), to).Counts {
+			counts[what] += n
+		}
+	}
+	if *traceFile != "" {
+		if err := os.WriteFile(*traceFile, trace.Bytes(), 0o600); err != nil {
+			t.Error(err)
+		}
+	}
+	t.Logf("seeds %d to %d: %v", first, first+count-1, counts)
+	if count < gateSeeds {
+		return
+	}
+	// A simulation in which these no longer happen passes without proving anything.
+	for _, what := range []string{
+		"acks=all batch acknowledged", "quorum leader", "partition leader", "message lost", "message cut off", "request duplicated",
+		"kill", "power cut", "crash in a disk operation", "clean stop", "freeze", "broker recovered", "voter added", "voter removed",
+		"snapshot loaded by a running node", "metadata log truncated", "replica truncated", "replica reopened with less", "follower out of range",
+	} {
+		if counts[what] == 0 {
+			t.Errorf("%q never happened", what)
+		}
+	}
+}
+
+func TestASeedGivesTheSameRunEveryTime(t *testing.T) {
+	seeds := max(*seedCount, 3)
+	if testing.Short() {
+		seeds = 1
+	}
+	digests := map[uint32]bool{}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		var first, second bytes.Buffer
+		s := NewScenario(seed)
+		traced, untraced := Run(s, &first), Run(s, nil)
+		Run(s, &second)
+		if !bytes.Equal(first.Bytes(), second.Bytes()) {
+			t.Fatalf("seed %d: the traces differ:\n%s", seed, firstDifference(first.Bytes(), second.Bytes()))
+		}
+		if traced.Digest != untraced.Digest {
+			t.Fatalf("seed %d: tracing changes the run", seed)
+		}
+		digests[traced.Digest] = true
+	}
+	if len(digests) != int(seeds) {
+		t.Errorf("%d seeds gave %d different runs", seeds, len(digests))
+	}
+}
+
+func firstDifference(a, b []byte) string {
+	left, right := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
+	for i := range min(len(left), len(right)) {
+		if !bytes.Equal(left[i], right[i]) {
+			return fmt.Sprintf("line %d:\n%s\n%s", i+1, left[i], right[i])
+		}
+	}
+	return "one is a prefix of the other"
+}

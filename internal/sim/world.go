@@ -1,0 +1,203 @@
+package sim
+
+import (
+	"container/heap"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
+	"runtime/debug"
+	"time"
+)
+
+const (
+	clusterID = "simulated"
+	topicName = "records"
+	// maxEvents ends a run in which something spins. An ordinary run has a few ten thousand.
+	maxEvents = 2_000_000
+)
+
+// Result describes a run.
+type Result struct {
+	// Violation is nil if every invariant held.
+	Violation *Violation
+	// Digest covers the time of every event and the bytes of every message.
+	Digest uint32
+	// Counts says how often things happened, by name.
+	Counts map[string]int
+}
+
+// Violation is a broken invariant.
+type Violation struct {
+	Invariant Invariant
+	At        time.Duration // since the start of the run
+	Detail    string
+}
+
+func (v *Violation) Error() string {
+	return fmt.Sprintf("%q is violated at %.6fs: %s", v.Invariant, v.At.Seconds(), v.Detail)
+}
+
+// world is the state of a run.
+type world struct {
+	Scenario
+	random  *rand.Rand
+	entropy *rand.ChaCha8
+	trace   io.Writer // nil: none
+
+	start   time.Time
+	elapsed time.Duration
+	queue   eventQueue
+	events  uint64 // scheduled so far
+	digest  uint32
+	counts  map[string]int
+
+	nodes     []*node // by id - 1
+	cuts      map[link]int
+	faulty    bool // faults are being injected
+	producers []*producer
+	metadata  *metadataChecker
+	records   *recordChecker
+}
+
+// Run simulates a scenario: it forms the cluster, injects faults under load, ends them, and
+// waits for the cluster to recover. If trace is not nil, it gets the faults, the messages and
+// the log lines of all nodes.
+func Run(s Scenario, trace io.Writer) (result Result) {
+	var key [32]byte
+	binary.BigEndian.PutUint64(key[:], s.Seed)
+	w := &world{
+		Scenario: s, random: rand.New(rand.NewPCG(s.Seed, 1)), entropy: rand.NewChaCha8(key), trace: trace,
+		start: time.UnixMilli(1_800_000_000_000), counts: map[string]int{}, cuts: map[link]int{},
+	}
+	defer func() {
+		result = Result{Digest: w.digest, Counts: w.counts}
+		switch v := recover().(type) {
+		case nil:
+		case *Violation:
+			result.Violation = v
+		default:
+			result.Violation = &Violation{NoFailure, w.elapsed, fmt.Sprintf("panic: %v\n%s", v, debug.Stack())}
+		}
+	}()
+	w.metadata, w.records = newMetadataChecker(w), newRecordChecker(w)
+	w.formCluster()
+	w.startProducers()
+	w.injectFaults()
+	w.awaitRecovery()
+	return result
+}
+
+// fail ends the run.
+func (w *world) fail(broken Invariant, format string, args ...any) {
+	panic(&Violation{broken, w.elapsed, fmt.Sprintf(format, args...)})
+}
+
+func (w *world) must(err error) {
+	if err != nil {
+		w.fail(NoFailure, "%v", err)
+	}
+}
+
+func (w *world) tracef(format string, args ...any) {
+	if w.trace != nil {
+		// A trace that cannot be written must not change the run.
+		_, _ = fmt.Fprintf(w.trace, "%10.6f %s\n", w.elapsed.Seconds(), fmt.Sprintf(format, args...))
+	}
+}
+
+// note counts and traces something that happens.
+func (w *world) note(what string, about ...any) {
+	w.counts[what]++
+	w.tracef("=== %s %v", what, about)
+}
+
+func (w *world) now() time.Time { return w.start.Add(w.elapsed) }
+
+func (w *world) mix(b []byte) { w.digest = crc32.Update(w.digest, crc32.IEEETable, b) }
+
+// chance is true in the given share of calls while faults are injected.
+func (w *world) chance(share float64) bool { return w.faulty && w.random.Float64() < share }
+
+func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.random.Int64N(int64(d))) }
+
+// delay is how long something takes that usually takes less than usual.
+func (w *world) delay(usual time.Duration) time.Duration {
+	if w.chance(w.Stall) {
+		return w.upTo(pick(w.random, 30*time.Millisecond, 300*time.Millisecond, 3*time.Second))
+	}
+	return usual/10 + w.upTo(usual)
+}
+
+// event is something that happens at a moment, in a process or, if that is nil, outside.
+type event struct {
+	at      time.Duration
+	order   uint64
+	process *process
+	do      func() // nil once it has run or is canceled
+}
+
+// cancel reports whether the event was still to come.
+func (e *event) cancel() bool {
+	pending := e != nil && e.do != nil
+	if pending {
+		e.do = nil
+	}
+	return pending
+}
+
+func (w *world) after(d time.Duration, p *process, do func()) *event {
+	w.events++
+	e := &event{w.elapsed + max(d, 0), w.events, p, do}
+	heap.Push(&w.queue, e)
+	return e
+}
+
+// runFor runs the events of the given time.
+func (w *world) runFor(d time.Duration) {
+	end := w.elapsed + d
+	for len(w.queue) > 0 && w.queue[0].at <= end {
+		e := heap.Pop(&w.queue).(*event)
+		w.elapsed = e.at
+		switch p := e.process; {
+		case e.do == nil || p != nil && p.dead:
+		case p != nil && p.frozenUntil > e.at:
+			e.at = p.frozenUntil + w.upTo(time.Millisecond)
+			heap.Push(&w.queue, e)
+		default:
+			w.run(e)
+		}
+	}
+	w.elapsed = end
+}
+
+func (w *world) run(e *event) {
+	if w.counts["events"]++; w.events > maxEvents {
+		w.fail(Liveness, "more than %d events", maxEvents)
+	}
+	w.digest = w.digest*31 + uint32(e.at)
+	do := e.do
+	e.do = nil
+	do()
+	if e.process != nil {
+		e.process.settle()
+	}
+}
+
+// eventQueue is a heap by time, then by the order of scheduling.
+type eventQueue []*event
+
+func (q eventQueue) Len() int      { return len(q) }
+func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q *eventQueue) Push(e any)   { *q = append(*q, e.(*event)) }
+
+func (q eventQueue) Less(i, j int) bool {
+	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].order < q[j].order
+}
+
+func (q *eventQueue) Pop() any {
+	e := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return e
+}
