@@ -133,7 +133,8 @@ func (d *directories) firstVoters(o Options, peers peer.Options) (raft.VoterSet,
 //
 // An initial controller that the cluster already knows has lost its disk. With its old
 // directory id it would vote as if it still had the records that it acknowledged, so it gets
-// a new id and joins as an observer.
+// a new id and joins as an observer. So does the only initial controller of a cluster that is
+// running without it, which would otherwise elect itself.
 func (d *directories) initialVoters(o Options, peers peer.Options) (raft.VoterSet, error) {
 	c := o.Config
 	if _, listed := o.Cluster.InitialControllers.ByID(c.Node.ID); !listed {
@@ -142,11 +143,12 @@ func (d *directories) initialVoters(o Options, peers peer.Options) (raft.VoterSe
 	if !c.Node.IsController {
 		return nil, fmt.Errorf("node %d is one of the initial controllers, but process.roles lacks controller", c.Node.ID)
 	}
-	for address, running := range describeControllers(o.Cluster, c.Node.ID, peers) {
+	for address, running := range describeControllers(otherControllers(o), peers) {
 		if running.ClusterID != o.Cluster.ID {
 			return nil, fmt.Errorf("the controller at %s belongs to cluster %q, not to %q", address, running.ClusterID, o.Cluster.ID)
 		}
-		if slices.ContainsFunc(running.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return kafka.BrokerID(b.NodeID) == c.Node.ID }) {
+		known := slices.ContainsFunc(running.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return kafka.BrokerID(b.NodeID) == c.Node.ID })
+		if known || len(o.Cluster.InitialControllers) == 1 && len(running.Brokers) > 0 {
 			d.log.Warn("this controller was part of the cluster and has lost its metadata log; it joins as an observer with a new directory id. Replace its old voter entry with 'barnabas metadata-quorum remove-controller' and 'add-controller', or set controller.quorum.auto.join.enable", "reported_by", address)
 			return nil, nil
 		}
@@ -165,21 +167,30 @@ func namedEndpoints(voters raft.VoterSet, c *config.Broker) raft.VoterSet {
 	return voters
 }
 
-// describeTimeout bounds the wait for initial controllers that neither respond nor refuse.
+// otherControllers are the addresses of the other initial controllers and of the bootstrap
+// servers, which include the controllers that were added later.
+func otherControllers(o Options) []string {
+	addresses := o.Cluster.Addresses()
+	own := addresses[slices.Index(o.Cluster.InitialControllers.IDs(), o.Config.Node.ID)]
+	for _, server := range o.Config.Quorum.BootstrapServers {
+		addresses = append(addresses, server.String())
+	}
+	slices.Sort(addresses)
+	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool { return address == own })
+}
+
+// describeTimeout bounds the wait for controllers that neither respond nor refuse.
 const describeTimeout = 2 * time.Second
 
-// describeControllers returns, by address, what the other initial controllers that are
-// running report about their cluster.
-func describeControllers(cluster Cluster, self kafka.BrokerID, peers peer.Options) map[string]*kmsg.DescribeClusterResponse {
+// describeControllers returns, by address, what the controllers that are running report
+// about their cluster.
+func describeControllers(addresses []string, peers peer.Options) map[string]*kmsg.DescribeClusterResponse {
 	ctx, cancel := context.WithTimeout(context.Background(), describeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	out := map[string]*kmsg.DescribeClusterResponse{}
-	for i, address := range cluster.Addresses() {
-		if cluster.InitialControllers[i].ID == self {
-			continue
-		}
+	for _, address := range addresses {
 		asking.Go(func() {
 			client := peer.NewClient(address, peers)
 			defer client.Close()
