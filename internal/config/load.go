@@ -88,9 +88,14 @@ func (s settings) addProductDefaults(environ []string) error {
 	add("process.roles", "broker,controller")
 	add("node.id", "1")
 	add("controller.listener.names", "CONTROLLER")
+	const controllerListener = "CONTROLLER://127.0.0.1:9093"
+	roles := s["process.roles"].value
+	if !strings.Contains(roles, "broker") {
+		add("listeners", controllerListener)
+	}
 	add("listeners", "PLAINTEXT://:9092")
-	if l := s["listeners"]; !named && !strings.Contains(strings.ToUpper(l.value), "CONTROLLER://") {
-		s["listeners"] = setting{l.value + ",CONTROLLER://127.0.0.1:9093", l.origin}
+	if l := s["listeners"]; strings.Contains(roles, "controller") && !named && !strings.Contains(strings.ToUpper(l.value), "CONTROLLER://") {
+		s["listeners"] = setting{l.value + "," + controllerListener, l.origin}
 	}
 	for _, key := range singleReplicaKeys() {
 		add(key, "1")

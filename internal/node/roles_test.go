@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/peer"
 
@@ -90,6 +91,19 @@ func TestClientsAtTheConnectionLimitDoNotShutOutTheController(t *testing.T) {
 		defer c.Close()
 		if _, err := c.Do(n.context(), kmsg.NewPtrApiVersionsRequest()); err != nil {
 			t.Fatalf("%s: %v", listener, err)
+		}
+	}
+}
+
+func TestOneRoleWithoutAFileGetsOnlyItsOwnListeners(t *testing.T) {
+	for role, want := range map[string]string{"broker": "PLAINTEXT", "controller": "CONTROLLER"} {
+		c, _, err := config.Load(config.Options{Environ: []string{"HOME=" + t.TempDir()}, Overrides: []string{
+			"process.roles=" + role, "controller.quorum.bootstrap.servers=127.0.0.1:9093",
+		}})
+		if err != nil {
+			t.Errorf("%s: %v", role, err)
+		} else if l := c.Network.Listeners; len(l) != 1 || l[0].Name != want {
+			t.Errorf("%s: listeners %v", role, l)
 		}
 	}
 }
