@@ -79,6 +79,10 @@ type Network struct {
 	SocketListenBacklogSize  int   `key:"socket.listen.backlog.size"`
 	QueuedMaxRequestBytes    int64 `key:"queued.max.request.bytes"` // -1: a share of the memory limit
 
+	// Timeouts of this node's connections and requests to other nodes.
+	ConnectionSetupTimeout  time.Duration `key:"socket.connection.setup.timeout.ms"`
+	ControllerSocketTimeout time.Duration `key:"controller.socket.timeout.ms"`
+
 	ConnectionsMaxIdle        time.Duration `key:"connections.max.idle.ms"`
 	MaxConnections            int           `key:"max.connections"`
 	MaxConnectionsPerIP       int           `key:"max.connections.per.ip"`

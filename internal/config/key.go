@@ -91,7 +91,7 @@ type Status uint8
 const (
 	Honoured Status = iota
 	meaningless
-	needsNodes
+	fixedSetupTimeout
 	needsShareGroups
 	needsStreamsGroups
 	needsTwoPhaseCommit
@@ -112,8 +112,8 @@ func (s Status) Reason() string {
 	switch s {
 	case meaningless:
 		return "there is no thread pool, queue, delay or JVM here that it could set"
-	case needsNodes:
-		return "this release runs clusters of one node"
+	case fixedSetupTimeout:
+		return "every attempt to connect gets socket.connection.setup.timeout.ms"
 	case needsShareGroups:
 		return "share groups are not part of this release"
 	case needsStreamsGroups:

@@ -53,7 +53,7 @@ func logKeys() []Key {
 		{"log.cleaner.max.compaction.lag.ms", Long, "9223372036854775807", atLeast(1), Medium, ClusterWide, Honoured, public, nil},
 
 		// Replication.
-		{"controller.socket.timeout.ms", Int, "30000", nil, Medium, ReadOnly, needsNodes, public, nil},
+		{"controller.socket.timeout.ms", Int, "30000", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"default.replication.factor", Int, "1", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"replica.lag.time.max.ms", Long, "30000", nil, High, ReadOnly, Honoured, public, nil},
 		{"replica.socket.timeout.ms", Int, "30000", nil, High, ReadOnly, Honoured, public, nil},

@@ -112,7 +112,7 @@ func (n *controllerServer) register() {
 	if _, local := n.findController(); local || n.stopping.Load() || !n.registering.CompareAndSwap(false, true) {
 		return
 	}
-	send(n.toActive, registrationRequest(&n.registration), controllerTimeout, func(r *kmsg.ControllerRegistrationResponse, err error) {
+	send(n.toActive, registrationRequest(&n.registration), n.controllerTimeout(), func(r *kmsg.ControllerRegistrationResponse, err error) {
 		if err == nil && r.ErrorCode != 0 {
 			err = kafka.ErrorCode(r.ErrorCode)
 		}

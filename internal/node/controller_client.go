@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// controllerTimeout bounds a request to the controller that its sender repeats anyway.
-	controllerTimeout = 30 * time.Second
+	// defaultControllerTimeout replaces a controller.socket.timeout.ms that is not positive.
+	defaultControllerTimeout = 30 * time.Second
 	// ownQueueLimit is ample for senders that keep one request in flight.
 	ownQueueLimit = 64
 	// Forwarded requests have several connections, because one that adds a voter or waits
@@ -31,6 +31,14 @@ func (n *shared) findController() (address string, local bool) {
 func (n *shared) hasController() bool {
 	leader, _, _ := n.quorum.Leader()
 	return leader != kafka.NoBroker
+}
+
+// controllerTimeout bounds a request to the controller that its sender repeats anyway.
+func (n *shared) controllerTimeout() time.Duration {
+	if d := n.config.Network.ControllerSocketTimeout; d > 0 {
+		return d
+	}
+	return defaultControllerTimeout
 }
 
 // newChannel returns a channel to the active controller that the node closes when it stops.
@@ -57,13 +65,14 @@ type controllerClient struct {
 	heartbeats, partitions, background, forwarding *peer.ControllerChannel
 	// heartbeatTimeout leaves time for a second attempt within the session.
 	heartbeatTimeout time.Duration
+	timeout          time.Duration // of the other requests
 }
 
 func newControllerClient(n *shared) *controllerClient {
 	return &controllerClient{
 		heartbeats: n.newChannel(1, ownQueueLimit), partitions: n.newChannel(1, ownQueueLimit), background: n.newChannel(1, ownQueueLimit),
 		forwarding:       n.newChannel(forwardingConnections, forwardingQueueLimit),
-		heartbeatTimeout: n.config.Lifecycle.SessionTimeout / 2,
+		heartbeatTimeout: n.config.Lifecycle.SessionTimeout / 2, timeout: n.controllerTimeout(),
 	}
 }
 
@@ -79,19 +88,19 @@ func (c *controllerClient) BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest, don
 
 // AssignReplicasToDirs reports in which log directories replicas are stored.
 func (c *controllerClient) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
-	send(c.background, req, controllerTimeout, done)
+	send(c.background, req, c.timeout, done)
 }
 
 // AlterPartition implements replica.Controller.
 func (c *controllerClient) AlterPartition(req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
-	send(c.partitions, req, controllerTimeout, done)
+	send(c.partitions, req, c.timeout, done)
 }
 
 // allocateProducerIDs asks the controller for a block of ids.
 func (n *broker) allocateProducerIDs(done func(producerid.Block, kafka.ErrorCode)) {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	req.BrokerID, req.BrokerEpoch = int32(n.config.Node.ID), int64(n.brokerEpoch())
-	send(n.toController.background, req, controllerTimeout, func(r *kmsg.AllocateProducerIDsResponse, err error) {
+	send(n.toController.background, req, n.toController.timeout, func(r *kmsg.AllocateProducerIDsResponse, err error) {
 		if err != nil {
 			done(producerid.Block{}, kafka.ErrRequestTimedOut)
 			return

@@ -125,7 +125,7 @@ func Start(o Options) (*Node, error) {
 	loggers := loglevel.New(o.Level)
 	n := &Node{shared: &shared{
 		config: o.Config, authorizer: o.Authorizer, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
-		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial},
+		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
 		serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
 	if o.Config.Node.IsBroker {

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	"barnabas/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestTimeoutsOfRequestsToOtherNodesFollowTheConfiguration(t *testing.T) {
+	p := newPlan(t, 1, "controller", "broker")
+	o, log := p.options(2, "socket.connection.setup.timeout.ms=10", "controller.socket.timeout.ms=10", "controller.quorum.request.timeout.ms=600000")
+	timedOut := make(chan struct{}, 1)
+	o.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= 10*time.Millisecond {
+			select {
+			case timedOut <- struct{}{}:
+			default:
+			}
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	n := launch(t, o, log)
+	failed := make(chan error, 1)
+	n.broker.toController.AlterPartition(kmsg.NewPtrAlterPartitionRequest(), func(_ *kmsg.AlterPartitionResponse, err error) { failed <- err })
+	select {
+	case err := <-failed:
+		if !errors.Is(err, peer.ErrNoController) && !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("error %v", err)
+		}
+	case <-time.After(patience / 2):
+		t.Error("controller.socket.timeout.ms has not ended the request")
+	}
+	select {
+	case <-timedOut:
+	case <-time.After(patience / 2):
+		t.Error("socket.connection.setup.timeout.ms does not bound a dial")
+	}
+}
