@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	mathrand "math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,8 @@ type controllerServer struct {
 	server     *server.Server
 	effective  *liveConfig
 	image      atomic.Pointer[image.Image] // as requests see it
+	limitsDue  atomic.Bool                 // a goroutine is waiting for limitsMu
+	limitsMu   sync.Mutex                  // held while the server's limits are brought up to date
 
 	registration metarec.RegisterControllerRecord
 	toActive     *peer.ControllerChannel
@@ -85,10 +88,18 @@ func (n *controllerServer) publishers() []loader.Publisher {
 	}
 }
 
+// publishConfig applies the dynamic configuration. The connection limits follow on another
+// goroutine, because they may need DNS and every response of the controller waits for this one.
 func (n *controllerServer) publishConfig(d *image.Delta) {
-	if n.effective.update(d.New) {
-		n.server.SetLimits(limits(n.effective.Load()))
+	if !n.effective.update(d.New) || !n.limitsDue.CompareAndSwap(false, true) {
+		return
 	}
+	n.tasks.Go(func() {
+		n.limitsMu.Lock()
+		defer n.limitsMu.Unlock()
+		n.limitsDue.Store(false)
+		n.server.SetLimits(limits(n.effective.Load()))
+	})
 }
 
 func (n *controllerServer) publishImage(d *image.Delta) {

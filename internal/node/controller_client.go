@@ -91,9 +91,10 @@ func (c *controllerClient) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRe
 	send(c.background, req, c.timeout, done)
 }
 
-// AlterPartition implements replica.Controller.
+// AlterPartition implements replica.Controller. done gets its own goroutine: it takes partition
+// locks, which are held during disk writes, and a controller in this process would wait for it.
 func (c *controllerClient) AlterPartition(req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
-	send(c.partitions, req, c.timeout, done)
+	send(c.partitions, req, c.timeout, func(resp *kmsg.AlterPartitionResponse, err error) { go done(resp, err) })
 }
 
 // allocateProducerIDs asks the controller for a block of ids.
