@@ -46,7 +46,7 @@ func (d *Dir) claimFuture(f logdir.Folder, img *image.Image) (promoted *Partitio
 		// so the move starts again. The new future replica exists before the old one goes.
 		m.moves.changing.Lock()
 		if m.moves.of(p) == nil {
-			m.startMoveLocked(p, d) // it logs its error
+			_ = m.startMoveLocked(p, d) // it logs its error
 		}
 		m.moves.changing.Unlock()
 	case m.anyOffline():

@@ -67,6 +67,7 @@
 //	sealed.go           sealed segments as a cleaning sees them
 //	replacement.go      new segments in the place of old ones, while they are written
 //	swap.go             putting them in place
+//	succeed.go          a copy in another directory takes the place of a log
 //	snapshot.go         Snapshot
 //	read.go             reads by offset; aborted transactions
 //	lookup.go           lookups by timestamp
