@@ -234,6 +234,9 @@ func TestTooFewReplicasAfterTheAppend(t *testing.T) {
 		n.m.Produce([]*Produce{&p.Produce})
 		// The high watermark moves, and only then min.insync.replicas goes up.
 		part := n.m.Partition("a", 0)
+		part.mu.Lock()
+		part.role.Load().log.SetHighWatermark(1)
+		part.mu.Unlock()
 		part.belowMin.Store(true)
 		part.highWaits.Reached(1).Complete(kafka.ErrNone)
 		p.wait(t)

@@ -115,6 +115,8 @@ func (a *waitingAppend) Waited(wait *purgatory.OffsetWait, code kafka.ErrorCode)
 	case wait == &a.flush && a.awaitHigh:
 		a.queue(false)
 		return
+	case a.awaitHigh && a.partition.committedIn(a.epoch) < a.end:
+		a.refuse(kafka.ErrNotLeaderOrFollower) // the high watermark is that of a later role
 	case a.awaitHigh:
 		a.checkMinISR()
 	}
