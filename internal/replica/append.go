@@ -30,7 +30,7 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 	var e effects
 	p.mu.Lock()
 	r := p.role.Load()
-	if code := r.forClient(epoch); code != kafka.ErrNone {
+	if code := p.checkAppendLocked(r, epoch); code != kafka.ErrNone {
 		p.mu.Unlock()
 		return placement{}, code
 	}
@@ -57,6 +57,21 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 	p.env.count.messagesIn.Add(messages)
 	p.settle(e, woken)
 	return at, kafka.ErrNone
+}
+
+// checkAppendLocked says why nothing may be appended as the leader of an epoch, or returns
+// ErrNone.
+//
+// Until this process is registered, the metadata can show leaderships of the one before,
+// and coordinators act on them. A crash may have taken records of that epoch which the
+// followers have. They could not tell other records with the same offsets and epoch from
+// those, so a partition with followers waits. The registration ends such leaderships.
+func (p *Partition) checkAppendLocked(r *role, epoch kafka.LeaderEpoch) kafka.ErrorCode {
+	code := r.forClient(epoch)
+	if code == kafka.ErrNone && len(p.wanted.Replicas) > 1 && !p.env.registered.Load() {
+		return kafka.ErrNotEnoughReplicas
+	}
+	return code
 }
 
 // appendedLocked does what follows an append of so many bytes. sealed is where the

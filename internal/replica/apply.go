@@ -26,6 +26,11 @@ func (m *Manager) Apply(d *image.Delta) {
 		m.started = true
 		m.applyFirst(d.New)
 	}
+	if own := m.opts.BrokerEpoch(); own != kafka.NoBrokerEpoch {
+		if b := d.New.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {
+			m.env.registered.Store(true)
+		}
+	}
 }
 
 // SetConfig gives the node another configuration. The settings of all topics

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/base/wheel"
@@ -28,6 +29,8 @@ type env struct {
 	lag       time.Duration       // replica.lag.time.max.ms
 	flushed   func(time.Duration) // Options.Flushed
 	count     counters
+	// registered says that the roles are those of an image that has this process's registration.
+	registered atomic.Bool
 }
 
 // wokenInline is the number of parked fetches that an appender serves itself: a

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/replica/fetcher"
+	"barnabas/internal/storage/commitlog"
 )
 
 // A role change ends its waits after the append lock is released. By then the follower may
@@ -27,4 +28,34 @@ func TestProduceQueuedAcrossATruncationIsRefused(t *testing.T) {
 		waiting.wait(t)
 		expect(t, "the response for truncated records", waiting.code(0), kafka.ErrNotLeaderOrFollower)
 	})
+}
+
+// After a power cut the first image can still name this broker as the leader. Its log may
+// have lost records that the followers have, and they could not tell others of the same
+// epoch from those.
+func TestInheritedLeadershipTakesNoAppends(t *testing.T) {
+	n := newNode(t, oneDisk())
+	n.unregistered.Store(true)
+	n.registerFollower(self, 50, false)
+	n.createReplicated("a", 1)
+	n.create("alone", 1)
+	n.start()
+	defer n.close()
+	expectAppends := func(l *Led, want kafka.ErrorCode) {
+		t.Helper()
+		_, _, code := l.Append(batch(1, nil), commitlog.NoGuard)
+		expect(t, "batch", code, want)
+		_, _, code = l.AppendMarker(kafka.Marker{ProducerID: 7})
+		expect(t, "marker", code, want)
+	}
+	expectAppends(n.led("a", 0), kafka.ErrNotEnoughReplicas)
+	expectAppends(n.led("alone", 0), kafka.ErrNone)
+
+	n.unregistered.Store(false) // the response to the registration is ahead of the metadata
+	n.create("b", 1)
+	expectAppends(n.led("a", 0), kafka.ErrNotEnoughReplicas)
+
+	n.registerFollower(self, 77, false)
+	n.lead("a", 0, self)
+	expectAppends(n.led("a", 1), kafka.ErrNone)
 }

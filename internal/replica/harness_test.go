@@ -42,6 +42,8 @@ type node struct {
 	enlist func(Enlistment, func([]kafka.ErrorCode))
 	// flushed is told of syncs, if not nil.
 	flushed func(time.Duration)
+	// unregistered takes the broker epoch away, which is 77 otherwise.
+	unregistered atomic.Bool
 
 	mu       sync.Mutex
 	assigned []string // guarded by mu
@@ -114,7 +116,7 @@ func (n *node) open() error {
 	o := Options{
 		ID: self, Config: n.config, Files: vfs.NewCache(100, nil), Wheel: n.wheel, Now: time.Now,
 		Random: rand.NewChaCha8([32]byte{1}), Log: slog.New(slog.NewTextHandler(n.logs, nil)),
-		Controller: n, BrokerEpoch: func() kafka.BrokerEpoch { return 77 }, Membership: n, Transactions: n,
+		Controller: n, BrokerEpoch: n.brokerEpoch, Membership: n, Transactions: n,
 		Fatal:   func(err error) { n.mu.Lock(); n.fatal = err; n.mu.Unlock() },
 		Flushed: n.flushed,
 	}
@@ -136,6 +138,13 @@ func (n *node) open() error {
 		n.wheels.Wait()
 	}
 	return err
+}
+
+func (n *node) brokerEpoch() kafka.BrokerEpoch {
+	if n.unregistered.Load() {
+		return kafka.NoBrokerEpoch
+	}
+	return 77
 }
 
 type lockedReader struct {

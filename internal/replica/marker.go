@@ -81,7 +81,7 @@ func (p *Partition) appendMarkers(epoch kafka.LeaderEpoch, markers []kafka.Marke
 	var e effects
 	p.mu.Lock()
 	r := p.role.Load()
-	code := r.forClient(epoch)
+	code := p.checkAppendLocked(r, epoch)
 	if code == kafka.ErrNone && p.belowMin.Load() {
 		code = kafka.ErrNotEnoughReplicas
 	}
