@@ -253,10 +253,13 @@ func (m *Manager) drop(p *Partition) {
 	m.cleaners.Forget(p.stored())
 	p.awaitFlush()
 	if log == nil {
-		if d.StopWaiting(p.stored()) {
+		d.StopWaiting(p.stored())
+		if p.reopened() != nil {
+			m.droppedEarly[p.id.TopicPartition()] = p // the goroutine that opens it retires it
+		} else {
 			m.retireUnmade(p, d)
 		}
-		return // being opened: who opens it sees that it has left; or its directory has failed
+		return
 	}
 	p.mu.Lock()
 	log.Abandon()
@@ -264,9 +267,26 @@ func (m *Manager) drop(p *Partition) {
 	m.retireFolder(p, d)
 }
 
-// retireUnmade is retireFolder for a replica whose log there was no space for: it
-// may have no folder.
+// awaitPredecessor returns when no dropped replica of that name uses its directory any
+// more. It blocks for the recovery of at most one log.
+func (m *Manager) awaitPredecessor(tp kafka.TopicPartition) {
+	p := m.droppedEarly[tp]
+	if p == nil {
+		return
+	}
+	delete(m.droppedEarly, tp)
+	if done := p.reopened(); done != nil {
+		<-done
+	}
+	m.retireUnmade(p, p.role.Load().dir) // it is still there if there was no space to open it
+}
+
+// retireUnmade is retireFolder for a replica whose log was never opened. It may have no
+// directory.
 func (m *Manager) retireUnmade(p *Partition, d *Dir) {
+	if !d.Online() {
+		return
+	}
 	there, err := vfs.Exists(d.FS(), d.Folder(p.id.TopicPartition()))
 	if err != nil {
 		d.fail("delete", p.id.TopicPartition(), err)

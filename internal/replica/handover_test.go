@@ -2,10 +2,15 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
+	"barnabas/internal/metadata/metarec"
 	"barnabas/internal/replica/fetcher"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/logdir"
 )
 
 // A role change ends its waits after the append lock is released. By then the follower may
@@ -58,4 +63,43 @@ func TestInheritedLeadershipTakesNoAppends(t *testing.T) {
 	n.registerFollower(self, 77, false)
 	n.lead("a", 0, self)
 	expectAppends(n.led("a", 1), kafka.ErrNone)
+}
+
+// One recovery thread is at work on a-0 and has a-1 before it when the topic is replaced.
+func TestTopicIsCreatedAgainWhileItsLogsRecover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, oneDisk())
+		n.create("a", 2)
+		n.start()
+		n.produce(1, put{"a", 0, batch(3, nil)}, put{"a", 1, batch(3, nil)})
+		n.close()
+		if err := n.disks["/data"].Remove("/data/" + logdir.CleanShutdownFile); err != nil {
+			t.Fatal(err)
+		}
+		held := &heldDisk{FS: n.disks["/data"], hold: make(chan struct{})}
+		n.disks["/data"] = held
+		n = n.again("num.recovery.threads.per.data.dir=1")
+		if err := n.open(); err != nil {
+			t.Fatal(err)
+		}
+		defer n.close()
+		n.m.Apply(image.Diff(image.Empty(), n.img))
+		synctest.Wait()
+		n.remove("a")
+		records, id := topicRecords("a", 2), topicID("another a")
+		for _, r := range records {
+			switch r := r.(type) {
+			case *metarec.TopicRecord:
+				r.TopicID = id
+			case *metarec.PartitionRecord:
+				r.TopicID = id
+			}
+		}
+		time.AfterFunc(time.Millisecond, func() { close(held.hold) })
+		n.replay(records...)
+		<-n.m.Recovered()
+		expect(t, "directories", n.folders("/data"), "a-0 a-0.*-delete a-1 a-1.*-delete")
+		n.produce(1, put{"a", 0, batch(1, nil)}).must(t, 0)
+		n.produce(1, put{"a", 1, batch(1, nil)}).must(t, 0)
+	})
 }

@@ -98,6 +98,9 @@ type Manager struct {
 	moves       moves
 	withdrawals withdrawals
 	startCheck  startCheck
+	// droppedEarly are the replicas that were dropped while their logs were being opened at
+	// the start. It is owned by the caller of Apply.
+	droppedEarly map[kafka.TopicPartition]*Partition
 
 	mu     sync.RWMutex
 	topics map[string]*hostedTopic // guarded by mu
@@ -134,7 +137,7 @@ func Open(o Options) (*Manager, error) {
 	e.followers = newFollowers(o.Config)
 	e.alter = &alterSender{env: e, controller: o.Controller, epoch: o.BrokerEpoch, waiting: map[*Partition]isr.Proposal{}}
 	m := &Manager{
-		env: e, opts: o, topics: map[string]*hostedTopic{}, told: config.Told{},
+		env: e, opts: o, topics: map[string]*hostedTopic{}, told: config.Told{}, droppedEarly: map[kafka.TopicPartition]*Partition{},
 		stop: make(chan struct{}), recovered: make(chan struct{}),
 	}
 	m.sessions = fetchsession.NewCache[sessionState, slotState](o.Config.Fetch.SessionCacheSize, func() uint32 { return uint32(e.draw()) })

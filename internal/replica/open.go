@@ -202,8 +202,10 @@ func (d *Dir) openStarted(p *Partition) {
 	default:
 	}
 	defer d.m.startCheck.opened(p)
-	if d.Online() {
-		if err := d.open(p, d.Reopen); err != nil {
+	if d.Online() && p.beginReopening() {
+		err := d.open(p, d.Reopen)
+		p.endReopening()
+		if err != nil {
 			if d.m.startCheck.awaits(p) && d.CleanShutdown().Clean {
 				d.m.replicaIncomplete(p, "there is no space to open and check it")
 			}
@@ -214,6 +216,32 @@ func (d *Dir) openStarted(p *Partition) {
 	}
 	d.m.progress.logsOpen.Add(1)
 	d.Opened()
+}
+
+// beginReopening returns false if the replica has been dropped. Its directory name may
+// belong to a new replica by now.
+func (p *Partition) beginReopening() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.role.Load().phase == stopped {
+		return false
+	}
+	p.reopening = make(chan struct{})
+	return true
+}
+
+func (p *Partition) endReopening() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.reopening)
+	p.reopening = nil
+}
+
+// reopened returns a channel that is closed when the opening in progress ends, or nil.
+func (p *Partition) reopened() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.reopening
 }
 
 // open opens a partition's log and gives it to the partition. The error is a lack of
@@ -272,6 +300,7 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	lost := 0
 	var first string
 	for i := range replicas {
+		m.awaitPredecessor(replicas[i].part.id.TopicPartition())
 		if r := &replicas[i]; !m.choose(r) {
 			if lost++; lost == 1 {
 				first = r.part.id.TopicPartition().String()

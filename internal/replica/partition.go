@@ -55,6 +55,8 @@ type Partition struct {
 	// withdrawn stops fetching while the disk is full, so that the leader does not take the
 	// replica back into the ISR.
 	withdrawn bool
+	// reopening is not nil while the log is being opened at the start, and is closed afterwards.
+	reopening chan struct{}
 }
 
 // phase is where a replica is in its life here.

@@ -79,9 +79,9 @@ func (d *Dir) openNext() (made bool) {
 	return made
 }
 
-// StopWaiting ends the wait of a replica that has left. It is true if there was
-// one: then nobody else touches its folder.
-func (d *Dir) StopWaiting(p Replica) bool {
+// StopWaiting ends the wait of a replica that has left. When it returns, no retry touches
+// the replica's directory any more.
+func (d *Dir) StopWaiting(p Replica) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.atWork == p {
@@ -90,7 +90,5 @@ func (d *Dir) StopWaiting(p Replica) bool {
 		<-done
 		d.mu.Lock()
 	}
-	before := len(d.waiting)
 	d.waiting = slices.DeleteFunc(d.waiting, func(w waiting) bool { return w.part == p })
-	return len(d.waiting) < before
 }
