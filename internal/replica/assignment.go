@@ -198,18 +198,21 @@ func (m *Manager) hasSuccessor(reg *image.Partition, img *image.Image) bool {
 	})
 }
 
+// hasSpace says whether so many bytes, or 1% of a smaller volume, are free. A file system
+// that does not report its space has it.
+func (d *Dir) hasSpace(bytes int64) (bool, error) {
+	total, usable, err := d.FS().Space(d.Path())
+	return err == nil && (usable < 0 || usable >= min(bytes, total/100)), err
+}
+
 // restoreWithdrawn makes the replicas of d electable again once it has space.
 func (d *Dir) restoreWithdrawn(now time.Time) error {
 	due := d.m.withdrawals.olderThan(d, now.Add(-withdrawAtLeast))
 	if len(due) == 0 {
 		return nil
 	}
-	total, usable, err := d.FS().Space(d.Path())
-	if err != nil {
+	if ok, err := d.hasSpace(enoughSpace); !ok {
 		return err
-	}
-	if usable >= 0 && usable < min(enoughSpace, total/100) {
-		return nil
 	}
 	for _, p := range due {
 		d.m.restore(p)

@@ -103,3 +103,25 @@ func TestTopicIsCreatedAgainWhileItsLogsRecover(t *testing.T) {
 		n.produce(1, put{"a", 1, batch(1, nil)}).must(t, 0)
 	})
 }
+
+// A truncation writes files, and a log that fails in the middle of one takes its directory
+// offline.
+func TestTruncationWaitsForSpace(t *testing.T) {
+	inRunningCluster(t, 2, nil, func(c *cluster) {
+		c.produce(1, AcksAll, batch(2, nil))
+		disk := c.member(2).disk
+		disk.SetCapacity(disk.Used())
+		c.change(keepLeader, 1)
+		c.publish()
+		c.produce(1, AcksLeader, batch(4, nil))
+		c.produce(1, AcksLeader, batch(4, nil))
+		c.run(time.Minute) // the follower stops holding the high watermark
+		deletion := []RecordDeletion{{Topic: "a", Offset: 6, Timeout: time.Second}}
+		c.member(1).m.DeleteRecords(deletion, func() {})
+		c.run(5 * time.Second)
+		expect(t, "the follower's directory is online", c.member(2).m.Dirs()[0].Online(), true)
+		disk.SetCapacity(1 << 30)
+		c.run(withdrawAtLeast + 2*time.Second)
+		c.expectReplicas("start=6 0:6..9 hw=10")
+	})
+}

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io/fs"
+	"syscall"
 
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
@@ -37,8 +38,11 @@ func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs) 
 //   - The synced offset falls, and a sync that is under way counts for nothing.
 //   - The directory lowers its checkpoints durably and cancels compaction and retention.
 //
-// It does nothing unless the partition still follows as f.
+// It does nothing unless the partition still follows as f, and nothing on a full disk.
 func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
+	if err := p.checkTruncationSpace(); err != nil {
+		return err
+	}
 	r := f.lock()
 	if r == nil {
 		return fetcher.ErrNotFollowing
@@ -66,6 +70,24 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 	p.watchers.Changed(purgatory.Event, &woken)
 	p.env.wake(&woken)
 	return nil
+}
+
+// truncationSpace is the free space that a truncation needs to begin.
+const truncationSpace = 1 << 20
+
+// checkTruncationSpace refuses a truncation on a full disk, and the fetcher retries. A
+// truncation writes leader epochs and a producer snapshot and cannot stop halfway, so
+// running out of space would take the directory offline.
+func (p *Partition) checkTruncationSpace() error {
+	d, tp := p.role.Load().dir, p.id.TopicPartition()
+	ok, err := d.hasSpace(truncationSpace)
+	if err != nil {
+		d.fail("truncate", tp, err)
+	} else if !ok {
+		err = &fs.PathError{Op: "truncate", Path: d.Folder(tp), Err: syscall.ENOSPC}
+		d.full("truncate", tp, err)
+	}
+	return err
 }
 
 func (p *Partition) logTruncation(f *following, before *commitlog.Snapshot, to kafka.Offset) {
