@@ -37,5 +37,7 @@
 //	group.go    members of groups: join, commit, leave
 //	consumergroup.go members of groups of the consumer protocol, until they are settled
 //	transaction.go   producers of transactions
+//	replicated.go    topics with a replica on every broker
+//	probe.go    pauses in which partitions accept no writes
 //	latency.go  percentiles
 package load

@@ -49,6 +49,7 @@
 //	docs.go docs/               what each key is for, in words
 //	effect.go                   settings that have no effect
 //	broker.go fill.go           the typed node; tags to fields
+//	cluster.go                  whether the configuration names other controllers
 //	build.go network.go listener.go numbers.go
 //	                            fields and rules that span several keys
 //	topic.go topic_resolve.go   the typed topic; its validation

@@ -37,6 +37,7 @@
 //	dynamic_config.go       configuration overrides from the metadata log
 //	register.go             endpoints and features that the node registers
 //	controller.go           the controller role
+//	controller_metrics.go   its metrics
 //	controller_client.go    channels to the active controller
 //	broker.go               the broker role
 //	broker_*.go             its membership, publishers, directories and metrics
