@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -26,16 +27,17 @@ type coordinatorPair struct {
 	t            *testing.T
 	ctx          context.Context
 	apache, ours *kit.Node
+	binary       *kit.Barnabas
 }
 
 func startCoordinatorPair(t *testing.T) *coordinatorPair {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
-	c := &coordinatorPair{t: t, ctx: ctx}
+	c := &coordinatorPair{t: t, ctx: ctx, binary: buildBarnabas(t)}
 	apache, err := kit.InstallApache()
 	c.check(err)
 	c.Cluster, err = kit.NewCluster(apache, t.TempDir(), kit.ClusterOptions{
-		Combined: 1, Brokers: 1, Servers: map[int32]kit.Server{2: buildBarnabas(t)},
+		Combined: 1, Brokers: 1, Servers: map[int32]kit.Server{2: c.binary},
 		Properties: []string{
 			"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
 			"group.share.session.timeout.ms=600000", "group.share.max.session.timeout.ms=600000",
@@ -108,6 +110,7 @@ func TestCoordinatorsWorkAcrossApacheAndOurs(t *testing.T) {
 		c.transact(version)
 	}
 	c.keepUnservedGroups()
+	c.explainTopic()
 	_, err := c.WaitEqualReplicas()
 	c.check(err)
 }
@@ -261,5 +264,13 @@ func (c *coordinatorPair) keepUnservedGroups() {
 	c.check(err)
 	if n := strings.Count(string(log), "share groups and streams groups are not served"); n != 1 {
 		c.t.Errorf("%d warnings about groups that are not served", n)
+	}
+}
+
+// explainTopic runs topics why, which can report on one of the two partitions.
+func (c *coordinatorPair) explainTopic() {
+	out, err := exec.CommandContext(c.ctx, c.binary.Binary, "topics", "--bootstrap-server", c.apache.Address(), "why", "t").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "t-1 on node 2: offsets 0 to") || !strings.Contains(string(out), "partitions [0]: node 1: it is Apache Kafka") {
+		c.t.Errorf("topics why: %v\n%s", err, out)
 	}
 }
