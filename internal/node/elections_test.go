@@ -32,7 +32,7 @@ func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
 		return n
 	}
 	first, _, third := start(1), start(2), start(3)
-	if _, err := first.admin().CreateTopic(first.context(), 6, 2, nil, "t"); err != nil {
+	if _, err := first.adminClient().CreateTopic(first.context(), 6, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for number, partition := range first.Image().Topics.ByName("t").All() {
@@ -63,7 +63,7 @@ func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *test
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	controller := p.launchAs(1, p.cluster, "unclean.leader.election.interval.ms=20")
 	nodes := p.start(2, 3)
-	if _, err := nodes[2].admin().CreateTopic(nodes[2].context(), 1, 2, nil, "t"); err != nil {
+	if _, err := nodes[2].adminClient().CreateTopic(nodes[2].context(), 1, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	nodes[2].produce("t", 0, 10)
@@ -77,7 +77,7 @@ func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *test
 		t.Fatalf("broker %d leads without unclean.leader.election.enable", leader)
 	}
 	change := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
-	if resp, err := stale.admin().AlterTopicConfigs(stale.context(), change, "t"); err != nil || resp[0].Err != nil {
+	if resp, err := stale.adminClient().AlterTopicConfigs(stale.context(), change, "t"); err != nil || resp[0].Err != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}
 	eventually(t, "the stale replica leads", func() bool { return stale.partition("t").Leader == 3 })

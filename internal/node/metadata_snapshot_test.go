@@ -59,7 +59,7 @@ func TestARunningBrokerThatFallsBehindCatchesUpFromASnapshot(t *testing.T) {
 	behind.produce("recreated", 100, 10)
 
 	network.setDown(true)
-	if resp, err := first.admin().DeleteTopics(first.context(), "deleted", "recreated"); err != nil || resp.Error() != nil {
+	if resp, err := first.adminClient().DeleteTopics(first.context(), "deleted", "recreated"); err != nil || resp.Error() != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}
 	first.create("recreated", 2, map[string]*string{"retention.ms": kadm.StringPtr("86400000")})

@@ -23,7 +23,7 @@ func (p *plan) launchAs(id int, cluster Cluster, overrides ...string) *fixture {
 	return n
 }
 
-func (f *fixture) admin() *kadm.Client {
+func (f *fixture) adminClient() *kadm.Client {
 	c, _ := f.client()
 	return kadm.NewClient(c)
 }
@@ -75,7 +75,7 @@ func TestASingleNodeGrowsToThreeVotersAndIsLost(t *testing.T) {
 			}
 			var move kadm.AlterPartitionAssignmentsReq
 			move.Assign("a", 0, []int32{1, 2, 3})
-			if resp, err := second.admin().AlterPartitionAssignments(second.context(), move); err != nil || resp.Error() != nil {
+			if resp, err := second.adminClient().AlterPartitionAssignments(second.context(), move); err != nil || resp.Error() != nil {
 				t.Fatalf("%+v, %v", resp, err)
 			}
 			eventually(t, "three replicas are in sync", func() bool { return len(second.partition("a").ISR) == 3 })
