@@ -29,6 +29,8 @@ type active struct {
 	registered map[kafka.BrokerID]kafka.Offset
 	// colliding holds the topics whose names have '.' or '_', by collision key.
 	colliding map[string]map[string]bool
+	// rejected holds the senders whose stale epoch was logged.
+	rejected map[heartbeat.Session]bool
 
 	config    *config.Broker // see resolved; nil: to be worked out anew
 	defaults  topicRules
@@ -107,13 +109,26 @@ func (a *active) isActive(id kafka.BrokerID) bool {
 	return b != nil && b.Active()
 }
 
-// checkEpoch refuses a request of a broker that is not the registered incarnation.
-func (a *active) checkEpoch(id kafka.BrokerID, epoch kafka.BrokerEpoch) *refusal {
+// maxRejected bounds the senders that are remembered as logged.
+const maxRejected = 1024
+
+// checkEpoch refuses a request of a broker that is not the registered incarnation. Brokers
+// retry many times a second, so each sender is logged once.
+func (a *active) checkEpoch(id kafka.BrokerID, epoch kafka.BrokerEpoch) (refused *refusal) {
 	switch b := a.image.Cluster.Broker(id); {
 	case b == nil:
-		return refuse(kafka.ErrStaleBrokerEpoch, "No broker registration found for broker id %d", id)
+		refused = refuse(kafka.ErrStaleBrokerEpoch, "No broker registration found for broker id %d", id)
 	case b.Epoch != epoch:
-		return refuse(kafka.ErrStaleBrokerEpoch, "Expected broker epoch %d, but got broker epoch %d", b.Epoch, epoch)
+		refused = refuse(kafka.ErrStaleBrokerEpoch, "Expected broker epoch %d, but got broker epoch %d", b.Epoch, epoch)
+	default:
+		return nil
 	}
-	return nil
+	if sender := (heartbeat.Session{ID: id, Epoch: epoch}); !a.rejected[sender] {
+		if a.rejected == nil || len(a.rejected) >= maxRejected {
+			a.rejected = map[heartbeat.Session]bool{}
+		}
+		a.rejected[sender] = true
+		a.o.Logger.Warn("rejected a request of a broker that is not the registered incarnation", "broker", id, "epoch", epoch, "reason", refused.message)
+	}
+	return refused
 }

@@ -1,0 +1,29 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestRequestsOfStaleOrUnknownBrokersAreLoggedOnce(t *testing.T) {
+	n := start(t, t.TempDir())
+	c := peer.NewClient(n.Address("CONTROLLER").String(), peer.Options{})
+	defer c.Close()
+	for _, broker := range []int32{1, 7, 1, 7} {
+		req := kmsg.NewPtrAlterPartitionRequest()
+		req.BrokerID, req.BrokerEpoch = broker, int64(n.broker.brokerEpoch())-1
+		req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: [16]byte{1}}}
+		resp, err := c.Do(n.context(), req)
+		if err != nil || kafka.ErrorCode(resp.(*kmsg.AlterPartitionResponse).ErrorCode) != kafka.ErrStaleBrokerEpoch {
+			t.Fatalf("broker %d: %+v, %v", broker, resp, err)
+		}
+	}
+	if lines := strings.Count(n.log.String(), "not the registered incarnation"); lines != 2 {
+		t.Errorf("%d log lines, want one for each sender", lines)
+	}
+}
