@@ -180,8 +180,7 @@ func (m *Manager) restore(p *Partition) bool {
 }
 
 // updateWithdrawn stops or resumes fetching. A withdrawn replica that fetched would catch up
-// and rejoin the ISR, and an Apache Kafka controller does not remove it for the same
-// assignment a second time.
+// and rejoin the ISR, and hold back the high watermark at the next append.
 func (m *Manager) updateWithdrawn(p *Partition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -212,6 +211,9 @@ func (d *Dir) restoreWithdrawn(now time.Time) error {
 		return nil
 	}
 	if ok, err := d.hasSpace(enoughSpace); !ok {
+		return err
+	}
+	if ok, err := d.ProbeWrite(); !ok {
 		return err
 	}
 	for _, p := range due {

@@ -175,7 +175,16 @@ func TestFullDiskGivesUpLeadershipOnlyToASuccessor(t *testing.T) {
 		if n.equal("still full", assignments(), ""); fetches() {
 			t.Error("the replica fetches, and would rejoin the ISR")
 		}
+		disk.Inject(func(op vfs.Op) vfs.Fault {
+			if op.Kind == vfs.OpWrite {
+				return vfs.Fault{Err: syscall.EDQUOT}
+			}
+			return vfs.Fault{}
+		})
 		disk.SetCapacity(0)
+		time.Sleep(5 * time.Second)
+		n.equal("over its quota", assignments(), "")
+		disk.Inject(nil)
 		time.Sleep(2 * time.Second)
 		if n.equal("with space", assignments(), "a-0 0"); !fetches() {
 			t.Error("the replica does not fetch again")

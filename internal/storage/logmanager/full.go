@@ -1,8 +1,11 @@
 package logmanager
 
 import (
+	"errors"
+	"path/filepath"
 	"slices"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 )
 
@@ -27,6 +30,27 @@ func (d *Dir) Full(doing string, tp kafka.TopicPartition, err error) {
 		about = append(about, "partition", tp.String())
 	}
 	d.log.Error("a log directory is full: producers are refused until there is space", about...)
+}
+
+const (
+	// probeFile is written with probeBytes and removed again. Scan and Apache Kafka ignore files.
+	probeFile  = ".space-probe"
+	probeBytes = 1 << 20
+)
+
+// ProbeWrite says whether the directory accepts a write. The free space of a volume says
+// nothing about a quota.
+func (d *Dir) ProbeWrite() (bool, error) {
+	path := filepath.Join(d.path, probeFile)
+	f, err := d.fs.Open(path, vfs.CreateEmpty)
+	if err == nil {
+		_, err = f.WriteAt(make([]byte, probeBytes), 0)
+		err = errors.Join(err, f.Close(), d.fs.Remove(path))
+	}
+	if vfs.IsFull(err) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // waiting is a replica that has no log yet because there was no space for it.
