@@ -60,11 +60,11 @@ func TestANodeWithoutAQuorumSaysSoAndRefusesClients(t *testing.T) {
 func TestABrokerIsFencedUntilItsLogsAreOpen(t *testing.T) {
 	p := newPlan(t, 1, combined, "broker")
 	nodes := p.start(1, 2)
-	nodes[2].create("a", 2, nil)
-	nodes[2].produce("a", 0, 10)
-	own := "a-0"
-	if nodes[2].Image().Topics.ByName("a").Partition(0).Leader != 2 {
-		own = "a-1"
+	nodes[2].create("held", 2, nil)
+	nodes[2].produce("held", 0, 10)
+	own := "held-0"
+	if nodes[2].Image().Topics.ByName("held").Partition(0).Leader != 2 {
+		own = "held-1"
 	}
 	nodes[2].stop()
 	o, log := p.options(2)
@@ -80,7 +80,7 @@ func TestABrokerIsFencedUntilItsLogsAreOpen(t *testing.T) {
 	}
 	release()
 	slow.awaitServing()
-	slow.consume("a", 10)
+	slow.consume("held", 10)
 }
 
 func TestClientsAtTheConnectionLimitDoNotShutOutTheController(t *testing.T) {
