@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/kafka"
+	"barnabas/internal/record"
 )
 
 // Open opens the log in o.Dir, or creates it, recovers it if the last stop was not
@@ -296,6 +297,8 @@ func (ld *loader) loadEpochs() error {
 		if err := ld.collectEpochs(); err != nil {
 			return err
 		}
+	} else if err := ld.restoreEarlyEpochs(); err != nil {
+		return err
 	}
 	next, cutEnd := ld.epochs.truncateEnd(ld.end)
 	next, cutStart := next.truncateStart(ld.start)
@@ -314,17 +317,60 @@ func (ld *loader) loadEpochs() error {
 // collectEpochs reads the epochs from the headers of all batches.
 func (ld *loader) collectEpochs() error {
 	ld.epochs, ld.epochsDirty = nil, true
-	for i := range ld.segments {
+	return ld.scanHeaders(0, func(h *record.Header) bool {
+		if h.LeaderEpoch > ld.epochs.latest() {
+			ld.epochs, _ = ld.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+		}
+		return true
+	})
+}
+
+// restoreEarlyEpochs reads the epochs between the log start and the first entry of the file.
+// They are missing if the file was written with a higher log start that was not stored
+// anywhere. A batch without an epoch ends the search, as it ends the history in followEpoch.
+func (ld *loader) restoreEarlyEpochs() error {
+	known := ld.end
+	if len(ld.epochs) > 0 {
+		known = min(known, ld.epochs[0].start)
+	}
+	if known <= ld.start {
+		return nil
+	}
+	var early epochs
+	err := ld.scanHeaders(floorSegment(ld.segments, ld.start), func(h *record.Header) bool {
+		switch {
+		case h.BaseOffset >= known:
+			return false
+		case h.Magic < record.MagicV2 || h.LeaderEpoch < 0:
+			early = nil
+			return false
+		case h.LeaderEpoch > early.latest():
+			early, _ = early.assign(h.LeaderEpoch, h.BaseOffset)
+		}
+		return true
+	})
+	if err != nil || len(early) == 0 {
+		return err
+	}
+	for _, e := range ld.epochs {
+		early, _ = early.assign(e.epoch, e.start)
+	}
+	ld.epochs, ld.epochsDirty = early, true
+	return nil
+}
+
+// scanHeaders visits the batches from a segment on, as long as visit returns true. It skips
+// the rest of a segment after a bad entry.
+func (ld *loader) scanHeaders(first int, visit func(*record.Header) bool) error {
+	for i, more := first, true; more && i < len(ld.segments); i++ {
 		v := ld.viewOf(i)
 		f, err := v.hold(logSuffix)
 		if err != nil {
 			return err
 		}
 		sc := scanner{f: f, size: v.size, env: ld.env}
-		for sc.next() {
-			if h := &sc.header; h.LeaderEpoch > ld.epochs.latest() {
-				ld.epochs, _ = ld.epochs.assign(h.LeaderEpoch, h.BaseOffset)
-			}
+		for more && sc.next() {
+			more = visit(&sc.header)
 		}
 		sc.close()
 		f.Release()
