@@ -99,14 +99,14 @@ func readSomething(t *testing.T, s *Snapshot, rnd *rand.Rand) bool {
 	from := s.LogStart() + kafka.Offset(rnd.Int64N(int64(high-s.LogStart())))
 	if rnd.IntN(4) == 0 {
 		at, ok, err := s.OffsetByTimestamp(rnd.Int64N(3000))
-		if err != nil && !errors.Is(err, ErrStale) {
+		if err != nil && !errors.Is(err, ErrStale) && !errors.Is(err, vfs.ErrRevoked) {
 			t.Errorf("lookup: %v", err)
 		}
 		return ok && at.Offset >= 0
 	}
 	slice, err := s.Read(ReadRequest{From: from, UpTo: high, MaxBytes: 500, WholeFirst: true})
 	if err != nil {
-		if !errors.Is(err, ErrStale) {
+		if !errors.Is(err, ErrStale) && !errors.Is(err, vfs.ErrRevoked) {
 			t.Errorf("read at %d: %v", from, err)
 		}
 		return false
@@ -114,7 +114,9 @@ func readSomething(t *testing.T, s *Snapshot, rnd *rand.Rand) bool {
 	defer slice.Release()
 	b := make([]byte, slice.Length)
 	if slice.Length > 0 {
-		if _, err := slice.File.ReadAt(b, slice.Position); err != nil && err != io.EOF {
+		if _, err := slice.File.ReadAt(b, slice.Position); errors.Is(err, vfs.ErrRevoked) {
+			return false // the writer has truncated this segment
+		} else if err != nil && err != io.EOF {
 			t.Errorf("read at %d: %v", from, err)
 			return false
 		}
