@@ -39,7 +39,7 @@ func (p *process) openBroker() error {
 	w := p.w
 	b := &broker{
 		p: p, wheel: wheel.New(time.Millisecond, w.now()), fetching: map[*fetcher.Fetcher]bool{}, bound: p.soleVoter(),
-		heartbeats: channel{p: p, timeout: p.config.Lifecycle.SessionTimeout / 2}, partitions: channel{p: p, timeout: 3 * time.Second},
+		heartbeats: channel{p: p, timeout: p.config.Lifecycle.SessionTimeout / 2}, partitions: channel{p: p, timeout: pick(w.random, 300*time.Millisecond, 3*time.Second)},
 	}
 	o := replica.Options{
 		ID: p.id, Dirs: []replica.DirOptions{{Path: dataDir, ID: p.directory, FS: p.disk, Metadata: true}}, Config: p.config,
@@ -220,9 +220,6 @@ func (b *broker) driveFetchers() {
 		c.done = func(resp kmsg.Response, err error) {
 			delete(b.fetching, f)
 			f.Handle(w.now(), resp, err)
-		}
-		if req.Key() == kmsg.ListOffsets.Int16() && req.GetVersion() == 0 {
-			req.SetVersion(req.MaxVersion())
 		}
 		c.send(req)
 	}

@@ -56,16 +56,19 @@ func (c *metadataChecker) refresh(p *process) {
 	if log == m.seen {
 		return
 	}
+	reopened := m.owner != any(p)
 	lost, firstNew, err := m.refresh(p, log)
 	if err != nil {
 		c.w.fail(LogMatching, "metadata: node %d: %v", p.id, err)
 	}
 	if len(lost) > 0 {
-		c.w.counts["metadata log truncated"]++
-	}
-	// A broker's fetch commits nothing, so it may lose what it has not synced.
-	if p.isController {
-		c.checkLost(p.id, lost)
+		if reopened {
+			c.checkLost(p.id, lost[:lost.search(p.syncedMetadata)])
+		} else {
+			c.w.counts["metadata log truncated"]++
+			c.checkLost(p.id, lost)
+		}
+		p.syncedMetadata = min(p.syncedMetadata, lost[0].base)
 	}
 	c.checkStart(p.id, m)
 	c.match(p.id, m.entries, firstNew)

@@ -68,6 +68,7 @@ func (c *recordChecker) refresh(p *process) {
 			}
 			if m.checked = e.next; h.commit(p.id, e, v.LeaderEpoch) {
 				c.checkSequence(h, e)
+				c.checkFlushed(number, e)
 			}
 		}
 		if h.checkStart(p.id, m); m.start > 0 && !c.w.Retention {
@@ -84,6 +85,18 @@ func (c *recordChecker) checkSequence(h *history, e entry) {
 		c.w.fail(NoDuplicates, "%s: %v of producer %d has sequence %d, want %d", h.name, e, e.producer, e.sequence, want)
 	}
 	c.sequences[e.producer] += int32(e.next - e.base)
+}
+
+// checkFlushed checks that with flush.messages=1 the whole ISR has synced a batch that has
+// just been committed.
+func (c *recordChecker) checkFlushed(number int, e entry) {
+	if !c.w.FlushEach {
+		return
+	}
+	for _, id := range c.w.metadata.partition(number).ISR {
+		n := c.w.nodes[id-1]
+		n.checkDurable(c.partitions[number].name, &n.replicas[number], e)
+	}
 }
 
 func (c *recordChecker) check(p *process) {

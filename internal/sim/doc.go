@@ -25,5 +25,6 @@
 //	history.go         the invariants, and the checks common to all logs
 //	check_metadata.go  the checks of the quorum
 //	check_records.go   the checks of the partitions
+//	durability.go      what a power cut would leave
 //	recovery.go        liveness
 package sim

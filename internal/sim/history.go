@@ -19,6 +19,7 @@ const (
 	CommittedIsKept     Invariant = "no replica drops a committed record"
 	CommittedOnMajority Invariant = "committed metadata is on a majority"
 	InSyncIsComplete    Invariant = "ISR and ELR have all committed records"
+	PromisedIsSynced    Invariant = "what counts as synced survives a power cut"
 	AckedIsCommitted    Invariant = "an acknowledged record is committed"
 	NoDuplicates        Invariant = "idempotent batches are committed once, in order"
 	NoFailure           Invariant = "no node fails"

@@ -58,9 +58,10 @@ type mirror struct {
 	start         kafka.Offset
 	highWatermark kafka.Offset
 
-	owner   any // the object that had the log open
-	seen    *commitlog.Snapshot
-	checked kafka.Offset // the entries below it were compared with the committed ones
+	owner    any // the object that had the log open
+	seen     *commitlog.Snapshot
+	promises int          // of durability, since the log was last opened or truncated
+	checked  kafka.Offset // the entries below it were compared with the committed ones
 }
 
 // holds reports whether the log has the batch, or has deleted it as old.
@@ -95,6 +96,9 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 	if m.checked = min(m.checked, m.entries[:keep].end()); owner != m.owner {
 		m.checked = 0
 	}
+	if owner != m.owner || len(lost) > 0 {
+		m.promises = 0
+	}
 	m.owner, m.seen, m.start, m.highWatermark = owner, log, log.LogStart(), log.HighWatermark()
 	return lost, keep, err
 }
@@ -119,6 +123,9 @@ func readEntries(log *commitlog.Snapshot, from kafka.Offset) (read entries, err 
 			}
 			if b.BaseOffset() > from || b.NextOffset() <= from {
 				return nil, fmt.Errorf("%v where offset %d is expected", entryOf(b), from)
+			}
+			if epoch := log.EpochOf(b.LastOffset()); epoch != b.LeaderEpoch() {
+				return nil, fmt.Errorf("%v is in epoch %d by the log's epoch history", entryOf(b), epoch)
 			}
 			read, from = append(read, entryOf(b)), b.NextOffset()
 		}

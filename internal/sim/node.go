@@ -39,7 +39,10 @@ type node struct {
 	unclean, lostBytes bool
 
 	metadataLog mirror
-	replicas    []mirror // by partition
+	// syncedMetadata is where the metadata log ended after the quorum's last step, or when it
+	// last sent a request. The quorum promises that all below is synced.
+	syncedMetadata kafka.Offset
+	replicas       []mirror // by partition
 }
 
 // formCluster formats and starts the nodes, and creates the topic.
@@ -107,7 +110,7 @@ func (n *node) configure() {
 		fmt.Sprint("replica.fetch.max.bytes=", w.FetchBytes), "replica.high.watermark.checkpoint.interval.ms=1500",
 		"log.flush.offset.checkpoint.interval.ms=2000", "log.flush.start.offset.checkpoint.interval.ms=2500",
 		"log.initial.task.delay.ms=500", "log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000",
-		"leader.imbalance.check.interval.seconds=5",
+		"leader.imbalance.check.interval.seconds=5", fmt.Sprint("auto.leader.rebalance.enable=", w.Rebalance),
 	}})
 	w.must(err)
 }

@@ -121,8 +121,22 @@ func (a *alarm) set(p *process, d time.Duration, do func()) {
 func (p *process) wakeQuorum() { p.quorumStep.set(p, p.w.delay(300*time.Microsecond), p.stepQuorum) }
 
 func (p *process) stepQuorum() {
-	if next, err := p.quorum.Step(); err == nil && !next.IsZero() {
+	next, err := p.quorum.Step()
+	if p.noteSynced(); err == nil && !next.IsZero() {
 		p.quorumStep.set(p, next.Sub(p.Now()), p.stepQuorum)
+	}
+}
+
+func (p *process) noteSynced() {
+	if p.dead {
+		return
+	}
+	p.w.metadata.refresh(p)
+	m := &p.metadataLog
+	// A sole voter promises only what it commits.
+	if end := m.entries.end(); end > p.syncedMetadata && (!p.soleVoter() || end <= p.delivered) {
+		p.syncedMetadata = end
+		p.checkDurable("__cluster_metadata-0", m, m.entries[len(m.entries)-1])
 	}
 }
 
@@ -132,6 +146,7 @@ func (t quorumTransport) Close() {}
 
 func (t quorumTransport) Send(address string, req kmsg.Request, timeout time.Duration, done func(kmsg.Response, error)) {
 	w := t.p.w
+	t.p.noteSynced()
 	(&call{w: w, from: t.p, to: w.resolve(address), timeout: timeout, done: done}).send(req)
 }
 

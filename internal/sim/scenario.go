@@ -23,8 +23,9 @@ type Scenario struct {
 	FlushEach         bool // flush.messages=1
 	Retention         bool // retention.bytes is small, so that lagging followers fall off the log
 	Reassignments     bool
-	FetchBytes        int // the most that one fetch of either kind of log returns
-	SnapshotBytes     int // of metadata log between snapshots
+	Rebalance         bool // auto.leader.rebalance.enable
+	FetchBytes        int  // the most that one fetch of either kind of log returns
+	SnapshotBytes     int  // of metadata log between snapshots
 
 	// Loss and Duplication are the shares of messages affected, and Stall is the share of
 	// messages and background tasks that take up to seconds.
@@ -44,7 +45,7 @@ func NewScenario(seed uint64) Scenario {
 	s := Scenario{
 		Seed: seed, Brokers: pick(r, 3, 3, 4, 5), Voters: pick(r, 1, 2, 3, 3, 3, 4, 5), Combined: r.IntN(2) == 0, DynamicVoters: r.IntN(2) == 0,
 		Partitions: 1 + r.IntN(3), ReplicationFactor: 3, MinISR: pick(r, 1, 2, 2, 2, 2, 3),
-		FlushEach: r.IntN(2) == 0, Retention: r.IntN(4) == 0, Reassignments: r.IntN(3) == 0,
+		FlushEach: r.IntN(2) == 0, Retention: r.IntN(4) == 0, Reassignments: r.IntN(3) == 0, Rebalance: r.IntN(2) == 0,
 		FetchBytes: pick(r, 300, 2000, 1<<20), SnapshotBytes: pick(r, 600, 3000, 1<<20),
 		Loss: pick(r, 0, 0.002, 0.01, 0.03), Duplication: pick(r, 0, 0.01, 0.05), Stall: pick(r, 0, 0.005, 0.03),
 		FaultInterval: pick[time.Duration](r, 300, 700, 1500) * time.Millisecond, Duration: 20 * time.Second,

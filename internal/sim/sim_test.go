@@ -7,11 +7,13 @@ import (
 	"io"
 	"os"
 	"testing"
+	"time"
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 0, "the first seed; without -seeds, the only one")
 	seedCount = flag.Uint64("seeds", 0, "how many seeds to run")
+	failures  = flag.Int("failures", 1, "stop after so many failing seeds")
 	traceFile = flag.String("trace", "", "write the trace of -seed to this file")
 )
 
@@ -41,12 +43,16 @@ func TestSeeds(t *testing.T) {
 	}
 	var trace bytes.Buffer
 	counts := map[string]int{}
-	for seed := first; seed < first+count; seed++ {
+	for seed, failed := first, 0; seed < first+count && failed < *failures; seed++ {
 		var to io.Writer
 		if *traceFile != "" {
 			to = &trace
 		}
-		for what, n := range check(t, NewScenario(seed), to).Counts {
+		r := check(t, NewScenario(seed), to)
+		if r.Violation != nil {
+			failed++
+		}
+		for what, n := range r.Counts {
 			counts[what] += n
 		}
 	}
@@ -54,6 +60,9 @@ func TestSeeds(t *testing.T) {
 		if err := os.WriteFile(*traceFile, trace.Bytes(), 0o600); err != nil {
 			t.Error(err)
 		}
+	}
+	if t.Failed() {
+		return
 	}
 	t.Logf("seeds %d to %d: %v", first, first+count-1, counts)
 	if count < gateSeeds {
@@ -103,4 +112,25 @@ func firstDifference(a, b []byte) string {
 		}
 	}
 	return "one is a prefix of the other"
+}
+
+// Without flush.messages=1 the guarantee counts unclean stops, not lost bytes: when the other
+// replicas were killed, the controller elects the last known leader although it has lost power.
+func TestKillsBesideAPowerCutCanLoseRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("searches seeds")
+	}
+	for seed := uint64(1); seed <= 500; seed++ {
+		s := Scenario{
+			Seed: seed, Brokers: 3, Voters: 1, Partitions: 3, ReplicationFactor: 3, MinISR: 2, FetchBytes: 1 << 20, SnapshotBytes: 1 << 20,
+			FaultInterval: 300 * time.Millisecond, Duration: 5 * time.Second, KillsAreFree: true,
+		}
+		if v := Run(s, nil).Violation; v != nil {
+			if t.Logf("seed %d: %v", seed, v); v.Invariant != InSyncIsComplete {
+				t.Error("want the election of a replica that lacks committed records")
+			}
+			return
+		}
+	}
+	t.Error("no records were lost; the fault budget can be wider")
 }

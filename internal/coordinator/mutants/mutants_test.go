@@ -1,14 +1,14 @@
 package mutants
 
 import (
-	"encoding/json"
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/mutation"
 )
 
 var plant = flag.Bool("plant", false, "plant the faults and run the models")
@@ -31,20 +31,13 @@ var models = []model{
 }
 
 // mutate gives the file with the fault.
-func (m *mutant) mutate(t *testing.T) (path string, text []byte) {
+func (m *mutant) mutate(t *testing.T) mutation.Overlay {
 	t.Helper()
-	path, err := filepath.Abs(filepath.Join("..", filepath.FromSlash(m.file)))
-	if err != nil {
+	files := mutation.Overlay{}
+	if err := files.Replace(filepath.Join("..", filepath.FromSlash(m.file)), m.is, m.becomes); err != nil {
 		t.Fatal(err)
 	}
-	source, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Count(string(source), m.is); n != 1 {
-		t.Fatalf("%s has this %d times, not once:\n%s", m.file, n, m.is)
-	}
-	return path, []byte(strings.Replace(string(source), m.is, m.becomes, 1))
+	return files
 }
 
 func TestFaultsCanBePlanted(t *testing.T) {
@@ -68,17 +61,9 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 
 // find runs the model with the fault.
 func (of *model) find(t *testing.T, m *mutant) {
-	path, text := m.mutate(t)
-	dir := t.TempDir()
-	mutated, overlay := filepath.Join(dir, "mutated.go"), filepath.Join(dir, "overlay.json")
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: mutated}})
+	overlay, err := m.mutate(t).Write(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
-	}
-	for name, content := range map[string][]byte{mutated: text, overlay: list} {
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
 	}
 	command := exec.Command("go", slices.Concat([]string{"test", "-count=1", "-vet=off", "-timeout=5m", "-overlay", overlay}, of.command)...)
 	out, err := command.CombinedOutput()

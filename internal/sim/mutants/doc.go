@@ -1,0 +1,13 @@
+// Package mutants shows that the simulation finds faults. It plants all of them in one
+// build of the simulation, each behind a switch that an environment variable sets, and runs
+// seeds with one switched on until an invariant is violated.
+//
+//	go test ./internal/sim/mutants                                 the texts are still there
+//	go test ./internal/sim/mutants -plant -v -timeout 30m          every fault is found
+//	go test ./internal/sim/mutants -plant -v -run 'Found/raft'     some of them
+//
+// Files:
+//
+//	faults_test.go   the faults
+//	mutants_test.go  planting them
+package mutants
