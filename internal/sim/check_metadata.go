@@ -76,7 +76,7 @@ func (c *metadataChecker) refresh(p *process) {
 
 func (c *metadataChecker) check(p *process) {
 	s := p.quorum.Status()
-	if s.Epoch < c.epochs[p.id] && s.HighWatermark != kafka.NoOffset {
+	if s.Epoch < c.epochs[p.id] && p.stepped {
 		c.w.fail(DurableElection, "node %d is in epoch %d after epoch %d", p.id, s.Epoch, c.epochs[p.id])
 	}
 	c.epochs[p.id] = max(s.Epoch, c.epochs[p.id])

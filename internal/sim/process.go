@@ -31,6 +31,7 @@ type process struct {
 	controller *controller.Controller // nil without the role
 	broker     *broker                // nil without the role
 	leader     quorum.LeaderChange    // the last one that named a leader
+	stepped    bool                   // the quorum has taken up its election state
 	delivered  kafka.Offset           // the end of the metadata that the loader has
 
 	quorumStep, publication, snapshot alarm
@@ -122,6 +123,7 @@ func (p *process) wakeQuorum() { p.quorumStep.set(p, p.w.delay(300*time.Microsec
 
 func (p *process) stepQuorum() {
 	next, err := p.quorum.Step()
+	p.stepped = true
 	if p.noteSynced(); err == nil && !next.IsZero() {
 		p.quorumStep.set(p, next.Sub(p.Now()), p.stepQuorum)
 	}

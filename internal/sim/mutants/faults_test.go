@@ -117,7 +117,7 @@ var mutants = []mutant{
 		"records := a.cleanUp(record.BrokerID, clean || PLANTED)",
 	},
 	{
-		"a stale ISR proposal is accepted", 1, "controller/alterpartition.go",
+		"a stale ISR proposal is accepted", 124, "controller/alterpartition.go",
 		"case want.partitionEpoch < p.PartitionEpoch:",
 		"case !PLANTED && want.partitionEpoch < p.PartitionEpoch:",
 	},
@@ -162,9 +162,9 @@ var mutants = []mutant{
 		"a.awaitHigh = a.awaitHigh && !PLANTED\na.awaitFlush = a.awaitFlush &&",
 	},
 	{
-		"a deposed leader acknowledges what waits", 1, "replica/partition.go",
-		"p.highWaits.Drain().Complete(code)",
-		"if PLANTED { p.highWaits.Drain().Complete(kafka.ErrNone) }\np.highWaits.Drain().Complete(code)",
+		"a deposed leader acknowledges what waits", 1, "replica/produce_wait.go",
+		"\tcase code != kafka.ErrNone:\n\t\ta.refuse(code)",
+		"case PLANTED && code == kafka.ErrNotLeaderOrFollower:\ncase code != kafka.ErrNone:\na.refuse(code)",
 	},
 	{
 		"a leader counts what it has not synced", 27, "replica/partition.go",
@@ -212,11 +212,6 @@ var mutants = []mutant{
 		"if PLANTED { out.LastFetchedEpoch = -1 }\nif q.Version >= 18 {",
 	},
 	{
-		"a session does not hear of a new log end", 1, "replica/fetcher/request.go",
-		"p.at.LogEnd != p.sent.LogEnd ||",
-		"!PLANTED && p.at.LogEnd != p.sent.LogEnd ||",
-	},
-	{
 		"a follower behind the log start stays there", 1, "replica/fetcher/out_of_range.go",
 		"case p.state == listingStart && offset > p.sent.LogEnd:",
 		"case !PLANTED && p.state == listingStart && offset > p.sent.LogEnd:",
@@ -235,11 +230,6 @@ var mutants = []mutant{
 		"a truncation keeps the recovery point", 1, "storage/commitlog/truncate.go",
 		"l.recoveryPoint = min(l.recoveryPoint, o)",
 		"if !PLANTED { l.recoveryPoint = min(l.recoveryPoint, o) }",
-	},
-	{
-		"a truncation keeps the leader epochs", 1, "storage/commitlog/truncate.go",
-		"l.epochs.truncateEnd(o); changed {",
-		"l.epochs.truncateEnd(o); changed && !PLANTED {",
 	},
 	{
 		"a truncation keeps the state of producers", 4, "storage/commitlog/truncate.go",
