@@ -190,6 +190,12 @@ func (ld *loader) finishRecovered(i int, r *recovered, cut *Cut, end kafka.Offse
 	if err := a.finish(ld.env, ld.dir, s); err != nil {
 		return err
 	}
+	if cut != nil {
+		// Otherwise a second power cut could bring cut batches back among the new ones.
+		if err := syncPath(ld.env.FS, filePath(ld.dir, s.base, logSuffix)); err != nil {
+			return err
+		}
+	}
 	if ends {
 		s.size = a.size
 		ld.act, ld.end = *a, end
