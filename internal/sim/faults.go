@@ -139,6 +139,14 @@ func (w *world) restart() {
 	if p == nil || p.onDeath != nil {
 		return
 	}
+	// A registration may be committed without the broker having learned its epoch. The
+	// controller then takes the stop for an unclean one.
+	if n.isBroker && (p.broker == nil || p.broker.epoch() == kafka.NoBrokerEpoch) {
+		if !w.mayStopUncleanly(n, false) {
+			return
+		}
+		n.unclean = true
+	}
 	w.note("stop begins", n.id)
 	p.onDeath = func() {
 		// What a killed process has left is synced only if this one has opened it.
