@@ -34,7 +34,7 @@ func newProgram(t *testing.T, cmd *exec.Cmd) *clientProgram {
 			<-p.ended
 		}
 		if b, err := os.ReadFile(p.stderr); t.Failed() && err == nil {
-			t.Logf("%s complains:\n%s", cmd.Args[len(cmd.Args)-1], b[max(0, len(b)-20_000):])
+			t.Logf("%s complains:\n%s", cmd, b[max(0, len(b)-20_000):])
 		}
 	})
 	return p

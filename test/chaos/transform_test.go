@@ -219,6 +219,9 @@ func (t *transformer) run(ctx context.Context) error {
 		for ctx.Err() == nil && err == nil {
 			err = t.transact(ctx)
 		}
+		if err != nil {
+			t.t.Logf("%s is replaced: %v", t.client(), err)
+		}
 		t.session.Close()
 		var broken *errBroken
 		if errors.As(err, &broken) {

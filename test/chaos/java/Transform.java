@@ -98,6 +98,8 @@ public class Transform implements Runnable {
                 String id = "i" + ++made;
                 int partition = made % partitions;
                 long begun = now();
+                // Callbacks can overtake each other after a retry, so this event records the order.
+                event("send", begun, Map.of("outcome", "unknown", "records", List.of(new Sent(inputTopic, partition, -1, id, null))));
                 feeder.send(new ProducerRecord<>(inputTopic, partition, null, write(new Payload(id, null))), (at, failure) -> {
                     Sent s = new Sent(inputTopic, partition, failure == null ? at.offset() : -1, id, null);
                     event("send", begun, Map.of("outcome", failure == null ? "ok" : "unknown", "records", List.of(s)));
@@ -201,9 +203,10 @@ public class Transform implements Runnable {
         String id = client() + "/" + ++made;
         Position origin = new Position(in.topic, in.index, in.offset);
         long begun = now();
-        producer.send(new ProducerRecord<>(outputTopic, write(new Payload(id, origin))), (at, failure) -> {
+        event("send", begun, Map.of("outcome", "unknown", "txn", txn, "records", List.of(new Sent(outputTopic, in.index, -1, id, origin))));
+        producer.send(new ProducerRecord<>(outputTopic, in.index, null, write(new Payload(id, origin))), (at, failure) -> {
             boolean there = failure == null;
-            Sent s = new Sent(outputTopic, at.partition(), there ? at.offset() : -1, id, origin);
+            Sent s = new Sent(outputTopic, in.index, there ? at.offset() : -1, id, origin);
             event("send", begun, Map.of("outcome", there ? "ok" : "unknown", "txn", txn, "records", List.of(s)));
         });
     }

@@ -21,7 +21,7 @@ GROUP, INPUTS, OUTPUTS = PREFIX + "transformers", PREFIX + "inputs", PREFIX + "o
 COMMON = {"bootstrap.servers": BOOTSTRAP, "reconnect.backoff.max.ms": 500, "log_level": 2}
 ABORT_EACH = 10  # of the transactions, with records and offsets in the logs
 TIMEOUT = 30  # seconds, of one call
-HANG = 4  # seconds; see send_offsets
+HANG = 3  # seconds; see send_offsets
 
 stopped = threading.Event()
 output = threading.Lock()
@@ -43,6 +43,8 @@ def position(topic, index, offset):
 
 def send(producer, client, topic, partition, payload, **fields):
     begun = now()
+    # Delivery reports can overtake each other after a retry, so this event records the order.
+    event(client, "send", begun, outcome="unknown", records=[position(topic, partition, -1) | payload], **fields)
 
     def delivered(error, m):
         record = position(topic, partition, -1 if error else m.offset()) | payload
@@ -80,20 +82,25 @@ class Transformer:
     def __init__(self, transactional_id, life):
         self.client = f"{transactional_id}.{life}"
         self.batch, self.made, self.transactions = [], 0, 0
-        self.producer = Producer(COMMON | {"transactional.id": transactional_id, "transaction.timeout.ms": 10_000})
+        self.transactional_id, self.producer = transactional_id, None
         config = {"group.id": GROUP, "group.protocol": PROTOCOL, "isolation.level": "read_committed", "enable.auto.commit": False}
         if PROTOCOL == "classic":
-            config |= {"session.timeout.ms": 30_000, "heartbeat.interval.ms": 500}
+            config |= {"session.timeout.ms": 10_000, "heartbeat.interval.ms": 500}
         self.consumer = Consumer(COMMON | config | {"auto.offset.reset": "earliest", "fetch.wait.max.ms": 200})
+
+    def open_producer(self):
+        """Fences the previous producer, which aborts its open transaction."""
+        self.producer = Producer(COMMON | {"transactional.id": self.transactional_id, "transaction.timeout.ms": 10_000})
+        retry(self.producer.init_transactions)
 
     def run(self):
         try:
-            retry(self.producer.init_transactions)
+            self.open_producer()
             self.consumer.subscribe([INPUTS], on_assign=self.forget, on_revoke=self.forget, on_lost=self.forget)
             while not stopped.is_set():
                 if self.poll():
                     self.transact()
-        except (KafkaException, TimeoutError) as e:
+        except KafkaException as e:
             print(self.client, "is over:", e, file=sys.stderr)
             self.producer.purge()
             self.producer.flush(TIMEOUT)  # for the delivery reports
@@ -137,7 +144,15 @@ class Transformer:
             self.producer.flush(TIMEOUT)
         except KafkaException as e:
             print(txn, "does not commit:", e, file=sys.stderr)
+        except TimeoutError as e:
+            print(txn, "is abandoned:", e, file=sys.stderr)
+            self.producer.purge()
+            self.producer.flush(TIMEOUT)  # for the delivery reports
+            self.open_producer()
+            self.rewind()
+            return
         self.abort(txn)
+        self.rewind()
 
     def send_offsets(self, offsets, member):
         """librdkafka can hang in this call, past its timeout, when the group coordinator has
@@ -168,6 +183,8 @@ class Transformer:
             event(self.client, "end", begun, txn=txn, commit=True, outcome="unknown")
             raise
         event(self.client, "end", begun, txn=txn)
+
+    def rewind(self):
         first = [TopicPartition(INPUTS, *p) for p in {r["index"]: r["offset"] for r in reversed(self.batch)}.items()]
         self.forget(None, first)
         for p in first:
