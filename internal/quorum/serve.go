@@ -145,7 +145,7 @@ func (q *Quorum) logRejected(in *incoming, code kafka.ErrorCode, args ...any) {
 	}
 	name := kmsg.NameForKey(in.msg.Key())
 	q.logLimited(level, "rejected a quorum request", name+code.String(), append([]any{"request", name, "error", code.String(),
-		"sender", in.request.From.ReplicaKey.String(), "request_epoch", in.request.Epoch, "epoch", q.machine.Epoch()}, args...)...)
+		"sender", in.request.From.String(), "request_epoch", in.request.Epoch, "epoch", q.machine.Epoch()}, args...)...)
 }
 
 // hasNews reports whether a fetch would return anything that its sender does not know.

@@ -251,10 +251,10 @@ func (p *process) dieAtWrite(n int) {
 
 // exit removes the process from its node.
 func (p *process) exit() {
-	if p.node.process != p {
+	if p.process != p {
 		return
 	}
-	p.dead, p.node.process = true, nil
+	p.dead, p.process = true, nil
 	p.disk.Inject(nil)
 	p.onDeath()
 	if !p.poweredOff {
