@@ -40,7 +40,11 @@ func (n *Node) readiness() admin.Readiness {
 func (n *Node) waitingFor() string {
 	switch {
 	case !n.hasController():
-		return "a leader of the metadata quorum, which needs a majority of the voters (" + strings.Join(n.controllerAddresses(), ", ") + ")"
+		text := "a leader of the metadata quorum, which needs a majority of the voters (" + strings.Join(n.controllerAddresses(), ", ") + ")"
+		if problem := n.quorum.Status().Problem; problem != "" {
+			text += "; " + problem
+		}
+		return text
 	case n.Image().Features.MetadataVersion == 0:
 		return fmt.Sprintf("the metadata log, which is loaded up to offset %d", n.loader.Loaded().Position.Offset)
 	case n.broker == nil:

@@ -107,3 +107,18 @@ func TestOneRoleWithoutAFileGetsOnlyItsOwnListeners(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeOfAnotherClusterSaysWhyItIsNotReady(t *testing.T) {
+	p := newPlan(t, 1, combined, "broker")
+	member := p.start(1)[1]
+	o, log := p.options(2)
+	o.Cluster = Cluster{ID: "another"}
+	stranger := launch(t, o, log)
+	eventually(t, "/readyz names the cluster id", func() bool {
+		_, r := stranger.ready()
+		return strings.Contains(r.WaitingFor, "INCONSISTENT_CLUSTER_ID")
+	})
+	if member.Image().Cluster.Broker(2) != nil {
+		t.Error("the broker of another cluster is registered")
+	}
+}

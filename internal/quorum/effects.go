@@ -56,6 +56,7 @@ func (q *Quorum) apply(effects []raft.Effect) error {
 			err = q.storeSnapshot(e)
 		case raft.Warn:
 			q.logLimited(slog.LevelWarn, e.Message, "", "detail", e.Detail)
+			q.problem = e.Message + ": " + e.Detail
 		}
 		if err != nil {
 			return err

@@ -146,6 +146,7 @@ type Quorum struct {
 	lastToken uint64
 	download  *download
 	limiter   logLimiter
+	problem   string // see Status.Problem
 
 	mu           sync.Mutex     // guards all below
 	inbox        []func() error // responses and decisions of the node

@@ -15,6 +15,8 @@ type Status struct {
 	LeaderAddress string
 	// Voted has this node's vote while the epoch's leader is not known.
 	Voted raft.ReplicaKey
+	// Problem is the last warning since a leader was known, such as a rejected cluster id.
+	Problem string
 
 	LogStart    kafka.Offset
 	LogEnd      kafka.Offset // end of what is appended, flushed or not
@@ -78,6 +80,10 @@ func (q *Quorum) publish() {
 		LogEndEpoch: logView{q}.End().Epoch, HighWatermark: m.HighWatermark(), LeaderHighWatermark: m.LeaderHighWatermark(),
 		IsVoter: m.IsVoter(), Observers: m.Observers(),
 	}
+	if s.LeaderID != kafka.NoBroker {
+		q.problem = ""
+	}
+	s.Problem = q.problem
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	members := q.history.membership()
