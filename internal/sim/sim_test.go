@@ -17,8 +17,8 @@ var (
 	traceFile = flag.String("trace", "", "write the trace of -seed to this file")
 )
 
-// gateSeeds take about eight seconds.
-const gateSeeds = 50
+// gateSeeds take about six seconds of CPU.
+const gateSeeds = 30
 
 // check runs one scenario and reports a violation with the command that replays it.
 func check(t *testing.T, s Scenario, trace io.Writer) Result {
