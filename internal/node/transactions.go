@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/cluster"
+	"barnabas/internal/coordinator/runtime"
 	"barnabas/internal/coordinator/transactions"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/kafka"
@@ -57,17 +58,35 @@ func (n *broker) transactionPartition(id string) int32 {
 
 // publishTransactions has the coordinator follow the leaders of the partitions that it
 // lives in. The replicas know of the change already.
+//
+// Without this process's registration, the leaderships in an image are those of another
+// process, and are not taken. A crash may have cost the log the completion of a
+// transaction. Its markers would be sent again with a coordinator epoch that nothing fences,
+// and could end a later transaction of the producer.
 func (n *broker) publishTransactions(d *image.Delta) {
 	n.transactionLevel.Store(int32(d.New.Features.Level(kafka.FeatureTransaction)))
 	lost := n.cluster.Publish(d) // first: a coordinator drops the markers of partitions that the view lacks
+	registered, lead := n.registeredIn(d.New), n.transactions.Lead
+	if !registered {
+		lead = func(partition int32, _ runtime.Leadership) { n.transactions.Resign(partition) }
+	}
 	for i := range d.Topics {
 		if c := &d.Topics[i]; c.Topic().Name == kafka.TransactionStateTopic {
-			n.follow(c, n.transactions.Lead, n.transactions.Resign)
+			n.follow(c, lead, n.transactions.Resign)
 		}
+	}
+	if t := d.New.Topics.ByName(kafka.TransactionStateTopic); t != nil && registered != n.registeredIn(d.Old) {
+		n.follow(&image.TopicChange{New: t}, lead, n.transactions.Resign) // also the partitions that did not change
 	}
 	if len(d.Topics) > 0 || len(lost) > 0 {
 		n.transactions.MetadataChanged(lost)
 	}
+}
+
+// registeredIn reports whether the image has the registration of this process.
+func (n *broker) registeredIn(img *image.Image) bool {
+	b := img.Cluster.Broker(n.config.Node.ID)
+	return b != nil && b.Incarnation == n.incarnation
 }
 
 // produceAbortable is the version of Produce that knows TRANSACTION_ABORTABLE.
