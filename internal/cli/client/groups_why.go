@@ -60,7 +60,7 @@ func (*groupWhy) collect(c *whyCluster, group string) ([]byte, error) {
 }
 
 func (w *groupWhy) print(out io.Writer, now time.Time) {
-	fmt.Fprintf(out, "Group %s is %s with %s.\n", w.Group, w.State, counted(w.Members, "member"))
+	fmt.Fprintf(out, "Group %s is %s with %s.\n", printable(w.Group), w.State, counted(w.Members, "member"))
 	if len(w.Rebalances) == 0 {
 		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
@@ -69,13 +69,13 @@ func (w *groupWhy) print(out io.Writer, now time.Time) {
 	for _, r := range w.Rebalances {
 		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, counted(r.Members, "member"))
 		if r.Member != "" {
-			fmt.Fprintf(out, "; by %s (%s)", r.Member, r.Client)
+			fmt.Fprintf(out, "; by %s (%s)", printable(r.Member), printable(r.Client))
 		}
 		if r.Reason != "" {
-			fmt.Fprintf(out, ": %s", r.Reason)
+			fmt.Fprintf(out, ": %s", printable(r.Reason))
 		}
 		if r.LostCount > 0 {
-			fmt.Fprintf(out, "; did not come in time: %s", strings.Join(r.Lost, ", "))
+			fmt.Fprintf(out, "; did not come in time: %s", printable(strings.Join(r.Lost, ", ")))
 		}
 		fmt.Fprintln(out)
 	}

@@ -129,7 +129,7 @@ func (a *topicWhy) print(w io.Writer, _ time.Time) {
 		}
 		fmt.Fprintln(w)
 		for _, r := range p.Reasons {
-			fmt.Fprintf(w, "  - %s\n", r.Text)
+			fmt.Fprintf(w, "  - %s\n", printable(r.Text))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -204,6 +205,20 @@ func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, erro
 		return nil, fmt.Errorf("what answers at %s is not the admin listener of a Barnabas node (barnabas.admin.listener; --admin names another)", address)
 	}
 	return r, nil
+}
+
+// printable replaces control characters with Go escapes. Any client of a cluster can put
+// them into ids and reasons, from where they would reach the operator's terminal.
+func printable(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strconv.IsGraphic(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
 }
 
 // counted is a number with its word, which gets an s where it is more than one.

@@ -116,3 +116,21 @@ Behind:
 		}
 	}
 }
+
+// Client ids, rebalance reasons and transactional ids are chosen by any client of the cluster.
+func TestWhyEscapesControlCharacters(t *testing.T) {
+	const text, escaped = `"é\u001b[2J\n\u009b\u202e"`, `é\x1b[2J\n\u009b\u202e`
+	address := serveAdmin(t, func(w http.ResponseWriter, r *http.Request) {
+		page := `{"group":TEXT,"rebalances":[{"member":TEXT,"client":TEXT,"reason":TEXT,"lost":[TEXT],"lostCount":1}]}`
+		if r.URL.Path == "/topics/why" {
+			page = `{"topic":"t","partitions":[{"reasons":[{"text":TEXT}]}]}`
+		}
+		_, _ = fmt.Fprint(w, strings.ReplaceAll(page, "TEXT", text))
+	})
+	if stdout, stderr, _ := call(Groups, "why", "g", "--admin", address); strings.Count(stdout, escaped) != 5 {
+		t.Errorf("groups why: %q %q", stdout, stderr)
+	}
+	if stdout, stderr, _ := call(Topics, "why", "t", "--admin", address); strings.Count(stdout, escaped) != 1 {
+		t.Errorf("topics why: %q %q", stdout, stderr)
+	}
+}
