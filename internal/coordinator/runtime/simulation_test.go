@@ -54,7 +54,7 @@ func TestSimulation(t *testing.T) {
 		"NONE", "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "refused: NOT_COORDINATOR", "refused: COORDINATOR_LOAD_IN_PROGRESS",
 		"foreign", "cut", "epoch", "resign", "checked", "checked behind", "loads that wait",
 	} {
-		if counts[what] < 100 {
+		if counts[what] < int(seeds/4) {
 			t.Errorf("%q happened %d times", what, counts[what])
 		}
 	}
