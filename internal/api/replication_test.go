@@ -80,7 +80,10 @@ func (c *conn) partitions(version int16, topic string) (out []string) {
 
 // amongOthers are the settings of a node with brokers that send no heartbeats: they stay
 // unfenced, and a stop does not wait for them.
-var amongOthers = []string{"broker.session.timeout.ms=600000", "controlled.shutdown.enable=false", "auto.create.topics.enable=false"}
+var amongOthers = []string{
+	"broker.session.timeout.ms=600000", "controlled.shutdown.enable=false", "auto.create.topics.enable=false",
+	"barnabas.fast.failover.enable=false", // the other brokers have no address to probe
+}
 
 func TestMetadataOfBrokersThatAClientCannotReach(t *testing.T) {
 	n := start(t, nil, amongOthers...)
