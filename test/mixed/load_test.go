@@ -141,12 +141,8 @@ func (g *group) consume(ctx context.Context) error {
 		}
 		g.read[p] = max(g.read[p], r.Offset+1)
 	}
-	if stored, err := kadm.NewClient(g.client).FetchOffsets(ctx, g.name); err == nil {
-		for p := range g.next {
-			if got, _ := stored.Lookup(recordsTopic, int32(p)); got.Err == nil && max(got.At, 0) < g.next[p].Load() {
-				return fmt.Errorf("group %s committed offset %d of partition %d, and now has %d", g.name, g.next[p].Load(), p, got.At)
-			}
-		}
+	if err := g.awaitStoredOffsets(ctx); err != nil {
+		return err
 	}
 	if err := g.client.CommitUncommittedOffsets(ctx); errors.Is(err, kerr.UnknownMemberID) {
 		return fmt.Errorf("commit of group %s: %w", g.name, err)
@@ -155,6 +151,23 @@ func (g *group) consume(ctx context.Context) error {
 		g.next[p].Store(max(g.next[p].Load(), committed.Offset))
 	}
 	return nil
+}
+
+// awaitStoredOffsets waits until the coordinator has the offsets that the member committed. A
+// new Apache Kafka coordinator serves older ones until its high watermark has caught up. The
+// member commits nothing meanwhile, so an offset that is lost stays lost.
+func (g *group) awaitStoredOffsets(ctx context.Context) error {
+	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(25 * time.Millisecond) {
+		stored, err := kadm.NewClient(g.client).FetchOffsets(ctx, g.name)
+		for p := range g.next {
+			if got, _ := stored.Lookup(recordsTopic, int32(p)); err == nil && max(got.At, 0) < g.next[p].Load() {
+				err = fmt.Errorf("group %s committed offset %d of partition %d, and now has %d", g.name, g.next[p].Load(), p, got.At)
+			}
+		}
+		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+	}
 }
 
 // awaitProgress waits until both groups have committed records that are written from now on.
