@@ -33,10 +33,11 @@ const (
 // The producer writes 0, 1, 2, … to each partition, so a record's value equals its offset
 // unless a record was lost, repeated or reordered.
 type load struct {
-	t      *testing.T
-	c      *kit.Cluster
-	client *kgo.Client
-	admin  *kadm.Client
+	t       *testing.T
+	c       *kit.Cluster
+	client  *kgo.Client
+	admin   *kadm.Client
+	offsets *offsetReader // of offsetsGroup
 
 	stopProducer func()
 	acknowledged atomic.Int64 // records in each partition
@@ -49,11 +50,12 @@ type load struct {
 
 // group is a consumer group of one member, which must never have to join again.
 type group struct {
-	name   string
-	client *kgo.Client
-	member string
-	read   [partitions]int64        // ends of what it has read; owned by consume
-	next   [partitions]atomic.Int64 // offsets that it has committed
+	name    string
+	client  *kgo.Client
+	offsets *offsetReader
+	member  string
+	read    [partitions]int64        // ends of what it has read; owned by consume
+	next    [partitions]atomic.Int64 // offsets that it has committed
 }
 
 func startLoad(t *testing.T, c *kit.Cluster) *load {
@@ -61,10 +63,10 @@ func startLoad(t *testing.T, c *kit.Cluster) *load {
 	check(t, c.CreateTopic(recordsTopic, partitions, 3))
 	check(t, c.CreateTopic(transactionsTopic, partitions, 3))
 	l.client = l.newClient()
-	l.admin = kadm.NewClient(l.client)
+	l.admin, l.offsets = kadm.NewClient(l.client), l.newOffsetReader(offsetsGroup)
 	l.stopProducer = l.background(l.produce)
 	for name, protocol := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
-		g := &group{name: name}
+		g := &group{name: name, offsets: l.newOffsetReader(name)}
 		g.client = l.newClient(append(protocol, kgo.ConsumerGroup(name), kgo.ConsumeTopics(recordsTopic), kgo.DisableAutoCommit(),
 			kgo.SessionTimeout(kit.Patience), kgo.FetchMaxWait(200*time.Millisecond))...)
 		l.groups = append(l.groups, g)
@@ -84,6 +86,41 @@ func (l *load) newClient(more ...kgo.Opt) *kgo.Client {
 	check(l.t, err)
 	l.t.Cleanup(cl.Close)
 	return cl
+}
+
+// offsetReader reads a group's committed offsets. It replaces its client after a failure,
+// because franz-go keeps sending OffsetFetch to a coordinator that is down.
+type offsetReader struct {
+	group  string
+	seeds  []string
+	client *kgo.Client // nil after a failure
+}
+
+func (l *load) newOffsetReader(group string) *offsetReader {
+	r := &offsetReader{group: group, seeds: l.c.Addresses()}
+	l.t.Cleanup(r.close)
+	return r
+}
+
+func (r *offsetReader) fetch(ctx context.Context) (stored kadm.OffsetResponses, err error) {
+	if r.client == nil {
+		if r.client, err = kgo.NewClient(kgo.SeedBrokers(r.seeds...)); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if stored, err = kadm.NewClient(r.client).FetchOffsets(ctx, r.group); err != nil {
+		r.close()
+	}
+	return stored, err
+}
+
+func (r *offsetReader) close() {
+	if r.client != nil {
+		r.client.Close()
+		r.client = nil
+	}
 }
 
 // background repeats step until stop is called or the test ends. An error fails the test.
@@ -158,7 +195,7 @@ func (g *group) consume(ctx context.Context) error {
 // member commits nothing meanwhile, so an offset that is lost stays lost.
 func (g *group) awaitStoredOffsets(ctx context.Context) error {
 	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(25 * time.Millisecond) {
-		stored, err := kadm.NewClient(g.client).FetchOffsets(ctx, g.name)
+		stored, err := g.offsets.fetch(ctx)
 		for p := range g.next {
 			if got, _ := stored.Lookup(recordsTopic, int32(p)); err == nil && max(got.At, 0) < g.next[p].Load() {
 				err = fmt.Errorf("group %s committed offset %d of partition %d, and now has %d", g.name, g.next[p].Load(), p, got.At)
@@ -213,7 +250,7 @@ func (l *load) openTransaction() (end func()) {
 			l.committed, l.offset = append(l.committed, before, after), int64(number)
 		}
 		check(l.t, l.c.Await("the offset of "+id, func() error {
-			stored, err := l.admin.FetchOffsets(kadm.RequireStable(ctx), offsetsGroup)
+			stored, err := l.offsets.fetch(kadm.RequireStable(ctx))
 			if got, _ := stored.Lookup(recordsTopic, 0); err != nil || got.Err != nil || got.At != l.offset {
 				return errors.Join(err, fmt.Errorf("got %+v, want offset %d", got, l.offset))
 			}
