@@ -32,7 +32,7 @@ func NewAdmin(properties Properties, options ...Option) (*Admin, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := kgo.NewClient(append(engine, s.engine...)...)
+	e, err := kgo.NewClient(append(engine, s.Engine...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -108,7 +108,7 @@ func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
 	}
 	_ = engine // the properties are right; each engine translates them again
 	v := values(properties)
-	c := &Consumer{properties: properties, more: s.engine, log: s.log, reset: reset,
+	c := &Consumer{properties: properties, more: s.Engine, log: s.Log, reset: reset,
 		group:      GroupMetadata{GroupID: v.text("group.id", ""), GenerationID: -1, InstanceID: v.text("group.instance.id", "")},
 		committed:  v.text("isolation.level", "") == "read_committed",
 		pollLimit:  v.milliseconds("max.poll.interval.ms", 300_000),
@@ -140,12 +140,12 @@ func (c *Consumer) openAlone() error {
 
 // open replaces the engine, which is closed before.
 func (c *Consumer) open(properties Properties, inGroup bool, options ...kgo.Opt) error {
-	s := settings{log: c.log}
+	s := settings{Log: c.log}
 	engine, _, err := Options(ForConsumer, properties)
 	if err != nil {
 		return err
 	}
-	engine = append(engine, kgo.WithLogger(engineLog{s.log}), kgo.KeepControlRecords(), c.reset.engine(),
+	engine = append(engine, kgo.WithLogger(engineLog{s.Log}), kgo.KeepControlRecords(), c.reset.engine(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())) // begin says where, this only that nothing is committed
 	// The engine joins its group at once. The lock keeps its callbacks waiting until
 	// they find it in c.engine. NewClient itself does no I/O.

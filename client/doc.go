@@ -119,6 +119,7 @@
 //	room.go                  buffer.memory
 //	topics.go                metadata of topics
 //	consumer.go              Consumer: open, subscribe, assign, close
+//	consumer_config.go       consumer options that follow from several properties
 //	consumer_poll.go         Poll; max.poll.interval.ms
 //	consumer_rebalance.go    listeners; where partitions begin
 //	consumer_reset.go        auto.offset.reset; lists of offsets

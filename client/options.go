@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/clientopt"
 )
 
 // Properties are Kafka's, such as "bootstrap.servers" and "acks", with Kafka's defaults.
@@ -15,31 +17,28 @@ type Properties = map[string]string
 // Option is what has no property.
 type Option func(*settings)
 
-type settings struct {
-	log    *slog.Logger
-	engine []kgo.Opt
-}
+type settings = clientopt.Settings
 
 // Logger receives what is worth a line: properties without effect, and what the engine
 // has to say. The default is slog.Default, at WARN and above.
-func Logger(log *slog.Logger) Option { return func(s *settings) { s.log = log } }
+func Logger(log *slog.Logger) Option { return func(s *settings) { s.Log = log } }
 
 // EngineOption hands options to the engine, franz-go. They win over properties. What
 // the engine then does that this page doesn't promise is between the two of you.
 func EngineOption(options ...kgo.Opt) Option {
-	return func(s *settings) { s.engine = append(s.engine, options...) }
+	return func(s *settings) { s.Engine = append(s.Engine, options...) }
 }
 
 // translated are the engine's options for properties; ours come after them, and the
 // caller's last.
 func translated(kind Kind, properties Properties, options []Option) (settings, []kgo.Opt, error) {
-	s := settings{log: slog.Default()}
+	s := settings{Log: slog.Default()}
 	for _, option := range options {
 		option(&s)
 	}
 	engine, warnings, err := Options(kind, properties)
 	for _, w := range warnings {
-		s.log.Warn(w)
+		s.Log.Warn(w)
 	}
 	if err != nil {
 		return s, nil, err
@@ -47,7 +46,7 @@ func translated(kind Kind, properties Properties, options []Option) (settings, [
 	if properties["bootstrap.servers"] == "" {
 		return s, nil, fmt.Errorf("Missing required configuration %q which has no default value.", "bootstrap.servers")
 	}
-	return s, append(engine, kgo.WithLogger(engineLog{s.log})), nil
+	return s, append(engine, kgo.WithLogger(engineLog{s.Log})), nil
 }
 
 // engineLog is the engine's logger on ours. What the engine calls an error or a warning

@@ -61,7 +61,7 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 	}
 	p.deadlines.timeout = DeliveryTimeout(properties)
 	p.deadlines.all, p.cancelDeadlines = context.WithCancel(context.Background())
-	p.engine, err = kgo.NewClient(append(engine, s.engine...)...)
+	p.engine, err = kgo.NewClient(append(engine, s.Engine...)...)
 	if err != nil {
 		return nil, err
 	}

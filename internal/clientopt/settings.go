@@ -1,0 +1,19 @@
+// Package clientopt holds the settings behind client.Option. Packages of this module
+// use it to build options that are not part of the public API:
+//
+//	client.Option(func(s *clientopt.Settings) { ... })
+package clientopt
+
+import (
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Settings are the parts of a client's configuration that have no Kafka property.
+type Settings struct {
+	// Log receives the client's warnings and franz-go's log.
+	Log *slog.Logger
+	// Engine holds franz-go options. They are applied last and override properties.
+	Engine []kgo.Opt
+}
