@@ -1,4 +1,4 @@
-# Rules for Prometheus. What to do about each is in docs/operate.md, under the
+# Rules for Prometheus. What to do about each is in docs/operate/alerts.md, under the
 # alert's name. Scrape each cluster as a job of its own.
 groups:
   - name: barnabas

@@ -12,7 +12,7 @@ import (
 const (
 	dashboard = "../../contrib/grafana/barnabas.json"
 	alerts    = "../../contrib/prometheus/alerts.yml"
-	operate   = "../../docs/operate.md"
+	operate   = "../../docs/operate/alerts.md"
 )
 
 var metricName = regexp.MustCompile(`\b(?:kafka|barnabas|process|go|node)_[a-z0-9_]+`)
@@ -74,7 +74,7 @@ func TestDashboardNamesWhatIsServed(t *testing.T) {
 	}
 }
 
-// TestAlertsNameWhatIsServed, and docs/operate.md says what to do about each.
+// TestAlertsNameWhatIsServed, and docs/operate/alerts.md says what to do about each.
 func TestAlertsNameWhatIsServed(t *testing.T) {
 	rules, err := os.ReadFile(alerts)
 	if err != nil {
@@ -91,7 +91,7 @@ func TestAlertsNameWhatIsServed(t *testing.T) {
 		case "alert":
 			count++
 			if !strings.Contains(string(advice), "`"+value+"`") {
-				t.Errorf("docs/operate.md does not say what to do about %s", value)
+				t.Errorf("docs/operate/alerts.md does not say what to do about %s", value)
 			}
 		case "expr":
 			names := metricName.FindAllString(value, -1)
@@ -110,7 +110,7 @@ func TestAlertsNameWhatIsServed(t *testing.T) {
 	}
 	for _, name := range metricName.FindAllString(string(advice), -1) {
 		if !served(name) {
-			t.Errorf("docs/operate.md: /metrics has no %s", name)
+			t.Errorf("docs/operate/alerts.md: /metrics has no %s", name)
 		}
 	}
 }

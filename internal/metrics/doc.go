@@ -12,7 +12,7 @@
 //
 // It knows no server, replica or controller. Who assembles a node gives it sources
 // (package node). Each metric stands in a table with its meaning and the MBean of
-// Apache Kafka that it answers to; docs/design/metrics.md shows the table, held
+// Apache Kafka that it answers to; docs/reference/metrics.md shows the table, held
 // equal by a test.
 //
 // Names are those that the JMX exporter of Prometheus makes of Kafka's MBeans with

@@ -10,7 +10,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the table into the document")
 
-const document = "../../docs/design/metrics.md"
+const document = "../../docs/reference/metrics.md"
 
 // page is the table as the document has it.
 func page() string {

@@ -124,7 +124,7 @@ func tableRows(t *testing.T, page string, visit func(section string, cells []str
 // configurationKeys reads the page that is generated from the key registry; a unit
 // test keeps the two equal. A key may gain an effect, but not lose one.
 func configurationKeys(t *testing.T) (facts []string) {
-	tableRows(t, "docs/configure.md", func(section string, cells []string) {
+	tableRows(t, "docs/reference/configuration.md", func(section string, cells []string) {
 		key := section + " " + cells[0]
 		facts = append(facts, key+": "+cells[1])
 		if cells[2] != "" && cells[2] != "at start" {
@@ -143,7 +143,7 @@ func configurationKeys(t *testing.T) (facts []string) {
 // declaredMetrics reads names, types and labels from the page that a unit test keeps
 // equal to the metrics table.
 func declaredMetrics(t *testing.T) (facts []string) {
-	tableRows(t, "docs/design/metrics.md", func(_ string, cells []string) {
+	tableRows(t, "docs/reference/metrics.md", func(_ string, cells []string) {
 		facts = append(facts, fmt.Sprintf("declared %s {%s}", cells[0], cells[1]))
 	})
 	return facts

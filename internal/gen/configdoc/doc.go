@@ -1,7 +1,7 @@
-// Command configdoc writes docs/configure.md from the registry of configuration
+// Command configdoc writes docs/reference/configuration.md from the registry of configuration
 // keys:
 //
-//	go run ./internal/gen/configdoc > docs/configure.md
+//	go run ./internal/gen/configdoc > docs/reference/configuration.md
 //
 // A test holds the file against the registry.
 //

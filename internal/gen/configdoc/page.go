@@ -24,7 +24,7 @@ Loggers of ` + "`barnabas configs --broker-logger ID`" + ` are ` + "`root`" + ` 
 Levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL, and are forgotten when the node stops.
 `
 
-// page is docs/configure.md.
+// page is docs/reference/configuration.md.
 func page() string {
 	var b strings.Builder
 	b.WriteString(head)

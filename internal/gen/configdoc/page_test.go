@@ -6,11 +6,11 @@ import (
 )
 
 func TestPageIsCurrent(t *testing.T) {
-	got, err := os.ReadFile("../../../docs/configure.md")
+	got, err := os.ReadFile("../../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(got) != page() {
-		t.Error("docs/configure.md is not what the registry says: go run ./internal/gen/configdoc > docs/configure.md")
+		t.Error("docs/reference/configuration.md is not what the registry says: go run ./internal/gen/configdoc > docs/reference/configuration.md")
 	}
 }
