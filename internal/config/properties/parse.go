@@ -1,8 +1,12 @@
 package properties
 
 import (
+	"bytes"
 	"fmt"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"barnabas/internal/base/textfile"
 )
 
 // Property is one key with its value, and the line on which it begins.
@@ -12,9 +16,42 @@ type Property struct {
 	Line  int
 }
 
-// Parse reads text in the order of its lines. A key that occurs twice is given
-// twice; the last one counts (see Map). The only error is a malformed \uXXXX.
-func Parse(text []byte) ([]Property, error) {
+// Read parses the file at path. Errors name the path.
+func Read(path string) ([]Property, error) {
+	data, err := textfile.ReadBytes(path)
+	if err != nil {
+		return nil, err
+	}
+	list, err := Parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return list, nil
+}
+
+// Parse returns the properties of a file in the order of its lines. A key that occurs
+// twice is returned twice; the last one counts (see Map). The file may be UTF-8,
+// UTF-16, UTF-32 or ISO-8859-1. Errors name the line.
+func Parse(data []byte) ([]Property, error) {
+	text, err := textfile.DecodeOrLatin1(data)
+	if err != nil {
+		return nil, err
+	}
+	return parse(text)
+}
+
+// ParseLatin1 is like Parse, but takes every byte for an ISO-8859-1 character, as
+// Java does. A byte-order mark becomes part of the first key.
+func ParseLatin1(data []byte) ([]Property, error) {
+	text := make([]byte, 0, len(data))
+	for _, c := range data {
+		text = utf8.AppendRune(text, rune(c))
+	}
+	return parse(text)
+}
+
+// parse parses valid UTF-8.
+func parse(text []byte) ([]Property, error) {
 	var out []Property
 	lines := lineReader{text: text}
 	for {
@@ -149,22 +186,16 @@ func parseLine(line []byte) (Property, error) {
 	return Property{Key: key, Value: text}, nil
 }
 
-// unescape resolves escapes and turns ISO-8859-1 into a Go string. Java's chars
-// are UTF-16, so two escapes can make up one character.
-func unescape(b []byte) (string, error) {
-	plain := true
-	for _, c := range b {
-		if c == '\\' || c >= 0x80 {
-			plain = false
-			break
-		}
+// unescape resolves escapes. Java's chars are UTF-16, so two escapes can make up
+// one character.
+func unescape(text []byte) (string, error) {
+	if bytes.IndexByte(text, '\\') < 0 {
+		return string(text), nil
 	}
-	if plain {
-		return string(b), nil
-	}
+	b := utf16.Encode(bytes.Runes(text))
 	chars := make([]uint16, 0, len(b))
 	for i := 0; i < len(b); i++ {
-		c := uint16(b[i])
+		c := b[i]
 		if c == '\\' && i+1 < len(b) {
 			i++
 			switch b[i] {
@@ -190,7 +221,7 @@ func unescape(b []byte) (string, error) {
 			case 'f':
 				c = '\f'
 			default:
-				c = uint16(b[i])
+				c = b[i]
 			}
 		}
 		chars = append(chars, c)
@@ -201,7 +232,7 @@ func unescape(b []byte) (string, error) {
 // errMalformed has the words of java.util.Properties.
 var errMalformed = fmt.Errorf("Malformed \\uxxxx encoding.")
 
-func hexDigit(c byte) int {
+func hexDigit(c uint16) int {
 	switch {
 	case c >= '0' && c <= '9':
 		return int(c - '0')

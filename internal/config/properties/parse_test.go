@@ -55,7 +55,7 @@ func TestParseDoesWhatJavaDoes(t *testing.T) {
 	vectors := javaVectors(t)
 	for _, v := range vectors {
 		in := unhex(t, v[0])
-		list, err := Parse(in)
+		list, err := ParseLatin1(in)
 		got := "!"
 		if err == nil {
 			var pairs []string
