@@ -219,8 +219,8 @@ func TestRulesRefuseWhatTheyShould(t *testing.T) {
 		{"internal/controller", "internal/replica", false},
 		{"internal/storage/commitlog", "internal/record", true},
 		{"internal/record", "internal/storage/commitlog", false},
-		{"internal/cli/client", "internal/record", true},
-		{"internal/cli/client/topics", "internal/storage/commitlog", false},
+		{"internal/cli/tools", "internal/record", true},
+		{"internal/cli/tools/topics", "internal/storage/commitlog", false},
 		{"cmd/barnabas", "internal/cli", true},
 		{"internal/nowhere", "internal/kafka", false},
 	} {

@@ -9,12 +9,24 @@ import (
 	"strings"
 	"syscall"
 
-	"barnabas/internal/cli/client"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/run"
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tools/cluster"
+	"barnabas/internal/cli/tools/configs"
+	"barnabas/internal/cli/tools/console"
+	"barnabas/internal/cli/tools/features"
+	"barnabas/internal/cli/tools/groups"
+	"barnabas/internal/cli/tools/perf"
+	"barnabas/internal/cli/tools/quorum"
+	"barnabas/internal/cli/tools/reassign"
+	"barnabas/internal/cli/tools/records"
+	"barnabas/internal/cli/tools/topics"
+	"barnabas/internal/cli/tools/transactions"
+	"barnabas/internal/cli/tools/verifiable"
 )
 
 // Streams are what a command reads and writes.
@@ -44,41 +56,41 @@ func commands() []command {
 			return dev.Run(ctx, args, s.Stdout, s.Stderr)
 		}},
 		{"Run a node", "storage", "kafka-storage", "format log directories, and tell about them", offline(storage.Run)},
-		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: why old records are still there", waits("topics", client.Topics)},
-		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", client.Configs)},
-		{"Topics and records", "console-producer", "kafka-console-producer", "write lines to a topic", tool(client.ConsoleProducer)},
-		{"Topics and records", "console-consumer", "kafka-console-consumer", "print the records of a topic", tool(client.ConsoleConsumer)},
-		{"Topics and records", "get-offsets", "kafka-get-offsets", "print offsets of partitions", waits("get-offsets", client.GetOffsets)},
-		{"Topics and records", "delete-records", "kafka-delete-records", "delete records below an offset", waits("delete-records", client.DeleteRecords)},
-		{"Groups of consumers", "consumer-groups", "kafka-consumer-groups", "list, describe and delete consumer groups, and reset their offsets", waits("consumer-groups", client.ConsumerGroups)},
-		{"Groups of consumers", "groups", "kafka-groups", "list groups of all types; why GROUP: its last rebalances, and where it is stuck", waits("groups", client.Groups)},
-		{"Transactions", "transactions", "kafka-transactions", "list, describe and end transactions; find those that hang", waits("transactions", client.Transactions)},
-		{"The cluster", "cluster", "kafka-cluster", "tell of the cluster's nodes, forget one", waits("cluster", client.Cluster)},
-		{"The cluster", "broker-api-versions", "kafka-broker-api-versions", "list the requests that brokers serve", waits("broker-api-versions", client.BrokerAPIVersions)},
-		{"The cluster", "features", "kafka-features", "tell and change feature levels", waits("features", client.Features)},
-		{"The cluster", "metadata-quorum", "kafka-metadata-quorum", "tell of the controllers and change them", waits("metadata-quorum", client.MetadataQuorum)},
-		{"The cluster", "reassign-partitions", "kafka-reassign-partitions", "move replicas between brokers and log directories", waits("reassign-partitions", client.ReassignPartitions)},
-		{"The cluster", "leader-election", "kafka-leader-election", "elect preferred leaders, or unclean ones", waits("leader-election", client.LeaderElection)},
-		{"The cluster", "replica-verification", "kafka-replica-verification", "check that the replicas of partitions hold the same batches", tool(client.ReplicaVerification)},
-		{"The cluster", "log-dirs", "kafka-log-dirs", "tell what lies in the log directories of brokers", waits("log-dirs", client.LogDirs)},
-		{"The cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", client.ClientMetrics)},
+		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: why old records are still there", waits("topics", topics.Topics)},
+		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},
+		{"Topics and records", "console-producer", "kafka-console-producer", "write lines to a topic", direct(console.Producer)},
+		{"Topics and records", "console-consumer", "kafka-console-consumer", "print the records of a topic", direct(console.Consumer)},
+		{"Topics and records", "get-offsets", "kafka-get-offsets", "print offsets of partitions", waits("get-offsets", records.GetOffsets)},
+		{"Topics and records", "delete-records", "kafka-delete-records", "delete records below an offset", waits("delete-records", records.DeleteRecords)},
+		{"Groups of consumers", "consumer-groups", "kafka-consumer-groups", "list, describe and delete consumer groups, and reset their offsets", waits("consumer-groups", groups.ConsumerGroups)},
+		{"Groups of consumers", "groups", "kafka-groups", "list groups of all types; why GROUP: its last rebalances, and where it is stuck", waits("groups", groups.Groups)},
+		{"Transactions", "transactions", "kafka-transactions", "list, describe and end transactions; find those that hang", waits("transactions", transactions.Transactions)},
+		{"The cluster", "cluster", "kafka-cluster", "tell of the cluster's nodes, forget one", waits("cluster", cluster.Cluster)},
+		{"The cluster", "broker-api-versions", "kafka-broker-api-versions", "list the requests that brokers serve", waits("broker-api-versions", cluster.BrokerAPIVersions)},
+		{"The cluster", "features", "kafka-features", "tell and change feature levels", waits("features", features.Features)},
+		{"The cluster", "metadata-quorum", "kafka-metadata-quorum", "tell of the controllers and change them", waits("metadata-quorum", quorum.MetadataQuorum)},
+		{"The cluster", "reassign-partitions", "kafka-reassign-partitions", "move replicas between brokers and log directories", waits("reassign-partitions", reassign.ReassignPartitions)},
+		{"The cluster", "leader-election", "kafka-leader-election", "elect preferred leaders, or unclean ones", waits("leader-election", reassign.LeaderElection)},
+		{"The cluster", "replica-verification", "kafka-replica-verification", "check that the replicas of partitions hold the same batches", direct(reassign.ReplicaVerification)},
+		{"The cluster", "log-dirs", "kafka-log-dirs", "tell what lies in the log directories of brokers", waits("log-dirs", cluster.LogDirs)},
+		{"The cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", configs.ClientMetrics)},
 		{"Files", "dump-log", "kafka-dump-log", "print the files of a log directory", dumpLog},
-		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure how fast records are written", tool(client.ProducerPerf)},
-		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure how fast records are read", tool(client.ConsumerPerf)},
-		{"Measure and test", "e2e-latency", "kafka-e2e-latency", "measure how long a record takes from producer to consumer", waits("e2e-latency", client.E2ELatency)},
-		{"Measure and test", "verifiable-producer", "kafka-verifiable-producer", "write numbers, and tell of each answer in JSON", tool(client.VerifiableProducer)},
-		{"Measure and test", "verifiable-consumer", "kafka-verifiable-consumer", "read as a member of a group, and tell of it in JSON", tool(client.VerifiableConsumer)},
+		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure how fast records are written", direct(perf.Producer)},
+		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure how fast records are read", direct(perf.Consumer)},
+		{"Measure and test", "e2e-latency", "kafka-e2e-latency", "measure how long a record takes from producer to consumer", waits("e2e-latency", perf.E2ELatency)},
+		{"Measure and test", "verifiable-producer", "kafka-verifiable-producer", "write numbers, and tell of each answer in JSON", direct(verifiable.Producer)},
+		{"Measure and test", "verifiable-consumer", "kafka-verifiable-consumer", "read as a member of a group, and tell of it in JSON", direct(verifiable.Consumer)},
 		{"Help", "completion", "", "print what a shell needs to complete commands: bash, zsh or fish", completionCommand},
 	}
 }
 
 // waits has a tool that asks and prints tell on a terminal that it takes long. When it
 // is stopped it says nothing more: all that fails from then on fails for that.
-func waits(name string, f func([]string, client.IO) int) func(context.Context, []string, Streams) int {
+func waits(name string, f func([]string, tool.IO) int) func(context.Context, []string, Streams) int {
 	return func(ctx context.Context, args []string, s Streams) int {
 		line := progress.Start(s.Stderr, name)
 		defer line.Close()
-		return exitCode(ctx, f(args, client.IO{Context: ctx, Stdin: s.Stdin, Progress: line.Set,
+		return exitCode(ctx, f(args, tool.IO{Context: ctx, Stdin: s.Stdin, Progress: line.Set,
 			Stdout: whileWanted{ctx, line.Before(s.Stdout)}, Stderr: whileWanted{ctx, line.Before(s.Stderr)}}))
 	}
 }
@@ -96,9 +108,9 @@ func (w whileWanted) Write(p []byte) (int, error) {
 	return w.w.Write(p)
 }
 
-func tool(f func([]string, client.IO) int) func(context.Context, []string, Streams) int {
+func direct(f func([]string, tool.IO) int) func(context.Context, []string, Streams) int {
 	return func(ctx context.Context, args []string, s Streams) int {
-		return exitCode(ctx, f(args, client.IO{Context: ctx, Stdin: s.Stdin, Stdout: s.Stdout, Stderr: s.Stderr}))
+		return exitCode(ctx, f(args, tool.IO{Context: ctx, Stdin: s.Stdin, Stdout: s.Stdout, Stderr: s.Stderr}))
 	}
 }
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"barnabas/internal/cli/client"
 	"barnabas/internal/cli/completion"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/run"
+	"barnabas/internal/cli/tools"
 )
 
 // completionCommand prints the completion of a shell.
@@ -29,7 +29,7 @@ func completionCommand(_ context.Context, args []string, s Streams) int {
 
 // completions are what may be completed of each command.
 func completions() []completion.Command {
-	tables := client.Completion()
+	tables := tools.Completion()
 	tables["storage"] = completion.OfTool(storage.Tool())
 	tables["dump-log"] = completion.OfSet(dumplog.Options())
 	tables["server"] = run.Completion()

@@ -1,0 +1,168 @@
+package tool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/kafka"
+)
+
+// FatalError picks the error that waiting does not mend: a topic or a coordinator that
+// is not there yet may come, and the engine tries again.
+func FatalError(fetches kgo.Fetches) error {
+	for _, e := range fetches.Errors() {
+		if !kerr.IsRetriable(e.Err) && !kgo.IsRetryableBrokerErr(e.Err) {
+			return e.Err
+		}
+	}
+	return nil
+}
+
+// UsageError is a mistake on the command line that is found after parsing.
+type UsageError struct{ Text string }
+
+func (e *UsageError) Error() string { return e.Text }
+
+// ExecutionError is an error as Apache's tools print it that waited for an answer:
+// with the name of its class.
+type ExecutionError struct{ Err error }
+
+func (e *ExecutionError) Error() string { return Exception(e.Err) + ": " + e.Err.Error() }
+func (e *ExecutionError) Unwrap() error { return e.Err }
+
+func FirstError(a, b error) error {
+	if a != nil {
+		return a
+	}
+	return b
+}
+
+// ExceptionText is an error as Java prints it: class and text.
+func ExceptionText(err error) string {
+	var code *kerr.Error
+	if errors.As(err, &code) {
+		err = CodeError(code.Code, nil)
+	}
+	return Exception(err) + ": " + err.Error()
+}
+
+// AsCodeError gives an error of the client library the text that Apache's has.
+func AsCodeError(err error) error {
+	var k *kerr.Error
+	if errors.As(err, &k) {
+		return CodeError(k.Code, nil)
+	}
+	return err
+}
+
+// Exit ends a tool: an error is told as Apache's tools do, the class of the
+// exception with its text.
+func Exit(o IO, err error) int {
+	if err == nil {
+		return 0
+	}
+	var plain *PlainError
+	if errors.As(err, &plain) {
+		fmt.Fprintln(o.Stderr, plain)
+	} else {
+		fmt.Fprintf(o.Stderr, "%s: %s\n", Exception(err), err)
+	}
+	return 1
+}
+
+// PlainError is told without the class of an exception.
+type PlainError struct{ text string }
+
+func (p *PlainError) Error() string { return p.text }
+
+func Plain(format string, args ...any) error { return &PlainError{fmt.Sprintf(format, args...)} }
+
+// AsConfigError names an error of a client's properties as Apache's clients do.
+func AsConfigError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &Failure{"org.apache.kafka.common.config.ConfigException", err.Error()}
+}
+
+// Failure is an error as a user of Apache's tools knows it: a text, and the name
+// of the Java class that scripts look for.
+type Failure struct {
+	exception, text string
+}
+
+func (f *Failure) Error() string { return f.text }
+
+func IllegalArgument(format string, args ...any) error {
+	return &Failure{"java.lang.IllegalArgumentException", fmt.Sprintf(format, args...)}
+}
+
+// CodeError is the error of an answer; a nil error means there is none. Brokers
+// send a text of their own with some errors.
+func CodeError(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	c := kafka.ErrorCode(code)
+	text := c.String()
+	if message != nil && *message != "" {
+		text = *message
+	} else if e := kerr.TypedErrorForCode(code); e != nil {
+		text = e.Description
+	}
+	return CodeFailure(c, text)
+}
+
+// responseError is the error of an answer.
+type responseError struct {
+	*Failure
+	code kafka.ErrorCode
+}
+
+func (e *responseError) Unwrap() error { return e.Failure }
+
+func CodeFailure(code kafka.ErrorCode, text string) error {
+	return &responseError{&Failure{code.Exception(), text}, code}
+}
+
+// CodeOf is the code of an answer's error, kafka.ErrUnknownServerError for other
+// errors.
+func CodeOf(err error) kafka.ErrorCode {
+	var answer *responseError
+	switch {
+	case err == nil:
+		return kafka.ErrNone
+	case errors.As(err, &answer):
+		return answer.code
+	}
+	return kafka.ErrUnknownServerError
+}
+
+// Exception is the class name that goes with err.
+func Exception(err error) string {
+	var f *Failure
+	if errors.As(err, &f) {
+		return f.exception
+	}
+	var mistake *options.Error
+	if errors.As(err, &mistake) {
+		return mistake.Class
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return kafka.ErrRequestTimedOut.Exception()
+	}
+	var k *kerr.Error
+	if errors.As(err, &k) {
+		return kafka.ErrorCode(k.Code).Exception()
+	}
+	return "org.apache.kafka.common.KafkaException"
+}
+
+// NewFailure returns an error with a text and the Java class that Apache Kafka's tools
+// report for it.
+func NewFailure(exception, text string) error { return &Failure{exception, text} }

@@ -1,0 +1,65 @@
+package tool
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+func Distinct(words []string) []string {
+	var out []string
+	seen := map[string]bool{}
+	for _, w := range words {
+		if !seen[w] {
+			out = append(out, w)
+		}
+		seen[w] = true
+	}
+	return out
+}
+
+// OrNil is nil for no text.
+func OrNil(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}
+
+// Duplicates returns the items that occur more than once, each once.
+func Duplicates[T comparable](items []T) []T {
+	var out []T
+	seen := map[T]int{}
+	for _, item := range items {
+		if seen[item]++; seen[item] == 2 {
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+func JoinAll[T any](items []T, separator string) string {
+	words := make([]string, len(items))
+	for i, item := range items {
+		words[i] = fmt.Sprint(item)
+	}
+	return strings.Join(words, separator)
+}
+
+func SortedSet[T cmp.Ordered](items []T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(items)))
+}
+
+func WithoutIDs(ids, excluded []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(excluded, id) })
+}
+
+func JoinIDs(ids []int32) string {
+	var words []string
+	for _, id := range ids {
+		words = append(words, strconv.Itoa(int(id)))
+	}
+	return strings.Join(words, ",")
+}

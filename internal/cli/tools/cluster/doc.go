@@ -1,0 +1,2 @@
+// Package cluster implements the tools cluster, broker-api-versions and log-dirs.
+package cluster

@@ -1,0 +1,2 @@
+// Package configs implements the tools configs and client-metrics.
+package configs

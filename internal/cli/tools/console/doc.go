@@ -1,0 +1,2 @@
+// Package console implements the tools console-producer and console-consumer.
+package console

@@ -1,0 +1,122 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/cli/tool"
+)
+
+// consumerGroupTypes and consumerProtocols choose what consumer-groups is about.
+var (
+	consumerGroupTypes = []string{"Classic", "Consumer"}
+	consumerProtocols  = []string{"", "consumer"}
+)
+
+// consumerGroupStates are the states of consumer groups, as the tool lists them.
+var consumerGroupStates = []string{"Stable", "Assigning", "Reconciling", "PreparingRebalance", "CompletingRebalance", "Dead", "Empty"}
+
+// listFilter is what --list asks for.
+func (t *groupsTool) listFilter() (filter tool.GroupFilter, err error) {
+	filter = tool.GroupFilter{Types: consumerGroupTypes, Protocols: consumerProtocols}
+	if !t.set.Has("type") && !t.set.Has("state") {
+		return filter, nil
+	}
+	if filter.Types, err = groupTypes(t.set.Get("type")); err != nil {
+		return filter, err
+	}
+	filter.States, err = groupStates(t.set.Get("state"))
+	return filter, err
+}
+
+// list prints groups, with their types and states if asked for.
+func (t *groupsTool) list(filter tool.GroupFilter) error {
+	withType, withState := t.set.Has("type"), t.set.Has("state")
+	groups, err := tool.ListGroups(t.ctx, t.cl, filter)
+	if err != nil {
+		return &tool.ExecutionError{Err: err}
+	}
+	if t.asJSON {
+		return tool.PrintJSON(t.o, listedGroups(groups))
+	}
+	if !withType && !withState {
+		for _, g := range groups {
+			fmt.Fprintln(t.o.Stdout, g.Group)
+		}
+		return nil
+	}
+	width := 25
+	for _, g := range groups {
+		width = max(width, len(g.Group)+10)
+	}
+	row := func(group, kind, state string) {
+		fmt.Fprintf(t.o.Stdout, "%-*s", width, group)
+		if withType {
+			fmt.Fprintf(t.o.Stdout, " %-20s", kind)
+		}
+		if withState {
+			fmt.Fprintf(t.o.Stdout, " %-20s", state)
+		}
+		fmt.Fprintln(t.o.Stdout)
+	}
+	row("GROUP", "TYPE", "STATE")
+	for _, g := range groups {
+		row(g.Group, typeName(g.GroupType, "Unknown"), cmp.Or(g.GroupState, "Unknown"))
+	}
+	return nil
+}
+
+func listedGroups(groups []kmsg.ListGroupsResponseGroup) []listedGroup {
+	out := []listedGroup{}
+	for _, g := range groups {
+		out = append(out, listedGroup{g.Group, typeName(g.GroupType, "Unknown"), g.ProtocolType, cmp.Or(g.GroupState, "Unknown")})
+	}
+	return out
+}
+
+// typeName is the type as Apache's tools print it, whatever case a broker sent.
+func typeName(sent, otherwise string) string {
+	for _, name := range []string{"Classic", "Consumer", "Share", "Streams"} {
+		if strings.EqualFold(sent, name) {
+			return name
+		}
+	}
+	return otherwise
+}
+
+// groupStates reads a list of states; "" is none.
+func groupStates(text string) ([]string, error) {
+	states, ok := namesIn(text, consumerGroupStates)
+	if !ok {
+		return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid state list '%s'. Valid states are: %s", text, strings.Join(consumerGroupStates, ", "))}
+	}
+	return states, nil
+}
+
+// groupTypes reads a list of types; "" is none.
+func groupTypes(text string) ([]string, error) {
+	types, ok := namesIn(text, consumerGroupTypes)
+	if !ok {
+		return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid types list '%s'. Valid types are: Consumer, Classic", text)}
+	}
+	return types, nil
+}
+
+// namesIn reads a list of names; ok is false if one is not known.
+func namesIn(text string, known []string) (names []string, ok bool) {
+	if text == "" {
+		return nil, true
+	}
+	for word := range strings.SplitSeq(text, ",") {
+		i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, strings.TrimSpace(word)) })
+		if i < 0 {
+			return nil, false
+		}
+		names = append(names, known[i])
+	}
+	return names, true
+}

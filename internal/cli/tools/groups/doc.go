@@ -1,0 +1,2 @@
+// Package groups implements the tools consumer-groups and groups.
+package groups

@@ -1,0 +1,2 @@
+// Package perf implements the tools producer-perf-test, consumer-perf-test and e2e-latency.
+package perf

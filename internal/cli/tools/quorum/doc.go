@@ -1,0 +1,2 @@
+// Package quorum implements the tool metadata-quorum.
+package quorum

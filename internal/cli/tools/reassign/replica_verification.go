@@ -1,0 +1,308 @@
+package reassign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/kafka"
+)
+
+const (
+	// debuggingReplicaID is the replica id with which a follower may be read too.
+	debuggingReplicaID = -2
+	// verificationFetchBytes bounds the response of one broker in one round.
+	verificationFetchBytes = 50 << 20
+	// verificationTimeout is how long a broker may take beyond --max-wait-ms.
+	verificationTimeout = 10 * time.Second
+	verificationLogger  = "org.apache.kafka.tools.ReplicaVerificationTool"
+)
+
+func ReplicaVerificationOptions() *options.Set {
+	return options.New(
+		options.Option{Name: "broker-list", Argument: options.Required, Value: "hostname:port,...,hostname:port", Help: "The brokers to connect to."},
+		options.Option{Name: "topics-include", Argument: options.Required, Value: "regex", Default: ".*", Help: "The topics to verify."},
+		options.Option{Name: "time", Argument: options.Required, Value: "timestamp/-1(latest)/-2(earliest)", Default: "-1", Help: "Where to begin."},
+		options.Option{Name: "fetch-size", Argument: options.Required, Value: "bytes", Default: "1048576", Help: "How much to fetch of a partition at a time."},
+		options.Option{Name: "max-wait-ms", Argument: options.Required, Value: "ms", Default: "1000", Help: "How long a fetch waits for records."},
+		options.Option{Name: "report-interval-ms", Argument: options.Required, Value: "ms", Default: "30000", Help: "How often the largest lag is reported."},
+	)
+}
+
+// replicaVerifier is one run of kafka-replica-verification.
+type replicaVerifier struct {
+	o              tool.IO
+	cl             *kgo.Client
+	start          int64
+	fetchSize      int32
+	maxWait        time.Duration
+	reportInterval time.Duration
+	partitions     []*verifiedPartition
+	warnings       map[string]string // the last warning about each subject
+}
+
+// ReplicaVerification is kafka-replica-verification. It runs until it is interrupted, or
+// until replicas disagree about offsets.
+func ReplicaVerification(args []string, o tool.IO) int {
+	set := ReplicaVerificationOptions()
+	if done, exit := tool.Parse(set, args, o, ""); done {
+		return exit
+	}
+	if err := tool.MissingArgument(set, "broker-list"); err != nil {
+		return tool.UsageExit(set, o, err)
+	}
+	for address := range strings.SplitSeq(set.Get("broker-list"), ",") {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return tool.UsageExit(set, o, tool.Plain("Please provide valid host:port like host1:9091,host2:9092"))
+		}
+	}
+	v := &replicaVerifier{o: o, warnings: map[string]string{}}
+	switch err := v.run(set); {
+	case errors.Is(err, errVerificationFailed):
+		return 1
+	case o.Context.Err() == nil:
+		o.Errorf("%s\n%s\n", err, tool.ExceptionText(err))
+		return 1
+	}
+	return 0
+}
+
+// errVerificationFailed ends the tool after the reason has been printed.
+var errVerificationFailed = errors.New("verification failed")
+
+func (v *replicaVerifier) readNumbers(set *options.Set) (err error) {
+	if v.start, _, err = set.Int("time", 64); err != nil {
+		return err
+	}
+	size, _, err := set.Int("fetch-size", 32)
+	if err != nil {
+		return err
+	}
+	wait, _, err := set.Int("max-wait-ms", 32)
+	if err != nil {
+		return err
+	}
+	if size <= 0 || wait < 0 || v.start < -2 {
+		return tool.IllegalArgument("--fetch-size must be positive, --max-wait-ms at least 0, and --time at least -2")
+	}
+	v.fetchSize, v.maxWait = int32(size), time.Duration(wait)*time.Millisecond
+	v.reportInterval, err = tool.MillisecondsOption(set, "report-interval-ms")
+	return err
+}
+
+// run returns only with an error, which may be that of the interrupted context.
+func (v *replicaVerifier) run(set *options.Set) error {
+	if err := v.readNumbers(set); err != nil {
+		return err
+	}
+	include, err := tool.TopicFilter(set.Get("topics-include"))
+	if err != nil {
+		return err
+	}
+	ctx, d, done, err := tool.OpenAdminConn(v.o, set.Get("broker-list"), "", "")
+	if err != nil {
+		return err
+	}
+	defer done()
+	v.cl = d.Client
+	if err := v.findPartitions(ctx, include); err != nil {
+		return err
+	}
+	v.printf("verification process is started")
+	for round, lastReport := 0, time.Now(); ; round++ {
+		progressed, err := v.verifyRound(round)
+		if err != nil {
+			return err
+		}
+		if time.Since(lastReport) >= v.reportInterval {
+			worst := slices.MaxFunc(v.partitions, func(a, b *verifiedPartition) int { return int(a.lag() - b.lag()) })
+			v.printf("max lag is %d for partition %s at offset %d among %d partitions", worst.lag(), worst.name, worst.offset, len(v.partitions))
+			lastReport = time.Now()
+		}
+		// While one replica is behind, the others return the same batches without waiting.
+		if !progressed && !tool.Sleep(v.o.Context, tool.ClusterPause) {
+			return v.o.Context.Err()
+		}
+	}
+}
+
+func (v *replicaVerifier) printf(format string, args ...any) {
+	v.o.Printf("%s: %s\n", tool.LogTime(time.Now()), fmt.Sprintf(format, args...))
+}
+
+// warn logs a problem of a broker or replica when it appears or changes; nil clears it.
+func (v *replicaVerifier) warn(subject string, err error) {
+	if err == nil {
+		delete(v.warnings, subject)
+	} else if v.warnings[subject] != err.Error() {
+		v.warnings[subject] = err.Error()
+		v.o.Logf("WARN", verificationLogger, "Cannot verify %s: %s", subject, err)
+	}
+}
+
+// findPartitions lists the partitions to verify and their first offsets.
+func (v *replicaVerifier) findPartitions(ctx context.Context, include func(string) bool) error {
+	admin := kadm.NewClient(v.cl)
+	topics, err := admin.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return !include(name) })
+	if len(topics) == 0 {
+		v.o.Logf("ERROR", verificationLogger, "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.")
+		return errVerificationFailed
+	}
+	var offsets kadm.ListedOffsets
+	switch v.start {
+	case -1:
+		offsets, err = admin.ListEndOffsets(ctx, topics.Names()...)
+	case -2:
+		offsets, err = admin.ListStartOffsets(ctx, topics.Names()...)
+	default:
+		offsets, err = admin.ListOffsetsAfterMilli(ctx, v.start, topics.Names()...)
+	}
+	for _, t := range topics.Sorted() {
+		for _, p := range t.Partitions.Sorted() {
+			name := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			listed, ok := offsets.Lookup(t.Topic, p.Partition)
+			if !ok || listed.Err != nil {
+				v.warn("partition "+name.String(), fmt.Errorf("its first offset is unknown: %w", errors.Join(listed.Err, p.Err, err)))
+				continue
+			}
+			v.partitions = append(v.partitions, &verifiedPartition{name: name, topicID: t.ID, replicas: tool.SortedSet(p.Replicas), offset: listed.Offset})
+		}
+	}
+	if len(v.partitions) == 0 {
+		return errors.New("none of the partitions is available")
+	}
+	return nil
+}
+
+// verifyRound fetches from all replicas, and compares what all of them returned.
+func (v *replicaVerifier) verifyRound(round int) (progressed bool, err error) {
+	fetched := v.fetchReplicas(round)
+	if err := v.o.Context.Err(); err != nil {
+		return false, err
+	}
+	var outOfRange []*verifiedPartition
+	for _, p := range v.partitions {
+		data := make([]replicaData, len(p.replicas))
+		for i, id := range p.replicas {
+			r := fetched[replicaID{p.name, id}]
+			v.warn(fmt.Sprintf("partition %s on broker %d", p.name, id), tool.CodeError(r.ErrorCode, nil))
+			if kafka.ErrorCode(r.ErrorCode) == kafka.ErrOffsetOutOfRange {
+				outOfRange = append(outOfRange, p)
+			}
+			data[i] = replicaData{r.HighWatermark, r.RecordBatches}
+		}
+		before := p.offset
+		err := p.compare(data, v.printf)
+		if errors.Is(err, errVerificationFailed) {
+			return false, err
+		}
+		v.warn("partition "+p.name.String(), err)
+		progressed = progressed || p.offset != before
+	}
+	v.skipDeletedRecords(outOfRange)
+	return progressed, nil
+}
+
+// skipDeletedRecords moves partitions to their log start offset if retention has deleted
+// the records that were to be verified next.
+func (v *replicaVerifier) skipDeletedRecords(partitions []*verifiedPartition) {
+	if len(partitions) == 0 {
+		return
+	}
+	var topics []string
+	for _, p := range partitions {
+		topics = append(topics, p.name.Topic)
+	}
+	ctx, cancel := context.WithTimeout(v.o.Context, verificationTimeout)
+	defer cancel()
+	offsets, err := kadm.NewClient(v.cl).ListStartOffsets(ctx, tool.SortedSet(topics)...)
+	v.warn("log start offsets", err)
+	for _, p := range partitions {
+		if listed, ok := offsets.Lookup(p.name.Topic, p.name.Partition); ok && listed.Err == nil {
+			p.offset = max(p.offset, listed.Offset)
+		}
+	}
+}
+
+// fetchRequests returns one request per broker. Each round begins with another partition,
+// the same on all brokers, so that none starves when responses reach their size limit.
+func (v *replicaVerifier) fetchRequests(round int) map[int32]*kmsg.FetchRequest {
+	requests := map[int32]*kmsg.FetchRequest{}
+	for i := range v.partitions {
+		p := v.partitions[(round+i)%len(v.partitions)]
+		partition := kmsg.NewFetchRequestTopicPartition()
+		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p.name.Partition, p.offset, v.fetchSize
+		for _, id := range p.replicas {
+			req := requests[id]
+			if req == nil {
+				req = kmsg.NewPtrFetchRequest()
+				req.ReplicaID, req.ReplicaState.ID = debuggingReplicaID, debuggingReplicaID
+				req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(v.maxWait.Milliseconds()), 1, verificationFetchBytes
+				requests[id] = req
+			}
+			if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.name.Topic {
+				req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: p.name.Topic, TopicID: p.topicID})
+			}
+			topic := &req.Topics[len(req.Topics)-1]
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+	}
+	return requests
+}
+
+// fetchReplicas fetches from all brokers in parallel. The replicas of a broker that failed
+// have no entry.
+func (v *replicaVerifier) fetchReplicas(round int) map[replicaID]kmsg.FetchResponseTopicPartition {
+	requests := v.fetchRequests(round)
+	brokers := slices.Sorted(maps.Keys(requests))
+	responses, errs := make([]*kmsg.FetchResponse, len(brokers)), make([]error, len(brokers))
+	ctx, cancel := context.WithTimeout(v.o.Context, v.maxWait+verificationTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() {
+			if responses[i], errs[i] = requests[id].RequestWith(ctx, v.cl.Broker(int(id))); errs[i] == nil {
+				errs[i] = tool.CodeError(responses[i].ErrorCode, nil)
+			}
+		})
+	}
+	wg.Wait()
+	fetched := map[replicaID]kmsg.FetchResponseTopicPartition{}
+	if v.o.Context.Err() != nil {
+		return fetched
+	}
+	names := map[[16]byte]string{}
+	for _, p := range v.partitions {
+		names[p.topicID] = p.name.Topic
+	}
+	for i, id := range brokers {
+		if v.warn(fmt.Sprintf("the replicas on broker %d", id), errs[i]); errs[i] != nil {
+			continue
+		}
+		for _, t := range responses[i].Topics {
+			if t.Topic == "" { // since version 13
+				t.Topic = names[t.TopicID]
+			}
+			for _, p := range t.Partitions {
+				fetched[replicaID{kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}, id}] = p
+			}
+		}
+	}
+	return fetched
+}

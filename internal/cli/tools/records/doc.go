@@ -1,0 +1,2 @@
+// Package records implements the tools get-offsets and delete-records.
+package records

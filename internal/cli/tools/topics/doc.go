@@ -1,0 +1,2 @@
+// Package topics implements the tool topics.
+package topics

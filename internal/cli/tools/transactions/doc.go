@@ -1,0 +1,2 @@
+// Package transactions implements the tool transactions.
+package transactions

@@ -1,0 +1,231 @@
+package why
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
+)
+
+// whyDefaults are the addresses that are tried when the command line names none.
+type whyDefaults struct{ bootstrap, admin string }
+
+// defaultNode holds the addresses of a node without configuration.
+var defaultNode = whyDefaults{bootstrap: "127.0.0.1:9092", admin: "127.0.0.1:9095"}
+
+func Options() *options.Set {
+	return options.New(
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to",
+			Help: "A broker of the cluster, through which the right node is found. Without this option and --admin, " +
+				defaultNode.bootstrap + " is tried, and then --admin " + defaultNode.admin + "."},
+		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
+		options.Option{Name: "admin", Argument: options.Required, Value: "host:port",
+			Help: "Ask only the node with this admin listener (barnabas.admin.listener). With --bootstrap-server, it must be a node of that cluster."},
+		tool.OutputOption,
+	)
+}
+
+// Arguments reports whether args are a why command, and returns them without the word
+// "why". Options of the command may precede that word.
+func Arguments(args []string) (rest []string, ok bool) {
+	for i, word := range args {
+		if set := Options(); word == "why" && set.Parse(args[:i]) == nil && len(set.Rest()) == 0 {
+			return slices.Concat(args[:i], args[i+1:]), true
+		}
+	}
+	return nil, false
+}
+
+// whyReport is the result of "topics why" or "groups why".
+type whyReport interface {
+	// subject is "topic" or "group".
+	subject() string
+	// collect asks the nodes that are responsible for name. Along with an error it may
+	// return the part of the report that the other nodes gave.
+	collect(c *whyCluster, name string) (page []byte, err error)
+	print(out io.Writer, now time.Time)
+}
+
+// Run runs "topics why TOPIC" or "groups why GROUP". The reports come from the admin
+// listeners of Barnabas nodes.
+func Run(report whyReport, args []string, o tool.IO) int {
+	return whyWithDefaults(report, args, o, defaultNode)
+}
+
+func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDefaults) int {
+	set, what := Options(), report.subject()
+	if done, exit := tool.Parse(set, args, o, ""); done {
+		return exit
+	}
+	if len(set.Rest()) != 1 {
+		return tool.UsageExit(set, o, fmt.Errorf("Usage: barnabas %ss why %s [--bootstrap-server HOST:PORT] [--admin HOST:PORT] [-o json]", what, strings.ToUpper(what)))
+	}
+	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
+	var page []byte
+	if err == nil {
+		page, err = fetchReport(report, set, o, defaults)
+	}
+	if page != nil {
+		if decodeErr := json.Unmarshal(page, report); decodeErr != nil {
+			err = errors.Join(err, fmt.Errorf("the report cannot be read: %w", decodeErr))
+		} else if asJSON {
+			_, writeErr := o.Stdout.Write(page)
+			err = errors.Join(err, writeErr)
+		} else {
+			report.print(o.Stdout, time.Now())
+		}
+	}
+	if err == nil {
+		return 0
+	}
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		_, _ = fmt.Fprintf(o.Stderr, "%ss why: %s\n", what, line)
+	}
+	return 1
+}
+
+// fetchReport returns the report as JSON, from the nodes that the options select.
+func fetchReport(report whyReport, set *options.Set, o tool.IO, defaults whyDefaults) ([]byte, error) {
+	q := whyQuery{subject: report.subject(), name: set.Rest()[0]}
+	if set.Has("admin") {
+		return fetchFromAdmin(q, set, o)
+	}
+	var c *whyCluster
+	var err error
+	if set.Has("bootstrap-server") {
+		c, err = connectWhy(set, o)
+	} else if c, err = connectWhyDefault(set, o, defaults.bootstrap); c == nil && err == nil {
+		return q.askDirectly(o.Context, defaults.admin, "")
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	return report.collect(c, q.name)
+}
+
+// fetchFromAdmin asks the node that --admin names.
+func fetchFromAdmin(q whyQuery, set *options.Set, o tool.IO) ([]byte, error) {
+	address := set.Get("admin")
+	if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
+		return nil, fmt.Errorf("--admin %s: it must be host:port", address)
+	}
+	if !set.Has("bootstrap-server") {
+		if set.Has("command-config") {
+			return nil, errors.New("--command-config has no effect on --admin; it needs --bootstrap-server")
+		}
+		return q.askDirectly(o.Context, address, "")
+	}
+	c, err := connectWhy(set, o)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	if _, err := c.metadata(); err != nil {
+		return nil, err
+	}
+	return q.askDirectly(c.ctx, address, c.id)
+}
+
+// whyQuery names a why page.
+type whyQuery struct{ subject, name string }
+
+// adminResponse is a response of an admin listener.
+type adminResponse struct {
+	page    []byte // JSON; nil if the node refused
+	refusal string
+	// cluster and node identify the sender. They are empty if it does not say.
+	cluster, node string
+}
+
+// askDirectly asks a node that was not looked up. It must be one of the given cluster,
+// unless that is empty.
+func (q whyQuery) askDirectly(ctx context.Context, address, cluster string) ([]byte, error) {
+	r, err := q.ask(ctx, address)
+	switch {
+	case err != nil:
+		return nil, err
+	case cluster != "" && r.cluster != cluster:
+		return nil, fmt.Errorf("%s is the admin listener of %s, and --bootstrap-server names cluster %s", address, r.sender(), cluster)
+	case r.page != nil:
+		return r.page, nil
+	case r.node != "":
+		return nil, fmt.Errorf("%s (response of %s at %s; --bootstrap-server without --admin finds the responsible node)", r.refusal, r.sender(), address)
+	}
+	return nil, errors.New(r.refusal)
+}
+
+func (r *adminResponse) sender() string {
+	if r.node == "" {
+		return "a node that does not identify itself"
+	}
+	return fmt.Sprintf("node %s of cluster %s", r.node, r.cluster)
+}
+
+// adminLimit bounds what is read of a page.
+const adminLimit = 64 << 20
+
+// ask reads the page from the admin listener at address.
+func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, error) {
+	target := url.URL{Scheme: "http", Host: address, Path: "/" + q.subject + "s/why", RawQuery: url.Values{q.subject: {q.name}}.Encode()}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
+	if err != nil {
+		return nil, fmt.Errorf("admin listener %s: it must be host:port", address)
+	}
+	client := http.Client{
+		Timeout: tool.AdminTimeout, Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, fmt.Errorf("no node of Barnabas answers at %s, where its admin listener is asked (barnabas.admin.listener; --admin names another): %w", address, err)
+	}
+	body, err := io.ReadAll(io.LimitReader(resp.Body, adminLimit))
+	if err := cmp.Or(err, resp.Body.Close()); err != nil {
+		return nil, err
+	}
+	r := &adminResponse{cluster: resp.Header.Get("Barnabas-Cluster-Id"), node: resp.Header.Get("Barnabas-Node-Id")}
+	switch {
+	case resp.StatusCode == http.StatusOK && json.Valid(body):
+		r.page = body
+	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404
+		r.refusal = strings.TrimSpace(string(body))
+	default:
+		return nil, fmt.Errorf("what answers at %s is not the admin listener of a Barnabas node (barnabas.admin.listener; --admin names another)", address)
+	}
+	return r, nil
+}
+
+// printable replaces control characters with Go escapes. Any client of a cluster can put
+// them into ids and reasons, from where they would reach the operator's terminal.
+func printable(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strconv.IsGraphic(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// counted is a number with its word, which gets an s where it is more than one.
+func counted[N int | int64](n N, word string) string {
+	if n == 1 {
+		return "1 " + word
+	}
+	return fmt.Sprintf("%d %ss", n, word)
+}

@@ -1,0 +1,184 @@
+package why
+
+import (
+	"bytes"
+	"fmt"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tooltest"
+	"barnabas/kafkatest"
+)
+
+func withAdminListener() kafkatest.Option { return kafkatest.Config(adminListenerKey, "127.0.0.1:0") }
+
+// commitOffset makes a group exist.
+func commitOffset(t *testing.T, bootstrap, group, topic string, partition int32) {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, partition, 0, -1)
+	if err := kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWhyFindsItsNodeAmongSeveral(t *testing.T) {
+	mine := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("hello", 2), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	other := kafkatest.Start(t, withAdminListener())
+	silent := kafkatest.Start(t, kafkatest.Topic("hello", 1))
+	commitOffset(t, mine.Addr(), "readers", "hello", 0)
+	addresses := strings.NewReplacer("MINE_ADMIN", mine.AdminAddr(), "MINE", mine.Addr(),
+		"OTHER_ADMIN", other.AdminAddr(), "OTHER", other.Addr(), "SILENT", silent.Addr())
+	for _, c := range []struct {
+		tool           func([]string, tool.IO) int
+		args           string
+		stdout, stderr string
+	}{
+		{Topics, "why hello --bootstrap-server MINE", "hello-1: offsets 0 to 0", ""},
+		{Topics, "--bootstrap-server MINE why hello -o json", `{"topic":"hello","partitions":[{`, ""},
+		{Groups, "--bootstrap-server=MINE why readers", "Group readers is Empty", ""},
+		{Groups, "why readers --bootstrap-server MINE --admin MINE_ADMIN", "Group readers is Empty", ""},
+		{Groups, "why nosuch --bootstrap-server MINE", "", `node 1: there is no group "nosuch"`},
+		{Groups, "why readers --bootstrap-server OTHER", "", "has never had a group"},
+		{Groups, "why readers --admin OTHER_ADMIN", "", "(response of node 1 of cluster "},
+		{Groups, "why readers --bootstrap-server MINE --admin OTHER_ADMIN", "", "and --bootstrap-server names cluster"},
+		{Groups, "why readers --admin MINE_ADMIN --command-config x", "", "it needs --bootstrap-server"},
+		{Topics, "why hello --bootstrap-server OTHER", "", `there is no topic "hello"`},
+		{Topics, "why hello --bootstrap-server SILENT", "", "node 1: its admin listener is off"},
+	} {
+		stdout, stderr, exit := tooltest.Call(c.tool, strings.Fields(addresses.Replace(c.args))...)
+		if !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) || (exit == 0) != (c.stderr == "") || stdout != "" && stderr != "" {
+			t.Errorf("%s: exit %d\n%s\n%s", c.args, exit, stdout, stderr)
+		}
+	}
+	if stdout, _, _ := tooltest.Call(Topics, "--bootstrap-server", other.Addr(), "--list"); strings.TrimSpace(stdout) != "" {
+		t.Errorf("why has created topics:\n%s", stdout)
+	}
+
+	// A server that hangs up is at the default client address, or a node is.
+	hangsUp := httptest.NewUnstartedServer(nil)
+	hangsUp.Config.ReadHeaderTimeout = time.Nanosecond
+	hangsUp.Start()
+	defer hangsUp.Close()
+	for _, defaults := range []whyDefaults{
+		{bootstrap: mine.Addr(), admin: other.AdminAddr()},
+		{bootstrap: strings.TrimPrefix(hangsUp.URL, "http://"), admin: mine.AdminAddr()},
+	} {
+		var out bytes.Buffer
+		exit := whyWithDefaults(&GroupReport{}, []string{"readers"}, tool.IO{Context: t.Context(), Stdout: &out, Stderr: &out}, defaults)
+		if exit != 0 || !strings.HasPrefix(out.String(), "Group readers is Empty") {
+			t.Errorf("defaults %+v: exit %d\n%s", defaults, exit, &out)
+		}
+	}
+}
+
+func TestWhyIsACommandOnlyWhereItIsNoValue(t *testing.T) {
+	for args, want := range map[string][]string{
+		"why why":                               {"why"},
+		"--bootstrap-server why why t":          {"--bootstrap-server", "why", "t"},
+		"--bootstrap-server h:1 --topic why":    nil,
+		"--bootstrap-server why --list":         nil,
+		"--describe --bootstrap-server h:1 why": nil,
+	} {
+		if got, ok := Arguments(strings.Fields(args)); ok != (want != nil) || !slices.Equal(got, want) {
+			t.Errorf("%s: %q, %v", args, got, ok)
+		}
+	}
+}
+
+func TestAdminAddress(t *testing.T) {
+	for _, c := range []struct{ listener, broker, want string }{
+		{"127.0.0.1:7", "here", "127.0.0.1:7"},
+		{"0.0.0.0:7", "there", "there:7"},
+		{":7", "2001:db8::1", "[2001:db8::1]:7"},
+		{"[::]:7", "there", "there:7"},
+		{"admin.example:7", "there", "admin.example:7"},
+		{"127.0.0.1:7", "there", "accepts only local connections; run this command on there"},
+		{"localhost:7", "there", "accepts only local connections"},
+		{"none", "here", "is off"},
+	} {
+		address, err := adminAddress(c.listener, c.broker, func(host string) bool { return host == "here" })
+		if address != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s on %s: %q, %v", c.listener, c.broker, address, err)
+		}
+	}
+}
+
+// The reports of a broker are refreshed every ten seconds, which this test waits for once.
+func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3, withAdminListener(), kafkatest.Topic("t", 3),
+		kafkatest.Config("offsets.topic.num.partitions", "1"), kafkatest.Config("transaction.state.log.num.partitions", "3"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	var wantTopic, wantGroup []string
+	for p := range int32(3) {
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		commitOffset(t, cluster.Addrs()[0], "readers", "t", p)
+		wantTopic = append(wantTopic, fmt.Sprintf("t-%d on node %d: offsets 0 to 1", p, cluster.Leader("t", int(p))), `transactional id "open": Ongoing`)
+		wantGroup = append(wantGroup, fmt.Sprintf("t-%d by 1 record", p))
+	}
+	await := func(run func([]string, tool.IO) int, name string, want []string) {
+		t.Helper()
+		for i := range want {
+			want[i] = regexp.QuoteMeta(want[i])
+		}
+		inOrder := regexp.MustCompile("(?s)" + strings.Join(want, ".*"))
+		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+			stdout, stderr, exit := tooltest.Call(run, "--bootstrap-server", cluster.Addrs()[2], "why", name)
+			if strings.Contains(stdout, "it hangs") || time.Now().After(deadline) {
+				t.Fatalf("why %s: exit %d\n%s\n%s", name, exit, stdout, stderr)
+			}
+			if exit == 0 && inOrder.MatchString(stdout) {
+				return
+			}
+		}
+	}
+	await(Topics, "t", wantTopic)
+	await(Groups, "readers", wantGroup)
+
+	coordinator := cluster.Leader("__consumer_offsets", 0)
+	_, stderr, _ := tooltest.Call(Groups, "why", "readers", "--admin", cluster.Node(coordinator%3+1).AdminAddr())
+	if want := fmt.Sprintf(`the coordinator of group "readers" is node %d`, coordinator); !strings.Contains(stderr, want) {
+		t.Errorf("another node says: %s", stderr)
+	}
+}
+
+func TestWhyRefusesAnAddressThatLeadsToAnotherNode(t *testing.T) {
+	node := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("t", 1))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	c := &whyCluster{ctx: t.Context(), client: cl}
+	if _, err := c.metadata(); err != nil {
+		t.Fatal(err)
+	}
+	c.id = "another" // as if a port of the expected node were taken by this one
+	if page, err := c.ask(1, whyQuery{"topic", "t"}); page != nil || !strings.Contains(fmt.Sprint(err), "that address leads to node 1 of cluster") {
+		t.Errorf("%s, %v", page, err)
+	}
+}
