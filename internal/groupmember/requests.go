@@ -1,0 +1,118 @@
+package groupmember
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+)
+
+// maxReasonBytes is the length to which Kafka's clients cut the reason of a join (KIP-800).
+const maxReasonBytes = 255
+
+// errAssign marks a fatal error of Config.Assign.
+var errAssign = errors.New("the leader's assignment failed")
+
+func (m *Member) joinRequest(memberID, reason string, protocols []Protocol) *kmsg.JoinGroupRequest {
+	request := kmsg.NewPtrJoinGroupRequest()
+	request.Group, request.ProtocolType = m.group, m.protocolType
+	request.MemberID, request.InstanceID = memberID, m.instanceID
+	request.SessionTimeoutMillis = int32(m.session.Milliseconds())
+	request.RebalanceTimeoutMillis = int32(min(m.rebalance.Milliseconds(), math.MaxInt32))
+	request.Reason = new(strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], ""))
+	for _, p := range protocols {
+		request.Protocols = append(request.Protocols, kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: p.Metadata})
+	}
+	return request
+}
+
+// sendJoin returns the response together with its error code, if there was one.
+func (m *Member) sendJoin(ctx context.Context, request *kmsg.JoinGroupRequest) (*kmsg.JoinGroupResponse, error) {
+	return send(ctx, m.coordinator, request, func(r *kmsg.JoinGroupResponse) error { return kerr.ErrorForCode(r.ErrorCode) })
+}
+
+// sync computes the assignments if this member leads, and fetches its own.
+func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (Assigned, error) {
+	request := kmsg.NewPtrSyncGroupRequest()
+	request.Group, request.Generation = m.group, joined.Generation
+	request.MemberID, request.InstanceID = joined.MemberID, m.instanceID
+	request.ProtocolType, request.Protocol = &m.protocolType, joined.Protocol
+	// A static leader that returns to a stable group must not assign (KIP-814).
+	if joined.LeaderID == joined.MemberID && !joined.SkipAssignment {
+		assignments, err := m.assign(ctx, groupOf(joined))
+		if client.IsRetriable(err) {
+			m.log.Warn("the assignment failed; joining again", "err", err)
+			return Assigned{}, err
+		} else if err != nil {
+			return Assigned{}, fmt.Errorf("%w: %w", errAssign, err)
+		}
+		for _, id := range slices.Sorted(maps.Keys(assignments)) {
+			request.GroupAssignment = append(request.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: assignments[id]})
+		}
+	}
+	response, err := send(ctx, m.coordinator, request, func(r *kmsg.SyncGroupResponse) error { return kerr.ErrorForCode(r.ErrorCode) })
+	if err != nil {
+		return Assigned{}, err
+	}
+	return Assigned{
+		Generation: client.GroupMetadata{GroupID: m.group, GenerationID: joined.Generation, MemberID: joined.MemberID, InstanceID: orEmpty(m.instanceID)},
+		Protocol:   orEmpty(joined.Protocol), LeaderID: joined.LeaderID, Assignment: response.MemberAssignment,
+	}, nil
+}
+
+func groupOf(joined *kmsg.JoinGroupResponse) Group {
+	group := Group{GenerationID: joined.Generation, Protocol: orEmpty(joined.Protocol), LeaderID: joined.LeaderID}
+	for _, p := range joined.Members {
+		group.Members = append(group.Members, Peer{p.MemberID, orEmpty(p.InstanceID), p.ProtocolMetadata})
+	}
+	slices.SortFunc(group.Members, func(a, b Peer) int { return cmp.Compare(a.MemberID, b.MemberID) })
+	return group
+}
+
+// sendHeartbeat gives up early enough to find another coordinator within the session.
+func (m *Member) sendHeartbeat(ctx context.Context, state membership) error {
+	ctx, cancel := context.WithTimeout(ctx, m.coordinator.timeout)
+	defer cancel()
+	request := kmsg.NewPtrHeartbeatRequest()
+	request.Group, request.Generation = m.group, state.generation
+	request.MemberID, request.InstanceID = state.memberID, m.instanceID
+	_, err := send(ctx, m.coordinator, request, func(r *kmsg.HeartbeatResponse) error { return kerr.ErrorForCode(r.ErrorCode) })
+	return err
+}
+
+func (m *Member) leave(ctx context.Context, memberID string) error {
+	ctx, cancel := context.WithTimeout(ctx, m.session)
+	defer cancel()
+	err := m.coordinator.retry(ctx, func() error {
+		request := kmsg.NewPtrLeaveGroupRequest()
+		request.Group, request.MemberID = m.group, memberID
+		request.Members = []kmsg.LeaveGroupRequestMember{{MemberID: memberID, InstanceID: m.instanceID, Reason: new("the member is closing")}}
+		_, err := send(ctx, m.coordinator, request, func(r *kmsg.LeaveGroupResponse) error {
+			if r.ErrorCode == 0 && len(r.Members) > 0 {
+				return kerr.ErrorForCode(r.Members[0].ErrorCode)
+			}
+			return kerr.ErrorForCode(r.ErrorCode)
+		})
+		return err
+	})
+	if err == nil || errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) {
+		return nil
+	}
+	return fmt.Errorf("leaving group %s: %w", m.group, err)
+}
+
+func orEmpty(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
