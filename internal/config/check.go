@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/kafka"
 )
 
 // Check is a rule for the values of a key.
@@ -219,12 +221,15 @@ type resetRule struct{}
 
 func offsetReset() Check { return resetRule{} }
 
-var isoDuration = regexp.MustCompile(`^by_duration:(?i)P(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d{0,9})?S)?)?$`)
-
 func (resetRule) test(name string, v any) error {
 	s, ok := v.(string)
-	if !ok || s == "latest" || s == "earliest" || isoDuration.MatchString(s) && !strings.HasSuffix(strings.ToUpper(s), "P") && !strings.HasSuffix(strings.ToUpper(s), "T") {
+	if !ok || s == "latest" || s == "earliest" {
 		return nil
+	}
+	if text, ok := strings.CutPrefix(s, "by_duration:"); ok {
+		if d, err := kafka.ParseDuration(text); err == nil && d >= 0 {
+			return nil
+		}
 	}
 	return invalid(name, v, fmt.Sprintf("Invalid value `%s` for configuration %s. The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.", s, name))
 }

@@ -4,7 +4,7 @@ package kafka
 // which a group id, a transactional id or the like lives:
 // Utils.abs(id.hashCode()) % n, with Java's hash over UTF-16.
 func CoordinatorPartition(id string, n int32) int32 {
-	h := javaHash(id)
+	h := StringHash(id)
 	switch {
 	case h == -1<<31:
 		h = 0 // it has no positive counterpart; Apache takes 0
@@ -14,9 +14,9 @@ func CoordinatorPartition(id string, n int32) int32 {
 	return h % n
 }
 
-// javaHash is String.hashCode. Bytes that are no UTF-8 count as U+FFFD, which is
+// StringHash is Java's String.hashCode. Bytes that are no UTF-8 count as U+FFFD, which is
 // what Java makes of them.
-func javaHash(s string) int32 {
+func StringHash(s string) int32 {
 	var h int32
 	for _, r := range s {
 		if r < 0x10000 {

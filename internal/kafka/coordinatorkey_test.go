@@ -14,7 +14,7 @@ func TestCoordinatorPartitionIsApaches(t *testing.T) {
 		"\U0001f600-\U00010000":      1278640298,
 		"a rather long name of many": 647840038,
 	} {
-		if got := javaHash(id); got != hash {
+		if got := StringHash(id); got != hash {
 			t.Errorf("%q: hash %d, Java has %d", id, got, hash)
 		}
 	}

@@ -9,5 +9,6 @@
 //	errorcode.go  the error codes of Apache Kafka 4.4
 //	feature.go    feature names, metadata.version levels, defaults
 //	topicname.go  the rules for topic names; internal topics
-//	coordinatorkey.go  which partition of an internal topic a key lives in
+//	coordinatorkey.go  which partition of an internal topic a key lives in; Java's string hash
+//	duration.go   ISO 8601 durations
 package kafka

@@ -2,7 +2,6 @@ package tool
 
 import (
 	"slices"
-	"unicode/utf16"
 
 	"barnabas/internal/kafka"
 )
@@ -31,13 +30,7 @@ func AsInHashMap[K any](keys []K, hash func(K) int32, buckets int) []K {
 }
 
 // StringHash is java.lang.String's hash code.
-func StringHash(s string) int32 {
-	var h int32
-	for _, unit := range utf16.Encode([]rune(s)) {
-		h = 31*h + int32(unit)
-	}
-	return h
-}
+func StringHash(s string) int32 { return kafka.StringHash(s) }
 
 // PartitionHash is the hash code of org.apache.kafka.common.TopicPartition.
 func PartitionHash(p kafka.TopicPartition) int32 {

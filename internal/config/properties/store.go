@@ -4,7 +4,8 @@ import (
 	"sort"
 	"strings"
 	"time"
-	"unicode/utf16"
+
+	"barnabas/internal/kafka"
 )
 
 // Store writes what java.util.Properties.store(Writer, "") writes: a line with
@@ -65,18 +66,9 @@ func javaOrder(values map[string]string) []string {
 	}
 	sort.Strings(keys)
 	bucket := func(key string) uint32 {
-		h := javaHash(key)
+		h := uint32(kafka.StringHash(key))
 		return (h ^ h>>16) & uint32(size-1)
 	}
 	sort.SliceStable(keys, func(i, j int) bool { return bucket(keys[i]) < bucket(keys[j]) })
 	return keys
-}
-
-// javaHash is String.hashCode.
-func javaHash(s string) uint32 {
-	var h uint32
-	for _, c := range utf16.Encode([]rune(s)) {
-		h = 31*h + uint32(c)
-	}
-	return h
 }

@@ -4,19 +4,11 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
-	"unicode/utf16"
 
 	"barnabas/internal/kafka"
 )
 
-// javaString is String.hashCode.
-func javaString(s string) uint32 {
-	var h uint32
-	for _, unit := range utf16.Encode([]rune(s)) {
-		h = 31*h + uint32(unit)
-	}
-	return h
-}
+func javaString(s string) uint32 { return uint32(kafka.StringHash(s)) }
 
 // javaUUID is org.apache.kafka.common.Uuid.hashCode.
 func javaUUID(u kafka.UUID) uint32 {

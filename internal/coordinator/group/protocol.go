@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
-	"unicode/utf16"
+
+	"barnabas/internal/kafka"
 )
 
 // choose gives the protocol of the next generation: each member votes for the first
@@ -38,10 +39,7 @@ func (g *classicGroup) choose() string {
 
 // javaSlot is where java.util.HashMap puts a string.
 func javaSlot(s string, slots uint32) uint32 {
-	var h uint32
-	for _, unit := range utf16.Encode([]rune(s)) {
-		h = 31*h + uint32(unit)
-	}
+	h := uint32(kafka.StringHash(s))
 	return (h ^ h>>16) & (slots - 1)
 }
 

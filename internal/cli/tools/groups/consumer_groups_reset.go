@@ -222,7 +222,7 @@ func (t *groupsTool) newOffsets(group string, partitions []kafka.TopicPartition)
 		}
 		return t.atTime(partitions, at)
 	case t.set.Has("by-duration"):
-		ago, err := tool.ParseDuration(t.set.Get("by-duration"))
+		ago, err := kafka.ParseDuration(t.set.Get("by-duration"))
 		if err != nil {
 			return nil, err
 		}

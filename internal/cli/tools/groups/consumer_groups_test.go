@@ -16,21 +16,6 @@ import (
 	"barnabas/internal/kafka"
 )
 
-func TestDurationsAreReadAsJavaReadsThem(t *testing.T) {
-	for text, want := range map[string]string{
-		"PT1H": "1h0m0s", "P1D": "24h0m0s", "P1DT2H3M4.5S": "26h3m4.5s", "-PT1M": "-1m0s", "PT-1M": "-1m0s", "pt1s": "1s", "PT-0.5S": "-500ms", "PT+6M": "6m0s",
-		"1H": "error", "P": "error", "PT": "error", "P1DT": "error", "PT1": "error", "": "error", "P99999999999D": "error",
-	} {
-		got := "error"
-		if d, err := tool.ParseDuration(text); err == nil {
-			got = d.String()
-		}
-		if got != want {
-			t.Errorf("%q: %s, want %s", text, got, want)
-		}
-	}
-}
-
 func TestDatesAreReadAsApacheReadsThem(t *testing.T) {
 	for text, want := range map[string]int64{
 		"2020-01-01T00:00:00.000": 1577836800000, "2020-01-01T00:00:00.250Z": 1577836800250, "2020-01-01T02:00:00.000+02:00": 1577836800000, "2020-01-01T00:00:00.000-01": 1577840400000,
