@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -176,35 +175,4 @@ func (a *Admin) DeleteConsumerGroupOffsets(ctx context.Context, group string, pa
 		}
 		return all.join()
 	})
-}
-
-// OffsetSpec is which offset of a partition is asked for.
-type OffsetSpec struct {
-	kind  listKind
-	milli int64
-}
-
-// The specifications of offsets (OffsetSpec); TimestampOffset makes the others.
-var (
-	EarliestOffset = OffsetSpec{kind: beginning}
-	LatestOffset   = OffsetSpec{kind: end}
-)
-
-// TimestampOffset is the first record not older than a time, to the millisecond.
-func TimestampOffset(t time.Time) OffsetSpec { return OffsetSpec{atTime, t.UnixMilli()} }
-
-// ListOffsets lists offsets of partitions (listOffsets). Where a time has no record the
-// partition is not in the answer.
-func (a *Admin) ListOffsets(ctx context.Context, spec OffsetSpec, partitions ...TopicPartition) (offsets map[TopicPartition]int64, err error) {
-	offsets = make(map[TopicPartition]int64)
-	err = a.call(ctx, "listOffsets", func(ctx context.Context) error {
-		listed, err := listOffsets(ctx, a.kadm, spec.kind, spec.milli, false, partitions)
-		for tp, l := range listed {
-			if spec.kind != atTime || l.Timestamp >= 0 {
-				offsets[tp] = l.Offset
-			}
-		}
-		return err
-	})
-	return offsets, err
 }

@@ -1,35 +1,18 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/adminconn"
 )
-
-// refusals collects what parts of a call were refused for.
-type refusals []error
-
-func (r *refusals) add(resource string, err error, text string) {
-	if err := refusal(resource, err, text); err != nil {
-		*r = append(*r, err)
-	}
-}
-
-func (r refusals) join() error { return errors.Join(r...) }
-
-func textOf(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
 
 // NewTopic is a topic to create.
 type NewTopic struct {
@@ -37,25 +20,37 @@ type NewTopic struct {
 	Partitions        int32 // 0 is the broker's num.partitions
 	ReplicationFactor int16 // 0 is the broker's default.replication.factor
 	Configs           map[string]string
+	// Assignments lists the brokers of partition 0, 1 and so on, preferred leader first.
+	// With it, Partitions and ReplicationFactor must be 0.
+	Assignments [][]int32
 }
 
-// CreateTopics creates topics (createTopics); it returns when they are created, which
-// other brokers may hear a moment later. Errors: ErrTopicExists, ErrInvalidTopic,
+// CreateTopics creates topics (createTopics). It returns when the controller has committed
+// them; brokers learn of them a moment later. Errors: ErrTopicExists, ErrInvalidTopic,
 // INVALID_CONFIG, ErrPolicyViolation.
 func (a *Admin) CreateTopics(ctx context.Context, topics ...NewTopic) error {
+	return a.createTopics(ctx, applyChange, topics)
+}
+
+// CreateTopics validates Admin.CreateTopics.
+func (v Validator) CreateTopics(ctx context.Context, topics ...NewTopic) error {
+	return v.admin.createTopics(ctx, validateChange, topics)
+}
+
+func (a *Admin) createTopics(ctx context.Context, mode changeMode, topics []NewTopic) error {
 	return a.call(ctx, "createTopics", func(ctx context.Context) error {
 		request := kmsg.NewPtrCreateTopicsRequest()
-		request.TimeoutMillis = int32(a.limit.Milliseconds())
+		request.TimeoutMillis, request.ValidateOnly = a.timeoutMs(), mode == validateChange
 		for _, t := range topics {
 			request.Topics = append(request.Topics, t.request())
 		}
-		r, err := request.RequestWith(ctx, a.engine)
+		r, err := request.RequestWith(ctx, a.controller())
 		if err != nil {
 			return err
 		}
 		var all refusals
 		for _, t := range r.Topics {
-			all.add("topic "+t.Topic, kerr.ErrorForCode(t.ErrorCode), textOf(t.ErrorMessage))
+			all.addCode("topic "+t.Topic, t.ErrorCode, t.ErrorMessage)
 		}
 		return all.join()
 	})
@@ -70,222 +65,215 @@ func (t NewTopic) request() kmsg.CreateTopicsRequestTopic {
 	if t.ReplicationFactor == 0 {
 		r.ReplicationFactor = -1
 	}
+	for i, replicas := range t.Assignments {
+		r.ReplicaAssignment = append(r.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+	}
 	for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = name, new(t.Configs[name])
-		r.Configs = append(r.Configs, c)
+		r.Configs = append(r.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(t.Configs[name])})
 	}
 	return r
 }
 
-// DeleteTopics deletes topics with all their records (deleteTopics). ErrUnknownTopic.
+// DeleteTopics deletes topics with all their records (deleteTopics). A topic that does not
+// exist is ErrUnknownTopic.
 func (a *Admin) DeleteTopics(ctx context.Context, topics ...string) error {
+	if len(topics) == 0 {
+		return nil
+	}
 	return a.call(ctx, "deleteTopics", func(ctx context.Context) error {
-		r, err := a.kadm.DeleteTopics(ctx, topics...)
+		request := kmsg.NewPtrDeleteTopicsRequest()
+		request.TimeoutMillis, request.TopicNames = a.timeoutMs(), sortedNames(topics)
+		for _, name := range request.TopicNames {
+			request.Topics = append(request.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+		}
+		r, err := request.RequestWith(ctx, a.controller())
 		if err != nil {
 			return err
 		}
 		var all refusals
-		for _, t := range r.Sorted() {
-			all.add("topic "+t.Topic, t.Err, t.ErrMessage)
+		for _, t := range r.Topics {
+			all.addCode("topic "+textOf(t.Topic), t.ErrorCode, t.ErrorMessage)
 		}
 		return all.join()
 	})
 }
 
-// CreatePartitions makes a topic have so many partitions, more than before
-// (createPartitions). Keys go to other partitions from then on.
+func sortedNames(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// NewPartitions raises the partition count of a topic (NewPartitions).
+type NewPartitions struct {
+	Topic string
+	Total int32 // the count afterwards
+	// Assignments lists the brokers of each added partition; nil lets the controller choose.
+	Assignments [][]int32
+}
+
+// CreatePartitions is IncreasePartitions for one topic.
 func (a *Admin) CreatePartitions(ctx context.Context, topic string, total int) error {
+	if total < 0 || total > math.MaxInt32 {
+		var all refusals
+		all.add("topic "+topic, kerr.InvalidPartitions, fmt.Sprintf("%d is not a partition count", total))
+		return all.join()
+	}
+	return a.IncreasePartitions(ctx, NewPartitions{Topic: topic, Total: int32(total)})
+}
+
+// IncreasePartitions adds partitions to topics (createPartitions). Keys map to other
+// partitions from then on.
+func (a *Admin) IncreasePartitions(ctx context.Context, topics ...NewPartitions) error {
+	return a.increasePartitions(ctx, applyChange, topics)
+}
+
+// IncreasePartitions validates Admin.IncreasePartitions.
+func (v Validator) IncreasePartitions(ctx context.Context, topics ...NewPartitions) error {
+	return v.admin.increasePartitions(ctx, validateChange, topics)
+}
+
+func (a *Admin) increasePartitions(ctx context.Context, mode changeMode, topics []NewPartitions) error {
+	if len(topics) == 0 {
+		return nil
+	}
 	return a.call(ctx, "createPartitions", func(ctx context.Context) error {
-		r, err := a.kadm.UpdatePartitions(ctx, total, topic)
+		request := kmsg.NewPtrCreatePartitionsRequest()
+		request.TimeoutMillis, request.ValidateOnly = a.timeoutMs(), mode == validateChange
+		for _, t := range topics {
+			one := kmsg.CreatePartitionsRequestTopic{Topic: t.Topic, Count: t.Total}
+			if t.Assignments != nil {
+				one.Assignment = make([]kmsg.CreatePartitionsRequestTopicAssignment, len(t.Assignments))
+			}
+			for i, replicas := range t.Assignments {
+				one.Assignment[i].Replicas = replicas
+			}
+			request.Topics = append(request.Topics, one)
+		}
+		r, err := request.RequestWith(ctx, a.controller())
 		if err != nil {
 			return err
 		}
-		return refusal("topic "+topic, r[topic].Err, r[topic].ErrMessage)
+		var all refusals
+		for _, t := range r.Topics {
+			all.addCode("topic "+t.Topic, t.ErrorCode, t.ErrorMessage)
+		}
+		return all.join()
 	})
 }
 
-// ListTopics is the names of all topics but internal ones, in order (listTopics).
+// ListTopics returns the sorted names of all topics except internal ones (listTopics).
 func (a *Admin) ListTopics(ctx context.Context) (names []string, err error) {
 	err = a.call(ctx, "listTopics", func(ctx context.Context) error {
-		topics, err := a.kadm.ListTopics(ctx)
-		if err == nil {
-			names = topics.Names()
+		m, err := a.conn.Metadata(ctx, nil)
+		if err != nil {
+			return err
 		}
-		return err
+		for _, t := range m.Topics {
+			if !t.IsInternal {
+				names = append(names, *t.Topic)
+			}
+		}
+		return nil
 	})
 	return names, err
 }
 
-// TopicDescription is a topic as metadata has it.
+// TopicDescription is the metadata of a topic.
 type TopicDescription struct {
 	Name       string
 	ID         [16]byte
 	Internal   bool
-	Partitions []PartitionInfo
+	Partitions []PartitionInfo // sorted by partition
+	// Eligible holds the eligible leader replicas by partition. It is nil if the brokers
+	// do not report them.
+	Eligible map[int32]EligibleLeaders
 }
 
-// DescribeTopics describes topics (describeTopics). ErrUnknownTopic.
+// EligibleLeaders are the replicas outside the ISR that hold all committed records (KIP-966).
+type EligibleLeaders struct{ Replicas, LastKnown []int32 }
+
+// DescribeTopics returns the current metadata of topics (describeTopics). A partition
+// without a leader is no error. A topic that does not exist is ErrUnknownTopic.
 func (a *Admin) DescribeTopics(ctx context.Context, topics ...string) (described map[string]TopicDescription, err error) {
 	if len(topics) == 0 {
-		return nil, nil // for kadm that is all of them
+		return nil, nil // on the wire that means all topics
 	}
+	topics = sortedNames(topics)
 	err = a.call(ctx, "describeTopics", func(ctx context.Context) error {
-		details, err := a.kadm.ListTopicsWithInternal(ctx, topics...)
+		results, err := a.describeTopicPages(ctx, topics)
+		if errors.Is(err, kerr.UnsupportedVersion) {
+			results, err = a.describeTopicsByMetadata(ctx, topics)
+		}
 		if err != nil {
 			return err
 		}
 		described = make(map[string]TopicDescription)
 		var all refusals
-		for _, t := range details.Sorted() {
-			if t.Err != nil {
-				all.add("topic "+t.Topic, t.Err, "")
-				continue
+		for _, name := range topics {
+			d, err := results.get(name, nil)
+			if all.add("topic "+name, err, ""); err == nil {
+				slices.SortFunc(d.Partitions, func(a, b PartitionInfo) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
+				described[name] = d
 			}
-			d := TopicDescription{Name: t.Topic, ID: t.ID, Internal: t.IsInternal}
-			for _, p := range t.Partitions.Sorted() {
-				d.Partitions = append(d.Partitions, PartitionInfo{TopicPartition{t.Topic, p.Partition}, p.Leader, p.Replicas, p.ISR, p.OfflineReplicas})
-			}
-			described[t.Topic] = d
 		}
 		return all.join()
 	})
 	return described, err
 }
 
-// DeleteRecords deletes the records of partitions below an offset, -1 is all there are,
-// and returns the first offsets there are then (deleteRecords). ErrOffsetOutOfRange.
-func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int64) (first map[TopicPartition]int64, err error) {
-	err = a.call(ctx, "deleteRecords", func(ctx context.Context) error {
-		offsets := kadm.Offsets{}
-		for tp, at := range before {
-			offsets.AddOffset(tp.Topic, tp.Partition, at, -1)
+// describeTopicPages pages through DescribeTopicPartitions. It starts over if a topic is
+// recreated between two pages.
+func (a *Admin) describeTopicPages(ctx context.Context, topics []string) (outcomes[string, TopicDescription], error) {
+	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	if n := a.conn.PartitionsPerResponse; n != 0 {
+		request.ResponsePartitionLimit = n
+	}
+	for _, name := range topics {
+		request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+	}
+	results := outcomes[string, TopicDescription]{}
+	for {
+		page, err := request.RequestWith(ctx, a.anyNode())
+		switch {
+		case err != nil:
+			return nil, err
+		case !addTopicPage(results, page):
+			clear(results)
+			request.Cursor = nil
+		case page.NextCursor == nil:
+			return results, nil
+		default:
+			request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: page.NextCursor.Topic, Partition: page.NextCursor.Partition}
 		}
-		r, err := a.kadm.DeleteRecords(ctx, offsets)
+	}
+}
+
+// addTopicPage returns false if the page continues a topic with another id.
+func addTopicPage(results outcomes[string, TopicDescription], page *kmsg.DescribeTopicPartitionsResponse) bool {
+	for _, t := range page.Topics {
+		name := textOf(t.Topic)
+		d, err := results.get(name, nil)
 		if err != nil {
-			return err
+			d = TopicDescription{Name: name, ID: t.TopicID, Internal: t.IsInternal, Eligible: map[int32]EligibleLeaders{}}
+		} else if t.ErrorCode == 0 && d.ID != t.TopicID {
+			return false
 		}
-		first = make(map[TopicPartition]int64)
-		var all refusals
-		for _, d := range r.Sorted() {
-			tp := TopicPartition{d.Topic, d.Partition}
-			if d.Err != nil {
-				all.add("partition "+tp.String(), d.Err, "")
-				continue
-			}
-			first[tp] = d.LowWatermark
+		for _, p := range t.Partitions {
+			d.Partitions = append(d.Partitions, PartitionInfo{TopicPartition: TopicPartition{name, p.Partition},
+				Leader: p.LeaderID, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas})
+			d.Eligible[p.Partition] = EligibleLeaders{p.EligibleLeaderReplicas, p.LastKnownELR}
 		}
-		return all.join()
-	})
-	return first, err
+		results.set(name, d, kerr.ErrorForCode(t.ErrorCode))
+	}
+	return true
 }
 
-// ConfigResource is what has configurations.
-type ConfigResource struct {
-	kind kmsg.ConfigResourceType
-	name string
-}
-
-// TopicConfigs are the configurations of a topic.
-func TopicConfigs(topic string) ConfigResource {
-	return ConfigResource{kmsg.ConfigResourceTypeTopic, topic}
-}
-
-// BrokerConfigs are the configurations of a broker; "" is the default of all.
-func BrokerConfigs(id string) ConfigResource {
-	return ConfigResource{kmsg.ConfigResourceTypeBroker, id}
-}
-
-// GroupConfigs are the configurations of a group.
-func GroupConfigs(group string) ConfigResource {
-	return ConfigResource{kmsg.ConfigResourceTypeGroupConfig, group}
-}
-
-func (r ConfigResource) String() string { return fmt.Sprintf("%v %s", r.kind, r.name) }
-
-// ConfigEntry is a configuration in force.
-type ConfigEntry struct {
-	Name      string
-	Value     string // "" when it is sensitive, or null
-	Default   bool   // nobody has set it
-	ReadOnly  bool
-	Sensitive bool
-	Source    string // such as DYNAMIC_TOPIC_CONFIG
-}
-
-// DescribeConfigs is the configurations of a resource, in the order of names
-// (describeConfigs).
-func (a *Admin) DescribeConfigs(ctx context.Context, of ConfigResource) (entries []ConfigEntry, err error) {
-	err = a.call(ctx, "describeConfigs", func(ctx context.Context) error {
-		request := kmsg.NewPtrDescribeConfigsRequest()
-		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType, r.ResourceName = of.kind, of.name
-		request.Resources = append(request.Resources, r)
-		response, err := request.RequestWith(ctx, a.engine)
-		if err != nil {
-			return err
-		}
-		var all refusals
-		for _, r := range response.Resources {
-			all.add(of.String(), kerr.ErrorForCode(r.ErrorCode), textOf(r.ErrorMessage))
-			for _, c := range r.Configs {
-				entries = append(entries, ConfigEntry{c.Name, textOf(c.Value), c.Source == kmsg.ConfigSourceDefaultConfig, c.ReadOnly, c.IsSensitive, c.Source.String()})
-			}
-		}
-		slices.SortFunc(entries, func(a, b ConfigEntry) int { return cmp.Compare(a.Name, b.Name) })
-		return all.join()
-	})
-	return entries, err
-}
-
-// ConfigChange is one change of a configuration; make it with Set and its like.
-type ConfigChange struct {
-	op    kmsg.IncrementalAlterConfigOp
-	name  string
-	value *string
-}
-
-// Set sets a configuration.
-func Set(name, value string) ConfigChange {
-	return ConfigChange{kmsg.IncrementalAlterConfigOpSet, name, &value}
-}
-
-// Unset takes a configuration back to its default.
-func Unset(name string) ConfigChange {
-	return ConfigChange{kmsg.IncrementalAlterConfigOpDelete, name, nil}
-}
-
-// Append adds to a configuration that is a list.
-func Append(name, value string) ConfigChange {
-	return ConfigChange{kmsg.IncrementalAlterConfigOpAppend, name, &value}
-}
-
-// Subtract takes from a configuration that is a list.
-func Subtract(name, value string) ConfigChange {
-	return ConfigChange{kmsg.IncrementalAlterConfigOpSubtract, name, &value}
-}
-
-// AlterConfigs changes configurations of a resource, all or none of them, and leaves
-// the others alone (incrementalAlterConfigs). INVALID_CONFIG.
-func (a *Admin) AlterConfigs(ctx context.Context, of ConfigResource, changes ...ConfigChange) error {
-	return a.call(ctx, "incrementalAlterConfigs", func(ctx context.Context) error {
-		request := kmsg.NewPtrIncrementalAlterConfigsRequest()
-		r := kmsg.NewIncrementalAlterConfigsRequestResource()
-		r.ResourceType, r.ResourceName = of.kind, of.name
-		for _, c := range changes {
-			q := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-			q.Name, q.Op, q.Value = c.name, c.op, c.value
-			r.Configs = append(r.Configs, q)
-		}
-		request.Resources = append(request.Resources, r)
-		response, err := request.RequestWith(ctx, a.engine)
-		if err != nil {
-			return err
-		}
-		var all refusals
-		for _, r := range response.Resources {
-			all.add(of.String(), kerr.ErrorForCode(r.ErrorCode), textOf(r.ErrorMessage))
-		}
-		return all.join()
-	})
+func (a *Admin) describeTopicsByMetadata(ctx context.Context, topics []string) (outcomes[string, TopicDescription], error) {
+	m, err := a.conn.Metadata(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	results := outcomes[string, TopicDescription]{}
+	for _, t := range m.Topics {
+		d := TopicDescription{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, Partitions: partitionInfos(*t.Topic, t.Partitions)}
+		results.set(d.Name, d, adminconn.ResponseError(t.ErrorCode, nil))
+	}
+	return results, nil
 }

@@ -51,8 +51,10 @@
 //
 // # Managing
 //
-// Admin makes, describes, changes and deletes topics, configurations, groups, offsets,
-// records, transactions and features.
+// Admin manages topics, configurations, reassignments, leader elections, groups, offsets,
+// records, transactions and features. ValidateOnly checks a change without making it. A
+// call about several resources returns the results of those that succeeded, together
+// with one ResourceError for each that failed.
 //
 // # Errors
 //
@@ -126,8 +128,13 @@
 //	consumer_position.go     position, seek, pause
 //	consumer_commit.go       commits
 //	group_metadata.go        a consumer's place in its group
-//	admin.go                 Admin: cluster, features, log directories
-//	admin_topics.go          topics, records, configurations
+//	admin.go                 Admin: open, close, timeouts, errors of resources
+//	admin_cluster.go         nodes, features, log directories
+//	admin_topics.go          topics and their partitions
+//	admin_configs.go         configurations
+//	admin_replicas.go        reassignments and leader elections
+//	admin_offsets.go         listing offsets, deleting records
+//	admin_leaders.go         requests to the leaders of partitions
 //	admin_groups.go          groups and offsets
 //	admin_transactions.go    transactions and producers
 //	client.go                New and Options: the engine by properties

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/adminconn"
 )
 
 // Settings are the parts of a client's configuration that have no Kafka property.
@@ -16,4 +18,7 @@ type Settings struct {
 	Log *slog.Logger
 	// Engine holds franz-go options. They are applied last and override properties.
 	Engine []kgo.Opt
+	// OnAdminConn receives the connection of a new Admin, for requests that Admin has no
+	// method for.
+	OnAdminConn func(*adminconn.Conn)
 }
