@@ -3,6 +3,7 @@ module barnabas
 go 1.26.0
 
 require (
+	github.com/dlclark/regexp2/v2 v2.15.0
 	github.com/klauspost/compress v1.20.5
 	github.com/pierrec/lz4/v4 v4.1.34
 	github.com/prometheus/client_golang v1.25.0
