@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -35,7 +36,7 @@ type Streams struct {
 	Stdout, Stderr io.Writer
 }
 
-// command is one door of the program.
+// command is one command of the program.
 type command struct {
 	group  string // of the help text
 	name   string // "topics"
@@ -44,7 +45,7 @@ type command struct {
 	run    func(ctx context.Context, args []string, s Streams) int
 }
 
-// commands lists the doors, in the order of the help text; those of one group stand
+// commands lists the commands, in the order of the help text; those of one group stand
 // together.
 func commands() []command {
 	return []command{
@@ -55,32 +56,33 @@ func commands() []command {
 		{"Run a node", "dev", "", "run a cluster of three nodes on this machine", func(ctx context.Context, args []string, s Streams) int {
 			return dev.Run(ctx, args, s.Stdout, s.Stderr)
 		}},
-		{"Run a node", "storage", "kafka-storage", "format log directories, and tell about them", offline(storage.Run)},
-		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: why old records are still there", waits("topics", topics.Topics)},
+		{"Run a node", "storage", "kafka-storage", "format and inspect log directories", offline(storage.Run)},
+		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: explain its retention", waits("topics", topics.Topics)},
 		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},
-		{"Topics and records", "console-producer", "kafka-console-producer", "write lines to a topic", direct(console.Producer)},
+		{"Topics and records", "console-producer", "kafka-console-producer", "write each line of standard input to a topic", direct(console.Producer)},
 		{"Topics and records", "console-consumer", "kafka-console-consumer", "print the records of a topic", direct(console.Consumer)},
-		{"Topics and records", "get-offsets", "kafka-get-offsets", "print offsets of partitions", waits("get-offsets", records.GetOffsets)},
-		{"Topics and records", "delete-records", "kafka-delete-records", "delete records below an offset", waits("delete-records", records.DeleteRecords)},
-		{"Groups of consumers", "consumer-groups", "kafka-consumer-groups", "list, describe and delete consumer groups, and reset their offsets", waits("consumer-groups", groups.ConsumerGroups)},
-		{"Groups of consumers", "groups", "kafka-groups", "list groups of all types; why GROUP: its last rebalances, and where it is stuck", waits("groups", groups.Groups)},
-		{"Transactions", "transactions", "kafka-transactions", "list, describe and end transactions; find those that hang", waits("transactions", transactions.Transactions)},
-		{"The cluster", "cluster", "kafka-cluster", "tell of the cluster's nodes, forget one", waits("cluster", cluster.Cluster)},
-		{"The cluster", "broker-api-versions", "kafka-broker-api-versions", "list the requests that brokers serve", waits("broker-api-versions", cluster.BrokerAPIVersions)},
-		{"The cluster", "features", "kafka-features", "tell and change feature levels", waits("features", features.Features)},
-		{"The cluster", "metadata-quorum", "kafka-metadata-quorum", "tell of the controllers and change them", waits("metadata-quorum", quorum.MetadataQuorum)},
-		{"The cluster", "reassign-partitions", "kafka-reassign-partitions", "move replicas between brokers and log directories", waits("reassign-partitions", reassign.ReassignPartitions)},
-		{"The cluster", "leader-election", "kafka-leader-election", "elect preferred leaders, or unclean ones", waits("leader-election", reassign.LeaderElection)},
-		{"The cluster", "replica-verification", "kafka-replica-verification", "check that the replicas of partitions hold the same batches", direct(reassign.ReplicaVerification)},
-		{"The cluster", "log-dirs", "kafka-log-dirs", "tell what lies in the log directories of brokers", waits("log-dirs", cluster.LogDirs)},
-		{"The cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", configs.ClientMetrics)},
-		{"Files", "dump-log", "kafka-dump-log", "print the files of a log directory", dumpLog},
-		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure how fast records are written", direct(perf.Producer)},
-		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure how fast records are read", direct(perf.Consumer)},
-		{"Measure and test", "e2e-latency", "kafka-e2e-latency", "measure how long a record takes from producer to consumer", waits("e2e-latency", perf.E2ELatency)},
-		{"Measure and test", "verifiable-producer", "kafka-verifiable-producer", "write numbers, and tell of each answer in JSON", direct(verifiable.Producer)},
-		{"Measure and test", "verifiable-consumer", "kafka-verifiable-consumer", "read as a member of a group, and tell of it in JSON", direct(verifiable.Consumer)},
-		{"Help", "completion", "", "print what a shell needs to complete commands: bash, zsh or fish", completionCommand},
+		{"Topics and records", "get-offsets", "kafka-get-offsets", "print the offsets of partitions", waits("get-offsets", records.GetOffsets)},
+		{"Topics and records", "delete-records", "kafka-delete-records", "delete the records before an offset", waits("delete-records", records.DeleteRecords)},
+		{"Consumer groups", "consumer-groups", "kafka-consumer-groups", "list, describe and delete consumer groups, and reset their offsets", waits("consumer-groups", groups.ConsumerGroups)},
+		{"Consumer groups", "groups", "kafka-groups", "list groups of all types; why GROUP: explain its rebalances and lag", waits("groups", groups.Groups)},
+		{"Transactions", "transactions", "kafka-transactions", "list, describe and abort transactions; find hanging ones", waits("transactions", transactions.Transactions)},
+		{"Cluster", "cluster", "kafka-cluster", "show the cluster id and endpoints; unregister a node", waits("cluster", cluster.Cluster)},
+		{"Cluster", "broker-api-versions", "kafka-broker-api-versions", "list the API versions that each broker supports", waits("broker-api-versions", cluster.BrokerAPIVersions)},
+		{"Cluster", "features", "kafka-features", "describe and change feature levels", waits("features", features.Features)},
+		{"Cluster", "metadata-quorum", "kafka-metadata-quorum", "describe the controller quorum; add and remove controllers", waits("metadata-quorum", quorum.MetadataQuorum)},
+		{"Cluster", "reassign-partitions", "kafka-reassign-partitions", "move replicas between brokers and log directories", waits("reassign-partitions", reassign.ReassignPartitions)},
+		{"Cluster", "leader-election", "kafka-leader-election", "run a preferred or unclean leader election", waits("leader-election", reassign.LeaderElection)},
+		{"Cluster", "replica-verification", "kafka-replica-verification", "check that the replicas of partitions hold the same batches", direct(reassign.ReplicaVerification)},
+		{"Cluster", "log-dirs", "kafka-log-dirs", "list the replicas in each log directory, with their sizes", waits("log-dirs", cluster.LogDirs)},
+		{"Cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", configs.ClientMetrics)},
+		{"Files", "dump-log", "kafka-dump-log", "print log segments, indexes and snapshots", dumpLog},
+		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure producer throughput and latency", direct(perf.Producer)},
+		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure consumer throughput", direct(perf.Consumer)},
+		{"Measure and test", "e2e-latency", "kafka-e2e-latency", "measure the latency from producer to consumer", waits("e2e-latency", perf.E2ELatency)},
+		{"Measure and test", "verifiable-producer", "kafka-verifiable-producer", "produce increasing numbers and print each result as JSON", direct(verifiable.Producer)},
+		{"Measure and test", "verifiable-consumer", "kafka-verifiable-consumer", "consume in a group and print each event as JSON", direct(verifiable.Consumer)},
+		{"Help", "completion", "", "print the completion script for bash, zsh or fish", completionCommand},
+		{"Help", "version", "", "print the Barnabas version and the Kafka release that it matches", versionCommand},
 	}
 }
 
@@ -156,29 +158,45 @@ func Main(ctx context.Context, argv []string, s Streams) int {
 	if len(argv) < 2 {
 		return usage(s.Stderr, 1)
 	}
-	switch argv[1] {
-	case "help", "--help", "-h":
+	name, args := argv[1], argv[2:]
+	switch {
+	case name == "--version":
+		name = "version"
+	case isHelp(name) && (len(args) == 0 || isHelp(args[0])):
 		return usage(s.Stdout, 0)
+	case isHelp(name):
+		name, args = args[0], append(slices.Clone(args[1:]), "--help")
 	}
 	for _, c := range commands() {
-		if argv[1] == c.name {
-			return c.run(ctx, argv[2:], s)
+		if name == c.name {
+			return c.run(ctx, args, s)
 		}
 	}
-	fmt.Fprintf(s.Stderr, "barnabas: there is no command %q\n\n", argv[1])
+	fmt.Fprintf(s.Stderr, "barnabas: there is no command %q\n\n", name)
 	return usage(s.Stderr, 1)
 }
 
+func isHelp(word string) bool { return word == "help" || word == "--help" || word == "-h" }
+
 func usage(w io.Writer, exit int) int {
-	fmt.Fprint(w, "Barnabas: Apache Kafka's platform in one binary.\n\nUsage: barnabas COMMAND [options]\n\n")
+	var text strings.Builder
+	text.WriteString("Barnabas: the Apache Kafka platform in one binary.\n\nUsage: barnabas COMMAND [options]\n\n")
 	group := ""
 	for _, c := range commands() {
 		if c.group != group {
 			group = c.group
-			fmt.Fprintf(w, "%s\n", group)
+			fmt.Fprintf(&text, "%s\n", group)
 		}
-		fmt.Fprintf(w, "  %-20s %s\n", c.name, c.about)
+		fmt.Fprintf(&text, "  %-20s %s\n", c.name, c.about)
 	}
-	fmt.Fprint(w, "\nbarnabas COMMAND --help lists the options of a command. Called by the name of one of\nKafka's scripts, such as kafka-topics.sh, the program is that tool.\n")
+	text.WriteString("\nRun barnabas help COMMAND for the options of a command. A link to this binary that has\nthe name of a Kafka script, such as kafka-topics.sh, runs that tool.\n")
+	return write(w, text.String(), exit)
+}
+
+// write writes text and returns exit, or 1 if the write fails.
+func write(w io.Writer, text string, exit int) int {
+	if _, err := io.WriteString(w, text); err != nil {
+		return 1
+	}
 	return exit
 }
