@@ -166,12 +166,30 @@ const (
 )
 
 var (
-	logLineStart   = regexp.MustCompile(`^\[(20\d\d-|<time>)`)
-	logLineEnd     = regexp.MustCompile(`\([\w.$]+\)$`)
-	exceptionLine  = regexp.MustCompile(`^(Caused by: )?([a-z][\w]*\.)+[A-Z][\w$]*(Exception|Error)\b`)
-	optionTable    = regexp.MustCompile(`(?m)^Option( \(\* = required\))?\s+Description\s*$`)
-	protocolAdvert = "The consumer rebalance protocol (KIP-848) is production-ready!"
+	logLineStart  = regexp.MustCompile(`^\[(20\d\d-|<time>)`)
+	logLineEnd    = regexp.MustCompile(`\([\w.$]+\)$`)
+	exceptionLine = regexp.MustCompile(`^(Caused by: )?([a-z][\w]*\.)+[A-Z][\w$]*(Exception|Error)\b`)
+	optionTable   = regexp.MustCompile(`(?m)^Option( \(\* = required\))?\s+Description\s*$`)
+	// javaTrace matches an exception's class, or a logger's name at the end of a line.
+	javaTrace = regexp.MustCompile(`(?m)\b([a-z]\w*\.)+[A-Z][\w$]*Exception\b|\((org\.apache|barnabas)\.[\w.$]+\)$`)
 )
+
+const protocolAdvert = "The consumer rebalance protocol (KIP-848) is production-ready!"
+
+// stderrProblem checks the standard error of a Barnabas tool, whose wording is its own: it
+// has no Java class and no advertisement, and is not empty where Apache Kafka's tool has a
+// message there and fails. It returns "" if all of that holds.
+func stderrProblem(apache, barnabas string, exit int) string {
+	switch {
+	case javaTrace.MatchString(barnabas):
+		return "names " + javaTrace.FindString(barnabas)
+	case strings.Contains(barnabas, protocolAdvert):
+		return "has an advertisement"
+	case exit == 1 && stderrCore(apache) != "" && strings.TrimSpace(barnabas) == "":
+		return "is empty"
+	}
+	return ""
+}
 
 // stderrCore is what a user is told on standard error: without the lines of a
 // log, Java exceptions with their stacks, and tables of options. Apache's
@@ -194,21 +212,4 @@ func stderrCore(text string) string {
 		}
 	}
 	return strings.TrimRight(strings.Join(kept, "\n"), "\n")
-}
-
-// exceptionTexts are the messages of the exceptions that a sample's standard error
-// shows.
-func exceptionTexts(stderr string) []string {
-	var out []string
-	for line := range strings.SplitSeq(stderr, "\n") {
-		if !exceptionLine.MatchString(line) {
-			continue
-		}
-		if i := strings.LastIndex(line, "Exception: "); i >= 0 {
-			if text := line[i+len("Exception: "):]; !slices.Contains(out, text) {
-				out = append(out, text)
-			}
-		}
-	}
-	return out
 }

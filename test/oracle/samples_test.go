@@ -204,6 +204,9 @@ func (st stage) play(t *testing.T, s sample, how string) {
 	if exit == interruptedExit {
 		exit = 130 // the kit that made the samples said 124 for the shell's 130
 	}
+	if problem := stderrProblem(s.stderr, out.Stderr, exit); problem != "" {
+		t.Errorf("$ %s\nstandard error %s:\n%s", strings.Join(s.args, " "), problem, out.Stderr)
+	}
 	switch how {
 	case runOnly:
 		return
@@ -222,19 +225,6 @@ func (st stage) play(t *testing.T, s sample, how string) {
 	}
 	if want != got || exit != out.Exit {
 		t.Errorf("$ %s\nApache: exit %d\n%s[stderr]\n%s\nours: exit %d\n%s[stderr]\n%s\n", strings.Join(s.args, " "), exit, want, s.stderr, out.Exit, got, out.Stderr)
-		return
-	}
-	wantErr, gotErr := stderrCore(name(s.stderr)), stderrCore(name(out.Stderr))
-	if how == byShape || how == byEnds {
-		wantErr, gotErr = shapeOf(wantErr), shapeOf(gotErr)
-	}
-	if wantErr != gotErr {
-		t.Errorf("$ %s\nstandard error, Apache:\n%s\nours:\n%s", strings.Join(s.args, " "), wantErr, gotErr)
-	}
-	for _, message := range exceptionTexts(s.stderr) {
-		if said := name(out.Stdout + out.Stderr); !strings.Contains(said, name(message)) {
-			t.Errorf("$ %s\nApache's exception says %q, ours:\n%s", strings.Join(s.args, " "), message, said)
-		}
 	}
 }
 

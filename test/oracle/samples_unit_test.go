@@ -44,3 +44,17 @@ func TestWhatVariesHasAName(t *testing.T) {
 		}
 	}
 }
+
+func TestStandardErrorOfBarnabasIsChecked(t *testing.T) {
+	for text, want := range map[string]string{
+		"No such topic.\nHint: create it.\n":         "",
+		"java.lang.IllegalArgumentException: no\n":   "names java.lang.IllegalArgumentException",
+		"ERROR no (org.apache.kafka.tools.Groups)\n": "names (org.apache.kafka.tools.Groups)",
+		protocolAdvert: "has an advertisement",
+		"\n":           "is empty",
+	} {
+		if got := stderrProblem("Missing\n", text, 1); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}

@@ -135,7 +135,7 @@ var toolCases = []toolCase{
 }
 
 // TestToolsPrintWhatApachesPrint runs both tools against the same Apache Kafka
-// and compares standard output, the first line of a usage error, and exit codes.
+// and compares standard output and exit codes. See stderrProblem for standard error.
 func TestToolsPrintWhatApachesPrint(t *testing.T) {
 	apache, ours := installApache(t), buildBarnabas(t)
 	n := startNode(t, apache)
@@ -154,8 +154,8 @@ func TestToolsPrintWhatApachesPrint(t *testing.T) {
 			if a.Stdout != o.Stdout || a.Exit != o.Exit {
 				t.Errorf("Apache: exit %d\n%s%s\nours: exit %d\n%s%s", a.Exit, a.Stdout, a.Stderr, o.Exit, o.Stdout, o.Stderr)
 			}
-			if a.Stdout == "" && firstLine(a.Stderr) != firstLine(o.Stderr) {
-				t.Errorf("standard error: Apache %q, ours %q", firstLine(a.Stderr), firstLine(o.Stderr))
+			if problem := stderrProblem(a.Stderr, o.Stderr, a.Exit); problem != "" {
+				t.Errorf("standard error %s:\n%s", problem, o.Stderr)
 			}
 		})
 	}
@@ -169,14 +169,4 @@ func runTool(t *testing.T, c toolCase, number string, n *kit.Node, run func([]st
 		t.Fatal(err)
 	}
 	return out
-}
-
-// firstLine leaves out what has a time in it.
-func firstLine(s string) string {
-	line, _, _ := strings.Cut(s, "\n")
-	if strings.HasPrefix(line, "[20") {
-		return "log line"
-	}
-	// Apache prints a set whose order changes from run to run.
-	return strings.ReplaceAll(strings.TrimSpace(line), "[[config], [bootstrap-server]]", "[[bootstrap-server], [config]]")
 }

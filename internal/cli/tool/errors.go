@@ -42,7 +42,8 @@ func FirstError(a, b error) error {
 	return b
 }
 
-// ExceptionText is an error as Java prints it: class and text.
+// ExceptionText returns an error as Java prints it, with its class. It is for standard
+// output; see PrintError for standard error.
 func ExceptionText(err error) string {
 	var code *kerr.Error
 	if errors.As(err, &code) {
@@ -60,22 +61,7 @@ func AsCodeError(err error) error {
 	return err
 }
 
-// Exit ends a tool: an error is told as Apache's tools do, the class of the
-// exception with its text.
-func Exit(o IO, err error) int {
-	if err == nil {
-		return 0
-	}
-	var plain *PlainError
-	if errors.As(err, &plain) {
-		fmt.Fprintln(o.Stderr, plain)
-	} else {
-		fmt.Fprintf(o.Stderr, "%s: %s\n", Exception(err), err)
-	}
-	return 1
-}
-
-// PlainError is told without the class of an exception.
+// PlainError is an error for which Apache Kafka's tools print no Java class.
 type PlainError struct{ text string }
 
 func (p *PlainError) Error() string { return p.text }

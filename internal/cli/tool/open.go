@@ -3,7 +3,6 @@ package tool
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -28,13 +27,9 @@ func APIVersionsRequest() *kmsg.ApiVersionsRequest {
 func ReadProperties(file string, pairs []string) (map[string]string, error) {
 	props := map[string]string{}
 	if file != "" {
-		text, err := os.ReadFile(file)
+		list, err := properties.Read(file)
 		if err != nil {
 			return nil, err
-		}
-		list, err := properties.Parse(text)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		props = properties.Map(list)
 	}

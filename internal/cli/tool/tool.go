@@ -28,14 +28,19 @@ func (o IO) Progressf(format string, args ...any) {
 	}
 }
 
-// Logf writes a line in the form of Apache's tools' log.
-func (o IO) Logf(level, logger, format string, args ...any) {
-	o.Errorf("[%s] %s %s (%s)\n", LogTime(time.Now()), level, fmt.Sprintf(format, args...), logger)
+// Logf writes a warning, or an error if level is "ERROR".
+func (o IO) Logf(level, _, format string, args ...any) {
+	if level == "ERROR" {
+		o.PrintError(fmt.Errorf(format, args...))
+		return
+	}
+	o.Warnf(format, args...)
 }
 
-func LogTime(t time.Time) string { return t.Format("2006-01-02 15:04:05,000") }
-
-// Printf and errorf write to standard output and standard error. A tool has no place to
+// Printf and Errorf write to standard output and standard error. A tool has no place to
 // report that these fail, and must not abandon a change to the cluster because they do.
 func (o IO) Printf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stdout, format, args...) }
 func (o IO) Errorf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stderr, format, args...) }
+
+// LogTime formats a time as Apache Kafka's tools do in their reports.
+func LogTime(t time.Time) string { return t.Format("2006-01-02 15:04:05,000") }

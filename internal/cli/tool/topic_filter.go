@@ -1,21 +1,50 @@
 package tool
 
 import (
-	"regexp"
+	"fmt"
 	"strings"
+
+	"barnabas/internal/base/javaregex"
 )
 
-// TopicFilter makes a predicate from an expression as Kafka's tools understand
-// it (class TopicFilter.IncludeList): names or regular expressions, separated by
-// commas, that match the whole name. An empty expression allows everything.
-func TopicFilter(expression string) (func(string) bool, error) {
-	clean := strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(expression)), `"'`)
-	if clean == "" {
-		return func(string) bool { return true }, nil
+// TopicMatcher selects topics as the --topic option of Kafka's tools does: by names or Java
+// regular expressions, separated by commas, that match the whole name.
+type TopicMatcher struct {
+	expression string
+	re         *javaregex.Regexp // nil matches every topic
+	err        error
+}
+
+// NewTopicMatcher compiles an expression. An empty one matches every topic.
+func NewTopicMatcher(expression string) (*TopicMatcher, error) {
+	m := &TopicMatcher{expression: strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(expression)), `"'`)}
+	if m.expression == "" {
+		return m, nil
 	}
-	re, err := regexp.Compile("^(?:" + clean + ")$")
+	var err error
+	if m.re, err = javaregex.Compile(m.expression); err != nil {
+		return nil, WithHint(NewFailure("java.lang.RuntimeException", m.expression+" is an invalid regex."), "%s", err)
+	}
+	return m, nil
+}
+
+// Match reports whether a topic is selected. Call Err before acting on the selection.
+func (m *TopicMatcher) Match(topic string) bool {
+	if m.re == nil || m.err != nil {
+		return m.err == nil
+	}
+	ok, err := m.re.Matches(topic)
 	if err != nil {
-		return nil, &Failure{"java.lang.RuntimeException", clean + " is an invalid regex."}
+		m.err = fmt.Errorf("cannot match %s against topic %s: %w", m.expression, topic, err)
 	}
-	return re.MatchString, nil
+	return ok
+}
+
+// Err reports a match that exceeded its time limit. No topic matches after that.
+func (m *TopicMatcher) Err() error { return m.err }
+
+// TopicFilter returns the Match method of a new TopicMatcher.
+func TopicFilter(expression string) (func(string) bool, error) {
+	m, err := NewTopicMatcher(expression)
+	return m.Match, err
 }

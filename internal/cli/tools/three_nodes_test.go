@@ -121,7 +121,7 @@ func (c *transcriptCluster) run(words []string) (result string) {
 		}
 	}
 	for line := range strings.Lines(stderr) {
-		if !strings.HasPrefix(line, "[20") { // a log line
+		if !strings.HasPrefix(line, "Warning: ") {
 			result += "! " + line
 			break
 		}
@@ -238,5 +238,5 @@ func TestReplicaVerificationReadsFollowersAndReportsOneThatIsDown(t *testing.T) 
 		t.Fatal(err)
 	}
 	produce()
-	verify(": max lag is 100 for partition t-0 at offset 0 among 1 partitions\n", fmt.Sprintf("WARN Cannot verify the replicas on broker %d: ", follower))
+	verify(": max lag is 100 for partition t-0 at offset 0 among 1 partitions\n", fmt.Sprintf("Warning: Cannot verify the replicas on broker %d: ", follower))
 }

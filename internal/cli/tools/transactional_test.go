@@ -23,7 +23,7 @@ func TestTransactionalToolsEnd(t *testing.T) {
 		want string
 	}{
 		{able, perf.Producer, load + "60000", 0, "50 records sent, "},
-		{unable, perf.Producer, load + "500", 1, "org.apache.kafka.common.errors.TimeoutException: Timeout expired after 500ms while awaiting InitProducerId\n"},
+		{unable, perf.Producer, load + "500", 1, "Timeout expired after 500ms while awaiting InitProducerId\n"},
 		{able, console.Producer, "--topic a --command-property transactional.id=x", 1, "java.lang.IllegalStateException: transactional.id is not for this tool"},
 	} {
 		stdout, stderr, exit := tooltest.Call(c.tool, append([]string{"--bootstrap-server", c.node.Addr()}, strings.Fields(c.line)...)...)

@@ -103,7 +103,7 @@ func TestToolSaysThatNoControllerIsActive(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, stderr, exit := tooltest.Call(Cluster, "unregister", "--id", "7", "-c", file, "-C", standby.Addr().String())
-	if exit != 1 || !strings.Contains(stderr, "TimeoutException: Timed out waiting for") {
+	if exit != 1 || !strings.Contains(stderr, "Timed out waiting for") {
 		t.Errorf("exit %d, %s", exit, stderr)
 	}
 }
