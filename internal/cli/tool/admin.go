@@ -1,0 +1,160 @@
+package tool
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/client"
+	"barnabas/internal/adminconn"
+	"barnabas/internal/cli/argparse"
+	"barnabas/internal/cli/options"
+	"barnabas/internal/clientopt"
+	"barnabas/internal/kafka"
+)
+
+// Admin is the admin client of one run of a tool. Each call is limited by
+// default.api.timeout.ms. Pass its errors through ClientError before printing them.
+type Admin struct {
+	*client.Admin
+	// Conn sends the requests that client.Admin has no method for, on the same connections.
+	Conn *adminconn.Conn
+	IO   IO
+}
+
+// Target is the cluster that a command line names.
+type Target struct {
+	Servers     string
+	Controllers string        // takes precedence over Servers
+	ConfigFile  string        // client properties; "" for none
+	Timeout     time.Duration // overrides default.api.timeout.ms unless 0
+}
+
+// TargetOf reads --bootstrap-server and --command-config.
+func TargetOf(set *options.Set) Target {
+	return Target{Servers: set.Get("bootstrap-server"), ConfigFile: set.Get("command-config")}
+}
+
+// TargetOfArgs reads --bootstrap-server, --bootstrap-controller and --command-config.
+func TargetOfArgs(args *argparse.Args) Target {
+	var t Target
+	t.Servers, _ = args.Value("--bootstrap-server")
+	t.Controllers, _ = args.Value("--bootstrap-controller")
+	t.ConfigFile, _ = args.Value("--command-config")
+	return t
+}
+
+// OpenAdmin creates an admin client and waits until a node responds. It warns after the
+// first failed attempt, so that a wrong address is seen at once. The caller calls Done.
+func OpenAdmin(o IO, target Target) (*Admin, error) {
+	props, err := ReadProperties(target.ConfigFile, nil)
+	if err != nil {
+		return nil, err
+	}
+	delete(props, "bootstrap.servers")
+	delete(props, "bootstrap.controllers")
+	if target.Controllers != "" {
+		props["bootstrap.controllers"] = target.Controllers
+	} else {
+		props["bootstrap.servers"] = target.Servers
+	}
+	if target.Timeout > 0 {
+		props["default.api.timeout.ms"] = strconv.FormatInt(max(target.Timeout.Milliseconds(), 1), 10)
+	}
+	a := &Admin{IO: o}
+	a.Admin, err = client.NewAdmin(props,
+		client.Logger(slog.New(propertyWarnings{slog.DiscardHandler, o})),
+		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
+		func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })
+	if err != nil {
+		return nil, AsConfigError(err)
+	}
+	err = a.Conn.Await(o.Context, func(cause error) {
+		o.Warnf("No node can be reached (%s). Trying again for %s.", cause, a.Conn.Timeout)
+		o.Progressf("waiting for a node")
+	})
+	if err != nil {
+		a.Done()
+		return nil, ClientError(err)
+	}
+	return a, nil
+}
+
+// Done closes the client.
+func (a *Admin) Done() { a.Conn.Close() }
+
+// propertyWarnings prints the client's warnings about properties that have no effect.
+type propertyWarnings struct {
+	slog.Handler
+	o IO
+}
+
+func (w propertyWarnings) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn && !w.o.ServerProperties
+}
+
+func (w propertyWarnings) Handle(_ context.Context, r slog.Record) error {
+	w.o.Warnf("%s", r.Message)
+	return nil
+}
+
+// NodeIDs returns the sorted ids of the live brokers, or of the registered controllers.
+func (a *Admin) NodeIDs(ctx context.Context) ([]int32, error) {
+	cluster, err := a.DescribeCluster(ctx)
+	ids := make([]int32, len(cluster.Nodes))
+	for i, n := range cluster.Nodes {
+		ids[i] = n.ID
+	}
+	return ids, err
+}
+
+// ClientError turns an error of the client that holds a Kafka error code into the form of
+// CodeError, with the broker's message if it sent one. Of several joined errors it takes the
+// first. It returns any other error unchanged.
+func ClientError(err error) error {
+	if resource, ok := errors.AsType[*client.ResourceError](err); ok {
+		err = resource.Err
+	}
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return err
+	}
+	if explained, ok := errors.AsType[*adminconn.Error](err); ok {
+		return CodeFailure(kafka.ErrorCode(code.Code), explained.Message)
+	}
+	return CodeError(code.Code, nil)
+}
+
+// ResourceErrors splits the error of a client call into the ClientError of each resource,
+// keyed by ResourceError.Resource, and the error of the whole call, if there is one.
+func ResourceErrors(err error) (byResource map[string]error, whole error) {
+	byResource = map[string]error{}
+	parts := []error{err}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		parts = joined.Unwrap()
+	}
+	for _, part := range parts {
+		resource, ok := errors.AsType[*client.ResourceError](part)
+		if !ok {
+			return byResource, ClientError(err)
+		}
+		byResource[resource.Resource] = ClientError(resource)
+	}
+	return byResource, nil
+}
+
+// PartitionErrors is ResourceErrors for a call about partitions, keyed by their String.
+func PartitionErrors(err error) (byPartition map[string]error, whole error) {
+	byResource, whole := ResourceErrors(err)
+	byPartition = make(map[string]error, len(byResource))
+	for resource, err := range byResource {
+		byPartition[strings.TrimPrefix(resource, "partition ")] = err
+	}
+	return byPartition, whole
+}
