@@ -53,6 +53,9 @@ type Node struct {
 	// FromDefaults says that there is no configuration file: a node that may
 	// format its own folder and take the product's defaults.
 	FromDefaults bool
+	// Adopted says that the node's directories, id or quorum come from settings that the
+	// first release ignored. The server then creates AdoptedFile.
+	Adopted bool
 }
 
 // Network holds the listeners and the limits of their connections.

@@ -110,7 +110,7 @@ func (b *Broker) buildQuorum(v values, static settings) error {
 		return err
 	}
 	if len(q.Voters) == 0 && len(q.BootstrapServers) == 0 {
-		if server, ok := b.ownController(); ok && static["process.roles"].origin.name == "product default" {
+		if server, ok := b.ownController(); ok && static["process.roles"].origin.standalone {
 			q.BootstrapServers = []HostPort{server}
 			return nil
 		}
@@ -153,6 +153,9 @@ func (b *Broker) buildAdmin(v values, static settings) error {
 	host, port, ok := splitHostPort(text)
 	if !ok || port > 65535 {
 		return fmt.Errorf("barnabas.admin.listener: %q must be host:port, or none", text)
+	}
+	if !b.Admin.Configured && slices.ContainsFunc(b.Network.Listeners, func(l Listener) bool { return l.Port == port }) {
+		return nil // the default gives way
 	}
 	b.Admin.Address = HostPort{host, port}.String()
 	return nil

@@ -11,13 +11,13 @@
 //
 // It does not know what a value is for, nor does it watch files. A Broker is
 // immutable and may be shared; With makes a new one. The package starts no
-// goroutine and writes nothing; Load reads the configuration file and the files
-// that config providers name.
+// goroutine and writes nothing; Load reads the configuration file, the files
+// that config providers and *_FILE variables name, and meta.properties (stored.go).
 //
 // # Sources
 //
-// Later goes before earlier: the file, the environment (KAFKA_FOO_BAR is
-// foo.bar, then BARNABAS_FOO_BAR), --override, and on a running node the cluster
+// Later goes before earlier: the file, the environment (foo.bar is KAFKA_CFG_FOO_BAR,
+// KAFKA_FOO_BAR, then BARNABAS_FOO_BAR), --override, and on a running node the cluster
 // default and the node's own entry in the metadata log. Without a file the
 // product's defaults stand below all of these.
 //
@@ -43,6 +43,9 @@
 //	keys_*.go                   the tables
 //	check.go value.go           rules for values; text to value and back, as Java does
 //	source.go provider.go       settings with their origin; config providers
+//	environment.go              variables of the container images
+//	defaults.go                 defaults of a node without a file
+//	stored.go                   data of a release that ignored a setting
 //	load.go layers.go           the sources put together; the dynamic layer
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation

@@ -3,16 +3,21 @@ package config
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // Options says where a node's configuration comes from. What is named later goes
-// before: File, Environ (KAFKA_, then BARNABAS_), Overrides.
+// before: File, Environ (KAFKA_CFG_, KAFKA_, BARNABAS_), Overrides.
 type Options struct {
 	File      string   // "" is none: the product's defaults hold
 	Environ   []string // as os.Environ gives it
 	Overrides []string // "key=value"
+
+	// DefaultLogDir is the log directory if no source sets log.dirs or log.dir.
+	DefaultLogDir string
+	// ClusterID is the id that the node is asked to format for, or "".
+	ClusterID string
 
 	// Controllers are the host:port of the initial controllers, where those are given. They
 	// are the default of controller.quorum.bootstrap.servers.
@@ -32,109 +37,76 @@ type Warning struct {
 
 func (w Warning) String() string { return w.Origin + ": " + w.Key + ": " + w.Text }
 
+// notes collects what reading the sources has to report.
+type notes struct {
+	warnings []Warning
+	refusals []error
+}
+
+func (n *notes) warn(o origin, key, text string) {
+	n.warnings = append(n.warnings, Warning{o.String(), key, text})
+}
+
 // Load reads the configuration of a node. The error names every wrong setting,
 // a line each, with the place where it was written.
 func Load(o Options) (*Broker, []Warning, error) {
 	set := settings{}
-	if o.File != "" {
-		if err := set.readFile(o.File); err != nil {
-			return nil, nil, err
-		}
-	}
-	set.readEnvironment(o.Environ)
-	if err := set.readOverrides(o.Overrides); err != nil {
-		return nil, nil, err
-	}
-	if err := set.resolveProviders(o.Environ); err != nil {
-		return nil, nil, err
-	}
-	if _, ok := set["controller.quorum.bootstrap.servers"]; !ok && len(o.Controllers) > 0 {
-		set["controller.quorum.bootstrap.servers"] = setting{strings.Join(o.Controllers, ","), origin{name: "initial controllers"}}
-	}
-	if o.File == "" {
-		if err := set.addProductDefaults(o.Environ); err != nil {
-			return nil, nil, err
-		}
-	}
-	b, err := build(set)
-	if err == nil && o.File == "" {
-		b, err = withClusterDefaults(b, set)
-	}
+	file, err := set.readFile(o.File)
 	if err != nil {
 		return nil, nil, err
 	}
-	b.Node.FromDefaults = o.File == ""
-	var warnings []Warning
-	if !o.Tool {
-		warnings = set.warnings()
-		err = errors.Join(set.refused(), b.unsupported(set))
+	var n, kept notes
+	if err := set.readRest(o, &n); err != nil {
+		return nil, nil, err
 	}
+	adopted := set.keepStored(o, file, &kept)
+	b, err := set.buildFor(o)
 	if err != nil {
+		return nil, kept.warnings, err
+	}
+	b.Node.FromDefaults, b.Node.Adopted = o.File == "", adopted
+	if o.Tool {
+		return b, kept.warnings, nil
+	}
+	warnings := slices.Concat(kept.warnings, n.warnings, set.warnings())
+	if err := errors.Join(errors.Join(n.refusals...), set.refused(), b.unsupported(set)); err != nil {
 		return nil, warnings, err
 	}
 	return b, warnings, nil
 }
 
-// addProductDefaults sets what is not set, for a node without a file: one broker
-// and controller for the clients of this machine and its network.
-func (s settings) addProductDefaults(environ []string) error {
-	product := origin{name: "product default"}
-	add := func(key, value string) {
-		if _, ok := s[key]; !ok {
-			s[key] = setting{value, product}
-		}
+// readRest adds all sources but the file.
+func (s settings) readRest(o Options, n *notes) error {
+	if err := s.readEnvironment(o.Environ, n); err != nil {
+		return err
 	}
-	_, named := s["controller.listener.names"]
-	add("process.roles", "broker,controller")
-	add("node.id", "1")
-	add("controller.listener.names", "CONTROLLER")
-	const controllerListener = "CONTROLLER://127.0.0.1:9093"
-	roles := s["process.roles"].value
-	if !strings.Contains(roles, "broker") {
-		add("listeners", controllerListener)
+	if err := s.readOverrides(o.Overrides, n); err != nil {
+		return err
 	}
-	add("listeners", "PLAINTEXT://:9092")
-	if l := s["listeners"]; strings.Contains(roles, "controller") && !named && !strings.Contains(strings.ToUpper(l.value), "CONTROLLER://") {
-		s["listeners"] = setting{l.value + "," + controllerListener, l.origin}
+	s.dropEmptyItems() // config.providers is a list
+	if err := s.resolveProviders(o.Environ); err != nil {
+		return err
 	}
-	for _, key := range singleReplicaKeys() {
-		add(key, "1")
+	s.dropEmptyItems()
+	if !s.has("controller.quorum.bootstrap.servers") && len(o.Controllers) > 0 {
+		s["controller.quorum.bootstrap.servers"] = setting{strings.Join(o.Controllers, ","), origin{name: "initial controllers"}}
 	}
-	_, dir := s["log.dir"]
-	_, dirs := s["log.dirs"]
-	if dir || dirs {
+	if o.DefaultLogDir != "" && !s.has("log.dir") {
+		s.setDefault("log.dirs", o.DefaultLogDir)
+	}
+	if o.File != "" {
 		return nil
 	}
-	for _, pair := range environ {
-		if home, ok := strings.CutPrefix(pair, "HOME="); ok && home != "" {
-			add("log.dirs", filepath.Join(home, ".local", "share", "barnabas"))
-			return nil
-		}
-	}
-	return errors.New("there is no home folder to keep data in (HOME is not set): name a folder by log.dirs")
+	return s.addProductDefaults(o.Environ, n)
 }
 
-// singleReplicaKeys are 1 by default on a single node without a file.
-func singleReplicaKeys() []string {
-	return []string{
-		"offsets.topic.replication.factor",
-		"transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-		"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+// buildFor builds the node's configuration from complete settings.
+func (s settings) buildFor(o Options) (*Broker, error) {
+	b, err := build(s)
+	if err == nil && o.File == "" {
+		return withClusterDefaults(b, s)
 	}
-}
-
-// withClusterDefaults gives a node of a cluster Kafka's defaults for the internal topics
-// back. With one replica, losing a node would lose offsets and transactions.
-func withClusterDefaults(b *Broker, s settings) (*Broker, error) {
-	if _, clustered := b.OtherController(); !clustered {
-		return b, nil
-	}
-	for _, key := range singleReplicaKeys() {
-		if s[key].origin.name == "product default" {
-			delete(s, key)
-		}
-	}
-	return build(s)
+	return b, err
 }
 
 const listenerPrefix = "listener.name."

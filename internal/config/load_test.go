@@ -126,7 +126,7 @@ func TestWithoutAFileTheProductsDefaultsHold(t *testing.T) {
 	if b.Admin != (Admin{Configured: true}) {
 		t.Errorf("admin %+v", b.Admin)
 	}
-	if got := loadError(t, Options{}); !strings.Contains(got, "name a folder by log.dirs") {
+	if got := loadError(t, Options{}); !strings.Contains(got, "set log.dirs") {
 		t.Errorf("without HOME: %s", got)
 	}
 }

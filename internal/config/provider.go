@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/config/properties"
 )
 
@@ -105,13 +106,9 @@ func lookupInFile(path, key string, allowed []string) (string, bool, error) {
 	if path == "" || !within(path, allowed) {
 		return "", false, nil
 	}
-	text, err := os.ReadFile(path)
+	list, err := properties.Read(path)
 	if err != nil {
 		return "", false, fmt.Errorf("config provider: %w", err)
-	}
-	list, err := properties.Parse(text)
-	if err != nil {
-		return "", false, fmt.Errorf("config provider: %s: %w", path, err)
 	}
 	value, ok := properties.Map(list)[key]
 	return value, ok, nil
@@ -127,6 +124,9 @@ func lookupInDirectory(path, key string, allowed []string) (string, bool, error)
 	}
 	if err != nil {
 		return "", false, fmt.Errorf("config provider: %w", err)
+	}
+	if decoded, err := textfile.Decode(text); err == nil { // other content is passed on as it is
+		text = decoded
 	}
 	return string(text), true, nil
 }

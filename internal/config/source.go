@@ -4,10 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
+	"slices"
 	"sort"
 	"strings"
 
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/config/properties"
 )
 
@@ -16,6 +17,9 @@ type origin struct {
 	file string // of a configuration file
 	line int
 	name string // where there is no file: "environment variable X", "--override x"
+
+	// standalone, on process.roles, lets a node without a file be its own quorum.
+	standalone bool
 }
 
 func (o origin) String() string {
@@ -83,66 +87,63 @@ func (s settings) names() []string {
 	return out
 }
 
-// readFile adds the properties of a file.
-func (s settings) readFile(name string) error {
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return fmt.Errorf("configuration file: %w", err)
+// readFile adds the properties of a file, if there is one, and returns its bytes. The
+// file is read only once, because it may be a pipe.
+func (s settings) readFile(name string) ([]byte, error) {
+	if name == "" {
+		return nil, nil
 	}
-	list, err := properties.Parse(text)
+	data, err := textfile.ReadBytes(name)
 	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("configuration file: %w", err)
 	}
+	list, err := properties.Parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	s.addFile(name, list)
+	return data, nil
+}
+
+func (s settings) addFile(name string, list []properties.Property) {
 	for _, p := range list {
 		s[p.Key] = setting{p.Value, origin{file: name, line: p.Line}}
 	}
-	return nil
 }
 
-// notProperties are variables of Apache's scripts and images that are no keys.
-var notProperties = map[string]bool{
-	"KAFKA_VERSION": true, "KAFKA_HEAP_OPTS": true, "KAFKA_LOG4J_OPTS": true, "KAFKA_OPTS": true, "KAFKA_JMX_OPTS": true,
-	"KAFKA_JVM_PERFORMANCE_OPTS": true, "KAFKA_GC_LOG_OPTS": true, "KAFKA_LOG4J_ROOT_LOGLEVEL": true, "KAFKA_LOG4J_LOGGERS": true,
-	"KAFKA_TOOLS_LOG4J_LOGLEVEL": true, "KAFKA_JMX_HOSTNAME": true, "KAFKA_DEBUG": true, "KAFKA_HOME": true,
-	"KAFKA_CLUSTER_ID": true, "KAFKA_INITIAL_CONTROLLERS": true, // arguments of the format
-	"BARNABAS_LOG_LEVEL": true, // read before there is a configuration
-}
+const overriddenBy = "has no effect: it is overridden by "
 
-// readEnvironment adds the variables that begin with KAFKA_ or, before them,
-// with BARNABAS_. KAFKA_FOO_BAR is foo.bar; two underscores stand for one, three
-// for a dash, as in Apache's container image. BARNABAS_ADMIN_LISTENER is also
-// short for barnabas.admin.listener.
-func (s settings) readEnvironment(environ []string) {
-	for _, prefix := range []string{"KAFKA_", "BARNABAS_"} {
-		for _, pair := range environ {
-			name, value, _ := strings.Cut(pair, "=")
-			rest, ok := strings.CutPrefix(name, prefix)
-			if !ok || rest == "" || notProperties[name] {
-				continue
-			}
-			key := environmentKey(rest)
-			if own := "barnabas." + key; prefix == "BARNABAS_" && lookupNode(key) == nil && lookupNode(own) != nil {
-				key = own
-			}
-			s[key] = setting{value, origin{name: "environment variable " + name}}
-		}
+// set replaces a key's setting, and warns if an environment variable loses to another value.
+func (s settings) set(key string, to setting, n *notes) {
+	if old := s[key]; strings.HasPrefix(old.origin.name, "environment") && old.origin != to.origin && old.value != to.value {
+		n.warn(old.origin, key, overriddenBy+to.origin.String())
 	}
-}
-
-func environmentKey(name string) string {
-	key := strings.ReplaceAll(strings.ToLower(name), "_", ".")
-	key = strings.ReplaceAll(key, "...", "-")
-	return strings.ReplaceAll(key, "..", "_")
+	s[key] = to
 }
 
 // readOverrides adds "key=value" arguments.
-func (s settings) readOverrides(args []string) error {
+func (s settings) readOverrides(args []string, n *notes) error {
 	for _, arg := range args {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok || key == "" {
 			return fmt.Errorf("--override %s: must be of the form key=value", arg)
 		}
-		s[key] = setting{value, origin{name: "--override " + key}}
+		s.set(key, setting{value, origin{name: "--override " + key}}, n)
 	}
 	return nil
+}
+
+// dropEmptyItems removes the items that stray commas leave in lists. A list of nothing but
+// commas stays as it is and is refused: an empty list can have a meaning of its own.
+func (s settings) dropEmptyItems() {
+	for name, set := range s {
+		k := lookupNode(name)
+		if k == nil || k.Type != List && name != "listener.security.protocol.map" && name != "max.connections.per.ip.overrides" {
+			continue
+		}
+		items := slices.DeleteFunc(strings.Split(set.value, ","), func(item string) bool { return strings.TrimSpace(item) == "" })
+		if len(items) > 0 {
+			s[name] = setting{strings.Join(items, ","), set.origin}
+		}
+	}
 }
