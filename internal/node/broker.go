@@ -99,7 +99,7 @@ func (n *broker) assemble() error {
 		ID: c.Node.ID, Epoch: n.brokerEpoch, Controller: n.toController,
 		Valid: n.validAssignment, Clock: n.clock, Log: n.log.With("part", "membership"),
 	})
-	n.handler, n.memory = api.NewBroker(n.handlerOptions()), n.pool("clients", clientBudget(c))
+	n.handler, n.memory = api.NewBroker(n.handlerOptions()), n.pool("clients", n.clientBudget(c))
 	if n.bindsEarly() {
 		return n.bind()
 	}

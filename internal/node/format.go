@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
 	"barnabas/internal/peer"
@@ -42,9 +45,10 @@ func ParseCluster(id, initialControllers string) (Cluster, error) {
 	if c.ID == "" {
 		return c, errors.New("initial controllers need a cluster id: run 'barnabas storage random-uuid' once and give the result to every node with --cluster-id")
 	}
-	items := strings.Split(initialControllers, ",")
+	items := slices.DeleteFunc(strings.Split(initialControllers, ","), func(item string) bool { return strings.TrimSpace(item) == "" })
 	for i, item := range items {
 		item = strings.TrimSpace(item)
+		items[i] = item
 		node, address, _ := strings.Cut(item, "@")
 		if _, _, err := net.SplitHostPort(address); err == nil {
 			items[i] = item + ":" + derivedDirectoryID(c.ID, node).String()
@@ -72,11 +76,13 @@ func (c Cluster) Addresses() (out []string) {
 	return out
 }
 
-// format makes the directories of a new node. A format that
-// was interrupted is finished; a folder with data of an unknown node is not: a
-// metadata log is there already, or none of the directories is new.
+// format formats the directories of a new node, or finishes a format that was interrupted.
+// It refuses a directory that holds data: a new identity would disown it.
 func (d *directories) format(o Options, peers peer.Options) error {
 	c := o.Config
+	if err := d.refuseStoredData(); err != nil {
+		return err
+	}
 	if d.find(c.Node.MetadataLogDir).meta.ClusterID != "" {
 		return nil // verify names the directory that is not formatted
 	}
@@ -104,6 +110,50 @@ func (d *directories) format(o Options, peers peer.Options) error {
 	return err
 }
 
+// refuseStoredData returns an error if a directory without meta.properties holds a log.
+func (d *directories) refuseStoredData() error {
+	for _, dir := range d.all {
+		if dir.failed || dir.meta.ClusterID != "" {
+			continue
+		}
+		found, err := findLog(dir.fs, dir.path)
+		if err != nil {
+			return fmt.Errorf("log directory %s: %w", dir.path, err)
+		}
+		if found != "" {
+			return fmt.Errorf("log directory %s holds data (%s) but no meta.properties, so it is not formatted automatically: restore meta.properties, or run 'barnabas storage format' with the cluster's id, or empty the directory to start without the data", dir.path, found)
+		}
+	}
+	return nil
+}
+
+// logName matches the directory of a partition or of the metadata log.
+var logName = regexp.MustCompile(`-\d+(\.\w+-(delete|future|stray))?$`)
+
+// findLog returns a segment or a metadata snapshot in a log directory, or "". The bootstrap
+// snapshot does not count, because an interrupted format leaves it.
+func findLog(fsys vfs.FS, dir string) (string, error) {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range entries {
+		if !logName.MatchString(e.Name) {
+			continue
+		}
+		files, err := fsys.ReadDir(filepath.Join(dir, e.Name))
+		if err != nil && !errors.Is(err, syscall.ENOTDIR) {
+			return "", err
+		}
+		for _, f := range files {
+			if ext := filepath.Ext(f.Name); ext == ".log" || ext == ".checkpoint" && strings.Trim(f.Name, "0-") != ext && f.Name[0] <= '9' {
+				return filepath.Join(e.Name, f.Name), nil
+			}
+		}
+	}
+	return "", nil
+}
+
 // firstVoters returns the voter set to write into a new metadata log. It is nil if the voters
 // are static, or if the node is to learn them from a running cluster.
 func (d *directories) firstVoters(o Options, peers peer.Options) (raft.VoterSet, error) {
@@ -117,7 +167,7 @@ func (d *directories) firstVoters(o Options, peers peer.Options) (raft.VoterSet,
 	other, clustered := c.OtherController()
 	switch {
 	case clustered && o.Cluster.ID == "":
-		return nil, fmt.Errorf("log directory %s is not formatted, and the configuration names another controller (%s), so formatting it alone would found a second cluster: give --cluster-id to join that cluster, and also --initial-controllers if it is new", c.Node.MetadataLogDir, other)
+		return nil, fmt.Errorf("log directory %s is not formatted, and the configuration names another controller (%s), so formatting it alone would found a second cluster: give --cluster-id (or CLUSTER_ID) to join that cluster, and also --initial-controllers if it is new", c.Node.MetadataLogDir, other)
 	case clustered || static:
 		return nil, nil
 	}

@@ -93,9 +93,12 @@ func limits(c *config.Broker) server.Limits {
 }
 
 // clientBudget is the memory for requests of clients.
-func clientBudget(c *config.Broker) int64 {
+func (n *shared) clientBudget(c *config.Broker) int64 {
 	if q := c.Network.QueuedMaxRequestBytes; q > 0 {
 		return q
+	}
+	if n.budget > 0 {
+		return n.budget
 	}
 	return server.DefaultBudget()
 }

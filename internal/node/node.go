@@ -45,6 +45,9 @@ type Options struct {
 	// Level is the level of lines that no logger has its own for; the admin listener
 	// and the root logger of broker-loggers change it. Nil: INFO.
 	Level *slog.LevelVar
+	// RequestBudget is the memory for requests, in bytes, where queued.max.request.bytes
+	// is not set; 0 is server.DefaultBudget.
+	RequestBudget int64
 	// Authorizer says what clients may do; nil allows everything.
 	Authorizer security.Authorizer
 
@@ -61,6 +64,7 @@ type Options struct {
 // shared is what the broker and the controller of a node have in common.
 type shared struct {
 	config      *config.Broker
+	budget      int64 // Options.RequestBudget
 	authorizer  security.Authorizer
 	log         *slog.Logger
 	loggers     *loglevel.Loggers
@@ -126,7 +130,7 @@ func Start(o Options) (*Node, error) {
 	n := &Node{shared: &shared{
 		config: o.Config, authorizer: o.Authorizer, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
-		serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+		budget: o.RequestBudget, serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
 	if o.Config.Node.IsBroker {
 		n.broker = newBroker(n.shared)
