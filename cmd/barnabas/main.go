@@ -11,16 +11,28 @@ import (
 )
 
 func main() {
+	if cli.SurvivesBrokenPipe(os.Args) {
+		discard(syscall.SIGPIPE)
+	}
 	ctx := untilSignal(context.Background())
 	os.Exit(cli.Main(ctx, os.Args, cli.Streams{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}))
 }
 
-// untilSignal gives a context that ends with the first SIGINT or SIGTERM. From then
-// on the signals do what they do to any process, so that the second ends it.
+// discard catches a signal and does nothing with it. Unlike signal.Ignore, this is not
+// inherited by child processes.
+func discard(s syscall.Signal) { signal.Notify(make(chan os.Signal, 1), s) }
+
+// untilSignal returns a context that ends with the first SIGINT, SIGTERM or SIGHUP. After
+// that, SIGINT and SIGTERM end the process at once. SIGHUP never does, because a closing
+// terminal sends it twice, and it stays ignored if it was ignored at the start (nohup).
 func untilSignal(parent context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(signals, syscall.SIGHUP)
+		discard(syscall.SIGHUP)
+	}
 	go func() {
 		first := <-signals
 		signal.Stop(signals) // before anyone can learn of the first

@@ -15,7 +15,7 @@ services:
     command:
       - server
       - --auto-format
-      - --override=log.dirs=/data
+      - --default-log-dir=/data
       - --override=listeners=OUTSIDE://:9092,INSIDE://:19092,CONTROLLER://127.0.0.1:9093
       - --override=advertised.listeners=OUTSIDE://localhost:9092,INSIDE://kafka:19092
       - --override=listener.security.protocol.map=OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT

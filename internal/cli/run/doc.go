@@ -7,10 +7,13 @@
 //
 // Files:
 //
-//	server.go    the command line, and a node from start to end
-//	welcome.go   the start line
-//	completion.go  what shells complete
-//	notify.go    what a service manager is told
-//	log.go       the log and its level
-//	memory.go    when garbage is collected, and memory given back
+//	arguments.go     the command line
+//	server.go        a node from start to end
+//	welcome.go       the start line
+//	completion.go    shell completion
+//	notify.go        notifications to a service manager
+//	log.go           the log and its level
+//	memory.go        when garbage is collected and memory is released
+//	memory_limit.go  the memory limit and the request budget
+//	cgroup.go        the memory limit of the cgroup
 package run

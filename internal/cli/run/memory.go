@@ -1,14 +1,9 @@
 package run
 
 import (
-	"errors"
-	"fmt"
-	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -143,45 +138,4 @@ func readMemory() memory {
 	metrics.Read(s[:])
 	v := func(i int) uint64 { return s[i].Value.Uint64() }
 	return memory{live: v(0), allocated: v(1), objects: v(2), free: v(3) + v(4)}
-}
-
-// minMemory is the least that --memory may say: a node without clients needs a
-// third of it.
-const minMemory = 64 << 20
-
-// limitMemory sets the limit that --memory names.
-func limitMemory(text string) error {
-	size, err := parseSize(text)
-	if err != nil {
-		return fmt.Errorf("--memory %s: %w", text, err)
-	}
-	if size < minMemory {
-		return fmt.Errorf("--memory %s: must be 64M at least", text)
-	}
-	debug.SetMemoryLimit(size)
-	return nil
-}
-
-// parseSize reads a number of bytes with an optional unit: K, M, G, T, also as KB
-// or KiB, all powers of 1024.
-func parseSize(text string) (int64, error) {
-	number := strings.TrimRight(text, "KMGTBIkmgtbi")
-	shift := -1
-	switch strings.ToUpper(text[len(number):]) {
-	case "", "B":
-		shift = 0
-	case "K", "KB", "KIB":
-		shift = 10
-	case "M", "MB", "MIB":
-		shift = 20
-	case "G", "GB", "GIB":
-		shift = 30
-	case "T", "TB", "TIB":
-		shift = 40
-	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || shift < 0 || n > math.MaxInt64>>shift {
-		return 0, errors.New("must be a number of bytes such as 512M or 2G")
-	}
-	return n << shift, nil
 }

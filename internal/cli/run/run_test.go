@@ -56,11 +56,11 @@ func TestStartLine(t *testing.T) {
 }
 
 func TestCommandLine(t *testing.T) {
-	a, err := parse([]string{"--override", "a=b", "f.properties", "--override=c=d", "--memory=1G", "--auto-format"})
+	a, err := parse([]string{"--override", "a=b", "f.properties", "--override=c=d", "--memory", "2G", "--memory=1G", "--auto-format"})
 	if err != nil || a.file != "f.properties" || strings.Join(a.overrides, " ") != "a=b c=d" || a.memory != "1G" || !a.autoFormat {
 		t.Errorf("%+v, %v", a, err)
 	}
-	for _, args := range [][]string{{"--override"}, {"--memory"}, {"--nothing"}, {"one", "two"}, {"-daemon", "x"}} {
+	for _, args := range [][]string{{"--override"}, {"--memory"}, {"--nothing"}, {"one", "two"}, {"-daemon", "x"}, {"--auto-format=false"}, {"f", "--cluster-id", "x"}} {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%q: no error", args)
 		}
@@ -167,12 +167,13 @@ func TestLogLevelOfTheEnvironment(t *testing.T) {
 }
 
 func TestSizes(t *testing.T) {
-	for text, want := range map[string]int64{"0": 0, "1234": 1234, "512M": 512 << 20, "512MiB": 512 << 20, "2g": 2 << 30, "1T": 1 << 40, "3kb": 3 << 10, "7B": 7} {
+	for text, want := range map[string]int64{"0": 0, "1234": 1234, "512M": 512 << 20, "512MiB": 512 << 20, "2g": 2 << 30, "1T": 1 << 40, "3kb": 3 << 10, "7B": 7,
+		"512Mi": 512 << 20, "1Gi": 1 << 30, "1.5G": 3 << 29, "0.5gi": 1 << 29, "512 MB": 512 << 20, "1e9": 1e9, "0100M": 100 << 20} {
 		if got, err := parseSize(text); err != nil || got != want {
 			t.Errorf("%s: %d, %v; want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "M", "-1", "1.5G", "1X", "1MM", "1I", "1iB", "99999999T", "9223372036854775808"} {
+	for _, text := range []string{"", "M", "-1", "1.G", "1X", "1MM", "1I", "1iB", "99999999T", "9223372036854775808"} {
 		if got, err := parseSize(text); err == nil {
 			t.Errorf("%q: %d, no error", text, got)
 		}

@@ -66,19 +66,19 @@ func (g greeting) String() string {
 		case l.Controller:
 			line("controllers", "%s (%s)", l.at, l.named())
 		case l.told == "":
-			line("clients", "%s (%s); each is told the address at which it reached this node", l.at, l.named())
+			line("clients", "%s (%s); advertised as the address that each client connects to", l.at, l.named())
 		default:
-			line("clients", "%s (%s); all are told %s", l.at, l.named(), l.told)
+			line("clients", "%s (%s); advertised as %s", l.at, l.named(), l.told)
 		}
 	}
 	if g.admin.IsValid() {
 		line("operators", "http://%s (/metrics, /readyz, /livez, /loglevel, /debug/pprof/)", g.admin)
 	} else {
-		line("operators", "no admin listener: no metrics, no health")
+		line("operators", "the admin listener is off: no metrics or health checks")
 	}
 	line("data", "%s", strings.Join(g.dirs, ", "))
 	if g.logsOpen < g.logs {
-		line("recovery", "%d of %d logs are open and served, the others follow", g.logsOpen, g.logs)
+		line("recovery", "%d of %d logs are open; the others are still loading", g.logsOpen, g.logs)
 	}
 	if at := g.nearest(); at != "" {
 		line("try", "barnabas topics --bootstrap-server %s --create --topic hello", at)
