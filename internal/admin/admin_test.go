@@ -35,7 +35,7 @@ func start(t *testing.T) *fixture {
 		GroupsWhy: func(group string) (any, error) {
 			return nil, map[string]error{"b": Absent("no b"), "c": errors.New("busy")}[group]
 		},
-		Address: "127.0.0.1:0",
+		Address: "127.0.0.1:0", MaxConnections: testConnections,
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "numbers\n") }),
 		Failure: func() error { f.mu.Lock(); defer f.mu.Unlock(); return f.failure },
 		Ready:   func() Readiness { f.mu.Lock(); defer f.mu.Unlock(); return f.readiness },

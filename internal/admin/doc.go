@@ -22,6 +22,7 @@
 //
 // Files:
 //
+//	connections.go  the limit on connections
 //	server.go   Server: listen, serve, close
 //	pages.go    what is answered
 package admin

@@ -16,6 +16,8 @@ import (
 // Options say where the listener is and what it tells. All are needed.
 type Options struct {
 	Address string // host:port; port 0 is a free one
+	// MaxConnections bounds the open connections; a further one replaces the idlest.
+	MaxConnections int
 	// ClusterID and NodeID identify the node in the headers of the why pages.
 	ClusterID string
 	NodeID    int32
@@ -39,12 +41,12 @@ type Absent string
 
 func (a Absent) Error() string { return string(a) }
 
-// Limits of one request. A profile takes as long as its client asks for, so that
-// writing has the longest.
+// Limits of one request. net/http/pprof extends the write timeout by the duration
+// of a profile.
 const (
 	headerTimeout  = 5 * time.Second
 	readTimeout    = 10 * time.Second
-	writeTimeout   = 5 * time.Minute
+	writeTimeout   = 30 * time.Second
 	idleTimeout    = time.Minute
 	maxHeaderBytes = 16 << 10
 	closeTimeout   = 200 * time.Millisecond
@@ -76,6 +78,7 @@ func Listen(o Options) (*Server, error) {
 		Handler:           s.counted(s.ownHost(s.pages())),
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
+		ConnState:      (&connections{limit: max(1, o.MaxConnections)}).track,
 		ErrorLog:       slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 	}
 	return s, nil

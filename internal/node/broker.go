@@ -11,7 +11,6 @@ import (
 
 	"barnabas/internal/api"
 	"barnabas/internal/base/budget"
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/cluster"
@@ -28,12 +27,7 @@ import (
 	"barnabas/internal/wire"
 )
 
-const (
-	// openFiles bounds the descriptors of log segments; the usual limit of a
-	// process is 20,000 or more, and connections need theirs.
-	openFiles = 10_000
-	wheelTick = time.Millisecond
-)
+const wheelTick = time.Millisecond
 
 // broker is the broker role of a node: replicas, coordinators, and the listeners for clients
 // and other brokers. It reaches the controller only through toController.
@@ -108,9 +102,8 @@ func (n *broker) assemble() error {
 
 func (n *broker) openReplicas() error {
 	c := n.config
-	closeFailed := func(err error) { n.log.Error("closing a file failed", "error", err) }
 	o := replica.Options{
-		ID: c.Node.ID, Config: c, Files: vfs.NewCache(openFiles, closeFailed), Wheel: n.wheel, Now: n.clock.Now,
+		ID: c.Node.ID, Config: c, Files: n.files, Wheel: n.wheel, Now: n.clock.Now,
 		Random: rand.Reader, Log: n.log.With("part", "replicas"), BrokerEpoch: n.brokerEpoch,
 		Controller: n.toController, Membership: replicaMembership{n}, Transactions: enlister{n}, Fatal: n.fatal,
 		Peer: n.peers, InterBrokerListener: c.Network.InterBrokerListenerName, ClusterID: n.dirs.clusterID,

@@ -33,6 +33,7 @@
 //	node.go, stop.go        Node: assembly, start, stop, failure
 //	dirs.go, format.go      log directories: lock, check, automatic format
 //	metadata_log.go         the quorum, the loader and the controller's log
+//	descriptors.go          the budget of file descriptors
 //	listeners.go            the server of one role
 //	dynamic_config.go       configuration overrides from the metadata log
 //	register.go             endpoints and features that the node registers

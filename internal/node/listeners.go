@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"barnabas/internal/base/budget"
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/server"
 	"barnabas/internal/wire"
@@ -40,7 +39,7 @@ func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
 		SendBuffer:    explicitBuffer(c, "socket.send.buffer.bytes", c.Network.SocketSendBufferBytes),
 		ReceiveBuffer: explicitBuffer(c, "socket.receive.buffer.bytes", c.Network.SocketReceiveBufferBytes),
 		AcceptBacklog: c.Network.SocketListenBacklogSize,
-		Descriptors:   descriptorShare(c, r.scope),
+		Sockets:       n.descriptors.connectionsOf(c, r.scope),
 		Logger:        n.log.With("part", "server"),
 		Budget:        r.memory,
 		ReadFailed:    r.readFailed,
@@ -58,19 +57,6 @@ func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
 		})
 	}
 	return server.Listen(o)
-}
-
-// descriptorShare divides the process's file descriptors between the two servers of a
-// combined node. A server keeps some of its share free, which the extra 128 make up for.
-func descriptorShare(c *config.Broker, scope wire.Scope) int {
-	all := vfs.DescriptorLimit()
-	switch {
-	case !c.Node.IsBroker || !c.Node.IsController:
-		return all
-	case scope == wire.Controller:
-		return all/8 + 128
-	}
-	return all - all/8
 }
 
 // limits are the limits of connections. An override for a host that is no address

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -55,6 +56,8 @@ type Options struct {
 	// of the operating system with a gate for each. A node on a file system in memory
 	// is one that a test throws away.
 	NewFS func() vfs.FS
+	// Descriptors is how many files and sockets the node may have open; 0 is the process's limit.
+	Descriptors int
 	// Clock is the node's time; nil is the system's. Socket deadlines do not use it.
 	Clock Clock
 	// Dial opens all connections to other nodes; nil is plain TCP.
@@ -72,6 +75,8 @@ type shared struct {
 	peers       peer.Options
 	incarnation kafka.UUID
 	meters      *meters
+	descriptors descriptorBudget
+	files       *vfs.Cache // of segment files
 
 	// set while the node is assembled
 	adminPort  atomic.Int32 // 0 while the admin listener is not bound
@@ -132,6 +137,9 @@ func Start(o Options) (*Node, error) {
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
 		budget: o.RequestBudget, serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
+	n.descriptors = divideDescriptors(cmp.Or(o.Descriptors, vfs.DescriptorLimit()))
+	n.files = n.descriptors.newCache(n.log)
+	o.NewFS = n.waitingFS(o.NewFS)
 	if o.Config.Node.IsBroker {
 		n.broker = newBroker(n.shared)
 	}

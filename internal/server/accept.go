@@ -28,15 +28,22 @@ func (l *listener) protected() bool { return l.options.Protected && len(l.server
 // acceptRetry is the pause after an error of accept, such as too many open files.
 const acceptRetry = 100 * time.Millisecond
 
+// acceptLogInterval is the least time between two warnings about such errors.
+const acceptLogInterval = 10 * time.Second
+
 // accept is the listener's goroutine.
 func (l *listener) accept() {
+	var logged time.Time
 	for {
 		conn, err := l.socket.AcceptTCP()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
-			l.server.log.Error("accepting a connection failed", "listener", l.options.Name, "error", err)
+			if now := l.server.options.Now(); now.Sub(logged) >= acceptLogInterval {
+				l.server.log.Warn("cannot accept a connection; retrying", "listener", l.options.Name, "error", err)
+				logged = now
+			}
 			if !l.server.sleep(acceptRetry) {
 				return
 			}
@@ -81,7 +88,7 @@ func (l *listener) admit(conn *net.TCPConn) error {
 			break
 		}
 		if s.quota.outOfSockets() {
-			s.clients.say("connections wait for others to end: the process may not open more files (ulimit -n)", "listener", l.options.Name, "client", t.remote(), "open_files", s.options.Descriptors)
+			s.clients.say("connections wait for others to end: the process may not open more files (ulimit -n)", "listener", l.options.Name, "client", t.remote(), "connections", s.options.Sockets)
 		}
 		select {
 		case <-freed:

@@ -11,7 +11,6 @@ import (
 
 	"barnabas/internal/base/budget"
 	"barnabas/internal/base/bufpool"
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/wire"
 )
@@ -91,11 +90,9 @@ type Options struct {
 	StallTimeout   time.Duration // for a frame in arrival that holds up others; 10 s
 	DrainOnceBytes int           // the most that one read takes; 256 KiB
 
-	// Descriptors is how many files and sockets the process may have open;
-	// vfs.DescriptorLimit. Connections beyond what leaves enough for files wait, as
-	// they do beyond Limits.MaxConnections: a checkpoint that cannot be opened would
-	// take a log directory offline.
-	Descriptors int
+	// Sockets is how many file descriptors connections may take; 0 is no limit. Further
+	// connections wait, as they do beyond Limits.MaxConnections.
+	Sockets int
 
 	Budget *budget.Budget // of all listeners without one; DefaultBudget
 	Pool   *bufpool.Pool  // a new one
@@ -176,7 +173,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.sleepAfter == 0 {
 		o.sleepAfter = defaultSleepAfter
 	}
-	orDefault(&o.Descriptors, vfs.DescriptorLimit())
+	orDefault(&o.Sockets, math.MaxInt32)
 	if o.Limits == nil {
 		l := NoLimits()
 		o.Limits = &l

@@ -20,15 +20,8 @@ type quota struct {
 	freed  chan struct{} // closed and replaced when a connection ends or limits change
 }
 
-func newQuota(l Limits, descriptors int) *quota {
-	return &quota{sockets: socketsOf(descriptors), limits: l, perIP: map[netip.Addr]int{}, freed: make(chan struct{})}
-}
-
-// socketsOf is how many of the process's descriptors connections may take: a quarter
-// is for log segments (vfs.Cache), and some are for files that are opened for a
-// moment, listeners and the runtime.
-func socketsOf(descriptors int) int {
-	return max(1, descriptors-descriptors/4-max(64, descriptors/16))
+func newQuota(l Limits, sockets int) *quota {
+	return &quota{sockets: sockets, limits: l, perIP: map[netip.Addr]int{}, freed: make(chan struct{})}
 }
 
 // enter counts a connection, or says why it is refused.

@@ -69,7 +69,7 @@ func TestConnectionBeyondTheTotalWaits(t *testing.T) {
 // TestConnectionsLeaveDescriptorsForFiles: whatever the limits say, a client cannot
 // take all descriptors of the process.
 func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
-	s := start(t, echoAll, func(o *Options) { o.Descriptors = 88 }) // two connections
+	s := start(t, echoAll, func(o *Options) { o.Sockets = 2 })
 	works := func(c *client, patience time.Duration) bool {
 		if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
 			t.Fatal(err)
@@ -85,7 +85,7 @@ func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 	if works(beyond, 50*time.Millisecond) {
 		t.Fatal("served beyond the limit")
 	}
-	if !strings.Contains(s.log.String(), "open_files=88") {
+	if !strings.Contains(s.log.String(), "connections=2") {
 		t.Errorf("log: %s", s.log)
 	}
 	_ = a.Close()
@@ -94,11 +94,6 @@ func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 	}
 	if _, _, err := beyond.tryReceive(); err != nil {
 		t.Errorf("not served when there is room: %v", err)
-	}
-	for descriptors, want := range map[int]int{10: 1, 100: 11, 1024: 704, 4096: 2816, 1 << 20: 720896} {
-		if got := socketsOf(descriptors); got != want {
-			t.Errorf("%d descriptors: %d connections, want %d", descriptors, got, want)
-		}
 	}
 }
 

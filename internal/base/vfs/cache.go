@@ -1,10 +1,9 @@
 package vfs
 
 import (
-	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
-	"syscall"
 )
 
 // DefaultOpenFiles is the number of cached descriptors unless the operator says
@@ -18,6 +17,8 @@ type Cache struct {
 	limit       int
 	closeFailed func(error)
 	evictions   atomic.Int64
+	lendLimit   int64
+	lent        atomic.Int64 // files that are marked as lent
 
 	mu   sync.Mutex
 	open []*Shared // guarded by mu; the clock's face
@@ -36,8 +37,13 @@ func NewCache(limit int, closeFailed func(error)) *Cache {
 	if closeFailed == nil {
 		closeFailed = func(error) {}
 	}
-	return &Cache{limit: limit, closeFailed: closeFailed}
+	return &Cache{limit: limit, closeFailed: closeFailed, lendLimit: math.MaxInt64}
 }
+
+// LimitLending bounds the files for which Shared.TryLend succeeds at a time. A lent file stays
+// open when it is evicted, so the cache accounts for at most its own limit plus this one. It must
+// be called before the cache is used.
+func (c *Cache) LimitLending(files int) { c.lendLimit = int64(files) }
 
 // Hold returns the slot's file with a hold, and opens it if it is not open. If the
 // process has no descriptor left, because connections have taken them, the cache
@@ -47,7 +53,7 @@ func (c *Cache) Hold(slot *Slot, fsys FS, path string, mode Mode) (*Shared, erro
 		return s, nil
 	}
 	f, err := fsys.Open(path, mode)
-	for errors.Is(err, syscall.EMFILE) && c.giveBack() {
+	for IsOutOfDescriptors(err) && c.giveBack() {
 		f, err = fsys.Open(path, mode)
 	}
 	if err != nil {

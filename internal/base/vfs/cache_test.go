@@ -221,3 +221,32 @@ func TestCacheGivesDescriptorsBackWhenThereAreNone(t *testing.T) {
 		s.Release()
 	}
 }
+
+func TestLendingIsLimitedAndEndsWithTheLastBorrower(t *testing.T) {
+	mem, c := vfs.NewMem(nil), vfs.NewCache(100, nil)
+	c.LimitLending(1)
+	slots := make([]vfs.Slot, 2)
+	hold := func(i int) *vfs.Shared {
+		s, err := c.Hold(&slots[i], mem, fmt.Sprint("f", i), vfs.Create)
+		must(t, err)
+		return s
+	}
+	for _, evicted := range []bool{false, true} {
+		first, second, other := hold(0), hold(0), hold(1)
+		if !first.TryLend() || !second.TryLend() {
+			t.Fatal("one file is not lent twice")
+		}
+		if evicted {
+			slots[0].Drop()
+		}
+		first.Release()
+		if other.TryLend() {
+			t.Error("a second file is lent")
+		}
+		second.Release()
+		if !other.TryLend() {
+			t.Error("the limit is still used up")
+		}
+		other.Release()
+	}
+}

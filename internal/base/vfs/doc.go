@@ -7,7 +7,8 @@
 //
 // It knows nothing of logs, names or formats. Every error of the system is
 // returned with the operation and the path; none is retried here except EINTR
-// and a short read or write that made progress.
+// and a short read or write that made progress. WaitForDescriptors also retries
+// calls that found no free descriptor.
 //
 // Invariants:
 //
@@ -30,6 +31,7 @@
 //
 //	vfs.go       FS, File and their words; WriteFileAtomic, ReadFile
 //	full.go      which errors are a lack of space
+//	descriptors.go  waiting for a free descriptor
 //	gate.go      Gate
 //	os.go        the real file system
 //	os_linux.go  what only Linux has: pwritev, fdatasync, fallocate

@@ -19,6 +19,8 @@ type Shared struct {
 
 	// used is set by each hold and cleared by the cache's clock.
 	used atomic.Bool
+	// lent says that the file counts against the cache's lending limit.
+	lent atomic.Bool
 
 	// owned by the cache
 	cache *Cache
@@ -50,11 +52,28 @@ func (s *Shared) TryHold() bool {
 	}
 }
 
+// TryLend reports whether the caller may keep its hold for as long as a client likes. If not, the
+// caller releases it promptly. A file counts once, until only its slot holds it.
+func (s *Shared) TryLend() bool {
+	c := s.cache
+	if c == nil || s.lent.Load() {
+		return true
+	}
+	allowed := c.lent.Add(1) <= c.lendLimit
+	if !allowed || s.lent.Swap(true) {
+		c.lent.Add(-1)
+	}
+	return allowed
+}
+
 // Release gives a hold back. The last one closes the file. An error of that
 // close goes to the cache's owner: the bytes that mattered have been synced, and
 // whoever happens to be last cannot do anything about the others.
 func (s *Shared) Release() {
 	n := s.holds.Add(-1)
+	if n <= 1 && s.lent.Load() && (n == 0 || s.slot.file.Load() == s) && s.lent.Swap(false) {
+		s.cache.lent.Add(-1)
+	}
 	if n > 0 {
 		return
 	}

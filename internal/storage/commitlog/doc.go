@@ -71,6 +71,7 @@
 //	snapshot.go         Snapshot
 //	read.go             reads by offset; aborted transactions
 //	lookup.go           lookups by timestamp
+//	read_unheld.go      slices beyond the descriptor budget
 //	view.go             a segment as a reader sees it: search by index and walk
 //	scanner.go          walks over headers
 //	segment.go          the segment and its files

@@ -18,6 +18,9 @@ type ReadRequest struct {
 	// TrimLast leaves out a last batch that MaxBytes would cut, if batches are large: then
 	// a few header reads save sending up to half of the bytes twice.
 	TrimLast bool
+	// ForResponse says that a client decides how long the slice is kept. Its file may then
+	// have no descriptor, and fail with vfs.ErrRevoked once the segment has left the log.
+	ForResponse bool
 	// Hint is where the reader's last slice ended (Slice.End). It saves the search
 	// if From is there, and is ignored if it is not. The zero Hint is none.
 	Hint Position
@@ -93,6 +96,8 @@ func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, foun
 	defer func() {
 		if slice.File == nil {
 			f.Release()
+		} else if r.ForResponse {
+			slice.File = v.lend(f)
 		}
 	}()
 	first, found, err := v.first(f, r)
