@@ -80,13 +80,20 @@ func (m *Manager) directoryAssigned(p *Partition, old, reg *image.Partition, img
 	case reg.Leader == kafka.NoBroker && m.restore(p):
 		m.reportDirectory(p) // a leader on a full disk is better than none
 	case m.assignedDirectory(old) == m.assignedDirectory(reg):
-	case reg.Leader == kafka.NoBroker && m.assignedDirectory(old) == kafka.DirectoryLost:
+	case reg.Leader == kafka.NoBroker && m.countedAsOffline(m.assignedDirectory(old), img):
 		// A controller judges candidates by their previous directory when it handles an
 		// assignment. It takes a second one for the election.
 		m.reportDirectory(p)
 	default:
 		m.tellDirectory(p, reg, img)
 	}
+}
+
+// countedAsOffline says whether the controller takes a replica in that directory for offline: it
+// is LOST, has failed, or has another id since it was formatted again or replaced.
+func (m *Manager) countedAsOffline(dir kafka.UUID, img *image.Image) bool {
+	b := img.Cluster.Broker(m.env.self)
+	return dir == kafka.DirectoryLost || b != nil && !b.HasDirectory(dir)
 }
 
 const (

@@ -1,13 +1,15 @@
 package replica
 
 import (
+	"path/filepath"
+
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
 )
 
 // LogDir is what DescribeLogDirs tells of a log directory.
 type LogDir struct {
-	Path          string
+	Path          string          // absolute
 	Code          kafka.ErrorCode // ErrKafkaStorageError if it has failed
 	Cordoned      bool
 	Total, Usable int64 // bytes of its volume; -1 if that is not known
@@ -46,7 +48,7 @@ func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 		}
 	}
 	for _, d := range m.dirs {
-		x := LogDir{Path: d.Path(), Cordoned: d.Cordoned(), Total: -1, Usable: -1}
+		x := LogDir{Path: d.absolutePath(), Cordoned: d.Cordoned(), Total: -1, Usable: -1}
 		if !d.Online() {
 			x.Code = kafka.ErrKafkaStorageError
 			out = append(out, x)
@@ -60,6 +62,14 @@ func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 		out = append(out, x)
 	}
 	return out
+}
+
+// absolutePath is the name by which clients know the directory.
+func (d *Dir) absolutePath() string {
+	if path, err := filepath.Abs(d.Path()); err == nil {
+		return path
+	}
+	return d.Path() // the working directory is gone
 }
 
 func describeReplica(tp kafka.TopicPartition, snap *commitlog.Snapshot) LogDirReplica {

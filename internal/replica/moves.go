@@ -84,7 +84,9 @@ func (m *Manager) AlterReplicaLogDir(tp kafka.TopicPartition, path string) kafka
 	if len(tp.Topic) > maxFolderName || len(logdir.Mark(tp, logdir.Future, kafka.UUID{})) > maxFolderName {
 		return kafka.ErrInvalidTopicException
 	}
-	i := slices.IndexFunc(m.dirs, func(d *Dir) bool { return path == d.Path() || path == filepath.Clean(d.Path()) })
+	i := slices.IndexFunc(m.dirs, func(d *Dir) bool {
+		return path == d.Path() || path == filepath.Clean(d.Path()) || path == d.absolutePath()
+	})
 	switch {
 	case i < 0:
 		return kafka.ErrLogDirNotFound

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -51,7 +52,7 @@ func (o *OS) Open(path string, mode Mode) (File, error) {
 	o.gate.Enter()
 	defer o.gate.Leave()
 	for {
-		fd, err := unix.Open(path, openFlags[mode]|unix.O_CLOEXEC, 0o644)
+		fd, err := unix.Open(path, openFlags[mode]|unix.O_CLOEXEC, 0o666)
 		if err == nil {
 			f := &osFile{gate: o.gate, path: path}
 			f.fd.Store(int64(fd))
@@ -84,7 +85,11 @@ func (o *OS) ReadDir(path string) ([]Entry, error) {
 	}
 	entries := make([]Entry, len(list))
 	for i, e := range list {
-		entries[i] = Entry{Name: e.Name(), Dir: e.IsDir()}
+		entries[i] = Entry{Name: e.Name(), Dir: e.IsDir(), Link: e.Type()&fs.ModeSymlink != 0}
+		if entries[i].Link {
+			target, err := os.Stat(filepath.Join(path, e.Name()))
+			entries[i].Dir = err == nil && target.IsDir()
+		}
 	}
 	return entries, nil
 }
@@ -111,7 +116,7 @@ func (o *OS) Remove(path string) error {
 func (o *OS) MkdirAll(path string) error {
 	o.gate.Enter()
 	defer o.gate.Leave()
-	return os.MkdirAll(path, 0o755)
+	return os.MkdirAll(path, 0o777)
 }
 
 // Chmod implements FS.

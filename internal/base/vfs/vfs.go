@@ -18,7 +18,7 @@ const (
 	Read Mode = iota
 	// ReadWrite opens an existing file.
 	ReadWrite
-	// Create opens a file and creates it (0644) if it is not there.
+	// Create opens a file and creates it (0666 less the umask) if it is not there.
 	Create
 	// CreateNew creates a file and fails with fs.ErrExist if it is there.
 	CreateNew
@@ -36,7 +36,10 @@ type Info struct {
 // Entry is one name in a directory.
 type Entry struct {
 	Name string
-	Dir  bool
+	// Dir is true for a directory and for a symbolic link to one.
+	Dir bool
+	// Link is true for a symbolic link, even if its target is missing.
+	Link bool
 }
 
 // FS is a file system. Paths are those of the operating system. Errors wrap
@@ -155,7 +158,8 @@ func Exists(fsys FS, path string) (bool, error) {
 	return err == nil, err
 }
 
-// RemoveAll removes path and what is below it. It is no error if it is not there.
+// RemoveAll removes path and what is below it; of a symbolic link, only the link.
+// It is no error if it is not there.
 func RemoveAll(fsys FS, path string) error {
 	err := fsys.Remove(path)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {

@@ -73,7 +73,7 @@ func TestMarkedNamesAreCutToWhatFileSystemsTake(t *testing.T) {
 
 func TestScanRefusesFoldersThatAreNotKafkas(t *testing.T) {
 	m := vfs.NewMem(nil)
-	for _, name := range []string{"t-0", "__cluster_metadata-0", "remote-log-index-cache", "t-1.0123456789abcdef0123456789abcdef-stray"} {
+	for _, name := range []string{"t-0", "__cluster_metadata-0", "remote-log-index-cache", "lost+found", ".zfs", "t-1.0123456789abcdef0123456789abcdef-stray"} {
 		must(t, m.MkdirAll("d/"+name))
 	}
 	must(t, vfs.WriteFile(m, "d/meta.properties", nil))
@@ -81,9 +81,9 @@ func TestScanRefusesFoldersThatAreNotKafkas(t *testing.T) {
 	if got := fmt.Sprint(folders, err); got != "[{__cluster_metadata-0 4 __cluster_metadata-0} {t-0 0 t-0} {t-1.0123456789abcdef0123456789abcdef-stray 3 t-1}] <nil>" {
 		t.Errorf("got %s", got)
 	}
-	must(t, m.MkdirAll("d/lost+found"))
+	must(t, m.MkdirAll("d/photos"))
 	_, err = Scan(m, "d")
-	if got := errText(err); got != "Found directory d/lost+found, 'lost+found' is not in the form of topic-partition or topic-partition.uniqueId-delete (if marked for deletion).\nKafka's log directories (and children) should only contain Kafka topic data." {
+	if got := errText(err); got != "Found directory d/photos, 'photos' is not in the form of topic-partition or topic-partition.uniqueId-delete (if marked for deletion).\nKafka's log directories (and children) should only contain Kafka topic data." {
 		t.Errorf("got %s", got)
 	}
 }

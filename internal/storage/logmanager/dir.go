@@ -366,7 +366,7 @@ func (d *Dir) removeNow(x deletion) error {
 		}
 		return nil
 	}
-	if err := vfs.RemoveAll(d.fs, filepath.Join(d.path, x.folder)); err != nil {
+	if err := logdir.RemoveReplica(d.fs, filepath.Join(d.path, x.folder)); err != nil {
 		return fmt.Errorf("remove %s: %w", x.folder, err)
 	}
 	d.log.Info("deleted a replica's folder", "dir", d.path, "folder", x.folder)
