@@ -1,35 +1,78 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/adminconn"
 )
 
 // GroupListing is a group in a list.
 type GroupListing struct {
 	GroupID  string
-	Type     string // "Classic", "Consumer", and others to come
-	Protocol string // "consumer", "connect" and so on
-	State    string // such as "Stable", "Empty"
+	Type     string // "Classic", "Consumer", "Share" or "Streams"; empty before Kafka 3.8
+	Protocol string // the protocol type: "consumer", "connect" and so on
+	State    string // such as "Stable" or "Empty"; empty before Kafka 2.6
 }
 
-// ListGroups lists the groups of all coordinators (listGroups).
+// GroupFilter selects groups. An empty list allows every value. Types and states are compared
+// without regard to case, and a group of a broker that reports no type counts as classic.
+type GroupFilter struct {
+	Types     []string
+	States    []string
+	Protocols []string // "" is the protocol type of a group that only stores offsets
+}
+
+func (f GroupFilter) allows(g GroupListing) bool {
+	in := func(list []string, value string) bool {
+		return len(list) == 0 || slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, value) })
+	}
+	return in(f.Types, cmp.Or(g.Type, "Classic")) && in(f.States, g.State) && (len(f.Protocols) == 0 || slices.Contains(f.Protocols, g.Protocol))
+}
+
+// ListGroups lists the groups of all coordinators, sorted by id (listGroups). If a broker
+// fails, it returns the groups of the others with the error.
 func (a *Admin) ListGroups(ctx context.Context) (groups []GroupListing, err error) {
-	err = a.call(ctx, "listGroups", func(ctx context.Context) error {
-		groups = nil
-		listed, err := a.kadm.ListGroups(ctx)
-		for _, g := range listed.Sorted() {
-			groups = append(groups, GroupListing{g.Group, g.GroupType, g.ProtocolType, g.State})
-		}
-		return err
-	})
+	groups, err = a.ListGroupsMatching(ctx, GroupFilter{})
+	slices.SortFunc(groups, func(x, y GroupListing) int { return cmp.Compare(x.GroupID, y.GroupID) })
 	return groups, err
 }
 
-// GroupDescription is a group of consumers.
+// ListGroupsMatching is ListGroups with a filter. It keeps the order of the brokers' responses.
+func (a *Admin) ListGroupsMatching(ctx context.Context, filter GroupFilter) ([]GroupListing, error) {
+	groups, err := callAllBrokers(ctx, a, func(ctx context.Context, broker brokerRoute) (groups []GroupListing, err error) {
+		request := kmsg.NewPtrListGroupsRequest()
+		request.StatesFilter, request.TypesFilter = filter.States, filter.Types
+		response, err := request.RequestWith(ctx, broker)
+		if err != nil {
+			return nil, err
+		}
+		if len(filter.States) > 0 && response.Version < 4 {
+			return nil, fmt.Errorf("%w: the broker cannot filter groups by state", ErrUnsupportedVersion)
+		}
+		for _, g := range response.Groups {
+			if listing := (GroupListing{g.Group, capitalized(g.GroupType), g.ProtocolType, g.GroupState}); filter.allows(listing) {
+				groups = append(groups, listing)
+			}
+		}
+		return groups, kerr.ErrorForCode(response.ErrorCode)
+	})
+	return distinctBy(groups, func(g GroupListing) string { return g.GroupID }), err
+}
+
+func capitalized(word string) string {
+	first := min(1, len(word))
+	return strings.ToUpper(word[:first]) + word[first:]
+}
+
+// GroupDescription describes a group.
 type GroupDescription struct {
 	GroupID     string
 	Type        string // "Classic" or "Consumer"
@@ -38,9 +81,16 @@ type GroupDescription struct {
 	Epoch       int32 // of a group of type Consumer
 	Coordinator int32
 	Members     []MemberDescription
+
+	// Protocol is the protocol type. Assignments are decoded only if it is "consumer".
+	Protocol string
+	// TargetEpoch is the epoch of the target assignment of a group of type Consumer.
+	TargetEpoch     int32
+	CoordinatorHost string
+	CoordinatorPort int32
 }
 
-// MemberDescription is a member of a group.
+// MemberDescription describes a member of a group.
 type MemberDescription struct {
 	MemberID   string
 	InstanceID string
@@ -48,131 +98,154 @@ type MemberDescription struct {
 	Host       string
 	Epoch      int32 // of a member of a group of type Consumer
 	Assignment []TopicPartition
+
+	// TargetAssignment is what a member of a group of type Consumer is moving to.
+	TargetAssignment []TopicPartition
+	// Upgraded reports whether a member of a group of type Consumer uses group.protocol=consumer.
+	// It is nil in a classic group, and if the broker does not report it.
+	Upgraded *bool
 }
 
 // DescribeConsumerGroups describes groups of either protocol (describeConsumerGroups).
 // A group that doesn't exist is ErrUnknownGroup; before Kafka 4 it is in state Dead.
 func (a *Admin) DescribeConsumerGroups(ctx context.Context, groups ...string) (described map[string]GroupDescription, err error) {
-	described = make(map[string]GroupDescription)
-	err = a.call(ctx, "describeConsumerGroups", func(ctx context.Context) error {
-		var all refusals
-		for _, group := range groups {
-			d, err := a.describe(ctx, group)
-			if err == nil {
-				described[group] = d
-			}
-			all.add("group "+group, err, "")
-		}
-		return all.join()
-	})
-	return described, err
+	return callCoordinators(ctx, a, groupKey, groups, describeGroups)
 }
 
-// describe asks as for a group of type Consumer, and as for a classic one where it
-// isn't one, or where brokers know no other.
-func (a *Admin) describe(ctx context.Context, group string) (GroupDescription, error) {
-	next, err := a.kadm.DescribeConsumerGroups(ctx, group)
-	if d, ok := next[group]; err == nil && ok && d.Err == nil {
-		return describedNext(d), nil
-	} else if err == nil && ok && !errors.Is(d.Err, kerr.GroupIDNotFound) && !errors.Is(d.Err, kerr.UnsupportedVersion) {
-		return GroupDescription{}, d.Err
+// describeGroups uses ConsumerGroupDescribe, then DescribeGroups for the groups that it rejects.
+func describeGroups(ctx context.Context, coordinator brokerRoute, groups []string) (outcomes[string, GroupDescription], error) {
+	results, notFound := outcomes[string, GroupDescription]{}, map[string]error{}
+	request := kmsg.NewPtrConsumerGroupDescribeRequest()
+	request.Groups = groups
+	if response, err := request.RequestWith(ctx, coordinator); err == nil {
+		for _, g := range response.Groups {
+			switch err := adminconn.ResponseError(g.ErrorCode, g.ErrorMessage); {
+			case errors.Is(err, ErrUnknownGroup):
+				notFound[g.Group] = err
+			case !errors.Is(err, ErrUnsupportedVersion):
+				results[g.Group] = outcome[GroupDescription]{consumerGroupOf(coordinator.Node, g), err}
+			}
+		}
+	} else if !errors.Is(err, ErrUnsupportedVersion) {
+		return nil, err
 	}
-	classic, err := a.kadm.DescribeGroups(ctx, group)
+	classic := kmsg.NewPtrDescribeGroupsRequest()
+	classic.Groups = slices.DeleteFunc(slices.Clone(groups), func(group string) bool { _, done := results[group]; return done })
+	if len(classic.Groups) == 0 {
+		return results, nil
+	}
+	response, err := classic.RequestWith(ctx, coordinator)
 	if err != nil {
-		return GroupDescription{}, err
+		return results, err
 	}
-	d, ok := classic[group]
-	if !ok {
-		return GroupDescription{}, kerr.GroupIDNotFound
+	for _, g := range response.Groups {
+		o := outcome[GroupDescription]{err: adminconn.ResponseError(g.ErrorCode, g.ErrorMessage)}
+		if o.err == nil {
+			o.value, o.err = classicGroupOf(coordinator.Node, g)
+		} else if errors.Is(o.err, ErrUnknownGroup) {
+			o.err = cmp.Or(notFound[g.Group], o.err) // That message says if it is of another type.
+		}
+		results[g.Group] = o
 	}
-	return describedClassic(d), d.Err
+	return results, nil
 }
 
-func describedNext(d kadm.DescribedConsumerGroup) GroupDescription {
-	g := GroupDescription{GroupID: d.Group, Type: "Consumer", State: d.State, Assignor: d.AssignorName, Epoch: d.Epoch, Coordinator: d.Coordinator.NodeID}
-	for _, m := range d.Members {
-		g.Members = append(g.Members, MemberDescription{m.MemberID, textOf(m.InstanceID), m.ClientID, m.ClientHost, m.MemberEpoch, ofSet(m.Assignment)})
+func consumerGroupOf(coordinator Node, g kmsg.ConsumerGroupDescribeResponseGroup) GroupDescription {
+	d := GroupDescription{GroupID: g.Group, Type: "Consumer", Protocol: "consumer", State: g.State, Assignor: g.AssignorName,
+		Epoch: g.Epoch, TargetEpoch: g.AssignmentEpoch,
+		Coordinator: coordinator.ID, CoordinatorHost: coordinator.Host, CoordinatorPort: coordinator.Port}
+	partitionsOf := func(a kmsg.Assignment) []TopicPartition {
+		partitions := map[string][]int32{}
+		for _, t := range a.TopicPartitions {
+			partitions[t.Topic] = append(partitions[t.Topic], t.Partitions...)
+		}
+		return flat(partitions)
 	}
-	return g
+	for _, m := range g.Members {
+		member := MemberDescription{MemberID: m.MemberID, InstanceID: textOf(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost,
+			Epoch: m.MemberEpoch, Assignment: partitionsOf(m.Assignment), TargetAssignment: partitionsOf(m.TargetAssignment)}
+		if m.MemberType >= 0 {
+			member.Upgraded = new(m.MemberType == 1)
+		}
+		d.Members = append(d.Members, member)
+	}
+	return d
 }
 
-func describedClassic(d kadm.DescribedGroup) GroupDescription {
-	g := GroupDescription{GroupID: d.Group, Type: "Classic", State: d.State, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID}
-	for _, m := range d.Members {
-		one := MemberDescription{MemberID: m.MemberID, InstanceID: textOf(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
-		if assigned, ok := m.Assigned.AsConsumer(); ok {
-			partitions := map[string][]int32{}
-			for _, t := range assigned.Topics {
-				partitions[t.Topic] = t.Partitions
+func classicGroupOf(coordinator Node, g kmsg.DescribeGroupsResponseGroup) (GroupDescription, error) {
+	d := GroupDescription{GroupID: g.Group, Type: "Classic", Protocol: g.ProtocolType, State: g.State, Assignor: g.Protocol,
+		Coordinator: coordinator.ID, CoordinatorHost: coordinator.Host, CoordinatorPort: coordinator.Port}
+	for _, m := range g.Members {
+		member := MemberDescription{MemberID: m.MemberID, InstanceID: textOf(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
+		if g.ProtocolType == "consumer" && len(m.MemberAssignment) > 0 {
+			var assignment kmsg.ConsumerMemberAssignment
+			if err := assignment.ReadFrom(m.MemberAssignment); err != nil {
+				return d, fmt.Errorf("the assignment of member %q is not a consumer's: %w", m.MemberID, err)
 			}
-			one.Assignment = flat(partitions)
+			partitions := map[string][]int32{}
+			for _, t := range assignment.Topics {
+				partitions[t.Topic] = append(partitions[t.Topic], t.Partitions...)
+			}
+			member.Assignment = flat(partitions)
 		}
-		g.Members = append(g.Members, one)
+		d.Members = append(d.Members, member)
 	}
-	return g
-}
-
-func ofSet(s kadm.TopicsSet) []TopicPartition {
-	partitions := map[string][]int32{}
-	for topic, numbers := range s {
-		for n := range numbers {
-			partitions[topic] = append(partitions[topic], n)
-		}
-	}
-	return flat(partitions)
+	return d, nil
 }
 
 // DeleteConsumerGroups deletes groups without members, with their offsets
 // (deleteConsumerGroups). ErrGroupNotEmpty, ErrUnknownGroup.
 func (a *Admin) DeleteConsumerGroups(ctx context.Context, groups ...string) error {
-	return a.call(ctx, "deleteConsumerGroups", func(ctx context.Context) error {
-		r, err := a.kadm.DeleteGroups(ctx, groups...)
+	_, err := callCoordinators(ctx, a, groupKey, groups, func(ctx context.Context, coordinator brokerRoute, groups []string) (outcomes[string, struct{}], error) {
+		request := kmsg.NewPtrDeleteGroupsRequest()
+		request.Groups = groups
+		response, err := request.RequestWith(ctx, coordinator)
+		if err != nil {
+			return nil, err
+		}
+		results := outcomes[string, struct{}]{}
+		for _, g := range response.Groups {
+			results[g.Group] = outcome[struct{}]{err: adminconn.ResponseError(g.ErrorCode, g.ErrorMessage)}
+		}
+		return results, nil
+	})
+	return err
+}
+
+// RemoveMembersFromConsumerGroup removes members without waiting for their sessions to expire
+// (removeMembersFromConsumerGroup). A member is identified by its InstanceID or, if that is empty,
+// its MemberID; to remove all, pass the Members of a GroupDescription. A member that is still
+// running joins again. The coordinator logs the reason. ErrUnknownMember.
+func (a *Admin) RemoveMembersFromConsumerGroup(ctx context.Context, group, reason string, members ...MemberDescription) error {
+	if len(members) == 0 {
+		return nil
+	}
+	const maxReasonBytes = 255
+	reason = cmp.Or(strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], ""), "member was removed by an admin")
+	return a.callCoordinator(ctx, groupKey, group, func(ctx context.Context, coordinator brokerRoute) error {
+		request := kmsg.NewPtrLeaveGroupRequest()
+		request.Group = group
+		for _, m := range members {
+			leaving := kmsg.LeaveGroupRequestMember{MemberID: m.MemberID, Reason: &reason}
+			if m.InstanceID != "" {
+				leaving.MemberID, leaving.InstanceID = "", &m.InstanceID
+			}
+			request.Members = append(request.Members, leaving)
+		}
+		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err
 		}
-		var all refusals
-		for _, g := range r.Sorted() {
-			all.add("group "+g.Group, g.Err, g.ErrMessage)
+		if response.Version < 3 {
+			return fmt.Errorf("%w: removing members needs Kafka 2.4", ErrUnsupportedVersion)
 		}
-		return all.join()
-	})
-}
-
-// ListConsumerGroupOffsets is all that a group has committed (listConsumerGroupOffsets).
-func (a *Admin) ListConsumerGroupOffsets(ctx context.Context, group string) (offsets Offsets, err error) {
-	err = a.call(ctx, "listConsumerGroupOffsets", func(ctx context.Context) error {
-		offsets, err = committed(ctx, a.engine, group, nil)
-		return err
-	})
-	return offsets, err
-}
-
-// AlterConsumerGroupOffsets sets offsets of a group that has no members
-// (alterConsumerGroupOffsets). With members: ErrUnknownMember.
-func (a *Admin) AlterConsumerGroupOffsets(ctx context.Context, group string, offsets Offsets) error {
-	return a.call(ctx, "alterConsumerGroupOffsets", func(ctx context.Context) error {
-		return commitTo(ctx, a.kadm, group, offsets)
-	})
-}
-
-// DeleteConsumerGroupOffsets forgets offsets of a group (deleteConsumerGroupOffsets).
-// While a member reads the topic: ErrSubscribedToTopic.
-func (a *Admin) DeleteConsumerGroupOffsets(ctx context.Context, group string, partitions ...TopicPartition) error {
-	return a.call(ctx, "deleteConsumerGroupOffsets", func(ctx context.Context) error {
-		set := kadm.TopicsSet{}
-		for _, tp := range partitions {
-			set.Add(tp.Topic, tp.Partition)
+		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+			return err
 		}
-		r, err := a.kadm.DeleteOffsets(ctx, group, set)
-		if err != nil {
-			return refusal("group "+group, err, "")
+		var errs []error
+		for _, m := range response.Members {
+			errs = append(errs, refusal("member "+cmp.Or(textOf(m.InstanceID), m.MemberID), kerr.ErrorForCode(m.ErrorCode), ""))
 		}
-		var all refusals
-		for topic, of := range r {
-			for partition, err := range of {
-				all.add("partition "+TopicPartition{topic, partition}.String(), err, "")
-			}
-		}
-		return all.join()
+		return errors.Join(errs...)
 	})
 }

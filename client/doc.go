@@ -135,7 +135,9 @@
 //	admin_replicas.go        reassignments and leader elections
 //	admin_offsets.go         listing offsets, deleting records
 //	admin_leaders.go         requests to the leaders of partitions
-//	admin_groups.go          groups and offsets
+//	admin_coordinators.go    requests to coordinators and to all brokers
+//	admin_groups.go          groups and their members
+//	admin_group_offsets.go   committed offsets
 //	admin_transactions.go    transactions and producers
 //	client.go                New and Options: the engine by properties
 //	translate.go             properties with an effect, one by one, and the values that are refused
