@@ -2,38 +2,78 @@ package client
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// deadlines hands out the ends of delivery.timeout.ms. Records that are sent shortly
-// after one another share one, so that there are never more than about a hundred: the
-// timeout is late by at most one part in slots.
+// cohort is a set of records that were accepted at about the same time. They share one
+// delivery.timeout.ms deadline, and Flush waits for whole cohorts. A cohort is the
+// context of its records in franz-go.
 //
-// The engine has a timeout of its own, but counts it from the record's timestamp, which
+// franz-go has a delivery timeout too, but counts it from the record's timestamp, which
 // an application may set to any time.
-type deadlines struct {
-	timeout time.Duration
-	all     context.Context // its end ends every deadline
-
-	mu      sync.Mutex
-	current context.Context // guarded by mu
-	until   time.Time       // current is handed out before this; guarded by mu
+type cohort struct {
+	context.Context
+	pending  atomic.Int64  // unfinished records, plus one while the cohort accepts more
+	finished chan struct{} // closed when pending reaches zero
 }
 
-// slots is how many deadlines there are in the time of one.
+// release marks one record as finished.
+func (c *cohort) release() {
+	if c.pending.Add(-1) == 0 {
+		close(c.finished)
+	}
+}
+
+// cohorts assigns records to cohorts.
+type cohorts struct {
+	timeout time.Duration
+	all     context.Context // cancelling it cancels every deadline
+
+	mu       sync.Mutex
+	deadline context.Context // for records accepted before until; guarded by mu
+	until    time.Time       // guarded by mu
+	current  *cohort         // nil after a Flush; guarded by mu
+	sealed   []*cohort       // may have unfinished records; guarded by mu
+}
+
+// slots is the number of deadlines per delivery.timeout.ms. It limits the number of
+// timers, and the timeout is late by at most one part in slots.
 const slots = 100
 
-// next is the deadline for a record that is sent now.
-func (d *deadlines) next(now time.Time) context.Context {
+// join adds a record that is accepted now. The caller releases the cohort.
+func (d *cohorts) join(now time.Time) *cohort {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.current == nil || !now.Before(d.until) {
+	if !now.Before(d.until) {
+		d.sealLocked()
 		d.until = now.Add(d.timeout / slots)
-		// The timer behind it ends by itself, or with all.
 		ctx, cancel := context.WithDeadline(d.all, d.until.Add(d.timeout))
 		_ = context.AfterFunc(ctx, cancel)
-		d.current = ctx
+		d.deadline = ctx
 	}
+	if d.current == nil {
+		d.current = &cohort{Context: d.deadline, finished: make(chan struct{})}
+		d.current.pending.Store(1)
+	}
+	d.current.pending.Add(1)
 	return d.current
+}
+
+// seal returns the cohorts of all unfinished records. Later records join other cohorts.
+func (d *cohorts) seal() []*cohort {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sealLocked()
+	return slices.Clone(d.sealed)
+}
+
+func (d *cohorts) sealLocked() {
+	if d.current != nil {
+		d.current.release()
+		d.sealed, d.current = append(d.sealed, d.current), nil
+	}
+	d.sealed = slices.DeleteFunc(d.sealed, func(c *cohort) bool { return c.pending.Load() == 0 })
 }

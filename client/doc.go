@@ -113,11 +113,15 @@
 //	errors.go                Kafka's codes, and what to do about them
 //	options.go               constructors' options, the engine's log
 //	producer.go              Producer: open, flush, close
-//	producer_send.go         Send; the partition that was asked for
+//	producer_send.go         Send and callbacks
+//	producer_topic.go        metadata, size limit and recreation of a topic
+//	producer_queue.go        partition queues; batches within max.message.bytes
+//	producer_partitioner.go  the choice of partitions
+//	producer_linger.go       sending before linger.ms has passed
 //	producer_transactions.go the calls of transactions
 //	transaction.go           where a transaction stands
 //	transaction_offsets.go   a consumer's offsets in a transaction
-//	delivery.go              delivery.timeout.ms
+//	delivery.go              delivery.timeout.ms; what Flush waits for
 //	room.go                  buffer.memory
 //	topics.go                metadata of topics
 //	consumer.go              Consumer: open, subscribe, assign, close

@@ -4,25 +4,40 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Producer writes records (KafkaProducer). All its methods may be called by several
-// goroutines; transactions are one at a time.
+// Producer writes records (KafkaProducer). Its methods are safe for concurrent use. It
+// runs one transaction at a time.
 type Producer struct {
 	engine          *kgo.Client
 	transactionalID string
 	maxBlock        time.Duration
-	unacknowledged  bool // acks=0
-	room            *room
-	deadlines       deadlines
-	cancelDeadlines context.CancelFunc
-	topics          topicBook
-	transaction     transaction
+	requestTimeout  time.Duration
+	metadataMaxAge  time.Duration
+	batchSize       int64
+	maxRequestSize  int64
+	rack            string // client.rack, if partitioner.rack.aware is set
+	unacknowledged  bool   // acks=0
+	resendsExactly  bool   // idempotent and not transactional
+	partitioning    partitioning
 
+	room            *room
+	cohorts         cohorts
+	cancelDeadlines context.CancelFunc
+	linger          lingerBreaker
+	topics          sync.Map // name to *producerTopic
+	lastTopic       atomic.Pointer[producerTopic]
+	unused          sync.Pool // of *sending
+	transaction     transaction
+	coordinators    map[coordinatorKey]int32 // guarded by transaction.calls
+
+	isClosing  atomic.Bool
 	closing    chan struct{} // closed when Close begins
 	closeOnce  sync.Once
 	closeLimit context.Context // ends when Close has no more time
@@ -30,7 +45,7 @@ type Producer struct {
 	closed     error // what Close returned; set by closeOnce
 
 	mu     sync.Mutex
-	failed error // the first failure that no callback was told; guarded by mu
+	failed error // the first failure of a record without a callback; guarded by mu
 }
 
 // recordOverhead is what a record costs of buffer.memory beside its bytes.
@@ -46,40 +61,80 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{transactionalID: values(properties).text("transactional.id", ""), closing: make(chan struct{})}
-	if p.maxBlock, err = MaxBlock(properties); err != nil {
-		return nil, err
+	v := values(properties)
+	p := &Producer{
+		transactionalID: v.text("transactional.id", ""),
+		maxBlock:        v.milliseconds(maxBlock, 60_000),
+		requestTimeout:  v.milliseconds("request.timeout.ms", 30_000),
+		metadataMaxAge:  max(v.milliseconds("metadata.max.age.ms", 300_000), 10*time.Millisecond),
+		batchSize:       v.number("batch.size", 16<<10),
+		maxRequestSize:  min(v.number("max.request.size", 1<<20), maxMessage),
+		partitioning:    v.partitioning(s),
+		room:            newRoom(max(v.number("buffer.memory", 32<<20), 1)),
+		closing:         make(chan struct{}),
 	}
-	p.room = newRoom(max(values(properties).number("buffer.memory", 32<<20), 1))
+	if v.isTrue("partitioner.rack.aware", false) {
+		p.rack = v.text("client.rack", "")
+	}
+	p.resendsExactly = p.transactionalID == "" && v.idempotent()
 	p.transaction.init(p.transactionalID != "")
-	engine = append(engine, kgo.RecordPartitioner(explicitPartitions{values(properties).partitioner()}),
-		// The room bounds what is buffered; the engine's own bounds would block without end.
-		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordDeliveryTimeout(0))
-	if p.transactionalID == "" && values(properties).idempotent() {
-		// As in Kafka, delivery.timeout.ms also ends what may have been written.
-		engine = append(engine, kgo.AllowIdempotentProduceCancellation())
-	}
-	p.deadlines.timeout = DeliveryTimeout(properties)
-	p.deadlines.all, p.cancelDeadlines = context.WithCancel(context.Background())
-	p.engine, err = kgo.NewClient(append(engine, s.Engine...)...)
+	p.engine, err = kgo.NewClient(slices.Concat(engine, p.engineOptions(v, s), s.Engine)...)
 	if err != nil {
 		return nil, err
 	}
+	p.cohorts.timeout = DeliveryTimeout(properties)
+	p.cohorts.all, p.cancelDeadlines = context.WithCancel(context.Background())
 	p.closeLimit, p.giveUp = context.WithCancelCause(context.Background())
-	p.topics.engine = p.engine
+	p.linger.engine, p.linger.long = p.engine, p.engine.OptValue(kgo.ProducerLinger).(time.Duration) > lingerRepeat
 	p.unacknowledged = p.engine.OptValue(kgo.RequiredAcks) == kgo.NoAck()
 	return p, nil
 }
 
-// Flush sends at once what is buffered and waits until every record that was sent
-// before is delivered or given up. It returns the first failure, since the last Flush,
-// of records that were sent without a callback; or the context's error, when some are
-// still on their way.
+// engineOptions turn off the parts of franz-go that the producer replaces.
+func (p *Producer) engineOptions(v values, s settings) []kgo.Opt {
+	options := []kgo.Opt{
+		kgo.RecordPartitioner(chosenPartitions{v.partitioner()}),
+		// franz-go's own buffer limits would block without a timeout.
+		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordDeliveryTimeout(0),
+		// As in Java, records of a missing topic wait for delivery.timeout.ms.
+		kgo.UnknownTopicRetries(-1),
+		// The default of five seconds would delay the search for a new leader.
+		kgo.MetadataMinAge(min(p.metadataMaxAge, 250*time.Millisecond)),
+	}
+	if p.resendsExactly {
+		// As in Java, delivery.timeout.ms also fails records that may have been written.
+		options = append(options, kgo.AllowIdempotentProduceCancellation())
+	}
+	if p.transactionalID == "" {
+		watch := &rejectionWatch{Logger: engineLog{s.Log}, producer: p}
+		options = append(options, kgo.WithLogger(watch), kgo.WithHooks(watch))
+	}
+	return options
+}
+
+// Flush sends buffered records at once and waits until every record accepted before the
+// call is delivered or has failed, and its callback has returned. It does not wait for
+// later records. It returns the first failure since the last Flush among records without
+// a callback, or the context's error.
 func (p *Producer) Flush(ctx context.Context) error {
-	if err := p.engine.Flush(ctx); err != nil {
+	if err := p.flush(ctx); err != nil {
 		return outOfTime(ctx, err, "flush")
 	}
 	return p.takeFailure()
+}
+
+func (p *Producer) flush(ctx context.Context) error {
+	earlier := p.cohorts.seal()
+	p.linger.beginWait()
+	defer p.linger.endWait()
+	for _, c := range earlier {
+		select {
+		case <-c.finished:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 func (p *Producer) takeFailure() error {
@@ -88,24 +143,6 @@ func (p *Producer) takeFailure() error {
 	err := p.failed
 	p.failed = nil
 	return err
-}
-
-// sendNow has the engine send what is buffered, without a wait.
-func (p *Producer) sendNow() {
-	over, cancel := context.WithCancel(context.Background())
-	cancel()
-	// Its error is that of the context.
-	_ = p.engine.Flush(over)
-}
-
-// PartitionsFor is what metadata says of a topic (partitionsFor). As in the Java
-// client, a topic that doesn't exist is asked for until max.block.ms have passed, which
-// creates it where the broker has auto.create.topics.enable.
-func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {
-	limited, cancel := p.limited(ctx)
-	defer cancel()
-	partitions, err := p.topics.await(limited, topic, 0)
-	return partitions, outOfTime(ctx, err, "metadata of topic "+topic)
 }
 
 // Close delivers what is buffered, or gives it up after delivery.timeout.ms, aborts a
@@ -121,6 +158,7 @@ func (p *Producer) Close() error { return p.CloseContext(context.Background()) }
 func (p *Producer) CloseContext(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { p.giveUp(endOf(ctx)) })()
 	p.closeOnce.Do(func() {
+		p.isClosing.Store(true)
 		close(p.closing)
 		err := p.settle()
 		p.engine.Close()
@@ -141,7 +179,8 @@ func (p *Producer) settle() error {
 	defer t.close()
 	switch {
 	case t.is(notTransactional):
-		return outOfTime(p.closeLimit, p.engine.Flush(p.closeLimit), "flush")
+		// The second flush is for records that were produced through Engine.
+		return outOfTime(p.closeLimit, cmpError(p.flush(p.closeLimit), p.engine.Flush(p.closeLimit)), "flush")
 	case t.is(committing):
 		return p.commit(p.closeLimit)
 	case t.is(open, failed, aborting):
@@ -150,9 +189,21 @@ func (p *Producer) settle() error {
 	return nil
 }
 
-// limited is a context that ends with max.block.ms, too, and when Close has no more time.
+// minTransactionWait is the smallest max.block.ms that applies to transaction calls. They
+// cannot continue in the background, so with less they might never succeed.
+const minTransactionWait = 100 * time.Millisecond
+
+// limited returns the context for a transaction call.
 func (p *Producer) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
+	if p.maxBlock < minTransactionWait {
+		return p.limitedTo(ctx, p.requestTimeout)
+	}
+	return p.limitedTo(ctx, p.maxBlock)
+}
+
+// limitedTo returns a context that also ends after the timeout, or when Close gives up.
+func (p *Producer) limitedTo(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	stop := context.AfterFunc(p.closeLimit, cancel)
 	return limited, func() { stop(); cancel() }
 }

@@ -6,55 +6,79 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// sending is a record on its way, in one piece of memory with all that the engine has
-// to hand back. It is the record's context, which the engine carries along; it ends with
-// delivery.timeout.ms, whatever becomes of the caller's context.
+// sending is a record between Send and its callback. The producer reuses these.
 type sending struct {
-	context.Context // the deadline
-
 	record    kgo.Record
-	producer  *Producer
-	delivered func(RecordMetadata, error) // nil: Flush tells
-	size      int64                       // of the room, 0 when none was taken
-	explicit  bool                        // record.Partition was asked for
+	promise   func(*kgo.Record, error)    // the method completed, bound once
+	delivered func(RecordMetadata, error) // nil: Flush reports a failure
+	topic     *producerTopic
+	queue     *partitionQueue
+	cohort    *cohort // nil until the record is accepted
+	err       error   // of the last attempt
+	size      int64   // taken from buffer.memory
+	wireSize  int64   // upper bound of its size in a batch
+	explicit  bool    // record.Partition was chosen by the application
 }
 
-// Send hands a record to the producer and returns; the record goes with others of its
-// partition after linger.ms at the latest (send).
+const (
+	// batchOverhead is the size of a record batch's header.
+	batchOverhead = 61
+	// maxRecordOverhead bounds a record's length, attributes, timestamp and offset fields.
+	maxRecordOverhead = 21
+)
+
+// Send accepts a record and returns. The record is sent in a batch with others of its
+// partition, after linger.ms at the latest.
 //
-// It blocks, for max.block.ms in all or until the context ends, only while the topic's
-// metadata is not known, or while buffer.memory bytes are buffered already: key, value
-// and headers count, and 70 bytes for each record. A record that was accepted is sent
-// even if the context ends afterwards.
+// Send blocks while the topic's metadata is unknown or buffer.memory is full, for at most
+// max.block.ms in total or until ctx ends. A record takes the size of its key, value and
+// headers plus 70 bytes. An accepted record is sent even if ctx ends afterwards.
 //
-// The callback is called once, with where the record is or why it is not: ErrTimeout
-// after max.block.ms or delivery.timeout.ms, ErrRecordTooLarge, ErrInvalidTopic, and
-// codes of the broker; in a transaction IsAbortable or IsFatal says what it means for that.
-// Callbacks of one partition come in the order of its records, on
-// a goroutine of the producer; they must be quick, and neither block on this producer
-// nor close it. What fails before it is accepted is told before Send returns. Without a
-// callback Flush returns the first failure.
+// The callback is called once, with the record's position or an error: ErrTimeout after
+// max.block.ms or delivery.timeout.ms, ErrRecordTooLarge, ErrInvalidTopic or a broker's
+// error code. In a transaction, IsAbortable and IsFatal classify the error. Callbacks of a
+// partition run in the order of its records, on a goroutine of the producer. They must be
+// quick and must not block on this producer or close it. If a record is not accepted, its
+// callback runs before Send returns. Without a callback, Flush returns the first failure.
 //
-// The slices of the record belong to the producer until then.
+// The record's slices belong to the producer until the record is delivered or has failed.
 func (p *Producer) Send(ctx context.Context, r ProducerRecord, delivered func(RecordMetadata, error)) {
-	s := &sending{producer: p, delivered: delivered, record: kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value,
-		Headers: r.Headers, Timestamp: r.Timestamp, Partition: -1}}
+	s, _ := p.unused.Get().(*sending)
+	if s == nil {
+		s = new(sending)
+		s.promise = s.completed
+	}
+	s.delivered, s.topic = delivered, p.topic(r.Topic)
+	s.record.Topic, s.record.Key, s.record.Value, s.record.Headers = r.Topic, r.Key, r.Value, r.Headers
+	s.record.Timestamp, s.record.Partition = r.Timestamp, -1
 	if r.Partition != nil {
 		s.record.Partition, s.explicit = *r.Partition, true
 	}
-	s.record.Context = s
-	if err := p.admit(ctx, s); err != nil {
-		s.done(err)
+	now, err := p.admit(ctx, s)
+	if err != nil {
+		s.err = err
+		s.finish()
 		return
 	}
-	p.engine.Produce(s, &s.record, sent)
+	if r.Timestamp.IsZero() {
+		s.record.Timestamp = now
+	}
+	s.cohort = p.cohorts.join(now)
+	t := s.topic
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.stale || now.Sub(t.loadedAt) > p.metadataMaxAge {
+		t.startLoadLocked()
+	}
+	t.enqueueLocked(t.chooseLocked(s), s)
 }
 
-// SendSync sends a record and waits for its delivery, without linger.ms. An error of
-// the context leaves open whether the record will be written.
+// SendSync sends a record without waiting for linger.ms and returns its outcome. If ctx
+// ends first, the record may still be written.
 func (p *Producer) SendSync(ctx context.Context, r ProducerRecord) (RecordMetadata, error) {
 	type delivery struct {
 		where RecordMetadata
@@ -67,7 +91,8 @@ func (p *Producer) SendSync(ctx context.Context, r ProducerRecord) (RecordMetada
 		return d.where, d.err
 	default:
 	}
-	p.sendNow()
+	p.linger.beginWait()
+	defer p.linger.endWait()
 	select {
 	case d := <-done:
 		return d.where, d.err
@@ -76,79 +101,93 @@ func (p *Producer) SendSync(ctx context.Context, r ProducerRecord) (RecordMetada
 	}
 }
 
-// admit waits for what a record needs to be accepted.
-func (p *Producer) admit(ctx context.Context, s *sending) error {
-	select {
-	case <-p.closing:
-		return ErrClosed
-	default:
+// admit checks a record and waits for its metadata and buffer space. It returns the time
+// at which the record was accepted.
+func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err error) {
+	if p.isClosing.Load() {
+		return now, ErrClosed
 	}
-	if err := p.transaction.sendable(); err != nil {
-		return err
+	if p.transactionalID != "" {
+		if err := p.transaction.sendable(); err != nil {
+			return now, err
+		}
 	}
-	begun := time.Now()
-	if err := p.awaitTopic(ctx, s); err != nil {
-		return err
+	size := s.measure()
+	switch {
+	case batchOverhead+s.wireSize > p.maxRequestSize:
+		return now, fmt.Errorf("%w: %d bytes, max.request.size is %d", ErrRecordTooLarge, batchOverhead+s.wireSize, p.maxRequestSize)
+	case size > p.room.limit:
+		return now, fmt.Errorf("%w: %d bytes, buffer.memory is %d", ErrRecordTooLarge, size, p.room.limit)
+	case s.explicit && s.record.Partition < 0:
+		return now, illegal(fmt.Sprintf("partition %d", s.record.Partition))
 	}
-	size := int64(recordOverhead + len(s.record.Key) + len(s.record.Value))
-	for _, h := range s.record.Headers {
-		size += int64(len(h.Key) + len(h.Value))
+	remaining := p.maxBlock
+	if least := max(int(s.record.Partition), 0); least >= int(s.topic.count.Load()) {
+		begun := time.Now()
+		limited, cancel := p.limitedTo(ctx, p.maxBlock)
+		defer cancel()
+		if _, err := s.topic.await(limited, least); err != nil {
+			return now, outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s in metadata within max.block.ms", least, s.record.Topic))
+		}
+		remaining = max(remaining-time.Since(begun), 0)
 	}
-	if size > p.room.limit {
-		return fmt.Errorf("%w: %d bytes, buffer.memory is %d", ErrRecordTooLarge, size, p.room.limit)
+	if err := p.applyPartitioner(s); err != nil {
+		return now, err
 	}
-	if err := p.room.take(ctx, size, max(p.maxBlock-time.Since(begun), 0), p.closing, p.sendNow); err != nil {
-		return outOfTime(ctx, err, fmt.Sprintf("no room for %d bytes in buffer.memory within max.block.ms", size))
+	if err := p.room.take(ctx, size, remaining, p.closing, p.linger.sendNow); err != nil {
+		return now, outOfTime(ctx, err, fmt.Sprintf("no space for %d bytes in buffer.memory within max.block.ms", size))
 	}
-	s.size, s.Context = size, p.deadlines.next(time.Now())
-	return nil
+	s.size = size
+	return time.Now(), nil
 }
 
-// awaitTopic waits until the topic, and the partition if one was asked for, is known.
-func (p *Producer) awaitTopic(ctx context.Context, s *sending) error {
-	least := 0
-	if s.explicit {
-		if s.record.Partition < 0 {
-			return illegal(fmt.Sprintf("partition %d", s.record.Partition))
-		}
-		least = int(s.record.Partition)
+// measure sets wireSize, as the Java client estimates it, and returns the record's share
+// of buffer.memory.
+func (s *sending) measure() int64 {
+	r := &s.record
+	payload := len(r.Key) + len(r.Value)
+	lengths := kbin.VarintLen(int32(len(r.Key))) + kbin.VarintLen(int32(len(r.Value))) + kbin.VarintLen(int32(len(r.Headers)))
+	for _, h := range r.Headers {
+		payload += len(h.Key) + len(h.Value)
+		lengths += kbin.VarintLen(int32(len(h.Key))) + kbin.VarintLen(int32(len(h.Value)))
 	}
-	if p.topics.known(s.record.Topic, least) {
+	s.wireSize = int64(maxRecordOverhead + lengths + payload)
+	return int64(recordOverhead + payload)
+}
+
+// applyPartitioner calls the application's partitioner, if there is one.
+func (p *Producer) applyPartitioner(s *sending) error {
+	if p.partitioning.custom == nil || s.explicit {
 		return nil
 	}
-	limited, cancel := p.limited(ctx)
-	defer cancel()
-	if _, err := p.topics.await(limited, s.record.Topic, least); err != nil {
-		return outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s in metadata within max.block.ms", least, s.record.Topic))
+	count := s.topic.count.Load()
+	partition := p.partitioning.custom(s.record.Topic, s.record.Key, s.record.Value, int(count))
+	if partition < -1 || partition >= count {
+		return illegal(fmt.Sprintf("the partitioner chose partition %d, and topic %s has %d", partition, s.record.Topic, count))
 	}
+	s.record.Partition, s.explicit = partition, partition >= 0
 	return nil
 }
 
-// sent is the engine's promise for all records of Send.
-func sent(r *kgo.Record, err error) {
-	s := r.Context.(*sending)
-	switch {
-	case err == nil && s.producer.unacknowledged:
-		r.Offset = -1
-	case err != nil && s.Err() != nil && !errors.Is(err, kgo.ErrClientClosed):
-		err = fmt.Errorf("%w: no delivery within delivery.timeout.ms: %w", ErrTimeout, err)
+// finish reports a record's outcome and releases what the record holds.
+func (s *sending) finish() {
+	p, r, err := s.topic.producer, &s.record, s.err
+	where := RecordMetadata{TopicPartition: TopicPartition{r.Topic, r.Partition}, Offset: r.Offset, Timestamp: r.Timestamp}
+	if err != nil || p.unacknowledged {
+		where.Offset = -1
 	}
-	s.done(told(err))
-}
-
-// done tells of the end of a record, and gives back its room when that is done.
-func (s *sending) done(err error) {
-	p, r := s.producer, &s.record
-	if err != nil {
-		err = p.transaction.sendFailed(err)
-	} else {
+	switch {
+	case err != nil:
+		if s.cohort != nil && !errors.Is(err, kgo.ErrClientClosed) && (s.cohort.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
+			err = fmt.Errorf("%w: no delivery within delivery.timeout.ms: %w", ErrTimeout, err)
+		}
+		err = p.transaction.sendFailed(told(err))
+	case p.transactionalID != "":
 		p.transaction.delivered()
 	}
 	switch {
-	case s.delivered != nil && err != nil:
-		s.delivered(RecordMetadata{TopicPartition: TopicPartition{r.Topic, r.Partition}, Offset: -1, Timestamp: r.Timestamp}, err)
 	case s.delivered != nil:
-		s.delivered(RecordMetadata{TopicPartition: TopicPartition{r.Topic, r.Partition}, Offset: r.Offset, Timestamp: r.Timestamp}, nil)
+		s.delivered(where, err)
 	case err != nil:
 		p.mu.Lock()
 		if p.failed == nil {
@@ -156,43 +195,10 @@ func (s *sending) done(err error) {
 		}
 		p.mu.Unlock()
 	}
-	if s.size > 0 {
+	if s.cohort != nil {
 		p.room.give(s.size)
+		s.cohort.release()
 	}
-}
-
-// explicitPartitions takes the partition that a record asks for, and asks another
-// partitioner where it asks for none.
-type explicitPartitions struct{ otherwise kgo.Partitioner }
-
-func (e explicitPartitions) ForTopic(topic string) kgo.TopicPartitioner {
-	return explicitPartition{e.otherwise.ForTopic(topic)}
-}
-
-type explicitPartition struct{ otherwise kgo.TopicPartitioner }
-
-func asksFor(r *kgo.Record) bool {
-	s, ok := r.Context.(*sending)
-	return ok && s.explicit
-}
-
-func (e explicitPartition) RequiresConsistency(r *kgo.Record) bool {
-	return asksFor(r) || e.otherwise.RequiresConsistency(r)
-}
-
-func (e explicitPartition) Partition(r *kgo.Record, n int) int {
-	if asksFor(r) {
-		return int(r.Partition)
-	}
-	return e.otherwise.Partition(r, n)
-}
-
-func (e explicitPartition) PartitionByBackup(r *kgo.Record, n int, backup kgo.TopicBackupIter) int {
-	if asksFor(r) {
-		return int(r.Partition)
-	}
-	if by, ok := e.otherwise.(kgo.TopicBackupPartitioner); ok {
-		return by.PartitionByBackup(r, n, backup)
-	}
-	return e.otherwise.Partition(r, n)
+	*s = sending{promise: s.promise}
+	p.unused.Put(s)
 }

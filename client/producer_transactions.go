@@ -53,6 +53,7 @@ func (p *Producer) BeginTransaction() error {
 	if err := t.enter("BeginTransaction", ready); err != nil {
 		return err
 	}
+	p.resetRecreatedTopics()
 	if err := p.engine.BeginTransaction(); err != nil {
 		return t.fail(coordinatorRefused(told(err)))
 	}

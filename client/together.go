@@ -131,6 +131,8 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 		return nil, errors.New("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
 	}
 	batch := min(max(v.number("max.request.size", 1<<20), 512), maxMessage)
+	// max.request.size also limits a request with batches of many partitions.
+	headers := int64(1024 + len(v["client.id"]) + 2*len(v["transactional.id"]))
 	options := []kgo.Opt{
 		kgo.AllowAutoTopicCreation(),
 		kgo.ProducerBatchCompression(v.codec()),
@@ -139,7 +141,7 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 		kgo.RecordDeliveryTimeout(max(delivery, time.Second)),
 		kgo.ProduceRequestTimeout(max(timeout, 100*time.Millisecond)),
 		kgo.ProducerBatchMaxBytes(int32(batch)),
-		kgo.BrokerMaxWriteBytes(int32(max(batch, 100<<20))),
+		kgo.BrokerMaxWriteBytes(int32(min(max(batch+headers, 128<<10), maxMessage))),
 		kgo.MaxBufferedBytes(int(max(v.number("buffer.memory", 32<<20), 1))),
 		kgo.TransactionTimeout(v.milliseconds("transaction.timeout.ms", 60_000)),
 		kgo.RecordRetries(int(v.number("retries", math.MaxInt32))),

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,54 +12,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicBook knows how many partitions topics have, as far as it was asked.
-type topicBook struct {
-	engine *kgo.Client
-	counts sync.Map // topic to the number of its partitions
-}
-
-// known says whether the topic is known to have the partition.
-func (b *topicBook) known(topic string, partition int) bool {
-	n, ok := b.counts.Load(topic)
-	return ok && partition < n.(int)
-}
-
 // metadataAgain is how long to wait before metadata is asked for again.
 const metadataAgain = 100 * time.Millisecond
 
-// await asks for a topic until it is there and has the partition, or until the
-// context ends. Asking creates the topic where the broker does that.
-func (b *topicBook) await(ctx context.Context, topic string, partition int) (partitions []PartitionInfo, err error) {
-	err = persist(ctx, metadataAgain, retriableMetadata, func() error {
-		partitions, err = partitionsOf(ctx, b.engine, topic)
-		if err == nil && partition >= len(partitions) {
-			return fmt.Errorf("%w: there are %d partitions", ErrUnknownTopic, len(partitions))
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := b.catchUp(ctx, topic, partition); err != nil {
-		return nil, err
-	}
-	b.counts.Store(topic, len(partitions))
-	return partitions, nil
-}
-
-// catchUp waits until the engine knows the partition, too. The engine looks at its own
-// metadata, which may be older than the partition, and refuses a record for one that it
-// doesn't know. What it knows nothing of it asks for by itself.
-func (b *topicBook) catchUp(ctx context.Context, topic string, partition int) error {
+// awaitEnginePartition waits until franz-go knows a partition. Its metadata may be older
+// than the partition, and it rejects records for partitions it does not know. It loads
+// the metadata of a topic that is new to it by itself.
+func awaitEnginePartition(ctx context.Context, engine *kgo.Client, topic string, partition int) error {
 	knows := func(partition int) bool {
-		leader, epoch, err := b.engine.PartitionLeader(topic, int32(partition))
+		leader, epoch, err := engine.PartitionLeader(topic, int32(partition))
 		return leader != -1 || epoch != -1 || err != nil
 	}
 	return persist(ctx, metadataAgain/10, retriableMetadata, func() error {
 		if knows(partition) || !knows(0) {
 			return nil
 		}
-		b.engine.ForceMetadataRefresh()
+		engine.ForceMetadataRefresh()
 		return kerr.UnknownTopicOrPartition
 	})
 }
@@ -69,11 +36,20 @@ func (b *topicBook) catchUp(ctx context.Context, topic string, partition int) er
 // codes is the network's.
 func retriableMetadata(err error) bool {
 	_, isCode := errors.AsType[*kerr.Error](err)
-	return !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, ErrNoOffset) && (!isCode || IsRetriable(err))
+	return !errors.Is(told(err), ErrClosed) && !errors.Is(err, ErrNoOffset) && (!isCode || IsRetriable(err))
 }
 
 // partitionsOf is what metadata says of a topic, in the order of partitions.
 func partitionsOf(ctx context.Context, engine *kgo.Client, topic string) ([]PartitionInfo, error) {
+	response, err := topicMetadataOf(ctx, engine, topic)
+	if err != nil {
+		return nil, err
+	}
+	return partitionInfos(topic, response.Topics[0].Partitions), nil
+}
+
+// topicMetadataOf returns a metadata response with exactly this topic, free of errors.
+func topicMetadataOf(ctx context.Context, engine *kgo.Client, topic string) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = engine.OptValue(kgo.AllowAutoTopicCreation).(bool)
 	name := kmsg.NewMetadataRequestTopic()
@@ -89,7 +65,7 @@ func partitionsOf(ctx context.Context, engine *kgo.Client, topic string) ([]Part
 	if err := kerr.ErrorForCode(response.Topics[0].ErrorCode); err != nil {
 		return nil, err
 	}
-	return partitionInfos(topic, response.Topics[0].Partitions), nil
+	return response, nil
 }
 
 func partitionInfos(topic string, partitions []kmsg.MetadataResponseTopicPartition) []PartitionInfo {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,10 +51,11 @@ func (p *Producer) addOffsets(ctx context.Context, offsets Offsets, group GroupM
 	if group.InstanceID != "" {
 		commit.InstanceID = &group.InstanceID
 	}
-	for _, topic := range slices.Sorted(maps.Keys(offsets.byTopic())) {
+	partitions := offsets.byTopic()
+	for _, topic := range slices.Sorted(maps.Keys(partitions)) {
 		t := kmsg.NewTxnOffsetCommitRequestTopic()
 		t.Topic = topic
-		for _, tp := range offsets.byTopic()[topic] {
+		for _, tp := range partitions[topic] {
 			o := offsets[tp]
 			q := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 			q.Partition, q.Offset, q.LeaderEpoch, q.Metadata = tp.Partition, o.Offset, epochOrUnknown(o.LeaderEpoch), &o.Metadata
@@ -67,11 +67,7 @@ func (p *Producer) addOffsets(ctx context.Context, offsets Offsets, group GroupM
 }
 
 func (p *Producer) commitInTransaction(ctx context.Context, commit *kmsg.TxnOffsetCommitRequest, group GroupMetadata) error {
-	err := untilCoordinated(ctx, func() error {
-		response, err := p.askCoordinator(ctx, ofGroup, group.GroupID, txnOffsetCommit{commit})
-		if err != nil {
-			return err
-		}
+	check := func(response kmsg.Response) error {
 		for _, t := range response.(*kmsg.TxnOffsetCommitResponse).Topics {
 			for _, q := range t.Partitions {
 				if err := kerr.ErrorForCode(q.ErrorCode); err != nil {
@@ -80,6 +76,9 @@ func (p *Producer) commitInTransaction(ctx context.Context, commit *kmsg.TxnOffs
 			}
 		}
 		return nil
+	}
+	err := untilCoordinated(ctx, func() error {
+		return p.askCoordinator(ctx, coordinatorKey{ofGroup, group.GroupID}, txnOffsetCommit{commit}, check)
 	})
 	return coordinatorRefused(memberRefused(err))
 }
@@ -93,15 +92,14 @@ func (p *Producer) endOffsets(ctx context.Context, how kgo.TransactionEndTry) er
 	end := kmsg.NewPtrEndTxnRequest()
 	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = p.transactionalID, id, epoch, bool(how)
 	err = untilCoordinated(ctx, func() error {
-		response, err := p.askCoordinator(ctx, ofTransaction, p.transactionalID, endTxn{end})
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(response.(*kmsg.EndTxnResponse).ErrorCode)
+		return p.askCoordinator(ctx, coordinatorKey{ofTransaction, p.transactionalID}, endTxn{end}, func(response kmsg.Response) error {
+			return kerr.ErrorForCode(response.(*kmsg.EndTxnResponse).ErrorCode)
+		})
 	})
 	return coordinatorRefused(err)
 }
 
+// coordinatorKind has the values of FindCoordinator's key type.
 type coordinatorKind int
 
 const (
@@ -109,18 +107,41 @@ const (
 	ofTransaction
 )
 
-// askCoordinator finds a coordinator and sends it a request.
-func (p *Producer) askCoordinator(ctx context.Context, kind coordinatorKind, name string, request kmsg.Request) (kmsg.Response, error) {
-	find, admin := kadm.FindCoordinatorResponse{}, kadm.NewClient(p.engine)
-	if kind == ofGroup {
-		find = admin.FindGroupCoordinators(ctx, name)[name]
-	} else {
-		find = admin.FindTxnCoordinators(ctx, name)[name]
+type coordinatorKey struct {
+	kind coordinatorKind
+	name string
+}
+
+// maxCoordinators limits the cache of coordinators; a producer rarely has more than two.
+const maxCoordinators = 64
+
+// askCoordinator sends a request to a coordinator and passes the response to check. The
+// coordinator is looked up once, and again after any failure.
+func (p *Producer) askCoordinator(ctx context.Context, key coordinatorKey, request kmsg.Request, check func(kmsg.Response) error) error {
+	node, known := p.coordinators[key]
+	if !known {
+		find := kmsg.NewPtrFindCoordinatorRequest()
+		find.CoordinatorType, find.CoordinatorKey = int8(key.kind), key.name
+		found, err := find.RequestWith(ctx, p.engine)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(found.ErrorCode); err != nil {
+			return err
+		}
+		if p.coordinators == nil || len(p.coordinators) >= maxCoordinators {
+			p.coordinators = map[coordinatorKey]int32{}
+		}
+		node, p.coordinators[key] = found.NodeID, found.NodeID
 	}
-	if find.Err != nil {
-		return nil, find.Err
+	response, err := p.engine.Broker(int(node)).Request(ctx, request)
+	if err == nil {
+		err = check(response)
 	}
-	return p.engine.Broker(int(find.NodeID)).Request(ctx, request)
+	if err != nil {
+		delete(p.coordinators, key)
+	}
+	return err
 }
 
 // untilCoordinated calls again while a coordinator moves or is still busy with the

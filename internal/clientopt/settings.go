@@ -21,4 +21,6 @@ type Settings struct {
 	// OnAdminConn receives the connection of a new Admin, for requests that Admin has no
 	// method for.
 	OnAdminConn func(*adminconn.Conn)
+	// Partitioner chooses a producer's partitions; see client.Partitioner.
+	Partitioner func(topic string, key, value []byte, partitions int) int32
 }

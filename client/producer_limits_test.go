@@ -1,0 +1,271 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+)
+
+// sendNumbered sends records to partition 0 and checks that they get consecutive offsets
+// from first on, which shows that none was lost, repeated or reordered.
+func sendNumbered(t *testing.T, producer *client.Producer, topic string, first int64, records, size int) {
+	t.Helper()
+	ctx, next := testContext(t), 0
+	var problem error
+	for i := range records {
+		producer.Send(ctx, client.ProducerRecord{Topic: topic, Partition: new(int32(0)), Value: make([]byte, size)}, func(at client.RecordMetadata, err error) {
+			if problem == nil && (err != nil || i != next || at.Offset != first+int64(i)) {
+				problem = fmt.Errorf("record %d: callback %d, offset %d, error %v", i, next, at.Offset, err)
+			}
+			next++
+		})
+	}
+	if err := producer.Flush(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if problem != nil || next != records {
+		t.Fatalf("%d of %d callbacks: %v", next, records, problem)
+	}
+}
+
+func TestSmallRecordsNeverFailAsTooLarge(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit      string
+		size       int
+		properties []string
+	}{
+		"small topic limit":   {"100000", 200, nil},
+		"below batch.size":    {"3000", 200, nil},
+		"large requests":      {"1048588", 1000, []string{"max.request.size", "5000000", "linger.ms", "50"}},
+		"long linger":         {"100000", 200, []string{"linger.ms", "60000"}},
+		"without idempotence": {"100000", 200, []string{"acks", "1"}},
+		"compressed":          {"100000", 200, []string{"compression.type", "lz4"}},
+		"transaction":         {"100000", 200, []string{"transactional.id", "x"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes="+c.limit, "compression.type=uncompressed"))
+			producer := newProducer(t, with(node, c.properties...))
+			if name == "transaction" {
+				if err := errors.Join(producer.InitTransactions(testContext(t)), producer.BeginTransaction()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			sendNumbered(t, producer, "a", 0, 3000, c.size)
+		})
+	}
+}
+
+func TestRequestsKeepToMaxRequestSize(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 8), kafkatest.Config("socket.request.max.bytes", "300000"))
+	producer := newProducer(t, with(node, "max.request.size", "200000", "linger.ms", "100"))
+	ctx := testContext(t)
+	for range 2000 {
+		producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 1000)}, nil)
+	}
+	if err := producer.Flush(ctx); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLimitLoweredWhileProducing(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	producer := newProducer(t, with(node, "linger.ms", "0"))
+	sendNumbered(t, producer, "a", 0, 10, 100)
+	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	alter.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "a",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "max.message.bytes", Value: new("5000")}}}}
+	if _, err := alter.RequestWith(testContext(t), producer.Engine()); err != nil {
+		t.Fatal(err)
+	}
+	first, probe := int64(10), newProducer(t, with(node))
+	for ; ; first++ {
+		if _, err := probe.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Value: make([]byte, 6000)}); err != nil {
+			break
+		}
+	}
+	sendNumbered(t, producer, "a", first, 30_000, 20)
+}
+
+func TestALargeRecordAffectsNoOther(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=100000"))
+	producer := newProducer(t, with(node, "compression.type", "gzip"))
+	noise := make([]byte, 200_000)
+	if _, err := rand.NewChaCha8([32]byte{}).Read(noise); err != nil {
+		t.Fatal(err)
+	}
+	values := [][]byte{{1}, noise[:50_000], {2}, noise, {3}, make([]byte, 900_000), make([]byte, 1<<20), {4}}
+	want := []int64{0, 1, 2, -1, 3, 4, -1, 5}
+	for i, value := range values {
+		producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Value: value}, func(at client.RecordMetadata, err error) {
+			if at.Offset != want[i] || errors.Is(err, client.ErrRecordTooLarge) != (want[i] < 0) {
+				t.Errorf("record %d: offset %d, want %d: %v", i, at.Offset, want[i], err)
+			}
+		})
+	}
+	if err := producer.Flush(testContext(t)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestProducerFollowsARecreatedTopic(t *testing.T) {
+	for _, transactional := range []bool{false, true} {
+		node := kafkatest.Start(t, kafkatest.Topic("a", 4), kafkatest.Config("auto.create.topics.enable", "false"))
+		properties, ctx, admin := with(node), testContext(t), newAdmin(t, node)
+		if transactional {
+			properties["transactional.id"] = "x"
+		}
+		producer := newProducer(t, properties)
+		var offsets []int64
+		send := func() error {
+			offsets = nil
+			for i := range 20 {
+				producer.Send(ctx, client.ProducerRecord{Topic: "a", Key: []byte(strconv.Itoa(i))}, func(at client.RecordMetadata, _ error) { offsets = append(offsets, at.Offset) })
+			}
+			return producer.Flush(ctx)
+		}
+		write := send
+		if transactional {
+			if err := producer.InitTransactions(ctx); err != nil {
+				t.Fatal(err)
+			}
+			write = func() error { return producer.InTransaction(ctx, send) }
+		}
+		if err := errors.Join(write(), admin.DeleteTopics(ctx, "a"), admin.CreateTopics(ctx, client.NewTopic{Name: "a", Partitions: 1})); err != nil {
+			t.Fatal(err)
+		}
+		err := write()
+		if transactional && client.IsAbortable(err) {
+			err = write()
+		}
+		if err != nil || len(offsets) != 20 || offsets[0] < 0 || offsets[19] != offsets[0]+19 {
+			t.Fatalf("transactional %v: offsets %v: %v", transactional, offsets, err)
+		}
+	}
+}
+
+// The record that is sent during Flush goes to a partition without a leader.
+func TestFlushAndHealthyPartitionsDoNotWaitForALeaderlessOne(t *testing.T) {
+	cluster, ctx := kafkatest.StartCluster(t, 3), testContext(t)
+	if err := newAdmin(t, cluster.Node(1)).CreateTopics(ctx, client.NewTopic{Name: "a", Partitions: 3, ReplicationFactor: 1}); err != nil {
+		t.Fatal(err)
+	}
+	producer := newProducer(t, with(cluster.Node(1)))
+	defer func() {
+		over, cancel := context.WithCancel(ctx)
+		cancel()
+		_ = producer.CloseContext(over) // reports the records without a leader
+	}()
+	partitions, err := producer.PartitionsFor(ctx, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var down int32
+	for partitions[down].Leader == 1 {
+		down++
+	}
+	if err := cluster.Node(int(partitions[down].Leader)).Stop(); err != nil {
+		t.Fatal(err)
+	}
+	for partitions[down].Leader >= 0 {
+		if partitions, err = producer.PartitionsFor(ctx, "a"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	flushing := make(chan struct{})
+	var once sync.Once
+	for range 300 {
+		producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 4000)}, func(at client.RecordMetadata, err error) {
+			<-flushing
+			once.Do(func() { producer.Send(ctx, client.ProducerRecord{Topic: "a", Partition: &down}, nil) })
+			if err != nil || at.Partition == down {
+				t.Errorf("partition %d: %v", at.Partition, err)
+			}
+		})
+	}
+	if err := producer.Flush(&signalling{Context: ctx, waiting: flushing}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a", Partition: new((down + 1) % 3)}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// signalling closes waiting when somebody begins to wait for the context.
+type signalling struct {
+	context.Context
+	waiting chan struct{}
+	once    sync.Once
+}
+
+func (s *signalling) Done() <-chan struct{} {
+	s.once.Do(func() { close(s.waiting) })
+	return s.Context.Done()
+}
+
+func TestMaxBlockZero(t *testing.T) {
+	node, ctx := kafkatest.Start(t, kafkatest.Topic("a", 1)), testContext(t)
+	producer := newProducer(t, with(node, "max.block.ms", "0"))
+	for {
+		_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"})
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, client.ErrTimeout) {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Millisecond)
+	}
+	if partitions, err := producer.PartitionsFor(ctx, "a"); err != nil || len(partitions) != 1 {
+		t.Fatal(partitions, err)
+	}
+	if err := newProducer(t, with(node, "max.block.ms", "0", "transactional.id", "x")).InitTransactions(ctx); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAFullBatchDoesNotLinger(t *testing.T) {
+	node, ctx := kafkatest.Start(t, kafkatest.Topic("a", 1)), testContext(t)
+	producer := newProducer(t, with(node, "linger.ms", "60000", "batch.size", "1000"))
+	if _, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"}); err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan error, 1)
+	producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 1000)}, func(_ client.RecordMetadata, err error) { done <- err })
+	select {
+	case err := <-done:
+		if err != nil {
+			t.Fatal(err)
+		}
+	case <-ctx.Done():
+		t.Fatal("the batch was not sent")
+	}
+}
+
+func TestPartitionerHook(t *testing.T) {
+	node, ctx := kafkatest.Start(t, kafkatest.Topic("a", 100)), testContext(t)
+	producer, err := client.NewProducer(with(node), client.Partitioner(func(_ string, _, value []byte, partitions int) int32 {
+		return int32(partitions - len(value))
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = producer.Close() }()
+	for size, want := range map[int]int32{1: 99, 100: 0, 101: 479470107 % 100} { // 101 leaves it to the key
+		if at, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a", Key: []byte("abc"), Value: make([]byte, size)}); err != nil || at.Partition != want {
+			t.Errorf("size %d: partition %d, want %d: %v", size, at.Partition, want, err)
+		}
+	}
+	if _, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"}); !errors.Is(err, client.ErrIllegalState) {
+		t.Errorf("partition 100 of 100: %v", err)
+	}
+}

@@ -1,0 +1,239 @@
+package client
+
+import (
+	"errors"
+	"math"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// This file keeps batches within the topic's max.message.bytes.
+//
+// franz-go has one size limit for both batches and records, fixed per partition, and it
+// never splits a rejected batch. Its limit must be max.request.size, or large records
+// could not be sent. If the topic accepts less, the producer limits the unacknowledged
+// bytes that franz-go holds per partition (the window), and so the size of any batch.
+// Other records wait in the partition's queue. A record above the window is sent alone,
+// and the broker decides about its compressed size.
+//
+// Invariants:
+//  1. Records of a partition enter franz-go in the order of Send, resent ones included.
+//  2. A queue holds records only while franz-go holds some of the same partition, or
+//     while the topic is being reset. Waiting for franz-go also waits for the queues.
+
+// noWindow is the window of a topic that accepts every batch franz-go can build.
+const noWindow = math.MaxInt64
+
+// partitionQueue is the producer's state for one partition. Its fields are guarded by the
+// topic's mutex, except for rejected.
+type partitionQueue struct {
+	partition  int32
+	waiting    []*sending // not yet handed to franz-go
+	returned   []*sending // failed in franz-go, to be sent again before waiting
+	inEngine   int64      // bytes that franz-go holds
+	unsent     int64      // bytes added since batch.size was last reached
+	backlogged bool       // counted as a waiter of the lingerBreaker
+	// rejected is set from the moment a broker rejects a batch as too large until
+	// franz-go has returned all records of the partition.
+	rejected atomic.Bool
+}
+
+// enqueueLocked hands a record to franz-go, or queues it.
+func (t *producerTopic) enqueueLocked(q *partitionQueue, s *sending) {
+	s.queue = q
+	if len(q.waiting) == 0 && t.hasSpaceLocked(q, s) {
+		t.produceLocked(q, s)
+		if q.unsent += s.wireSize; q.unsent >= t.producer.batchSize {
+			q.unsent = 0
+			t.producer.linger.sendSoon()
+		}
+		return
+	}
+	q.waiting = append(q.waiting, s)
+	if !q.backlogged {
+		q.backlogged = true
+		t.producer.linger.beginWait()
+	}
+}
+
+func (t *producerTopic) hasSpaceLocked(q *partitionQueue, s *sending) bool {
+	if t.resetting || len(q.returned) > 0 {
+		return false
+	}
+	return q.inEngine == 0 || q.inEngine+s.wireSize <= t.window
+}
+
+// produceLocked does not block: franz-go's own buffer limits are turned off.
+func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
+	q.inEngine += s.wireSize
+	s.record.Partition, s.record.Context = q.partition, s.cohort
+	t.producer.engine.Produce(s.cohort, &s.record, s.promise)
+}
+
+// refillLocked moves waiting records to franz-go, as far as the window allows.
+func (t *producerTopic) refillLocked(q *partitionQueue) {
+	n := 0
+	for ; n < len(q.waiting) && t.hasSpaceLocked(q, q.waiting[n]); n++ {
+		t.produceLocked(q, q.waiting[n])
+		q.waiting[n] = nil
+	}
+	if q.waiting = q.waiting[n:]; n > 0 {
+		t.producer.linger.sendNow()
+	}
+	if backlogged := len(q.waiting) > 0; backlogged != q.backlogged {
+		if q.backlogged = backlogged; backlogged {
+			t.producer.linger.beginWait()
+		} else {
+			t.producer.linger.endWait()
+		}
+	}
+}
+
+// completed is franz-go's promise. All promises run on one goroutine, in order.
+func (s *sending) completed(_ *kgo.Record, err error) {
+	t, q := s.topic, s.queue
+	s.err = err
+	t.mu.Lock()
+	q.inEngine -= s.wireSize
+	if err == nil && len(q.waiting) == 0 && len(q.returned) == 0 {
+		t.mu.Unlock()
+		s.finish()
+		return
+	}
+	var one [1]*sending
+	finished := t.settleLocked(q, s, one[:0])
+	t.mu.Unlock()
+	for _, s := range finished {
+		s.finish()
+	}
+}
+
+// settleLocked decides whether a completed record is sent again and refills the window.
+// It appends the records whose outcome is final to finished, in order.
+func (t *producerTopic) settleLocked(q *partitionQueue, s *sending, finished []*sending) []*sending {
+	if s.err != nil && t.resendsLocked(q, s) {
+		q.returned = append(q.returned, s)
+	} else {
+		// Returned records would be out of order after this one, so they fail.
+		finished = append(append(finished, q.returned...), s)
+		q.returned = nil
+	}
+	if t.resetting {
+		return finished
+	}
+	if q.inEngine == 0 {
+		q.rejected.Store(false)
+		finished = t.requeueLocked(q, finished)
+		for len(q.waiting) > 0 && q.waiting[0].cohort.Err() != nil {
+			q.waiting[0].err = q.waiting[0].cohort.Err()
+			finished, q.waiting = append(finished, q.waiting[0]), q.waiting[1:]
+		}
+	}
+	if q.inEngine <= t.window/2 {
+		t.refillLocked(q)
+	}
+	return finished
+}
+
+// resendsLocked reports whether a failed record is kept for another attempt. In a
+// transaction none is, because franz-go cannot continue the transaction.
+func (t *producerTopic) resendsLocked(q *partitionQueue, s *sending) bool {
+	transactional := t.producer.transactionalID != ""
+	switch {
+	case errors.Is(s.err, kerr.UnknownTopicID):
+		t.recreatedLocked()
+		return !transactional
+	case s.record.Context == cancelled: // see rejectionWatch
+		s.err = ErrRecordTooLarge
+		return true
+	case !isTooLarge(s.err):
+		return false
+	case transactional:
+		if q.inEngine > 0 && !q.rejected.Swap(true) {
+			t.shrinkLocked(q.inEngine + s.wireSize)
+		}
+		return false
+	}
+	return true
+}
+
+// requeueLocked puts returned records back at the head of the queue, with a smaller
+// window. A record that was rejected on its own is too large, and fails.
+func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []*sending {
+	var records, bytes int64
+	for _, s := range q.returned {
+		if s.record.Context != cancelled {
+			records, bytes = records+1, bytes+s.wireSize
+		}
+	}
+	switch {
+	case records == 1:
+		finished, q.returned = append(finished, q.returned[0]), q.returned[1:]
+	case records > 1:
+		t.shrinkLocked(bytes)
+	}
+	if len(q.returned) > 0 {
+		q.waiting = append(q.returned, q.waiting...)
+	}
+	q.returned = nil
+	return finished
+}
+
+// shrinkLocked halves the window after a batch of at most this size was rejected, and
+// has the next Send read the topic's limit again.
+func (t *producerTopic) shrinkLocked(rejected int64) {
+	t.window = min(t.window, min(rejected, t.producer.maxRequestSize)/2)
+	t.stale = true
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// rejectionWatch keeps later records from overtaking a batch that was rejected as too
+// large. franz-go fails the partition's records at once but calls their promises later,
+// and it would send a record that arrives in between. Its only synchronous notice of the
+// rejection is a log entry, written under the partition's lock. From then on, new records
+// get a cancelled context under the same lock, so franz-go returns them unsent.
+//
+// If the entry is missed, order is still kept: the rejected records fail.
+type rejectionWatch struct {
+	kgo.Logger
+	producer *Producer
+	seen     atomic.Bool // spares producers without rejections the lookup per record
+}
+
+func (w *rejectionWatch) Level() kgo.LogLevel { return max(w.Logger.Level(), kgo.LogLevelInfo) }
+
+func (w *rejectionWatch) Log(level kgo.LogLevel, text string, pairs ...any) {
+	if text == "batch in a produce request failed" {
+		topic, partition := logValue[string](pairs, "topic"), logValue[int32](pairs, "partition")
+		if q := w.producer.queueOf(topic, partition); q != nil && isTooLarge(logValue[error](pairs, "err")) {
+			w.seen.Store(true)
+			q.rejected.Store(true)
+		}
+	}
+	if level <= w.Logger.Level() {
+		w.Logger.Log(level, text, pairs...)
+	}
+}
+
+func (w *rejectionWatch) OnProduceRecordPartitioned(r *kgo.Record, _ int32) {
+	if !w.seen.Load() || !fromSend(r) {
+		return
+	}
+	if q := w.producer.queueOf(r.Topic, r.Partition); q != nil && q.rejected.Load() {
+		r.Context = cancelled
+	}
+}
+
+func logValue[T any](pairs []any, key string) (value T) {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i] == key {
+			value, _ = pairs[i+1].(T)
+		}
+	}
+	return value
+}
