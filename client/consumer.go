@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -11,157 +12,115 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/javaregex"
 )
 
-// Consumer reads records (KafkaConsumer), as a member of a group or from partitions
-// that it is told. Poll, Subscribe, Assign and Close belong to one goroutine; all other
-// methods may be called from anywhere, listeners included.
+// Consumer reads records (KafkaConsumer), as a member of a group or from partitions that
+// are assigned to it. Poll, TryPoll, Subscribe, Assign and Unsubscribe belong to one
+// goroutine. All other methods may be called from any goroutine and, except for Close,
+// from listeners.
 //
-// Close may be called from anywhere, too: it ends a Poll that waits. Where offsets are
-// committed by themselves, remember that it commits what Poll has returned.
-//
-// Nothing of the application's runs beside its own code: listeners and the callbacks of
-// CommitAsync run while it is inside Poll, CommitSync, Unsubscribe or Close. Between
-// two calls of Poll no partition is taken away, unless max.poll.interval.ms lie between them.
+// Listeners, assignors and the callbacks of CommitAsync run only while the application
+// is inside Poll, TryPoll, CommitSync, Unsubscribe or Close. Assignment does not change
+// between two polls.
 type Consumer struct {
-	properties Properties
-	more       []kgo.Opt
-	log        *slog.Logger
-	group      GroupMetadata // without member and generation
-	reset      resetPolicy
-	committed  bool // isolation.level=read_committed
-	maxRecords int
-	autoCommit time.Duration // 0 is off
-	apiTimeout time.Duration
-	pollLimit  time.Duration // max.poll.interval.ms
+	consumerConfig
+	engine *kgo.Client // provides connections; it is in no group and consumes nothing
+	log    *slog.Logger
 
-	closing context.Context // ends when Close begins
-	close   context.CancelFunc
+	closing      context.Context // ends when Close begins
+	beginClosing context.CancelFunc
+	background   context.Context // ends when Close has committed and left the group
+	stopRequests context.CancelFunc
+	tasks        sync.WaitGroup // every goroutine of the consumer
 
-	polls   sync.Mutex // held by Poll, by the end of max.poll.interval.ms, by Close
+	polls   sync.Mutex // held by Poll, Subscribe, Assign, Unsubscribe and Close
 	polling atomic.Bool
 
-	// Owned by whoever holds polls.
-	dirty      bool      // the subscription has changed since the engine was told
-	joined     []string  // the topics that the engine was told, nil with a pattern
-	nextCommit time.Time // when offsets are committed by themselves
-	lastPoll   time.Time // when the application was last inside Poll
-	limit      *time.Timer
-	limitEnds  sync.WaitGroup // the timer's goroutine
-
-	commits sync.WaitGroup // those of CommitAsync
-
-	mu           sync.Mutex
-	engine       *kgo.Client // never nil until closed; guarded by mu
-	inGroup      bool        // the engine is a member of the group; guarded by mu
-	closed       bool        // guarded by mu
+	mu sync.Mutex
+	// All fields below, and all that they point to, are guarded by mu.
+	closed       bool // Close has begun
+	stopped      bool // no further request may start
 	subscription subscription
-	partitions   map[TopicPartition]*place // what is assigned; guarded by mu
-	overdue      bool                      // max.poll.interval.ms has passed; guarded by mu
-	lost         []TopicPartition          // to be told to the listener by the next Poll; guarded by mu
-	pending      []error                   // for the next Poll to return; guarded by mu
-	lastCommit   chan struct{}             // closed when the last commit in line has ended, nil before the first; guarded by mu
-	answers      []func()                  // callbacks that are due; guarded by mu
-	wake         context.CancelFunc        // ends the wait of a Poll, nil outside; guarded by mu
-	leaving      context.Context           // bounds what is done before a leave, nil at other times; guarded by mu
-	lastMember   GroupMetadata             // what the consumer was before it was overdue; guarded by mu
+	partitions   map[TopicPartition]*partitionState // the assignment
+	inactive     bool                               // some partition may be inactive
+	failed       bool                               // some partition may have an error
+	ready        []*partitionState                  // partitions with fetched data, oldest first
+	fetchers     map[int32]*fetcher                 // by broker id
+	metadata     metadataCache
+	member       *member // nil unless a subscription has been polled
+	coordinator  int32   // -1 if unknown
+
+	lastCommit     chan struct{} // closed when the newest commit has ended; nil before the first
+	nextAutoCommit time.Time
+	autoCommitting bool
+
+	pending   []error       // for the next Poll
+	callbacks []func()      // of CommitAsync, due to run
+	changed   chan struct{} // closed by notifyLocked; nil if nobody waits
+	timer     *time.Timer   // calls advanceLocked
+	timerAt   time.Time     // zero if the timer is not set
 }
 
-// subscription is what a consumer asked for; guarded by its mu.
+// subscription is what the application asked to read.
 type subscription struct {
 	topics   []string
-	pattern  string // "" is none
+	pattern  *javaregex.Regexp
+	regex    string // the pattern for the broker; empty if RE2 cannot express it
 	manual   bool   // Assign
 	listener RebalanceListener
 }
 
-func (s subscription) toGroup() bool { return s.pattern != "" || len(s.topics) > 0 }
+func (s subscription) usesGroup() bool { return s.pattern != nil || len(s.topics) > 0 }
 
-// place is where a partition is read.
-type place struct {
-	position int64 // the offset of the next record, -1 when it is not known yet
-	begun    int64 // where reading began, at first or by the last Seek
-	epoch    int32 // of the record before, -1 when not known
-	paused   bool
-	held     bool  // it has no offset: the engine pauses it until there is a Seek
-	read     bool  // the engine reads it (manual assignment)
-	told     int64 // what is committed, -1 when that isn't known
+func (s subscription) includes(topic string) bool {
+	if s.pattern == nil {
+		return slices.Contains(s.topics, topic)
+	}
+	matches, _ := s.pattern.Matches(topic) // subscribedTopicsLocked reports the error
+	return matches
 }
 
-// NewConsumer makes a consumer. It connects to nothing yet.
-//
-// All of Kafka's properties have Kafka's defaults: auto.offset.reset=latest,
-// enable.auto.commit=true every auto.commit.interval.ms=5000, max.poll.records=500,
-// max.poll.interval.ms=300000, isolation.level=read_uncommitted, group.protocol=classic.
-// Without a group.id there is no Subscribe and nothing is committed.
-func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
-	// They are read again with each subscription, when the caller's may be another's.
-	reset, properties, err := resetOf(maps.Clone(properties))
-	if err != nil {
-		return nil, err
-	}
-	s, engine, err := translated(ForConsumer, properties, options)
-	if err != nil {
-		return nil, err
-	}
-	_ = engine // the properties are right; each engine translates them again
-	v := values(properties)
-	c := &Consumer{properties: properties, more: s.Engine, log: s.Log, reset: reset,
-		group:      GroupMetadata{GroupID: v.text("group.id", ""), GenerationID: -1, InstanceID: v.text("group.instance.id", "")},
-		committed:  v.text("isolation.level", "") == "read_committed",
-		pollLimit:  v.milliseconds("max.poll.interval.ms", 300_000),
-		partitions: map[TopicPartition]*place{},
-	}
-	c.closing, c.close = context.WithCancel(context.Background())
-	if c.maxRecords, err = MaxPollRecords(properties); err != nil {
-		return nil, err
-	}
-	if c.apiTimeout, err = APITimeout(properties); err != nil {
-		return nil, err
-	}
-	if c.group.GroupID != "" && v.isTrue("enable.auto.commit", true) {
-		c.autoCommit = max(v.milliseconds("auto.commit.interval.ms", 5000), time.Millisecond)
-	}
-	return c, c.openAlone()
-}
-
-// openAlone opens an engine that is in no group.
-func (c *Consumer) openAlone() error {
-	alone := Properties{}
-	for name, value := range c.properties {
-		if name != "group.id" {
-			alone[name] = value
+// subscribedTopicsLocked returns the subscribed topics, sorted, with a pattern resolved.
+func (c *Consumer) subscribedTopicsLocked() []string {
+	topics := slices.Clone(c.subscription.topics)
+	for name, t := range c.metadata.topics {
+		if c.subscription.pattern == nil || t.err != nil || t.internal && !c.includeInternal {
+			continue
+		}
+		matches, err := c.subscription.pattern.Matches(name)
+		c.noteLocked(refusal("topic "+name, err, ""))
+		if matches {
+			topics = append(topics, name)
 		}
 	}
-	return c.open(alone, false)
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
-// open replaces the engine, which is closed before.
-func (c *Consumer) open(properties Properties, inGroup bool, options ...kgo.Opt) error {
-	s := settings{Log: c.log}
-	engine, _, err := Options(ForConsumer, properties)
+// NewConsumer creates a consumer. It does not connect yet.
+//
+// Properties have Kafka's defaults: auto.offset.reset=latest, enable.auto.commit=true,
+// auto.commit.interval.ms=5000, max.poll.records=500, max.poll.interval.ms=300000,
+// isolation.level=read_uncommitted, group.protocol=classic. Subscribe and commits need
+// a group.id.
+func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
+	config, engine, log, err := configureConsumer(properties, options)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	engine = append(engine, kgo.WithLogger(engineLog{s.Log}), kgo.KeepControlRecords(), c.reset.engine(),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())) // begin says where, this only that nothing is committed
-	// The engine joins its group at once. The lock keeps its callbacks waiting until
-	// they find it in c.engine. NewClient itself does no I/O.
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e, err := kgo.NewClient(append(append(engine, options...), c.more...)...)
-	if err != nil {
-		return err
-	}
-	c.engine, c.inGroup = e, inGroup
-	return nil
+	c := &Consumer{consumerConfig: config, engine: engine, log: log, coordinator: -1,
+		partitions: map[TopicPartition]*partitionState{}, fetchers: map[int32]*fetcher{}}
+	c.closing, c.beginClosing = context.WithCancel(context.Background())
+	c.background, c.stopRequests = context.WithCancel(context.Background())
+	return c, nil
 }
 
-// Subscribe joins the group for these topics, in place of what was subscribed before
-// (subscribe). It takes effect at the next Poll, which is when the listener, which may
-// be empty, is first called. No topics are as Unsubscribe.
+// Subscribe replaces the subscription with these topics (subscribe). It takes effect in
+// the next Poll, which joins the group. The listener may be empty. An empty list of
+// topics is the same as Unsubscribe.
 func (c *Consumer) Subscribe(topics []string, listener RebalanceListener) error {
 	if len(topics) == 0 {
 		return c.Unsubscribe()
@@ -172,18 +131,24 @@ func (c *Consumer) Subscribe(topics []string, listener RebalanceListener) error 
 	return c.subscribe(subscription{topics: slices.Clone(topics), listener: listener})
 }
 
-// SubscribePattern is Subscribe for all topics, today's and those to come, whose whole
-// name matches a regular expression of package regexp. Internal topics never match
-// (subscribe with a Pattern). The topics are looked at each metadata.max.age.ms; in a
-// group of group.protocol=consumer the broker does it.
+// SubscribePattern is Subscribe for all present and future topics whose whole name
+// matches a regular expression (subscribe with a Pattern), in the syntax of package regexp
+// or of Java. New topics are found every metadata.max.age.ms, and internal topics match
+// only with exclude.internal.topics=false. With group.protocol=consumer the broker does the
+// matching instead, if package regexp accepts the expression.
 func (c *Consumer) SubscribePattern(pattern string, listener RebalanceListener) error {
 	if pattern == "" {
 		return illegal("SubscribePattern: no pattern")
 	}
-	if _, err := regexp.Compile(pattern); err != nil {
+	compiled, err := javaregex.Compile(pattern)
+	if err != nil {
 		return fmt.Errorf("SubscribePattern: %w", err)
 	}
-	return c.subscribe(subscription{pattern: "^(?:" + pattern + ")$", listener: listener})
+	s := subscription{pattern: compiled, listener: listener}
+	if _, err := regexp.Compile(pattern); err == nil && c.consumerProtocol {
+		s.regex = "^(?:" + pattern + ")$"
+	}
+	return c.subscribe(s)
 }
 
 func (c *Consumer) subscribe(s subscription) error {
@@ -200,17 +165,30 @@ func (c *Consumer) subscribe(s subscription) error {
 	case c.subscription.manual:
 		return illegal("Subscribe: partitions are assigned by hand")
 	}
-	c.subscription, c.dirty = s, true
+	c.subscription = s
+	if c.member != nil {
+		c.member.resubscribed = true
+	}
 	return nil
 }
 
-// Assign has the consumer read these partitions, in place of those before, without a
-// group (assign). With a group.id offsets are read from and committed to it, though
-// there are no members; that isn't for a group which has some. No partitions are as
-// Unsubscribe.
+// Assign replaces the assignment with these partitions, without joining a group
+// (assign). Partitions that were assigned before keep their position, their fetched
+// records and their paused state. Nothing is looked up for a new partition until the
+// next Poll or Position, so a Seek right after Assign costs no request.
+//
+// With a group.id, offsets are read from and committed to that group, which must have
+// no members. An empty list of partitions is the same as Unsubscribe.
 func (c *Consumer) Assign(partitions ...TopicPartition) error {
 	if len(partitions) == 0 {
 		return c.Unsubscribe()
+	}
+	keep := make(map[TopicPartition]bool, len(partitions))
+	for _, tp := range partitions {
+		if tp.Topic == "" || tp.Partition < 0 {
+			return illegal(fmt.Sprintf("Assign: partition %d of topic %q", tp.Partition, tp.Topic))
+		}
+		keep[tp] = true
 	}
 	c.polls.Lock()
 	defer c.polls.Unlock()
@@ -219,153 +197,138 @@ func (c *Consumer) Assign(partitions ...TopicPartition) error {
 	switch {
 	case c.closed:
 		return ErrClosed
-	case c.subscription.toGroup():
+	case c.subscription.usesGroup():
 		return illegal("Assign: there is a subscription")
 	}
-	c.subscription, c.dirty = subscription{manual: true}, true
-	was := c.partitions
-	c.partitions = map[TopicPartition]*place{}
-	for _, tp := range partitions {
-		if p, ok := was[tp]; ok {
-			c.partitions[tp] = p
-			delete(was, tp)
-			continue
-		}
-		c.partitions[tp] = &place{position: -1, epoch: -1}
-	}
-	c.forgetLocked(c.engine, was)
+	c.subscription = subscription{manual: true}
+	c.autoCommitIfDueLocked()
+	c.removePartitionsLocked(slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool { return keep[tp] }))
+	c.addPartitionsLocked(partitions)
 	return nil
 }
 
-// forgetLocked has the engine stop reading partitions of a manual assignment.
-func (c *Consumer) forgetLocked(engine *kgo.Client, places map[TopicPartition]*place) {
-	var gone []TopicPartition
-	for tp := range places {
-		gone = append(gone, tp)
-	}
-	if len(gone) > 0 {
-		engine.RemoveConsumePartitions(byTopic(gone))
-		engine.ResumeFetchPartitions(byTopic(gone))
-	}
-}
-
-// Unsubscribe ends a subscription or an assignment (unsubscribe): offsets are committed
-// where that happens by itself, partitions revoked, the group left.
+// Unsubscribe ends a subscription or an assignment (unsubscribe). It commits if
+// enable.auto.commit is on, revokes the partitions and leaves the group.
 func (c *Consumer) Unsubscribe() error {
 	c.polls.Lock()
 	defer c.polls.Unlock()
-	c.mu.Lock()
-	closed, manual, inGroup := c.closed, c.subscription.manual, c.inGroup
-	c.mu.Unlock()
-	switch {
-	case closed:
+	if c.closing.Err() != nil {
 		return ErrClosed
-	case inGroup:
-		c.leave(context.Background())
-		c.commits.Wait()
-		if err := c.openAlone(); err != nil {
-			return err
-		}
-	case manual:
-		c.commitBeforeLeaving(context.Background())
 	}
-	c.mu.Lock()
-	c.forgetLocked(c.engine, c.partitions)
-	c.subscription, c.dirty, c.partitions = subscription{}, false, map[TopicPartition]*place{}
-	c.mu.Unlock()
-	c.answer()
+	c.release(context.Background(), leaveGroup)
+	c.runCallbacks()
 	return c.takePending()
 }
 
-// closeLimit is how long Close tries to commit and to leave (close).
+// closeLimit bounds the time that Close spends on committing and leaving.
 const closeLimit = 30 * time.Second
 
-// Close commits what Poll returned, where that happens by itself, has the listener
-// told, leaves the group and ends all that belongs to the consumer, in 30 seconds at
-// most. A Poll that waits returns ErrClosed. A static member (group.instance.id) keeps
-// its place. Later calls do nothing. A listener must not call it.
+// Close commits what Poll has returned if enable.auto.commit is on, revokes the
+// partitions, leaves the group and releases all resources, in 30 seconds at most. A Poll
+// that is waiting returns ErrClosed. A static member (group.instance.id) stays in its
+// group. Later calls do nothing. A listener must not call Close.
 func (c *Consumer) Close() error { return c.CloseContext(context.Background()) }
 
-// CloseContext is Close that tries to commit and to leave only until the context ends
-// (close with a timeout). A consumer that did not get to leave is missed by its group
-// after session.timeout.ms.
-func (c *Consumer) CloseContext(ctx context.Context) error {
-	c.close()
+// CloseContext is Close that stops committing and leaving when the context ends (close
+// with a timeout). The group removes a member that did not leave after session.timeout.ms.
+func (c *Consumer) CloseContext(ctx context.Context) error { return c.shutDown(ctx, leaveGroup) }
+
+// CloseInGroup is CloseContext that does not leave the group (close with
+// REMAIN_IN_GROUP). The group does not rebalance until the member's session expires.
+func (c *Consumer) CloseInGroup(ctx context.Context) error { return c.shutDown(ctx, remainInGroup) }
+
+// departure says whether a member that stops tells its group.
+type departure int
+
+const (
+	leaveGroup departure = iota
+	remainInGroup
+)
+
+func (c *Consumer) shutDown(ctx context.Context, how departure) error {
+	c.beginClosing()
 	c.polls.Lock()
 	defer c.polls.Unlock()
 	c.mu.Lock()
-	closed, manual, inGroup, engine := c.closed, c.subscription.manual, c.inGroup, c.engine
+	closed := c.closed
 	c.closed = true
 	c.mu.Unlock()
 	if closed {
 		return nil
 	}
-	switch {
-	case inGroup:
-		c.leave(ctx)
-	default:
-		if manual {
-			c.commitBeforeLeaving(ctx)
-		}
-		engine.Close()
+	c.release(ctx, how)
+	c.mu.Lock()
+	c.stopped = true
+	if c.timer != nil {
+		c.timer.Stop()
 	}
-	c.stopLimit()
-	c.limitEnds.Wait()
-	c.commits.Wait()
-	c.answer()
+	c.mu.Unlock()
+	c.stopRequests()
+	c.tasks.Wait()
+	c.closeFetchSessions(ctx)
+	c.engine.Close()
+	c.runCallbacks()
 	return c.takePending()
 }
 
-// leave leaves the group and closes the engine. What is to be committed and told is
-// done by revoked, which the engine calls.
-func (c *Consumer) leave(ctx context.Context) {
-	engine := c.currentEngine()
-	c.stopLimit()
+// release commits, gives up the assignment and ends the membership. The caller holds polls.
+func (c *Consumer) release(ctx context.Context, how departure) {
 	ctx, cancel := context.WithTimeout(ctx, closeLimit)
 	defer cancel()
 	c.mu.Lock()
-	last := c.lastCommit
-	c.leaving = ctx
+	c.pending = nil // they concern polls that will not happen
+	m := c.member
+	lost := m != nil && m.lost
+	if m != nil {
+		m.stopping = true
+	}
 	c.mu.Unlock()
-	comes(ctx, last) // what is on its way is a member's; the group refuses it after the leave
-	engine.AllowRebalance()
-	if err := engine.LeaveGroupContext(ctx); err != nil {
-		c.note(fmt.Errorf("leaving group %s: %w", c.group.GroupID, err))
+	if !lost {
+		c.note(c.commitBeforeRelease(ctx))
 	}
-	engine.Close()
-	c.mu.Lock()
-	c.inGroup, c.leaving = false, nil
-	c.mu.Unlock()
-}
-
-func (c *Consumer) commitBeforeLeaving(ctx context.Context) {
-	if c.autoCommit == 0 {
-		return
+	switch {
+	case lost:
+		c.losePartitions(ctx)
+	case m != nil:
+		c.revokePartitions(ctx, c.Assignment())
 	}
-	ctx, cancel := context.WithTimeout(ctx, closeLimit)
-	defer cancel()
-	if err := c.CommitSync(ctx, nil); err != nil {
-		c.note(err)
-	}
-}
-
-// note keeps an error for the next Poll, or for Close.
-func (c *Consumer) note(err error) {
-	if err == nil {
-		return
+	if m != nil {
+		c.awaitCommits(ctx) // the group rejects a commit that arrives after the leave
+		c.note(c.stopMember(ctx, m, how))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.pending) < maxPending {
-		c.pending = append(c.pending, err)
-	}
-	if c.wake != nil {
-		c.wake()
-	}
+	c.removePartitionsLocked(c.assignmentLocked())
+	c.subscription, c.member, c.nextAutoCommit = subscription{}, nil, time.Time{}
 }
 
 // maxPending bounds the errors that wait for a Poll.
 const maxPending = 100
+
+// note keeps an error for the next Poll, Unsubscribe or Close.
+func (c *Consumer) note(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.noteLocked(err)
+}
+
+func (c *Consumer) noteLocked(err error) {
+	if err == nil || len(c.pending) >= maxPending {
+		return
+	}
+	if !slices.ContainsFunc(c.pending, func(e error) bool { return e.Error() == err.Error() }) {
+		c.pending = append(c.pending, err)
+		c.notifyLocked()
+	}
+}
+
+// noteRequestErrorLocked keeps the error of a background request, unless a retry may
+// succeed or the consumer is closing.
+func (c *Consumer) noteRequestErrorLocked(err error) {
+	if err != nil && !transient(err) && !c.closed {
+		c.noteLocked(err)
+	}
+}
 
 func (c *Consumer) takePending() error {
 	c.mu.Lock()
@@ -373,38 +336,70 @@ func (c *Consumer) takePending() error {
 	return c.takePendingLocked()
 }
 
-// answer calls the callbacks that are due.
-func (c *Consumer) answer() {
+func (c *Consumer) takePendingLocked() error {
+	pending := c.pending
+	c.pending = nil
+	if len(pending) == 1 {
+		return pending[0]
+	}
+	return errors.Join(pending...)
+}
+
+// runCallbacks runs the callbacks of CommitAsync that are due.
+func (c *Consumer) runCallbacks() {
 	c.mu.Lock()
-	due := c.answers
-	c.answers = nil
+	due := c.callbacks
+	c.callbacks = nil
 	c.mu.Unlock()
 	for _, f := range due {
 		f()
 	}
 }
 
-func (c *Consumer) currentEngine() *kgo.Client {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.engine
+// notifyLocked wakes every goroutine in waitLocked.
+func (c *Consumer) notifyLocked() {
+	if c.changed != nil {
+		close(c.changed)
+		c.changed = nil
+	}
 }
 
-func (c *Consumer) admin() *kadm.Client { return kadm.NewClient(c.currentEngine()) }
+// waitLocked releases mu until notifyLocked is called, until the context or stop ends, or
+// until a time if that is not zero.
+func (c *Consumer) waitLocked(ctx context.Context, stop <-chan struct{}, until time.Time) {
+	if c.changed == nil {
+		c.changed = make(chan struct{})
+	}
+	changed := c.changed
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	var due <-chan time.Time
+	if !until.IsZero() {
+		timer := time.NewTimer(time.Until(until))
+		defer timer.Stop()
+		due = timer.C
+	}
+	select {
+	case <-changed:
+	case <-due:
+	case <-stop:
+	case <-ctx.Done():
+	}
+}
 
-// limited is a context that ends with default.api.timeout.ms.
+// limited returns a context that ends after default.api.timeout.ms.
 func (c *Consumer) limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.apiTimeout)
 }
 
-// Subscription is the topics that were subscribed to, without those of a pattern.
+// Subscription returns the topics given to Subscribe. It is empty with a pattern.
 func (c *Consumer) Subscription() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.subscription.topics)
 }
 
-// Assignment is the partitions that the consumer reads now, in order.
+// Assignment returns the partitions that the consumer reads, sorted.
 func (c *Consumer) Assignment() []TopicPartition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -412,44 +407,24 @@ func (c *Consumer) Assignment() []TopicPartition {
 }
 
 func (c *Consumer) assignmentLocked() []TopicPartition {
-	all := make([]TopicPartition, 0, len(c.partitions))
-	for tp := range c.partitions {
-		all = append(all, tp)
-	}
+	all := slices.AppendSeq(make([]TopicPartition, 0, len(c.partitions)), maps.Keys(c.partitions))
 	slices.SortFunc(all, compareTopicPartitions)
 	return all
 }
 
-// GroupMetadata is this consumer's place in its group, for
-// Producer.SendOffsetsToTransaction (groupMetadata).
+// GroupMetadata returns the consumer's identity in its group, for
+// Producer.SendOffsetsToTransaction (groupMetadata). A member that has lost its
+// partitions keeps its old identity until it has joined again, so that the group rejects
+// its offsets.
 func (c *Consumer) GroupMetadata() GroupMetadata {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	g := c.group
-	switch {
-	case c.overdue:
-		// The group refuses it, which "no member" would not be.
-		g.MemberID, g.GenerationID = c.lastMember.MemberID, c.lastMember.GenerationID
-	case c.inGroup:
-		g.MemberID, g.GenerationID = c.engine.GroupMetadata()
+	if c.member != nil {
+		return c.member.identity
 	}
-	return g
+	return c.group
 }
 
-// PartitionsFor is what metadata says of a topic (partitionsFor). A topic that doesn't
-// exist is ErrUnknownTopic.
-func (c *Consumer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	var partitions []PartitionInfo
-	err := persist(limited, metadataAgain, unreached, func() (err error) {
-		partitions, err = partitionsOf(limited, c.currentEngine(), topic)
-		return err
-	})
-	return partitions, outOfTime(ctx, err, "metadata of topic "+topic)
-}
-
-// Engine is the franz-go client below, a door for what has no words here. It belongs
-// to the consumer; don't close it, and don't poll it. A new subscription may bring
-// another one.
-func (c *Consumer) Engine() *kgo.Client { return c.currentEngine() }
+// Engine returns the franz-go client that holds the consumer's connections, for requests
+// that have no method here. It is in no group and consumes nothing. Do not close it.
+func (c *Consumer) Engine() *kgo.Client { return c.engine }

@@ -54,7 +54,7 @@ func (h heardInLog) Write(line []byte) (int, error) {
 // TestABrokerThatIsAwayIsNoError of Poll: it waits until the broker is back.
 func TestABrokerThatIsAwayIsNoError(t *testing.T) {
 	t.Parallel() // it mostly waits
-	for protocol, away := range map[string]string{"classic": "the group was left and is joined again", "consumer": "unable to open connection"} {
+	for protocol, away := range map[string]string{"classic": "unable to open connection", "consumer": "unable to open connection"} {
 		t.Run(protocol, func(t *testing.T) {
 			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 			write(t, node, "a", "0")

@@ -8,266 +8,388 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CommitSync commits offsets and waits for it (commitSync). Nil commits the position
-// of every partition: all that Poll has returned. An offset is the one to read next,
-// one more than that of the last record processed.
-//
-// What can be tried again is, for default.api.timeout.ms. ErrCommitFailed says that the
-// group has gone on without this consumer; ErrRebalanceInProgress that a Poll has to
-// come first.
-func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
-	offsets, err := c.toCommit(offsets)
-	if err != nil || len(offsets) == 0 {
-		return err
-	}
-	c.answer()
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	turn, done := c.queueUp()
-	defer close(done)
-	if !comes(limited, turn) {
-		return outOfTime(ctx, limited.Err(), "commits before this one to group "+c.group.GroupID)
-	}
-	mayPass := func(err error) bool { return IsRetriable(err) && !errors.Is(err, kerr.RebalanceInProgress) }
-	err = persist(limited, metadataAgain, mayPass, func() error { return c.commit(limited, offsets) })
-	return outOfTime(ctx, err, "commit to group "+c.group.GroupID)
+// offsetCommit is one commit. Commits are sent one at a time, in the order of their calls.
+type offsetCommit struct {
+	offsets  Offsets
+	member   *member // nil for a consumer that is in no group
+	losses   int     // member.losses at the call
+	releases int     // member.releases at the call
+	identity GroupMetadata
+	turn     <-chan struct{} // closed when the previous commit has ended; may be nil
+	ended    chan struct{}
 }
 
-// CommitAsync commits offsets without waiting and without trying again (commitAsync).
-// Nil commits the position of every partition. The callback, which may be nil, is
-// called within a later Poll, CommitSync, Unsubscribe or Close.
+// CommitSync commits offsets and waits for the result (commitSync). Nil commits the
+// position of every assigned partition, which covers all that Poll has returned. An
+// offset is the next one to read: that of the last processed record plus one.
+//
+// It retries for default.api.timeout.ms. ErrCommitFailed means that the consumer is no
+// longer a member of the group. ErrRebalanceInProgress means that it must poll first.
+func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
+	defer c.runCallbacks()
+	c.mu.Lock()
+	commit, err := c.queueCommitLocked(offsets)
+	c.mu.Unlock()
+	if commit == nil {
+		return err
+	}
+	limited, cancel := c.limited(ctx)
+	defer cancel()
+	return outOfTime(ctx, c.runCommit(limited, commit, transient), "commit to group "+c.group.GroupID)
+}
+
+// CommitAsync commits offsets without waiting and without retrying (commitAsync). Nil
+// commits the position of every assigned partition. The callback, which may be nil, runs
+// within a later Poll, CommitSync, Unsubscribe or Close.
 func (c *Consumer) CommitAsync(offsets Offsets, done func(Offsets, error)) {
-	offsets, err := c.toCommit(offsets)
-	if done == nil {
-		done = func(Offsets, error) {}
-	}
-	answer := func(err error) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.answers = append(c.answers, func() { done(offsets, err) })
-	}
-	if err != nil || len(offsets) == 0 {
-		answer(err)
-		return
-	}
-	turn, ended := c.queueUp()
-	c.commits.Go(func() {
-		defer close(ended)
-		ctx, cancel := c.limited(context.Background())
-		defer cancel()
-		if !comes(ctx, turn) {
-			answer(fmt.Errorf("%w: commits before this one to group %s", ErrTimeout, c.group.GroupID))
-			return
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.commitAsyncLocked(offsets, func(offsets Offsets, err error) {
+		if done != nil {
+			c.callbacks = append(c.callbacks, func() { done(offsets, err) })
 		}
-		answer(outOfTime(context.Background(), c.commit(ctx, offsets), "commit to group "+c.group.GroupID))
 	})
 }
 
-// queueUp takes a place in the line of commits, which go out one after the other: an
-// older one must not overtake. The turn comes when the first channel is closed, nil is
-// at once; the second is to be closed at the end.
-func (c *Consumer) queueUp() (turn <-chan struct{}, ended chan struct{}) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	turn, ended = c.lastCommit, make(chan struct{})
-	c.lastCommit = ended
-	return turn, ended
-}
-
-// comes says whether the channel was closed before the context ended.
-func comes(ctx context.Context, turn <-chan struct{}) bool {
-	if turn == nil {
-		return true
-	}
-	select {
-	case <-turn:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// commitWhenDue commits what has been polled, when auto.commit.interval.ms have passed.
-func (c *Consumer) commitWhenDue() {
-	now := time.Now()
-	if c.nextCommit.IsZero() {
-		c.nextCommit = now.Add(c.autoCommit)
-	}
-	if now.Before(c.nextCommit) {
+// commitAsyncLocked starts a commit. It calls done with mu held.
+func (c *Consumer) commitAsyncLocked(offsets Offsets, done func(Offsets, error)) {
+	commit, err := c.queueCommitLocked(offsets)
+	if commit == nil {
+		done(maps.Clone(offsets), err)
+		c.notifyLocked()
 		return
 	}
-	c.nextCommit = now.Add(c.autoCommit)
-	c.mu.Lock()
-	changed := c.positionsLocked(true)
-	c.mu.Unlock()
-	if len(changed) > 0 {
-		c.CommitAsync(changed, func(_ Offsets, err error) {
-			if err != nil {
-				c.log.Warn("offsets were not committed; the next attempt follows", "group", c.group.GroupID, "err", err)
-			}
-		})
-	}
+	// The callback is due before the next commit starts, so that CommitSync runs it.
+	ended := commit.ended
+	commit.ended = make(chan struct{})
+	c.tasks.Go(func() {
+		ctx, cancel := c.limited(c.background)
+		defer cancel()
+		err := c.runCommit(ctx, commit, func(error) bool { return false })
+		c.mu.Lock()
+		done(commit.offsets, outOfTime(context.Background(), err, "commit to group "+c.group.GroupID))
+		c.notifyLocked()
+		c.mu.Unlock()
+		<-commit.ended
+		close(ended)
+	})
 }
 
-// toCommit checks and completes what is to be committed.
-func (c *Consumer) toCommit(offsets Offsets) (Offsets, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// queueCommitLocked checks a commit and gives it the last place in the queue. The commit
+// is nil if there is an error or nothing to commit.
+func (c *Consumer) queueCommitLocked(offsets Offsets) (*offsetCommit, error) {
+	m := c.member
 	switch {
 	case c.group.GroupID == "":
 		return nil, illegal("commit: group.id is not set")
-	case c.overdue:
-		return nil, fmt.Errorf("%w: max.poll.interval.ms passed without a Poll", ErrCommitFailed)
+	case c.stopped:
+		return nil, ErrClosed
+	case m != nil && m.fatal != nil:
+		return nil, m.fatal
+	case m != nil && m.lost:
+		return nil, fmt.Errorf("%w: %w", ErrCommitFailed, m.lossCause)
 	case offsets == nil:
-		return c.positionsLocked(false), nil
+		offsets = c.positionsLocked()
+	default:
+		offsets = maps.Clone(offsets) // CommitAsync returns before they are read
 	}
 	for tp, o := range offsets {
 		if o.Offset < 0 {
 			return nil, illegal(fmt.Sprintf("commit: offset %d of %s", o.Offset, tp))
 		}
 	}
-	return maps.Clone(offsets), nil // CommitAsync returns before they are read
+	if len(offsets) == 0 {
+		return nil, nil
+	}
+	commit := &offsetCommit{offsets: offsets, member: m, identity: GroupMetadata{GenerationID: -1}, turn: c.lastCommit, ended: make(chan struct{})}
+	if m != nil {
+		if m.identity.GenerationID < 0 {
+			return nil, fmt.Errorf("commit before the consumer has joined its group: %w", ErrRebalanceInProgress)
+		}
+		commit.identity, commit.losses, commit.releases = m.identity, m.losses, m.releases
+		if !c.ownsLocked(offsets) {
+			commit.releases = -1
+		}
+	}
+	c.lastCommit = commit.ended
+	return commit, nil
 }
 
-// positionsLocked is the positions as offsets; changed leaves out those that are
-// committed already.
-func (c *Consumer) positionsLocked(changed bool) Offsets {
+func (c *Consumer) ownsLocked(offsets Offsets) bool {
+	for tp := range offsets {
+		if c.partitions[tp] == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// positionsLocked returns the known positions. It leaves out deleted topics, whose
+// offsets the coordinator would reject.
+func (c *Consumer) positionsLocked() Offsets {
 	offsets := Offsets{}
 	for tp, p := range c.partitions {
-		if p.position >= 0 && !(changed && p.told == p.position) {
+		if t := c.metadata.topics[tp.Topic]; p.position >= 0 && (t == nil || !errors.Is(t.err, ErrUnknownTopic)) {
 			offsets[tp] = OffsetAndMetadata{Offset: p.position, LeaderEpoch: epochOf(p.epoch)}
 		}
 	}
 	return offsets
 }
 
-// commit sends offsets once.
-func (c *Consumer) commit(ctx context.Context, offsets Offsets) (err error) {
-	c.mu.Lock()
-	engine, inGroup := c.engine, c.inGroup
-	c.mu.Unlock()
-	if inGroup {
-		err = commitAsMember(ctx, engine, offsets)
-	} else {
-		err = commitAlone(ctx, engine, c.group.GroupID, offsets)
+// runCommit waits for the commit's turn and sends it, again after errors that retry accepts.
+func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry func(error) bool) error {
+	if !awaitClosed(ctx, commit.turn) {
+		go func() { // ends with the commit before it, which Close waits for
+			<-commit.turn
+			close(commit.ended)
+		}()
+		return ctx.Err()
 	}
-	if err != nil {
-		return memberRefused(err)
+	defer close(commit.ended)
+	return persist(ctx, metadataAgain, retry, func() error {
+		for {
+			err := c.sendCommit(ctx, commit)
+			if commit.member == nil || err == nil {
+				return memberRefused(err)
+			}
+			if again, err := c.commitRejected(ctx, commit, err); !again {
+				return err
+			}
+		}
+	})
+}
+
+// commitRejected handles the error of a member's commit. A commit that only raced with a
+// new generation or member epoch is sent again, provided that the member has owned its
+// partitions all the time.
+func (c *Consumer) commitRejected(ctx context.Context, commit *offsetCommit, err error) (again bool, _ error) {
+	outdated := errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) || errors.Is(err, kerr.RebalanceInProgress)
+	if !outdated {
+		return false, memberRefused(err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for tp, o := range offsets {
-		if p, ok := c.partitions[tp]; ok {
-			p.told = o.Offset
+	m := commit.member
+	m.beatNow()
+	deadline := time.Now().Add(newIdentityWait)
+	for m.losses == commit.losses && m.releases == commit.releases && ctx.Err() == nil {
+		if m.identity != commit.identity {
+			commit.identity = m.identity
+			return true, nil
 		}
+		if m.join == nil && !c.consumerProtocol || m.task != nil || !time.Now().Before(deadline) {
+			break
+		}
+		c.waitLocked(ctx, nil, deadline)
+	}
+	if m.losses == commit.losses && !errors.Is(err, kerr.RebalanceInProgress) && (m.join != nil || m.identity != commit.identity) {
+		return false, fmt.Errorf("%w (%v)", ErrRebalanceInProgress, err)
+	}
+	return false, memberRefused(err)
+}
+
+// newIdentityWait is how long a rejected commit waits for the response that carries the
+// member's new generation or epoch.
+const newIdentityWait = 2 * time.Second
+
+// awaitClosed reports whether the channel is nil or was closed before the context ended.
+func awaitClosed(ctx context.Context, ch <-chan struct{}) bool {
+	if ch == nil {
+		return true
+	}
+	select {
+	case <-ch:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// awaitCommits waits for the commits that have been started.
+func (c *Consumer) awaitCommits(ctx context.Context) {
+	c.mu.Lock()
+	last := c.lastCommit
+	c.mu.Unlock()
+	awaitClosed(ctx, last)
+}
+
+func (c *Consumer) sendCommit(ctx context.Context, commit *offsetCommit) error {
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.Group, request.Generation = c.group.GroupID, commit.identity.GenerationID
+	request.MemberID, request.InstanceID = commit.identity.MemberID, optionalString(commit.identity.InstanceID)
+	for topic, numbers := range byTopic(slices.Collect(maps.Keys(commit.offsets))) {
+		t := kmsg.OffsetCommitRequestTopic{Topic: topic}
+		for _, n := range numbers {
+			p, o := kmsg.NewOffsetCommitRequestTopicPartition(), commit.offsets[TopicPartition{topic, n}]
+			p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = n, o.Offset, epochOrUnknown(o.LeaderEpoch), &o.Metadata
+			t.Partitions = append(t.Partitions, p)
+		}
+		request.Topics = append(request.Topics, t)
+	}
+	return c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+		response, err := request.RequestWith(ctx, coordinator)
+		if err != nil {
+			return err
+		}
+		var errs []error
+		for _, t := range response.Topics {
+			for _, p := range t.Partitions {
+				errs = append(errs, refusal("partition "+TopicPartition{t.Topic, p.Partition}.String(), kerr.ErrorForCode(p.ErrorCode), ""))
+			}
+		}
+		return errors.Join(errs...)
+	})
+}
+
+// autoCommitDeadlineLocked returns when Poll must wake up to commit, or the zero time.
+func (c *Consumer) autoCommitDeadlineLocked() time.Time {
+	if c.autoCommitting {
+		return time.Time{}
+	}
+	return c.nextAutoCommit
+}
+
+// autoCommitIfDueLocked commits the positions every auto.commit.interval.ms. Unchanged
+// positions are committed too, so that they do not expire.
+func (c *Consumer) autoCommitIfDueLocked() {
+	if c.autoCommit == 0 || c.autoCommitting {
+		return
+	}
+	now, due := time.Now(), c.nextAutoCommit
+	if !due.IsZero() && now.Before(due) {
+		return
+	}
+	c.nextAutoCommit = now.Add(c.autoCommit)
+	if due.IsZero() {
+		return
+	}
+	c.autoCommitting = true
+	c.commitAsyncLocked(nil, func(_ Offsets, err error) {
+		c.autoCommitting = false
+		if err == nil || c.closed {
+			return
+		}
+		c.log.Warn("automatic commit failed; it is tried again", "group", c.group.GroupID, "err", err)
+		if retry := time.Now().Add(c.backoff(1)); transient(err) && retry.Before(c.nextAutoCommit) {
+			c.nextAutoCommit = retry
+		}
+	})
+}
+
+// commitBeforeRelease waits for the commits in flight and, with enable.auto.commit,
+// commits the positions. It runs before partitions are given up.
+func (c *Consumer) commitBeforeRelease(ctx context.Context) error {
+	c.awaitCommits(ctx)
+	if c.autoCommit == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	commit, err := c.queueCommitLocked(nil)
+	c.mu.Unlock()
+	if commit == nil {
+		return err
+	}
+	err = c.runCommit(ctx, commit, func(err error) bool { return transient(err) && !errors.Is(err, ErrUnknownTopic) })
+	if err != nil {
+		return fmt.Errorf("commit to group %s: %w", c.group.GroupID, err)
 	}
 	return nil
 }
 
-func commitAsMember(ctx context.Context, engine *kgo.Client, offsets Offsets) (err error) {
-	commit := make(map[string]map[int32]kgo.EpochOffset)
-	for tp, o := range offsets {
-		if commit[tp.Topic] == nil {
-			commit[tp.Topic] = make(map[int32]kgo.EpochOffset)
-		}
-		commit[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: epochOrUnknown(o.LeaderEpoch), Offset: o.Offset}
-	}
-	// The engine would have its own text as metadata.
-	ctx = kgo.PreCommitFnContext(ctx, func(r *kmsg.OffsetCommitRequest) error {
-		for _, t := range r.Topics {
-			for i, p := range t.Partitions {
-				metadata := offsets[TopicPartition{t.Topic, p.Partition}].Metadata
-				t.Partitions[i].Metadata = &metadata
-			}
-		}
-		return nil
-	})
-	engine.CommitOffsetsSync(ctx, commit, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, failed error) {
-		if err = told(failed); err != nil {
-			return
-		}
-		for _, t := range response.Topics {
-			for _, p := range t.Partitions {
-				if e := kerr.ErrorForCode(p.ErrorCode); e != nil {
-					err = refusal("partition "+TopicPartition{t.Topic, p.Partition}.String(), e, "")
-				}
-			}
-		}
-	})
-	return err
-}
-
-func commitAlone(ctx context.Context, engine *kgo.Client, group string, offsets Offsets) error {
-	return commitTo(ctx, kadm.NewClient(engine), group, offsets)
-}
-
-// commitTo commits for nobody, which a group without members takes.
-func commitTo(ctx context.Context, admin *kadm.Client, group string, offsets Offsets) error {
-	commit := kadm.Offsets{}
-	for tp, o := range offsets {
-		commit.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: o.Offset, LeaderEpoch: epochOrUnknown(o.LeaderEpoch), Metadata: o.Metadata})
-	}
-	responses, err := admin.CommitOffsets(ctx, group, commit)
-	if err != nil {
-		return told(err)
-	}
-	var errs []error
-	responses.Each(func(o kadm.OffsetResponse) {
-		errs = append(errs, refusal("partition "+TopicPartition{o.Topic, o.Partition}.String(), o.Err, ""))
-	})
-	return errors.Join(errs...)
-}
-
-// Committed is what the group has committed for partitions, for all if none are named
-// (committed). Partitions without are not in it. Offsets of transactions that are open are waited for.
+// Committed returns the group's committed offsets of partitions (committed), and leaves
+// out those that have none. If a transaction is about to commit an offset for one of
+// them, Committed waits for its outcome.
+//
+// Without partitions it returns all offsets of the group. The broker then does not report
+// a partition whose first offset is pending, so only assigned ones are waited for.
 func (c *Consumer) Committed(ctx context.Context, partitions ...TopicPartition) (Offsets, error) {
 	if c.group.GroupID == "" {
 		return nil, illegal("Committed: group.id is not set")
 	}
+	if len(partitions) == 0 {
+		partitions = nil
+		if assigned := c.Assignment(); len(assigned) > 0 {
+			if _, err := c.Committed(ctx, assigned...); err != nil {
+				return nil, err
+			}
+		}
+	}
 	limited, cancel := c.limited(ctx)
 	defer cancel()
-	offsets, err := c.committedOf(limited, partitions)
+	c.awaitCommits(limited)
+	var offsets Offsets
+	err := persist(limited, metadataAgain, transient, func() (err error) {
+		var failures map[TopicPartition]error
+		if offsets, failures, err = c.fetchOffsets(limited, partitions); err != nil {
+			return err
+		}
+		for _, tp := range slices.SortedFunc(maps.Keys(failures), compareTopicPartitions) {
+			if !errors.Is(failures[tp], ErrUnknownTopic) && (err == nil || transient(err)) {
+				err = refusal("partition "+tp.String(), failures[tp], "")
+			}
+		}
+		return err
+	})
 	return offsets, outOfTime(ctx, err, "offsets of group "+c.group.GroupID)
 }
 
-func (c *Consumer) committedOf(ctx context.Context, partitions []TopicPartition) (Offsets, error) {
-	return committed(ctx, c.currentEngine(), c.group.GroupID, partitions)
-}
-
-// committed is what a group has committed, of all partitions if none are named. It
-// waits for a coordinator, and for offsets of open transactions.
-func committed(ctx context.Context, engine *kgo.Client, group string, partitions []TopicPartition) (offsets Offsets, err error) {
-	mayPass := func(err error) bool { return errors.Is(err, kerr.UnstableOffsetCommit) || retriableMetadata(err) }
-	err = persist(ctx, metadataAgain, mayPass, func() error {
-		offsets, err = fetchCommitted(ctx, engine, group, partitions)
-		return err
-	})
-	return offsets, err
-}
-
-// fetchCommitted asks once.
-func fetchCommitted(ctx context.Context, engine *kgo.Client, group string, partitions []TopicPartition) (Offsets, error) {
-	fetched, err := kadm.NewClient(engine).FetchOffsets(kadm.RequireStable(ctx), group)
-	if err != nil {
-		return nil, err
+// fetchOffsets sends one OffsetFetch request for stable offsets; nil partitions are all.
+// Partitions must be named for exactly-once: a request for all offsets omits a partition
+// whose first commit is pending in a transaction, and that looks like no commit.
+func (c *Consumer) fetchOffsets(ctx context.Context, partitions []TopicPartition) (offsets Offsets, failures map[TopicPartition]error, err error) {
+	request, group := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewOffsetFetchRequestGroup()
+	request.Group, request.RequireStable, group.Group = c.group.GroupID, true, c.group.GroupID
+	offsets, failures = Offsets{}, map[TopicPartition]error{}
+	for _, tp := range partitions {
+		failures[tp] = errMissingPartition
 	}
-	offsets := Offsets{}
-	var errs []error
-	fetched.Each(func(o kadm.OffsetResponse) {
-		tp := TopicPartition{o.Topic, o.Partition}
-		switch {
-		case len(partitions) > 0 && !slices.Contains(partitions, tp):
-		case o.Err != nil:
-			errs = append(errs, refusal("partition "+tp.String(), o.Err, ""))
-		case o.At >= 0:
-			offsets[tp] = OffsetAndMetadata{Offset: o.At, LeaderEpoch: epochOf(o.LeaderEpoch), Metadata: o.Metadata}
+	for topic, numbers := range byTopic(slices.Collect(maps.Keys(failures))) {
+		request.Topics = append(request.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: numbers})
+		group.Topics = append(group.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: topic, Partitions: numbers})
+	}
+	request.Groups = append(request.Groups, group)
+	add := func(topic string, p kmsg.OffsetFetchResponseGroupTopicPartition) {
+		tp := TopicPartition{topic, p.Partition}
+		if delete(failures, tp); p.ErrorCode != 0 {
+			failures[tp] = kerr.ErrorForCode(p.ErrorCode)
+		} else if p.Offset >= 0 {
+			o := OffsetAndMetadata{Offset: p.Offset, LeaderEpoch: epochOf(p.LeaderEpoch)}
+			if p.Metadata != nil {
+				o.Metadata = *p.Metadata
+			}
+			offsets[tp] = o
 		}
+	}
+	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+		generic, err := coordinator.Request(ctx, offsetFetchByName{request})
+		if err != nil {
+			return err
+		}
+		response := generic.(*kmsg.OffsetFetchResponse)
+		for _, t := range response.Topics { // before version 8
+			for _, p := range t.Partitions {
+				add(t.Topic, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+			}
+		}
+		for _, g := range response.Groups {
+			response.ErrorCode = g.ErrorCode
+			for _, t := range g.Topics {
+				for _, p := range t.Partitions {
+					add(t.Topic, p)
+				}
+			}
+		}
+		return kerr.ErrorForCode(response.ErrorCode)
 	})
-	return offsets, errors.Join(errs...)
+	return offsets, failures, err
 }
+
+// offsetFetchByName keeps OffsetFetch below version 10, whose responses have no topic names.
+type offsetFetchByName struct{ *kmsg.OffsetFetchRequest }
+
+func (offsetFetchByName) MaxVersion() int16 { return 9 }

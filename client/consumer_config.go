@@ -2,6 +2,8 @@ package client
 
 import (
 	"errors"
+	"log/slog"
+	"maps"
 	"strings"
 	"time"
 
@@ -35,4 +37,116 @@ func (v values) ofConsumer() ([]kgo.Opt, error) {
 	}
 	// The broker chooses by its first assignor, uniform, where none is asked for.
 	return append(options, kgo.Balancers(kgo.StickyBalancer())), nil
+}
+
+// consumerConfig holds the settings of a Consumer. It does not change after NewConsumer.
+type consumerConfig struct {
+	group           GroupMetadata // without member id and generation
+	reset           resetPolicy
+	isolation       int8 // 1 is read_committed
+	maxRecords      int
+	reportProgress  bool
+	includeInternal bool          // patterns match internal topics
+	autoCommit      time.Duration // 0 is off
+	apiTimeout      time.Duration
+	metadataAge     time.Duration
+	autoCreate      bool
+	rack            string
+	backoff         func(failures int) time.Duration
+	fetching        fetchConfig
+
+	consumerProtocol  bool    // group.protocol=consumer
+	serverAssignor    *string // nil leaves the choice to the broker
+	assignors         []groupAssignor
+	cooperative       bool // every assignor is cooperative
+	pollLimit         time.Duration
+	sessionTimeout    time.Duration
+	heartbeatInterval time.Duration
+}
+
+// fetchConfig holds the settings of fetch requests and of decoding.
+type fetchConfig struct {
+	maxWait           time.Duration
+	minBytes          int32
+	maxBytes          int32
+	maxPartitionBytes int32
+	sessions          bool
+	decode            kgo.ProcessFetchPartitionOpts
+	decompressor      kgo.Decompressor
+	hooks             []kgo.HookFetchBatchRead
+}
+
+// configureConsumer opens the franz-go client of a Consumer and reads the settings back
+// from it, so that an EngineOption overrides a property.
+func configureConsumer(properties Properties, options []Option) (config consumerConfig, engine *kgo.Client, log *slog.Logger, err error) {
+	if config.reset, properties, err = resetOf(maps.Clone(properties)); err != nil {
+		return config, nil, nil, err
+	}
+	v := values(properties)
+	autoCommit := v.isTrue("enable.auto.commit", true)
+	if _, err := boolean(v.text("enable.auto.commit", "")); err == nil {
+		delete(properties, "enable.auto.commit") // franz-go refuses it outside a group
+	}
+	s, translation, err := translated(ForConsumer, properties, options)
+	if err != nil {
+		return config, nil, nil, err
+	}
+	config.group = GroupMetadata{GroupID: v.text("group.id", ""), GenerationID: -1, InstanceID: v.text("group.instance.id", "")}
+	config.consumerProtocol = strings.EqualFold(v.text(groupProtocol, ""), "consumer")
+	config.includeInternal = !v.isTrue("exclude.internal.topics", true)
+	config.reportProgress = s.ReportProgress
+	if name := v.text(remoteAssignor, ""); name != "" {
+		config.serverAssignor = &name
+	}
+	if config.group.GroupID != "" && autoCommit {
+		config.autoCommit = max(v.milliseconds("auto.commit.interval.ms", 5000), time.Millisecond)
+	}
+	if config.maxRecords, err = MaxPollRecords(properties); err != nil {
+		return config, nil, nil, err
+	}
+	if config.apiTimeout, err = APITimeout(properties); err != nil {
+		return config, nil, nil, err
+	}
+	if engine, err = kgo.NewClient(append(append(translation, s.Engine...), kgo.ConsumerGroup(""))...); err != nil {
+		return config, nil, nil, err
+	}
+	config.readEngine(engine)
+	custom, _ := s.Assignors.([]Assignor)
+	if err := config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != ""); err != nil {
+		engine.Close()
+		return config, nil, nil, err
+	}
+	return config, engine, s.Log, nil
+}
+
+func (c *consumerConfig) readEngine(engine *kgo.Client) {
+	c.isolation = engine.OptValue(kgo.FetchIsolationLevel).(int8)
+	c.metadataAge = engine.OptValue(kgo.MetadataMaxAge).(time.Duration)
+	c.autoCreate = engine.OptValue(kgo.AllowAutoTopicCreation).(bool)
+	c.rack = engine.OptValue(kgo.Rack).(string)
+	c.pollLimit = engine.OptValue(kgo.RebalanceTimeout).(time.Duration)
+	c.sessionTimeout = engine.OptValue(kgo.SessionTimeout).(time.Duration)
+	c.heartbeatInterval = max(engine.OptValue(kgo.HeartbeatInterval).(time.Duration), time.Millisecond)
+	backoff := engine.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration)
+	c.backoff = func(failures int) time.Duration { return max(backoff(failures), time.Millisecond) }
+	c.fetching = fetchConfig{
+		maxWait:           engine.OptValue(kgo.FetchMaxWait).(time.Duration),
+		minBytes:          engine.OptValue(kgo.FetchMinBytes).(int32),
+		maxBytes:          engine.OptValue(kgo.FetchMaxBytes).(int32),
+		maxPartitionBytes: engine.OptValue(kgo.FetchMaxPartitionBytes).(int32),
+		sessions:          !engine.OptValue(kgo.DisableFetchSessions).(bool),
+		decompressor:      engine.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
+		decode: kgo.ProcessFetchPartitionOpts{
+			DisableCRCValidation: engine.OptValue(kgo.DisableFetchCRCValidation).(bool),
+			Pools:                engine.OptValue(kgo.WithPools).([]kgo.Pool),
+		},
+	}
+	if c.isolation == 1 {
+		c.fetching.decode.IsolationLevel = kgo.ReadCommitted()
+	}
+	for _, hook := range engine.OptValue(kgo.WithHooks).([]kgo.Hook) {
+		if h, ok := hook.(kgo.HookFetchBatchRead); ok {
+			c.fetching.hooks = append(c.fetching.hooks, h)
+		}
+	}
 }

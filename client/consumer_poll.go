@@ -2,38 +2,33 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Records are what one Poll returned (ConsumerRecords).
+// Records are the result of one poll (ConsumerRecords).
 type Records struct {
-	fetches kgo.Fetches
-	count   int
-	next    []next
+	partitions []polledPartition
+	count      int
 }
 
-// next is where a partition goes on.
-type next struct {
+// polledPartition holds the records of one partition and the position after them.
+type polledPartition struct {
 	partition TopicPartition
-	offset    int64
+	records   []*Record
+	next      int64
 	epoch     int32
 }
 
-// Len is how many there are, at most max.poll.records.
+// Len returns the number of records, which is at most max.poll.records.
 func (r Records) Len() int { return r.count }
 
-// All goes through the records, those of a partition one after the other, in order.
+// All iterates over the records, partition by partition, in offset order.
 func (r Records) All() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
-		for _, records := range r.Partitions() {
-			for _, record := range records {
+		for i := range r.partitions {
+			for _, record := range r.partitions[i].records {
 				if !yield(record) {
 					return
 				}
@@ -42,273 +37,194 @@ func (r Records) All() iter.Seq[*Record] {
 	}
 }
 
-// Partitions goes through the partitions and their records. A partition may come more
-// than once. The slices are the caller's.
+// Partitions iterates over the partitions that have records. The caller owns the slices.
 func (r Records) Partitions() iter.Seq2[TopicPartition, []*Record] {
 	return func(yield func(TopicPartition, []*Record) bool) {
-		for i := range r.fetches {
-			for _, t := range r.fetches[i].Topics {
-				for _, p := range t.Partitions {
-					if len(p.Records) > 0 && !yield(TopicPartition{t.Topic, p.Partition}, p.Records) {
-						return
-					}
-				}
+		for _, p := range r.partitions {
+			if len(p.records) > 0 && !yield(p.partition, p.records) {
+				return
 			}
 		}
 	}
 }
 
-// NextOffsets is what to commit when all of these are processed (nextOffsets, KIP-1094):
-// for CommitSync, or for Producer.SendOffsetsToTransaction.
+// NextOffsets returns the offsets to commit once these records are processed
+// (nextOffsets, KIP-1094), for CommitSync or Producer.SendOffsetsToTransaction. It includes
+// partitions whose position moved only past transaction markers or aborted records.
 func (r Records) NextOffsets() Offsets {
-	offsets := make(Offsets, len(r.next))
-	for _, n := range r.next {
-		offsets[n.partition] = OffsetAndMetadata{Offset: n.offset, LeaderEpoch: epochOf(n.epoch)}
+	offsets := make(Offsets, len(r.partitions))
+	for _, p := range r.partitions {
+		offsets[p.partition] = OffsetAndMetadata{Offset: p.next, LeaderEpoch: epochOf(p.epoch)}
 	}
 	return offsets
 }
 
-// Poll waits for records and returns them, at least one unless there is an error
-// (poll). When the context ends first it returns the context's error; that is all right
-// at any time, and how a Poll is ended from elsewhere (wakeup).
-//
-// Calling Poll says that what the Poll before returned is processed: with
-// enable.auto.commit it is now committed, when auto.commit.interval.ms have passed.
-// Rebalances happen here, too, and only here. Who doesn't call it for
-// max.poll.interval.ms leaves the group, and hears of the loss in the Poll after.
-//
-// Errors: ErrNoOffset and ErrOffsetOutOfRange with auto.offset.reset=none (Seek, then
-// Poll again), ErrFencedInstanceID, ErrTopicAuthorization, ErrInvalidTopic, what a
-// listener returned. Records that arrived together with an error come first, the error
-// with the next Poll. What can be tried again is tried again without a word.
-func (c *Consumer) Poll(ctx context.Context) (Records, error) {
-	if !c.polling.CompareAndSwap(false, true) {
-		return Records{}, illegal("Poll: another goroutine is inside Poll")
-	}
-	defer c.polling.Store(false)
-	c.polls.Lock()
-	defer c.polls.Unlock()
-	c.stopLimit()
-	defer c.startLimit()
-	waits, wake := context.WithCancel(ctx)
-	defer wake()
-	defer context.AfterFunc(c.closing, wake)()
-	records, err := c.poll(ctx, waits, wake)
-	if err != nil && c.closing.Err() != nil && ctx.Err() == nil {
-		err = ErrClosed
-	}
-	return records, err
-}
+// ReportProgress makes Consumer.Poll also return when a position has moved only past
+// transaction markers, aborted records or compacted offsets, as Java's poll does. The
+// result then has no records, and NextOffsets has the new positions.
+func ReportProgress() Option { return func(s *settings) { s.ReportProgress = true } }
 
-// poll is Poll. Wake ends the waits, not the caller's context.
-func (c *Consumer) poll(caller, waits context.Context, wake context.CancelFunc) (Records, error) {
-	inGroup, err := c.beginPoll(waits)
-	if err != nil {
+// Poll waits for records and returns them (poll). It returns at least one record unless
+// there is an error or the consumer has the option ReportProgress. If the context ends
+// first, Poll returns the context's error and the consumer remains usable (wakeup).
+//
+// Calling Poll declares that the records of the previous poll are processed: with
+// enable.auto.commit they are committed from then on, every auto.commit.interval.ms,
+// also while Poll waits. Rebalances happen only inside a poll. A member that does not
+// poll for max.poll.interval.ms leaves its group, and the next poll calls Lost.
+//
+// Poll retries what can be retried, such as a broker that is down, a partition without a
+// leader or a missing topic, and returns the records of other partitions meanwhile. It
+// returns ErrNoOffset and ErrOffsetOutOfRange with auto.offset.reset=none (Seek, then
+// poll again), ErrFencedInstanceID, ErrInvalidTopic, authorization errors, damaged
+// batches and the errors of listeners. An error never comes with records and moves no
+// position.
+func (c *Consumer) Poll(ctx context.Context) (Records, error) {
+	if err := c.enterPoll(); err != nil {
 		return Records{}, err
 	}
-	c.setWake(wake) // what a rebalance has to say ends the wait
-	defer c.setWake(nil)
-	engine := c.currentEngine()
+	defer c.exitPoll()
 	for {
-		records, err := c.fetched(caller, engine.PollRecords(waits, c.maxRecords))
-		if records.count > 0 || err != nil {
-			return records, err
+		if err := c.serveLocked(); err != nil {
+			return Records{}, err
 		}
-		if inGroup {
-			engine.AllowRebalance() // the engine holds them up since it has returned something
+		if ctx.Err() != nil {
+			return Records{}, endOf(ctx)
+		}
+		if r := c.takeRecordsLocked(); r.count > 0 || c.reportProgress && len(r.partitions) > 0 {
+			return r, nil
+		}
+		if len(c.callbacks) == 0 && !c.failed { // both may have changed since serveLocked looked
+			c.waitLocked(ctx, c.closing.Done(), c.autoCommitDeadlineLocked())
 		}
 	}
 }
 
-func (c *Consumer) setWake(wake context.CancelFunc) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.wake = wake
-	if wake != nil && len(c.pending) > 0 {
-		wake()
+// TryPoll is Poll that does not wait for the network (poll with a zero timeout). It
+// returns the records that have been fetched, which may be none, and starts the requests
+// for more. NextOffsets reports moved positions even if there are no records.
+func (c *Consumer) TryPoll() (Records, error) {
+	if err := c.enterPoll(); err != nil {
+		return Records{}, err
 	}
+	defer c.exitPoll()
+	if err := c.serveLocked(); err != nil {
+		return Records{}, err
+	}
+	return c.takeRecordsLocked(), nil
 }
 
-// beginPoll does what is due before records are waited for.
-func (c *Consumer) beginPoll(ctx context.Context) (inGroup bool, err error) {
+// enterPoll takes polls and mu, which exitPoll releases.
+func (c *Consumer) enterPoll() error {
+	if !c.polling.CompareAndSwap(false, true) {
+		return illegal("Poll: another goroutine is inside Poll")
+	}
+	c.polls.Lock()
 	c.mu.Lock()
-	s, closed := c.subscription, c.closed
-	lost := c.lost
-	c.lost, c.overdue = nil, false
+	if c.member != nil {
+		c.member.inPoll = true
+	}
+	return nil
+}
+
+func (c *Consumer) exitPoll() {
+	if m := c.member; m != nil {
+		m.inPoll, m.lastPoll = false, time.Now()
+	}
 	c.mu.Unlock()
-	switch {
-	case closed:
-		return false, ErrClosed
-	case !s.toGroup() && !s.manual:
-		return false, illegal("Poll: nothing is subscribed to, and nothing is assigned")
-	}
-	c.answer()
-	c.tellLost(ctx, s.listener, lost)
-	if err := c.takePending(); err != nil {
-		return s.toGroup(), err
-	}
-	if c.autoCommit > 0 {
-		c.commitWhenDue()
-	}
-	if s.manual {
-		return false, outOfTime(ctx, c.placeAll(ctx), "offsets")
-	}
-	return true, c.joinGroup(s)
+	c.polls.Unlock()
+	c.polling.Store(false)
 }
 
-// joinGroup brings the engine's subscription in line with ours.
-func (c *Consumer) joinGroup(s subscription) error {
-	c.mu.Lock()
-	inGroup, engine := c.inGroup, c.engine
+// unlocked runs application code without mu. The lock is taken again even after a panic,
+// because the callers release it in deferred calls.
+func (c *Consumer) unlocked(f func()) {
 	c.mu.Unlock()
-	if inGroup {
-		engine.AllowRebalance()
-	}
-	switch {
-	case inGroup && !c.dirty:
-		return nil
-	case inGroup && s.pattern == "" && c.joined != nil:
-		engine.AddConsumeTopics(s.topics...)
-		gone := slices.DeleteFunc(slices.Clone(c.joined), func(topic string) bool { return slices.Contains(s.topics, topic) })
-		if len(gone) > 0 {
-			engine.PurgeTopicsFromConsuming(gone...)
-		}
-	default:
-		if inGroup {
-			c.leave(context.Background())
-		} else {
-			engine.Close()
-		}
-		if err := c.openInGroup(s); err != nil {
-			return err
-		}
-	}
-	c.dirty, c.joined = false, s.topics
-	return c.takePending()
+	defer c.mu.Lock()
+	f()
 }
 
-// fetched turns what the engine has polled into records and an error, and moves the
-// positions on.
-func (c *Consumer) fetched(ctx context.Context, fetches kgo.Fetches) (Records, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// serveLocked does what a poll owes before it returns records: callbacks, rebalances,
+// auto-commit and errors. It releases mu while application code runs.
+func (c *Consumer) serveLocked() error {
+	switch {
+	case c.closing.Err() != nil:
+		return ErrClosed
+	case !c.subscription.usesGroup() && !c.subscription.manual:
+		return illegal("Poll: nothing is subscribed to, and nothing is assigned")
+	}
+	if len(c.callbacks) > 0 {
+		c.unlocked(c.runCallbacks)
+	}
+	if c.subscription.usesGroup() {
+		c.rebalanceLocked()
+	}
 	if c.closing.Err() != nil {
-		return Records{}, ErrClosed // Close must not commit what nobody will process
+		return ErrClosed // Close must not commit records that nobody processes
 	}
-	r := Records{fetches: fetches}
-	for i := range fetches {
-		for j := range fetches[i].Topics {
-			t := &fetches[i].Topics[j]
-			for k := range t.Partitions {
-				p := &t.Partitions[k]
-				c.failedLocked(ctx, t.Topic, p.Partition, p.Err)
-				if len(p.Records) == 0 {
-					continue
-				}
-				last := p.Records[len(p.Records)-1]
-				n := next{TopicPartition{t.Topic, p.Partition}, last.Offset + 1, last.LeaderEpoch}
-				if at, ok := c.partitions[n.partition]; ok {
-					at.position, at.epoch = n.offset, n.epoch
-				}
-				r.next = append(r.next, n)
-				p.Records = slices.DeleteFunc(p.Records, func(r *Record) bool { return r.Attrs.IsControl() })
-				r.count += len(p.Records)
+	if c.inactive {
+		c.inactive = false
+		for _, p := range c.partitions {
+			p.active = true
+		}
+		c.advanceLocked()
+	}
+	c.autoCommitIfDueLocked()
+	if c.failed {
+		c.failed = false
+		for _, tp := range c.assignmentLocked() {
+			if p := c.partitions[tp]; p.err != nil && !p.paused {
+				c.noteLocked(c.takeErrorLocked(p))
 			}
 		}
 	}
-	if r.count > 0 {
-		return r, nil
+	if c.member != nil && c.member.fatal != nil {
+		c.noteLocked(c.member.fatal)
 	}
-	if err := c.takePendingLocked(); err != nil {
-		return Records{}, err
-	}
-	if ctx.Err() != nil {
-		return Records{}, endOf(ctx)
-	}
-	return Records{}, nil
+	return c.takePendingLocked()
 }
 
-// failedLocked keeps what a fetch has to say of a partition, if the application has to
-// hear of it.
-func (c *Consumer) failedLocked(ctx context.Context, topic string, partition int32, err error) {
-	switch {
-	case err == nil, ctx.Err() != nil && errors.Is(err, ctx.Err()):
-		return
-	case errors.Is(err, context.Canceled): // woken up
-		return
-	case errors.Is(err, kgo.ErrClientClosed):
-		err = ErrClosed
-	case rejoins(err):
-		c.log.Warn("the group was left and is joined again", "group", c.group.GroupID, "err", err)
-		return
+// takeRecordsLocked removes up to max.poll.records from the buffers and moves the positions.
+func (c *Consumer) takeRecordsLocked() (r Records) {
+	if m := c.member; m != nil && (m.lost || m.committing) {
+		return r
 	}
-	if lost, ok := errors.AsType[*kgo.ErrDataLoss](err); ok && c.reset.kind != toNone {
-		// The log was truncated and reading goes on from where it parts, as in Kafka.
-		c.log.Warn("the log was truncated", "topic", lost.Topic, "partition", lost.Partition, "read_to", lost.ConsumedTo, "goes_on_at", lost.ResetTo)
-		return
+	drained := false
+	for _, p := range c.ready {
+		if r.count == c.maxRecords {
+			break
+		}
+		if p.paused {
+			continue
+		}
+		b := p.buffer
+		n := min(len(b.records), c.maxRecords-r.count)
+		records := b.records[:n:n]
+		if b.records = b.records[n:]; len(b.records) > 0 {
+			p.position, p.epoch = records[n-1].Offset+1, records[n-1].LeaderEpoch
+		} else {
+			p.position, p.epoch, p.buffer, drained = b.next, b.nextEpoch, nil, true
+		}
+		r.partitions = append(r.partitions, polledPartition{p.TopicPartition, records, p.position, p.epoch})
+		r.count += n
 	}
-	if topic != "" && partition >= 0 {
-		err = refusal("partition "+TopicPartition{topic, partition}.String(), err, "")
+	if drained {
+		c.ready = slices.DeleteFunc(c.ready, func(p *partitionState) bool { return p.buffer == nil })
+		// Until a broker's last buffer is drained, there is nothing to ask it for.
+		if c.anyBrokerDrainedLocked() {
+			c.advanceLocked()
+		}
 	}
-	if len(c.pending) < maxPending {
-		c.pending = append(c.pending, err)
-	}
+	return r
 }
 
-// rejoins says whether the engine tells that it begins anew in the group, for a reason that
-// is none of the application's: the listener has heard of the partitions that are lost.
-func rejoins(err error) bool {
-	session, ok := errors.AsType[*kgo.ErrGroupSession](err)
-	return ok && (IsRetriable(session.Err) || errors.Is(memberRefused(session.Err), ErrCommitFailed) || errors.Is(session.Err, kerr.RebalanceInProgress))
-}
-
-func (c *Consumer) takePendingLocked() error {
-	err := errors.Join(c.pending...)
-	if len(c.pending) == 1 {
-		err = c.pending[0]
+// anyBrokerDrainedLocked reports whether a broker that had records waiting for Poll has
+// none left.
+func (c *Consumer) anyBrokerDrainedLocked() bool {
+	for _, f := range c.fetchers {
+		if f.buffered && !slices.ContainsFunc(c.ready, func(p *partitionState) bool { return !p.paused && p.buffer.broker == f.broker }) {
+			return true
+		}
 	}
-	c.pending = nil
-	return err
-}
-
-// startLimit begins to wait for the next Poll.
-func (c *Consumer) startLimit() {
-	c.mu.Lock()
-	waits := c.inGroup && !c.closed
-	c.mu.Unlock()
-	if !waits || c.limit != nil {
-		return
-	}
-	c.lastPoll = time.Now()
-	c.limitEnds.Add(1)
-	c.limit = time.AfterFunc(c.pollLimit, c.expire)
-}
-
-func (c *Consumer) stopLimit() {
-	if c.limit != nil && c.limit.Stop() {
-		c.limitEnds.Done()
-	}
-	c.limit = nil
-}
-
-// expire leaves the group when the application has not called Poll in time.
-func (c *Consumer) expire() {
-	defer c.limitEnds.Done()
-	if !c.polls.TryLock() {
-		return // a call is there
-	}
-	defer c.polls.Unlock()
-	if c.limit == nil || time.Since(c.lastPoll) < c.pollLimit {
-		return
-	}
-	c.log.Warn("the consumer leaves its group: there was no Poll for max.poll.interval.ms", "group", c.group.GroupID, "max_poll_interval", c.pollLimit)
-	c.mu.Lock()
-	c.overdue = true
-	c.lastMember.MemberID, c.lastMember.GenerationID = c.engine.GroupMetadata()
-	c.mu.Unlock()
-	c.leave(context.Background())
-	c.dirty = true
-	if err := c.openAlone(); err != nil {
-		c.note(fmt.Errorf("after max.poll.interval.ms: %w", err))
-	}
+	return false
 }

@@ -2,283 +2,190 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Position is the offset of the record that Poll returns next from a partition
-// (position). Where it isn't known yet it is found out and settled, as Poll would. A
-// partition that isn't assigned is ErrIllegalState.
-func (c *Consumer) Position(ctx context.Context, partition TopicPartition) (int64, error) {
-	at, err := c.positionOf("Position", partition)
-	if at >= 0 || err != nil {
-		return at, err
+// assignedLocked returns the states of partitions, all of which must be assigned.
+func (c *Consumer) assignedLocked(call string, partitions ...TopicPartition) ([]*partitionState, error) {
+	if c.stopped {
+		return nil, ErrClosed
 	}
+	states := make([]*partitionState, len(partitions))
+	for i, tp := range partitions {
+		if states[i] = c.partitions[tp]; states[i] == nil {
+			return nil, illegal(fmt.Sprintf("%s: partition %s is not assigned", call, tp))
+		}
+	}
+	return states, nil
+}
+
+// Position returns the offset from which Poll reads a partition next (position). If it is
+// not known yet, Position finds it as Poll would, within default.api.timeout.ms. A
+// partition that is not assigned is ErrIllegalState.
+func (c *Consumer) Position(ctx context.Context, partition TopicPartition) (int64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.partitions[partition]; p != nil && p.position >= 0 {
+		return p.position, nil
+	}
+	if err := c.awaitPositionsLocked(ctx, "Position", []TopicPartition{partition}, func(*partitionState) bool { return false }); err != nil {
+		return 0, err
+	}
+	return c.partitions[partition].position, nil
+}
+
+// awaitPositionsLocked waits until each partition has a position or is skipped.
+func (c *Consumer) awaitPositionsLocked(ctx context.Context, call string, partitions []TopicPartition, skip func(*partitionState) bool) error {
 	limited, cancel := c.limited(ctx)
 	defer cancel()
-	places, err := c.places(limited, []TopicPartition{partition})
-	if err != nil {
-		return 0, outOfTime(ctx, err, "position of "+partition.String())
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p, ok := c.partitions[partition]
-	if !ok {
-		return places[partition].Offset, nil
-	}
-	p.settle(places[partition])
-	return p.position, nil
-}
-
-// settle says where reading begins, if that isn't known yet.
-func (p *place) settle(at OffsetAndMetadata) {
-	if p.position < 0 {
-		p.position, p.begun, p.epoch, p.told = at.Offset, at.Offset, epochOrUnknown(at.LeaderEpoch), -1
-	}
-}
-
-func (c *Consumer) positionOf(call string, partition TopicPartition) (int64, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p, ok := c.partitions[partition]
-	if !ok {
-		return 0, illegal(fmt.Sprintf("%s: partition %s is not assigned", call, partition))
-	}
-	return p.position, nil
-}
-
-// places is where partitions begin: what is committed, else as auto.offset.reset says.
-func (c *Consumer) places(ctx context.Context, partitions []TopicPartition) (Offsets, error) {
-	places := Offsets{}
-	if c.group.GroupID != "" && len(partitions) > 0 {
-		committed, err := c.committedOf(ctx, partitions)
+	for {
+		states, err := c.assignedLocked(call, partitions...)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		places = committed
-	}
-	var without []TopicPartition
-	for _, tp := range partitions {
-		if _, ok := places[tp]; !ok {
-			without = append(without, tp)
+		if slices.ContainsFunc(states, func(p *partitionState) bool { return !p.active }) {
+			for _, p := range states {
+				p.active = true
+			}
+			c.advanceLocked()
 		}
+		i := slices.IndexFunc(states, func(p *partitionState) bool { return p.position < 0 && !skip(p) })
+		if i < 0 {
+			return nil
+		}
+		p := states[i]
+		if p.err != nil {
+			return c.takeErrorLocked(p)
+		}
+		if t := c.metadata.topics[p.Topic]; t != nil && t.err != nil && !transient(t.err) {
+			return refusal("topic "+p.Topic, t.err, "")
+		}
+		if limited.Err() != nil {
+			return outOfTime(ctx, limited.Err(), "position of "+p.String())
+		}
+		c.waitLocked(limited, c.background.Done(), time.Time{})
 	}
-	if len(without) == 0 {
-		return places, nil
-	}
-	initial, err := c.initialAgain(ctx, without)
-	if err != nil {
-		return nil, err
-	}
-	for tp, at := range initial {
-		places[tp] = At(at)
-	}
-	return places, nil
 }
 
-// placeAll has the engine read the partitions of a manual assignment.
-func (c *Consumer) placeAll(ctx context.Context) error {
-	if !c.dirty {
-		return nil
-	}
-	var without []TopicPartition
+// CurrentLag returns the number of offsets between a partition's position and its end
+// (currentLag): the high watermark, or the last stable offset with read_committed. It
+// sends no request. The end is that of the last fetch response, with or without records,
+// so the lag is unknown until the partition has been fetched once, and it does not grow
+// while the partition is paused. It is also unknown for a partition that is not assigned.
+func (c *Consumer) CurrentLag(partition TopicPartition) (lag int64, known bool) {
 	c.mu.Lock()
-	for tp, p := range c.partitions {
-		if p.position < 0 {
-			without = append(without, tp)
-		}
+	defer c.mu.Unlock()
+	p := c.partitions[partition]
+	if p == nil || p.position < 0 || p.end < 0 {
+		return 0, false
 	}
-	c.mu.Unlock()
-	places, err := c.places(ctx, without)
+	return max(p.end-p.position, 0), true
+}
+
+// Seek makes the next Poll read an assigned partition from an offset (seek). It sends no
+// request. A listener may call it in Assigned.
+func (c *Consumer) Seek(partition TopicPartition, offset int64) error {
+	return c.SeekTo(partition, At(offset))
+}
+
+// SeekTo is Seek with the leader epoch of the record before the offset, as NextOffsets
+// and Committed return it (seek with an OffsetAndMetadata). With an epoch the consumer
+// detects that the log was truncated below the offset. It then continues where the logs
+// diverge, or Poll returns ErrOffsetOutOfRange with auto.offset.reset=none.
+func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) error {
+	if offset.Offset < 0 {
+		return illegal(fmt.Sprintf("Seek: offset %d", offset.Offset))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	states, err := c.assignedLocked("Seek", partition)
 	if err != nil {
 		return err
 	}
-	read := make(map[string]map[int32]kgo.Offset)
-	c.mu.Lock()
-	for tp, p := range c.partitions {
-		if at, ok := places[tp]; ok {
-			p.settle(at)
-		}
-		if p.read || p.position < 0 {
-			continue
-		}
-		p.read = true
-		if read[tp.Topic] == nil {
-			read[tp.Topic] = make(map[int32]kgo.Offset)
-		}
-		read[tp.Topic][tp.Partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
+	c.seekLocked(states[0], offset)
+	if states[0].active {
+		c.advanceLocked()
 	}
-	engine := c.engine
-	c.mu.Unlock()
-	engine.AddConsumePartitions(read)
-	c.dirty = false
 	return nil
 }
 
-// Seek has the next Poll read a partition from an offset (seek). The partition is
-// assigned; a listener may call it in Assigned.
-func (c *Consumer) Seek(partition TopicPartition, offset int64) error {
-	if offset < 0 {
-		return illegal(fmt.Sprintf("Seek: offset %d", offset))
+func (c *Consumer) seekLocked(p *partitionState, to OffsetAndMetadata) {
+	p.begun = to.Offset
+	epoch := epochOrUnknown(to.LeaderEpoch)
+	if p.buffer == nil || p.position != to.Offset || epoch >= 0 && epoch != p.epoch {
+		c.setPositionLocked(p, to.Offset, epoch)
 	}
-	return c.seek("Seek", map[TopicPartition]OffsetAndMetadata{partition: At(offset)})
 }
 
-func (c *Consumer) seek(call string, places Offsets) error {
-	for tp := range places {
-		if _, err := c.positionOf(call, tp); err != nil {
+// SeekToBeginning moves partitions to their log start offsets (seekToBeginning), all
+// assigned partitions if none are named. It waits for one attempt to look up the offsets.
+// A partition whose leader is unavailable is moved as soon as that is possible.
+func (c *Consumer) SeekToBeginning(ctx context.Context, partitions ...TopicPartition) error {
+	return c.seekToTimestamp(ctx, "SeekToBeginning", logStartTimestamp, partitions)
+}
+
+// SeekToEnd is SeekToBeginning for the end (seekToEnd): the high watermark, or the last
+// stable offset with isolation.level=read_committed.
+func (c *Consumer) SeekToEnd(ctx context.Context, partitions ...TopicPartition) error {
+	return c.seekToTimestamp(ctx, "SeekToEnd", logEndTimestamp, partitions)
+}
+
+func (c *Consumer) seekToTimestamp(ctx context.Context, call string, timestamp int64, partitions []TopicPartition) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(partitions) == 0 {
+		partitions = c.assignmentLocked()
+	}
+	states, err := c.assignedLocked(call, partitions...)
+	if err != nil {
+		return err
+	}
+	for _, p := range states {
+		c.resetLocked(p, timestamp)
+		p.active, p.begun = true, -1
+	}
+	refreshes := c.metadata.started
+	c.advanceLocked()
+	return c.awaitPositionsLocked(ctx, call, partitions, func(p *partitionState) bool {
+		return p.failures > 0 || p.leader < 0 && c.metadata.ended > refreshes
+	})
+}
+
+// Rewind moves all assigned partitions back to their committed offsets, so that Poll
+// returns the records since then again. Use it after an aborted transaction. A partition
+// without a committed offset goes back to its first position, or to its last Seek.
+func (c *Consumer) Rewind(ctx context.Context) error {
+	offsets, assigned := Offsets{}, c.Assignment()
+	if c.group.GroupID != "" && len(assigned) > 0 {
+		var err error
+		if offsets, err = c.Committed(ctx, assigned...); err != nil {
 			return err
 		}
 	}
-	c.move(places)
-	return nil
-}
-
-// move has partitions read from other places, those that are still assigned.
-func (c *Consumer) move(places Offsets) {
-	inGroup := make(map[string]map[int32]kgo.EpochOffset)
-	alone := make(map[string]map[int32]kgo.Offset)
-	var moved, released []TopicPartition
 	c.mu.Lock()
-	for tp, at := range places {
-		p, ok := c.partitions[tp]
-		if !ok {
-			continue
-		}
-		p.position, p.begun, p.epoch = at.Offset, at.Offset, epochOrUnknown(at.LeaderEpoch)
-		if p.held && !p.paused {
-			released = append(released, tp)
-		}
-		p.held = false
-		switch {
-		case c.inGroup:
-			if inGroup[tp.Topic] == nil {
-				inGroup[tp.Topic] = make(map[int32]kgo.EpochOffset)
-			}
-			inGroup[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: p.epoch, Offset: p.position}
-		case p.read:
-			if alone[tp.Topic] == nil {
-				alone[tp.Topic] = make(map[int32]kgo.Offset)
-			}
-			alone[tp.Topic][tp.Partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
-			moved = append(moved, tp)
-		}
-	}
-	engine := c.engine
-	c.mu.Unlock()
-	engine.SetOffsets(inGroup)
-	if len(released) > 0 {
-		engine.ResumeFetchPartitions(byTopic(released))
-	}
-	if len(moved) > 0 {
-		// What the engine hasn't begun to read can't be moved, only taken away.
-		engine.RemoveConsumePartitions(byTopic(moved))
-		engine.AddConsumePartitions(alone)
-	}
-}
-
-// SeekToBeginning has the next Poll read from the first records there are (seekToBeginning),
-// of all assigned partitions if none are named.
-func (c *Consumer) SeekToBeginning(ctx context.Context, partitions ...TopicPartition) error {
-	return c.seekTo(ctx, "SeekToBeginning", beginning, partitions)
-}
-
-// SeekToEnd has the next Poll read what comes now (seekToEnd): from the high watermark,
-// or from the last stable offset with isolation.level=read_committed.
-func (c *Consumer) SeekToEnd(ctx context.Context, partitions ...TopicPartition) error {
-	return c.seekTo(ctx, "SeekToEnd", end, partitions)
-}
-
-func (c *Consumer) seekTo(ctx context.Context, call string, kind listKind, partitions []TopicPartition) error {
-	if len(partitions) == 0 {
-		partitions = c.Assignment()
-	}
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	offsets, err := c.list(limited, kind, 0, partitions)
-	if err != nil {
-		return outOfTime(ctx, err, "offsets")
-	}
-	places := Offsets{}
-	for tp, at := range offsets {
-		places[tp] = At(at)
-	}
-	return c.seek(call, places)
-}
-
-// Rewind goes back to what is committed, for all assigned partitions: what Poll returned
-// since comes again. That is for after a transaction that was aborted. Where nothing is
-// committed yet it goes back to where reading began, at first or by Seek.
-func (c *Consumer) Rewind(ctx context.Context) error {
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	places, assigned := Offsets{}, c.Assignment()
-	if c.group.GroupID != "" && len(assigned) > 0 {
-		var err error
-		if places, err = c.committedOf(limited, assigned); err != nil {
-			return outOfTime(ctx, err, "offsets of group "+c.group.GroupID)
-		}
-	}
-	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, tp := range assigned {
-		p, ok := c.partitions[tp]
-		if _, is := places[tp]; ok && !is && p.position >= 0 {
-			places[tp] = At(p.begun)
+		p := c.partitions[tp]
+		if offset, ok := offsets[tp]; ok && p != nil {
+			c.seekLocked(p, offset)
+		} else if p != nil && p.begun >= 0 {
+			c.seekLocked(p, At(p.begun))
 		}
 	}
-	c.mu.Unlock()
-	c.move(places)
+	c.advanceLocked()
 	return nil
 }
 
-// BeginningOffsets is the first offsets there are (beginningOffsets).
-func (c *Consumer) BeginningOffsets(ctx context.Context, partitions ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.offsetsOf(ctx, beginning, partitions)
-}
-
-// EndOffsets is the offsets of what comes next (endOffsets): the high watermark, or the
-// last stable offset with isolation.level=read_committed.
-func (c *Consumer) EndOffsets(ctx context.Context, partitions ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.offsetsOf(ctx, end, partitions)
-}
-
-func (c *Consumer) offsetsOf(ctx context.Context, kind listKind, partitions []TopicPartition) (map[TopicPartition]int64, error) {
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	offsets, err := c.list(limited, kind, 0, partitions)
-	return offsets, outOfTime(ctx, err, "offsets")
-}
-
-// OffsetsForTimes finds the first record of each partition that is not older than a
-// time (offsetsForTimes). Partitions that have none are not in the answer.
-func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition]time.Time) (map[TopicPartition]OffsetAndTimestamp, error) {
-	limited, cancel := c.limited(ctx)
-	defer cancel()
-	at := make(map[int64][]TopicPartition)
-	for tp, t := range times {
-		at[t.UnixMilli()] = append(at[t.UnixMilli()], tp)
-	}
-	found := make(map[TopicPartition]OffsetAndTimestamp)
-	for _, milli := range slices.Sorted(maps.Keys(at)) {
-		listed, err := listOffsets(limited, c.admin(), atTime, milli, c.committed, at[milli])
-		if err != nil {
-			return nil, outOfTime(ctx, err, "offsets")
-		}
-		for tp, l := range listed {
-			if l.Timestamp >= 0 {
-				found[tp] = OffsetAndTimestamp{l.Offset, time.UnixMilli(l.Timestamp), epochOf(l.LeaderEpoch)}
-			}
-		}
-	}
-	return found, nil
-}
-
-// Pause has Poll return nothing of partitions until Resume (pause). They stay assigned;
-// a partition that is revoked and comes back isn't paused any more.
+// Pause makes Poll return no records of these partitions until Resume (pause). Records
+// that are already fetched are kept. A partition that is revoked and assigned again is
+// no longer paused.
 func (c *Consumer) Pause(partitions ...TopicPartition) error {
 	return c.setPaused("Pause", true, partitions)
 }
@@ -289,38 +196,126 @@ func (c *Consumer) Resume(partitions ...TopicPartition) error {
 }
 
 func (c *Consumer) setPaused(call string, paused bool, partitions []TopicPartition) error {
-	if len(partitions) == 0 {
-		return nil
-	}
 	c.mu.Lock()
-	for _, tp := range partitions {
-		if _, ok := c.partitions[tp]; !ok {
-			c.mu.Unlock()
-			return illegal(fmt.Sprintf("%s: partition %s is not assigned", call, tp))
-		}
+	defer c.mu.Unlock()
+	states, err := c.assignedLocked(call, partitions...)
+	if err != nil {
+		return err
 	}
-	var move []TopicPartition
-	for _, tp := range partitions {
-		p := c.partitions[tp]
-		if p.paused = paused; !p.held {
-			move = append(move, tp)
-		}
+	changed := false
+	for _, p := range states {
+		changed = changed || p.paused != paused && p.active
+		p.paused, c.failed = paused, c.failed || p.err != nil
 	}
-	engine := c.engine
-	c.mu.Unlock()
-	switch {
-	case len(move) == 0:
-	case paused:
-		engine.PauseFetchPartitions(byTopic(move))
-	default:
-		engine.ResumeFetchPartitions(byTopic(move))
+	if changed {
+		c.advanceLocked()
 	}
 	return nil
 }
 
-// Paused is the partitions that are (paused).
+// Paused returns the paused partitions, sorted (paused).
 func (c *Consumer) Paused() []TopicPartition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool { return !c.partitions[tp].paused })
 }
+
+// finishLookUp passes each partition that still waits for a response to apply.
+func (c *Consumer) finishLookUp(partitions []partitionRequest, apply func(partitionRequest, *partitionState)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range partitions {
+		if r.current() {
+			r.state.lookingUp = false
+			apply(r, r.state)
+		}
+	}
+	c.advanceLocked()
+}
+
+// lookUpCommitted starts partitions at their committed offsets, or by auto.offset.reset.
+func (c *Consumer) lookUpCommitted(partitions []partitionRequest) {
+	names := make([]TopicPartition, len(partitions))
+	for i, r := range partitions {
+		names[i] = r.state.TopicPartition
+	}
+	offsets, failures, err := c.fetchOffsets(c.background, names)
+	c.finishLookUp(partitions, func(_ partitionRequest, p *partitionState) {
+		switch offset, ok := offsets[p.TopicPartition]; {
+		case err != nil:
+			c.retryOrFailLocked(p, err)
+		case failures[p.TopicPartition] != nil:
+			c.retryOrFailLocked(p, failures[p.TopicPartition])
+		case ok:
+			c.setPositionLocked(p, offset.Offset, epochOrUnknown(offset.LeaderEpoch))
+		default:
+			c.resetByPolicyLocked(p, ErrNoOffset)
+		}
+	})
+}
+
+// lookUpReset finds the positions of partitions that are being reset, on their leader.
+func (c *Consumer) lookUpReset(broker int32, partitions []partitionRequest) {
+	queries := make(map[TopicPartition]offsetQuery, len(partitions))
+	for _, r := range partitions {
+		queries[r.state.TopicPartition] = offsetQuery{r.resetTo, r.leaderEpoch}
+	}
+	results := c.listOffsetsOn(c.background, broker, queries)
+	c.finishLookUp(partitions, func(r partitionRequest, p *partitionState) {
+		switch result := results[p.TopicPartition]; {
+		case result.err != nil:
+			c.retryOrFailLocked(p, result.err)
+		case result.offset >= 0:
+			c.setPositionLocked(p, result.offset, -1)
+		case r.resetTo >= 0: // by_duration, and every record is older
+			c.resetLocked(p, logEndTimestamp)
+		default:
+			c.retryOrFailLocked(p, kerr.OffsetNotAvailable)
+		}
+	})
+}
+
+// validatePositions asks a leader where the epochs of the positions end (KIP-320).
+func (c *Consumer) validatePositions(broker int32, partitions []partitionRequest) {
+	topics := map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	for _, r := range partitions {
+		topics[r.state.Topic] = append(topics[r.state.Topic],
+			kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: r.state.Partition, CurrentLeaderEpoch: r.leaderEpoch, LeaderEpoch: r.epoch})
+	}
+	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	request.ReplicaID = -1
+	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+		request.Topics = append(request.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic, Partitions: topics[topic]})
+	}
+	ends := map[TopicPartition]kmsg.OffsetForLeaderEpochResponseTopicPartition{}
+	response, err := request.RequestWith(c.background, c.engine.Broker(int(broker)))
+	if err == nil {
+		err = errMissingPartition
+		for _, t := range response.Topics {
+			for _, p := range t.Partitions {
+				ends[TopicPartition{t.Topic, p.Partition}] = p
+			}
+		}
+	}
+	c.finishLookUp(partitions, func(r partitionRequest, p *partitionState) {
+		switch end, ok := ends[p.TopicPartition]; {
+		case !ok:
+			c.retryOrFailLocked(p, err)
+		case end.ErrorCode != 0:
+			c.retryOrFailLocked(p, kerr.ErrorForCode(end.ErrorCode))
+		case r.leaderEpoch != p.leaderEpoch || r.position != p.position: // ask again
+		case end.EndOffset >= p.position:
+			p.validated, p.failures = r.leaderEpoch, 0
+		case end.EndOffset < 0 || end.LeaderEpoch < 0:
+			c.resetByPolicyLocked(p, fmt.Errorf("%w (offset %d: %w)", ErrOffsetOutOfRange, p.position, errTruncated))
+		case c.reset.kind == toNone:
+			c.failLocked(p, fmt.Errorf("%w (offset %d: %w at offset %d)", ErrOffsetOutOfRange, p.position, errTruncated, end.EndOffset))
+		default:
+			c.log.Warn("the log was truncated", "partition", p.String(), "position", p.position, "new_position", end.EndOffset)
+			c.setPositionLocked(p, end.EndOffset, end.LeaderEpoch)
+			p.validated = r.leaderEpoch
+		}
+	})
+}
+
+var errTruncated = errors.New("the log was truncated")

@@ -3,38 +3,163 @@ package client
 import (
 	"context"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// RebalanceListener hears of partitions that come and go (ConsumerRebalanceListener).
-// Its functions run while the consumer is inside Poll, Unsubscribe or Close, one at a
-// time; they may call the consumer's other methods, such as Seek and CommitSync. What
-// they return, Poll returns next. They may be nil.
+// RebalanceListener is notified of changes to the assignment (ConsumerRebalanceListener).
+// Its functions run one at a time inside Poll, Unsubscribe or Close. They may call the
+// consumer's other methods, such as Seek and CommitSync. The call that ran them returns
+// their errors. Each function may be nil.
 type RebalanceListener struct {
-	// Assigned hears which partitions have been added, before anything of them is read
-	// (onPartitionsAssigned). There may be none.
+	// Assigned receives the added partitions, which may be none, before any of their
+	// records is returned (onPartitionsAssigned).
 	Assigned func(ctx context.Context, added []TopicPartition) error
-	// Revoked hears which partitions are about to go, while they still are this
-	// consumer's: the time to commit (onPartitionsRevoked).
+	// Revoked receives the partitions that are about to be given up. The consumer still
+	// owns them and can commit their offsets (onPartitionsRevoked).
 	Revoked func(ctx context.Context, gone []TopicPartition) error
-	// Lost hears which partitions are gone already and may belong to others: nothing
-	// can be committed (onPartitionsLost). Nil is Revoked.
+	// Lost receives the partitions that may already belong to other members. Their
+	// offsets cannot be committed (onPartitionsLost). If it is nil, Revoked is called.
 	Lost func(ctx context.Context, gone []TopicPartition) error
 }
 
-// openInGroup opens an engine that is a member of the group.
-func (c *Consumer) openInGroup(s subscription) error {
-	options := []kgo.Opt{kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsRevoked(c.revoked),
-		kgo.OnPartitionsLost(c.lostPartitions), kgo.AdjustFetchOffsetsFn(c.begin)}
-	if s.pattern != "" {
-		options = append(options, kgo.ConsumeRegex(), kgo.ConsumeTopics(s.pattern))
-	} else {
-		options = append(options, kgo.ConsumeTopics(s.topics...))
+// EnforceRebalance makes the next Poll join the group again (enforceRebalance), for
+// example because an assignor's user data has changed. The coordinator starts a rebalance
+// if this member is the leader or its subscription differs from the last one. The reason
+// appears in the coordinator's log. It is ErrIllegalState without a subscription and with
+// group.protocol=consumer, where only the broker starts rebalances.
+func (c *Consumer) EnforceRebalance(reason string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.closed:
+		return ErrClosed
+	case !c.subscription.usesGroup():
+		return illegal("EnforceRebalance: there is no subscription")
+	case c.consumerProtocol:
+		return illegal("EnforceRebalance: not possible with group.protocol=consumer")
+	case reason == "":
+		reason = "rebalance enforced by user"
 	}
-	return c.open(c.properties, true, options...)
+	if c.member != nil {
+		c.member.rejoin = reason
+		c.notifyLocked()
+	}
+	return nil
 }
 
+// rebalanceLocked takes every step of a rebalance that is due and that needs the
+// application's goroutine. It releases mu while application code runs and never waits
+// for the network.
+func (c *Consumer) rebalanceLocked() {
+	if c.member == nil {
+		c.startMemberLocked()
+	}
+	m := c.member
+	for stepped := true; stepped && !m.committing && c.closing.Err() == nil; {
+		if m.resubscribed {
+			m.resubscribed, m.metadataChanged = false, true
+			c.metadata.requestNow()
+			c.advanceLocked()
+		}
+		switch {
+		case m.lost:
+			c.unlocked(func() { c.losePartitions(c.closing) })
+			m.lost, m.metadataChanged = false, true
+			m.beatNow()
+		case m.fatal != nil:
+			return
+		case c.consumerProtocol:
+			stepped = c.reconcileLocked(m)
+		default:
+			stepped = c.stepClassicLocked(m)
+		}
+	}
+	if !m.committing {
+		m.committed = false // the poll may return records now
+	}
+}
+
+// revokeLocked gives up partitions and reports whether it has. If offsets must be
+// committed first, it starts that and returns false; polls return no records until the
+// commit has ended and revokeLocked is called again.
+func (c *Consumer) revokeLocked(m *member, partitions []TopicPartition) bool {
+	if len(partitions) == 0 {
+		return true
+	}
+	if !m.committed && (c.autoCommit > 0 || c.lastCommit != nil) {
+		m.committing = true
+		c.tasks.Go(func() {
+			ctx, cancel := context.WithTimeout(m.stop, min(closeLimit, c.pollLimit))
+			defer cancel()
+			if err := c.commitBeforeRelease(ctx); err != nil && m.stop.Err() == nil {
+				c.log.Warn("automatic commit before a rebalance failed; records may be read again", "group", c.group.GroupID, "err", err)
+			}
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			m.committing, m.committed = false, true
+			c.notifyLocked()
+		})
+		return false
+	}
+	c.unlocked(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), max(closeLimit, c.pollLimit))
+		defer cancel()
+		c.revokePartitions(ctx, partitions)
+	})
+	m.committed = false
+	return true
+}
+
+// revokePartitions calls Revoked and removes the partitions. The caller holds polls.
+func (c *Consumer) revokePartitions(ctx context.Context, partitions []TopicPartition) {
+	c.dropPartitions(ctx, partitions, c.listener().Revoked)
+}
+
+// losePartitions calls Lost and removes all partitions. The caller holds polls.
+func (c *Consumer) losePartitions(ctx context.Context) {
+	listener := c.listener()
+	if listener.Lost == nil {
+		listener.Lost = listener.Revoked
+	}
+	c.dropPartitions(ctx, c.Assignment(), listener.Lost)
+}
+
+func (c *Consumer) listener() RebalanceListener {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.subscription.listener
+}
+
+func (c *Consumer) dropPartitions(ctx context.Context, partitions []TopicPartition, notify func(context.Context, []TopicPartition) error) {
+	if len(partitions) == 0 {
+		return
+	}
+	if notify != nil {
+		c.note(notify(ctx, slices.Clone(partitions)))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.removePartitionsLocked(partitions)
+	c.member.releases++
+}
+
+// assignLocked adds the partitions that are new and calls Assigned.
+func (c *Consumer) assignLocked(partitions []TopicPartition) {
+	added := slices.DeleteFunc(append([]TopicPartition{}, partitions...), func(tp TopicPartition) bool { return c.partitions[tp] != nil })
+	c.addPartitionsLocked(added)
+	if assigned := c.subscription.listener.Assigned; assigned != nil {
+		c.unlocked(func() { c.note(assigned(c.closing, added)) })
+	}
+}
+
+// notInLocked returns the assigned partitions that a sorted list lacks.
+func (c *Consumer) notInLocked(sorted []TopicPartition) []TopicPartition {
+	return slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool {
+		_, found := slices.BinarySearchFunc(sorted, tp, compareTopicPartitions)
+		return found
+	})
+}
+
+// flat returns the partitions of a map from topics to partition numbers, sorted.
 func flat(partitions map[string][]int32) []TopicPartition {
 	all := []TopicPartition{}
 	for topic, numbers := range partitions {
@@ -44,148 +169,4 @@ func flat(partitions map[string][]int32) []TopicPartition {
 	}
 	slices.SortFunc(all, compareTopicPartitions)
 	return all
-}
-
-// assigned is called by the engine when partitions were added.
-func (c *Consumer) assigned(ctx context.Context, _ *kgo.Client, partitions map[string][]int32) {
-	added := flat(partitions)
-	c.mu.Lock()
-	for _, tp := range added {
-		c.partitions[tp] = &place{position: -1, epoch: -1}
-	}
-	listener := c.subscription.listener.Assigned
-	c.mu.Unlock()
-	if listener != nil {
-		c.note(listener(ctx, added))
-	}
-}
-
-// begin is called by the engine with the offsets that are committed, before it reads.
-// It settles where partitions without one begin, so that positions are always known
-// and are committed even if there is no record, as in Kafka.
-func (c *Consumer) begin(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	var without []TopicPartition
-	c.mu.Lock()
-	for topic, ofTopic := range offsets {
-		for partition, o := range ofTopic {
-			tp := TopicPartition{topic, partition}
-			p, ok := c.partitions[tp]
-			switch at := o.EpochOffset(); {
-			case !ok:
-			case p.position >= 0: // a listener sought
-				ofTopic[partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
-			case at.Offset >= 0:
-				p.position, p.begun, p.epoch, p.told = at.Offset, at.Offset, at.Epoch, at.Offset
-			default:
-				without = append(without, tp)
-			}
-		}
-	}
-	c.mu.Unlock()
-	slices.SortFunc(without, compareTopicPartitions)
-	begin, err := c.initialAgain(ctx, without)
-	if err != nil && ctx.Err() != nil {
-		return nil, err
-	}
-	defer c.note(err)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, tp := range without {
-		at, found := begin[tp]
-		p, assigned := c.partitions[tp]
-		if assigned && found {
-			p.settle(At(at))
-		}
-		switch {
-		case assigned && p.position >= 0: // perhaps somebody has sought meanwhile
-			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(p.position).WithEpoch(p.epoch)
-		case found:
-			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(at)
-		default:
-			// Nothing is read until somebody seeks.
-			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().AtStart()
-			if assigned {
-				p.held = true
-				c.engine.PauseFetchPartitions(byTopic([]TopicPartition{tp}))
-			}
-		}
-	}
-	return offsets, nil
-}
-
-// initialAgain is initial that tries again while the brokers can't tell.
-func (c *Consumer) initialAgain(ctx context.Context, partitions []TopicPartition) (at map[TopicPartition]int64, err error) {
-	err = persist(ctx, metadataAgain, retriableMetadata, func() error {
-		at, err = c.initial(ctx, partitions)
-		return err
-	})
-	return at, err
-}
-
-// revoked is called by the engine when partitions are about to go.
-func (c *Consumer) revoked(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
-	gone := flat(partitions)
-	if len(gone) == 0 {
-		return
-	}
-	c.mu.Lock()
-	overdue, listener, leaving := c.overdue, c.subscription.listener, c.leaving
-	c.mu.Unlock()
-	if overdue {
-		c.drop(gone, true)
-		return
-	}
-	if leaving == nil {
-		leaving = context.Background()
-	}
-	ctx, cancel := context.WithTimeout(leaving, closeLimit)
-	defer cancel()
-	if c.autoCommit > 0 {
-		c.note(c.CommitSync(ctx, nil))
-	}
-	if listener.Revoked != nil {
-		c.note(listener.Revoked(ctx, gone))
-	}
-	c.drop(gone, false)
-}
-
-// lostPartitions is called by the engine when partitions are gone.
-func (c *Consumer) lostPartitions(ctx context.Context, _ *kgo.Client, partitions map[string][]int32) {
-	gone := flat(partitions)
-	if len(gone) == 0 {
-		return
-	}
-	c.mu.Lock()
-	overdue, listener := c.overdue, c.subscription.listener
-	c.mu.Unlock()
-	if overdue {
-		c.drop(gone, true)
-		return
-	}
-	c.tellLost(ctx, listener, gone)
-	c.drop(gone, false)
-}
-
-func (c *Consumer) tellLost(ctx context.Context, listener RebalanceListener, gone []TopicPartition) {
-	tell := listener.Lost
-	if tell == nil {
-		tell = listener.Revoked
-	}
-	if tell != nil && len(gone) > 0 {
-		c.note(tell(ctx, gone))
-	}
-}
-
-// drop forgets partitions. Later is whether the listener has to be told of their loss
-// by the next Poll.
-func (c *Consumer) drop(gone []TopicPartition, later bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.engine.ResumeFetchPartitions(byTopic(gone))
-	for _, tp := range gone {
-		delete(c.partitions, tp)
-	}
-	if later {
-		c.lost = append(c.lost, gone...)
-	}
 }

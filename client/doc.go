@@ -31,11 +31,11 @@
 //		}
 //	}
 //
-// Poll is the pace of all: calling it again says that what it returned before is
-// processed, which is then what may be committed; rebalances and their listeners happen
-// in it; and who stays away for max.poll.interval.ms has left the group. The context
-// ends a Poll. Both group protocols are served (group.protocol), and Assign reads
-// without a group.
+// Calling Poll again declares that the previous records are processed, so that they may
+// be committed. Rebalances and their listeners run inside Poll, and a member that does
+// not poll for max.poll.interval.ms leaves its group. The context ends a Poll; TryPoll
+// never waits. Both group protocols are supported (group.protocol), and Assign reads
+// without a group. A partition without a leader never blocks other partitions.
 //
 // # Transactions
 //
@@ -89,9 +89,7 @@
 //     much goes to one partition before the next.
 //   - In a transaction delivery.timeout.ms does not give up what may have been written;
 //     max.block.ms ends the commit, and the abort.
-//   - A member of group.protocol=classic whose coordinator is away gives up its partitions,
-//     which the listener hears as Lost, and joins again. What it had not committed comes
-//     again, also when the coordinator was away for less than session.timeout.ms.
+//   - Poll waits until there are records, unless the option ReportProgress is set.
 //   - Offsets of a transaction are sent in the way before KIP-890 part 2, one request
 //     more for each transaction.
 //
@@ -101,11 +99,11 @@
 // about 150 bytes more of it: the record with its callback and its deadline) and a record
 // that is polled none: go test -run '^$' -bench 'Produce|Poll' -benchtime 200000x ./client
 //
-// # Who owns what
+// # Locks
 //
-// The buffer's room, the state of a transaction and a consumer's places have a lock each.
-// Consumer.polls is held by whoever moves the consumer on: Poll, a new subscription,
-// Close, and the timer of max.poll.interval.ms.
+// The producer's buffer and the state of a transaction have a lock each. Consumer.mu
+// guards all state of a consumer and is never held during I/O or application code.
+// Consumer.polls serializes the calls that may change the assignment.
 //
 // Files:
 //
@@ -125,12 +123,21 @@
 //	room.go                  buffer.memory
 //	topics.go                metadata of topics
 //	consumer.go              Consumer: open, subscribe, assign, close
-//	consumer_config.go       consumer options that follow from several properties
-//	consumer_poll.go         Poll; max.poll.interval.ms
-//	consumer_rebalance.go    listeners; where partitions begin
-//	consumer_reset.go        auto.offset.reset; lists of offsets
-//	consumer_position.go     position, seek, pause
-//	consumer_commit.go       commits
+//	consumer_config.go       a consumer's settings
+//	consumer_poll.go         Poll, TryPoll and Records
+//	consumer_partition.go    the state of a partition; which request is due next
+//	consumer_metadata.go     leaders and topic ids
+//	consumer_fetch.go        fetch requests, fetch sessions and decoding
+//	consumer_position.go     position, lag, seek, pause; truncation checks
+//	consumer_reset.go        auto.offset.reset
+//	consumer_offsets.go      ListOffsets
+//	consumer_commit.go       commits and committed offsets
+//	consumer_coordinator.go  finding the group coordinator
+//	consumer_member.go       heartbeats, max.poll.interval.ms, leaving
+//	consumer_rebalance.go    listeners; the steps of a rebalance inside Poll
+//	consumer_classic.go      group.protocol=classic
+//	consumer_assignor.go     custom and built-in assignors
+//	consumer_reconcile.go    group.protocol=consumer
 //	group_metadata.go        a consumer's place in its group
 //	admin.go                 Admin: open, close, timeouts, errors of resources
 //	admin_cluster.go         nodes, features, log directories

@@ -81,7 +81,7 @@ var translators = map[string]translator{
 	"isolation.level":           {kinds: consumer, option: isolation},
 	"auto.offset.reset":         {kinds: consumer, option: offsetReset},
 	"check.crcs":                {kinds: consumer, option: one("true", "checksums are always checked, only true is supported")},
-	"exclude.internal.topics":   {kinds: consumer, option: one("true", "expressions never match internal topics, only true is supported")},
+	"exclude.internal.topics":   {kinds: consumer, option: checked(boolean)}, // Consumer reads it
 	"allow.auto.create.topics":  {kinds: consumer, option: checked(boolean)}, // Options reads it
 	"group.id":                  {kinds: consumer, option: groupID},
 

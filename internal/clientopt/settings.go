@@ -23,4 +23,8 @@ type Settings struct {
 	OnAdminConn func(*adminconn.Conn)
 	// Partitioner chooses a producer's partitions; see client.Partitioner.
 	Partitioner func(topic string, key, value []byte, partitions int) int32
+	// ReportProgress makes a consumer's Poll return when only a position has moved.
+	ReportProgress bool
+	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.
+	Assignors any
 }

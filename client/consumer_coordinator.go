@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// findCoordinator returns the group's coordinator, and looks it up if it is unknown.
+// The consumer keeps this cache itself, because franz-go goes on sending some requests to
+// a coordinator that is down.
+func (c *Consumer) findCoordinator(ctx context.Context) (*kgo.Broker, error) {
+	c.mu.Lock()
+	id := c.coordinator
+	c.mu.Unlock()
+	if id >= 0 {
+		return c.engine.Broker(int(id)), nil
+	}
+	request := kmsg.NewPtrFindCoordinatorRequest()
+	request.CoordinatorKeys = []string{c.group.GroupID}
+	response, err := request.RequestWith(ctx, c.engine)
+	if err != nil {
+		return nil, err
+	}
+	id, code := response.NodeID, response.ErrorCode
+	if len(response.Coordinators) > 0 {
+		id, code = response.Coordinators[0].NodeID, response.Coordinators[0].ErrorCode
+	}
+	if code != 0 {
+		return nil, kerr.ErrorForCode(code)
+	}
+	c.mu.Lock()
+	c.coordinator = id
+	c.mu.Unlock()
+	return c.engine.Broker(int(id)), nil
+}
+
+// withCoordinator calls send with the coordinator, once. If the error of send shows that
+// the coordinator has moved or is unreachable, the next call looks it up again.
+func (c *Consumer) withCoordinator(ctx context.Context, send func(*kgo.Broker) error) error {
+	coordinator, err := c.findCoordinator(ctx)
+	if err != nil {
+		return err
+	}
+	err = send(coordinator)
+	code, _ := Code(err)
+	unreachable := err != nil && code == 0 && !errors.Is(err, context.Canceled)
+	if unreachable || errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.RequestTimedOut) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.coordinator = -1
+		if unreachable {
+			c.metadata.stale = true // its address may have changed
+			c.advanceLocked()
+		}
+	}
+	return err
+}
+
+// optionalString returns nil for the empty string, as nullable fields of requests want it.
+func optionalString(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}

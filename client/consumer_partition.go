@@ -1,0 +1,258 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// partitionState is the state of one assigned partition. It is guarded by Consumer.mu.
+// Every partition has its own position, error and backoff, so none waits for another.
+type partitionState struct {
+	TopicPartition
+	active bool // a Poll or Position has asked for it; until then no request is sent
+	paused bool
+
+	// version counts seeks, resets and the removal. A response is ignored if the version
+	// has changed since its request.
+	version   int
+	position  int64 // the offset of the next record to return, -1 if unknown
+	epoch     int32 // the leader epoch of the record before position, -1 if unknown
+	begun     int64 // the first position, or that of the last seek
+	resetting bool  // the position comes from ListOffsets, not from the group
+	resetTo   int64 // the ListOffsets timestamp while resetting
+	validated int32 // the leader epoch under which position is known to be in the log
+	lookingUp bool  // a request for the position, or for its validation, is in flight
+
+	topicID      [16]byte
+	leader       int32 // -1 if unknown
+	leaderEpoch  int32
+	replica      int32 // the preferred read replica, -1 if none
+	replicaUntil time.Time
+	end          int64 // the high watermark or last stable offset, -1 if unknown
+	probed       bool  // a fetch has succeeded
+
+	buffer *fetchedRecords // nil if nothing waits for a Poll
+
+	err      error // for the next Poll; the partition rests until then
+	failures int   // consecutive
+	retryAt  time.Time
+}
+
+// fetchedRecords is the part of a fetch response that Poll has not returned yet.
+type fetchedRecords struct {
+	records   []*Record // empty if only markers or aborted records were fetched
+	next      int64     // the position after the last record
+	nextEpoch int32
+	broker    int32
+}
+
+// partitionRequest is a partition as it was when a request was sent for it.
+type partitionRequest struct {
+	state       *partitionState
+	version     int
+	topicID     [16]byte
+	leaderEpoch int32
+	position    int64
+	epoch       int32
+	resetTo     int64
+}
+
+func (p *partitionState) request() partitionRequest {
+	return partitionRequest{p, p.version, p.topicID, p.leaderEpoch, p.position, p.epoch, p.resetTo}
+}
+
+// current reports whether a response to the request still applies. The caller holds mu.
+func (r partitionRequest) current() bool { return r.state.version == r.version }
+
+// needsValidation reports whether the log may have been truncated below the position
+// (KIP-320).
+func (p *partitionState) needsValidation() bool {
+	return p.epoch >= 0 && p.leaderEpoch >= 0 && p.epoch != p.leaderEpoch && p.validated != p.leaderEpoch
+}
+
+// source returns the broker to fetch from.
+func (p *partitionState) source(now time.Time) int32 {
+	if p.replica >= 0 && now.Before(p.replicaUntil) {
+		return p.replica
+	}
+	return p.leader
+}
+
+func (c *Consumer) addPartitionsLocked(partitions []TopicPartition) {
+	for _, tp := range partitions {
+		if c.partitions[tp] != nil {
+			continue
+		}
+		p := &partitionState{TopicPartition: tp, position: -1, epoch: -1, begun: -1, validated: -1, leader: -1, leaderEpoch: -1, replica: -1, end: -1}
+		c.partitions[tp], c.inactive = p, true
+		if c.applyMetadataLocked(p); p.leader < 0 {
+			c.metadata.requestNow()
+		}
+	}
+}
+
+func (c *Consumer) removePartitionsLocked(partitions []TopicPartition) {
+	for _, tp := range partitions {
+		if p := c.partitions[tp]; p != nil {
+			c.invalidateLocked(p)
+			delete(c.partitions, tp)
+		}
+	}
+	c.inactive = true // the next Poll fetches from brokers whose buffered data was dropped
+	c.notifyLocked()
+}
+
+// invalidateLocked drops a partition's buffer, error and responses in flight.
+func (c *Consumer) invalidateLocked(p *partitionState) {
+	if p.buffer != nil {
+		c.ready = slices.DeleteFunc(c.ready, func(q *partitionState) bool { return q == p })
+	}
+	p.version++
+	p.buffer, p.err, p.lookingUp, p.failures, p.retryAt = nil, nil, false, 0, time.Time{}
+}
+
+func (c *Consumer) setPositionLocked(p *partitionState, offset int64, epoch int32) {
+	c.invalidateLocked(p)
+	p.position, p.epoch, p.validated, p.resetting = offset, epoch, -1, false
+	if p.begun < 0 {
+		p.begun = offset
+	}
+}
+
+// resetLocked makes the offset of a ListOffsets timestamp the next position.
+func (c *Consumer) resetLocked(p *partitionState, timestamp int64) {
+	c.invalidateLocked(p)
+	p.position, p.epoch, p.resetting, p.resetTo = -1, -1, true, timestamp
+}
+
+// resetByPolicyLocked applies auto.offset.reset. With none, Poll returns the cause.
+func (c *Consumer) resetByPolicyLocked(p *partitionState, cause error) {
+	if c.reset.kind == toNone {
+		c.failLocked(p, cause)
+		return
+	}
+	if p.position >= 0 {
+		c.log.Warn("the position is not in the log and is reset by auto.offset.reset", "partition", p.String(), "position", p.position)
+	}
+	c.resetLocked(p, c.reset.timestamp(time.Now()))
+}
+
+// failLocked keeps a partition's error for the next Poll.
+func (c *Consumer) failLocked(p *partitionState, err error) {
+	p.err, c.failed = refusal("partition "+p.String(), err, ""), true
+}
+
+// retryOrFailLocked handles the failure of a request for one partition.
+func (c *Consumer) retryOrFailLocked(p *partitionState, err error) {
+	if !transient(err) && !errors.Is(err, kerr.UnknownServerError) && !errors.Is(err, kerr.InconsistentTopicID) || errors.Is(err, kerr.CorruptMessage) {
+		c.failLocked(p, err)
+		return
+	}
+	p.failures++
+	p.retryAt, p.replica = time.Now().Add(c.backoff(p.failures)), -1
+	if !errors.Is(err, kerr.UnstableOffsetCommit) {
+		c.metadata.stale = true
+	}
+}
+
+// takeErrorLocked returns a partition's error. The partition is tried again after a
+// backoff, so the error recurs until its cause is gone.
+func (c *Consumer) takeErrorLocked(p *partitionState) error {
+	err := p.err
+	p.failures++
+	p.err, p.retryAt = nil, time.Now().Add(c.backoff(p.failures))
+	c.advanceAtLocked(p.retryAt)
+	return err
+}
+
+// transient reports whether a request that failed may succeed when it is sent again.
+func transient(err error) bool {
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		return e.Op != "remote error" // a TLS alert
+	}
+	return IsRetriable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// errMissingPartition stands for a partition that a response should contain and does not.
+var errMissingPartition = fmt.Errorf("the response omits the partition: %w", kerr.UnknownTopicOrPartition)
+
+// advanceLocked starts every request that is due: the next step of each partition, and
+// metadata. It never blocks. It is called after each response and each change of state.
+func (c *Consumer) advanceLocked() {
+	if c.stopped {
+		return
+	}
+	now := time.Now()
+	var uncommitted []partitionRequest
+	resets, validations := map[int32][]partitionRequest{}, map[int32][]partitionRequest{}
+	for _, f := range c.fetchers {
+		f.wanted, f.buffered = f.wanted[:0], false
+	}
+	for _, p := range c.partitions {
+		if p.active && p.position < 0 && !p.resetting && p.err == nil && c.group.GroupID == "" && !now.Before(p.retryAt) {
+			c.resetByPolicyLocked(p, ErrNoOffset)
+		}
+		if p.active && p.leader < 0 {
+			c.metadata.stale = true
+		}
+		switch {
+		case !p.active, p.lookingUp, p.err != nil:
+		case p.buffer != nil:
+			if !p.paused {
+				c.fetcherLocked(p.buffer.broker).buffered = true
+			}
+		case now.Before(p.retryAt):
+			c.advanceAtLocked(p.retryAt)
+		case p.position < 0 && !p.resetting:
+			p.lookingUp, uncommitted = true, append(uncommitted, p.request())
+		case p.leader < 0:
+		case p.position < 0:
+			p.lookingUp, resets[p.leader] = true, append(resets[p.leader], p.request())
+		case p.needsValidation():
+			p.lookingUp, validations[p.leader] = true, append(validations[p.leader], p.request())
+		case !p.paused:
+			f := c.fetcherLocked(p.source(now))
+			f.wanted = append(f.wanted, p)
+		}
+	}
+	if len(uncommitted) > 0 {
+		c.tasks.Go(func() { c.lookUpCommitted(uncommitted) })
+	}
+	for broker, partitions := range resets {
+		c.tasks.Go(func() { c.lookUpReset(broker, partitions) })
+	}
+	for broker, partitions := range validations {
+		c.tasks.Go(func() { c.validatePositions(broker, partitions) })
+	}
+	for _, f := range c.fetchers {
+		c.fetchIfDueLocked(f, now)
+	}
+	c.refreshMetadataIfDueLocked(now)
+	c.notifyLocked()
+}
+
+// advanceAtLocked has advanceLocked called at a time or earlier.
+func (c *Consumer) advanceAtLocked(at time.Time) {
+	if c.stopped || !c.timerAt.IsZero() && !at.Before(c.timerAt) {
+		return
+	}
+	c.timerAt = at
+	if c.timer != nil {
+		c.timer.Reset(time.Until(at))
+		return
+	}
+	c.timer = time.AfterFunc(time.Until(at), func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.timerAt = time.Time{}
+		c.advanceLocked()
+	})
+}
