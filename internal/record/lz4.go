@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ const (
 	lz4BlockDesc    = 0x40 // blocks of 64 KiB
 	lz4BlockSize    = 64 << 10
 	lz4Uncompressed = 1 << 31 // bit of a block length: the block is stored
+	lz4LastLiterals = 5       // every block ends with so many literals, unless it is shorter
 	lz4MaxRatio     = 255     // no block unpacks to more times its size
 
 	lz4FlagVersion       = 0xC0
@@ -34,6 +36,7 @@ var (
 	errLZ4Flags      = errors.New("unsupported frame descriptor")
 	errLZ4HeaderHash = errors.New("frame descriptor corrupted")
 	errLZ4Block      = errors.New("block exceeds the maximum size")
+	errLZ4BlockEnd   = errors.New("block does not end with five literals")
 	errLZ4BlockHash  = errors.New("block checksum mismatch")
 )
 
@@ -46,6 +49,7 @@ type lz4Decoder struct {
 	magic     int8
 	begun     bool
 	done      bool
+	strict    bool
 	flags     byte
 	blockSize int
 	buf       []byte
@@ -55,9 +59,11 @@ var lz4Decoders = sync.Pool{New: func() any { return new(lz4Decoder) }}
 
 func newLZ4Decoder(src []byte, magic int8) *lz4Decoder {
 	d := lz4Decoders.Get().(*lz4Decoder)
-	d.src, d.magic, d.begun, d.done = src, magic, false, false
+	d.src, d.magic, d.begun, d.done, d.strict = src, magic, false, false, false
 	return d
 }
+
+func (d *lz4Decoder) beStrict() { d.strict = true }
 
 func (d *lz4Decoder) next() ([]byte, error) {
 	if !d.begun {
@@ -148,6 +154,11 @@ func (d *lz4Decoder) readBlock() ([]byte, error) {
 	n, err := lz4.UncompressBlock(block, d.buf[:min(cap(d.buf), d.blockSize)])
 	if err != nil {
 		return nil, err
+	}
+	// Java's decoder relies on the literals at the end of a block. Comparing the ends finds
+	// every encoder that omits them, and does not cost a second pass over the sequences.
+	if d.strict && !bytes.HasSuffix(block, d.buf[max(0, n-lz4LastLiterals):n]) {
+		return nil, errLZ4BlockEnd
 	}
 	return d.buf[:n], nil
 }

@@ -21,6 +21,7 @@ const (
 
 var (
 	errSnappyChunk   = errors.New("impossible chunk")
+	errSnappyRepeat  = errors.New("copy with offset 0, which S2 has and snappy does not")
 	errSnappyVersion = errors.New("unsupported version")
 )
 
@@ -28,18 +29,21 @@ var (
 // one bare block, headers may come again between chunks (and only there is their
 // version looked at), and less than a length at the end is ignored.
 type snappyDecoder struct {
-	src   []byte
-	begun bool
-	buf   []byte
+	src    []byte
+	begun  bool
+	strict bool
+	buf    []byte
 }
 
 var snappyDecoders = sync.Pool{New: func() any { return new(snappyDecoder) }}
 
 func newSnappyDecoder(src []byte) *snappyDecoder {
 	d := snappyDecoders.Get().(*snappyDecoder)
-	d.src, d.begun = src, false
+	d.src, d.begun, d.strict = src, false, false
 	return d
 }
+
+func (d *snappyDecoder) beStrict() { d.strict = true }
 
 func (d *snappyDecoder) next() ([]byte, error) {
 	if !d.begun {
@@ -105,7 +109,51 @@ func (d *snappyDecoder) unpack(block []byte) ([]byte, error) {
 	if err != nil {
 		return nil, corruptStream(Snappy, err)
 	}
+	if d.strict && hasRepeatOffset(block) {
+		return nil, corruptStream(Snappy, errSnappyRepeat)
+	}
 	return out, nil
+}
+
+// snappyElementSizes is the encoded size of an element by its tag, or 0 for the tags that need
+// a closer look: a literal whose length follows, and a short copy that may have offset 0.
+var snappyElementSizes = func() (sizes [256]uint8) {
+	for tag := range sizes {
+		switch kind, rest := tag&3, tag>>2; {
+		case kind == 0 && rest < 60:
+			sizes[tag] = uint8(rest + 2)
+		case kind == 1 && tag>>5 != 0:
+			sizes[tag] = 2
+		case kind == 2:
+			sizes[tag] = 3
+		case kind == 3:
+			sizes[tag] = 5
+		}
+	}
+	return sizes
+}()
+
+// hasRepeatOffset reports whether a block that s2.Decode has accepted uses S2's one extension of
+// the snappy block format: a copy with a one-byte offset of 0 repeats the previous offset.
+func hasRepeatOffset(block []byte) bool {
+	_, at := binary.Uvarint(block)
+	for at < len(block) {
+		tag := block[at]
+		switch size := snappyElementSizes[tag]; {
+		case size != 0:
+			at += int(size)
+		case tag&3 == 1:
+			if block[at+1] == 0 {
+				return true
+			}
+			at += 2
+		default:
+			var length [4]byte
+			n := copy(length[:tag>>2-59], block[at+1:])
+			at += 1 + n + int(binary.LittleEndian.Uint32(length[:])) + 1
+		}
+	}
+	return false
 }
 
 func (d *snappyDecoder) free() {

@@ -12,8 +12,15 @@ type stream struct {
 	dec   decoder // where more comes from; nil when buf is all there is
 	carry []byte  // holds buf when it had to be joined from several chunks
 
+	// strict refuses data that the decoders here can read and a Java consumer cannot. Only
+	// validation sets it, so that what is already stored stays readable.
+	strict bool
+
 	passed int // bytes that skip, varint32 and varint64 have passed over
 }
+
+// lenientDecoder is a decoder whose library accepts more than the codec's format allows.
+type lenientDecoder interface{ beStrict() }
 
 // open starts a stream; plain bytes are read where they are.
 func (s *stream) open(c Codec, payload []byte, magic int8) error {
@@ -25,6 +32,9 @@ func (s *stream) open(c Codec, payload []byte, magic int8) error {
 	dec, err := newDecoder(c, payload, magic)
 	if err != nil {
 		return err
+	}
+	if d, ok := dec.(lenientDecoder); ok && s.strict {
+		d.beStrict()
 	}
 	s.dec = dec
 	return nil

@@ -232,6 +232,7 @@ func (v *validator) run() (Validated, *Refusal) {
 	o := v.opts
 	v.consecutive, v.maxTimestamp = true, kafka.NoTimestamp
 	v.walker.MaxRecordSize, v.iterator.MaxRecordSize = o.MaxRecordSize, o.maxRebuiltRecord()
+	v.walker.c.strict, v.iterator.c.strict = true, true
 	target := Compression{Codec: v.batch.Codec()}
 	if o.Recompress != nil && o.Recompress.Codec != target.Codec && !v.plainControl() {
 		return v.rebuild(*o.Recompress, v.checkRecord)

@@ -35,21 +35,47 @@ type zstdDecoder struct {
 
 var zstdDecoders sync.Pool
 
-// hasWideWindow says whether the payload of a batch opens with a zstd frame that
-// needs more memory than is kept in pools. Frames behind the first are not asked;
-// they may not have wider windows than its kind.
+// hasWideWindow says whether any zstd frame of a batch's payload needs more memory than is kept
+// in pools. It reads only headers, and stops at a damaged one, which the decoder then reports.
 func hasWideWindow(c Codec, payload []byte) bool {
-	if c != Zstd {
-		return false
+	for c == Zstd && len(payload) > 0 {
+		var h zstd.Header
+		if h.Decode(payload) != nil {
+			return false
+		}
+		if h.WindowSize > zstdUsualWindow || h.SingleSegment && h.FrameContentSize > zstdUsualWindow {
+			return true
+		}
+		payload = afterZstdFrame(&h, payload[h.HeaderSize:])
 	}
-	var h zstd.Header
-	if h.Decode(payload) != nil {
-		return false
+	return false
+}
+
+// afterZstdFrame returns what follows a frame, given what follows its header. It is empty if the
+// frame is cut short.
+func afterZstdFrame(h *zstd.Header, b []byte) []byte {
+	const blockHeaderSize, runLengthBlock, checksumSize = 3, 1, 4
+	skip := func(n uint64) { b = b[min(n, uint64(len(b))):] }
+	if h.Skippable {
+		skip(uint64(h.SkippableSize))
+		return b
 	}
-	if h.SingleSegment {
-		return h.FrameContentSize > zstdUsualWindow
+	for last := false; !last; {
+		if len(b) < blockHeaderSize {
+			return nil
+		}
+		header := uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16
+		size := header >> 3
+		if header>>1&3 == runLengthBlock {
+			size = 1
+		}
+		last = header&1 != 0
+		skip(blockHeaderSize + size)
 	}
-	return h.WindowSize > zstdUsualWindow
+	if h.HasCheckSum {
+		skip(checksumSize)
+	}
+	return b
 }
 
 func newZstdDecoder(src []byte) (*zstdDecoder, error) {

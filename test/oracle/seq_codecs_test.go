@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/pierrec/lz4/v4"
@@ -63,9 +64,18 @@ var codecSequences = []sequence{
 		old[11] = 0
 		join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
 		x := join(header, xerialChunk(good))
+		// withRun is a block of two records in which the given elements produce 22 equal bytes.
+		withRun := func(elements ...byte) []byte {
+			before, after := aroundRun(22)
+			literal := func(b []byte) []byte { return append([]byte{byte(len(b)-1) << 2}, b...) }
+			return join([]byte{byte(len(before) + 22 + len(after))}, literal(before), elements, literal(after))
+		}
 		streams(s, snappyCodec,
 			"whole", x,
 			"raw", s2.EncodeSnappy(nil, good),
+			"copies", withRun(14<<2|2, 1, 0, 3<<2|1, 1),
+			"a repeat of S2", withRun(14<<2|2, 1, 0, 3<<2|1, 0),
+			"a size of six bytes", join([]byte{byte(len(good)) | 0x80, 0x80, 0x80, 0x80, 0x80, 0}, s2.EncodeSnappy(nil, good)[1:]),
 			"two chunks", join(header, xerialChunk(good[:9]), xerialChunk(good[9:])),
 			"two streams", join(header, xerialChunk(good[:9]), header, xerialChunk(good[9:])),
 			"three bytes more", join(x, []byte{1, 2, 3}),
@@ -105,6 +115,11 @@ var codecSequences = []sequence{
 			"no end mark", plain[:len(plain)-4],
 			"five bytes more", append(bytes.Clone(plain), 1, 2, 3, 4, 5),
 			"two frames", append(frame(good[:9]), frame(good[9:])...),
+			"a match and 12 literals", lz4WithRun(12),
+			"a match and 5 literals", lz4WithRun(5),
+			"a match and 1 literal", lz4WithRun(1),
+			"a match at the end", lz4WithRun(0),
+			"a match without a last sequence", lz4WithRun(-1),
 			"empty", []byte{},
 			"garbage", []byte("garbage garbage garbage"))
 	}},
@@ -118,6 +133,9 @@ var codecSequences = []sequence{
 			"three bytes more", append(bytes.Clone(z), 1, 2, 3),
 			"two frames", append(compress(zstdCodec, good[:9]), compress(zstdCodec, good[9:])...),
 			"another frame behind", append(bytes.Clone(z), z...),
+			"a second frame with a window of 32 MiB", append(compress(zstdCodec, good[:9]), zstdRawFrame(25, good[9:])...),
+			"a window of 32 MiB after a skippable frame", append(bytes.Clone(skippable), zstdRawFrame(25, good)...),
+			"a second frame with a window of 256 MiB", append(compress(zstdCodec, good[:9]), zstdRawFrame(28, good[9:])...),
 			"a skippable frame before", append(bytes.Clone(skippable), z...),
 			"a skippable frame behind", append(bytes.Clone(z), skippable...),
 			"empty", []byte{},
@@ -154,4 +172,30 @@ func streams(s *Session, codec int16, pairs ...any) {
 		}
 		apart(s, compression, batches...)
 	}
+}
+
+// aroundRun encodes two records and cuts n bytes out of a run of zeros in the second one.
+// before ends with a zero, and after is the record's header count, also a zero.
+func aroundRun(n int) (before, after []byte) {
+	before = []byte{12, 0, 0, 0, 1, 0, 0, byte(2 * (n + 7)), 0, 0, 2, 1, byte(2 * (n + 1)), 0}
+	return before, []byte{0}
+}
+
+// lz4WithRun is a frame of two records whose block ends with a match and so many literals.
+// With -1 the block has no sequence after the match.
+func lz4WithRun(literals int) []byte {
+	const run = 40
+	before, _ := aroundRun(run)
+	match := run + 1 - max(literals, 0)
+	block := slices.Concat([]byte{byte(len(before))<<4 | 15}, before, []byte{1, 0, byte(match - 19)})
+	if literals >= 0 {
+		block = slices.Concat(block, []byte{byte(literals) << 4}, make([]byte, literals))
+	}
+	return slices.Concat([]byte{0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82, byte(len(block)), 0, 0, 0}, block, make([]byte, 4))
+}
+
+// zstdRawFrame is a frame that declares a window of 2^windowLog bytes and stores b uncompressed.
+func zstdRawFrame(windowLog byte, b []byte) []byte {
+	size := len(b)<<3 | 1
+	return append([]byte{0x28, 0xb5, 0x2f, 0xfd, 0, (windowLog - 10) << 3, byte(size), byte(size >> 8), 0}, b...)
 }
