@@ -51,6 +51,9 @@ var consumerGroupLives = slices.Concat(
 		{"consumergroups/mixed-static", cgMixedStatic},
 		{"consumergroups/static-replaced-by-classic", cgStaticReplacedByClassic},
 		{"consumergroups/static-replaced-while-others-wait", cgStaticReplacedWhileOthersWait},
+		{"consumergroups/static-replaced-with-other-topics", cgStaticReplacedWithOtherTopics},
+		{"consumergroups/leave-group-removes-two", func(s *Session) { cgLeaveGroupRemovesTwo(s, "0") }},
+		{"consumergroups/leave-group-removes-two-within-interval", func(s *Session) { cgLeaveGroupRemovesTwo(s, "15000") }},
 		{"consumergroups/static-replaces-classic", cgStaticReplacesClassic},
 	},
 )

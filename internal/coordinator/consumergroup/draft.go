@@ -20,6 +20,9 @@ type Draft struct {
 // Begin begins to decide on a group.
 func Begin(g *Group) *Draft { return &Draft{Group: g, base: g} }
 
+// EpochBefore is the group's epoch when the decision began, the newest that a member can know.
+func (d *Draft) EpochBefore() int32 { return d.base.Epoch }
+
 // put decides a record.
 func (d *Draft) put(r record) {
 	d.Records = append(d.Records, encode(r))

@@ -236,7 +236,9 @@ func (h *consumerOp) downgradable(size int) bool {
 func (h *consumerOp) downgrade(leaving []*consumergroup.Member, rebalance bool) *classicGroup {
 	c, from := h.c, h.draft.Group
 	g := newClassicGroup(from.ID, h.now.UnixMilli())
-	g.state, g.generation = stateStable, from.Epoch
+	// An epoch that this operation began is dropped with the consumer group. As the generation
+	// it would fence the remaining members, which then could not commit before they rejoin.
+	g.state, g.generation = stateStable, h.draft.EpochBefore()
 	gone := map[string]struct{}{}
 	for _, m := range leaving {
 		gone[m.ID] = struct{}{}
