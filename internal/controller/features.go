@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
@@ -160,6 +161,9 @@ func (a *active) checkUpdate(u featureUpdate, proposed kafka.MetadataVersion) *r
 	at := slices.IndexFunc(features, func(f kafka.Feature) bool { return f.Name == u.name })
 	if at < 0 {
 		return no("Feature %s not found.", u.name)
+	}
+	if u.level > current && !features[at].Served() {
+		return no("This release of Barnabas does not serve %s groups. Upgrade the other features by name, with --feature.", strings.TrimSuffix(u.name, ".version"))
 	}
 	if need := features[at].Needs[u.level]; proposed < need {
 		return no("%s could not be set to %d because it depends on %s level %d", u.name, u.level, kafka.FeatureMetadataVersion, need)

@@ -26,8 +26,7 @@ type Levels struct {
 func ServedLevels(mv kafka.MetadataVersion) Levels {
 	l := Levels{MetadataVersion: mv, Features: map[string]int16{}}
 	for _, f := range kafka.Features() {
-		switch f.Name {
-		case kafka.FeatureELR, kafka.FeatureGroup, kafka.FeatureTransaction:
+		if f.Served() && f.Name != kafka.FeatureKRaftVersion {
 			l.Features[f.Name] = f.DefaultLevel(mv)
 		}
 	}

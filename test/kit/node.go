@@ -57,6 +57,15 @@ func (n *Node) Ended() <-chan struct{} {
 // Format formats the folder of a node that PrepareNode made.
 func (n *Node) Format() error { return n.flavor.format(n, ClusterID) }
 
+// FormatWithFeatures is Format for a standalone node with levels such as "share.version=2".
+func (n *Node) FormatWithFeatures(levels ...string) error {
+	n.formatArgs = []string{"--standalone"}
+	for _, level := range levels {
+		n.formatArgs = append(n.formatArgs, "--feature", level)
+	}
+	return n.Format()
+}
+
 // formatCommand is the command line of the storage tool that formats the node.
 func (n *Node) formatCommand(clusterID string) []string {
 	command := []string{"format", "-t", clusterID, "-c", n.Properties()}

@@ -22,6 +22,7 @@ import (
 type scene struct {
 	name       string
 	properties []string
+	features   []string // levels to format with, such as "share.version=2"
 	before     []string // commands that come first, such as "topics --create --topic x"
 	files      []string
 	stopped    bool // the node is formatted, but not started
@@ -45,13 +46,14 @@ func writes(name, text string) func(*testing.T, stage) {
 // name here, and what can't be equal to testdata/samples/treatment.txt.
 var scenes = []scene{
 	{
-		name:   "one node",
-		before: []string{"topics --create --topic fresh"},
+		name: "one node",
+		// Apache Kafka's defaults, which a running Barnabas does not upgrade to.
+		features: []string{"share.version=2", "streams.version=1"},
+		before:   []string{"topics --create --topic fresh"},
 		files: []string{"topics.txt", "console-producer.txt", "console-consumer.txt", "get-offsets.txt", "broker-api-versions.txt",
 			"cluster.txt", "metadata-quorum.txt", "features.txt", "perf.txt", "verifiable.txt", "delete-records.txt", "log-dirs.txt"},
 		prepare: map[string]func(*testing.T, stage){
 			"console-consumer.txt 1": recordsOfTheSamples,
-			"features.txt 1":         levelsOfTheSamples,
 			"delete-records.txt 1":   deletionsOfTheSamples,
 			"delete-records.txt 2":   writes("dr.json", `{"partitions":[{"topic":"t1","partition":0,"offset":9999},{"topic":"nosuch","partition":0,"offset":1}],"version":1}`),
 			"delete-records.txt 3":   writes("dr.json", `{"bad":1}`),
@@ -136,7 +138,10 @@ type stage struct {
 
 func playScene(t *testing.T, s scene, bin string, treatments *treatments) {
 	dir := t.TempDir()
-	n, err := kit.NewNode(&kit.Barnabas{Binary: filepath.Join(bin, "barnabas")}, filepath.Join(dir, "n1"), s.properties...)
+	n, err := kit.PrepareNode(&kit.Barnabas{Binary: filepath.Join(bin, "barnabas")}, filepath.Join(dir, "n1"), s.properties...)
+	if err == nil {
+		err = n.FormatWithFeatures(s.features...)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
