@@ -42,8 +42,8 @@ func (w *waitingDeletion) await(deadline time.Time, done func()) {
 	}
 }
 
-// run ends the wait when its time is over. The leader's log start stays raised.
-func (w *waitingDeletion) run() {
+// Run ends the wait when its time is over. The leader's log start stays raised.
+func (w *waitingDeletion) Run() {
 	w.expired.Store(true)
 	w.end(kafka.ErrRequestTimedOut)
 }

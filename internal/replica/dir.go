@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/compaction"
@@ -39,7 +40,7 @@ func (m *Manager) openDirs() error {
 			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow},
 			Config: m.config, Now: m.env.now, NewID: m.env.drawUUID, Log: m.env.log, Stop: m.stop,
 			TimedFlush: m.timedFlush.Load, EverySecond: d.restoreWithdrawn,
-			Go:        func(f func()) { d.flushes.submit(dirTask(f)) },
+			Go:        func(f func()) { d.flushes.submit(workers.Func(f)) },
 			OnFailure: func(err error) { m.directoryFailed(d, err) },
 		})
 		m.dirs, dirs = append(m.dirs, d), append(dirs, d.Dir)
@@ -52,11 +53,6 @@ func (m *Manager) openDirs() error {
 	}
 	return nil
 }
-
-// dirTask is work of a log directory for its executor.
-type dirTask func()
-
-func (t dirTask) run() { t() }
 
 // start reads a directory that works. An error of the disk takes it offline; the error
 // is why the node cannot start without it.

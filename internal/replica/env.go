@@ -51,7 +51,7 @@ func (e *env) wake(woken *purgatory.Woken) {
 
 type wakeTask struct{ purgatory.Waker }
 
-func (t wakeTask) run() { t.Wake() }
+func (t wakeTask) Run() { t.Wake() }
 
 // draw gives random bits. Without randomness a node cannot name folders or
 // sessions, and there is nothing sensible to do instead.

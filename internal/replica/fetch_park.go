@@ -158,15 +158,15 @@ func (p *parking) expire() {
 
 type parkingExpiry parking
 
-func (t *parkingExpiry) run() {
+func (t *parkingExpiry) Run() {
 	if p := (*parking)(t); p.claim() {
 		p.watcher.Unpark()
 		p.m.resumeFetch(p.fetch)
 	}
 }
 
-// run goes on with a fetch that was woken.
-func (p *parking) run() {
+// Run goes on with a fetch that was woken.
+func (p *parking) Run() {
 	if p.claim() {
 		p.m.resumeFetch(p.fetch)
 	}
@@ -179,6 +179,6 @@ type sessionWaker struct{ s *session }
 // the session, which then looks once for nothing.
 func (w sessionWaker) Wake() {
 	if p := w.s.Value.current.Load(); p != nil {
-		p.run()
+		p.Run()
 	}
 }

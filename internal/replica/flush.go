@@ -12,7 +12,7 @@ import (
 // under way per log, and all that was appended meanwhile rides on the next one.
 type flushTask Partition
 
-func (t *flushTask) run() {
+func (t *flushTask) Run() {
 	p := (*Partition)(t)
 	p.mu.Lock()
 	r := p.role.Load()

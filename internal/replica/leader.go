@@ -110,7 +110,7 @@ type busyCheck struct {
 	partitions []*Partition
 }
 
-func (c *busyCheck) run() {
+func (c *busyCheck) Run() {
 	for _, p := range c.partitions {
 		p.mu.Lock()
 		p.changeLeader((*Partition).tickLocked)
@@ -130,7 +130,7 @@ func (c *isrCheck) schedule() {
 	e.wheel.Schedule(&c.timer, e.now().Add(max(e.lag/2, time.Millisecond)), func() { e.answers.submit(c) })
 }
 
-func (c *isrCheck) run() {
+func (c *isrCheck) Run() {
 	if !c.m.stopping() {
 		c.m.CheckISR()
 		c.schedule()

@@ -192,8 +192,8 @@ func (w *markerWrites) finish() {
 	}
 }
 
-// run ends what still waits when the time is over.
-func (w *markerWrites) run() {
+// Run ends what still waits when the time is over.
+func (w *markerWrites) Run() {
 	w.late.Store(true)
 	for i := range w.waits {
 		if a := &w.waits[i]; a.partition.highWaits.Remove(&a.wait) {

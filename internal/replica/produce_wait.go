@@ -132,9 +132,9 @@ func (w *waitingProduce) finish() {
 	}
 }
 
-// run ends what still waits when the request's time is over. The batches stay in
+// Run ends what still waits when the request's time is over. The batches stay in
 // the log.
-func (w *waitingProduce) run() {
+func (w *waitingProduce) Run() {
 	w.expired.Store(true)
 	ended := 0
 	for i := range w.appends {

@@ -122,8 +122,8 @@ func (m *Manager) verify(p *Produce, behind []*Produce) bool {
 	return !v.state.CompareAndSwap(asking, left)
 }
 
-// run goes on with the requests.
-func (v *verification) run() { v.m.Produce(v.rest) }
+// Run goes on with the requests.
+func (v *verification) Run() { v.m.Produce(v.rest) }
 
 // refuseUnverified refuses an append with what the coordinator said. Where that may
 // pass, the client is told something that every client tries again without looking for

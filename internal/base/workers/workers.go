@@ -1,5 +1,5 @@
-// Package workers runs functions on goroutines of their own, as many as there are
-// functions but no more than a limit. What queues is bounded by those who submit.
+// Package workers runs tasks on goroutines of their own, as many as there are tasks but no
+// more than a limit. What queues is bounded by those who submit.
 //
 // Files:
 //
@@ -8,15 +8,24 @@ package workers
 
 import "sync"
 
-// Pool runs functions, later and not on the goroutine that submits them. All methods
+// Task is a piece of work. Submitting a pointer that implements it allocates nothing.
+type Task interface{ Run() }
+
+// Func makes a Task of a function.
+type Func func()
+
+// Run calls f.
+func (f Func) Run() { f() }
+
+// Pool runs tasks, later and not on the goroutine that submits them. All methods
 // may be called from any goroutine.
 type Pool struct {
 	limit int
 
 	mu      sync.Mutex
-	queue   []func() // guarded by mu
-	running int      // guarded by mu
-	closed  bool     // guarded by mu
+	queue   []Task // guarded by mu
+	running int    // guarded by mu
+	closed  bool   // guarded by mu
 	wait    sync.WaitGroup
 }
 
@@ -24,28 +33,35 @@ type Pool struct {
 func New(limit int) *Pool { return &Pool{limit: limit} }
 
 // Submit lets f run soon. After Close it does nothing.
-func (w *Pool) Submit(f func()) {
+func (w *Pool) Submit(f func()) { w.TrySubmit(Func(f)) }
+
+// TrySubmit lets t run soon. After Close it returns false, and t does not run.
+func (w *Pool) TrySubmit(t Task) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case w.closed:
+		return false
 	case w.running == w.limit:
-		w.queue = append(w.queue, f)
+		w.queue = append(w.queue, t)
 	default:
 		w.running++
-		w.wait.Go(func() { w.work(f) })
+		w.wait.Add(1)
+		go w.work(t)
+	}
+	return true
+}
+
+func (w *Pool) work(t Task) {
+	defer w.wait.Done()
+	for t != nil {
+		t.Run()
+		t = w.take()
 	}
 }
 
-func (w *Pool) work(f func()) {
-	for f != nil {
-		f()
-		f = w.take()
-	}
-}
-
-// take gives the next function, or nil and this worker's place.
-func (w *Pool) take() func() {
+// take gives the next task, or nil and this worker's place.
+func (w *Pool) take() Task {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.queue) == 0 {
@@ -53,10 +69,10 @@ func (w *Pool) take() func() {
 		w.running--
 		return nil
 	}
-	f := w.queue[0]
+	t := w.queue[0]
 	w.queue[0] = nil
 	w.queue = w.queue[1:]
-	return f
+	return t
 }
 
 // Close waits until everything that was submitted has run.
