@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // point is a number of a message. Numbers of fields are those of
@@ -32,9 +34,9 @@ func readMetrics(message []byte, tell func(point)) error {
 }
 
 // nested calls f for each field of the id that is a message.
-func nested(message []byte, id int, f func([]byte) error) error {
+func nested(message []byte, id protowire.Number, f func([]byte) error) error {
 	return eachField(message, func(at field) error {
-		if at.id != id || at.wire != wireBytes {
+		if at.id != id || at.wire != protowire.BytesType {
 			return nil
 		}
 		return f(at.bytes)
@@ -46,7 +48,7 @@ func readMetric(message []byte, tell func(point)) error {
 	var gauge, sum []byte
 	err := eachField(message, func(at field) error {
 		switch {
-		case at.wire != wireBytes:
+		case at.wire != protowire.BytesType:
 		case at.id == 1:
 			name = bounded(string(at.bytes))
 		case at.id == 5:
@@ -79,11 +81,11 @@ func readPoints(name string, message []byte, delta bool, tell func(point)) error
 		var attributes []string
 		err := eachField(data, func(at field) error {
 			switch {
-			case at.id == 4 && at.wire == wireFixed64:
+			case at.id == 4 && at.wire == protowire.Fixed64Type:
 				p.value = math.Float64frombits(at.number)
-			case at.id == 6 && at.wire == wireFixed64:
+			case at.id == 6 && at.wire == protowire.Fixed64Type:
 				p.value = float64(int64(at.number))
-			case at.id == 7 && at.wire == wireBytes:
+			case at.id == 7 && at.wire == protowire.BytesType:
 				text, err := readAttribute(at.bytes)
 				attributes = append(attributes, text)
 				return err
@@ -104,7 +106,7 @@ func readAttribute(message []byte) (string, error) {
 	var key, value string
 	err := eachField(message, func(at field) error {
 		switch {
-		case at.wire != wireBytes:
+		case at.wire != protowire.BytesType:
 		case at.id == 1:
 			key = string(at.bytes)
 		case at.id == 2:
@@ -118,13 +120,13 @@ func readAttribute(message []byte) (string, error) {
 // anyValue is the text of a string, bool, int or double; other kinds have none.
 func anyValue(v field) string {
 	switch {
-	case v.id == 1 && v.wire == wireBytes:
+	case v.id == 1 && v.wire == protowire.BytesType:
 		return string(v.bytes)
-	case v.id == 2 && v.wire == wireVarint:
+	case v.id == 2 && v.wire == protowire.VarintType:
 		return strconv.FormatBool(v.number != 0)
-	case v.id == 3 && v.wire == wireVarint:
+	case v.id == 3 && v.wire == protowire.VarintType:
 		return strconv.FormatInt(int64(v.number), 10)
-	case v.id == 4 && v.wire == wireFixed64:
+	case v.id == 4 && v.wire == protowire.Fixed64Type:
 		return strconv.FormatFloat(math.Float64frombits(v.number), 'g', -1, 64)
 	}
 	return ""

@@ -1,16 +1,9 @@
 package telemetry
 
 import (
-	"encoding/binary"
 	"errors"
-)
 
-// Wire types of protobuf.
-const (
-	wireVarint  = 0
-	wireFixed64 = 1
-	wireBytes   = 2
-	wireFixed32 = 5
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // errProtobuf is a message that ends too soon or has a wire type that is not known.
@@ -19,8 +12,8 @@ var errProtobuf = errors.New("the message is no protobuf")
 // field is a field of a protobuf message: number for varint and fixed types, bytes
 // for the others.
 type field struct {
-	id     int
-	wire   int
+	id     protowire.Number
+	wire   protowire.Type
 	number uint64
 	bytes  []byte
 }
@@ -28,35 +21,25 @@ type field struct {
 // eachField calls f for the fields of a message, in their order.
 func eachField(b []byte, f func(field) error) error {
 	for len(b) > 0 {
-		tag, n := binary.Uvarint(b)
-		if n <= 0 {
+		id, wire, n := protowire.ConsumeTag(b)
+		if n < 0 {
 			return errProtobuf
 		}
 		b = b[n:]
-		at := field{id: int(tag >> 3), wire: int(tag & 7)}
-		switch at.wire {
-		case wireVarint:
-			if at.number, n = binary.Uvarint(b); n <= 0 {
-				return errProtobuf
-			}
-		case wireFixed64:
-			if n = 8; len(b) < n {
-				return errProtobuf
-			}
-			at.number = binary.LittleEndian.Uint64(b)
-		case wireFixed32:
-			if n = 4; len(b) < n {
-				return errProtobuf
-			}
-			at.number = uint64(binary.LittleEndian.Uint32(b))
-		case wireBytes:
-			size, used := binary.Uvarint(b)
-			if used <= 0 || size > uint64(len(b)-used) {
-				return errProtobuf
-			}
-			n = used + int(size)
-			at.bytes = b[used:n]
+		at := field{id: id, wire: wire}
+		switch wire {
+		case protowire.VarintType:
+			at.number, n = protowire.ConsumeVarint(b)
+		case protowire.Fixed64Type:
+			at.number, n = protowire.ConsumeFixed64(b)
+		case protowire.Fixed32Type:
+			_, n = protowire.ConsumeFixed32(b) // OTLP's metrics have none that we read
+		case protowire.BytesType:
+			at.bytes, n = protowire.ConsumeBytes(b)
 		default:
+			return errProtobuf // groups are not part of proto3
+		}
+		if n < 0 {
 			return errProtobuf
 		}
 		b = b[n:]

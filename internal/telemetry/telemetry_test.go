@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
 )
@@ -19,16 +21,16 @@ import (
 // message writes a field of a protobuf message.
 func message(id int, parts ...[]byte) []byte {
 	body := bytes.Join(parts, nil)
-	out := binary.AppendUvarint(nil, uint64(id<<3|wireBytes))
+	out := binary.AppendUvarint(nil, uint64(id<<3|int(protowire.BytesType)))
 	return append(binary.AppendUvarint(out, uint64(len(body))), body...)
 }
 
 func varint(id int, n uint64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(nil, uint64(id<<3|wireVarint)), n)
+	return binary.AppendUvarint(binary.AppendUvarint(nil, uint64(id<<3|int(protowire.VarintType))), n)
 }
 
 func fixed(id int, n uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(nil, uint64(id<<3|wireFixed64)), n)
+	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(nil, uint64(id<<3|int(protowire.Fixed64Type))), n)
 }
 
 func attribute(key, value string) []byte {
