@@ -1,5 +1,6 @@
 # Rules for Prometheus. What to do about each is in docs/operate/alerts.md, under the
-# alert's name. Scrape each cluster as a job of its own.
+# alert's name. Clusters are told apart by the target labels job, namespace and
+# cluster; give each cluster its own value of at least one of them.
 groups:
   - name: barnabas
     rules:
@@ -21,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader"
       - alert: KafkaNoController
-        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: sum by (job, namespace, cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -38,6 +39,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
+      # Service discovery drops dead targets, and then there is no "up" series to be 0.
+      - alert: KafkaNodeDown
+        expr: group by (job, namespace, cluster) (last_over_time(barnabas_build_info[1d])) unless group by (job, namespace, cluster) (barnabas_build_info) or absent(last_over_time(barnabas_build_info[1d]))
+        for: 2m
+        labels: {severity: critical, scope: cluster}
+        annotations:
+          summary: "no node of the cluster reports metrics"
       - alert: KafkaUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
         for: 10m
@@ -68,7 +76,7 @@ groups:
         annotations:
           summary: "a replica that was not in sync became leader; records may be lost"
       - alert: KafkaControllerUnstable
-        expr: sum by (job) (increase(barnabas_controller_activations_total[15m])) > 5
+        expr: sum by (job, namespace, cluster) (increase(barnabas_controller_activations_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "the active controller changed {{ $value }} times in 15 minutes"

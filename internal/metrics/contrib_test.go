@@ -161,3 +161,34 @@ func balanced(expr string) bool {
 	}
 	return len(open) == 0 && quotes%2 == 0
 }
+
+// A sum over nodes must not mix clusters, and a cluster without any metrics must raise an alert.
+func TestAlertsKeepClustersApartAndNoticeSilence(t *testing.T) {
+	rules, err := os.ReadFile(alerts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`\b(?:sum|max|min|count|group) ?(?:by )?\(([^)]*)\)`).FindAllStringSubmatch(string(rules), -1) {
+		if !strings.Contains(m[1], "instance") && m[1] != "job, namespace, cluster" {
+			t.Errorf("%s aggregates over clusters", m[0])
+		}
+	}
+	for _, want := range []string{"up == 0", "absent("} {
+		if !strings.Contains(string(rules), want) {
+			t.Errorf("no rule has %q", want)
+		}
+	}
+}
+
+func TestSystemdUnitSuitsAMountedDisk(t *testing.T) {
+	unit, err := os.ReadFile("../../contrib/systemd/barnabas.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := regexp.MustCompile(`(?m)^#?(DynamicUser|MemoryHigh|MemoryMax)=|^ExecStart=.*--auto-format`).FindAll(unit, -1); found != nil {
+		t.Errorf("the unit has %q", found)
+	}
+	if !strings.Contains(string(unit), "\nRequiresMountsFor=/var/lib/barnabas\n") {
+		t.Error("the unit does not wait for its disk")
+	}
+}
