@@ -169,6 +169,7 @@ func (s *Server) json(w http.ResponseWriter, status int, answer any) {
 
 func (s *Server) write(w http.ResponseWriter, contentType string, status int, text string) {
 	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("X-Content-Type-Options", "nosniff") // responses quote names that clients chose
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	if _, err := io.WriteString(w, text); err != nil {

@@ -32,6 +32,7 @@
 //
 //	table.go      the metrics
 //	registry.go   Registry, Scrape: sources to Prometheus
+//	labels.go     label values of arbitrary bytes
 //	durations.go  Durations: a histogram of times
 //	requests.go   Requests, Errors: counted per kind of request
 package metrics

@@ -92,7 +92,7 @@ func (s *Scrape) Set(id ID, value float64, labels ...string) {
 	if table[id].Kind == Counter {
 		kind = prometheus.CounterValue
 	}
-	s.tell(prometheus.NewConstMetric(s.descriptions[id], kind, value, labels...))
+	s.tell(prometheus.NewConstMetric(s.descriptions[id], kind, value, labelValues(labels)...))
 }
 
 // Histogram tells a histogram.
@@ -104,7 +104,7 @@ func (s *Scrape) Histogram(id ID, d *Durations, labels ...string) {
 
 func (s *Scrape) histogram(id ID, t *totals, labels ...string) {
 	count, sum, below := t.cumulative()
-	s.tell(prometheus.NewConstHistogram(s.descriptions[id], count, sum, below, labels...))
+	s.tell(prometheus.NewConstHistogram(s.descriptions[id], count, sum, below, labelValues(labels)...))
 }
 
 // tell sends a metric. An error is a number of labels that is not the table's.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -170,7 +169,7 @@ func (n *broker) tellGroupLag(s *metrics.Scrape) {
 	rows, dropped := n.groupRows()
 	for i := range rows {
 		r := &rows[i]
-		labels := []string{strings.ToValidUTF8(r.Group, "�"), r.Topic, fmt.Sprint(r.Partition)}
+		labels := []string{r.Group, r.Topic, fmt.Sprint(r.Partition)}
 		s.Set(metrics.GroupOffset, float64(r.Committed), labels...)
 		s.Set(metrics.GroupLag, float64(r.Lag()), labels...)
 		s.Set(metrics.GroupLagTime, r.Behind.Seconds(), labels...)
