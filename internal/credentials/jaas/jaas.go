@@ -1,0 +1,137 @@
+// Package jaas parses the value of sasl.jaas.config:
+//
+//	module flag name=value name="quoted value" ... ;
+//
+// Errors give a position and never quote the text, any part of which may be a password.
+package jaas
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Module is one login module entry.
+type Module struct {
+	Class   string
+	Options map[string]string
+}
+
+// Parse parses exactly one login module entry, as Kafka requires.
+func Parse(text string) (Module, error) {
+	s := &scanner{text: text}
+	m := Module{Options: map[string]string{}}
+	var ok bool
+	if m.Class, ok = s.word(); !ok {
+		return Module{}, s.expected("a login module")
+	}
+	flag, _ := s.word()
+	if !slices.Contains([]string{"required", "requisite", "sufficient", "optional"}, strings.ToLower(flag)) {
+		return Module{}, s.expected("required, requisite, sufficient or optional")
+	}
+	for !s.skip(';') {
+		name, ok := s.word()
+		if !ok {
+			return Module{}, s.expected("an option or the closing ';'")
+		}
+		if !s.skip('=') {
+			return Module{}, s.expected("'='")
+		}
+		if m.Options[name], ok = s.word(); !ok {
+			return Module{}, s.expected("a value with balanced quotes")
+		}
+	}
+	if s.skipSpace(); s.at < len(text) {
+		return Module{}, errors.New("text follows the closing ';', and only one login module is allowed")
+	}
+	return m, nil
+}
+
+type scanner struct {
+	text  string
+	at    int
+	token int // where the last token began
+}
+
+func (s *scanner) expected(what string) error {
+	return fmt.Errorf("expected %s at byte %d", what, s.token+1)
+}
+
+// skipSpace skips white space and comments.
+func (s *scanner) skipSpace() {
+	for s.at < len(s.text) {
+		rest := s.text[s.at:]
+		switch {
+		case rest[0] <= ' ':
+			rest = rest[1:]
+		case strings.HasPrefix(rest, "//"):
+			_, rest, _ = strings.Cut(rest, "\n")
+		case strings.HasPrefix(rest, "/*"):
+			_, rest, _ = strings.Cut(rest[2:], "*/")
+		default:
+			s.token = s.at
+			return
+		}
+		s.at = len(s.text) - len(rest)
+	}
+	s.token = s.at
+}
+
+// skip consumes c if it is next.
+func (s *scanner) skip(c byte) bool {
+	if s.skipSpace(); s.at == len(s.text) || s.text[s.at] != c {
+		return false
+	}
+	s.at++
+	return true
+}
+
+// word consumes a bare word or a quoted string.
+func (s *scanner) word() (string, bool) {
+	for _, quote := range []byte{'"', '\''} {
+		if s.skip(quote) {
+			return s.quoted(quote)
+		}
+	}
+	for s.at < len(s.text) && s.text[s.at] > ' ' && !strings.ContainsRune(`=;"'`, rune(s.text[s.at])) {
+		s.at++
+	}
+	return s.text[s.token:s.at], s.at > s.token
+}
+
+// quoted consumes the rest of a string, with the escapes of Java's StreamTokenizer.
+func (s *scanner) quoted(quote byte) (string, bool) {
+	var b strings.Builder
+	for s.at < len(s.text) {
+		c := s.text[s.at]
+		s.at++
+		switch {
+		case c == quote:
+			return b.String(), true
+		case c == '\\' && s.at < len(s.text):
+			s.escape(&b)
+		default:
+			b.WriteByte(c)
+		}
+	}
+	return "", false
+}
+
+func (s *scanner) escape(b *strings.Builder) {
+	octal, digits := rune(0), 0
+	for ; digits < 3 && octal < 0o40 && s.at < len(s.text) && s.text[s.at]&^7 == '0'; digits++ {
+		octal = octal<<3 | rune(s.text[s.at]&7)
+		s.at++
+	}
+	if digits > 0 {
+		b.WriteRune(octal)
+		return
+	}
+	c := s.text[s.at]
+	s.at++
+	if i := strings.IndexByte("abfnrtv", c); i >= 0 {
+		c = "\a\b\f\n\r\t\v"[i]
+	}
+	b.WriteByte(c)
+}

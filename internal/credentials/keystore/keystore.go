@@ -1,0 +1,136 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"software.sslmate.com/src/go-pkcs12"
+)
+
+// maxFileSize is far above any real store; the JDK's trust store has about 200 KB.
+const maxFileSize = 16 << 20
+
+var (
+	errPassword = errors.New("the password is wrong or the store is damaged")
+	errFormat   = errors.New("the content is not PEM, PKCS#12 or JKS")
+	errNoKey    = errors.New("the store has no private key")
+)
+
+// ReadFile reads a store of at most 16 MiB.
+func ReadFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if len(data) > maxFileSize {
+		err = fmt.Errorf("%s is larger than %d bytes", path, maxFileSize)
+	}
+	return data, errors.Join(err, f.Close())
+}
+
+// Identity returns a store's private key with its certificate chain. An empty keyPassword
+// means storePassword. Of several keys in a JKS store, it takes the first by alias.
+func Identity(data []byte, storePassword, keyPassword string) (identity tls.Certificate, err error) {
+	defer recoverDamaged(&err)
+	if keyPassword == "" {
+		keyPassword = storePassword
+	}
+	var key any
+	var certificates []*x509.Certificate
+	switch {
+	case isJKS(data):
+		key, certificates, err = jksIdentity(data, storePassword, keyPassword)
+	case isPKCS12(data):
+		key, certificates, err = pkcs12Identity(data, storePassword)
+	case isPEM(data):
+		key, certificates, err = decodePEM(data, &keyPassword)
+	default:
+		err = errFormat
+	}
+	if err != nil {
+		return identity, err
+	}
+	return chainFor(key, certificates)
+}
+
+// Trusted returns the certificates of a trust store. As in Java, a JKS store can be read
+// without its password, which skips the integrity check.
+func Trusted(data []byte, password string) (certificates []*x509.Certificate, err error) {
+	defer recoverDamaged(&err)
+	switch {
+	case isJKS(data):
+		certificates, err = jksTrusted(data, password)
+	case isPKCS12(data):
+		if certificates, err = pkcs12.DecodeTrustStore(data, password); err != nil {
+			// A key store may serve as a trust store too.
+			if _, all, again := pkcs12Identity(data, password); again == nil {
+				return all, nil
+			}
+			err = pkcs12Error(err)
+		}
+	case isPEM(data):
+		_, certificates, err = decodePEM(data, nil)
+	default:
+		err = errFormat
+	}
+	if err == nil && len(certificates) == 0 {
+		err = errors.New("the store has no certificate")
+	}
+	return certificates, err
+}
+
+// recoverDamaged turns a panic into an error: the decoding libraries do not check every
+// length in encrypted keys.
+func recoverDamaged(err *error) {
+	if recover() != nil {
+		*err = errors.New("the store is damaged")
+	}
+}
+
+// isPKCS12 recognizes an ASN.1 sequence with a long or indefinite length.
+func isPKCS12(data []byte) bool { return len(data) > 1 && data[0] == 0x30 && data[1] >= 0x80 }
+
+func pkcs12Identity(data []byte, password string) (any, []*x509.Certificate, error) {
+	key, first, others, err := pkcs12.DecodeChain(data, password)
+	if err != nil {
+		return nil, nil, pkcs12Error(err)
+	}
+	return key, append([]*x509.Certificate{first}, others...), nil
+}
+
+func pkcs12Error(err error) error {
+	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
+		return errPassword
+	}
+	return err
+}
+
+// chainFor finds the key's certificate and its issuers. A store may hold them in any order
+// and beside unrelated certificates.
+func chainFor(key any, certificates []*x509.Certificate) (tls.Certificate, error) {
+	signer, ok := key.(crypto.Signer)
+	if !ok {
+		return tls.Certificate{}, errNoKey
+	}
+	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+	i := slices.IndexFunc(certificates, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) })
+	if i < 0 {
+		return tls.Certificate{}, errors.New("no certificate matches the private key")
+	}
+	identity := tls.Certificate{PrivateKey: key, Leaf: certificates[i]}
+	for i >= 0 {
+		current := certificates[i]
+		identity.Certificate = append(identity.Certificate, current.Raw)
+		certificates = slices.DeleteFunc(certificates, current.Equal)
+		i = slices.IndexFunc(certificates, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, current.RawIssuer) })
+	}
+	return identity, nil
+}

@@ -1,0 +1,83 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"slices"
+	"strings"
+	"testing"
+
+	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
+	"github.com/youmark/pkcs8"
+	"software.sslmate.com/src/go-pkcs12"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// stores returns a key and a chain of two certificates in each format.
+func stores() map[string][]byte {
+	caKey, key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "ca"}}
+	ca = must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, ca, ca, caKey.Public(), caKey))))
+	leaf := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, &x509.Certificate{Subject: pkix.Name{CommonName: "leaf"}}, ca, key.Public(), caKey))))
+	block := func(label string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der}) }
+	chain, plain := slices.Concat(block("CERTIFICATE", ca.Raw), block("CERTIFICATE", leaf.Raw)), must(x509.MarshalPKCS8PrivateKey(key))
+	store, java := jks.New(), new(bytes.Buffer)
+	must(0, store.SetPrivateKeyEntry("key", jks.PrivateKeyEntry{PrivateKey: plain,
+		CertificateChain: []jks.Certificate{{Type: "X.509", Content: leaf.Raw}, {Type: "X.509", Content: ca.Raw}}}, []byte("hunter2")))
+	must(0, store.SetTrustedCertificateEntry("ca", jks.TrustedCertificateEntry{Certificate: jks.Certificate{Type: "X.509", Content: ca.Raw}}))
+	must(0, store.Store(java, []byte("hunter2")))
+	return map[string][]byte{
+		"PEM":             slices.Concat(block("PRIVATE KEY", plain), chain),
+		"PEM on one line": bytes.ReplaceAll(slices.Concat(chain, block("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(key)))), []byte("\n"), []byte(" ")),
+		"encrypted PEM":   slices.Concat(block("ENCRYPTED PRIVATE KEY", must(pkcs8.MarshalPrivateKey(key, []byte("hunter2"), nil))), chain),
+		"PKCS#12":         must(pkcs12.Modern.Encode(key, ca, []*x509.Certificate{leaf, ca}, "hunter2")),
+		"JKS":             java.Bytes(),
+	}
+}
+
+func TestFormats(t *testing.T) {
+	for name, data := range stores() {
+		identity, err := Identity(data, "hunter2", "")
+		if err != nil || identity.Leaf.Subject.CommonName != "leaf" || len(identity.Certificate) != 2 {
+			t.Errorf("%s: %d certificates, %v", name, len(identity.Certificate), err)
+		}
+		if trusted, err := Trusted(data, "hunter2"); err != nil || len(trusted) < 2 {
+			t.Errorf("%s: %d trusted, %v", name, len(trusted), err)
+		}
+		if _, err := Trusted(data, ""); (err != nil) != (name == "PKCS#12") {
+			t.Errorf("%s without a password: %v", name, err)
+		}
+		_, err = Identity(data, "hunter3", "")
+		if !strings.HasPrefix(name, "PEM") && (err == nil || !strings.Contains(err.Error(), "password is wrong") || strings.Contains(err.Error(), "hunter")) {
+			t.Errorf("%s with a wrong password: %v", name, err)
+		}
+		if _, err := Identity(data[:len(data)-40], "hunter2", ""); err == nil {
+			t.Errorf("%s: a truncated store is accepted", name)
+		}
+	}
+}
+
+func FuzzStores(f *testing.F) {
+	for _, data := range stores() {
+		f.Add(data)
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if identity, err := Identity(data, "", "hunter2"); err == nil && identity.Leaf == nil {
+			t.Error("an identity without a certificate")
+		}
+		if trusted, err := Trusted(data, ""); err == nil && len(trusted) == 0 {
+			t.Error("a trust store without a certificate")
+		}
+	})
+}

@@ -1,0 +1,50 @@
+package oauth
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestTokensAreCachedAndRefreshed(t *testing.T) {
+	var issued, status atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id, secret, _ := r.BasicAuth()
+		if id != "app" || secret != "hunter2%26" || r.FormValue("scope") != "a b" || r.FormValue("grant_type") != "client_credentials" {
+			t.Errorf("request of %s: %v", id, r.Form)
+		}
+		if status.Load() != 0 {
+			http.Error(w, secret, int(status.Load()))
+			return
+		}
+		_, _ = fmt.Fprintf(w, `{"access_token":"t%d","expires_in":100}`, issued.Add(1))
+	}))
+	defer server.Close()
+	c := &ClientCredentials{Transport: server.Client().Transport, Timeout: time.Minute, URL: server.URL,
+		ClientID: "app", Secret: "hunter2&", Scope: "a b", URLEncode: true, RefreshFactor: 0.8}
+	for _, step := range []struct {
+		second int64
+		status int32
+		want   string
+	}{{0, 0, "t1"}, {79, 0, "t1"}, {80, 0, "t2"}, {170, 503, "t2"}, {180, 503, ""}, {180, 401, ""}} {
+		status.Store(step.status)
+		token, err := c.Token(t.Context(), time.Unix(step.second, 0))
+		if token != step.want || (err == nil) != (token != "") || errors.Is(err, ErrRejected) != (step.status == 401) || strings.Contains(fmt.Sprint(err), "hunter2") {
+			t.Errorf("%+v: %q, %v", step, token, err)
+		}
+	}
+}
+
+func FuzzParseResponse(f *testing.F) {
+	f.Add([]byte(`{"access_token":"e30.eyJleHAiOjl9.","expires_in":"1e99"}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if token, lifetime, err := parseResponse(body, time.Unix(0, 0)); lifetime < 0 || err == nil && token == "" {
+			t.Errorf("%q for %v", token, lifetime)
+		}
+	})
+}
