@@ -36,6 +36,10 @@ type Admin struct {
 // controller quorum (KIP-919). It then serves the calls for the cluster, features,
 // configurations and reassignments. The others fail with UNSUPPORTED_ENDPOINT_TYPE.
 func NewAdmin(properties Properties, options ...Option) (*Admin, error) {
+	properties, err := prepared(ForAdmin, properties)
+	if err != nil {
+		return nil, err
+	}
 	const bootstrapControllers = "bootstrap.controllers"
 	controllers := strings.TrimSpace(properties[bootstrapControllers])
 	if controllers != "" {

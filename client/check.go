@@ -108,7 +108,7 @@ func text[O kgo.Opt](f func(string) O) func(string) ([]kgo.Opt, error) {
 
 func list[O kgo.Opt](f func([]string) O) func(string) ([]kgo.Opt, error) {
 	return func(v string) ([]kgo.Opt, error) {
-		words := strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' })
+		words := splitList(v)
 		if len(words) == 0 {
 			return nil, errors.New("the list is empty")
 		}

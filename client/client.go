@@ -37,6 +37,9 @@ func New(kind Kind, properties map[string]string, more ...kgo.Opt) (cl *kgo.Clie
 
 // Options translates properties into options of the engine.
 func Options(kind Kind, properties map[string]string) (options []kgo.Opt, warnings []string, err error) {
+	if properties, err = prepared(kind, properties); err != nil {
+		return nil, nil, err
+	}
 	var idle idleProperties
 	var given []kgo.Opt
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
@@ -57,6 +60,9 @@ func Options(kind Kind, properties map[string]string) (options []kgo.Opt, warnin
 		if err != nil {
 			return nil, idle.warnings(), invalid(name, value, err)
 		}
+		if translate.without == noSecurity {
+			translate.without = values(properties).securityIgnores(name)
+		}
 		if translate.without != "" {
 			idle.add(translate.without, name)
 		}
@@ -67,7 +73,10 @@ func Options(kind Kind, properties map[string]string) (options []kgo.Opt, warnin
 	if properties[bootstrapServers] == "" {
 		return nil, idle.warnings(), errors.New(`Missing required configuration "bootstrap.servers" which has no default value.`)
 	}
-	options = values(properties).ofAll(kind)
+	if options, err = values(properties).connectionOptions(); err != nil {
+		return nil, idle.warnings(), err
+	}
+	options = append(options, values(properties).ofAll(kind)...)
 	var more []kgo.Opt
 	switch kind {
 	case ForProducer:

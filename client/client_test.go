@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -89,12 +90,12 @@ func TestClientsHaveTheNamesOfKafkas(t *testing.T) {
 		properties string
 		want       string
 	}{
-		{ForConsumer, "", "consumer-null-1"},
-		{ForConsumer, "group.id=g", "consumer-g-1"},
+		{ForConsumer, "", `consumer-null-\d+`},
+		{ForConsumer, "group.id=g", `consumer-g-\d+`},
 		{ForConsumer, "group.id=g group.instance.id=i", "consumer-g-i"},
-		{ForProducer, "", "producer-1"},
+		{ForProducer, "", `producer-\d+`},
 		{ForProducer, "transactional.id=t", "producer-t"},
-		{ForAdmin, "", "adminclient-1"},
+		{ForAdmin, "", `adminclient-\d+`},
 		{ForConsumer, "group.id=g client.id=mine", "mine"},
 	} {
 		properties := map[string]string{"bootstrap.servers": "127.0.0.1:1"}
@@ -106,7 +107,7 @@ func TestClientsHaveTheNamesOfKafkas(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := cl.OptValue(kgo.ClientID); got != c.want {
+		if got := cl.OptValue(kgo.ClientID).(string); !regexp.MustCompile("^" + c.want + "$").MatchString(got) {
 			t.Errorf("%v %s: %v, want %s", c.kind, c.properties, got, c.want)
 		}
 		cl.Close()
@@ -148,7 +149,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"delivery.timeout.ms", "10000", "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"},
 		{"transactional.id", "", "Invalid value  for configuration transactional.id: String must be non-empty"},
 		{"bootstrap.servers", "", "Invalid value  for configuration bootstrap.servers: the list is empty"},
-		{"security.protocol", "SSL", "Invalid value SSL for configuration security.protocol: this release has no secured client connections, only PLAINTEXT"},
+		{"security.protocol", "TLS", "Invalid value TLS for configuration security.protocol: String must be one of: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"},
 	} {
 		properties := map[string]string{"bootstrap.servers": "127.0.0.1:1"}
 		properties[c.name] = c.value

@@ -154,5 +154,10 @@
 //	translate.go             properties with an effect, one by one, and the values that are refused
 //	together.go              options that follow from several of them, and Kafka's defaults
 //	without.go               properties without an effect, and why
+//	properties.go            config providers and the default client id
+//	security.go              security.protocol
+//	security_tls.go          the ssl.* properties
+//	security_sasl.go         the sasl.* properties
+//	metrics.go               metrics hooks
 //	check.go                 values, with Kafka's words for those that are wrong
 package client

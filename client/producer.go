@@ -57,6 +57,10 @@ const recordOverhead = 70
 // linger.ms=5, batch.size=16384, buffer.memory=33554432, max.block.ms=60000,
 // delivery.timeout.ms=120000. An error names a property whose value is wrong.
 func NewProducer(properties Properties, options ...Option) (*Producer, error) {
+	properties, err := prepared(ForProducer, properties)
+	if err != nil {
+		return nil, err
+	}
 	s, engine, err := translated(ForProducer, properties, options)
 	if err != nil {
 		return nil, err

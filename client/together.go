@@ -49,30 +49,14 @@ func (v values) isTrue(name string, fallback bool) bool {
 func (v values) ofAll(kind Kind) []kgo.Opt {
 	timeout := v.milliseconds("request.timeout.ms", 30_000)
 	options := []kgo.Opt{
-		kgo.ClientID(v.clientID(kind)),
 		kgo.RequestTimeoutOverhead(min(max(timeout, 100*time.Millisecond), 15*time.Minute)),
 		kgo.RetryBackoffFn(backoff(v.milliseconds("retry.backoff.ms", 100), v.milliseconds("retry.backoff.max.ms", 1000))),
-	}
-	if receive, send := v.number("receive.buffer.bytes", -1), v.number("send.buffer.bytes", -1); receive > 0 || send > 0 {
-		options = append(options, kgo.Dialer(dialer(int(receive), int(send), v.milliseconds("socket.connection.setup.timeout.ms", 10_000))))
 	}
 	if kind == ForAdmin {
 		options = append(options, kgo.RetryTimeout(v.milliseconds(defaultAPITimeout, 60_000)),
 			kgo.RequestRetries(int(v.number("retries", math.MaxInt32))))
 	}
 	return options
-}
-
-// clientID is what brokers and tools call a client without client.id, as Kafka's clients
-// call themselves. The number in it is always that of the first one of a process.
-func (v values) clientID(kind Kind) string {
-	switch kind {
-	case ForProducer:
-		return "producer-" + v.text("transactional.id", "1")
-	case ForConsumer:
-		return "consumer-" + v.text("group.id", "null") + "-" + v.text("group.instance.id", "1")
-	}
-	return "adminclient-1"
 }
 
 // backoff is how long to wait after so many failures: twice as long after each, and

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,6 +37,9 @@ func awaitEnginePartition(ctx context.Context, engine *kgo.Client, topic string,
 // codes is the network's.
 func retriableMetadata(err error) bool {
 	_, isCode := errors.AsType[*kerr.Error](err)
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		return false
+	}
 	return !errors.Is(told(err), ErrClosed) && !errors.Is(err, ErrNoOffset) && (!isCode || IsRetriable(err))
 }
 

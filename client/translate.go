@@ -32,12 +32,12 @@ const (
 // option comes from checked have their effect in together.go, or where whoever opens
 // the client asks for them.
 var translators = map[string]translator{
-	bootstrapServers:                     {kinds: all, option: list(func(v []string) kgo.Opt { return kgo.SeedBrokers(v...) })},
+	bootstrapServers:                     {kinds: all, option: list(seedBrokers)},
 	"client.id":                          {kinds: all, option: text(kgo.ClientID)},
 	"client.rack":                        {kinds: producer | consumer, option: text(kgo.Rack)},
 	"client.dns.lookup":                  {kinds: all, option: one("use_all_dns_ips", "all addresses of a name are tried, only use_all_dns_ips is supported")},
-	"security.protocol":                  {kinds: all, option: onlyPlaintext},
-	"config.providers":                   {kinds: all, option: refused("there are no Java classes here")},
+	"security.protocol":                  {kinds: all, option: checked(word("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"))},
+	"config.providers":                   {kinds: all, option: checked(anything)},
 	"interceptor.classes":                {kinds: producer | consumer, option: refused("there are no Java classes here")},
 	"enable.metrics.push":                {kinds: all, option: unless(kgo.DisableClientMetrics)},
 	"metadata.max.age.ms":                {kinds: all, option: metadataAge},
@@ -209,14 +209,14 @@ func offsetReset(v string) ([]kgo.Opt, error) {
 	return nil, errors.New("must be one of: earliest, latest, none")
 }
 
-func onlyPlaintext(v string) ([]kgo.Opt, error) {
-	switch strings.ToUpper(v) {
-	case "PLAINTEXT":
-		return nil, nil
-	case "SSL", "SASL_PLAINTEXT", "SASL_SSL":
-		return nil, errors.New("this release has no secured client connections, only PLAINTEXT")
+// seedBrokers drops the protocol from addresses such as PLAINTEXT://host:port, as Java does.
+func seedBrokers(addresses []string) kgo.Opt {
+	for i, address := range addresses {
+		if _, rest, found := strings.Cut(address, "://"); found {
+			addresses[i] = rest
+		}
 	}
-	return nil, errors.New("String must be one of (case insensitive): SASL_SSL, PLAINTEXT, SSL, SASL_PLAINTEXT")
+	return kgo.SeedBrokers(addresses...)
 }
 
 // refused takes the empty value alone, for the reason that is given.

@@ -4,17 +4,17 @@ import "math"
 
 // Why a property that Kafka's clients know has no effect.
 const (
-	noMetrics   = "there are no metrics of a Java client"
+	noMetrics   = "metrics go to the hooks of the Metrics option"
 	onlyBytes   = "records are bytes here"
 	otherwise   = "this client goes about it in its own way"
-	noSecurity  = "security.protocol is PLAINTEXT"
+	noSecurity  = "depends on security.protocol" // securityIgnores gives the reason
 	noShareYet  = "share groups are not supported"
 	noProviders = "there are no Java classes here"
 )
 
 // withoutEffect are the properties that are known, whose values are checked, and which
-// mean nothing: those of security are read by nobody where nothing is secured, as in
-// Kafka's clients.
+// have no effect. The ssl.* and sasl.* properties have one only with a security.protocol
+// that uses them.
 var withoutEffect = map[string]translator{
 	"metric.reporters":                                  {kinds: all, option: checked(anything), without: noMetrics},
 	"metrics.num.samples":                               {kinds: all, option: checked(whole(1, math.MaxInt32)), without: noMetrics},

@@ -1,0 +1,73 @@
+package client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func (v values) securityProtocol() string {
+	return strings.ToUpper(v.text("security.protocol", "PLAINTEXT"))
+}
+
+func (v values) usesTLS() bool  { return strings.HasSuffix(v.securityProtocol(), "SSL") }
+func (v values) usesSASL() bool { return strings.HasPrefix(v.securityProtocol(), "SASL") }
+
+// connectionOptions are the dialer and the SASL mechanism.
+func (v values) connectionOptions() (options []kgo.Opt, err error) {
+	var secure func(host string) *tls.Config
+	if v.usesTLS() {
+		if secure, err = v.tlsConfig(); err != nil {
+			return nil, err
+		}
+	}
+	timeout := v.milliseconds("socket.connection.setup.timeout.ms", 10_000)
+	receive, send := v.number("receive.buffer.bytes", -1), v.number("send.buffer.bytes", -1)
+	switch dial := dialer(int(receive), int(send), timeout); {
+	case secure != nil:
+		options = append(options, kgo.Dialer(tlsDialer(dial, secure, timeout)))
+	case receive > 0 || send > 0:
+		options = append(options, kgo.Dialer(dial))
+	}
+	if v.usesSASL() {
+		mechanism, err := v.saslMechanism()
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, kgo.SASL(mechanism))
+	}
+	return options, nil
+}
+
+// securityIgnores returns why an ssl.* or sasl.* property has no effect, or "" if it has one.
+func (v values) securityIgnores(name string) string {
+	isTLS := strings.HasPrefix(name, "ssl.")
+	switch {
+	case isTLS && !v.usesTLS(), !isTLS && !v.usesSASL():
+		return "security.protocol is " + v.securityProtocol()
+	case slices.Contains([]string{"ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.provider", "ssl.secure.random.implementation"}, name):
+		return "they select parts of a Java runtime"
+	case isTLS, name == "sasl.mechanism", name == "sasl.jaas.config":
+		return ""
+	case v.text("sasl.mechanism", "") == "OAUTHBEARER" && slices.Contains(oauthProperties, name):
+		return ""
+	}
+	return "this client does not use them for sasl.mechanism " + v.text("sasl.mechanism", "")
+}
+
+// refuseClass refuses a property that names a Java class, except for the given classes of
+// Kafka's own, whose behaviour is built in.
+func (v values) refuseClass(name string, builtIn ...string) error {
+	class := v.text(name, "")
+	if class == "" || strings.HasPrefix(class, "org.apache.kafka.") && slices.Contains(builtIn, class[strings.LastIndex(class, ".")+1:]) {
+		return nil
+	}
+	return invalid(name, class, fmt.Errorf("Java classes cannot be loaded (built in: %s)", cmp.Or(strings.Join(builtIn, ", "), "none")))
+}
+
+// invalidSecret is the error for a property whose value must not be shown.
+func invalidSecret(name string, why error) error { return invalid(name, "[hidden]", why) }
