@@ -110,7 +110,7 @@ func TestEachFormatHasAProof(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, proof, _ := strings.Cut(string(text), "\n## Proof\n")
+		_, proof, _ := strings.Cut(string(text), "\n## Tests\n")
 		if !strings.Contains(proof, "`Test") {
 			t.Errorf("%s names no test", name)
 		}
