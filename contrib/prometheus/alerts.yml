@@ -9,7 +9,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not serve, or logs are not open yet"
+          summary: "{{ $labels.instance }} is not ready: it is starting, recovering or has failed"
       - alert: KafkaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: {severity: critical}
@@ -32,7 +32,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions refuse acks=all"
+          summary: "{{ $value }} partitions reject acks=all writes"
       - alert: KafkaNodeDown
         expr: up == 0 and on (job, instance) last_over_time(barnabas_build_info[1d])
         for: 1m
@@ -85,19 +85,19 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is full within a day (needs node_exporter; name your mount point)"
+          summary: "the disk of {{ $labels.instance }} will be full within a day (needs node_exporter and your mount point)"
       - alert: KafkaSlowSyncs
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(kafka_log_logflushstats_logflush_seconds_bucket[10m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "one sync in a hundred takes {{ $value }} s"
+          summary: "the 99th percentile of log syncs is {{ $value }} s"
       - alert: KafkaSlowProduce
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(kafka_network_requestmetrics_totaltime_seconds_bucket{request="Produce"}[10m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "one Produce request in a hundred takes {{ $value }} s"
+          summary: "the 99th percentile of Produce requests is {{ $value }} s"
       - alert: KafkaRequestsWaitForMemory
         expr: barnabas_network_memory_waiting > 0
         for: 5m
@@ -115,28 +115,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.request }} is answered with {{ $labels.error }}"
+          summary: "{{ $labels.request }} fails with {{ $labels.error }}"
       - alert: KafkaCompactionSetAside
         expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "compaction has set {{ $value }} partitions aside"
+          summary: "compaction cannot read {{ $value }} partitions"
       - alert: KafkaGroupStuck
         expr: max by (group, topic, partition, instance) (barnabas_group_stuck) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} does not move in {{ $labels.topic }}-{{ $labels.partition }}"
+          summary: "group {{ $labels.group }} is stuck in {{ $labels.topic }}-{{ $labels.partition }}"
       - alert: KafkaTransactionHoldsUpConsumers
         expr: barnabas_replica_held_up_partitions{older_than="15m"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "in {{ $value }} partitions consumers of committed records have waited for an open transaction for more than 15 minutes"
+          summary: "an open transaction has blocked read_committed consumers of {{ $value }} partitions for more than 15 minutes"
       - alert: KafkaMetadataLags
         expr: barnabas_metadata_lag > 1000
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "requests are answered from metadata {{ $value }} records old"
+          summary: "{{ $labels.instance }} is {{ $value }} records behind the metadata log"

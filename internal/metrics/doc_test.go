@@ -30,7 +30,7 @@ func TestDocumentHasTheTable(t *testing.T) {
 	before, table, _ := strings.Cut(string(text), "| Metric |")
 	if want := page(); "| Metric |"+table != want {
 		if !*rewrite {
-			t.Fatal(document + " is not what the table says; go test ./internal/metrics -rewrite writes it")
+			t.Fatal(document + " is outdated; run go generate ./internal/gen")
 		}
 		if err := os.WriteFile(document, []byte(before+want), 0o644); err != nil {
 			t.Fatal(err)
