@@ -1,0 +1,11 @@
+// Package gen holds the generators, and the directives that rewrite the generated pages of
+// docs/reference:
+//
+//	go generate ./internal/gen
+//
+// The pages of APIs, commands and metrics are written by the tests that check them, because
+// they are made from unexported tables.
+package gen
+
+//go:generate sh -c "go run ./configdoc > ../../docs/reference/configuration.md"
+//go:generate go test -count=1 ../api ../metrics -run ^(TestReferenceIsCurrent|TestDocumentHasTheTable)$ -rewrite
