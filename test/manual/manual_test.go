@@ -1,0 +1,201 @@
+package manual
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/test/kit"
+)
+
+// patience bounds each block.
+const patience = 90 * time.Second
+
+// elsewhere removes the two commands that need the source tree. kit.BuildBarnabas runs
+// the first, and the gate's unit stage runs the second.
+var elsewhere = strings.NewReplacer("go build -o barnabas ./cmd/barnabas\n", "", "go test ./...\n", "")
+
+var (
+	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
+	pagePort      = regexp.MustCompile(`:9\d\d\d\b`)
+	devNode       = regexp.MustCompile(`(?m)^ +(\d) +(\d+) +[\d.]+(:\d+) +[\d.]+(:\d+) +http://[\d.]+(:\d+)$`)
+)
+
+func TestCommandsOfPages(t *testing.T) {
+	built, err := kit.BuildBarnabas(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range []string{"README.md", "docs/start/quickstart.md"} {
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			text, err := os.ReadFile(filepath.Join("..", "..", page))
+			if err != nil {
+				t.Fatal(err)
+			}
+			blocks, err := parsePage(string(text))
+			if err != nil || len(blocks) == 0 {
+				t.Fatalf("%d blocks: %v", len(blocks), err)
+			}
+			r := &reader{t: t, dir: t.TempDir(), stopServer: func() {}}
+			if err := os.Symlink(built.Binary, filepath.Join(r.dir, "barnabas")); err != nil {
+				t.Fatal(err)
+			}
+			defer func() { r.stopServer() }()
+			for _, b := range blocks {
+				b.script = elsewhere.Replace(b.script)
+				if at := serverCommand.FindStringIndex(b.script); at != nil {
+					r.startServer(b, at[0])
+				} else {
+					r.run(b)
+				}
+			}
+		})
+	}
+}
+
+// reader follows one page, as a user with two terminals would.
+type reader struct {
+	t          *testing.T
+	dir        string            // working and home directory
+	ports      map[string]string // from ":9092" to the port that replaces it
+	pid        string            // of node 1 of barnabas dev
+	stopServer func()
+}
+
+// localize replaces the ports and the process id of a page by those of this run.
+func (r *reader) localize(text string) string {
+	return pagePort.ReplaceAllStringFunc(strings.ReplaceAll(text, "kill -9 PID", "kill -9 "+r.pid), func(port string) string {
+		if r.ports[port] == "" {
+			r.t.Fatalf("the page uses port %s, on which it has started nothing", port)
+		}
+		return r.ports[port]
+	})
+}
+
+// shell prepares bash with the variables of earlier blocks and none of the test's own.
+func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "bash", "-eu", "-o", "pipefail", "-c", "touch .variables; . ./.variables; set -a\n"+script+"\nexport -p >.variables")
+	cmd.Dir, cmd.Env = r.dir, []string{"HOME=" + r.dir, "PATH=" + os.Getenv("PATH")}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	return cmd
+}
+
+// run runs a block that ends by itself.
+func (r *reader) run(b block) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	shown, report := r.localize(b.output), ""
+	for {
+		var stdout, stderr strings.Builder
+		cmd := r.shell(ctx, r.localize(b.script))
+		cmd.Stdout, cmd.Stderr = &stdout, &stderr
+		err := cmd.Run()
+		if err == nil && matches(shown, stdout.String()) {
+			r.t.Logf("line %d:\n%s%s%s", b.line, b.script, &stdout, &stderr)
+			return
+		}
+		if ctx.Err() == nil || report == "" {
+			report = fmt.Sprintf("error: %v\nstandard output:\n%s\nstandard error:\n%s", err, &stdout, &stderr)
+		}
+		if !b.repeat || !pause(ctx) {
+			r.t.Fatalf("line %d:\n%s\nthe page shows:\n%s\n%s", b.line, b.script, shown, report)
+		}
+	}
+}
+
+// pause waits between two polls, and reports whether there is time for another.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(50 * time.Millisecond):
+		return true
+	}
+}
+
+// startServer stops the previous server, and runs a block whose last command, at offset
+// last of its script, is a server. It returns when the server is ready.
+func (r *reader) startServer(b block, last int) {
+	r.stopServer()
+	command := strings.TrimSpace(b.script[last:])
+	dev := strings.HasPrefix(command, "./barnabas dev")
+	r.ports, r.pid = map[string]string{}, ""
+	if dev {
+		command += " --port 0"
+	} else {
+		free, err := kit.FreePorts(3)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		r.mapNode(1, fmt.Sprint(":", free[0]), fmt.Sprint(":", free[1]), fmt.Sprint(":", free[2]))
+		command += " --override barnabas.admin.listener=127.0.0.1:9095"
+	}
+	r.launch(r.localize("exec >server.out 2>server.err\n" + b.script[:last] + "exec " + command))
+
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	for {
+		out := r.read("server.out")
+		nodes := devNode.FindAllStringSubmatch(out, -1)
+		for _, m := range nodes {
+			id, _ := strconv.Atoi(m[1]) // one digit
+			r.mapNode(id, m[3], m[4], m[5])
+		}
+		if len(nodes) > 0 {
+			r.pid = nodes[0][2]
+		}
+		if strings.Contains(out, " is ready") && (!dev || len(nodes) == 3) && matches(r.localize(b.output), out) {
+			return
+		}
+		if !pause(ctx) {
+			r.t.Fatalf("line %d:\n%s\nthe page shows:\n%s\nstandard output:\n%s", b.line, b.script, b.output, out)
+		}
+	}
+}
+
+// mapNode records the real ports of the node that the pages show at 9092, 9192 or 9292.
+func (r *reader) mapNode(id int, client, controller, admin string) {
+	base := 9092 + 100*(id-1)
+	r.ports[fmt.Sprint(":", base)], r.ports[fmt.Sprint(":", base+1)], r.ports[fmt.Sprint(":", base+3)] = client, controller, admin
+}
+
+// launch starts a script in the background and sets stopServer, which presses Ctrl-C.
+func (r *reader) launch(script string) {
+	if err := os.RemoveAll(filepath.Join(r.dir, "server.out")); err != nil {
+		r.t.Fatal(err)
+	}
+	ctx, kill := context.WithCancel(context.Background())
+	cmd := r.shell(ctx, script)
+	r.t.Cleanup(kill)
+	if err := cmd.Start(); err != nil {
+		r.t.Fatal(err)
+	}
+	r.stopServer = func() {
+		r.stopServer = func() {}
+		defer time.AfterFunc(patience, kill).Stop()
+		if err := cmd.Process.Signal(os.Interrupt); err != nil {
+			r.t.Error(err)
+		}
+		if err := cmd.Wait(); err != nil || r.t.Failed() {
+			r.t.Errorf("the server ended with error %v:\n%s%s", err, r.read("server.out"), r.read("server.err"))
+		}
+	}
+}
+
+// read returns a file of the working directory, or nothing if it does not exist yet.
+func (r *reader) read(name string) string {
+	data, err := os.ReadFile(filepath.Join(r.dir, name))
+	if err != nil && !os.IsNotExist(err) {
+		r.t.Fatal(err)
+	}
+	return string(data)
+}
