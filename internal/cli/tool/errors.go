@@ -6,22 +6,10 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/cli/options"
 	"barnabas/internal/kafka"
 )
-
-// FatalError picks the error that waiting does not mend: a topic or a coordinator that
-// is not there yet may come, and the engine tries again.
-func FatalError(fetches kgo.Fetches) error {
-	for _, e := range fetches.Errors() {
-		if !kerr.IsRetriable(e.Err) && !kgo.IsRetryableBrokerErr(e.Err) {
-			return e.Err
-		}
-	}
-	return nil
-}
 
 // UsageError is a mistake on the command line that is found after parsing.
 type UsageError struct{ Text string }

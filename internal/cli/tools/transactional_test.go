@@ -23,8 +23,8 @@ func TestTransactionalToolsEnd(t *testing.T) {
 		want string
 	}{
 		{able, perf.Producer, load + "60000", 0, "50 records sent, "},
-		{unable, perf.Producer, load + "500", 1, "Timeout expired after 500ms while awaiting InitProducerId\n"},
-		{able, console.Producer, "--topic a --command-property transactional.id=x", 1, "java.lang.IllegalStateException: transactional.id is not for this tool"},
+		{unable, perf.Producer, load + "500", 1, "cannot initialize transactions within max.block.ms: "},
+		{able, console.Producer, "--topic a --command-property transactional.id=x", 1, "transactional.id is not supported"},
 	} {
 		stdout, stderr, exit := tooltest.Call(c.tool, append([]string{"--bootstrap-server", c.node.Addr()}, strings.Fields(c.line)...)...)
 		if exit != c.exit || !strings.HasPrefix(stdout+stderr, c.want) {

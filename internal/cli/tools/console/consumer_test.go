@@ -1,111 +1,163 @@
 package console
 
 import (
-	"context"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	kafkaclient "barnabas/client"
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
-	"barnabas/internal/kafka"
+	"barnabas/kafkatest"
 )
 
-func TestPositionsOfAGroupReader(t *testing.T) {
-	g, err := newGroupReader(map[string]string{"auto.offset.reset": "latest", "auto.commit.interval.ms": "100"})
-	if err != nil || g.interval != 100*time.Millisecond || !g.autoCommit {
-		t.Fatal(g, err)
+func startNode(t *testing.T, options ...kafkatest.Option) *kafkatest.Node {
+	return kafkatest.Start(t, append(options, kafkatest.Topic("t", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))...)
+}
+
+func mustConsume(t *testing.T, node *kafkatest.Node, line string) string {
+	t.Helper()
+	var stdout strings.Builder
+	if stderr, exit := run(t, Consumer, node, line, "", &stdout); exit != 0 {
+		t.Fatalf("%s: exit %d\n%s", line, exit, stderr)
 	}
-	at := kafka.TopicPartition{Topic: "t", Partition: 1}
-	if _, err := g.resolve(context.Background(), map[string]map[int32]kgo.Offset{"t": {1: kgo.NewOffset().At(5).WithEpoch(2)}}); err != nil {
+	return stdout.String()
+}
+
+func openAdmin(t *testing.T, node *kafkatest.Node) *client.Admin {
+	t.Helper()
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": node.Addr()})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if p := g.positions[at]; p.next != 5 || p.epoch != 2 {
-		t.Errorf("at first %+v", p)
+	t.Cleanup(func() { _ = admin.Close() })
+	return admin
+}
+
+// limitedWriter accepts a number of bytes and then fails.
+type limitedWriter struct {
+	free int
+	err  error
+}
+
+func (w *limitedWriter) Write(p []byte) (int, error) {
+	n := min(len(p), w.free)
+	if w.free -= n; n < len(p) {
+		return n, w.err
 	}
-	first := &kgo.Record{Topic: "t", Partition: 1, Offset: 5, LeaderEpoch: 4}
-	last := &kgo.Record{Topic: "t", Partition: 1, Offset: 6, LeaderEpoch: 4}
-	g.polled(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t", Partitions: []kgo.FetchPartition{{Partition: 1, Records: []*kgo.Record{first, last}}}}}}})
-	g.consumed(first)
-	if p := g.positions[at]; p.next != 6 || p.epoch != -1 {
-		t.Errorf("in the middle of a poll %+v", p)
-	}
-	g.consumed(last)
-	if p := g.positions[at]; p.next != 7 || p.epoch != 4 {
-		t.Errorf("at the end of a poll %+v", p)
-	}
-	g.forget(map[string][]int32{"t": {1}})
-	if len(g.positions) != 0 {
-		t.Errorf("after the partition was taken away %+v", g.positions)
+	return n, nil
+}
+
+func TestOnlyPrintedRecordsAreCommitted(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	admin := openAdmin(t, node)
+	mustProduce(t, node, "--topic t", numberedLines(5, 4)+"x\n"+numberedLines(4, 4))
+	for i, c := range []struct {
+		line      string
+		out       limitedWriter
+		exit      int
+		committed int64
+		stderr    string
+	}{
+		{"--max-messages 3", limitedWriter{free: 1000}, 0, 3, "Processed a total of 3 messages\n"},
+		{"--max-messages 3 --command-property group.protocol=consumer", limitedWriter{free: 1000}, 0, 3, "Processed a total of 3 messages\n"},
+		{"--max-messages 10", limitedWriter{0, syscall.ENOSPC}, 1, 0, "cannot write to standard output: no space left on device\n"},
+		{"--command-property auto.commit.interval.ms=0", limitedWriter{12, syscall.ENOSPC}, 1, 2, "cannot write"},
+		{"", limitedWriter{5, syscall.EPIPE}, 0, 1, "Processed a total of 1 messages\n"},
+		{"--value-deserializer IntegerDeserializer", limitedWriter{free: 1000}, 1, 5, "cannot print offset 5 of t-0: IntegerDeserializer takes 4 bytes, not 1\nHint: "},
+		{"--value-deserializer IntegerDeserializer --skip-message-on-error --max-messages 10", limitedWriter{free: 1000}, 0, 10, "Warning: Skipping offset 5 of t-0"},
+	} {
+		group := fmt.Sprint("g", i)
+		stderr, exit := run(t, Consumer, node, "--topic t --from-beginning --group "+group+" "+c.line, "", &c.out)
+		offsets, err := admin.ListConsumerGroupOffsets(t.Context(), group)
+		if got := offsets[client.TopicPartition{Topic: "t"}].Offset; err != nil || got != c.committed || exit != c.exit || !strings.HasPrefix(stderr, c.stderr) {
+			t.Errorf("%s: exit %d, committed %d, %v\n%s", c.line, exit, got, err, stderr)
+		}
+		if groups, err := admin.DescribeConsumerGroups(t.Context(), group); err != nil || len(groups[group].Members) > 0 {
+			t.Errorf("%s: the member has not left: %+v, %v", c.line, groups, err)
+		}
 	}
 }
 
-func TestAReaderOfAPartitionCommitsIfItIsAskedTo(t *testing.T) {
+func TestWhereReadingStarts(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	mustProduce(t, node, "--topic t", "a\nb\n")
+	mustProduce(t, node, "--topic skipped", "x\n")
 	for line, want := range map[string]string{
-		"--command-property enable.auto.commit=true":  "commits",
-		"--command-property enable.auto.commit=false": "",
-		"": "",
+		"--topic t --partition 0 --offset 1":                                               "b\n",
+		"--topic t --partition 0 --offset EARLIEST":                                        "a\n",
+		"--topic t --partition 0 --timeout-ms 100":                                         "",
+		"--topic t --command-property auto.offset.reset=by_duration:PT1H":                  "a\n",
+		"--topic t --command-property auto.offset.reset=none":                              "",
+		"--topic t --from-beginning --command-property exclude.internal.topics=false":      "a\n",
+		"--include ^(?!s|_).* --from-beginning":                                            "a\n",
+		"--include ^(?!s|_).* --from-beginning --command-property group.protocol=consumer": "a\n",
 	} {
-		set := ConsumerOptions()
-		if err := set.Parse(strings.Fields("--bootstrap-server h:1 --topic t --partition 0 " + line)); err != nil {
-			t.Fatal(err)
-		}
-		c, err := newConsoleConsumer(set, tool.IO{Context: context.Background()})
-		if err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
-		c.cl.Close()
-		got := ""
-		if c.group != nil && c.group.autoCommit && strings.HasPrefix(c.group.alone, "console-consumer-") {
-			got = "commits"
-		}
-		if got != want {
-			t.Errorf("%s: %+v", line, c.group)
+		if got := mustConsume(t, node, line+" --max-messages 1"); got != want {
+			t.Errorf("%s: %q", line, got)
 		}
 	}
-	if _, stderr, exit := tooltest.Call(Consumer, strings.Fields("--bootstrap-server h:1 --topic t --partition 0 --command-property enable.auto.commit=perhaps")...); exit != 1 || !strings.Contains(stderr, "enable.auto.commit") {
+}
+
+func TestAReaderOfOnePartitionCommitsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	admin := openAdmin(t, node)
+	mustProduce(t, node, "--topic t", "a\n")
+	for want, line := range []string{"", "--command-property enable.auto.commit=true"} {
+		mustConsume(t, node, "--topic t --partition 0 --from-beginning --max-messages 1 "+line)
+		if groups, err := admin.ListGroups(t.Context()); err != nil || len(groups) != want {
+			t.Errorf("%s: %v, %v", line, groups, err)
+		}
+	}
+	if stderr, exit := run(t, Consumer, node, "--topic t --partition 0 --command-property enable.auto.commit=perhaps", "", nil); exit != 1 || !strings.Contains(stderr, "enable.auto.commit") {
 		t.Errorf("exit %d, %s", exit, stderr)
 	}
 }
 
-func TestResetPolicies(t *testing.T) {
-	for value, want := range map[string]string{"earliest": "-2", "Latest": "-1", "none": "none", "by_duration:PT1H": "hour", "by_duration:-PT1H": "error", "soon": "error"} {
-		p, err := resetPolicyOf(value)
-		got := "error"
-		switch {
-		case err != nil:
-		case p.none:
-			got = "none"
-		case p.timestamp() < 0:
-			got = fmt.Sprint(p.timestamp())
-		default:
-			if ago := time.Now().UnixMilli() - p.timestamp(); ago >= 3600_000 && ago < 3700_000 {
-				got = "hour"
+func TestConsumerWaitsForAStoppedNode(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		line      string
+		stopFirst bool
+	}{{"--group g", false}, {"--group g", true}, {"--partition 0", true}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			t.Parallel()
+			node := startNode(t)
+			mustProduce(t, node, "--topic t", "a\n")
+			stop := func() {
+				if err := node.Stop(); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		if got != want {
-			t.Errorf("%s: %s %v, want %s", value, got, err, want)
-		}
-	}
-	g := &groupReader{reset: resetPolicy{none: true}, positions: map[kafka.TopicPartition]position{}}
-	_, err := g.resolve(context.Background(), map[string]map[int32]kgo.Offset{"t": {1: kgo.NewOffset().AtEnd()}})
-	if err == nil || !strings.Contains(err.Error(), "no reset policy for partitions: [t-1]") {
-		t.Errorf("no offset and no policy: %v", err)
-	}
-}
-
-func TestAGroupReaderOfEachProtocolOpens(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
-		props := map[string]string{"bootstrap.servers": "h:1", "group.id": "g", "auto.offset.reset": "latest", "group.protocol": protocol}
-		if _, err := newGroupReader(props); err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := kafkaclient.Options(kafkaclient.ForConsumer, props); err != nil {
-			t.Errorf("%s: %v", protocol, err)
-		}
+			if c.stopFirst {
+				stop()
+			}
+			stdout, stderr, exit := tooltest.Watch("a\n"), tooltest.Watch("brokers are running"), make(chan int, 1)
+			args := arguments(node, "--topic t --from-beginning --max-messages 2 --timeout-ms 60000 "+c.line)
+			go func() { exit <- Consumer(args, tool.IO{Context: t.Context(), Stdout: stdout, Stderr: stderr}) }()
+			await := func(seen <-chan struct{}) {
+				select {
+				case <-seen:
+				case code := <-exit:
+					t.Fatalf("ended with %d\n%s", code, &stderr.Written)
+				}
+			}
+			if !c.stopFirst {
+				await(stdout.Seen)
+				stop()
+			}
+			await(stderr.Seen)
+			if err := node.Restart(); err != nil {
+				t.Fatal(err)
+			}
+			mustProduce(t, node, "--topic t", "b\n")
+			if code := <-exit; code != 0 || stdout.Written.String() != "a\nb\n" {
+				t.Errorf("exit %d\n%s%s", code, &stdout.Written, &stderr.Written)
+			}
+		})
 	}
 }

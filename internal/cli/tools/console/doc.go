@@ -1,2 +1,7 @@
-// Package console implements the tools console-producer and console-consumer.
+// Package console implements the tools console-producer and console-consumer on
+// client.Producer and client.Consumer.
+//
+// The record formats are separate from delivery and commits. The producer takes records
+// from a recordReader, and the consumer prints them with a formatter. The built-in ones
+// convert each key and value with an encoder or a decoder; see codec.go.
 package console

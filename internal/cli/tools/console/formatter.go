@@ -1,174 +1,163 @@
 package console
 
 import (
-	"cmp"
-	"encoding/binary"
 	"fmt"
-	"io"
-	"math"
 	"strconv"
-	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
+	"barnabas/internal/cli/internaltopics"
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
-// formatter prints records (class DefaultMessageFormatter).
-type formatter struct {
-	timestamp, key, offset, delivery, epoch, partition, headers, value bool
+const (
+	formatterPackage      = "org.apache.kafka.tools.consumer."
+	defaultFormatterClass = formatterPackage + "DefaultMessageFormatter"
+)
 
-	keySeparator, lineSeparator, headersSeparator string
-	nullLiteral                                   string
-
-	keys, values, headerValues deserializer
+// formatterOf returns the formatter that the command line asks for.
+func formatterOf(set *options.Set, o tool.IO) (formatter, error) {
+	props, err := tool.ReadProperties(set.Get("formatter-config"), append(set.All("property"), set.All("formatter-property")...))
+	if err != nil {
+		return nil, err
+	}
+	for flag, name := range map[string]string{"key-deserializer": "key.deserializer", "value-deserializer": "value.deserializer"} {
+		if class := set.Get(flag); class != "" {
+			props[name] = class
+		}
+	}
+	f, err := newFormatter(set.Get("formatter"), props)
+	if err != nil {
+		return nil, err
+	}
+	formatProperties(props).warnUnused(o, "formatter")
+	return f, nil
 }
 
-const defaultFormatterClass = "org.apache.kafka.tools.consumer.DefaultMessageFormatter"
+func newFormatter(class string, props formatProperties) (formatter, error) {
+	switch class {
+	case defaultFormatterClass, formatterPackage + "LoggingMessageFormatter":
+		return newLineFormatter(props)
+	case formatterPackage + "NoOpMessageFormatter":
+		return noOpFormatter{}, nil
+	case formatterPackage + "OffsetsMessageFormatter":
+		return &coordinatorFormatter{types: []int16{0, 1}, key: internaltopics.GroupKey, value: internaltopics.GroupValue}, nil
+	case formatterPackage + "GroupMetadataMessageFormatter":
+		return &coordinatorFormatter{types: []int16{2}, key: internaltopics.GroupKey, value: internaltopics.GroupValue}, nil
+	case formatterPackage + "TransactionLogMessageFormatter":
+		return &coordinatorFormatter{types: []int16{0}, key: internaltopics.TransactionKey, value: internaltopics.TransactionValue}, nil
+	}
+	return nil, tool.WithHint(fmt.Errorf("formatter %s is not supported: Barnabas cannot load Java classes", class),
+		"The built-in formatters are %s{Default,Logging,NoOp,Offsets,GroupMetadata,TransactionLog}MessageFormatter.", formatterPackage)
+}
 
-// newFormatter reads the properties of --formatter-property and the deserializers
-// of the flags, which go before those of the properties.
-func newFormatter(properties map[string]string, keyDeserializer, valueDeserializer string) (*formatter, error) {
-	f := &formatter{value: true, keySeparator: "\t", lineSeparator: "\n", headersSeparator: ",", nullLiteral: "null"}
-	for name, target := range map[string]*bool{"print.timestamp": &f.timestamp, "print.key": &f.key, "print.offset": &f.offset,
-		"print.delivery": &f.delivery, "print.epoch": &f.epoch, "print.partition": &f.partition, "print.headers": &f.headers, "print.value": &f.value} {
-		if v, ok := properties[name]; ok {
-			*target = strings.EqualFold(strings.TrimSpace(v), "true")
-		}
+type noOpFormatter struct{}
+
+func (noOpFormatter) appendRecord(dst []byte, _ *client.Record) ([]byte, error) { return dst, nil }
+
+// lineFormatter prints a line for each record, as Apache Kafka's DefaultMessageFormatter does.
+type lineFormatter struct {
+	columns                                       []column
+	keySeparator, lineSeparator, headersSeparator string
+	nullLiteral                                   string
+	keys, values, headerValues                    decoder
+}
+
+// column appends one field of a line.
+type column func(dst []byte, r *client.Record) ([]byte, error)
+
+func newLineFormatter(props formatProperties) (*lineFormatter, error) {
+	f := &lineFormatter{keySeparator: props.text("key.separator", "\t"), lineSeparator: props.text("line.separator", "\n"),
+		headersSeparator: props.text("headers.separator", ","), nullLiteral: props.text("null.literal", "null")}
+	var err error
+	if f.keys, err = decoderOf(props, "key"); err != nil {
+		return nil, err
 	}
-	for name, target := range map[string]*string{"key.separator": &f.keySeparator, "line.separator": &f.lineSeparator,
-		"headers.separator": &f.headersSeparator, "null.literal": &f.nullLiteral} {
-		if v, ok := properties[name]; ok {
-			*target = v
-		}
+	if f.values, err = decoderOf(props, "value"); err != nil {
+		return nil, err
 	}
-	for _, d := range []struct {
-		target *deserializer
+	if f.headerValues, err = decoderOf(props, "headers"); err != nil {
+		return nil, err
+	}
+	for _, c := range []struct {
 		name   string
+		column column
 	}{
-		{&f.keys, cmp.Or(keyDeserializer, properties["key.deserializer"])},
-		{&f.values, cmp.Or(valueDeserializer, properties["value.deserializer"])},
-		{&f.headerValues, properties["headers.deserializer"]},
+		{"timestamp", appendTimestamp},
+		{"partition", numberColumn("Partition:", func(r *client.Record) int64 { return int64(r.Partition) })},
+		{"offset", numberColumn("Offset:", func(r *client.Record) int64 { return r.Offset })},
+		// Apache Kafka's console consumer passes neither of these to its formatter.
+		{"delivery", constantColumn("Delivery:NOT_PRESENT")},
+		{"epoch", constantColumn("Epoch:NOT_PRESENT")},
+		{"headers", f.appendHeaders},
+		{"key", func(dst []byte, r *client.Record) ([]byte, error) { return f.appendField(dst, f.keys, r.Topic, r.Key) }},
+		{"value", func(dst []byte, r *client.Record) ([]byte, error) {
+			return f.appendField(dst, f.values, r.Topic, r.Value)
+		}},
 	} {
-		var err error
-		if *d.target, err = deserializerOf(d.name); err != nil {
-			return nil, err
+		if props.flag("print."+c.name, c.name == "value") {
+			f.columns = append(f.columns, c.column)
 		}
 	}
 	return f, nil
 }
 
-// print writes one record. An error of w is returned, one of a deserializer too.
-func (f *formatter) print(w io.Writer, r *kgo.Record) error {
-	var parts []string
-	if f.timestamp {
-		parts = append(parts, timestampText(r))
-	}
-	if f.partition {
-		parts = append(parts, "Partition:"+strconv.Itoa(int(r.Partition)))
-	}
-	if f.offset {
-		parts = append(parts, "Offset:"+strconv.FormatInt(r.Offset, 10))
-	}
-	if f.delivery {
-		parts = append(parts, "Delivery:NOT_PRESENT")
-	}
-	if f.epoch {
-		parts = append(parts, "Epoch:NOT_PRESENT")
-	}
-	if f.headers {
-		text, err := f.headersText(r.Headers)
-		if err != nil {
-			return err
+func (f *lineFormatter) appendRecord(dst []byte, r *client.Record) (_ []byte, err error) {
+	for i, column := range f.columns {
+		if dst, err = column(dst, r); err != nil {
+			return nil, err
 		}
-		parts = append(parts, text)
-	}
-	for _, field := range []struct {
-		on    bool
-		bytes []byte
-		read  deserializer
-	}{{f.key, r.Key, f.keys}, {f.value, r.Value, f.values}} {
-		if field.on {
-			text, err := f.text(field.bytes, field.read)
-			if err != nil {
-				return err
-			}
-			parts = append(parts, text)
+		if i < len(f.columns)-1 {
+			dst = append(dst, f.keySeparator...)
+		} else {
+			dst = append(dst, f.lineSeparator...)
 		}
 	}
-	if len(parts) == 0 {
-		return nil // a line ends after its last field, so no field is no line
-	}
-	_, err := io.WriteString(w, strings.Join(parts, f.keySeparator)+f.lineSeparator)
-	return err
+	return dst, nil
 }
 
-func timestampText(r *kgo.Record) string {
-	if r.Timestamp.UnixMilli() == kafka.NoTimestamp {
-		return "NO_TIMESTAMP"
-	}
-	kind := "CreateTime"
-	if r.Attrs.TimestampType() == 1 {
-		kind = "LogAppendTime"
-	}
-	return fmt.Sprintf("%s:%d", kind, r.Timestamp.UnixMilli())
+func constantColumn(text string) column {
+	return func(dst []byte, _ *client.Record) ([]byte, error) { return append(dst, text...), nil }
 }
 
-func (f *formatter) headersText(headers []kgo.RecordHeader) (string, error) {
-	if len(headers) == 0 {
-		return "NO_HEADERS", nil
+func numberColumn(label string, number func(*client.Record) int64) column {
+	return func(dst []byte, r *client.Record) ([]byte, error) {
+		return strconv.AppendInt(append(dst, label...), number(r), 10), nil
 	}
-	var parts []string
-	for _, h := range headers {
-		text, err := f.text(h.Value, f.headerValues)
-		if err != nil {
-			return "", err
+}
+
+func appendTimestamp(dst []byte, r *client.Record) ([]byte, error) {
+	ms, label := r.Timestamp.UnixMilli(), "CreateTime:"
+	switch {
+	case ms == kafka.NoTimestamp:
+		return append(dst, "NO_TIMESTAMP"...), nil
+	case r.Attrs.TimestampType() == 1:
+		label = "LogAppendTime:"
+	}
+	return strconv.AppendInt(append(dst, label...), ms, 10), nil
+}
+
+func (f *lineFormatter) appendHeaders(dst []byte, r *client.Record) (_ []byte, err error) {
+	if len(r.Headers) == 0 {
+		return append(dst, "NO_HEADERS"...), nil
+	}
+	for i, h := range r.Headers {
+		if i > 0 {
+			dst = append(dst, f.headersSeparator...)
 		}
-		parts = append(parts, h.Key+":"+text)
-	}
-	return strings.Join(parts, f.headersSeparator), nil
-}
-
-func (f *formatter) text(b []byte, read deserializer) (string, error) {
-	if b == nil {
-		return f.nullLiteral, nil
-	}
-	return read(b)
-}
-
-// deserializer turns bytes into what is printed.
-type deserializer func([]byte) (string, error)
-
-// deserializerOf knows Apache's deserializers by their Java names.
-func deserializerOf(class string) (deserializer, error) {
-	switch strings.TrimPrefix(class, "org.apache.kafka.common.serialization.") {
-	case "", "StringDeserializer", "ByteArrayDeserializer":
-		return func(b []byte) (string, error) { return string(b), nil }, nil
-	case "ShortDeserializer":
-		return fixed(2, func(b []byte) string { return strconv.Itoa(int(int16(binary.BigEndian.Uint16(b)))) }), nil
-	case "IntegerDeserializer":
-		return fixed(4, func(b []byte) string { return strconv.Itoa(int(int32(binary.BigEndian.Uint32(b)))) }), nil
-	case "LongDeserializer":
-		return fixed(8, func(b []byte) string { return strconv.FormatInt(int64(binary.BigEndian.Uint64(b)), 10) }), nil
-	case "FloatDeserializer":
-		return fixed(4, func(b []byte) string {
-			return strconv.FormatFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 'g', -1, 32)
-		}), nil
-	case "DoubleDeserializer":
-		return fixed(8, func(b []byte) string {
-			return strconv.FormatFloat(math.Float64frombits(binary.BigEndian.Uint64(b)), 'g', -1, 64)
-		}), nil
-	case "BooleanDeserializer":
-		return fixed(1, func(b []byte) string { return strconv.FormatBool(b[0] != 0) }), nil
-	}
-	return nil, fmt.Errorf("deserializer %s is not supported: there are no Java classes here, only Kafka's own for strings, byte arrays, numbers and booleans", class)
-}
-
-func fixed(size int, read func([]byte) string) deserializer {
-	return func(b []byte) (string, error) {
-		if len(b) != size {
-			return "", fmt.Errorf("Size of data received by deserializer is not %d", size)
+		if dst, err = f.appendField(append(append(dst, h.Key...), ':'), f.headerValues, r.Topic, h.Value); err != nil {
+			return nil, err
 		}
-		return read(b), nil
 	}
+	return dst, nil
+}
+
+// appendField prints null.literal for null. Apache Kafka deserializes that text instead,
+// and so prints 1853189228 for a null integer.
+func (f *lineFormatter) appendField(dst []byte, decode decoder, topic string, data []byte) ([]byte, error) {
+	if data == nil {
+		return append(dst, f.nullLiteral...), nil
+	}
+	return decode(dst, topic, data)
 }

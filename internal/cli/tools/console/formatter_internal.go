@@ -3,43 +3,11 @@ package console
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
 	"barnabas/internal/cli/internaltopics"
 )
-
-// recordPrinter prints records; the class of --formatter says which it is.
-type recordPrinter interface {
-	print(w io.Writer, r *kgo.Record) error
-}
-
-const formatters = "org.apache.kafka.tools.consumer."
-
-// printerOf returns the printer of a class that needs no properties; nil for the
-// default formatter.
-func printerOf(class string) (recordPrinter, error) {
-	switch class {
-	case defaultFormatterClass:
-		return nil, nil
-	case formatters + "NoOpMessageFormatter":
-		return silence{}, nil
-	case formatters + "OffsetsMessageFormatter":
-		return &coordinatorFormatter{types: []int16{0, 1}, key: internaltopics.GroupKey, value: internaltopics.GroupValue}, nil
-	case formatters + "GroupMetadataMessageFormatter":
-		return &coordinatorFormatter{types: []int16{2}, key: internaltopics.GroupKey, value: internaltopics.GroupValue}, nil
-	case formatters + "TransactionLogMessageFormatter":
-		return &coordinatorFormatter{types: []int16{0}, key: internaltopics.TransactionKey, value: internaltopics.TransactionValue}, nil
-	}
-	return nil, fmt.Errorf("formatter %s is not supported: there are no Java classes here, only %s{DefaultMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter}", class, formatters)
-}
-
-// silence prints nothing (class NoOpMessageFormatter).
-type silence struct{}
-
-func (silence) print(io.Writer, *kgo.Record) error { return nil }
 
 // coordinatorFormatter prints records of an internal topic as JSON, one document
 // behind the other (class CoordinatorRecordMessageFormatter). Records of other types
@@ -50,23 +18,22 @@ type coordinatorFormatter struct {
 	value func(int16, []byte) ([]byte, error)
 }
 
-func (f *coordinatorFormatter) print(w io.Writer, r *kgo.Record) error {
+func (f *coordinatorFormatter) appendRecord(dst []byte, r *client.Record) ([]byte, error) {
 	if r.Key == nil {
-		return nil
+		return dst, nil
 	}
 	t, key, err := f.key(r.Key)
 	if _, unknown := err.(internaltopics.UnknownTypeError); unknown || err == nil && !slices.Contains(f.types, t) {
-		return nil
+		return dst, nil
 	}
 	value := []byte("null")
 	if err == nil && r.Value != nil {
 		value, err = f.value(t, r.Value)
 	}
 	if err != nil {
-		return err
+		return dst, err
 	}
-	_, err = fmt.Fprintf(w, `{"key":%s,"value":%s}`, numbered(key), numbered(value))
-	return err
+	return fmt.Appendf(dst, `{"key":%s,"value":%s}`, numbered(key), numbered(value)), nil
 }
 
 // numbered takes the quotes off the number with which a key or value begins.

@@ -2,10 +2,9 @@ package console
 
 import (
 	"encoding/hex"
-	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/client"
 )
 
 // The documents are those that Apache Kafka 4.4.0 prints of these bytes.
@@ -22,17 +21,16 @@ func TestFormattersOfInternalTopics(t *testing.T) {
 		{"TransactionLogMessageFormatter", "0000" + "000178", "", `{"key":{"type":0,"data":{"transactionalId":"x"}},"value":null}`},
 		{"NoOpMessageFormatter", "00", "00", ""},
 	} {
-		p, err := printerOf(formatters + c.class)
+		p, err := newFormatter(formatterPackage+c.class, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &kgo.Record{Key: unhex(t, c.key), Value: unhex(t, c.value)}
-		var out strings.Builder
-		if err := p.print(&out, r); err != nil || out.String() != c.want {
-			t.Errorf("%s %s: %v\n%s\nwant\n%s", c.class, c.key, err, out.String(), c.want)
+		r := &client.Record{Key: unhex(t, c.key), Value: unhex(t, c.value)}
+		if out, err := p.appendRecord(nil, r); err != nil || string(out) != c.want {
+			t.Errorf("%s %s: %v\n%s\nwant\n%s", c.class, c.key, err, out, c.want)
 		}
 	}
-	if _, err := printerOf("my.Formatter"); err == nil {
+	if _, err := newFormatter("my.Formatter", nil); err == nil {
 		t.Error("a class that is not there is taken")
 	}
 }

@@ -1,142 +1,148 @@
 package console
 
 import (
-	"bufio"
-	"errors"
+	"bytes"
 	"fmt"
-	"io"
-	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/client"
+	"barnabas/internal/base/javaregex"
+	"barnabas/internal/cli/tool"
 )
 
-// lineReader turns lines into records (class LineMessageReader).
+// lineReader turns lines into records, as Apache Kafka's LineMessageReader does.
 type lineReader struct {
-	in   *bufio.Reader
-	line int
+	o            tool.IO
+	lines        *lineScanner
+	topic        string
+	keys, values encoder
 
-	topic                                 string
-	parseKey, parseHeaders                bool
-	keySeparator                          string
-	headersDelimiter                      string // between headers and the rest
-	headersSeparator, headersKeySeparator string
-	ignoreError                           bool
-	nullMarker                            string
-	hasNullMarker                         bool
+	parseKey, parseHeaders, ignoreError bool
+	keySeparator                        []byte
+	headersDelimiter                    []byte // between the headers and the rest
+	headersSeparator                    *javaregex.Regexp
+	headersKeySeparator                 []byte
+	nullMarker                          []byte // nil if there is none
 }
 
-// maxLine bounds a line, so that a stream without line ends can't fill memory.
-const maxLine = 1 << 30
-
-func newLineReader(in io.Reader, topic string, properties map[string]string) (*lineReader, error) {
-	r := &lineReader{in: bufio.NewReaderSize(in, 64<<10), topic: topic, keySeparator: "\t", headersDelimiter: "\t",
-		headersSeparator: ",", headersKeySeparator: ":"}
-	for name, target := range map[string]*string{"key.separator": &r.keySeparator, "headers.delimiter": &r.headersDelimiter,
-		"headers.separator": &r.headersSeparator, "headers.key.separator": &r.headersKeySeparator, "null.marker": &r.nullMarker} {
-		if v, ok := properties[name]; ok {
-			*target = v
+func newLineReader(o tool.IO, topic string, props formatProperties) (*lineReader, error) {
+	_, hasMarker := props["null.marker"]
+	texts := map[string]string{}
+	for name, otherwise := range map[string]string{"key.separator": "\t", "headers.delimiter": "\t", "headers.separator": ",", "headers.key.separator": ":", "null.marker": ""} {
+		texts[name] = props.text(name, otherwise)
+	}
+	r := &lineReader{o: o, lines: newLineScanner(o.Context, o.Stdin), topic: topic, keys: encodeVerbatim, values: encodeVerbatim,
+		parseKey: props.flag("parse.key", false), parseHeaders: props.flag("parse.headers", false), ignoreError: props.flag("ignore.error", false),
+		keySeparator: []byte(texts["key.separator"]), headersDelimiter: []byte(texts["headers.delimiter"]), headersKeySeparator: []byte(texts["headers.key.separator"])}
+	distinct := [][2]string{{"headers.delimiter", "headers.separator"}, {"headers.delimiter", "headers.key.separator"}, {"headers.separator", "headers.key.separator"}}
+	if hasMarker {
+		r.nullMarker = []byte(texts["null.marker"])
+		for _, name := range []string{"key.separator", "headers.separator", "headers.delimiter", "headers.key.separator"} {
+			distinct = append(distinct, [2]string{"null.marker", name})
 		}
 	}
-	_, r.hasNullMarker = properties["null.marker"]
-	for name, target := range map[string]*bool{"parse.key": &r.parseKey, "parse.headers": &r.parseHeaders, "ignore.error": &r.ignoreError} {
-		*target = strings.EqualFold(strings.TrimSpace(properties[name]), "true")
+	for _, pair := range distinct {
+		if texts[pair[0]] == texts[pair[1]] {
+			return nil, fmt.Errorf("%s and %s may not be equal", pair[0], pair[1])
+		}
 	}
-	if r.keySeparator == r.nullMarker && r.hasNullMarker {
-		return nil, errors.New("null.marker and key.separator may not be equal")
+	var err error
+	if r.headersSeparator, err = javaregex.Compile(texts["headers.separator"]); err != nil {
+		return nil, tool.WithHint(fmt.Errorf("headers.separator: %w", err), separatorHint)
 	}
-	if r.headersSeparator == r.headersKeySeparator {
-		return nil, errors.New("headers.separator and headers.key.separator may not be equal")
-	}
+	props.warnUnused(o, "reader")
 	return r, nil
 }
 
-// next returns the next record, or io.EOF.
-func (r *lineReader) next() (*kgo.Record, error) {
-	line, err := r.readLine()
+const separatorHint = `headers.separator is a regular expression: write \| for a vertical bar.`
+
+func (r *lineReader) next() (client.ProducerRecord, error) {
+	record := client.ProducerRecord{Topic: r.topic}
+	rest, err := r.lines.next()
 	if err != nil {
-		return nil, err
+		return record, err
 	}
-	r.line++
-	rec := &kgo.Record{Topic: r.topic}
-	rest := line
+	if r.lines.number == 1 {
+		rest = r.skipByteOrderMark(rest)
+	}
 	if r.parseHeaders {
-		headers, after, ok, err := r.cut(rest, r.headersDelimiter, "headers delimiter")
-		if err != nil {
-			return nil, err
+		var headers []byte
+		if headers, rest, err = r.cut(rest, r.headersDelimiter, "headers delimiter"); err != nil {
+			return record, err
 		}
-		if ok {
-			rest = after
-			if rec.Headers, err = r.headers(headers); err != nil {
-				return nil, err
-			}
+		if record.Headers, err = r.splitHeaders(headers); err != nil {
+			return record, err
 		}
 	}
 	if r.parseKey {
-		key, after, ok, err := r.cut(rest, r.keySeparator, "key separator")
-		if err != nil {
-			return nil, err
+		var key []byte
+		if key, rest, err = r.cut(rest, r.keySeparator, "key separator"); err != nil {
+			return record, err
 		}
-		if ok {
-			rec.Key, rest = r.bytes(key), after
+		if record.Key, err = r.encode(r.keys, key); err != nil {
+			return record, err
 		}
 	}
-	rec.Value = r.bytes(rest)
-	return rec, nil
+	record.Value, err = r.encode(r.values, rest)
+	return record, err
 }
 
-func (r *lineReader) readLine() (string, error) {
-	var b strings.Builder
-	for {
-		part, err := r.in.ReadSlice('\n')
-		b.Write(part)
-		switch {
-		case b.Len() > maxLine:
-			return "", fmt.Errorf("line %d is longer than %d bytes", r.line+1, maxLine)
-		case errors.Is(err, bufio.ErrBufferFull):
-			continue
-		case err != nil && b.Len() == 0:
-			return "", err
-		case err != nil && !errors.Is(err, io.EOF):
-			return "", err
-		}
-		return strings.TrimSuffix(strings.TrimSuffix(b.String(), "\n"), "\r"), nil
+// skipByteOrderMark drops the UTF-8 mark, which would change the first key and with it the
+// partition. A UTF-16 mark could also be binary data, so that input is not converted.
+func (r *lineReader) skipByteOrderMark(first []byte) []byte {
+	if bytes.HasPrefix(first, []byte{0xff, 0xfe}) || bytes.HasPrefix(first, []byte{0xfe, 0xff}) {
+		r.o.Warnf("The input begins with a UTF-16 byte-order mark and is sent as it is. If it is text, convert it to UTF-8 first.")
 	}
+	return bytes.TrimPrefix(first, []byte("\ufeff"))
 }
 
-// cut splits at a separator; a missing one is an error unless errors are ignored.
-func (r *lineReader) cut(text, separator, what string) (before, after string, ok bool, err error) {
-	before, after, ok = strings.Cut(text, separator)
-	if !ok && !r.ignoreError {
-		err = fmt.Errorf("No %s found on line number %d: '%s'", what, r.line, text)
+// cut splits text at a separator. If there is none and ignore.error is set, before is nil.
+func (r *lineReader) cut(text, separator []byte, what string) (before, after []byte, err error) {
+	before, after, found := bytes.Cut(text, separator)
+	switch {
+	case found:
+		return before, after, nil
+	case r.ignoreError:
+		return nil, text, nil
 	}
-	return before, after, ok, err
+	return nil, nil, tool.WithHint(tool.Plain("No %s found on line number %d: '%.200s'", what, r.lines.number, text),
+		"This line and the following ones were not sent. The reader property ignore.error=true accepts such lines.")
 }
 
-func (r *lineReader) bytes(text string) []byte {
-	if r.hasNullMarker && text == r.nullMarker {
-		return nil
-	}
-	return []byte(text)
+func (r *lineReader) isNull(text []byte) bool {
+	return text == nil || r.nullMarker != nil && bytes.Equal(text, r.nullMarker)
 }
 
-func (r *lineReader) headers(text string) ([]kgo.RecordHeader, error) {
-	if r.hasNullMarker && text == r.nullMarker {
+func (r *lineReader) encode(encode encoder, text []byte) ([]byte, error) {
+	if r.isNull(text) {
 		return nil, nil
 	}
-	var out []kgo.RecordHeader
-	for _, pair := range strings.Split(text, r.headersSeparator) {
-		key, value, ok := strings.Cut(pair, r.headersKeySeparator)
-		if !ok {
-			if r.ignoreError {
-				out = append(out, kgo.RecordHeader{Key: pair})
-				continue
-			}
-			return nil, fmt.Errorf("No header key separator found in pair '%s' on line number %d", pair, r.line)
-		}
-		if r.hasNullMarker && key == r.nullMarker {
-			return nil, fmt.Errorf("Header keys should not be equal to the null marker '%s' as they can't be null", r.nullMarker)
-		}
-		out = append(out, kgo.RecordHeader{Key: key, Value: r.bytes(value)})
+	data, err := encode(text)
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", r.lines.number, err)
 	}
-	return out, nil
+	return data, nil
+}
+
+func (r *lineReader) splitHeaders(text []byte) ([]client.Header, error) {
+	if r.isNull(text) {
+		return nil, nil
+	}
+	pairs, err := r.headersSeparator.Split(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("headers.separator on line %d: %w", r.lines.number, err)
+	}
+	headers := make([]client.Header, len(pairs))
+	for i, pair := range pairs {
+		key, value, found := bytes.Cut([]byte(pair), r.headersKeySeparator)
+		switch {
+		case !found && !r.ignoreError:
+			return nil, tool.WithHint(tool.Plain("No header key separator found in pair '%.200s' on line number %d", pair, r.lines.number), separatorHint)
+		case found && r.isNull(key):
+			return nil, tool.Plain("Header keys should not be equal to the null marker '%s' as they can't be null (line number %d)", r.nullMarker, r.lines.number)
+		case r.isNull(value):
+			value = nil
+		}
+		headers[i] = client.Header{Key: string(key), Value: value}
+	}
+	return headers, nil
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -10,11 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
+	"barnabas/kafkatest"
 )
 
 func TestDeprecatedOptionsAreToldInOrder(t *testing.T) {
@@ -52,7 +54,7 @@ func TestFlagsOfTheConsoleProducer(t *testing.T) {
 }
 
 // show is a record as the tests below write it; null is nil.
-func show(r *kgo.Record) string {
+func show(r client.ProducerRecord) string {
 	text := func(b []byte) string {
 		if b == nil {
 			return "null"
@@ -73,6 +75,11 @@ func TestLinesBecomeRecords(t *testing.T) {
 		in, want   string
 	}{
 		{"", "one\ntwo\r\n\nlast", `null "one"|null "two"|null ""|null "last"|EOF`},
+		{"", "a\rb\r\rc\r", `null "a"|null "b"|null ""|null "c"|EOF`},
+		{keyed, "\ufeffk\tv\n\t\n", `"k" "v"|"" ""|EOF`},
+		{headed + ` headers.separator=\|`, "a:1|b:2|\tv\n", `null "v" a="1" b="2"|EOF`},
+		{headed + " ignore.error=true", "a\tv\nalone\n", `null "v" a=null|null "alone"|EOF`},
+		{"null.marker=", "\n", `null null|EOF`},
 		{keyed, "k\tv\n", `"k" "v"|EOF`},
 		{keyed + " key.separator=:", "k:v:w\n", `"k" "v:w"|EOF`},
 		{keyed, "alone\n", `No key separator found on line number 1: 'alone'`},
@@ -82,19 +89,19 @@ func TestLinesBecomeRecords(t *testing.T) {
 		{headed + " " + keyed, "a:1\tk\tv\n", `"k" "v" a="1"|EOF`},
 		{headed, "a\tv\n", `No header key separator found in pair 'a' on line number 1`},
 		{headed + " null.marker=N", "N\tv\n", `null "v"|EOF`},
-		{headed + " null.marker=N", "N:1\tv\n", `Header keys should not be equal to the null marker 'N' as they can't be null`},
+		{headed + " null.marker=N", "N:1\tv\n", `Header keys should not be equal to the null marker 'N' as they can't be null (line number 1)`},
 	} {
 		props, err := tool.ReadProperties("", strings.Fields(c.properties))
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := newLineReader(strings.NewReader(c.in), "t", props)
+		r, err := newLineReader(tool.IO{Context: t.Context(), Stdin: iotest.OneByteReader(strings.NewReader(c.in))}, "t", props)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []string
 		for err == nil {
-			var rec *kgo.Record
+			var rec client.ProducerRecord
 			if rec, err = r.next(); err == nil {
 				got = append(got, show(rec))
 			}
@@ -104,30 +111,136 @@ func TestLinesBecomeRecords(t *testing.T) {
 			t.Errorf("%s %q: %s\nwant %s", c.properties, c.in, got, c.want)
 		}
 	}
-	if _, err := newLineReader(strings.NewReader(""), "t", map[string]string{"null.marker": "\t"}); err == nil {
-		t.Error("a null marker that is the key separator is taken")
+	for name, value := range map[string]string{"null.marker": "\t", "headers.delimiter": ",", "headers.separator": "("} {
+		if _, err := newLineReader(tool.IO{}, "t", map[string]string{name: value}); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s=%q: %v", name, value, err)
+		}
 	}
 }
 
-func TestConsoleProducerEndsWhileItWaitsForALine(t *testing.T) {
-	in, typing := io.Pipe()
-	defer typing.Close()
-	reader, err := newLineReader(in, "t", nil)
-	if err != nil {
-		t.Fatal(err)
+func TestALineThatAReadErrorCutsShortIsNotSent(t *testing.T) {
+	s := newLineScanner(t.Context(), io.MultiReader(strings.NewReader("whole\npart"), iotest.ErrReader(io.ErrClosedPipe)))
+	if line, err := s.next(); string(line) != "whole" || err != nil {
+		t.Errorf("%q, %v", line, err)
 	}
-	ctx, interrupt := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() {
-		ended <- consoleProducer{o: tool.IO{Context: ctx, Stdout: io.Discard}}.run(reader)
-	}()
-	interrupt()
-	select {
-	case err := <-ended:
-		if err != nil {
-			t.Error(err)
+	if line, err := s.next(); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("%q, %v", line, err)
+	}
+}
+
+func FuzzLines(f *testing.F) {
+	f.Add("a\r\nb\r\rc\n\nd")
+	f.Fuzz(func(t *testing.T, text string) {
+		want := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+		if want != "" && !strings.HasSuffix(want, "\n") {
+			want += "\n"
 		}
-	case <-time.After(30 * time.Second):
-		t.Error("it waits on")
+		var got []byte
+		s := newLineScanner(t.Context(), strings.NewReader(text))
+		for line, err := s.next(); err == nil; line, err = s.next() {
+			got = append(append(got, line...), '\n')
+		}
+		if string(got) != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	})
+}
+
+// blockedInput interrupts the tool when it is read, and then blocks until the test ends.
+type blockedInput struct {
+	interrupt func()
+	until     <-chan struct{}
+}
+
+func (b blockedInput) Read([]byte) (int, error) {
+	b.interrupt()
+	<-b.until
+	return 0, io.EOF
+}
+
+func TestAnInterruptWhileWaitingForInputDeliversWhatWasRead(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t, kafkatest.Topic("t", 1))
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	in := io.MultiReader(strings.NewReader("a\nunfinished"), blockedInput{interrupt, t.Context().Done()})
+	if exit := Producer(arguments(node, "--topic t --timeout 60000"), tool.IO{Context: ctx, Stdin: in, Stderr: t.Output()}); exit != 0 {
+		t.Errorf("exit %d", exit)
+	}
+	mustProduce(t, node, "--topic t", "b\n")
+	if got := mustConsume(t, node, "--topic t --partition 0 --from-beginning --max-messages 2"); got != "a\nb\n" {
+		t.Errorf("%q", got)
+	}
+}
+
+func arguments(node *kafkatest.Node, line string) []string {
+	return append([]string{"--bootstrap-server", node.Addr()}, strings.Fields(line)...)
+}
+
+// run calls a tool, and interrupts it if it takes a minute.
+func run(t *testing.T, command func([]string, tool.IO) int, node *kafkatest.Node, line, input string, stdout io.Writer) (stderr string, exit int) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var errs strings.Builder
+	exit = command(arguments(node, line), tool.IO{Context: ctx, Stdin: strings.NewReader(input), Stdout: stdout, Stderr: &errs})
+	return errs.String(), exit
+}
+
+func mustProduce(t *testing.T, node *kafkatest.Node, line, input string) {
+	t.Helper()
+	if stderr, exit := run(t, Producer, node, line+" --request-timeout-ms 30000", input, io.Discard); exit != 0 {
+		t.Fatalf("%s: exit %d\n%s", line, exit, stderr)
+	}
+}
+
+// numberedLines returns lines of the given width.
+func numberedLines(count, width int) string {
+	var text strings.Builder
+	for i := range count {
+		fmt.Fprintf(&text, "%0*d\n", width, i)
+	}
+	return text.String()
+}
+
+func TestAllLinesArriveUnderSmallSizeLimits(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t, kafkatest.Config("message.max.bytes", "100000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	for topic, c := range map[string]struct {
+		options      string
+		count, width int
+	}{
+		"short":          {"", 5000, 100},
+		"large-requests": {"--command-property max.request.size=10485760", 2000, 1000},
+		"above-batch":    {"--batch-size 100", 3, 50_000},
+	} {
+		input := numberedLines(c.count, c.width)
+		mustProduce(t, node, "--topic "+topic+" "+c.options, input)
+		if got := mustConsume(t, node, fmt.Sprintf("--topic %s --partition 0 --from-beginning --max-messages %d", topic, c.count)); got != input {
+			t.Errorf("%s: %d of %d bytes", topic, len(got), len(input))
+		}
+	}
+}
+
+func TestUndeliveredLinesAreReported(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("message.max.bytes", "30000"), kafkatest.Config("auto.create.topics.enable", "false"))
+	large := "a\n" + numberedLines(1, 40_000) + "b\n"
+	for _, c := range []struct {
+		line, input string
+		want        []string
+	}{
+		{"--topic t", large, []string{"Cannot deliver line 2: ", "1 of 3 records were not delivered (MESSAGE_TOO_LARGE: 1).\nHint: A record must fit"}},
+		{"--topic t --sync", large, []string{"Stopped at line 2", "1 of 2 records"}},
+		{"--topic t --command-property max.request.size=1000", numberedLines(30, 2000), []string{"line 10: ", "only counted.\n30 of 30 records"}},
+		{"--topic nosuch --max-block-ms 100", "a\nb\n", []string{"nosuch", "2 of 2 records"}},
+		{"--topic a+b", "a\n", []string{"INVALID_TOPIC_EXCEPTION: 1", "Hint: A topic name"}},
+		{"--topic t --reader-property parse.key=true --reader-property parse.keys=true", "k\tv\nalone\n", []string{"no effect: parse.keys", "line number 2", "were not sent"}},
+	} {
+		stderr, exit := run(t, Producer, node, c.line+" --request-timeout-ms 30000", c.input, io.Discard)
+		for _, want := range c.want {
+			if exit != 1 || !strings.Contains(stderr, want) {
+				t.Errorf("%s: exit %d, want %q\n%s", c.line, exit, want, stderr)
+			}
+		}
 	}
 }

@@ -7,12 +7,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	kafkaclient "barnabas/client"
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -20,24 +17,24 @@ import (
 // ConsumerOptions are the options of kafka-consumer-perf-test.
 func ConsumerOptions() *options.Set {
 	return options.New(
-		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "The servers to connect to."},
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "Brokers to connect to, as host:port, separated by commas."},
 		options.Option{Name: "topic", Argument: options.Required, Value: "topic", Help: "The topic to read."},
-		options.Option{Name: "include", Argument: options.Required, Value: "regular expression", Help: "The topics to read."},
+		options.Option{Name: "include", Argument: options.Required, Value: "regular expression", Help: "Read the topics whose whole name matches this Java regular expression."},
 		options.Option{Name: "num-records", Argument: options.Required, Value: "count", Help: "How many records to read."},
 		options.Option{Name: "messages", Argument: options.Required, Value: "count", Help: "See num-records.", Deprecated: true},
-		options.Option{Name: "group", Argument: options.Required, Value: "gid", Help: "The group to read as; otherwise one of a random name."},
-		options.Option{Name: "fetch-size", Argument: options.Required, Value: "size", Default: "1048576", Help: "Bytes of a partition in one answer."},
-		options.Option{Name: "from-latest", Help: "Begin at the end if the group has no offset."},
-		options.Option{Name: "socket-buffer-size", Argument: options.Required, Value: "size", Default: "2097152", Help: "The receive buffer of connections."},
-		options.Option{Name: "timeout", Argument: options.Optional, Value: "milliseconds", Default: "10000", Help: "Stop when no record came for so long."},
+		options.Option{Name: "group", Argument: options.Required, Value: "gid", Help: "The consumer group. The default is a random name."},
+		options.Option{Name: "fetch-size", Argument: options.Required, Value: "size", Default: "1048576", Help: "Bytes fetched from a partition in one request (max.partition.fetch.bytes)."},
+		options.Option{Name: "from-latest", Help: "Start at the end where the group has no committed offset."},
+		options.Option{Name: "socket-buffer-size", Argument: options.Required, Value: "size", Default: "2097152", Help: "Size of the TCP receive buffer (receive.buffer.bytes)."},
+		options.Option{Name: "timeout", Argument: options.Optional, Value: "milliseconds", Default: "10000", Help: "Stop when no record arrives for this long."},
 		options.Option{Name: "reporting-interval", Argument: options.Required, Value: "interval_ms", Default: "5000", Help: "How often --show-detailed-stats prints."},
-		options.Option{Name: "show-detailed-stats", Help: "Print a line for each interval in the place of one at the end."},
+		options.Option{Name: "show-detailed-stats", Help: "Print a line for each interval instead of one at the end."},
 		options.Option{Name: "hide-header", Help: "Do not print the names of the columns."},
-		options.Option{Name: "date-format", Argument: options.Required, Value: "date format", Default: "yyyy-MM-dd HH:mm:ss:SSS", Help: "How times are written: yyyy, MM, dd, HH, mm, ss, SSS."},
-		options.Option{Name: "command-property", Argument: options.Required, Many: true, Value: "prop1=val1", Help: "A property of the consumer."},
+		options.Option{Name: "date-format", Argument: options.Required, Value: "date format", Default: "yyyy-MM-dd HH:mm:ss:SSS", Help: "The format of times, from yyyy, MM, dd, HH, mm, ss and SSS."},
+		options.Option{Name: "command-property", Argument: options.Required, Many: true, Value: "prop1=val1", Help: "A consumer property, as name=value."},
 		options.Option{Name: "command-config", Argument: options.Required, Value: "config file", Help: "A file of consumer properties."},
 		options.Option{Name: "consumer.config", Argument: options.Required, Value: "config file", Help: "See command-config.", Deprecated: true},
-		options.Option{Name: "print-metrics", Help: "Not supported: there are no metrics of a Java client here."},
+		options.Option{Name: "print-metrics", Help: "Not supported: it prints the Java client's metrics."},
 	)
 }
 
@@ -56,20 +53,18 @@ func Consumer(args []string, o tool.IO) int {
 	}
 	tool.WarnDeprecated(set, o, "Warning: --%s is deprecated. Use --%s instead.\n", "messages", "num-records")
 	tool.WarnDeprecated(set, o, "Option --%s has been deprecated and will be removed in a future version. Use --%s instead.\n", "consumer.config", "command-config")
-	return tool.Exit(o, p.run(set, o))
+	return tool.Exit(o, p.run(set, o.Synchronized()))
 }
 
 // consumerPerf is one run.
 type consumerPerf struct {
 	records           int64
-	atOnce            int // records of one poll
 	timeout, interval time.Duration
 	detailed, header  bool
 	stamp             func(time.Time) string
 
-	mu       sync.Mutex
-	joining  time.Time     // guarded by mu; when a rebalance began, zero: none runs
-	joined   time.Duration // guarded by mu; spent in rebalances
+	joining  time.Time     // when a rebalance began, zero: none runs
+	joined   time.Duration // spent in rebalances
 	out      tool.IO
 	begin    time.Time
 	read     perfCount
@@ -79,6 +74,11 @@ type consumerPerf struct {
 }
 
 type perfCount struct{ records, bytes int64 }
+
+func (c *perfCount) add(records int, bytes int64) {
+	c.records += int64(records)
+	c.bytes += bytes
+}
 
 func (c perfCount) megabytes() float64 { return float64(c.bytes) / (1 << 20) }
 
@@ -132,26 +132,24 @@ func (p *consumerPerf) run(set *options.Set, o tool.IO) error {
 	if set.Has("from-latest") {
 		props["auto.offset.reset"] = "latest"
 	}
-	if p.atOnce, err = kafkaclient.MaxPollRecords(props); err != nil {
+	consumer, err := tool.OpenConsumer(o, props)
+	if err != nil {
 		return err
 	}
-	topics := []kgo.Opt{kgo.ConsumeTopics(set.Get("topic"))}
-	if set.Has("include") {
-		topics = []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics("^(?:" + set.Get("include") + ")$")}
-	}
+	defer func() {
+		if err := consumer.Close(); err != nil {
+			o.Warnf("Cannot commit offsets or leave the group: %s", err)
+		}
+	}()
 	if p.header {
 		p.printHeader()
 	}
 	p.begin = time.Now()
 	p.windowAt, p.joining = p.begin, p.begin
-	cl, err := tool.Open(kafkaclient.ForConsumer, props, o, append(topics,
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { p.joinEnds(time.Now()) }),
-		kgo.OnPartitionsRevoked(func(context.Context, *kgo.Client, map[string][]int32) { p.joinBegins(time.Now()) }))...)
-	if err != nil {
+	if err := tool.Subscribe(consumer, set, client.RebalanceListener{Assigned: p.joinEnds, Revoked: p.joinBegins}); err != nil {
 		return err
 	}
-	defer cl.Close()
-	if err := p.consume(cl); err != nil {
+	if err := p.consume(consumer); err != nil {
 		return err
 	}
 	if p.read.records < p.records && o.Context.Err() == nil {
@@ -160,32 +158,29 @@ func (p *consumerPerf) run(set *options.Set, o tool.IO) error {
 	if !p.detailed {
 		now := time.Now()
 		fmt.Fprintf(o.Stdout, "%s, %s, ", p.stamp(p.begin), p.stamp(now))
-		p.printRates(p.read, p.read, now.Sub(p.begin), p.joinedSoFar())
+		p.printRates(p.read, p.read, now.Sub(p.begin), p.joined)
 	}
 	return nil
 }
 
-func (p *consumerPerf) consume(cl *kgo.Client) error {
-	for last := time.Now(); p.read.records < p.records && p.out.Context.Err() == nil; {
-		left := p.timeout - time.Since(last)
-		if left < 0 {
-			return nil
-		}
-		ctx, cancel := context.WithTimeout(p.out.Context, left)
-		fetches := cl.PollRecords(ctx, p.atOnce)
+func (p *consumerPerf) consume(consumer *client.Consumer) error {
+	for p.read.records < p.records {
+		ctx, cancel := context.WithTimeout(p.out.Context, p.timeout)
+		records, err := consumer.Poll(ctx)
+		ended := ctx.Err() != nil
 		cancel()
-		if err := tool.FatalError(fetches); err != nil && p.out.Context.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
+		if err != nil && ended {
+			break
+		} else if err != nil {
 			return err
 		}
-		now := time.Now()
-		fetches.EachRecord(func(r *kgo.Record) {
-			last = now
-			for _, c := range []*perfCount{&p.read, &p.window} {
-				c.records++
-				c.bytes += int64(len(r.Key) + len(r.Value))
-			}
-		})
-		if p.detailed && now.Sub(p.windowAt) >= p.interval {
+		var size int64
+		for r := range records.All() {
+			size += int64(len(r.Key) + len(r.Value))
+		}
+		p.read.add(records.Len(), size)
+		p.window.add(records.Len(), size)
+		if now := time.Now(); p.detailed && now.Sub(p.windowAt) >= p.interval {
 			p.printWindow(now)
 		}
 	}
@@ -195,25 +190,17 @@ func (p *consumerPerf) consume(cl *kgo.Client) error {
 	return nil
 }
 
-func (p *consumerPerf) joinBegins(now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.joining = now
+func (p *consumerPerf) joinBegins(context.Context, []client.TopicPartition) error {
+	p.joining = time.Now()
+	return nil
 }
 
-func (p *consumerPerf) joinEnds(now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (p *consumerPerf) joinEnds(context.Context, []client.TopicPartition) error {
 	if !p.joining.IsZero() {
-		p.joined += now.Sub(p.joining)
+		p.joined += time.Since(p.joining)
 		p.joining = time.Time{}
 	}
-}
-
-func (p *consumerPerf) joinedSoFar() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.joined
+	return nil
 }
 
 func (p *consumerPerf) printHeader() {
@@ -225,7 +212,7 @@ func (p *consumerPerf) printHeader() {
 }
 
 func (p *consumerPerf) printWindow(now time.Time) {
-	joined := p.joinedSoFar()
+	joined := p.joined
 	fmt.Fprintf(p.out.Stdout, "%s, 0, ", p.stamp(now))
 	p.printRates(p.read, p.window, now.Sub(p.windowAt), joined-p.joinedAt)
 	p.window, p.windowAt, p.joinedAt = perfCount{}, now, joined

@@ -5,32 +5,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	mathrand "math/rand/v2"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	kafkaclient "barnabas/client"
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/kafka/msgfmt"
 )
 
 // E2ELatencyOptions are the options of kafka-e2e-latency.
 func E2ELatencyOptions() *options.Set {
 	return options.New(
-		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "bootstrap-server", Help: "The servers to connect to."},
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "bootstrap-server", Help: "Brokers to connect to, as host:port, separated by commas."},
 		options.Option{Name: "topic", Argument: options.Required, Value: "topic-name", Help: "The topic to write to and read from."},
-		options.Option{Name: "num-records", Argument: options.Required, Value: "count", Help: "How many records."},
+		options.Option{Name: "num-records", Argument: options.Required, Value: "count", Help: "The number of records."},
 		options.Option{Name: "producer-acks", Argument: options.Required, Value: "producer-acks", Help: "1 or all."},
-		options.Option{Name: "record-size", Argument: options.Required, Value: "bytes", Help: "Bytes of a value."},
-		options.Option{Name: "record-key-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Bytes of a key; 0 is no key."},
-		options.Option{Name: "num-headers", Argument: options.Optional, Value: "count", Default: "0", Help: "How many headers."},
-		options.Option{Name: "record-header-key-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Bytes of a header's key."},
-		options.Option{Name: "record-header-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Bytes of a header's value."},
+		options.Option{Name: "record-size", Argument: options.Required, Value: "bytes", Help: "Size of a value in bytes."},
+		options.Option{Name: "record-key-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Size of a key in bytes; 0 for no key."},
+		options.Option{Name: "num-headers", Argument: options.Optional, Value: "count", Default: "0", Help: "The number of headers."},
+		options.Option{Name: "record-header-key-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Size of a header key in bytes."},
+		options.Option{Name: "record-header-size", Argument: options.Optional, Value: "bytes", Default: "0", Help: "Size of a header value in bytes."},
 		options.Option{Name: "command-config", Argument: options.Optional, Value: "config-file", Help: "A file of client properties."},
 	)
 }
@@ -53,7 +51,7 @@ func E2ELatency(args []string, o tool.IO) int {
 	if err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	return tool.Exit(o, e.run(set, o))
+	return tool.Exit(o, e.run(set, o.Synchronized()))
 }
 
 // namedArguments gives arguments without names, the older way to call the tool,
@@ -109,75 +107,82 @@ func parseE2E(set *options.Set) (*endToEnd, error) {
 // receiveWithin is how long a record may take to come back.
 const receiveWithin = 60 * time.Second
 
-func (e *endToEnd) run(set *options.Set, o tool.IO) error {
-	servers, file := "bootstrap.servers="+set.Get("bootstrap-server"), set.Get("command-config")
-	props, err := tool.ReadProperties(file, []string{servers, "acks=" + e.acks, "linger.ms=0"})
+func (e *endToEnd) run(set *options.Set, o tool.IO) (err error) {
+	props, err := tool.ReadProperties(set.Get("command-config"), []string{"bootstrap.servers=" + set.Get("bootstrap-server")})
 	if err != nil {
 		return err
 	}
-	producer, err := tool.Open(kafkaclient.ForProducer, props, o)
+	if err := e.createTopic(set, o); err != nil {
+		return err
+	}
+	with := func(more map[string]string) map[string]string {
+		merged := maps.Clone(props)
+		maps.Copy(merged, more)
+		return merged
+	}
+	producer, err := tool.OpenProducer(o, with(map[string]string{"acks": e.acks, "linger.ms": "0"}))
 	if err != nil {
 		return err
 	}
-	defer producer.Close()
-	positions, err := e.ends(o, producer)
+	defer func() { err = errors.Join(err, producer.Close()) }()
+	consumer, err := tool.OpenConsumer(o, with(map[string]string{"enable.auto.commit": "false"}))
 	if err != nil {
 		return err
 	}
-	if props, err = tool.ReadProperties(file, []string{servers}); err != nil {
+	defer func() { err = errors.Join(err, consumer.Close()) }()
+	if err := e.assign(o.Context, producer, consumer); err != nil {
 		return err
 	}
-	consumer, err := tool.Open(kafkaclient.ForConsumer, props, o, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{e.topic: positions}))
-	if err != nil {
-		return err
-	}
-	defer consumer.Close()
 	return e.measure(o, producer, consumer)
 }
 
-// ends makes the topic if it is not there, and returns the ends of its partitions.
-func (e *endToEnd) ends(o tool.IO, cl *kgo.Client) (map[int32]kgo.Offset, error) {
-	ctx, cancel := context.WithTimeout(o.Context, tool.AdminTimeout)
-	defer cancel()
-	admin := kadm.NewClient(cl)
-	topics, err := admin.ListTopics(ctx, e.topic)
+// createTopic creates the topic unless it exists.
+func (e *endToEnd) createTopic(set *options.Set, o tool.IO) error {
+	admin, err := tool.OpenAdmin(o, tool.Target{Servers: set.Get("bootstrap-server"), ConfigFile: set.Get("command-config")})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if errors.Is(topics[e.topic].Err, kerr.UnknownTopicOrPartition) {
-		fmt.Fprintf(o.Stdout, "Topic \"%s\" does not exist. Will create topic with %d partition(s) and replication factor = %d\n", e.topic, 1, 1)
-		if _, err := admin.CreateTopic(ctx, 1, 1, nil, e.topic); err != nil {
-			return nil, err
-		}
+	defer admin.Done()
+	if _, err := admin.DescribeTopics(o.Context, e.topic); !errors.Is(err, client.ErrUnknownTopic) {
+		return err
 	}
-	if err := tool.WaitForTopic(ctx, cl, e.topic, tool.AdminTimeout); err != nil {
-		return nil, err
-	}
-	listed, err := admin.ListEndOffsets(ctx, e.topic)
-	if err != nil {
-		return nil, err
-	}
-	out := map[int32]kgo.Offset{}
-	for _, l := range listed[e.topic] {
-		if l.Err != nil {
-			return nil, l.Err
-		}
-		out[l.Partition] = kgo.NewOffset().At(l.Offset)
-	}
-	return out, nil
+	o.Printf("Topic \"%s\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n", e.topic)
+	return admin.CreateTopics(o.Context, client.NewTopic{Name: e.topic, Partitions: 1, ReplicationFactor: 1})
 }
 
-func (e *endToEnd) measure(o tool.IO, producer, consumer *kgo.Client) error {
+// assign positions the consumer at the end of every partition before anything is sent.
+func (e *endToEnd) assign(ctx context.Context, producer *client.Producer, consumer *client.Consumer) error {
+	infos, err := producer.PartitionsFor(ctx, e.topic)
+	if err != nil {
+		return err
+	}
+	var partitions []client.TopicPartition
+	for _, info := range infos {
+		partitions = append(partitions, info.TopicPartition)
+	}
+	ends, err := consumer.EndOffsets(ctx, partitions...)
+	if err != nil {
+		return err
+	}
+	if err := consumer.Assign(partitions...); err != nil {
+		return err
+	}
+	for p, end := range ends {
+		if err := consumer.Seek(p, end); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *endToEnd) measure(o tool.IO, producer *client.Producer, consumer *client.Consumer) error {
 	var latencies []int
 	total := time.Duration(0)
 	for i := range e.records {
-		if o.Context.Err() != nil {
-			return o.Context.Err()
-		}
 		record := e.record()
 		begin := time.Now()
-		if err := producer.ProduceSync(o.Context, record).FirstErr(); err != nil {
-			return err
+		if _, err := producer.SendSync(o.Context, record); err != nil {
+			return fmt.Errorf("record %d of %d was not delivered: %w", i+1, e.records, err)
 		}
 		if err := receive(o.Context, consumer, record); err != nil {
 			return err
@@ -186,43 +191,39 @@ func (e *endToEnd) measure(o tool.IO, producer, consumer *kgo.Client) error {
 		total += took
 		latencies = append(latencies, int(took.Milliseconds()))
 		if i%1000 == 0 {
-			fmt.Fprintf(o.Stdout, "%d\t%s\n", i, strconv.FormatFloat(float64(took.Nanoseconds())/1e6, 'f', -1, 64))
+			o.Printf("%d\t%s\n", i, msgfmt.JavaDouble(float64(took.Nanoseconds())/1e6))
 		}
 	}
 	p := percentiles(latencies, 0.5, 0.99, 0.999)
-	fmt.Fprintf(o.Stdout, "Avg latency: %.4f ms\n", float64(total.Nanoseconds())/float64(e.records)/1e6)
-	fmt.Fprintf(o.Stdout, "Percentiles: 50th = %d, 99th = %d, 99.9th = %d\n", p[0], p[1], p[2])
+	o.Printf("Avg latency: %.4f ms\n", float64(total.Nanoseconds())/float64(e.records)/1e6)
+	o.Printf("Percentiles: 50th = %d, 99th = %d, 99.9th = %d\n", p[0], p[1], p[2])
 	return nil
 }
 
-func (e *endToEnd) record() *kgo.Record {
-	r := &kgo.Record{Topic: e.topic, Value: letters(e.random, e.sizes["record-size"])}
+func (e *endToEnd) record() client.ProducerRecord {
+	r := client.ProducerRecord{Topic: e.topic, Value: letters(e.random, e.sizes["record-size"])}
 	if n := e.sizes["record-key-size"]; n > 0 {
 		r.Key = letters(e.random, n)
 	}
 	for range e.sizes["num-headers"] {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(letters(e.random, e.sizes["record-header-key-size"])), Value: letters(e.random, e.sizes["record-header-size"])})
+		r.Headers = append(r.Headers, client.Header{Key: string(letters(e.random, e.sizes["record-header-key-size"])), Value: letters(e.random, e.sizes["record-header-size"])})
 	}
 	return r
 }
 
-// receive waits for the record that was sent, and holds it against that.
-func receive(ctx context.Context, cl *kgo.Client, sent *kgo.Record) error {
+// receive waits for a record and checks that it is the one that was sent.
+func receive(ctx context.Context, consumer *client.Consumer, sent client.ProducerRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, receiveWithin)
 	defer cancel()
-	for {
-		fetches := cl.PollRecords(ctx, 1)
-		if err := ctx.Err(); err != nil {
-			return tool.Plain("poll() timed out before finding a result (timeout:[%dms])", receiveWithin.Milliseconds())
-		}
-		if err := tool.FatalError(fetches); err != nil {
-			return err
-		}
-		for _, r := range fetches.Records() {
-			if !bytes.Equal(r.Value, sent.Value) || !bytes.Equal(r.Key, sent.Key) {
-				return tool.Plain("The message value read [%s] did not match the message value sent [%s]", r.Value, sent.Value)
-			}
-			return nil
+	records, err := consumer.Poll(ctx)
+	if err != nil {
+		return fmt.Errorf("the record did not arrive within %v: %w", receiveWithin, err)
+	}
+	sameHeader := func(a, b client.Header) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }
+	for r := range records.All() {
+		if records.Len() > 1 || !bytes.Equal(r.Value, sent.Value) || !bytes.Equal(r.Key, sent.Key) || !slices.EqualFunc(r.Headers, sent.Headers, sameHeader) {
+			return tool.WithHint(fmt.Errorf("%s-%d has a record that this tool did not just send", r.Topic, r.Partition), "Use a topic that no other producer writes to.")
 		}
 	}
+	return nil
 }

@@ -1,15 +1,18 @@
 package perf
 
 import (
+	"bytes"
 	"crypto/rand"
 	"fmt"
+	"math/bits"
 	mathrand "math/rand/v2"
 	"os"
+	"path/filepath"
 	"strconv"
-	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
+	"barnabas/internal/base/javaregex"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -19,13 +22,13 @@ import (
 type payloadMaker struct {
 	random    *mathrand.Rand
 	size      int
-	parts     []string // of a payload file; each record is one
+	parts     [][]byte // of a payload file; each record is one
 	monotonic bool
 	keyRange  int64
 	keys      string // "none", "range", "random"
 }
 
-func payloadOf(parser *argparse.Tool, args *argparse.Args) (*payloadMaker, error) {
+func payloadOf(parser *argparse.Tool, args *argparse.Args, o tool.IO) (*payloadMaker, error) {
 	seed, _ := args.Int("--random-seed")
 	m := &payloadMaker{random: mathrand.New(mathrand.NewPCG(uint64(seed), 0)), monotonic: args.Has("--payload-monotonic")}
 	size, given := args.Int("--record-size")
@@ -48,20 +51,56 @@ func payloadOf(parser *argparse.Tool, args *argparse.Args) (*payloadMaker, error
 		return m, nil
 	}
 	delimiter, _ := args.Value("--payload-delimiter")
-	text, err := os.ReadFile(file)
+	path, err := filepath.Abs(file)
 	if err != nil {
 		return nil, err
 	}
-	if len(text) == 0 {
-		return nil, tool.Plain("File does not exist or empty file provided.")
+	o.Printf("Reading payloads from: %s\n", path)
+	if m.parts, err = readPayloads(path, delimiter); err != nil {
+		return nil, err
 	}
-	m.parts = strings.Split(strings.TrimSuffix(string(text), "\n"), strings.ReplaceAll(delimiter, `\n`, "\n"))
+	o.Printf("Number of messages read: %d\n", len(m.parts))
 	return m, nil
 }
 
+// readPayloads splits a file at a Java regular expression. A file that begins with a
+// byte-order mark is converted to UTF-8; any other is taken byte for byte.
+func readPayloads(path, delimiter string) ([][]byte, error) {
+	re, err := javaregex.Compile(delimiter)
+	if err != nil {
+		return nil, fmt.Errorf("--payload-delimiter: %w", err)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff", "\x00\x00\xfe\xff"} {
+		if bytes.HasPrefix(data, []byte(mark)) {
+			if data, err = textfile.Decode(data); err != nil {
+				return nil, fmt.Errorf("%s: %w", path, err)
+			}
+			break
+		}
+	}
+	parts, err := re.Split(string(data))
+	if err != nil {
+		return nil, fmt.Errorf("--payload-delimiter: %w", err)
+	}
+	var payloads [][]byte
+	for i, part := range parts {
+		if i > 0 || part != "" { // Java's Scanner skips a delimiter at the start
+			payloads = append(payloads, []byte(part))
+		}
+	}
+	if payloads == nil {
+		return nil, fmt.Errorf("%s has no payloads", path)
+	}
+	return payloads, nil
+}
+
 // record makes the record of a number.
-func (m *payloadMaker) record(topic string, number int64) *kgo.Record {
-	r := &kgo.Record{Topic: topic}
+func (m *payloadMaker) record(topic string, number int64) client.ProducerRecord {
+	r := client.ProducerRecord{Topic: topic}
 	switch m.keys {
 	case "range":
 		r.Key = strconv.AppendInt(nil, number%m.keyRange, 10)
@@ -72,27 +111,23 @@ func (m *payloadMaker) record(topic string, number int64) *kgo.Record {
 	case m.monotonic:
 		r.Value = strconv.AppendInt(nil, number, 10)
 	case m.parts != nil:
-		r.Value = []byte(m.parts[m.random.IntN(len(m.parts))])
+		r.Value = m.parts[m.random.IntN(len(m.parts))]
 	default:
 		r.Value = letters(m.random, m.size)
 	}
 	return r
 }
 
-// largest is the size of the largest value.
-func (m *payloadMaker) largest() int64 {
-	most := m.size
-	for _, part := range m.parts {
-		most = max(most, len(part))
-	}
-	return int64(most)
-}
-
 // letters are random capital letters, as Apache's tests send them.
 func letters(random *mathrand.Rand, size int) []byte {
 	b := make([]byte, size)
+	var fraction, letter uint64
 	for i := range b {
-		b[i] = byte('A' + random.IntN(26))
+		if i%8 == 0 { // eight letters use 38 of the 64 bits
+			fraction = random.Uint64()
+		}
+		letter, fraction = bits.Mul64(fraction, 26)
+		b[i] = 'A' + byte(letter)
 	}
 	return b
 }

@@ -1,9 +1,17 @@
 package perf
 
 import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tooltest"
+	"barnabas/kafkatest"
 )
 
 func TestLatenciesAreSummedUp(t *testing.T) {
@@ -44,7 +52,7 @@ func TestPayloadsAreTheSameWithTheSameSeed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err := payloadOf(ProducerTool(), args)
+		m, err := payloadOf(ProducerTool(), args, tool.IO{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,5 +68,51 @@ func TestPayloadsAreTheSameWithTheSameSeed(t *testing.T) {
 	}
 	if got := make("--payload-monotonic --key-distribution range --record-key-range 2"); got != "0=0 1=1 0=2 " {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestPayloadFiles(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "payloads.txt")
+	for _, c := range []struct{ text, delimiter, want string }{
+		{"a;b;", ";", `["a" "b"]`},
+		{"\na\n\nb\n", `\n`, `["a" "" "b"]`},
+		{"a | b|c", ` ?\| ?`, `["a" "b" "c"]`},
+		{"\ufeffa\r\nb", `\R`, `["a" "b"]`},
+		{string(tooltest.EncodeUTF16("\ufeffé\nb", binary.LittleEndian)), `\n`, `["é" "b"]`},
+		{"\x00\xff\nb", `\n`, `["\x00\xff" "b"]`},
+		{";", ";", "has no payloads"},
+		{"", ";", "has no payloads"},
+		{"a", "(", "--payload-delimiter: "},
+	} {
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		payloads, err := readPayloads(file, c.delimiter)
+		if got := fmt.Sprintf("%q %v", payloads, err); !strings.Contains(got, c.want) {
+			t.Errorf("%q at %s: %s", c.text, c.delimiter, got)
+		}
+	}
+}
+
+func TestToolsOnANode(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("t", 2), kafkatest.Config("message.max.bytes", "30000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	const produce, e2e = "--topic t --throughput -1 ", "--topic e --producer-acks all --num-records 3 "
+	for _, c := range []struct {
+		run                  func([]string, tool.IO) int
+		line, stdout, stderr string
+	}{
+		{Producer, produce + "--num-records 2048 --record-size 512", "2048 records sent, ", ""},
+		{Consumer, "--include t.* --num-records 2048 --timeout 60000", ", 1.0000, ", ""},
+		{Consumer, "--topic t --num-records 1 --from-latest --timeout 1", "WARNING: Exiting before", ""},
+		{Producer, produce + "--num-records 3 --record-size 40000", "0 records sent, ", "3 of 3 records were not delivered (MESSAGE_TOO_LARGE: 3)"},
+		{Producer, produce + "--num-records 1 --record-size 40000 --transactional-id x", "", "1 of 1 records were not delivered"},
+		{E2ELatency, e2e + "--record-size 10 --num-headers 2 --record-key-size 3", "Will create topic", ""},
+		{E2ELatency, e2e + "--record-size 10", "Percentiles: ", ""},
+		{E2ELatency, e2e + "--record-size 40000", "", "record 1 of 3 was not delivered"},
+	} {
+		stdout, stderr, exit := tooltest.CallLine(c.run, "--bootstrap-server "+node.Addr()+" "+c.line)
+		if !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) || (exit == 0) != (c.stderr == "") {
+			t.Errorf("%s: exit %d\n%s%s", c.line, exit, stdout, stderr)
+		}
 	}
 }

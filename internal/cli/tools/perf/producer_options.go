@@ -50,30 +50,31 @@ const (
        --payload-file PAYLOAD-FILE | --payload-monotonic)`
 	helpProducerPerf = `
 
-Writes records to a topic as fast as asked for, and tells how fast it was.
+Writes records to a topic and reports throughput and latency. Exits with 1 if
+a record was not delivered.
 
 options:
   -h, --help            show this text
   --bootstrap-server BOOTSTRAP-SERVER
-                        brokers to connect to, host:port, divided by commas
+                        brokers to connect to, host:port, separated by commas
   --topic TOPIC         the topic to write to
   --num-records NUM-RECORDS
-                        how many records
+                        the number of records
   --throughput THROUGHPUT
-                        records per second, about; -1 is without limit
+                        approximate records per second; -1 for no limit
   --record-size RECORD-SIZE
-                        bytes of a record; its value is random letters
+                        size of a value in bytes; it holds random letters
   --payload-file PAYLOAD-FILE
-                        a text file; each record is one of its parts, by chance
+                        a text file; each value is a random part of it
   --payload-delimiter PAYLOAD-DELIMITER
-                        what divides the file into parts (default: \n)
-  --payload-monotonic   each record is a number, one more than the last
+                        a regular expression between the parts (default: \n)
+  --payload-monotonic   the values are 0, 1, 2 and so on
   --record-key-range KEY-RANGE, --key-distribution {none,range,random}
-                        keys from 0 to below KEY-RANGE, in turn or by chance
+                        keys from 0 to below KEY-RANGE, in turn or at random
   --random-seed RANDOM-SEED
-                        where chance begins (default: 0)
+                        the seed of random values and keys (default: 0)
   --warmup-records WARMUP-RECORDS
-                        so many records are left out of a second summary
+                        print a second summary without the first records
   --reporting-interval INTERVAL-MS
                         how often to print while it runs (default: 5000)
   --command-property PROP-NAME=PROP-VALUE [PROP-NAME=PROP-VALUE ...]
@@ -85,8 +86,8 @@ options:
   --transactional-id TRANSACTIONAL-ID
                         write in transactions
   --transaction-duration-ms TRANSACTION-DURATION
-                        commit after that time (default: 3000)
-  --print-metrics       not supported: there are no metrics of a Java client here
+                        commit after this many ms (default: 3000)
+  --print-metrics       not supported: it prints the Java client's metrics
 `
 )
 
@@ -103,7 +104,7 @@ type producerPerf struct {
 }
 
 // parseProducerPerf checks what argparse can't, with Apache's words.
-func parseProducerPerf(parser *argparse.Tool, args *argparse.Args) (*producerPerf, error) {
+func parseProducerPerf(parser *argparse.Tool, args *argparse.Args, o tool.IO) (*producerPerf, error) {
 	p := &producerPerf{throughput: args.Float("--throughput")}
 	p.topic, _ = args.Value("--topic")
 	p.records, _ = args.Int("--num-records")
@@ -125,10 +126,10 @@ func parseProducerPerf(parser *argparse.Tool, args *argparse.Args) (*producerPer
 	case p.reporting <= 0:
 		return nil, parser.Complain("--reporting-interval should be greater than zero.")
 	case args.Has("--print-metrics"):
-		return nil, parser.Complain("--print-metrics is not supported: there are no metrics of a Java client here.")
+		return nil, parser.Complain("--print-metrics is not supported: it prints the Java client's metrics.")
 	}
 	var err error
-	if p.payload, err = payloadOf(parser, args); err != nil {
+	if p.payload, err = payloadOf(parser, args, o); err != nil {
 		return nil, err
 	}
 	return p, p.properties(parser, args)

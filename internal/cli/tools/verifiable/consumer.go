@@ -3,13 +3,13 @@ package verifiable
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	kafkaclient "barnabas/client"
+	"barnabas/client"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -32,7 +32,7 @@ func ConsumerTool() *argparse.Tool {
 			{Long: "--reset-policy", Default: "earliest"},
 			{Long: "--assignment-strategy", Default: "org.apache.kafka.clients.consumer.RangeAssignor"},
 			{Long: "--consumer.config"}, {Long: "--command-config"},
-			{Long: "--bootstrap-server", Required: true, Group: "door"},
+			{Long: "--bootstrap-server", Required: true, Group: "connection"},
 		},
 	}
 }
@@ -54,7 +54,7 @@ const (
                            --bootstrap-server HOST1:PORT1[,HOST2:PORT2[...]]`
 	helpVerifiableConsumer = `
 
-Reads a topic as a member of a group and prints a line of JSON for what happens.
+Reads a topic as a member of a group and prints each event as a line of JSON.
 
 options:
   -h, --help            show this text
@@ -65,13 +65,13 @@ options:
                         with the protocol consumer: the broker's assignor
   --group-id GROUP-ID   the group
   --group-instance-id GROUP-INSTANCE-ID
-                        be a static member of that name
+                        join as a static member with this id
   --max-messages MAX-MESSAGES
-                        how many; -1 is without end (default: -1)
+                        the number of records; -1 for no limit (default: -1)
   --session-timeout TIMEOUT-MS
                         with the protocol classic (default: 30000)
   --verbose             print each record
-  --enable-autocommit   commit from time to time, not after each batch
+  --enable-autocommit   commit periodically instead of after each poll
   --close-timeout CLOSE-TIMEOUT-MS
                         how long leaving may take; -1 is the client's default
   --reset-policy RESET-POLICY
@@ -93,7 +93,7 @@ func Consumer(args []string, o tool.IO) int {
 	if done {
 		return exit
 	}
-	return tool.Exit(o, verifiableConsumer(parsed, o))
+	return tool.Exit(o, verifiableConsumer(parsed, o.Synchronized()))
 }
 
 type partitionsEvent struct {
@@ -134,41 +134,40 @@ func verifiableConsumer(args *argparse.Args, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	topic, _ := args.Value("--topic")
-	v := verifiableReader{log: &eventLog{out: o.Stdout}, verbose: args.Has("--verbose"), autoCommit: args.Has("--enable-autocommit")}
-	v.most, _ = args.Int("--max-messages")
-	if v.atOnce, err = kafkaclient.MaxPollRecords(props); err != nil {
-		return err
-	}
-	v.log.bare("startup_complete")
-	v.cl, err = tool.Open(kafkaclient.ForConsumer, props, o, kgo.ConsumeTopics(topic), kgo.BlockRebalanceOnPoll(),
-		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, p map[string][]int32) {
-			v.log.event(partitionsEvent{head("partitions_assigned"), topicPartitions(p)})
-		}),
-		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, p map[string][]int32) {
-			v.log.event(partitionsEvent{head("partitions_revoked"), topicPartitions(p)})
-		}))
+	consumer, err := tool.OpenConsumer(o, props)
 	if err != nil {
 		return err
 	}
-	err = v.run(o.Context)
-	v.cl.AllowRebalance()
-	leave(v.cl, args)
-	v.log.bare("shutdown_complete")
-	v.log.bare("shutdown_requested")
-	return err
+	log, ctx := newEventLog(o.Context, o.Stdout)
+	defer log.stop()
+	r := receiver{log: log, consumer: consumer, verbose: args.Has("--verbose"), autoCommit: args.Has("--enable-autocommit")}
+	r.limit, _ = args.Int("--max-messages")
+	log.print(head("startup_complete"))
+	topic, _ := args.Value("--topic")
+	listener := client.RebalanceListener{Assigned: r.printPartitions("partitions_assigned"), Revoked: r.printPartitions("partitions_revoked")}
+	if err = consumer.Subscribe([]string{topic}, listener); err == nil {
+		err = r.run(ctx)
+	}
+	if err := closeConsumer(consumer, args); err != nil {
+		o.Warnf("Cannot commit offsets or leave the group: %s", err)
+	}
+	log.print(head("shutdown_complete"))
+	log.print(head("shutdown_requested"))
+	if errors.Is(log.failure(), syscall.EPIPE) {
+		return err
+	}
+	return errors.Join(err, log.failure())
 }
 
-// leave leaves the group and closes, for --close-timeout at most.
-func leave(cl *kgo.Client, args *argparse.Args) {
-	ms, given := args.Int("--close-timeout")
-	if !given || ms < 0 {
-		ms = 30_000 // of Kafka's consumer
+// closeConsumer leaves the group, within --close-timeout.
+func closeConsumer(consumer *client.Consumer, args *argparse.Args) error {
+	ms, _ := args.Int("--close-timeout")
+	if ms < 0 {
+		return consumer.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(ms)*time.Millisecond)
 	defer cancel()
-	cl.LeaveGroupContext(ctx) // a group that can't be left ends the session by itself
-	cl.Close()
+	return consumer.CloseContext(ctx)
 }
 
 func verifiableConsumerProperties(args *argparse.Args, o tool.IO) (map[string]string, error) {
@@ -178,7 +177,7 @@ func verifiableConsumerProperties(args *argparse.Args, o tool.IO) (map[string]st
 		return nil, ConsumerTool().Complain("Options --consumer.config and --command-config are mutually exclusive.")
 	}
 	if old != "" {
-		fmt.Fprintln(o.Stdout, "Option --consumer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
+		o.Printf("Option --consumer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
 	}
 	props, err := tool.ReadProperties(cmp.Or(file, old), nil)
 	if err != nil {
@@ -194,7 +193,7 @@ func verifiableConsumerProperties(args *argparse.Args, o tool.IO) (map[string]st
 	set("group.instance.id", "--group-instance-id")
 	set("group.protocol", "--group-protocol")
 	set("auto.offset.reset", "--reset-policy")
-	if props["group.protocol"] == "consumer" {
+	if strings.EqualFold(props["group.protocol"], "consumer") {
 		set("group.remote.assignor", "--group-remote-assignor")
 	} else {
 		set("session.timeout.ms", "--session-timeout")
@@ -207,93 +206,83 @@ func verifiableConsumerProperties(args *argparse.Args, o tool.IO) (map[string]st
 	return props, nil
 }
 
-// verifiableReader is one run.
-type verifiableReader struct {
+type receiver struct {
 	log                 *eventLog
-	cl                  *kgo.Client
+	consumer            *client.Consumer
 	verbose, autoCommit bool
-	most, read          int64 // most is -1 for no end
-	atOnce              int   // records of one poll
+	limit, count        int64 // limit is -1 if there is none
 }
 
-func (v *verifiableReader) run(ctx context.Context) error {
-	for ctx.Err() == nil && (v.most < 0 || v.read < v.most) {
-		limit := v.atOnce
-		if v.most >= 0 {
-			limit = int(min(int64(limit), v.most-v.read))
+func (r *receiver) printPartitions(name string) func(context.Context, []client.TopicPartition) error {
+	return func(_ context.Context, partitions []client.TopicPartition) error {
+		event := partitionsEvent{head(name), []tool.TopicPartition{}}
+		for _, p := range partitions {
+			event.Partitions = append(event.Partitions, tool.TopicPartition(p))
 		}
-		fetches := v.cl.PollRecords(ctx, limit)
-		if err := tool.FatalError(fetches); err != nil && ctx.Err() == nil {
+		r.log.print(event)
+		return nil
+	}
+}
+
+// run commits only records whose events were printed.
+func (r *receiver) run(ctx context.Context) error {
+	for ctx.Err() == nil && (r.limit < 0 || r.count < r.limit) {
+		records, err := r.consumer.Poll(ctx)
+		if err != nil && ctx.Err() != nil {
+			return nil
+		} else if err != nil {
 			return err
 		}
-		records := fetches.Records()
-		if len(records) > 0 {
-			v.consumed(records)
-			if !v.autoCommit {
-				v.commit(context.WithoutCancel(ctx), records)
-			}
+		event := r.printRecords(records)
+		if r.log.failure() != nil {
+			return tool.SeekBack(r.consumer, records, 0)
 		}
-		v.cl.AllowRebalance()
+		if err := tool.SeekBack(r.consumer, records, int(event.Count)); err != nil {
+			return err
+		}
+		if !r.autoCommit {
+			r.commit(context.WithoutCancel(ctx), event.Partitions)
+		}
 	}
 	return nil
 }
 
-// consumed tells of records that were read.
-func (v *verifiableReader) consumed(records []*kgo.Record) {
-	var parts []consumedPartition
-	for _, r := range records {
-		at := slices.IndexFunc(parts, func(p consumedPartition) bool { return p.Topic == r.Topic && p.Partition == r.Partition })
-		if at < 0 {
-			at = len(parts)
-			parts = append(parts, consumedPartition{TopicPartition: tool.TopicPartition{Topic: r.Topic, Partition: r.Partition}, MinOffset: r.Offset})
+// printRecords prints the events for the records of a poll, up to --max-messages.
+func (r *receiver) printRecords(records client.Records) (event consumedEvent) {
+	for record := range records.All() {
+		if r.count == r.limit {
+			break
 		}
-		parts[at].Count++
-		parts[at].MaxOffset = r.Offset
-		if v.verbose {
-			v.log.event(recordEvent{head("record_data"), textOf(r.Key), textOf(r.Value), tool.TopicPartition{Topic: r.Topic, Partition: r.Partition}, r.Offset})
+		p := tool.TopicPartition{Topic: record.Topic, Partition: record.Partition}
+		i := slices.IndexFunc(event.Partitions, func(c consumedPartition) bool { return c.TopicPartition == p })
+		if i < 0 {
+			i = len(event.Partitions)
+			event.Partitions = append(event.Partitions, consumedPartition{TopicPartition: p, MinOffset: record.Offset})
 		}
-	}
-	v.read += int64(len(records))
-	v.log.event(consumedEvent{head("records_consumed"), int64(len(records)), parts})
-}
-
-func textOf(b []byte) *string {
-	if b == nil {
-		return nil
-	}
-	text := string(b)
-	return &text
-}
-
-// commit commits what was read, and tells of it.
-func (v *verifiableReader) commit(ctx context.Context, records []*kgo.Record) {
-	err := v.cl.CommitRecords(ctx, records...)
-	e := committedEvent{eventHead: head("offsets_committed"), Success: err == nil}
-	if err != nil {
-		e.Error = err.Error()
-	}
-	next := map[tool.TopicPartition]int64{}
-	for _, r := range records {
-		next[tool.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.Offset + 1
-	}
-	for p, offset := range next {
-		e.Offsets = append(e.Offsets, tool.PartitionOffset{TopicPartition: p, Offset: offset})
-	}
-	slices.SortFunc(e.Offsets, func(a, b tool.PartitionOffset) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
-	v.log.event(e)
-}
-
-func topicPartitions(byTopic map[string][]int32) []tool.TopicPartition {
-	out := []tool.TopicPartition{}
-	for topic, partitions := range byTopic {
-		for _, p := range partitions {
-			out = append(out, tool.TopicPartition{Topic: topic, Partition: p})
+		event.Partitions[i].Count++
+		event.Partitions[i].MaxOffset = record.Offset
+		event.Count++
+		r.count++
+		if r.verbose {
+			r.log.print(recordEvent{head("record_data"), textOf(record.Key), textOf(record.Value), p, record.Offset})
 		}
 	}
-	slices.SortFunc(out, compareTopicPartitions)
-	return out
+	event.eventHead = head("records_consumed")
+	r.log.print(event)
+	return event
 }
 
-func compareTopicPartitions(a, b tool.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+func (r *receiver) commit(ctx context.Context, consumed []consumedPartition) {
+	var event committedEvent
+	offsets := client.Offsets{}
+	for _, c := range consumed {
+		offsets[client.TopicPartition(c.TopicPartition)] = client.At(c.MaxOffset + 1)
+		event.Offsets = append(event.Offsets, tool.PartitionOffset{TopicPartition: c.TopicPartition, Offset: c.MaxOffset + 1})
+	}
+	err := r.consumer.CommitSync(ctx, offsets)
+	if event.Success = err == nil; err != nil {
+		event.Error = err.Error()
+	}
+	event.eventHead = head("offsets_committed")
+	r.log.print(event)
 }

@@ -3,16 +3,12 @@ package verifiable
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
+	"errors"
 	"strconv"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	kafkaclient "barnabas/client"
+	"barnabas/client"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -31,7 +27,7 @@ func ProducerTool() *argparse.Tool {
 			{Long: "--value-prefix", Number: "Integer"},
 			{Long: "--repeating-keys", Number: "Integer"},
 			{Long: "--command-config"},
-			{Long: "--bootstrap-server", Required: true, Group: "door"},
+			{Long: "--bootstrap-server", Required: true, Group: "connection"},
 		},
 	}
 }
@@ -47,23 +43,24 @@ const (
                            --bootstrap-server HOST1:PORT1[,HOST2:PORT2[...]]`
 	helpVerifiableProducer = `
 
-Writes growing numbers to a topic and prints a line of JSON for each answer.
+Writes increasing numbers to a topic and prints the result of each as a line
+of JSON. Exits with 1 if a record was not delivered.
 
 options:
   -h, --help            show this text
   --topic TOPIC         the topic to write to
   --max-messages MAX-MESSAGES
-                        how many; -1 is without end (default: -1)
+                        the number of records; -1 for no limit (default: -1)
   --throughput THROUGHPUT
-                        records per second, about; -1 is without limit
+                        approximate records per second; -1 for no limit
   --acks ACKS           0, 1 or -1 (default: -1)
   --message-create-time CREATE-TIME
-                        the time of the first record, in ms since 1970; the next
-                        are 1 ms later each
+                        the timestamp of the first record, in ms since 1970;
+                        each further record is 1 ms later
   --value-prefix VALUE-PREFIX
                         a number before each value, with a dot
   --repeating-keys REPEATING-KEYS
-                        keys from 0 on, so many
+                        use the keys 0 to REPEATING-KEYS - 1 in turn
   --command-config CONFIG-FILE
                         a file of properties of the producer
   --producer.config CONFIG-FILE
@@ -79,35 +76,8 @@ func Producer(args []string, o tool.IO) int {
 	if done {
 		return exit
 	}
-	return tool.Exit(o, verifiableProducer(parsed, o))
+	return tool.Exit(o, verifiableProducer(parsed, o.Synchronized()))
 }
-
-// eventLog prints events as lines of JSON, one at a time.
-type eventLog struct {
-	mu  sync.Mutex
-	out io.Writer // guarded by mu
-}
-
-// event prints a struct whose first fields are the time and the name.
-func (l *eventLog) event(v any) {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: an event that is no JSON: " + err.Error())
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	fmt.Fprintf(l.out, "%s\n", text)
-}
-
-// eventHead begins each event.
-type eventHead struct {
-	Timestamp int64  `json:"timestamp"` // ms
-	Name      string `json:"name"`
-}
-
-func head(name string) eventHead { return eventHead{time.Now().UnixMilli(), name} }
-
-func (l *eventLog) bare(name string) { l.event(head(name)) }
 
 type sendSuccess struct {
 	eventHead
@@ -136,110 +106,91 @@ type toolData struct {
 }
 
 func verifiableProducer(args *argparse.Args, o tool.IO) error {
+	props, err := producerProperties(args, o)
+	if err != nil {
+		return err
+	}
+	producer, err := tool.OpenProducer(o, props)
+	if err != nil {
+		return err
+	}
+	log, ctx := newEventLog(o.Context, o.Stdout)
+	defer log.stop()
+	s := &sender{o: o, log: log, producer: producer, args: args}
+	log.print(head("startup_complete"))
+	begin := time.Now()
+	s.run(ctx, begin)
+	err = producer.Close()
+	log.print(head("shutdown_complete"))
+	target, _ := args.Int("--throughput")
+	acked := s.acked.Load()
+	log.print(toolData{head("tool_data"), s.sent, acked, target, float64(acked) / time.Since(begin).Seconds()})
+	return errors.Join(err, log.failure(), s.failed.Err(s.sent))
+}
+
+func producerProperties(args *argparse.Args, o tool.IO) (map[string]string, error) {
 	file, _ := args.Value("--command-config")
 	old, _ := args.Value("--producer.config")
 	if file != "" && old != "" {
-		return ProducerTool().Complain("Options --producer.config and --command-config are mutually exclusive.")
+		return nil, ProducerTool().Complain("Options --producer.config and --command-config are mutually exclusive.")
 	}
 	if old != "" {
-		fmt.Fprintln(o.Stdout, "Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
+		o.Printf("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
 	}
-	servers, _ := args.Value("--bootstrap-server")
-	acks, _ := args.Value("--acks")
-	// No retries: the tool tells of each failure.
-	props, err := tool.ReadProperties(cmp.Or(file, old), []string{"bootstrap.servers=" + servers, "acks=" + acks, "retries=0"})
+	props, err := tool.ReadProperties(cmp.Or(file, old), nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	block, err := kafkaclient.MaxBlock(props)
-	if err != nil {
-		return tool.AsConfigError(err)
+	props["bootstrap.servers"], _ = args.Value("--bootstrap-server")
+	if args.Has("--acks") || props["acks"] == "" {
+		props["acks"], _ = args.Value("--acks")
 	}
-	// The engine's own timeout counts from a record's timestamp, and --message-create-time
-	// may lie long ago.
-	cl, err := tool.Open(kafkaclient.ForProducer, props, o, kgo.RecordDeliveryTimeout(0))
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	p := verifiable{log: &eventLog{out: o.Stdout}, cl: cl, args: args, block: block, delivery: kafkaclient.DeliveryTimeout(props)}
-	p.topic, _ = args.Value("--topic")
-	p.log.bare("startup_complete")
-	begin := time.Now()
-	p.send(o.Context, begin)
-	if err := cl.Flush(context.WithoutCancel(o.Context)); err != nil {
-		return err
-	}
-	p.log.bare("shutdown_complete")
-	target, _ := args.Int("--throughput")
-	p.log.event(toolData{head("tool_data"), p.sent, p.acked, target, float64(p.acked) / time.Since(begin).Seconds()})
-	return nil
+	props["retries"] = cmp.Or(props["retries"], "0") // so that every failure is an event
+	return props, nil
 }
 
-// verifiable is one run.
-type verifiable struct {
-	log         *eventLog
-	cl          *kgo.Client
-	args        *argparse.Args
-	topic       string
-	block       time.Duration // how long the topic is waited for
-	delivery    time.Duration // how long a record may be on its way
-	sent, acked int64         // acked is guarded by log.mu
+type sender struct {
+	o        tool.IO
+	log      *eventLog
+	producer *client.Producer
+	args     *argparse.Args
+	sent     int64
+	acked    atomic.Int64
+	failed   tool.FailedRecords
 }
 
-func (p *verifiable) send(ctx context.Context, begin time.Time) {
-	most, _ := p.args.Int("--max-messages")
-	perSecond, _ := p.args.Int("--throughput")
+func (s *sender) run(ctx context.Context, begin time.Time) {
+	limit, _ := s.args.Int("--max-messages")
+	perSecond, _ := s.args.Int("--throughput")
 	pace := tool.Throttle{Begin: begin, PerSecond: float64(perSecond)}
-	known := false
-	for number := int64(0); (most < 0 || number < most) && ctx.Err() == nil; number++ {
-		r := p.record(number)
-		p.sent++
-		if !known {
-			if err := tool.WaitForTopic(ctx, p.cl, p.topic, p.block); err != nil {
-				p.answered(r, err)
-				continue
+	for (limit < 0 || s.sent < limit) && ctx.Err() == nil {
+		r := s.record(s.sent)
+		s.sent++
+		number := s.sent
+		s.producer.Send(ctx, r, func(where client.RecordMetadata, err error) {
+			if err != nil {
+				s.failed.Add(s.o, "record", number, err)
+				s.log.print(sendError{head("producer_send_error"), textOf(r.Key), string(r.Value), "class " + tool.Exception(err), err.Error(), r.Topic})
+				return
 			}
-			known = true
-		}
-		until, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.delivery)
-		p.cl.Produce(until, r, func(r *kgo.Record, err error) {
-			cancel()
-			p.answered(r, err)
+			s.acked.Add(1)
+			s.log.print(sendSuccess{head("producer_send_success"), textOf(r.Key), string(r.Value), where.Offset, r.Topic, where.Partition})
 		})
-		pace.Wait(ctx.Done(), number+1)
+		pace.Wait(ctx.Done(), s.sent)
 	}
 }
 
-func (p *verifiable) record(number int64) *kgo.Record {
-	r := &kgo.Record{Topic: p.topic}
-	value := strconv.FormatInt(number, 10)
-	if prefix, ok := p.args.Value("--value-prefix"); ok {
-		value = prefix + "." + value
+func (s *sender) record(number int64) (r client.ProducerRecord) {
+	r.Topic, _ = s.args.Value("--topic")
+	if prefix, ok := s.args.Value("--value-prefix"); ok {
+		r.Value = []byte(prefix + ".")
 	}
-	r.Value = []byte(value)
-	if keys, ok := p.args.Int("--repeating-keys"); ok && keys > 0 {
+	r.Value = strconv.AppendInt(r.Value, number, 10)
+	if keys, ok := s.args.Int("--repeating-keys"); ok && keys > 0 {
 		r.Key = strconv.AppendInt(nil, number%keys, 10)
 	}
-	if from, _ := p.args.Int("--message-create-time"); from >= 0 {
+	if from, _ := s.args.Int("--message-create-time"); from >= 0 {
 		r.Timestamp = time.UnixMilli(from + number)
 	}
 	return r
-}
-
-// answered tells of a record's fate.
-func (p *verifiable) answered(r *kgo.Record, err error) {
-	var key *string
-	if r.Key != nil {
-		text := string(r.Key)
-		key = &text
-	}
-	if err != nil {
-		p.log.event(sendError{head("producer_send_error"), key, string(r.Value), "class " + tool.Exception(err), err.Error(), r.Topic})
-		return
-	}
-	p.log.mu.Lock()
-	p.acked++
-	p.log.mu.Unlock()
-	p.log.event(sendSuccess{head("producer_send_success"), key, string(r.Value), r.Offset, r.Topic, r.Partition})
 }

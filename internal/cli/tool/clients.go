@@ -1,0 +1,121 @@
+package tool
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/cli/options"
+)
+
+// OpenProducer creates a producer whose warnings go to standard error, which must be safe
+// for concurrent use (see Synchronized). The tools send bytes, so serializers in a
+// properties file that an application shares are dropped, as in Apache Kafka.
+func OpenProducer(o IO, props map[string]string) (*client.Producer, error) {
+	delete(props, "key.serializer")
+	delete(props, "value.serializer")
+	p, err := client.NewProducer(props, o.ClientLogger())
+	return p, AsConfigError(err)
+}
+
+// OpenConsumer is OpenProducer for a consumer.
+func OpenConsumer(o IO, props map[string]string) (*client.Consumer, error) {
+	delete(props, "key.deserializer")
+	delete(props, "value.deserializer")
+	c, err := client.NewConsumer(props, o.ClientLogger())
+	return c, AsConfigError(err)
+}
+
+// Subscribe subscribes to the topic of --topic, or to those that match --include.
+func Subscribe(c *client.Consumer, set *options.Set, listener client.RebalanceListener) error {
+	if set.Has("include") {
+		return c.SubscribePattern(set.Get("include"), listener)
+	}
+	return c.Subscribe([]string{set.Get("topic")}, listener)
+}
+
+// SeekBack moves the consumer back to the records of a poll that follow the first
+// processed ones, so that no automatic commit includes them.
+func SeekBack(c *client.Consumer, records client.Records, processed int) error {
+	moved := map[client.TopicPartition]bool{}
+	for p, list := range records.Partitions() {
+		if processed >= len(list) {
+			processed -= len(list)
+			continue
+		}
+		if !moved[p] {
+			if err := c.Seek(p, list[processed].Offset); err != nil {
+				return fmt.Errorf("cannot return to offset %d of %s: %w", list[processed].Offset, p, err)
+			}
+		}
+		moved[p], processed = true, 0
+	}
+	return nil
+}
+
+// A client retries in the background and logs every attempt. A tool prints the same
+// message at most once in warningInterval, and remembers at most maxWarnings of them.
+const (
+	warningInterval = 30 * time.Second
+	maxWarnings     = 64
+)
+
+// ClientLogger returns the option that prints a client's warnings to standard error.
+func (o IO) ClientLogger() client.Option {
+	return client.Logger(slog.New(&warningHandler{Handler: slog.DiscardHandler, o: o, printed: map[string]time.Time{}}))
+}
+
+type warningHandler struct {
+	slog.Handler
+	o       IO
+	mu      sync.Mutex
+	printed map[string]time.Time // guarded by mu
+	hinted  string               // guarded by mu; the last hint
+}
+
+func (h *warningHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
+
+func (h *warningHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+func (h *warningHandler) WithGroup(string) slog.Handler      { return h }
+
+func (h *warningHandler) Handle(_ context.Context, r slog.Record) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.o.Context.Err() != nil || r.Time.Sub(h.printed[r.Message]) < warningInterval {
+		return nil
+	}
+	if len(h.printed) >= maxWarnings {
+		clear(h.printed)
+	}
+	h.printed[r.Message] = r.Time
+	var details []string
+	var cause error
+	r.Attrs(func(a slog.Attr) bool {
+		if err, ok := a.Value.Any().(error); ok {
+			cause = err
+		} else if a.Value.Any() != nil {
+			details = append(details, a.String())
+		}
+		return true
+	})
+	text := r.Message
+	if details != nil {
+		text += " (" + strings.Join(details, ", ") + ")"
+	}
+	if cause == nil {
+		h.o.Warnf("%s", text)
+		return nil
+	}
+	h.o.Warnf("%s: %s", text, cause)
+	if hint := hintFor(cause); hint != h.hinted {
+		h.hinted = hint
+		h.o.PrintHint(cause)
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"barnabas/client"
+	"barnabas/internal/cli/tool"
+)
+
+// flushSize is how much output is buffered within one poll.
+const flushSize = 64 << 10
+
+// printer writes records to standard output, and counts those that were written in full:
+// only they may be committed.
+type printer struct {
+	o          tool.IO
+	format     formatter
+	skipErrors bool
+	count      int64 // records written or skipped
+
+	buffer []byte
+	ends   []int // where each buffered record ends
+}
+
+// print writes records until count reaches limit or one fails. Nothing stays buffered.
+func (p *printer) print(records client.Records, limit int64) error {
+	for r := range records.All() {
+		if p.count+int64(len(p.ends)) >= limit {
+			break
+		}
+		text, err := p.format.appendRecord(p.buffer, r)
+		switch {
+		case err == nil:
+			p.buffer = text
+		case p.skipErrors:
+			p.o.Warnf("Skipping offset %d of %s-%d: %s", r.Offset, r.Topic, r.Partition, err)
+		default:
+			return errors.Join(p.flush(), tool.WithHint(fmt.Errorf("cannot print offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err),
+				"Check the deserializers, or pass --skip-message-on-error."))
+		}
+		p.ends = append(p.ends, len(p.buffer))
+		if len(p.buffer) >= flushSize {
+			if err := p.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return p.flush()
+}
+
+func (p *printer) flush() (err error) {
+	n := 0
+	if len(p.buffer) > 0 {
+		n, err = p.o.Stdout.Write(p.buffer)
+	}
+	written, _ := slices.BinarySearch(p.ends, n+1)
+	p.count += int64(written)
+	p.buffer, p.ends = p.buffer[:0], p.ends[:0]
+	if err != nil {
+		return fmt.Errorf("cannot write to standard output: %w", err)
+	}
+	return nil
+}
