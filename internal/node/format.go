@@ -45,10 +45,9 @@ func ParseCluster(id, initialControllers string) (Cluster, error) {
 	if c.ID == "" {
 		return c, errors.New("initial controllers need a cluster id: run 'barnabas storage random-uuid' once and give the result to every node with --cluster-id")
 	}
-	items := slices.DeleteFunc(strings.Split(initialControllers, ","), func(item string) bool { return strings.TrimSpace(item) == "" })
+	items := strings.Split(initialControllers, ",")
 	for i, item := range items {
 		item = strings.TrimSpace(item)
-		items[i] = item
 		node, address, _ := strings.Cut(item, "@")
 		if _, _, err := net.SplitHostPort(address); err == nil {
 			items[i] = item + ":" + derivedDirectoryID(c.ID, node).String()

@@ -25,9 +25,10 @@ const (
 
 const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--override key=value]...
 
-Runs a cluster on this machine until SIGINT or SIGTERM. Each node is a barnabas server
-process, broker and controller, and is restarted if it ends. A directory that holds a
-cluster is resumed. KAFKA_* and BARNABAS_* settings in the environment do not apply.
+Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
+barnabas server process with both roles, and is restarted if it exits. If the directory
+already holds a cluster, that cluster is resumed.
+KAFKA_* and BARNABAS_* settings in the environment do not apply.
 
 `
 

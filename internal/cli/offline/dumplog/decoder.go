@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"barnabas/internal/cli/internaltopics"
 	"barnabas/internal/cli/options"
@@ -45,25 +46,25 @@ func newDecoder(set *options.Set) (decoder, error) {
 
 // classDecoder stands for a class that implements Apache's Decoder.
 func classDecoder(class string) (func([]byte) (*string, error), error) {
-	switch class {
-	case "", stringDecoder:
+	switch decoders + strings.TrimPrefix(class, decoders) {
+	case decoders, decoders + stringDecoder:
 		return func(b []byte) (*string, error) { return notNull(b, text(b)), nil }, nil
 	case decoders + "IntegerDecoder":
 		return func(b []byte) (*string, error) {
 			if b != nil && len(b) != 4 {
-				return nil, &exception{"org.apache.kafka.common.errors.SerializationException", "Size of data received by IntegerDeserializer is not 4"}
+				return nil, fmt.Errorf("IntegerDecoder needs 4 bytes, but the data has %d", len(b))
 			}
 			return numberText(b), nil
 		}, nil
 	case decoders + "LongDecoder":
 		return func(b []byte) (*string, error) {
 			if b != nil && len(b) != 8 {
-				return nil, &exception{"org.apache.kafka.common.errors.SerializationException", "Size of data received by LongDeserializer is not 8"}
+				return nil, fmt.Errorf("LongDecoder needs 8 bytes, but the data has %d", len(b))
 			}
 			return numberText(b), nil
 		}, nil
 	}
-	return nil, &exception{"java.lang.RuntimeException", "Failed to load decoder class " + class + ": there are " + decoders + "StringDecoder, IntegerDecoder and LongDecoder"}
+	return nil, fmt.Errorf("decoder %s is not supported: use StringDecoder, IntegerDecoder or LongDecoder", class)
 }
 
 func notNull(b []byte, s string) *string {
@@ -101,7 +102,7 @@ func metadataRecord(r *record.Record) (key, value *string, err error) {
 func coordinatorRecord(key func([]byte) (int16, []byte, error), value func(t int16, b []byte) ([]byte, error)) decoder {
 	return func(r *record.Record) (*string, *string, error) {
 		if r.Key == nil {
-			return nil, nil, &exception{"java.lang.RuntimeException", fmt.Sprintf("Failed to decode message at offset %d using the specified decoder (message had a missing key)", r.Offset)}
+			return nil, nil, fmt.Errorf("the record at offset %d has no key, so this decoder cannot read it", r.Offset)
 		}
 		t, keyJSON, err := key(r.Key)
 		valueJSON := []byte("<DELETE>")

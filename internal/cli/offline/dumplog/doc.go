@@ -6,8 +6,7 @@
 // Flags, output, complaints and exit codes are those of Apache Kafka 4.4
 // (class DumpLogSegments), with these differences:
 //
-//   - what Apache prints as a Java exception with its stack is the first line
-//     alone; texts about broken records and messages are ours;
+//   - an error is one line in our words, where Apache prints a Java exception;
 //   - --help exits with 0 and prints to standard output, as all our tools do;
 //   - a missing .index beside a .timeindex counts as empty; Apache makes an empty
 //     file there and fails;
@@ -28,5 +27,5 @@
 //	members.go  what the members of a classic group want and have
 //	index.go    .index and .timeindex
 //	state.go    .snapshot and .txnindex
-//	java.go     Java's words: exceptions, optional numbers, text from bytes
+//	java.go     Java's words: optional numbers, text from bytes
 package dumplog

@@ -39,7 +39,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer, progress 
 	d := &dump{ctx: ctx, progress: progress, fsys: vfs.NewOS(nil), out: bufio.NewWriter(stdout), errs: stderr}
 	err = d.configure(set)
 	if err == nil {
-		err = d.run(strings.Split(set.Get("files"), ","))
+		err = d.run(strings.Split(strings.TrimRight(set.Get("files"), ","), ","))
 	}
 	if flushErr := d.out.Flush(); err == nil && flushErr != nil {
 		err = flushErr
@@ -53,9 +53,12 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer, progress 
 	return 0
 }
 
-// fail prints an error as a Java program that does not catch it.
+// fail prints an error, and where to look next if the command line is wrong.
 func fail(stderr io.Writer, err error) int {
-	fmt.Fprintf(stderr, "Exception in thread \"main\" %s\n", javaError(err))
+	if errors.As(err, new(*options.Error)) {
+		err = fmt.Errorf("%w; see barnabas dump-log --help", err)
+	}
+	_, _ = fmt.Fprintf(stderr, "barnabas dump-log: %v\n", err) // there is nowhere else to report
 	return 1
 }
 
@@ -86,7 +89,7 @@ type dump struct {
 func (d *dump) configure(set *options.Set) error {
 	for _, name := range []string{"remote-log-metadata-decoder", "share-group-state-decoder"} {
 		if set.Has(name) {
-			return &exception{"java.lang.UnsupportedOperationException", "--" + name + " is not supported by this release"}
+			return fmt.Errorf("--%s is not supported by this release", name)
 		}
 	}
 	var err error

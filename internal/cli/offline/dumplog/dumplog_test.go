@@ -102,14 +102,14 @@ func TestCommandLine(t *testing.T) {
 		{args: "--help", out: about + "\nOption"},
 		{args: "--version", out: "4.4.0\n"},
 		{args: "--print-data-log", err: "Missing required argument \"[files]\"\nOption", exit: 1},
-		{args: "--nosuch", err: "Exception in thread \"main\" joptsimple.UnrecognizedOptionException: nosuch is not a recognized option\n", exit: 1},
-		{args: "--file a.foo", err: "Exception in thread \"main\" joptsimple.UnrecognizedOptionException: file is not a recognized option\n", exit: 1},
-		{args: "--files", err: "Exception in thread \"main\" joptsimple.OptionMissingRequiredArgumentException: Option files requires an argument\n", exit: 1},
+		{args: "--nosuch", err: "barnabas dump-log: nosuch is not a recognized option; see barnabas dump-log --help\n", exit: 1},
+		{args: "--file a.foo", err: "barnabas dump-log: file is not a recognized option; see barnabas dump-log --help\n", exit: 1},
+		{args: "--files", err: "barnabas dump-log: Option files requires an argument; see barnabas dump-log --help\n", exit: 1},
 		{args: "--files=a.foo extra", out: "Dumping a.foo\n", err: "Ignoring unknown file a.foo\n"},
-		{args: "--files a.foo --files b.foo", err: "Exception in thread \"main\" joptsimple.MultipleArgumentsForOptionException: Found multiple arguments for option files, but you asked for only one\n", exit: 1},
-		{args: "--files x.log --max-bytes foo", err: "Exception in thread \"main\" joptsimple.OptionArgumentConversionException: Cannot parse argument 'foo' of option max-bytes\n", exit: 1},
-		{args: "--files x.log --share-group-state-decoder", err: "Exception in thread \"main\" java.lang.UnsupportedOperationException: --share-group-state-decoder is not supported by this release\n", exit: 1},
-		{args: "--files x.log --value-decoder-class com.example.D", err: "Exception in thread \"main\" java.lang.RuntimeException: Failed to load decoder class com.example.D: there are", exit: 1},
+		{args: "--files a.foo --files b.foo", err: "barnabas dump-log: Found multiple arguments for option files, but you asked for only one; see barnabas dump-log --help\n", exit: 1},
+		{args: "--files x.log --max-bytes foo", err: "barnabas dump-log: Cannot parse argument 'foo' of option max-bytes; see barnabas dump-log --help\n", exit: 1},
+		{args: "--files x.log --share-group-state-decoder", err: "barnabas dump-log: --share-group-state-decoder is not supported by this release\n", exit: 1},
+		{args: "--files x.log --value-decoder-class com.example.D", err: "barnabas dump-log: decoder com.example.D is not supported: use", exit: 1},
 	} {
 		var stdout, stderr bytes.Buffer
 		exit := Run(t.Context(), strings.Fields(c.args), &stdout, &stderr, nobody)
@@ -130,7 +130,7 @@ func TestDecoderClasses(t *testing.T) {
 		{"IntegerDecoder", []byte{0xff, 0xff, 0xff, 0xfe}, "-2"},
 		{"LongDecoder", []byte{0, 0, 0, 1, 0, 0, 0, 0}, "4294967296"},
 		{"LongDecoder", nil, "null"},
-		{"IntegerDecoder", []byte{1}, "org.apache.kafka.common.errors.SerializationException: Size of data received by IntegerDeserializer is not 4"},
+		{"IntegerDecoder", []byte{1}, "IntegerDecoder needs 4 bytes, but the data has 1"},
 	} {
 		decode, err := classDecoder(decoders + c.class)
 		if err != nil {

@@ -47,7 +47,7 @@ func (d *dump) openBeside(file string) (*entries, error) {
 
 // corrupt is the error of an index that a broker would rebuild.
 func corrupt(format string, args ...any) error {
-	return &exception{"org.apache.kafka.storage.internals.log.CorruptIndexException", fmt.Sprintf(format, args...)}
+	return fmt.Errorf(format+"; stop the broker and delete the index to have it rebuilt", args...)
 }
 
 // offsetIndex prints an .index file and holds it against the segment.
@@ -93,7 +93,7 @@ func (d *dump) offsetIndex(file string) (err error) {
 		}
 		e, err := log.next()
 		if errors.Is(err, io.EOF) {
-			return &exception{"java.util.NoSuchElementException", ""}
+			return fmt.Errorf("the index points to position %d, where the segment has no complete batch of at most --max-message-size bytes", position)
 		}
 		if err != nil {
 			return err

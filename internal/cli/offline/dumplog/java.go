@@ -1,50 +1,17 @@
 package dumplog
 
 import (
-	"errors"
-	"io/fs"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"barnabas/internal/cli/options"
 )
 
-// exception is an error that Apache's tool does not catch.
-type exception struct {
-	class, text string
-}
-
-func (e *exception) Error() string {
-	if e.text == "" {
-		return e.class
-	}
-	return e.class + ": " + e.text
-}
-
-// javaError gives an error of the system the words that Java has for it.
-func javaError(err error) error {
-	var e *exception
-	var line *options.Error
-	var path *fs.PathError
-	switch {
-	case errors.As(err, &e):
-		return err
-	case errors.As(err, &line):
-		return &exception{line.Class, line.Text}
-	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &path):
-		return &exception{"java.nio.file.NoSuchFileException", path.Path}
-	case errors.Is(err, fs.ErrPermission) && errors.As(err, &path):
-		return &exception{"java.nio.file.AccessDeniedException", path.Path}
-	}
-	return &exception{"java.io.IOException", err.Error()}
-}
-
-// parseLong is Long.parseLong.
+// parseLong reads a number in the name of a file.
 func parseLong(s string) (int64, error) {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
-		return 0, &exception{"java.lang.NumberFormatException", `For input string: "` + s + `"`}
+		return 0, fmt.Errorf("%q in the file name is not a number; files must keep the names that the broker gave them", s)
 	}
 	return n, nil
 }

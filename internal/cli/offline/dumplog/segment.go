@@ -95,8 +95,7 @@ func (r *entries) next() (*entry, error) {
 	}
 	length := int64(int32(binary.BigEndian.Uint32(head[8:])))
 	if length < minEntry {
-		return nil, &exception{"org.apache.kafka.common.errors.CorruptRecordException",
-			fmt.Sprintf("Found record size %d smaller than minimum record overhead (%d) in file %s.", length, minEntry, r.name)}
+		return nil, fmt.Errorf("%s is corrupt: a batch has size %d, below the minimum of %d", r.name, length, minEntry)
 	}
 	size := record.LogOverhead + length
 	if r.pos > r.end-size {
@@ -142,14 +141,13 @@ func (e *entry) parse() error {
 }
 
 func invalidRecord(format string, args ...any) error {
-	return &exception{"org.apache.kafka.common.InvalidRecordException", fmt.Sprintf(format, args...)}
+	return fmt.Errorf("invalid record: "+format, args...)
 }
 
 // slice moves to a range that begins at a position that an index names.
 func (r *entries) slice(position, limit int64) error {
 	if position > r.size || position < 0 {
-		return &exception{"java.lang.IllegalArgumentException",
-			fmt.Sprintf("Slice from position %d exceeds end position of FileRecords(size=%d, file=%s, start=0, end=2147483647)", position, r.size, r.name)}
+		return fmt.Errorf("the index points to position %d, outside %s, which has %d bytes", position, r.name, r.size)
 	}
 	r.pos, r.end = position, min(r.size, position+limit)
 	return nil
@@ -210,7 +208,7 @@ func (d *dump) segmentTitle(file string) error {
 	}
 	// <offset, 20 digits>-<epoch, 10 digits>.checkpoint
 	if len(name) < 31 {
-		return &exception{"java.lang.StringIndexOutOfBoundsException", fmt.Sprintf("begin 0, end 20, length %d", len(name))}
+		return fmt.Errorf("%s is not the name of a metadata snapshot, which is <offset, 20 digits>-<epoch, 10 digits>.checkpoint", name)
 	}
 	offset, err := parseLong(name[:20])
 	if err != nil {
@@ -239,7 +237,7 @@ func (d *dump) entryLine(e *entry) error {
 		d.printf("offset: %d", e.legacy.offset)
 	}
 	if !codec.Valid() {
-		return &exception{"java.lang.IllegalArgumentException", fmt.Sprintf("Unknown compression type id: %d", codec)}
+		return fmt.Errorf("the batch at position %d has the unknown compression type %d", e.position, codec)
 	}
 	d.printf(" position: %d %s: %d size: %d magic: %d compresscodec: %s crc: %d isvalid: %t\n",
 		e.position, timestampType, timestamp, len(e.bytes), e.magic, codec, crc, valid)

@@ -80,7 +80,7 @@ func (d *dump) abortedTxns(file string) error {
 			if err != nil {
 				return err
 			}
-			return &exception{"org.apache.kafka.common.KafkaException", fmt.Sprintf("Unexpected aborted transaction version %d in transaction index %s, supported version range is 0 to 0", version, path)}
+			return fmt.Errorf("transaction index %s has an entry of version %d; only version 0 is supported", path, version)
 		}
 		d.printf("version: 0 producerId: %d firstOffset: %d lastOffset: %d lastStableOffset: %d\n",
 			int64(be.Uint64(b[2:])), int64(be.Uint64(b[10:])), int64(be.Uint64(b[18:])), int64(be.Uint64(b[26:])))

@@ -62,7 +62,10 @@ func (r *run) format(args *argparse.Args) error {
 // load reads the node's configuration as the server will.
 func (r *run) load(args *argparse.Args) (*config.Broker, error) {
 	file, _ := args.Value("--config")
-	c, _, err := config.Load(config.Options{File: file, Environ: r.environ, Tool: true})
+	c, warnings, err := config.Load(config.Options{File: file, Environ: r.environ, Tool: true})
+	for _, w := range warnings {
+		_, _ = fmt.Fprintf(r.stderr, "Warning: %s\n", w) // there is nowhere else to report
+	}
 	return c, err
 }
 

@@ -17,6 +17,7 @@ import (
 // run is one call of the tool.
 type run struct {
 	stdout  io.Writer
+	stderr  io.Writer
 	fsys    vfs.FS
 	environ []string
 	now     func() time.Time
@@ -30,6 +31,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 }
 
 func (r *run) main(args []string, stderr io.Writer) int {
+	r.stderr = stderr
 	err := r.do(args)
 	var help *argparse.HelpRequest
 	switch {

@@ -56,23 +56,23 @@ const (
 
 const helpTool = `
 
-Prepares and looks at the folders in which a node keeps its data.
+Formats and inspects the log directories of a node.
 
 commands:
-  info                  say what is known of the log directories of a node
-  format                make the log directories of a new node
+  info                  describe the node's log directories
+  format                format the log directories of a new node
   version-mapping       list the feature levels that belong to a release
-  feature-dependencies  list what levels of features depend on
+  feature-dependencies  list the dependencies of feature levels
   random-uuid           print a random id, for a new cluster
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
 `
 
 const helpInfo = `
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
   --config CONFIG, -c CONFIG
                         the node's configuration file
 `
@@ -80,49 +80,49 @@ options:
 const helpFormat = `
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
   --config CONFIG, -c CONFIG
                         the node's configuration file
   --cluster-id CLUSTER_ID, -t CLUSTER_ID
-                        the id of the cluster; random-uuid makes one
+                        the id of the cluster; random-uuid generates one
   --add-scram ADD_SCRAM, -S ADD_SCRAM
-                        a SCRAM credential that the cluster begins with, such as
+                        an initial SCRAM credential, such as
                         'SCRAM-SHA-256=[name=alice,password=alice-secret]' or
                         'SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",
                         saltedpassword="YCE="]'; may be repeated
   --ignore-formatted, -g
-                        pass over directories that are formatted already
+                        skip directories that are already formatted
   --release-version RELEASE_VERSION, -r RELEASE_VERSION
                         the release, such as 4.2 or 4.2-IV1, whose record formats
-                        the cluster begins with, from 3.3-IV3 on; default 4.4-IV2.
+                        the cluster starts with: 3.3-IV3 or later; default 4.4-IV2.
                         An older release cannot open the directories
   --feature FEATURE, -f FEATURE
                         the level of a feature, as in group.version=1; may be
-                        repeated. Features that this release does not serve are
+                        repeated. Features that this release does not support are
                         at level 0 unless they are named here
   --standalone, -s      this controller is the only voter of its quorum
   --no-initial-controllers, -N
-                        the voters of the quorum are not known yet
+                        the voters are learned from a running quorum
   --initial-controllers INITIAL_CONTROLLERS, -I INITIAL_CONTROLLERS
-                        the voters of the quorum, id@host:port:directory, divided
+                        the voters of the quorum, id@host:port:directory, separated
                         by commas; the same for all nodes
 
-Of the last three one is needed on a controller without controller.quorum.voters.
+A controller without controller.quorum.voters needs one of the last three options.
 `
 
 const helpVersionMapping = `
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
   --release-version RELEASE_VERSION, -r RELEASE_VERSION
-                        the release, such as 4.2 or 4.2-IV1, from 3.3-IV3 on;
+                        the release, such as 4.2 or 4.2-IV1: 3.3-IV3 or later;
                         default 4.4-IV2
 `
 
 const helpFeatureDependencies = `
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
   --feature FEATURE, -f FEATURE
                         feature=level, as in metadata.version=5; may be repeated
 `
@@ -130,5 +130,5 @@ options:
 const helpRandomUUID = `
 
 options:
-  -h, --help            show this text
+  -h, --help            show this help
 `
