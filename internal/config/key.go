@@ -111,7 +111,7 @@ func (s Status) Refused() bool { return s >= refusedSecurity }
 func (s Status) Reason() string {
 	switch s {
 	case meaningless:
-		return "there is no thread pool, queue, delay or JVM here that it could set"
+		return "it configures a thread pool, queue, delay or JVM feature that Barnabas does not have"
 	case fixedSetupTimeout:
 		return "every attempt to connect gets socket.connection.setup.timeout.ms"
 	case needsShareGroups:
@@ -119,7 +119,7 @@ func (s Status) Reason() string {
 	case needsStreamsGroups:
 		return "streams groups are not part of this release"
 	case needsTwoPhaseCommit:
-		return "commits of two phases (KIP-939) are not part of this release; they are unstable in Apache Kafka 4.4"
+		return "two-phase commit (KIP-939) is not part of this release; it is unstable in Apache Kafka 4.4"
 	case needsTiering, refusedTiering:
 		return "tiered storage is not part of this release"
 	case needsQuotas:
@@ -127,9 +127,9 @@ func (s Status) Reason() string {
 	case needsSecurity:
 		return "TLS, SASL and delegation tokens are not part of this release"
 	case refusedSecurity:
-		return "TLS, SASL and authorization are not part of this release, and without them this key would promise a protection that is not there"
+		return "TLS, SASL and authorization are not part of this release, and ignoring the setting would leave the node unprotected"
 	case refusedPolicy:
-		return "a Java class cannot be loaded, and the rule that it keeps would silently be gone"
+		return "Java classes cannot be loaded, so the policy would not be enforced"
 	}
 	return ""
 }

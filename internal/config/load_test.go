@@ -191,10 +191,10 @@ func TestEveryKeyWithoutEffectIsNamedOnce(t *testing.T) {
 	}
 	want := []string{
 		"server.properties:27: group.share.max.size: has no effect: share groups are not part of this release",
-		"server.properties:29: listener.name.plaintext.num.io.threads: has no effect: there is no thread pool, queue, delay or JVM here that it could set",
+		"server.properties:29: listener.name.plaintext.num.io.threads: has no effect: it configures a thread pool, queue, delay or JVM feature that Barnabas does not have",
 		"server.properties:26: no.such.key: is not a known key and has no effect",
-		"server.properties:11: num.io.threads: has no effect: there is no thread pool, queue, delay or JVM here that it could set",
-		"server.properties:10: num.network.threads: has no effect: there is no thread pool, queue, delay or JVM here that it could set",
+		"server.properties:11: num.io.threads: has no effect: it configures a thread pool, queue, delay or JVM feature that Barnabas does not have",
+		"server.properties:10: num.network.threads: has no effect: it configures a thread pool, queue, delay or JVM feature that Barnabas does not have",
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))

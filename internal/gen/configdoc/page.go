@@ -8,41 +8,61 @@ import (
 	"barnabas/internal/config"
 )
 
+// head is Markdown with ' in the place of backticks.
 const head = `# Configuration
 
-Written by ` + "`go run ./internal/gen/configdoc`" + ` from the registry in ` + "`internal/config`" + `; do not edit it by hand.
+This page lists every configuration key. Names, types, defaults and validation are those of Apache Kafka 4.4.
+It is generated from 'internal/config' by 'go run ./internal/gen/configdoc > docs/reference/configuration.md'; do not edit it by hand.
 
-A node reads, later before earlier: the file of ` + "`barnabas server FILE`" + `, the environment (` + "`KAFKA_LOG_DIRS`" + ` is ` + "`log.dirs`" + `, then
-` + "`BARNABAS_LOG_DIRS`" + `), ` + "`--override key=value`" + `, and while it runs what ` + "`barnabas configs`" + ` has set for all brokers and for it.
+## Sources
 
-Names, types, defaults and checks are those of Apache Kafka 4.4. **Changes**: *at start* needs a restart; *running* can be changed on a running
-broker, for one (` + "`--broker ID`" + `) or as the default of all (` + "`--broker-defaults`" + `); *running, one broker* only for one. **Here** says what this release does
-with a key: *yes* acts on it; *no effect* takes it and warns once; *refused* does not start, and does not take it while running, unless the value is
-the default, since its silent absence would open a door or lose a rule.
+A node reads these sources. A later source overrides an earlier one.
 
-Loggers of ` + "`barnabas configs --broker-logger ID`" + ` are ` + "`root`" + ` and one for each part of a node, such as ` + "`barnabas.server`, `barnabas.api`,\n`barnabas.controller`, `barnabas.quorum`, `barnabas.replicas`, `barnabas.membership`, `barnabas.metadata`" + `; a part without a level of its own follows ` + "`root`" + `.
-Levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL, and are forgotten when the node stops.
+1. The file given to 'barnabas server FILE'.
+2. The environment: 'KAFKA_CFG_LOG_DIRS', then 'KAFKA_LOG_DIRS', then 'BARNABAS_LOG_DIRS' set 'log.dirs'. See [containers](../operate/containers.md).
+3. '--override key=value'.
+4. Values set with 'barnabas configs': first the default for all brokers, then the value for this broker.
+
+A properties file may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and may have any line endings. A line that is
+not valid UTF-8 is read as ISO-8859-1. Stray commas in the lists of sources 1 to 3 are ignored. An error names the file and the line.
+
+## How to read the tables
+
+| Column | Value | Meaning |
+|---|---|---|
+| Update | restart | A new value needs a restart. |
+| Update | cluster-wide | The key can be changed at run time for one broker ('--broker ID') or as the default for all ('--broker-defaults'). |
+| Update | per broker | The key can be changed at run time for one broker. |
+| Status | supported | The key takes effect. |
+| Status | no effect | The key is accepted with one warning. |
+| Status | refused | Any value but the default stops the start and is rejected at run time, because ignoring it would weaken security or drop a rule. |
+
+## Loggers
+
+'barnabas configs --broker-logger ID' sets the level of 'root' or of one component, such as 'barnabas.server', 'barnabas.api',
+'barnabas.controller', 'barnabas.quorum', 'barnabas.replicas', 'barnabas.membership' or 'barnabas.metadata'. A component without a level
+of its own follows 'root'. The levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL. They are reset when the node stops.
 `
 
 // page is docs/reference/configuration.md.
 func page() string {
 	var b strings.Builder
-	b.WriteString(head)
+	b.WriteString(strings.ReplaceAll(head, "'", "`"))
 	own := config.OtherKeys().Keys()
-	section(&b, "Node", "Keys of the node itself, set in its file.", append(config.BrokerKeys().Keys(), own...), true)
-	section(&b, "Topics", "Keys of a topic, set when it is created or by `barnabas configs --topic NAME`. What is not set comes from the node's key that is named.", config.TopicKeys().Keys(), false)
-	section(&b, "Groups", "Keys of a group, set by `barnabas configs --group NAME`.", config.GroupKeys().Keys(), false)
-	section(&b, "Client metrics", "Keys of a client-metrics resource, set by `barnabas configs --client-metrics NAME` or `barnabas client-metrics`.", config.ClientMetricsKeys().Keys(), false)
+	section(&b, "Node", "These keys configure a broker or controller.", append(config.BrokerKeys().Keys(), own...), true)
+	section(&b, "Topics", "Set these keys when you create a topic, or with `barnabas configs --topic NAME`. A key that is not set takes the value of the node key in the third column.", config.TopicKeys().Keys(), false)
+	section(&b, "Groups", "Set these keys with `barnabas configs --group NAME`.", config.GroupKeys().Keys(), false)
+	section(&b, "Client metrics", "Set these keys with `barnabas configs --client-metrics NAME` or `barnabas client-metrics`.", config.ClientMetricsKeys().Keys(), false)
 	return b.String()
 }
 
 func section(b *strings.Builder, title, about string, keys []config.Key, node bool) {
 	fmt.Fprintf(b, "\n## %s\n\n%s\n\n", title, about)
-	third := "Node's key"
+	third := "Node key"
 	if node {
-		third = "Changes"
+		third = "Update"
 	}
-	fmt.Fprintf(b, "| Key | Type, default, values | %s | Here | What for |\n|---|---|---|---|---|\n", third)
+	fmt.Fprintf(b, "| Key | Type, default, values | %s | Status | Description |\n|---|---|---|---|---|\n", third)
 	slices.SortFunc(keys, func(a, b config.Key) int { return strings.Compare(a.Name, b.Name) })
 	for i := range keys {
 		k := &keys[i]
@@ -78,13 +98,13 @@ func kind(k *config.Key) string {
 func changes(k *config.Key) string {
 	switch {
 	case k.OnlyAtStart():
-		return "at start (Apache's broker also while it runs)"
+		return "restart (dynamic in Apache Kafka)"
 	case k.Update == config.PerBroker:
-		return "running, one broker"
+		return "per broker"
 	case k.Update == config.ClusterWide:
-		return "running"
+		return "cluster-wide"
 	}
-	return "at start"
+	return "restart"
 }
 
 func links(k *config.Key) string {
@@ -98,7 +118,7 @@ func links(k *config.Key) string {
 func status(k *config.Key) string {
 	switch {
 	case k.Status == config.Honoured:
-		return "yes"
+		return "supported"
 	case k.Status.Refused():
 		return "refused: " + k.Status.Reason()
 	}
