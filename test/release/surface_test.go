@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -121,10 +122,19 @@ func tableRows(t *testing.T, page string, visit func(section string, cells []str
 	}
 }
 
+// releasedWords maps the words of the configuration reference to those of the baseline.
+var releasedWords = map[string]string{
+	"restart": "at start", "restart (dynamic in Apache Kafka)": "at start (Apache's broker also while it runs)",
+	"cluster-wide": "running", "per broker": "running, one broker", "supported": "yes",
+}
+
 // configurationKeys reads the page that is generated from the key registry; a unit
 // test keeps the two equal. A key may gain an effect, but not lose one.
 func configurationKeys(t *testing.T) (facts []string) {
 	tableRows(t, "docs/reference/configuration.md", func(section string, cells []string) {
+		for i := range cells {
+			cells[i] = cmp.Or(releasedWords[cells[i]], cells[i])
+		}
 		key := section + " " + cells[0]
 		facts = append(facts, key+": "+cells[1])
 		if cells[2] != "" && cells[2] != "at start" {
