@@ -1,6 +1,8 @@
 package node
 
 import (
+	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/quorum"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -167,5 +171,26 @@ func TestRelativeLogDirectoriesAreReportedAsAbsolute(t *testing.T) {
 	noError(t, err)
 	if got := dirs.Sorted(); len(got) != 2 || got[0].Dir != filepath.Join(base, "one") || got[1].Dir != two {
 		t.Errorf("directories: %+v", got)
+	}
+}
+
+// A standalone controller is a voter by its directory id, so formatting again must keep that id.
+func TestStandaloneNodeServesItsTopicsAfterFormattingAgain(t *testing.T) {
+	for _, snapshotBytes := range []string{"1", "20000000"} {
+		dir, snapshots := t.TempDir(), "metadata.log.max.record.bytes.between.snapshots="+snapshotBytes
+		f := start(t, dir, snapshots)
+		f.create("t", 3, nil)
+		f.produce("t", 0, 9)
+		f.stop()
+		noError(t, os.Remove(filepath.Join(dir, logdir.MetaFile)))
+		id := f.config.Node.ID
+		voters, err := quorum.ParseVoters(fmt.Sprintf("%d@127.0.0.1:1:3Db5QLSqSZieL3rJBUUegA", id), "CONTROLLER")
+		noError(t, err)
+		_, err = quorum.Format(quorum.FormatOptions{
+			FS: vfs.NewOS(nil), ClusterID: f.ClusterID(), NodeID: id, LogDirs: []string{dir}, MetadataDir: dir, Controller: true,
+			Levels: quorum.ServedLevels(kafka.LatestMetadataVersion), KRaftVersion: 1, Voters: voters, Now: time.Now, Random: rand.Reader,
+		})
+		noError(t, err)
+		start(t, dir, snapshots).consume("t", 9)
 	}
 }

@@ -89,6 +89,11 @@ func Format(o FormatOptions) (formatted int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if slices.Contains(dirs, o.MetadataDir) {
+		if err := o.keepSoleVoter(); err != nil {
+			return 0, err
+		}
+	}
 	for _, dir := range dirs {
 		o.tell(FormatStep{Dir: dir, Kind: o.kind(dir)})
 		if err := o.formatDir(dir); err != nil {
@@ -97,6 +102,33 @@ func Format(o FormatOptions) (formatted int, err error) {
 		formatted++
 	}
 	return formatted, nil
+}
+
+// keepSoleVoter handles a standalone controller that has lost only its meta.properties. Its
+// metadata log names it as the voter by its old directory id. With a new id it could never be
+// elected again, so it takes the old one from the latest snapshot.
+func (o *FormatOptions) keepSoleVoter() error {
+	isSelfAlone := func(set raft.VoterSet) bool { return len(set) == 1 && set[0].ID == o.NodeID }
+	if !isSelfAlone(o.Voters) {
+		return nil
+	}
+	folder := filepath.Join(o.MetadataDir, folderName)
+	if begun, err := vfs.Exists(o.FS, filepath.Join(folder, electionFileName)); !begun {
+		return err
+	}
+	snapshots, err := scanSnapshots(o.FS, folder)
+	if err != nil {
+		return err
+	}
+	var h history
+	if n := len(snapshots.ids); n > 0 {
+		err = snapshots.withSnapshot(snapshots.ids[n-1], h.learnSnapshot)
+	}
+	if old, _ := h.voterSet(); isSelfAlone(old) {
+		o.Voters = slices.Clone(o.Voters)
+		o.Voters[0].Directory = old[0].Directory
+	}
+	return err
 }
 
 func (o *FormatOptions) tell(s FormatStep) {
