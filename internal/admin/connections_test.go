@@ -13,7 +13,6 @@ const testConnections = 8
 
 func TestIdleConnectionsGiveWayToProbes(t *testing.T) {
 	f := start(t)
-	began := time.Now()
 	var idle []net.Conn
 	for range 3 * testConnections {
 		c, err := net.Dial("tcp", f.server.Addr().String())
@@ -26,7 +25,7 @@ func TestIdleConnectionsGiveWayToProbes(t *testing.T) {
 	f.want("GET", "/livez", "", http.StatusOK, "ok\n")
 	for i, c := range idle[:2*testConnections] {
 		// The header timeout would close them too, but later.
-		if err := c.SetReadDeadline(began.Add(headerTimeout - time.Second/2)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(headerTimeout / 2)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {

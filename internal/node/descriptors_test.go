@@ -41,7 +41,7 @@ func TestLackOfDescriptorsIsNoDiskFailure(t *testing.T) {
 	}
 }
 
-// countingFS fails the test's fetches if they keep more files open than the limit.
+// countingFS notes whether more than limit files were ever open at once.
 type countingFS struct {
 	vfs.FS
 	limit int64
