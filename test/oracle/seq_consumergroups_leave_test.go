@@ -1,6 +1,12 @@
 package oracle
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // cgLeaveGroupRemovesTwo removes two of three members with one LeaveGroup, under the given
 // consumer.assignment.interval.ms.
@@ -45,4 +51,50 @@ func cgStaticReplacedWithOtherTopics(s *Session) {
 	}
 	d := c.Ask(describeGroup(6, g)).(*kmsg.DescribeGroupsResponse).Groups[0]
 	s.Note("state %s, %d members", d.State, len(d.Members))
+}
+
+// cgRandomDepartures lets members join, send heartbeats and leave in every way, and describes the
+// group after each step. Under an interval of 15 seconds the target assignment falls behind.
+func cgRandomDepartures(s *Session, seed uint64, interval string) {
+	g := s.Topic("g")
+	c := s.coordinator("a", g)
+	t, u := c.topic("t", 3), c.topic("u", 2)
+	c.Ask(incremental(1, "group:"+g, "+consumer.assignment.interval.ms="+interval))
+	c.awaitConfig(g, "consumer.assignment.interval.ms", interval)
+	random, ids, epochs := rand.New(rand.NewPCG(seed, 0)), []string{"x", "y", "z"}, map[string]int32{}
+	for range 30 {
+		id := ids[random.IntN(len(ids))]
+		var static []beatOption
+		if id != "z" {
+			static = append(static, instanceOf("i"+id))
+		}
+		epoch, member := epochs[id]
+		switch choice := random.IntN(8); {
+		case !member || choice == 0 && id == "z":
+			topics := [][]topic{{t}, {t}, {u}, {t, u}}[random.IntN(4)]
+			epochs[id] = c.epochOf(beat(1, g, id, 0, append(static, topicsOf(topics...))...))
+		case choice <= 1 && id != "z":
+			c.Send(beat(1, g, id, -2, static...))
+			delete(epochs, id)
+		case choice == 2:
+			c.Send(beat(1, g, id, -1, static...))
+			delete(epochs, id)
+		case choice == 3:
+			others := slices.DeleteFunc(slices.Clone(ids), func(other string) bool { return other == id })
+			c.Send(leaveAs(5, g, others...))
+			epochs = map[string]int32{id: epoch}
+		default:
+			epochs[id] = c.epochOf(beat(1, g, id, epoch, append(static, owns(t))...))
+		}
+		d := c.Ask(describeConsumers(1, g)).(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
+		s.Note("%s, epoch %d, assignment epoch %d, %d members", d.State, d.Epoch, d.AssignmentEpoch, len(d.Members))
+	}
+}
+
+func randomDepartures() (out []sequence) {
+	for seed := range uint64(24) {
+		interval := []string{"0", "15000"}[seed%2]
+		out = append(out, sequence{fmt.Sprint("consumergroups/departures/", seed), func(s *Session) { cgRandomDepartures(s, seed, interval) }})
+	}
+	return out
 }

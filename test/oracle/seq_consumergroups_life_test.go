@@ -18,6 +18,7 @@ var consumerGroupLives = slices.Concat(
 	versions("consumergroups/static-life", 0, 1, cgStaticLife),
 	assignments("uniform"),
 	assignments("range"),
+	randomDepartures(),
 	[]sequence{
 		{"consumergroups/heterogeneous", cgHeterogeneous},
 		{"consumergroups/assignor-votes", cgAssignorVotes},
