@@ -63,12 +63,12 @@ func PrintTable(o IO, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], len(cell))
+			widths[i] = max(widths[i], Width(cell))
 		}
 	}
 	for _, row := range rows {
 		for i, cell := range row {
-			fmt.Fprint(o.Stdout, cell, strings.Repeat(" ", widths[i]-len(cell)), "\t")
+			o.Printf("%s\t", Pad(cell, widths[i]))
 		}
 		fmt.Fprintln(o.Stdout)
 	}

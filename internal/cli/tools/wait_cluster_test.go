@@ -80,7 +80,7 @@ func TestToolsWaitAsLongAsTheyAreTold(t *testing.T) {
 		}
 		begin := time.Now()
 		_, stderr, exit := tooltest.Call(groups.ConsumerGroups, "--bootstrap-server", servers, "--timeout", "300", "--list")
-		if took := time.Since(begin); exit != 0 || took < 300*time.Millisecond || !strings.Contains(stderr, "TimeoutException: Timed out waiting for a node assignment") {
+		if took := time.Since(begin); exit != 0 || took < 300*time.Millisecond || !strings.Contains(stderr, "Timed out waiting for a node assignment") {
 			t.Errorf("%s: exit %d after %v\n%s", state, exit, took, stderr)
 		}
 		if state == "a proxy" {

@@ -1,51 +1,48 @@
 package groups
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"strings"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
 
 func ConsumerGroupsOptions() *options.Set {
 	return options.New(
-		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "The servers to connect to."},
-		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "Brokers to connect to, as host:port separated by commas."},
+		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "A file of properties for the admin client."},
 		options.Option{Name: "list", Help: "List all consumer groups."},
 		options.Option{Name: "describe", Help: "Print the offsets, members or state of groups."},
-		options.Option{Name: "delete", Help: "Delete groups with all of their offsets."},
-		options.Option{Name: "reset-offsets", Help: "Set the offsets of groups without members: with --dry-run show them, with --execute commit them."},
-		options.Option{Name: "delete-offsets", Help: "Delete the offsets of topics from a group."},
-		options.Option{Name: "validate-regex", Argument: options.Required, Value: "regex", Help: "Say whether a regular expression is one that a group can subscribe to (RE2)."},
-		options.Option{Name: "group", Argument: options.Required, Many: true, Value: "group id", Help: "The group."},
-		options.Option{Name: "all-groups", Help: "All consumer groups."},
-		options.Option{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "The topic; with partitions as topic:0,1,2."},
-		options.Option{Name: "all-topics", Help: "All topics of which the group has offsets."},
-		options.Option{Name: "members", Help: "With --describe: the members."},
-		options.Option{Name: "offsets", Help: "With --describe: offsets and lag, which is the default."},
-		options.Option{Name: "state", Argument: options.Optional, Value: "states", Help: "With --describe: the state of groups. With --list: print states, or only groups in such states."},
-		options.Option{Name: "type", Argument: options.Optional, Value: "types", Help: "With --list: print types, or only groups of such types: classic, consumer."},
-		options.Option{Name: "verbose", Help: "With --describe: more columns."},
-		options.Option{Name: "timeout", Argument: options.Required, Value: "timeout (ms)", Default: "30000", Help: "How long the tool may wait for the cluster."},
-		options.Option{Name: "dry-run", Help: "With --reset-offsets: only show the new offsets."},
+		options.Option{Name: "delete", Help: "Delete groups that have no members, with all their offsets."},
+		options.Option{Name: "reset-offsets", Help: "Set the offsets of groups that have no members. --dry-run prints the new offsets, --execute commits them."},
+		options.Option{Name: "delete-offsets", Help: "Delete a group's offsets of the topics given with --topic."},
+		options.Option{Name: "validate-regex", Argument: options.Required, Value: "regex", Help: "Check whether a regular expression is valid in a subscription (RE2 syntax)."},
+		options.Option{Name: "group", Argument: options.Required, Many: true, Value: "group id", Help: "The group to act on. May be repeated."},
+		options.Option{Name: "all-groups", Help: "Act on all consumer groups."},
+		options.Option{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "The topic whose offsets are reset or deleted, or some of its partitions as topic:0,1,2. May be repeated."},
+		options.Option{Name: "all-topics", Help: "With --reset-offsets: all topics for which the group has offsets."},
+		options.Option{Name: "members", Help: "With --describe: print the members."},
+		options.Option{Name: "offsets", Help: "With --describe: print offsets and lag (the default)."},
+		options.Option{Name: "state", Argument: options.Optional, Value: "states", Help: "With --describe: print the state and the coordinator. With --list: print states, or list only groups in the given states, such as stable,empty."},
+		options.Option{Name: "type", Argument: options.Optional, Value: "types", Help: "With --list: print types, or list only groups of the given types: classic, consumer."},
+		options.Option{Name: "verbose", Help: "With --describe: also print epochs and assignments."},
+		options.Option{Name: "timeout", Argument: options.Required, Value: "timeout (ms)", Default: "30000", Help: "How long each operation waits for the cluster, in milliseconds."},
+		options.Option{Name: "dry-run", Help: "With --reset-offsets: print the new offsets without committing them."},
 		options.Option{Name: "execute", Help: "With --reset-offsets: commit the new offsets."},
 		options.Option{Name: "export", Help: "With --reset-offsets: print the new offsets as CSV."},
 		options.Option{Name: "to-offset", Argument: options.Required, Value: "offset", Help: "Reset to this offset."},
-		options.Option{Name: "from-file", Argument: options.Required, Value: "path to CSV file", Help: "Reset to the offsets of a file, as --export prints it."},
-		options.Option{Name: "to-datetime", Argument: options.Required, Value: "datetime", Help: "Reset to the first record from then on. Format: YYYY-MM-DDThh:mm:ss.sss"},
-		options.Option{Name: "by-duration", Argument: options.Required, Value: "duration", Help: "Reset to the first record that is not older. Format: PnDTnHnMnS"},
+		options.Option{Name: "from-file", Argument: options.Required, Value: "path to CSV file", Help: "Reset to the offsets in a CSV file of the form that --export prints."},
+		options.Option{Name: "to-datetime", Argument: options.Required, Value: "datetime", Help: "Reset to the first record at or after this time: YYYY-MM-DDThh:mm:ss.sss, in UTC unless a zone such as +02:00 follows."},
+		options.Option{Name: "by-duration", Argument: options.Required, Value: "duration", Help: "Reset to the first record that is at most this old: PnDTnHnMnS, such as PT1H30M."},
 		options.Option{Name: "to-earliest", Help: "Reset to the earliest offsets."},
 		options.Option{Name: "to-latest", Help: "Reset to the latest offsets."},
 		options.Option{Name: "to-current", Help: "Reset to the committed offsets."},
-		options.Option{Name: "shift-by", Argument: options.Required, Value: "number-of-offsets", Help: "Reset to the committed offsets and so many more, or less."},
+		options.Option{Name: "shift-by", Argument: options.Required, Value: "number-of-offsets", Help: "Move the committed offsets by this number, which may be negative."},
 		tool.OutputOption,
 	)
 }
@@ -56,9 +53,9 @@ var groupActions = []string{"list", "describe", "delete", "reset-offsets", "dele
 // resetScenarios are the options that say what offsets are reset to.
 var resetScenarios = []string{"to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "shift-by", "from-file"}
 
-// ConsumerGroups is kafka-consumer-groups. Like Apache's tool it ends with exit
-// code 0 when the cluster refused what was asked, but for -o json, which Apache's has
-// not: then it is 1, also if one of several groups or partitions was refused.
+// ConsumerGroups is kafka-consumer-groups. Like Apache Kafka's tool it exits with 0 when the
+// cluster refuses an operation. With -o json, which only Barnabas has, it exits with 1, also if
+// only one of several groups or partitions was refused.
 func ConsumerGroups(args []string, o tool.IO) int {
 	set := ConsumerGroupsOptions()
 	if done, exit := tool.Parse(set, args, o, ""); done {
@@ -81,46 +78,40 @@ func ConsumerGroups(args []string, o tool.IO) int {
 	switch {
 	case errors.As(err, &usage):
 		return tool.UsageExit(set, o, err)
-	case errors.Is(err, errRefused):
+	case errors.Is(err, errReported):
 		return 1
 	case t.asJSON:
-		var inExecution *tool.ExecutionError
-		if errors.As(err, &inExecution) {
-			err = inExecution.Err
-		}
 		return tool.Exit(o, err)
 	case err != nil:
 		printGroupsError(o, "Executing consumer group command failed due to "+err.Error())
-		printJavaError(o, err)
+		o.PrintError(err)
 	}
 	return 0
 }
 
-// errRefused ends a tool whose document tells what was refused.
-var errRefused = errors.New("refused")
+// errReported makes the tool exit with 1 after the reason has been printed.
+var errReported = errors.New("already reported")
 
-func printGroupsError(o tool.IO, text string) { fmt.Fprintf(o.Stdout, "\nError: %s\n", text) }
+func printGroupsError(o tool.IO, text string) { o.Printf("\nError: %s\n", tool.Printable(text)) }
 
-// printJavaError writes what is left of a Java stack without its frames.
-func printJavaError(o tool.IO, err error) {
-	var inRuntime *runtimeError
-	var inExecution *tool.ExecutionError
-	if errors.As(err, &inRuntime) {
-		fmt.Fprintf(o.Stderr, "java.lang.RuntimeException: %s\nCaused by: %s\n", err, err)
-		err = inRuntime.err
-	} else if errors.As(err, &inExecution) {
-		fmt.Fprintf(o.Stderr, "java.util.concurrent.ExecutionException: %s\n", err)
-	} else {
-		fmt.Fprintf(o.Stderr, "%s: %s\n", tool.Exception(err), err)
-		if tool.Exception(err) != runtimeException {
-			return
-		}
+// wrapped returns an error of the client as Apache Kafka's tool prints one that it has rethrown,
+// or nil for nil.
+func wrapped(err error) error {
+	if err == nil {
+		return nil
 	}
-	fmt.Fprintf(o.Stderr, "Caused by: %s\n", err)
+	return fmt.Errorf("java.util.concurrent.ExecutionException: %w", &tool.ExecutionError{Err: tool.ClientError(err)})
 }
 
-// runtimeException is the class of exceptions that only carry another one.
-const runtimeException = "java.lang.RuntimeException"
+// groupErrors splits the error of a call about groups by group id.
+func groupErrors(err error) (byGroup map[string]error, whole error) {
+	byResource, whole := tool.ResourceErrors(err)
+	byGroup = map[string]error{}
+	for resource, err := range byResource {
+		byGroup[strings.TrimPrefix(resource, "group ")] = err
+	}
+	return byGroup, whole
+}
 
 func checkConsumerGroupsOptions(set *options.Set, o tool.IO) (action string, err error) {
 	action, _ = set.OneOf(groupActions...)
@@ -180,7 +171,7 @@ func checkResetOffsets(set *options.Set, o tool.IO) error {
 		return errors.New("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
 	}
 	if !set.HasAny("dry-run", "execute") {
-		fmt.Fprintln(o.Stderr, "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior without prompting.")
+		o.Warnf("No offsets are committed without --execute. Add --dry-run to say that this is intended.")
 	}
 	if !set.HasAny("group", "all-groups") {
 		return errors.New("Option [reset-offsets] takes one of these options: [group], [all-groups]")
@@ -209,43 +200,43 @@ func validateRegex(pattern string, o tool.IO) {
 	_, err := regexp.Compile(pattern)
 	var bad *syntax.Error
 	if errors.As(err, &bad) {
-		fmt.Fprintf(o.Stdout, "The regular expression `%s` is invalid: %s.\n", pattern, bad.Code)
+		o.Printf("The regular expression `%s` is invalid: %s.\n", pattern, bad.Code)
 		return
 	}
-	fmt.Fprintf(o.Stdout, "The regular expression `%s` is valid.\n", pattern)
+	o.Printf("The regular expression `%s` is valid.\n", pattern)
 }
 
 // groupsTool is one run of the tool.
 type groupsTool struct {
-	ctx context.Context
-	cl  *kgo.Client
-	set *options.Set
-	o   tool.IO
-
+	admin  *tool.Admin
+	set    *options.Set
+	o      tool.IO
 	asJSON bool
+	plan   resetPlan // of --from-file; nil until it is read
 }
 
 func (t *groupsTool) run(action string) error {
-	for _, name := range []string{"timeout", "to-offset", "shift-by"} {
+	for _, name := range []string{"to-offset", "shift-by"} {
 		if _, _, err := t.set.Int(name, 64); err != nil {
 			return err
 		}
 	}
-	milliseconds, _, err := t.set.Int("timeout", 64)
+	timeout, err := tool.MillisecondsOption(t.set, "timeout")
 	if err != nil {
 		return err
 	}
-	var filter tool.GroupFilter
+	var filter client.GroupFilter
 	if action == "list" {
 		if filter, err = t.listFilter(); err != nil {
 			return err
 		}
 	}
-	var done func()
-	if t.ctx, t.cl, done, err = tool.ConnectAdmin(t.set, t.o, time.Duration(milliseconds)*time.Millisecond); err != nil {
+	target := tool.TargetOf(t.set)
+	target.Timeout = timeout
+	if t.admin, err = tool.OpenAdmin(t.o, target); err != nil {
 		return err
 	}
-	defer done()
+	defer t.admin.Done()
 	switch action {
 	case "list":
 		return t.list(filter)
@@ -264,9 +255,13 @@ func (t *groupsTool) groups() ([]string, error) {
 	if !t.set.Has("all-groups") {
 		return tool.Distinct(t.set.All("group")), nil
 	}
-	ids, err := tool.GroupIDs(t.ctx, t.cl, tool.GroupFilter{Types: consumerGroupTypes, Protocols: consumerProtocols})
+	listed, err := listGroups(t.admin, client.GroupFilter{Types: consumerGroupTypes, Protocols: consumerProtocols})
 	if err != nil {
 		return nil, &tool.ExecutionError{Err: err}
+	}
+	var ids []string
+	for _, g := range listed {
+		ids = append(ids, g.GroupID)
 	}
 	return ids, nil
 }

@@ -8,39 +8,47 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
-// describe prints groups in order of their names; the first that cannot be
-// described is the error.
+// describeGroups returns the consumer groups among ids, and an error for each other id.
+func (t *groupsTool) describeGroups(ids []string) (found map[string]client.GroupDescription, failed map[string]error, err error) {
+	found, err = t.admin.DescribeConsumerGroups(t.o.Context, ids...)
+	failed, err = groupErrors(err)
+	for id, d := range found {
+		if !slices.Contains(consumerProtocols, d.Protocol) {
+			failed[id] = tool.IllegalArgument("GroupId %s is not a consumer group (%s).", id, d.Protocol)
+			delete(found, id)
+		}
+	}
+	return found, failed, err
+}
+
+// describe prints groups in the order of their names, or nothing if one cannot be described.
 func (t *groupsTool) describe() error {
 	ids, err := t.groups()
 	if err != nil {
 		return err
 	}
-	found, failed, err := describeGroups(t.ctx, t.cl, ids)
+	found, failed, err := t.describeGroups(ids)
+	for _, id := range tool.AsInHashMap(ids, kafka.StringHash, tool.PowerOfTwo(len(ids))) {
+		err = tool.FirstError(err, failed[id])
+	}
 	if err != nil {
-		return &tool.ExecutionError{Err: tool.AsCodeError(err)}
+		return &tool.ExecutionError{Err: err}
 	}
-	for _, id := range tool.AsInHashMap(ids, tool.StringHash, tool.PowerOfTwo(len(ids))) {
-		if err := failed[id]; err != nil {
-			return &tool.ExecutionError{Err: err}
-		}
-	}
-	sorted := slices.Sorted(maps.Keys(found))
-	rows := map[string][]offsetRow{}
+	var rows map[string][]offsetRow
 	if !t.set.HasAny("members", "state") {
-		for _, id := range sorted {
-			if rows[id], err = t.offsetRows(found[id]); err != nil {
-				return err
-			}
+		if rows, err = t.offsetRows(found); err != nil {
+			return err
 		}
 	}
 	if t.asJSON {
-		return t.printDescribedJSON(sorted, found, rows)
+		return t.printDescribedJSON(found, rows)
 	}
-	for _, id := range sorted {
+	for _, id := range slices.Sorted(maps.Keys(found)) {
 		switch {
 		case t.set.Has("members"):
 			t.printMembers(found[id])
@@ -53,36 +61,17 @@ func (t *groupsTool) describe() error {
 	return nil
 }
 
-func (t *groupsTool) printDescribedJSON(ids []string, found map[string]*groupDescription, rows map[string][]offsetRow) error {
-	out := []groupJSON{}
-	for _, id := range ids {
-		one := found[id].json()
-		switch {
-		case t.set.Has("members"):
-			one.Members = found[id].membersJSON()
-		case !t.set.Has("state"):
-			one.Partitions = []groupPartitionJSON{}
-			for _, r := range rows[id] {
-				one.Partitions = append(one.Partitions, r.json())
-			}
-		}
-		out = append(out, one)
-	}
-	return tool.PrintJSON(t.o, out)
-}
-
-// worthPrinting says on standard error what is special about a group's state, and
-// whether there is anything to print.
-func (t *groupsTool) worthPrinting(d *groupDescription, rows int) bool {
-	switch d.state {
+// reportState notes a group that is not stable, and returns whether it exists.
+func (t *groupsTool) reportState(d client.GroupDescription) bool {
+	switch d.State {
 	case "Dead":
-		printGroupsError(t.o, fmt.Sprintf("Consumer group '%s' does not exist.", d.id))
+		printGroupsError(t.o, fmt.Sprintf("Consumer group '%s' does not exist.", d.GroupID))
 	case "Empty":
-		fmt.Fprintf(t.o.Stderr, "\nConsumer group '%s' has no active members.\n", d.id)
+		t.o.Errorf("\nConsumer group '%s' has no active members.\n", tool.Printable(d.GroupID))
 	case "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling":
-		fmt.Fprintf(t.o.Stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", d.id)
+		t.o.Errorf("\nWarning: Consumer group '%s' is rebalancing.\n", tool.Printable(d.GroupID))
 	}
-	return d.state != "Dead" && rows > 0
+	return d.State != "Dead"
 }
 
 const missing = "-"
@@ -94,104 +83,104 @@ func orMissing[N int32 | int64](n *N) string {
 	return strconv.FormatInt(int64(*n), 10)
 }
 
-// offsetRow is a partition of a group.
+// epochIn returns nil for a classic group, which has no epochs.
+func epochIn(d client.GroupDescription, epoch int32) *int32 {
+	if d.Type != "Consumer" {
+		return nil
+	}
+	return &epoch
+}
+
+// offsetRow is a partition of a group. What is unknown is nil.
 type offsetRow struct {
-	partition            kafka.TopicPartition
-	epoch                *int32
-	offset, end, lag     *int64
-	member, host, client string
+	partition        client.TopicPartition
+	owner            *client.MemberDescription
+	epoch            *int32
+	offset, end, lag *int64
 }
 
-// offsetRows are the partitions of the members, those with most of them first, and
-// then the partitions that nobody owns.
-func (t *groupsTool) offsetRows(d *groupDescription) ([]offsetRow, error) {
-	offsets, order, err := committedOffsets(t.ctx, t.cl, d.id)
+// offsetRows returns the rows of each group. The number of requests does not grow with the
+// number of groups or members. A partition without a leader has no log end offset and no lag.
+func (t *groupsTool) offsetRows(groups map[string]client.GroupDescription) (map[string][]offsetRow, error) {
+	committed, err := t.admin.ListOffsetsOfGroups(t.o.Context, slices.Collect(maps.Keys(groups))...)
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, wrapped(err)
 	}
-	owned := map[kafka.TopicPartition]bool{}
-	members := slices.Clone(d.members)
-	slices.SortStableFunc(members, func(a, b groupMember) int { return len(b.assigned) - len(a.assigned) })
-	var rows []offsetRow
-	for _, m := range members {
-		for _, p := range m.assigned {
-			owned[p] = true
+	rows := map[string][]offsetRow{}
+	var partitions []client.TopicPartition
+	for id, d := range groups {
+		rows[id] = committedRows(d, committed[id])
+		for _, r := range rows[id] {
+			partitions = append(partitions, r.partition)
 		}
-		more, err := t.partitionRows(m.assigned, offsets, offsetRow{member: m.id, host: m.host, client: m.client})
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, more...)
 	}
-	order = slices.DeleteFunc(order, func(p kafka.TopicPartition) bool { return owned[p] })
-	more, err := t.partitionRows(order, offsets, offsetRow{member: missing, host: missing, client: missing})
-	return append(rows, more...), err
-}
-
-// partitionRows fills in a row for each of the partitions, by topic and number.
-func (t *groupsTool) partitionRows(partitions []kafka.TopicPartition, offsets map[kafka.TopicPartition]committed, owner offsetRow) ([]offsetRow, error) {
-	_, leaderless, err := partitionsOf(t.ctx, t.cl, topicsOf(partitions))
+	leaders, err := t.leadersOf(topicsOf(partitions))
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, wrapped(err)
 	}
-	led := slices.DeleteFunc(slices.Clone(partitions), func(p kafka.TopicPartition) bool { return leaderless[p] })
-	ends, err := tool.ListOffsets(t.ctx, t.cl, led, kafka.TimestampLatest)
+	ends, err := t.listOffsets(client.LatestOffset, slices.DeleteFunc(partitions, func(p client.TopicPartition) bool { return leaders[p] < 0 }))
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, err
 	}
-	var rows []offsetRow
-	for _, p := range partitions {
-		row := owner
-		row.partition = p
-		if c, ok := offsets[p]; ok {
-			row.offset, row.epoch = &c.offset, c.epoch
-		}
-		if end, ok := ends[p]; ok {
-			row.end = &end
-			if row.offset != nil {
-				lag := end - *row.offset
-				row.lag = &lag
+	for _, ofGroup := range rows {
+		for i, r := range ofGroup {
+			if end, ok := ends[r.partition]; ok {
+				if ofGroup[i].end = &end; r.offset != nil {
+					ofGroup[i].lag = new(end - *r.offset)
+				}
 			}
 		}
-		rows = append(rows, row)
 	}
-	slices.SortStableFunc(rows, func(a, b offsetRow) int {
-		if c := strings.Compare(a.partition.Topic, b.partition.Topic); c != 0 {
-			return c
-		}
-		return int(a.partition.Partition - b.partition.Partition)
-	})
 	return rows, nil
 }
 
-func topicsOf(partitions []kafka.TopicPartition) []string {
-	var topics []string
-	for _, p := range partitions {
-		topics = append(topics, p.Topic)
+// committedRows lists the partitions of the members, those with the most first, and then the
+// partitions that have an offset and no owner.
+func committedRows(d client.GroupDescription, offsets client.Offsets) (rows []offsetRow) {
+	unowned := maps.Clone(offsets)
+	add := func(partitions []client.TopicPartition, owner *client.MemberDescription) {
+		for _, p := range slices.SortedFunc(slices.Values(partitions), comparePartitions) {
+			row := offsetRow{partition: p, owner: owner}
+			if o, ok := offsets[p]; ok {
+				row.offset, row.epoch = &o.Offset, o.LeaderEpoch
+			}
+			rows = append(rows, row)
+			delete(unowned, p)
+		}
 	}
-	return tool.Distinct(topics)
+	members := slices.Clone(d.Members)
+	slices.SortStableFunc(members, func(a, b client.MemberDescription) int { return len(b.Assignment) - len(a.Assignment) })
+	for _, m := range members {
+		add(m.Assignment, &m)
+	}
+	add(sortedPartitions(unowned), nil)
+	return rows
 }
 
-func (t *groupsTool) printOffsets(d *groupDescription, rows []offsetRow) {
-	if !t.worthPrinting(d, len(rows)) {
+func (t *groupsTool) printOffsets(d client.GroupDescription, rows []offsetRow) {
+	if !t.reportState(d) || len(rows) == 0 {
 		return
 	}
-	group, topic, member, host := max(15, len(d.id)), 15, 15, 15
+	nobody := &client.MemberDescription{MemberID: missing, Host: missing, ClientID: missing}
+	group, topic, member, host := max(15, tool.Width(d.GroupID)), 15, 15, 15
 	for _, r := range rows {
-		topic, member, host = max(topic, len(r.partition.Topic)), max(member, len(r.member)), max(host, len(r.host))
+		owner := cmp.Or(r.owner, nobody)
+		topic, member, host = max(topic, tool.Width(r.partition.Topic)), max(member, tool.Width(owner.MemberID)), max(host, tool.Width(owner.Host))
 	}
 	line := func(g, tp, p, epoch, offset, end, lag, m, h, c string) {
-		fmt.Fprintf(t.o.Stdout, "\n%-*s %-*s %-10s ", group, g, topic, tp, p)
+		t.o.Printf("\n%s %s %-10s ", tool.Pad(g, group), tool.Pad(tp, topic), p)
 		if t.set.Has("verbose") {
-			fmt.Fprintf(t.o.Stdout, "%-15s ", epoch)
+			t.o.Printf("%-15s ", epoch)
 		}
-		fmt.Fprintf(t.o.Stdout, "%-15s %-15s %-15s %-*s %-*s %s", offset, end, lag, member, m, host, h, c)
+		t.o.Printf("%-15s %-15s %-15s %s %s %s", offset, end, lag, tool.Pad(m, member), tool.Pad(h, host), tool.Printable(c))
 	}
 	line("GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, r := range rows {
-		line(d.id, r.partition.Topic, strconv.Itoa(int(r.partition.Partition)), orMissing(r.epoch), orMissing(r.offset), orMissing(r.end), orMissing(r.lag), r.member, r.host, r.client)
+		owner := cmp.Or(r.owner, nobody)
+		line(d.GroupID, r.partition.Topic, strconv.Itoa(int(r.partition.Partition)), orMissing(r.epoch), orMissing(r.offset), orMissing(r.end), orMissing(r.lag),
+			owner.MemberID, owner.Host, owner.ClientID)
 	}
-	fmt.Fprintln(t.o.Stdout)
+	t.o.Printf("\n")
 }
 
 // memberWidths are the columns of the table of members.
@@ -200,54 +189,52 @@ type memberWidths struct {
 	withInstance, withUpgrade                          bool
 }
 
-func widthsOf(d *groupDescription) memberWidths {
+func widthsOf(d client.GroupDescription) memberWidths {
 	w := memberWidths{group: 15, id: 15, instance: 17, host: 15, client: 15, current: 20, target: 20}
 	var classic, upgraded bool
-	for _, m := range d.members {
-		w.group, w.id, w.instance = max(w.group, len(d.id)), max(w.id, len(m.id)), max(w.instance, len(m.instance))
-		w.host, w.client = max(w.host, len(m.host)), max(w.client, len(m.client))
-		w.current, w.target = max(w.current, len(assignmentText(m.assigned))), max(w.target, len(assignmentText(m.target)))
-		w.withInstance = w.withInstance || m.instance != ""
-		classic = classic || m.upgraded != nil && !*m.upgraded
-		upgraded = upgraded || m.upgraded != nil && *m.upgraded
+	for _, m := range d.Members {
+		w.group, w.id, w.instance = max(w.group, tool.Width(d.GroupID)), max(w.id, tool.Width(m.MemberID)), max(w.instance, tool.Width(m.InstanceID))
+		w.host, w.client = max(w.host, tool.Width(m.Host)), max(w.client, tool.Width(m.ClientID))
+		w.current, w.target = max(w.current, tool.Width(assignmentText(m.Assignment))), max(w.target, tool.Width(assignmentText(m.TargetAssignment)))
+		w.withInstance = w.withInstance || m.InstanceID != ""
+		classic = classic || m.Upgraded != nil && !*m.Upgraded
+		upgraded = upgraded || m.Upgraded != nil && *m.Upgraded
 	}
 	w.withUpgrade = classic && upgraded
 	return w
 }
 
-func (t *groupsTool) printMembers(d *groupDescription) {
-	w := memberWidths{group: 15, id: 15, instance: 17, host: 15, client: 15, current: 20, target: 20}
-	if t.worthPrinting(d, len(d.members)) {
-		w = widthsOf(d)
-	}
-	out := t.o.Stdout
+func (t *groupsTool) printMembers(d client.GroupDescription) {
+	t.reportState(d) // Apache Kafka's tool prints the header in any case.
+	w := widthsOf(d)
 	line := func(group, id, instance, host, client, partitions, epoch, current, targetEpoch, target, upgraded string) {
-		fmt.Fprintf(out, "%-*s %-*s ", w.group, group, w.id, id)
+		t.o.Printf("%s %s ", tool.Pad(group, w.group), tool.Pad(id, w.id))
 		if w.withInstance {
-			fmt.Fprintf(out, "%-*s ", w.instance, instance)
+			t.o.Printf("%s ", tool.Pad(instance, w.instance))
 		}
-		fmt.Fprintf(out, "%-*s %-*s %-15s ", w.host, host, w.client, client, partitions)
+		t.o.Printf("%s %s %-15s ", tool.Pad(host, w.host), tool.Pad(client, w.client), partitions)
 		if t.set.Has("verbose") {
-			fmt.Fprintf(out, "%-15s %-*s %-15s %-*s", epoch, w.current, current, targetEpoch, w.target, target)
+			t.o.Printf("%-15s %s %-15s %s", epoch, tool.Pad(current, w.current), targetEpoch, tool.Pad(target, w.target))
 			if w.withUpgrade {
-				fmt.Fprintf(out, " %s", upgraded)
+				t.o.Printf(" %s", upgraded)
 			}
 		}
-		fmt.Fprintln(out)
+		t.o.Printf("\n")
 	}
-	fmt.Fprintln(out)
+	t.o.Printf("\n")
 	line("GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED")
-	for _, m := range d.members {
+	for _, m := range d.Members {
 		upgraded := missing
-		if m.upgraded != nil {
-			upgraded = strconv.FormatBool(*m.upgraded)
+		if m.Upgraded != nil {
+			upgraded = strconv.FormatBool(*m.Upgraded)
 		}
-		line(d.id, m.id, m.instance, m.host, m.client, strconv.Itoa(len(m.assigned)), orMissing(m.epoch), assignmentText(m.assigned), orMissing(d.assignmentEpoch), assignmentText(m.target), upgraded)
+		line(d.GroupID, m.MemberID, m.InstanceID, m.Host, m.ClientID, strconv.Itoa(len(m.Assignment)),
+			orMissing(epochIn(d, m.Epoch)), assignmentText(m.Assignment), orMissing(epochIn(d, d.TargetEpoch)), assignmentText(m.TargetAssignment), upgraded)
 	}
 }
 
 // assignmentText is "topic:0,1;topic2:3", sorted, or the sign for nothing.
-func assignmentText(partitions []kafka.TopicPartition) string {
+func assignmentText(partitions []client.TopicPartition) string {
 	byTopic := map[string][]int32{}
 	for _, p := range partitions {
 		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
@@ -255,27 +242,26 @@ func assignmentText(partitions []kafka.TopicPartition) string {
 	var parts []string
 	for topic, numbers := range byTopic {
 		slices.Sort(numbers)
-		text := strings.Trim(strings.ReplaceAll(fmt.Sprint(numbers), " ", ","), "[]")
-		parts = append(parts, topic+":"+text)
+		parts = append(parts, topic+":"+tool.JoinAll(numbers, ","))
 	}
 	slices.Sort(parts)
 	return cmp.Or(strings.Join(parts, ";"), missing)
 }
 
-func (t *groupsTool) printState(d *groupDescription) {
-	if !t.worthPrinting(d, 1) {
+func (t *groupsTool) printState(d client.GroupDescription) {
+	if !t.reportState(d) {
 		return
 	}
-	coordinator := fmt.Sprintf("%s:%d  (%d)", d.coordinator.Host, d.coordinator.Port, d.coordinator.NodeID)
-	group, where := max(15, len(d.id)), max(25, len(coordinator))
-	line := func(g, c, assignor, state, epoch, assignmentEpoch, members string) {
-		fmt.Fprintf(t.o.Stdout, "\n%-*s %-*s %-20s %-20s ", group, g, where, c, assignor, state)
+	coordinator := fmt.Sprintf("%s:%d  (%d)", d.CoordinatorHost, d.CoordinatorPort, d.Coordinator)
+	group, where := max(15, tool.Width(d.GroupID)), max(25, tool.Width(coordinator))
+	line := func(g, c, assignor, state, epoch, targetEpoch, members string) {
+		t.o.Printf("\n%s %s %s %s ", tool.Pad(g, group), tool.Pad(c, where), tool.Pad(assignor, 20), tool.Pad(state, 20))
 		if t.set.Has("verbose") {
-			fmt.Fprintf(t.o.Stdout, "%-15s %-25s ", epoch, assignmentEpoch)
+			t.o.Printf("%-15s %-25s ", epoch, targetEpoch)
 		}
-		fmt.Fprint(t.o.Stdout, members)
+		t.o.Printf("%s", members)
 	}
 	line("GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS")
-	line(d.id, coordinator, cmp.Or(d.assignor, missing), d.state, orMissing(d.epoch), orMissing(d.assignmentEpoch), strconv.Itoa(len(d.members)))
-	fmt.Fprintln(t.o.Stdout)
+	line(d.GroupID, coordinator, cmp.Or(d.Assignor, missing), d.State, orMissing(epochIn(d, d.Epoch)), orMissing(epochIn(d, d.TargetEpoch)), strconv.Itoa(len(d.Members)))
+	t.o.Printf("\n")
 }

@@ -1,8 +1,12 @@
 package groups
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/kafka"
 )
 
 // listedGroup is a group as -o json lists it.
@@ -84,19 +88,48 @@ type groupMemberJSON struct {
 	Upgraded *bool                 `json:"upgraded,omitempty"`
 }
 
-// json is the group without its partitions and members.
-func (d *groupDescription) json() groupJSON {
-	return groupJSON{Group: d.id, State: d.state, Assignor: d.assignor, Epoch: d.epoch, AssignmentEpoch: d.assignmentEpoch, MemberCount: len(d.members),
-		Coordinator: endpointJSON{d.coordinator.NodeID, d.coordinator.Host, d.coordinator.Port}}
+// printDocument prints a document, and returns errReported if it holds a refusal.
+func (t *groupsTool) printDocument(document any, refused bool) error {
+	if err := tool.PrintJSON(t.o, document); err != nil || !refused {
+		return err
+	}
+	return errReported
 }
 
-func (d *groupDescription) membersJSON() []groupMemberJSON {
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return tool.ExceptionText(err)
+}
+
+func (t *groupsTool) printDescribedJSON(groups map[string]client.GroupDescription, rows map[string][]offsetRow) error {
+	out := []groupJSON{}
+	for _, id := range slices.Sorted(maps.Keys(groups)) {
+		d := groups[id]
+		one := groupJSON{Group: id, State: d.State, Assignor: d.Assignor, Epoch: epochIn(d, d.Epoch), AssignmentEpoch: epochIn(d, d.TargetEpoch),
+			MemberCount: len(d.Members), Coordinator: endpointJSON{d.Coordinator, d.CoordinatorHost, d.CoordinatorPort}}
+		switch {
+		case t.set.Has("members"):
+			one.Members = membersJSON(d)
+		case !t.set.Has("state"):
+			one.Partitions = []groupPartitionJSON{}
+			for _, r := range rows[id] {
+				one.Partitions = append(one.Partitions, r.json())
+			}
+		}
+		out = append(out, one)
+	}
+	return tool.PrintJSON(t.o, out)
+}
+
+func membersJSON(d client.GroupDescription) []groupMemberJSON {
 	out := []groupMemberJSON{}
-	for _, m := range d.members {
-		one := groupMemberJSON{ID: m.id, Instance: tool.OrNil(m.instance), Host: m.host, Client: m.client, Epoch: m.epoch,
-			Current: partitionsJSON(m.assigned), Upgraded: m.upgraded}
-		if d.epoch != nil {
-			one.Target = partitionsJSON(m.target)
+	for _, m := range d.Members {
+		one := groupMemberJSON{ID: m.MemberID, Instance: tool.OrNil(m.InstanceID), Host: m.Host, Client: m.ClientID, Epoch: epochIn(d, m.Epoch),
+			Current: partitionsJSON(m.Assignment), Upgraded: m.Upgraded}
+		if one.Epoch != nil {
+			one.Target = partitionsJSON(m.TargetAssignment)
 		}
 		out = append(out, one)
 	}
@@ -104,17 +137,51 @@ func (d *groupDescription) membersJSON() []groupMemberJSON {
 }
 
 func (r offsetRow) json() groupPartitionJSON {
-	out := groupPartitionJSON{TopicPartition: tool.TopicPartition{Topic: r.partition.Topic, Partition: r.partition.Partition}, LeaderEpoch: r.epoch, Offset: r.offset, End: r.end, Lag: r.lag}
-	if r.member != missing {
-		out.Member, out.Host, out.Client = &r.member, &r.host, &r.client
+	out := groupPartitionJSON{TopicPartition: tool.TopicPartition(r.partition), LeaderEpoch: r.epoch, Offset: r.offset, End: r.end, Lag: r.lag}
+	if m := r.owner; m != nil {
+		out.Member, out.Host, out.Client = &m.MemberID, &m.Host, &m.ClientID
 	}
 	return out
 }
 
-func partitionsJSON(partitions []kafka.TopicPartition) []tool.TopicPartition {
+func partitionsJSON(partitions []client.TopicPartition) []tool.TopicPartition {
 	out := []tool.TopicPartition{}
 	for _, p := range partitions {
-		out = append(out, tool.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+		out = append(out, tool.TopicPartition(p))
 	}
 	return out
+}
+
+func (t *groupsTool) printNewOffsetsJSON(results []groupOffsets) error {
+	slices.SortFunc(results, func(a, b groupOffsets) int { return strings.Compare(a.group, b.group) })
+	list, refused := []resetGroupJSON{}, false
+	for _, r := range results {
+		one := resetGroupJSON{Group: r.group, Error: r.refused, Committed: t.set.Has("execute") && len(r.offsets) > 0, Partitions: []tool.PartitionOffset{}}
+		slices.SortFunc(r.offsets, func(a, b newOffset) int { return comparePartitions(a.partition, b.partition) })
+		for _, n := range r.offsets {
+			one.Partitions = append(one.Partitions, tool.PartitionOffset{TopicPartition: tool.TopicPartition(n.partition), Offset: n.offset})
+		}
+		list, refused = append(list, one), refused || r.refused != ""
+	}
+	return t.printDocument(list, refused)
+}
+
+func (t *groupsTool) printDeletedJSON(ids []string, failed map[string]error) error {
+	list := []deletedGroupJSON{}
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		list = append(list, deletedGroupJSON{id, errorText(failed[id])})
+	}
+	return t.printDocument(list, len(failed) > 0)
+}
+
+func (t *groupsTool) printDeletedOffsetsJSON(group string, first error, results map[client.TopicPartition]error) error {
+	document, refused := deletedOffsetsJSON{group, errorText(first), []deletedPartitionJSON{}}, first != nil
+	for _, p := range sortedPartitions(results) {
+		one := deletedPartitionJSON{Topic: p.Topic, Error: errorText(results[p])}
+		if p.Partition >= 0 {
+			one.Partition = &p.Partition
+		}
+		document.Partitions, refused = append(document.Partitions, one), refused || results[p] != nil
+	}
+	return t.printDocument(document, refused)
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/kafka"
 )
 
 // consumerGroupTypes and consumerProtocols choose what consumer-groups is about.
@@ -20,9 +20,16 @@ var (
 // consumerGroupStates are the states of consumer groups, as the tool lists them.
 var consumerGroupStates = []string{"Stable", "Assigning", "Reconciling", "PreparingRebalance", "CompletingRebalance", "Dead", "Empty"}
 
+// listGroups returns groups in the order in which Apache Kafka's admin client keeps them.
+func listGroups(admin *tool.Admin, filter client.GroupFilter) ([]client.GroupListing, error) {
+	groups, err := admin.ListGroupsMatching(admin.IO.Context, filter)
+	hash := func(g client.GroupListing) int32 { return kafka.StringHash(g.GroupID) }
+	return tool.AsInHashMap(groups, hash, tool.SmallestTable), tool.ClientError(err)
+}
+
 // listFilter is what --list asks for.
-func (t *groupsTool) listFilter() (filter tool.GroupFilter, err error) {
-	filter = tool.GroupFilter{Types: consumerGroupTypes, Protocols: consumerProtocols}
+func (t *groupsTool) listFilter() (filter client.GroupFilter, err error) {
+	filter = client.GroupFilter{Types: consumerGroupTypes, Protocols: consumerProtocols}
 	if !t.set.Has("type") && !t.set.Has("state") {
 		return filter, nil
 	}
@@ -34,9 +41,9 @@ func (t *groupsTool) listFilter() (filter tool.GroupFilter, err error) {
 }
 
 // list prints groups, with their types and states if asked for.
-func (t *groupsTool) list(filter tool.GroupFilter) error {
+func (t *groupsTool) list(filter client.GroupFilter) error {
 	withType, withState := t.set.Has("type"), t.set.Has("state")
-	groups, err := tool.ListGroups(t.ctx, t.cl, filter)
+	groups, err := listGroups(t.admin, filter)
 	if err != nil {
 		return &tool.ExecutionError{Err: err}
 	}
@@ -45,35 +52,35 @@ func (t *groupsTool) list(filter tool.GroupFilter) error {
 	}
 	if !withType && !withState {
 		for _, g := range groups {
-			fmt.Fprintln(t.o.Stdout, g.Group)
+			t.o.Printf("%s\n", tool.Printable(g.GroupID))
 		}
 		return nil
 	}
 	width := 25
 	for _, g := range groups {
-		width = max(width, len(g.Group)+10)
+		width = max(width, tool.Width(g.GroupID)+10)
 	}
 	row := func(group, kind, state string) {
-		fmt.Fprintf(t.o.Stdout, "%-*s", width, group)
+		t.o.Printf("%s", tool.Pad(group, width))
 		if withType {
-			fmt.Fprintf(t.o.Stdout, " %-20s", kind)
+			t.o.Printf(" %-20s", kind)
 		}
 		if withState {
-			fmt.Fprintf(t.o.Stdout, " %-20s", state)
+			t.o.Printf(" %-20s", state)
 		}
-		fmt.Fprintln(t.o.Stdout)
+		t.o.Printf("\n")
 	}
 	row("GROUP", "TYPE", "STATE")
 	for _, g := range groups {
-		row(g.Group, typeName(g.GroupType, "Unknown"), cmp.Or(g.GroupState, "Unknown"))
+		row(g.GroupID, typeName(g.Type, "Unknown"), cmp.Or(g.State, "Unknown"))
 	}
 	return nil
 }
 
-func listedGroups(groups []kmsg.ListGroupsResponseGroup) []listedGroup {
+func listedGroups(groups []client.GroupListing) []listedGroup {
 	out := []listedGroup{}
 	for _, g := range groups {
-		out = append(out, listedGroup{g.Group, typeName(g.GroupType, "Unknown"), g.ProtocolType, cmp.Or(g.GroupState, "Unknown")})
+		out = append(out, listedGroup{g.GroupID, typeName(g.Type, "Unknown"), g.Protocol, cmp.Or(g.State, "Unknown")})
 	}
 	return out
 }

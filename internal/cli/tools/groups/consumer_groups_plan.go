@@ -2,18 +2,20 @@ package groups
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"strconv"
 	"strings"
-	"time"
 
+	"barnabas/client"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/kafka"
 )
 
-// exportCSV writes new offsets as "topic,partition,offset", with the group before
-// it if withGroup. Fields are quoted as Jackson does it: long ones, and those with
-// a character up to the comma.
+// exportCSV writes new offsets as "topic,partition,offset", with the group first if withGroup.
+// Names are not escaped, because --from-file has to read them back.
 func exportCSV(results []groupOffsets, withGroup bool) string {
 	var b strings.Builder
 	for _, r := range results {
@@ -27,77 +29,88 @@ func exportCSV(results []groupOffsets, withGroup bool) string {
 	return b.String()
 }
 
-// unquotedLength is the length up to which Jackson looks whether quotes are needed.
-const unquotedLength = 24
+// maxUnquoted is the length above which Jackson quotes a field whatever it contains.
+const maxUnquoted = 24
 
+// csvField quotes as Jackson does: long fields, and those with a character up to the comma.
 func csvField(text string) string {
-	if len(text) <= unquotedLength && !strings.ContainsFunc(text, func(r rune) bool { return r <= ',' }) {
+	if tool.Width(text) <= maxUnquoted && !strings.ContainsFunc(text, func(r rune) bool { return r <= ',' }) {
 		return text
 	}
 	return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 }
 
-// resetPlan reads what exportCSV writes: lines of a group only, or of any group
-// with its name first.
-func resetPlan(text, only string) (map[string][]newOffset, error) {
-	reader := csv.NewReader(strings.NewReader(text))
-	reader.FieldsPerRecord = -1
-	lines, err := reader.ReadAll()
-	if err != nil {
-		return nil, planError(err.Error())
+// resetPlan holds the offsets of --from-file by group, in the order of the file.
+type resetPlan map[string][]newOffset
+
+// readPlan reads a file of --from-file. See parsePlan for only.
+func readPlan(path, only string) (resetPlan, error) {
+	text, err := textfile.Read(path)
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+		return nil, tool.WithHint(tool.Plain("java.io.IOException: Unable to read file %s", path), "%v", err)
+	} else if err != nil {
+		return nil, err
 	}
-	plan := map[string][]newOffset{}
-	withGroup := only == "" || len(lines) > 0 && len(lines[0]) == 4
-	for i, fields := range lines {
-		group := only
-		if withGroup && len(fields) > 0 {
-			group, fields = fields[0], fields[1:]
-		}
-		if len(fields) != 3 {
-			return nil, planError(fmt.Sprintf("line %d does not have topic, partition and offset", i+1))
-		}
-		partition, err := parseInt32(strings.TrimSpace(fields[1]))
-		if err != nil {
-			return nil, planError(fmt.Sprintf("line %d: partition %q is not a number", i+1, fields[1]))
-		}
-		offset, err := strconv.ParseInt(strings.TrimSpace(fields[2]), 10, 64)
-		if err != nil {
-			return nil, planError(fmt.Sprintf("line %d: offset %q is not a number", i+1, fields[2]))
-		}
-		plan[group] = append(plan[group], newOffset{kafka.TopicPartition{Topic: fields[0], Partition: partition}, offset})
+	plan, err := parsePlan(string(text), only)
+	if err != nil {
+		return nil, tool.WithHint(fmt.Errorf("%s: %w", path, err),
+			"Each line is group,topic,partition,offset, or topic,partition,offset with a single --group. There is no header. --export prints such a file.")
 	}
 	return plan, nil
 }
 
-func planError(text string) error {
-	return tool.NewFailure(runtimeException, "the file of --from-file: "+text)
-}
-
-func parseInt32(text string) (int32, error) {
-	n, err := strconv.ParseInt(text, 10, 32)
-	return int32(n), err
-}
-
-// parseDateTime reads YYYY-MM-DDThh:mm:ss.sss, in UTC unless a zone follows, to
-// milliseconds since 1970.
-func parseDateTime(text string) (int64, error) {
-	unparseable := func(why string) error {
-		return tool.NewFailure(runtimeException, "java.text.ParseException: "+why)
+// parsePlan parses what exportCSV writes, also after an editor or a spreadsheet has saved it.
+// Lines may lack the group if only names one; the first line decides for all.
+func parsePlan(text, only string) (resetPlan, error) {
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n")
 	}
-	_, clock, found := strings.Cut(text, "T")
-	switch {
-	case !found:
-		return 0, unparseable("Error parsing timestamp. It does not contain a 'T' according to ISO8601 format")
-	case clock == "":
-		return 0, unparseable("Error parsing timestamp. Time part after 'T' is null or empty")
-	}
-	if !strings.ContainsAny(clock, "+-Z") {
-		text += "Z"
-	}
-	for _, layout := range []string{"2006-01-02T15:04:05.000Z07:00", "2006-01-02T15:04:05.000Z0700", "2006-01-02T15:04:05.000Z07"} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return at.UnixMilli(), nil
+	reader := csv.NewReader(strings.NewReader(text))
+	reader.FieldsPerRecord = -1
+	plan, columns := resetPlan{}, 0
+	for {
+		fields, err := reader.Read()
+		if errors.Is(err, io.EOF) {
+			return plan, nil
+		} else if err != nil {
+			return nil, err
 		}
+		line, _ := reader.FieldPos(0)
+		for len(fields) > 0 && strings.TrimSpace(fields[len(fields)-1]) == "" {
+			fields = fields[:len(fields)-1]
+		}
+		if len(fields) == 0 {
+			continue
+		}
+		if columns == 0 {
+			if columns = 3; only == "" || len(fields) > 3 {
+				columns = 4
+			}
+		}
+		group, offset, err := parsePlanLine(fields, columns, only)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", line, err)
+		}
+		plan[group] = append(plan[group], offset)
 	}
-	return 0, unparseable(fmt.Sprintf("Unparseable date: %q", text))
+}
+
+func parsePlanLine(fields []string, columns int, group string) (string, newOffset, error) {
+	switch {
+	case len(fields) == 1 && strings.ContainsAny(fields[0], ";\t"):
+		return "", newOffset{}, errors.New("fields must be separated by commas, not by semicolons or tabs")
+	case len(fields) != columns:
+		return "", newOffset{}, fmt.Errorf("expected %d fields, found %d", columns, len(fields))
+	case columns == 4:
+		group, fields = fields[0], fields[1:]
+	}
+	partition, err := strconv.ParseInt(strings.TrimSpace(fields[1]), 10, 32)
+	if err != nil {
+		return "", newOffset{}, fmt.Errorf("partition %q is not a number", fields[1])
+	}
+	offset, err := strconv.ParseInt(strings.TrimSpace(fields[2]), 10, 64)
+	if err != nil {
+		return "", newOffset{}, fmt.Errorf("offset %q is not a number", fields[2])
+	}
+	return group, newOffset{client.TopicPartition{Topic: strings.TrimSpace(fields[0]), Partition: int32(partition)}, offset}, nil
 }

@@ -3,29 +3,19 @@ package groups
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
-// runtimeError is an error that Apache's tools print with the class of another
-// exception around it.
-type runtimeError struct{ err error }
-
-func (e *runtimeError) Error() string {
-	return "java.util.concurrent.ExecutionException: " + e.err.Error()
-}
-func (e *runtimeError) Unwrap() error { return e.err }
-
 // newOffset is what a partition of a group is set to.
 type newOffset struct {
-	partition kafka.TopicPartition
+	partition client.TopicPartition
 	offset    int64
 }
 
@@ -36,10 +26,10 @@ type groupOffsets struct {
 	refused string // why there are none
 }
 
-// refusal is why one group is left out; the others go on.
-type refusal struct{ text string }
+// skippedGroup is why one group is left out while the others are reset.
+type skippedGroup struct{ text string }
 
-func (r *refusal) Error() string { return r.text }
+func (s *skippedGroup) Error() string { return s.text }
 
 // resetOffsets sets, or only shows, new offsets of groups without members.
 func (t *groupsTool) resetOffsets() error {
@@ -47,20 +37,20 @@ func (t *groupsTool) resetOffsets() error {
 	if err != nil {
 		return err
 	}
-	found, failed, err := describeGroups(t.ctx, t.cl, ids)
+	found, failed, err := t.describeGroups(ids)
 	if err != nil {
-		return &runtimeError{&tool.ExecutionError{Err: tool.AsCodeError(err)}}
+		return wrapped(err)
 	}
 	var results []groupOffsets
-	for i, id := range tool.AsInHashMap(ids, tool.StringHash, tool.PowerOfTwo(len(ids))) {
+	for i, id := range tool.AsInHashMap(ids, kafka.StringHash, tool.PowerOfTwo(len(ids))) {
 		t.o.Progressf("%d of %d groups", i, len(ids))
 		if failed[id] != nil && tool.CodeOf(failed[id]) != kafka.ErrGroupIDNotFound {
-			return &runtimeError{&tool.ExecutionError{Err: failed[id]}}
+			return wrapped(failed[id])
 		}
 		r := groupOffsets{group: id}
-		var no *refusal
-		if r.offsets, err = t.resetGroup(id, found[id]); errors.As(err, &no) {
-			r.refused = no.text
+		r.offsets, err = t.resetGroup(id, found[id].State)
+		if skipped, ok := errors.AsType[*skippedGroup](err); ok {
+			r.refused = skipped.text
 		} else if err != nil {
 			return err
 		}
@@ -70,76 +60,59 @@ func (t *groupsTool) resetOffsets() error {
 		results = append(results, r)
 	}
 	if t.asJSON {
-		return t.tellNewOffsets(results)
+		return t.printNewOffsetsJSON(results)
 	}
-	results = tool.AsInHashMap(results, func(g groupOffsets) int32 { return tool.StringHash(g.group) }, tool.SmallestTable)
+	results = tool.AsInHashMap(results, func(g groupOffsets) int32 { return kafka.StringHash(g.group) }, tool.SmallestTable)
 	if t.set.Has("export") {
-		fmt.Fprintln(t.o.Stdout, exportCSV(results, len(t.set.All("group")) != 1))
+		// The export is the only copy of the old offsets in a backup, so a failed write counts.
+		if _, err := fmt.Fprintln(t.o.Stdout, exportCSV(results, len(t.set.All("group")) != 1)); err != nil {
+			t.o.PrintError(fmt.Errorf("the offsets were not exported: %w", err))
+			return errReported
+		}
 		return nil
 	}
 	t.printNewOffsets(results)
 	return nil
 }
 
-// tellNewOffsets prints the document.
-func (t *groupsTool) tellNewOffsets(results []groupOffsets) error {
-	slices.SortFunc(results, func(a, b groupOffsets) int { return strings.Compare(a.group, b.group) })
-	list, refused := []resetGroupJSON{}, false
-	for _, r := range results {
-		one := resetGroupJSON{Group: r.group, Error: r.refused, Committed: t.set.Has("execute") && len(r.offsets) > 0, Partitions: []tool.PartitionOffset{}}
-		slices.SortFunc(r.offsets, func(a, b newOffset) int { return a.partition.Compare(b.partition) })
-		for _, n := range r.offsets {
-			one.Partitions = append(one.Partitions, tool.PartitionOffset{TopicPartition: tool.TopicPartition{Topic: n.partition.Topic, Partition: n.partition.Partition}, Offset: n.offset})
-		}
-		list, refused = append(list, one), refused || r.refused != ""
-	}
-	if err := tool.PrintJSON(t.o, list); err != nil || !refused {
-		return err
-	}
-	return errRefused
-}
-
-// resetGroup prepares the new offsets of a group, and commits them with --execute.
-// d is nil if there is no such group.
-func (t *groupsTool) resetGroup(group string, d *groupDescription) ([]newOffset, error) {
-	if d != nil && d.state != "Empty" && d.state != "Dead" {
-		return nil, &refusal{fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, d.state)}
+// resetGroup computes the new offsets of a group, and commits them with --execute. The state is
+// empty if the group does not exist.
+func (t *groupsTool) resetGroup(group, state string) ([]newOffset, error) {
+	if state != "" && state != "Empty" && state != "Dead" {
+		return nil, &skippedGroup{fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state)}
 	}
 	partitions, err := t.partitionsToReset(group)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.checkPartitions(partitions); err != nil {
+	leaders, err := t.leadersOf(topicsOf(partitions))
+	if err != nil {
+		return nil, wrapped(err)
+	}
+	if err := tool.FirstError(checkExist(partitions, leaders), checkLed(partitions, leaders)); err != nil {
 		return nil, err
 	}
-	offsets, err := t.newOffsets(group, partitions)
-	if err != nil || !t.set.Has("execute") || len(offsets) == 0 {
+	offsets, err := t.newOffsets(group, inJavaOrder(partitions))
+	if err != nil || !t.set.Has("execute") {
 		return offsets, err
 	}
-	var commit kadm.Offsets
+	commit := client.Offsets{}
 	for _, n := range offsets {
-		commit.AddOffset(n.partition.Topic, n.partition.Partition, n.offset, -1)
+		commit[n.partition] = client.At(n.offset)
 	}
-	resp, err := kadm.NewClient(t.cl).CommitOffsets(t.ctx, group, commit)
-	if err == nil {
-		err = resp.Error()
-	}
-	return offsets, tool.AsCodeError(err)
+	return offsets, tool.ClientError(t.admin.AlterConsumerGroupOffsets(t.o.Context, group, commit))
 }
 
-// partitionsToReset are those of --topic, or all that the group has offsets of.
-func (t *groupsTool) partitionsToReset(group string) ([]kafka.TopicPartition, error) {
+// partitionsToReset returns those of --topic, or all that the group has offsets of.
+func (t *groupsTool) partitionsToReset(group string) ([]client.TopicPartition, error) {
 	switch {
 	case t.set.Has("all-topics"):
-		_, order, err := committedOffsets(t.ctx, t.cl, group)
-		if err != nil {
-			return nil, &runtimeError{&tool.ExecutionError{Err: err}}
-		}
-		return order, nil
+		offsets, err := t.committedOffsets(group)
+		return inJavaOrder(sortedPartitions(offsets)), err
 	case !t.set.Has("topic") && !t.set.Has("from-file"):
 		return nil, &tool.UsageError{Text: "One of the reset scopes should be defined: --all-topics, --topic."}
 	}
-	var partitions []kafka.TopicPartition
+	var partitions []client.TopicPartition
 	var whole []string
 	for _, word := range t.set.All("topic") {
 		if !strings.Contains(word, ":") {
@@ -152,67 +125,43 @@ func (t *groupsTool) partitionsToReset(group string) ([]kafka.TopicPartition, er
 		}
 		partitions = append(partitions, some...)
 	}
-	all, _, err := partitionsOf(t.ctx, t.cl, tool.Distinct(whole))
-	return append(partitions, all...), err
+	leaders, err := t.leadersOf(whole)
+	return append(partitions, sortedPartitions(leaders)...), err
 }
 
-// topicAndPartitions reads "topic:0,1,2".
-func topicAndPartitions(word string) ([]kafka.TopicPartition, error) {
-	parts := strings.Split(strings.TrimRight(word, ":"), ":")
-	if len(parts) != 2 {
-		return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid topic arg '%s', expected topic name and partitions", word)}
+func checkExist(partitions []client.TopicPartition, leaders map[client.TopicPartition]int32) error {
+	absent := slices.DeleteFunc(slices.Clone(partitions), func(p client.TopicPartition) bool { _, ok := leaders[p]; return ok })
+	if len(absent) == 0 {
+		return nil
 	}
-	var out []kafka.TopicPartition
-	for number := range strings.SplitSeq(strings.TrimRight(parts[1], ","), ",") {
-		n, err := parseInt32(number)
-		if err != nil {
-			return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid partition '%s' specified in topic arg '%s''", number, word)}
-		}
-		out = append(out, kafka.TopicPartition{Topic: parts[0], Partition: n})
-	}
-	return out, nil
+	return tool.CodeFailure(kafka.ErrUnknownTopicOrPartition, fmt.Sprintf(`The partitions "%s" do not exist`, tool.JoinAll(absent, ",")))
 }
 
-// checkPartitions refuses partitions that do not exist or have no leader.
-func (t *groupsTool) checkPartitions(partitions []kafka.TopicPartition) error {
-	all, leaderless, err := partitionsOf(t.ctx, t.cl, topicsOf(partitions))
-	if err != nil {
-		return &runtimeError{&tool.ExecutionError{Err: err}}
+func checkLed(partitions []client.TopicPartition, leaders map[client.TopicPartition]int32) error {
+	leaderless := slices.DeleteFunc(slices.Clone(partitions), func(p client.TopicPartition) bool { return leaders[p] >= 0 })
+	if len(leaderless) == 0 {
+		return nil
 	}
-	known := map[kafka.TopicPartition]bool{}
-	for _, p := range all {
-		known[p] = true
-	}
-	var absent, idle []string
-	for _, p := range partitions {
-		if !known[p] {
-			absent = append(absent, p.String())
-		} else if leaderless[p] {
-			idle = append(idle, p.String())
-		}
-	}
-	switch {
-	case len(absent) > 0:
-		return tool.CodeFailure(kafka.ErrUnknownTopicOrPartition, fmt.Sprintf(`The partitions "%s" do not exist`, strings.Join(absent, ",")))
-	case len(idle) > 0:
-		return tool.CodeFailure(kafka.ErrLeaderNotAvailable, fmt.Sprintf(`The partitions "%s" have no leader`, strings.Join(idle, ",")))
-	}
-	return nil
+	return tool.CodeFailure(kafka.ErrLeaderNotAvailable, fmt.Sprintf(`The partitions "%s" have no leader`, tool.JoinAll(leaderless, ",")))
 }
 
-// newOffsets follows the one scenario that was chosen.
-func (t *groupsTool) newOffsets(group string, partitions []kafka.TopicPartition) ([]newOffset, error) {
+// newOffsets follows the scenario of the command line, and keeps the order of the partitions.
+func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition) ([]newOffset, error) {
 	switch {
 	case t.set.Has("to-offset"):
 		offset, _, err := t.set.Int("to-offset", 64)
 		if err != nil {
 			return nil, err
 		}
-		return t.inRange(partitions, func(kafka.TopicPartition) int64 { return offset })
+		return t.clampedToLog(partitions, func(client.TopicPartition) int64 { return offset })
 	case t.set.Has("to-earliest"):
-		return t.atTimestamp(partitions, kafka.TimestampEarliest)
+		starts, err := t.listOffsets(client.EarliestOffset, partitions)
+		if err != nil {
+			return nil, err
+		}
+		return t.orLogEnd(partitions, starts)
 	case t.set.Has("to-latest"):
-		return t.atTimestamp(partitions, kafka.TimestampLatest)
+		return t.orLogEnd(partitions, nil)
 	case t.set.Has("shift-by"):
 		return t.shifted(group, partitions)
 	case t.set.Has("to-datetime"):
@@ -224,9 +173,9 @@ func (t *groupsTool) newOffsets(group string, partitions []kafka.TopicPartition)
 	case t.set.Has("by-duration"):
 		ago, err := kafka.ParseDuration(t.set.Get("by-duration"))
 		if err != nil {
-			return nil, err
+			return nil, tool.WithHint(tool.Plain("Text cannot be parsed to a Duration"), "--by-duration: %v.", err)
 		}
-		return t.atTime(partitions, time.Now().Add(-ago).UnixMilli())
+		return t.atTime(partitions, time.Now().Add(-ago))
 	case t.set.Has("from-file"):
 		return t.fromFile(group)
 	case t.set.Has("to-current"):
@@ -235,25 +184,24 @@ func (t *groupsTool) newOffsets(group string, partitions []kafka.TopicPartition)
 	return nil, &tool.UsageError{Text: "Option '[reset-offsets]' requires one of the following scenarios: [[" + strings.Join(resetScenarios, "], [") + "]]"}
 }
 
-// inRange asks for offsets, and moves those that are outside of the log to its ends.
-func (t *groupsTool) inRange(partitions []kafka.TopicPartition, wanted func(kafka.TopicPartition) int64) ([]newOffset, error) {
-	starts, err := tool.ListOffsets(t.ctx, t.cl, partitions, kafka.TimestampEarliest)
+// clampedToLog returns the wanted offsets, moving those outside of the log to its nearer end.
+func (t *groupsTool) clampedToLog(partitions []client.TopicPartition, wanted func(client.TopicPartition) int64) ([]newOffset, error) {
+	starts, err := t.listOffsets(client.EarliestOffset, partitions)
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, err
 	}
-	ends, err := tool.ListOffsets(t.ctx, t.cl, partitions, kafka.TimestampLatest)
+	ends, err := t.listOffsets(client.LatestOffset, partitions)
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, err
 	}
-	const logger = "org.apache.kafka.tools.GroupOffsetsResetter"
 	var out []newOffset
-	for _, p := range tool.AsInHashMap(partitions, tool.PartitionHash, tool.SmallestTable) {
+	for _, p := range partitions {
 		offset := wanted(p)
 		if start, end := starts[p], ends[p]; offset > end {
-			t.o.Logf("WARN", logger, "New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d.", offset, p, end)
+			t.o.Warnf("New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d.", offset, p, end)
 			offset = end
 		} else if offset < start {
-			t.o.Logf("WARN", logger, "New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d.", offset, p, start)
+			t.o.Warnf("New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d.", offset, p, start)
 			offset = start
 		}
 		out = append(out, newOffset{p, offset})
@@ -261,135 +209,135 @@ func (t *groupsTool) inRange(partitions []kafka.TopicPartition, wanted func(kafk
 	return out, nil
 }
 
-// atTimestamp is the offset of one of the timestamps that stand for an end of the log.
-func (t *groupsTool) atTimestamp(partitions []kafka.TopicPartition, timestamp int64) ([]newOffset, error) {
-	offsets, err := tool.ListOffsets(t.ctx, t.cl, partitions, timestamp)
-	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
-	}
-	var out []newOffset
-	for _, p := range tool.AsInHashMap(partitions, tool.PartitionHash, tool.SmallestTable) {
-		out = append(out, newOffset{p, offsets[p]})
-	}
-	return out, nil
-}
-
-// atTime is the first record from a time on, else the end of the log.
-func (t *groupsTool) atTime(partitions []kafka.TopicPartition, milliseconds int64) ([]newOffset, error) {
-	out, err := t.atTimestamp(partitions, milliseconds)
+// orLogEnd returns the known offsets, and the log end offset of the other partitions.
+func (t *groupsTool) orLogEnd(partitions []client.TopicPartition, known map[client.TopicPartition]int64) ([]newOffset, error) {
+	others := slices.DeleteFunc(slices.Clone(partitions), func(p client.TopicPartition) bool { _, ok := known[p]; return ok })
+	ends, err := t.listOffsets(client.LatestOffset, others)
 	if err != nil {
 		return nil, err
 	}
-	var without []kafka.TopicPartition
-	for _, n := range out {
-		if n.offset < 0 {
-			without = append(without, n.partition)
-			if !t.asJSON {
-				fmt.Fprintf(t.o.Stdout, "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", n.partition.Partition, n.partition.Topic)
-			}
+	var out []newOffset
+	for _, p := range partitions {
+		offset, ok := known[p]
+		if !ok {
+			offset = ends[p]
 		}
-	}
-	ends, err := tool.ListOffsets(t.ctx, t.cl, without, kafka.TimestampLatest)
-	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
-	}
-	for i, n := range out {
-		if n.offset < 0 {
-			out[i].offset = ends[n.partition]
-		}
+		out = append(out, newOffset{p, offset})
 	}
 	return out, nil
 }
 
+// atTime returns the offset of the first record from a time on, else the log end offset.
+func (t *groupsTool) atTime(partitions []client.TopicPartition, at time.Time) ([]newOffset, error) {
+	found, err := t.listOffsets(client.TimestampOffset(at), partitions)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range partitions {
+		switch _, ok := found[p]; {
+		case ok:
+		case t.asJSON:
+			t.o.Warnf("%s has no record from that time on; its latest offset is used.", p)
+		default:
+			t.o.Printf("\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", p.Partition, p.Topic)
+		}
+	}
+	return t.orLogEnd(partitions, found)
+}
+
 // shifted moves the committed offsets.
-func (t *groupsTool) shifted(group string, partitions []kafka.TopicPartition) ([]newOffset, error) {
+func (t *groupsTool) shifted(group string, partitions []client.TopicPartition) ([]newOffset, error) {
 	by, _, err := t.set.Int("shift-by", 64)
 	if err != nil {
 		return nil, err
 	}
-	offsets, _, err := committedOffsets(t.ctx, t.cl, group)
+	offsets, err := t.committedOffsets(group)
 	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
+		return nil, err
 	}
 	for _, p := range partitions {
 		if _, ok := offsets[p]; !ok {
 			return nil, &tool.UsageError{Text: fmt.Sprintf("Cannot shift offset for partition %s since there is no current committed offset", p)}
 		}
 	}
-	return t.inRange(partitions, func(p kafka.TopicPartition) int64 { return offsets[p].offset + by })
+	return t.clampedToLog(partitions, func(p client.TopicPartition) int64 { return offsets[p].Offset + by })
 }
 
-// current keeps the committed offsets; partitions without go to the end of the log.
-func (t *groupsTool) current(group string, partitions []kafka.TopicPartition) ([]newOffset, error) {
-	offsets, _, err := committedOffsets(t.ctx, t.cl, group)
-	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
-	}
-	var without []kafka.TopicPartition
-	for _, p := range partitions {
-		if _, ok := offsets[p]; !ok {
-			without = append(without, p)
-		}
-	}
-	ends, err := tool.ListOffsets(t.ctx, t.cl, without, kafka.TimestampLatest)
-	if err != nil {
-		return nil, &runtimeError{&tool.ExecutionError{Err: err}}
-	}
-	var out []newOffset
-	for _, p := range tool.AsInHashMap(partitions, tool.PartitionHash, tool.SmallestTable) {
-		n := newOffset{p, ends[p]}
-		if c, ok := offsets[p]; ok {
-			n.offset = c.offset
-		}
-		out = append(out, n)
-	}
-	return out, nil
-}
-
-// fromFile takes the offsets of --from-file.
-func (t *groupsTool) fromFile(group string) ([]newOffset, error) {
-	text, err := os.ReadFile(t.set.Get("from-file"))
-	if err != nil {
-		return nil, tool.NewFailure(runtimeException, "java.io.IOException: Unable to read file "+t.set.Get("from-file"))
-	}
-	only := ""
-	if given := t.set.All("group"); len(given) == 1 {
-		only = given[0]
-	}
-	plan, err := resetPlan(string(text), only)
+// current keeps the committed offsets; partitions without one go to the log end offset.
+func (t *groupsTool) current(group string, partitions []client.TopicPartition) ([]newOffset, error) {
+	offsets, err := t.committedOffsets(group)
 	if err != nil {
 		return nil, err
 	}
-	wanted, ok := plan[group]
-	if !ok {
-		return nil, &refusal{fmt.Sprintf("No reset plan for group %s found.", group)}
+	known := map[client.TopicPartition]int64{}
+	for p, o := range offsets {
+		known[p] = o.Offset
 	}
-	offsets := map[kafka.TopicPartition]int64{}
-	var partitions []kafka.TopicPartition
-	for _, n := range wanted {
-		if _, twice := offsets[n.partition]; !twice {
-			partitions = append(partitions, n.partition)
+	return t.orLogEnd(partitions, known)
+}
+
+// fromFile returns the offsets of --from-file. The file is read once, since it may be a pipe.
+func (t *groupsTool) fromFile(group string) (_ []newOffset, err error) {
+	if t.plan == nil {
+		only := ""
+		if given := t.set.All("group"); len(given) == 1 {
+			only = given[0]
 		}
-		offsets[n.partition] = n.offset
+		if t.plan, err = readPlan(t.set.Get("from-file"), only); err != nil {
+			return nil, err
+		}
 	}
-	return t.inRange(partitions, func(p kafka.TopicPartition) int64 { return offsets[p] })
+	if len(t.plan[group]) == 0 {
+		return nil, &skippedGroup{fmt.Sprintf("No reset plan for group %s found.", group)}
+	}
+	offsets := map[client.TopicPartition]int64{}
+	var partitions []client.TopicPartition
+	for _, n := range t.plan[group] {
+		partitions, offsets[n.partition] = append(partitions, n.partition), n.offset
+	}
+	partitions = inJavaOrder(partitions)
+	if err := t.checkPlan(partitions); err != nil {
+		return nil, err
+	}
+	return t.clampedToLog(partitions, func(p client.TopicPartition) int64 { return offsets[p] })
+}
+
+// checkPlan names a topic or partition of the file that does not exist.
+func (t *groupsTool) checkPlan(partitions []client.TopicPartition) error {
+	leaders, err := t.leadersOf(topicsOf(partitions))
+	if e, ok := errors.AsType[*topicError](err); ok {
+		p := partitions[slices.IndexFunc(partitions, func(p client.TopicPartition) bool { return p.Topic == e.topic })]
+		switch code := tool.CodeOf(err); code {
+		case kafka.ErrUnknownTopicOrPartition:
+			err = tool.CodeFailure(code, fmt.Sprintf("Failed to fetch metadata for partition %s because metadata for topic `%s` could not be found", p, p.Topic))
+		case kafka.ErrInvalidTopicException:
+			err = tool.CodeFailure(code, fmt.Sprintf("Failed to fetch metadata for partition %s due to invalid topic `%s`", p, p.Topic))
+		}
+	}
+	if err != nil {
+		return wrapped(err)
+	}
+	return checkExist(partitions, leaders)
 }
 
 func (t *groupsTool) printNewOffsets(results []groupOffsets) {
 	group, topic := 15, 15
 	for _, r := range results {
-		group = max(group, len(r.group))
+		group = max(group, tool.Width(r.group))
 		for _, n := range r.offsets {
-			topic = max(topic, len(n.partition.Topic))
+			topic = max(topic, tool.Width(n.partition.Topic))
 		}
 	}
+	line := func(g, tp, partition, offset string) {
+		t.o.Printf("\n%s %s %-10s %s", tool.Pad(g, group), tool.Pad(tp, topic), partition, offset)
+	}
 	if len(results) > 0 {
-		fmt.Fprintf(t.o.Stdout, "\n%-*s %-*s %-10s %s", group, "GROUP", topic, "TOPIC", "PARTITION", "NEW-OFFSET")
+		line("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
 	}
 	for _, r := range results {
 		for _, n := range r.offsets {
-			fmt.Fprintf(t.o.Stdout, "\n%-*s %-*s %-10d %d", group, r.group, topic, n.partition.Topic, n.partition.Partition, n.offset)
+			line(r.group, n.partition.Topic, strconv.Itoa(int(n.partition.Partition)), strconv.FormatInt(n.offset, 10))
 		}
 	}
-	fmt.Fprintln(t.o.Stdout)
+	t.o.Printf("\n")
 }

@@ -9,8 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/kafka"
@@ -19,9 +18,15 @@ import (
 func TestDatesAreReadAsApacheReadsThem(t *testing.T) {
 	for text, want := range map[string]int64{
 		"2020-01-01T00:00:00.000": 1577836800000, "2020-01-01T00:00:00.250Z": 1577836800250, "2020-01-01T02:00:00.000+02:00": 1577836800000, "2020-01-01T00:00:00.000-01": 1577840400000,
+		"2020-11-01T00:00:00.0": 1604188800000, "2020-11-01T00:00:00.5": 1604188800005, "2020-11-01T00:00:00.0005": 1604188800005, "2020-1-1T0:0:0.0": 1577836800000,
+		" 2020-11- 01T00:00:00.000 Z": 1604188800000, "2020-11-01T00:00:00.000+14:00": 1604138400000,
+		"2020-11-01T02:00:00.000+0230": 1604187000000, // Java drops the minutes.
+		"2020-11-01T00:00:00.1000":     -1, "2020-11-01T00:00:00": -1, "2020-02-30T00:00:00.000": -1, "2020-11-01T24:00:00.000": -1,
+		"2020-11-01T00:00:00.000+2": -1, "2020-11-01T00:00:00.000-14:00": -1, "2020-11-01T00:00:00.000+02:60": -1,
 		"2020-01-01": -1, "2020-01-01T": -1, "2020-01-01T00:00": -1, "2020-13-01T00:00:00.000": -1,
 	} {
-		got, err := parseDateTime(text)
+		at, err := parseDateTime(text)
+		got := at.UnixMilli()
 		if err != nil {
 			got = -1
 		}
@@ -33,20 +38,20 @@ func TestDatesAreReadAsApacheReadsThem(t *testing.T) {
 
 func TestPlansAreReadAsTheyAreExported(t *testing.T) {
 	for _, group := range []string{"g", `a b,c"d`, "a-name-of-more-than-24-characters"} {
-		offsets := []newOffset{{kafka.TopicPartition{Topic: "t.1", Partition: 2}, 7}, {kafka.TopicPartition{Topic: "t.1", Partition: 0}, 0}}
+		offsets := []newOffset{{client.TopicPartition{Topic: "t.1", Partition: 2}, 7}, {client.TopicPartition{Topic: "t.1", Partition: 0}, 0}}
 		for _, withGroup := range []bool{true, false} {
 			text := exportCSV([]groupOffsets{{group: group, offsets: offsets}}, withGroup)
-			plan, err := resetPlan(text+"\n", group)
+			plan, err := parsePlan(text+"\n", group)
 			if err != nil || fmt.Sprint(plan[group]) != fmt.Sprint(offsets) {
 				t.Errorf("%q: %v, %v", text, plan, err)
 			}
 		}
 	}
-	if got := exportCSV([]groupOffsets{{group: "a-name-of-more-than-24-characters", offsets: []newOffset{{kafka.TopicPartition{Topic: "t"}, 1}}}}, true); got != "\"a-name-of-more-than-24-characters\",t,0,1\n" {
+	if got := exportCSV([]groupOffsets{{group: "a-name-of-more-than-24-characters", offsets: []newOffset{{client.TopicPartition{Topic: "t"}, 1}}}}, true); got != "\"a-name-of-more-than-24-characters\",t,0,1\n" {
 		t.Errorf("a long name: %s", got)
 	}
 	for _, bad := range []string{"t,0", "t,x,1", "t,0,x", "g,t,0,1,2"} {
-		if plan, err := resetPlan(bad, "g"); err == nil {
+		if plan, err := parsePlan(bad, "g"); err == nil {
 			t.Errorf("%s gives %v", bad, plan)
 		}
 	}
@@ -65,11 +70,10 @@ func TestRegularExpressionsAreValidated(t *testing.T) {
 }
 
 func TestMembersAreATable(t *testing.T) {
-	epoch, yes, no := int32(3), true, false
-	d := &groupDescription{id: "g", state: "Stable", assignmentEpoch: &epoch, members: []groupMember{
-		{id: "m1", client: "c", host: "/127.0.0.1", instance: "i", epoch: &epoch, upgraded: &yes,
-			assigned: []kafka.TopicPartition{{Topic: "b", Partition: 10}, {Topic: "b", Partition: 9}, {Topic: "a", Partition: 0}}},
-		{id: "m2", client: "c", host: "/127.0.0.1", upgraded: &no},
+	d := client.GroupDescription{GroupID: "g", Type: "Consumer", State: "Stable", TargetEpoch: 3, Members: []client.MemberDescription{
+		{MemberID: "m1", ClientID: "c", Host: "/127.0.0.1", InstanceID: "i", Epoch: 3, Upgraded: new(true),
+			Assignment: []client.TopicPartition{{Topic: "b", Partition: 10}, {Topic: "b", Partition: 9}, {Topic: "a", Partition: 0}}},
+		{MemberID: "m2", ClientID: "c", Host: "/127.0.0.1", Epoch: 2, Upgraded: new(false)},
 	}}
 	var out bytes.Buffer
 	set := ConsumerGroupsOptions()
@@ -80,7 +84,7 @@ func TestMembersAreATable(t *testing.T) {
 	want := `
 GROUP           CONSUMER-ID     GROUP-INSTANCE-ID HOST            CLIENT-ID       #PARTITIONS     CURRENT-EPOCH   CURRENT-ASSIGNMENT   TARGET-EPOCH    TARGET-ASSIGNMENT    UPGRADED
 g               m1              i                 /127.0.0.1      c               3               3               a:0;b:9,10           3               -                    true
-g               m2                                /127.0.0.1      c               0               -               -                    3               -                    false
+g               m2                                /127.0.0.1      c               0               2               -                    3               -                    false
 `
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
@@ -89,10 +93,10 @@ g               m2                                /127.0.0.1      c             
 
 func TestGroupsInJSON(t *testing.T) {
 	epoch, offset := int32(3), int64(7)
-	d := &groupDescription{id: "g", state: "Stable", coordinator: kgo.BrokerMetadata{NodeID: 1, Host: "h", Port: 2}, members: []groupMember{
-		{id: "m", client: "c", host: "/127.0.0.1", assigned: []kafka.TopicPartition{{Topic: "t"}}}}}
-	rows := []offsetRow{{partition: kafka.TopicPartition{Topic: "t"}, epoch: &epoch, offset: &offset, member: "m", host: "/127.0.0.1", client: "c"},
-		{partition: kafka.TopicPartition{Topic: "t", Partition: 1}, member: missing, host: missing, client: missing}}
+	d := client.GroupDescription{GroupID: "g", Type: "Classic", State: "Stable", Coordinator: 1, CoordinatorHost: "h", CoordinatorPort: 2,
+		Members: []client.MemberDescription{{MemberID: "m", ClientID: "c", Host: "/127.0.0.1", Assignment: []client.TopicPartition{{Topic: "t"}}}}}
+	rows := []offsetRow{{partition: client.TopicPartition{Topic: "t"}, epoch: &epoch, offset: &offset, owner: &d.Members[0]},
+		{partition: client.TopicPartition{Topic: "t", Partition: 1}}}
 	const head = `"group":"g","state":"Stable","assignor":"","coordinator":{"id":1,"host":"h","port":2},"groupEpoch":null,"targetAssignmentEpoch":null,"memberCount":1`
 	for option, want := range map[string]string{
 		"--state":   `[{` + head + `}]`,
@@ -106,7 +110,7 @@ func TestGroupsInJSON(t *testing.T) {
 		}
 		var indented, got bytes.Buffer
 		tool := &groupsTool{set: set, o: tool.IO{Stdout: &indented}, asJSON: true}
-		if err := tool.printDescribedJSON([]string{"g"}, map[string]*groupDescription{"g": d}, map[string][]offsetRow{"g": rows}); err != nil {
+		if err := tool.printDescribedJSON(map[string]client.GroupDescription{"g": d}, map[string][]offsetRow{"g": rows}); err != nil {
 			t.Fatal(err)
 		}
 		if err := json.Compact(&got, indented.Bytes()); err != nil || got.String() != want {
@@ -123,7 +127,7 @@ func TestGroupsInJSON(t *testing.T) {
 // TestChangesOfGroupsInJSON: what is refused stands in the document, and the exit
 // code is 1.
 func TestChangesOfGroupsInJSON(t *testing.T) {
-	partition := kafka.TopicPartition{Topic: "t", Partition: 1}
+	partition := client.TopicPartition{Topic: "t", Partition: 1}
 	gone := tool.CodeError(int16(kafka.ErrGroupIDNotFound), nil)
 	for name, c := range map[string]struct {
 		line    string
@@ -132,19 +136,19 @@ func TestChangesOfGroupsInJSON(t *testing.T) {
 		refused bool
 	}{
 		"reset": {"--reset-offsets --execute", func(g *groupsTool) error {
-			return g.tellNewOffsets([]groupOffsets{{group: "h", refused: "busy"}, {group: "g", offsets: []newOffset{{partition, 7}, {kafka.TopicPartition{Topic: "t"}, 5}}}})
+			return g.printNewOffsetsJSON([]groupOffsets{{group: "h", refused: "busy"}, {group: "g", offsets: []newOffset{{partition, 7}, {client.TopicPartition{Topic: "t"}, 5}}}})
 		}, `[{"group":"g","committed":true,"partitions":[{"topic":"t","partition":0,"offset":5},{"topic":"t","partition":1,"offset":7}]},` +
 			`{"group":"h","committed":false,"error":"busy","partitions":[]}]`, true},
 		"dry run": {"--reset-offsets --dry-run", func(g *groupsTool) error {
-			return g.tellNewOffsets([]groupOffsets{{group: "g", offsets: []newOffset{{partition, 7}}}})
+			return g.printNewOffsetsJSON([]groupOffsets{{group: "g", offsets: []newOffset{{partition, 7}}}})
 		}, `[{"group":"g","committed":false,"partitions":[{"topic":"t","partition":1,"offset":7}]}]`, false},
-		"delete": {"--delete", func(g *groupsTool) error { return g.tellDeleted([]string{"h", "g"}, map[string]error{"h": gone}) },
+		"delete": {"--delete", func(g *groupsTool) error { return g.printDeletedJSON([]string{"h", "g"}, map[string]error{"h": gone}) },
 			`[{"group":"g"},{"group":"h","error":"org.apache.kafka.common.errors.GroupIdNotFoundException: The group id does not exist."}]`, true},
 		"delete offsets": {"--delete-offsets", func(g *groupsTool) error {
-			return g.tellDeletedOffsets("g", nil, map[kafka.TopicPartition]error{partition: nil})
+			return g.printDeletedOffsetsJSON("g", nil, map[client.TopicPartition]error{partition: nil})
 		}, `{"group":"g","partitions":[{"topic":"t","partition":1}]}`, false},
 		"delete offsets of no topic": {"--delete-offsets", func(g *groupsTool) error {
-			return g.tellDeletedOffsets("g", nil, map[kafka.TopicPartition]error{{Topic: "x", Partition: -1}: tool.CodeError(int16(kafka.ErrUnknownTopicOrPartition), nil)})
+			return g.printDeletedOffsetsJSON("g", nil, map[client.TopicPartition]error{{Topic: "x", Partition: -1}: tool.CodeError(int16(kafka.ErrUnknownTopicOrPartition), nil)})
 		}, `{"group":"g","partitions":[{"topic":"x","partition":null,"error":"org.apache.kafka.common.errors.UnknownTopicOrPartitionException: This server does not host this topic-partition."}]}`, true},
 	} {
 		set := ConsumerGroupsOptions()
@@ -153,7 +157,7 @@ func TestChangesOfGroupsInJSON(t *testing.T) {
 		}
 		var indented, got bytes.Buffer
 		err := c.tell(&groupsTool{set: set, o: tool.IO{Stdout: &indented}, asJSON: true})
-		if errors.Is(err, errRefused) != c.refused || !c.refused && err != nil {
+		if errors.Is(err, errReported) != c.refused || !c.refused && err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err := json.Compact(&got, indented.Bytes()); err != nil || got.String() != c.want {

@@ -1,2 +1,18 @@
-// Package groups implements the tools consumer-groups and groups.
+// Package groups implements the tools consumer-groups and groups on client.Admin.
+//
+// Standard output is that of Apache Kafka's tools, including the order of their hash maps and
+// the Java classes in their errors. Names that clients choose pass through tool.Printable.
+//
+// Files:
+//
+//	groups.go                    the tool groups
+//	consumer_groups.go           consumer-groups: options, their checks, exit codes
+//	consumer_groups_list.go      --list
+//	consumer_groups_describe.go  --describe
+//	consumer_groups_delete.go    --delete and --delete-offsets
+//	consumer_groups_reset.go     --reset-offsets
+//	consumer_groups_plan.go      the CSV of --export and --from-file
+//	consumer_groups_datetime.go  the argument of --to-datetime
+//	consumer_groups_json.go      the documents of -o json
+//	partitions.go                partitions, their leaders and their offsets
 package groups

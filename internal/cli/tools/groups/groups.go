@@ -2,12 +2,10 @@ package groups
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/why"
@@ -15,14 +13,14 @@ import (
 
 func GroupsOptions() *options.Set {
 	return options.New(
-		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "The servers to connect to."},
-		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "Brokers to connect to, as host:port separated by commas."},
+		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "A file of properties for the admin client."},
 		options.Option{Name: "list", Help: "List the groups of all types."},
-		options.Option{Name: "group-type", Argument: options.Required, Value: "type", Help: "Only groups of this type: classic, consumer, share or streams."},
-		options.Option{Name: "protocol", Argument: options.Required, Value: "protocol", Help: "Only groups of this protocol type."},
-		options.Option{Name: "consumer", Help: "Only consumer groups: of the type consumer, and classic ones of the protocol consumer or of none."},
-		options.Option{Name: "share", Help: "Only share groups."},
-		options.Option{Name: "streams", Help: "Only streams groups."},
+		options.Option{Name: "group-type", Argument: options.Required, Value: "type", Help: "List only groups of this type: classic, consumer, share or streams."},
+		options.Option{Name: "protocol", Argument: options.Required, Value: "protocol", Help: "List only groups of this protocol type, such as consumer or connect."},
+		options.Option{Name: "consumer", Help: "List only consumer groups: those of type consumer, and classic groups whose protocol type is consumer or empty."},
+		options.Option{Name: "share", Help: "List only share groups."},
+		options.Option{Name: "streams", Help: "List only streams groups."},
 		tool.OutputOption,
 	)
 }
@@ -32,7 +30,7 @@ const groupsTimeout = 30 * time.Second
 
 // Groups is kafka-groups.
 //
-// "groups why GROUP" is a command of this project: see groups_why.go.
+// "groups why GROUP" exists only in Barnabas: see package why.
 func Groups(args []string, o tool.IO) int {
 	if rest, ok := why.Arguments(args); ok {
 		return why.Run(&why.GroupReport{}, rest, o)
@@ -45,9 +43,7 @@ func Groups(args []string, o tool.IO) int {
 		return tool.UsageExit(set, o, err)
 	}
 	if set.Has("group-type") && typeName(set.Get("group-type"), "") == "" {
-		err := tool.IllegalArgument("--group-type must be a valid group type.")
-		fmt.Fprintf(o.Stderr, "%s\n%s: %s\n\n", err, tool.Exception(err), err)
-		return 1
+		return tool.Exit(o, tool.WithHint(errors.New("--group-type must be a valid group type."), "The types are classic, consumer, share and streams."))
 	}
 	for _, one := range []string{"consumer", "share", "streams"} {
 		if err := tool.Excludes(set, one, "consumer", "group-type", "protocol", "share", "streams"); err != nil {
@@ -55,9 +51,8 @@ func Groups(args []string, o tool.IO) int {
 		}
 	}
 	if err := listAllGroups(set, o); err != nil {
-		fmt.Fprintf(o.Stdout, "Error while executing groups command : %s\n", err)
-		o.Logf("ERROR", "org.apache.kafka.tools.GroupsCommand", "%s: %s\n", tool.Exception(err), err)
-		return 1
+		o.Printf("Error while executing groups command : %s\n", tool.Printable(err.Error()))
+		return tool.Exit(o, err)
 	}
 	return 0
 }
@@ -77,44 +72,46 @@ func listAllGroups(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := tool.ConnectAdmin(set, o, groupsTimeout)
+	target := tool.TargetOf(set)
+	target.Timeout = groupsTimeout
+	admin, err := tool.OpenAdmin(o, target)
 	if err != nil {
 		return err
 	}
-	defer done()
-	groups, err := tool.ListGroups(ctx, cl, tool.GroupFilter{})
+	defer admin.Done()
+	groups, err := listGroups(admin, client.GroupFilter{})
 	if err != nil {
-		return tool.AsCodeError(err)
+		return err
 	}
-	groups = slices.DeleteFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return !wantedGroup(set, g) })
+	groups = slices.DeleteFunc(groups, func(g client.GroupListing) bool { return !wantedGroup(set, g) })
 	if asJSON {
 		return tool.PrintJSON(o, listedGroups(groups))
 	}
 	var rows [][3]string
 	width := 20
 	for _, g := range groups {
-		row := [3]string{g.Group, typeName(g.GroupType, ""), g.ProtocolType}
+		row := [3]string{g.GroupID, typeName(g.Type, ""), g.Protocol}
 		for _, column := range row {
-			width = max(width, len(column))
+			width = max(width, tool.Width(column))
 		}
 		rows = append(rows, row)
 	}
-	fmt.Fprintf(o.Stdout, "%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL")
+	o.Printf("%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL")
 	for _, r := range rows {
-		fmt.Fprintf(o.Stdout, "%-*s %-*s %-*s \n", width, r[0], width, r[1], width, r[2])
+		o.Printf("%s %s %s \n", tool.Pad(r[0], width), tool.Pad(r[1], width), tool.Pad(r[2], width))
 	}
 	return nil
 }
 
-func wantedGroup(set *options.Set, g kmsg.ListGroupsResponseGroup) bool {
-	kind := typeName(g.GroupType, "")
+func wantedGroup(set *options.Set, g client.GroupListing) bool {
+	kind := typeName(g.Type, "")
 	switch {
 	case set.Has("group-type"):
-		return kind == typeName(set.Get("group-type"), "") && (!set.Has("protocol") || g.ProtocolType == set.Get("protocol"))
+		return kind == typeName(set.Get("group-type"), "") && (!set.Has("protocol") || g.Protocol == set.Get("protocol"))
 	case set.Has("protocol"):
-		return g.ProtocolType == set.Get("protocol")
+		return g.Protocol == set.Get("protocol")
 	case set.Has("consumer"):
-		return g.ProtocolType == "consumer" || g.ProtocolType == "" || kind == "Consumer"
+		return g.Protocol == "consumer" || g.Protocol == "" || kind == "Consumer"
 	case set.Has("share"):
 		return kind == "Share"
 	case set.Has("streams"):

@@ -1,2 +1,7 @@
-// Package transactions implements the tool transactions.
+// Package transactions implements the tool transactions on client.Admin.
+//
+// Files:
+//
+//	transactions.go          the command line; list, describe, forceTerminateTransaction
+//	transactions_hanging.go  describe-producers, abort, find-hanging
 package transactions

@@ -2,13 +2,13 @@ package transactions
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -24,21 +24,21 @@ func TransactionsTool() *argparse.Tool {
 		Options: []argparse.Option{{Long: "--bootstrap-server", Required: true}, {Long: "--command-config"}, {Long: "--version", Short: "-v", Flag: true}},
 		Commands: []argparse.Command{
 			command("list", "list [-h] [--duration-filter DURATION_FILTER]\n                             [--transactional-id-pattern TRANSACTIONAL_ID_PATTERN]",
-				"  --duration-filter DURATION_FILTER\n                        only those open for longer, in milliseconds\n  --transactional-id-pattern TRANSACTIONAL_ID_PATTERN\n                        only ids that match the expression (RE2)\n",
+				"  --duration-filter DURATION_FILTER\n                        list only transactions that began more than this many ms ago\n  --transactional-id-pattern TRANSACTIONAL_ID_PATTERN\n                        list only ids that match this regular expression (RE2)\n",
 				argparse.Option{Long: "--duration-filter", Number: "Long"}, argparse.Option{Long: "--transactional-id-pattern"}),
 			command("describe", "describe [-h] --transactional-id TRANSACTIONAL_ID",
-				"  --transactional-id TRANSACTIONAL_ID\n                        the id whose transaction is described\n",
+				"  --transactional-id TRANSACTIONAL_ID\n                        the transactional id to describe\n",
 				argparse.Option{Long: "--transactional-id", Required: true}),
 			command("describe-producers", "describe-producers [-h] [--broker-id BROKER_ID] --topic TOPIC\n                             --partition PARTITION",
-				"  --broker-id BROKER_ID\n                        ask this broker and not the leader\n  --topic TOPIC\n  --partition PARTITION\n                        whose producers are described\n",
+				"  --broker-id BROKER_ID\n                        describe this broker's replica instead of the leader's\n  --topic TOPIC\n  --partition PARTITION\n                        the partition to describe\n",
 				argparse.Option{Long: "--broker-id", Number: "Integer"}, argparse.Option{Long: "--topic", Required: true}, argparse.Option{Long: "--partition", Required: true, Number: "Integer"}),
 			command("abort", "abort [-h] --topic TOPIC --partition PARTITION\n                             [--start-offset START_OFFSET |\n                             --producer-id PRODUCER_ID]\n                             [--producer-epoch PRODUCER_EPOCH]\n                             [--coordinator-epoch COORDINATOR_EPOCH]",
-				"  --topic TOPIC\n  --partition PARTITION\n                        where the transaction is open\n  --start-offset START_OFFSET\n                        where it begins\n  --producer-id PRODUCER_ID\n  --producer-epoch PRODUCER_EPOCH\n  --coordinator-epoch COORDINATOR_EPOCH\n                        whose it is, in place of --start-offset\n",
+				"  --topic TOPIC\n  --partition PARTITION\n                        the partition in which the transaction hangs\n  --start-offset START_OFFSET\n                        the first offset of the transaction in that partition\n  --producer-id PRODUCER_ID\n  --producer-epoch PRODUCER_EPOCH\n  --coordinator-epoch COORDINATOR_EPOCH\n                        identify the transaction by its producer instead\n",
 				argparse.Option{Long: "--topic", Required: true}, argparse.Option{Long: "--partition", Required: true, Number: "Integer"},
 				argparse.Option{Long: "--start-offset", Group: "which", Number: "Long"}, argparse.Option{Long: "--producer-id", Group: "which", Number: "Long"},
 				argparse.Option{Long: "--producer-epoch", Number: "Integer"}, argparse.Option{Long: "--coordinator-epoch", Number: "Integer"}),
 			command("find-hanging", "find-hanging [-h] [--broker-id BROKER_ID]\n                             [--max-transaction-timeout MAX_TRANSACTION_TIMEOUT]\n                             [--topic TOPIC] [--partition PARTITION]",
-				"  --broker-id BROKER_ID\n                        search the partitions of this broker\n  --max-transaction-timeout MAX_TRANSACTION_TIMEOUT\n                        minutes that any transaction may take (default: 15)\n  --topic TOPIC\n  --partition PARTITION\n                        search there\n",
+				"  --broker-id BROKER_ID\n                        search the replicas on this broker\n  --max-transaction-timeout MAX_TRANSACTION_TIMEOUT\n                        report transactions idle for more minutes than this (default: 15)\n  --topic TOPIC\n  --partition PARTITION\n                        search only this topic or partition\n",
 				argparse.Option{Long: "--broker-id", Number: "Integer"}, argparse.Option{Long: "--max-transaction-timeout", Number: "Integer", Default: "15"},
 				argparse.Option{Long: "--topic"}, argparse.Option{Long: "--partition", Number: "Integer"}),
 			command("forceTerminateTransaction", "forceTerminateTransaction [-h] --transactionalId TRANSACTIONALID",
@@ -55,22 +55,22 @@ const (
                              `
 	helpTransactions = `
 
-Tells of transactions, and ends those that nobody ends.
+Inspect transactions, and abort those that hang.
 
 commands:
-  list                  the transactional ids and their states
-  describe              the transaction of an id
-  describe-producers    the producers that a partition knows
-  abort                 end a hanging transaction in a partition
-  find-hanging          search for transactions that no coordinator knows
+  list                  list the transactional ids and their states
+  describe              describe the transaction of an id
+  describe-producers    describe the producers of a partition
+  abort                 abort a hanging transaction in a partition
+  find-hanging          find open transactions that no coordinator knows
   forceTerminateTransaction
-                        abort the transaction of an id
+                        abort the transaction of an id and fence its producer
 
 options:
   -h, --help            show this text
-  -v, --version         print the version of Apache Kafka that this tool is like
+  -v, --version         print the Apache Kafka version that this tool matches
   --bootstrap-server host:port
-                        brokers to connect to, divided by commas
+                        brokers to connect to, separated by commas
   --command-config FILE
                         a file of properties for the client
 `
@@ -93,17 +93,16 @@ func transactions(args *argparse.Args, o tool.IO) error {
 	if err := checkTransactions(args); err != nil {
 		return err
 	}
-	file, _ := args.Value("--command-config")
-	ctx, d, done, err := tool.OpenAdminConnOf(o, args, file)
+	admin, err := tool.OpenAdmin(o, tool.TargetOfArgs(args))
 	if err != nil {
 		return err
 	}
-	defer done()
-	t := transactionTool{AdminConn: d, args: args, io: o, now: time.Now()}
+	defer admin.Done()
+	t := transactionTool{admin: admin, args: args, io: o}
 	return map[string]func(context.Context) error{
 		"list": t.list, "describe": t.describe, "describe-producers": t.describeProducers, "abort": t.abort,
 		"find-hanging": t.findHanging, "forceTerminateTransaction": t.forceTerminate,
-	}[args.Command](ctx)
+	}[args.Command](o.Context)
 }
 
 // checkTransactions says what the command line lacks.
@@ -116,7 +115,11 @@ func checkTransactions(args *argparse.Args) error {
 	_, epoch := args.Value("--producer-epoch")
 	switch args.Command {
 	case "abort":
+		text, _ := args.Value("--producer-epoch")
+		_, epochErr := strconv.ParseInt(text, 10, 16)
 		switch {
+		case epoch && epochErr != nil:
+			return tool.Plain("--producer-epoch %s is out of range: an epoch is at most %d", text, math.MaxInt16)
 		case !start && !producer:
 			return tool.Plain("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
 		case producer && !epoch:
@@ -138,10 +141,9 @@ func checkTransactions(args *argparse.Args) error {
 
 // transactionTool runs one command.
 type transactionTool struct {
-	*tool.AdminConn
-	args *argparse.Args
-	io   tool.IO
-	now  time.Time
+	admin *tool.Admin
+	args  *argparse.Args
+	io    tool.IO
 }
 
 // number is the value of an option that argparse has checked, def if it is not given.
@@ -159,104 +161,62 @@ func (t *transactionTool) text(long string) string {
 	return v
 }
 
-// listed is a transactional id as its coordinator lists it.
-type listedTransaction struct {
-	coordinator int32
-	kmsg.ListTransactionsResponseTransactionState
+// failedTo returns the error of an operation, which format describes.
+func failedTo(err error, format string, args ...any) error {
+	return fmt.Errorf("Failed to %s: %w", fmt.Sprintf(format, args...), tool.ClientError(err))
 }
 
-func (t *transactionTool) listed(ctx context.Context, req *kmsg.ListTransactionsRequest) ([]listedTransaction, error) {
-	var all []listedTransaction
-	for _, shard := range t.Client.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return nil, tool.AsUnsupported(req, shard.Err)
-		}
-		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if resp.ErrorCode != 0 {
-			return nil, tool.Plain("ListTransactions request sent to broker %d failed with an unexpected exception", shard.Meta.NodeID)
-		}
-		for _, s := range resp.TransactionStates {
-			all = append(all, listedTransaction{shard.Meta.NodeID, s})
-		}
+func row(cells ...any) []string {
+	texts := make([]string, len(cells))
+	for i, cell := range cells {
+		texts[i] = fmt.Sprint(cell)
 	}
-	return all, nil
+	return texts
 }
 
 func (t *transactionTool) list(ctx context.Context) error {
-	req := kmsg.NewPtrListTransactionsRequest()
-	req.DurationFilterMillis = t.number("--duration-filter", -1)
-	if pattern := t.text("--transactional-id-pattern"); pattern != "" {
-		req.TransactionalIDPattern = &pattern
+	filter := client.TransactionFilter{IDPattern: t.text("--transactional-id-pattern")}
+	if ms := t.number("--duration-filter", -1); ms >= 0 {
+		filter.LongerThan = new(time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
 	}
-	all, err := t.listed(ctx, req)
+	listed, err := t.admin.ListTransactionsMatching(ctx, filter)
 	if err != nil {
-		return tool.Plain("Failed to list transactions: %v. Enable debug logging for additional detail.", err)
+		return failedTo(err, "list transactions")
 	}
 	rows := [][]string{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}}
-	for _, s := range all {
-		rows = append(rows, []string{s.TransactionalID, fmt.Sprint(s.coordinator), fmt.Sprint(s.ProducerID), s.TransactionState})
+	for _, l := range listed {
+		rows = append(rows, row(l.TransactionalID, l.Coordinator, l.ProducerID, l.State))
 	}
 	tool.PrintTable(t.io, rows)
 	return nil
 }
 
-func (t *transactionTool) described(ctx context.Context, id string) (coordinator int32, s kmsg.DescribeTransactionsResponseTransactionState, err error) {
-	req := kmsg.NewPtrDescribeTransactionsRequest()
-	req.TransactionalIDs = []string{id}
-	for _, shard := range t.Client.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return 0, s, tool.AsUnsupported(req, shard.Err)
-		}
-		for _, s := range shard.Resp.(*kmsg.DescribeTransactionsResponse).TransactionStates {
-			return shard.Meta.NodeID, s, tool.CodeError(s.ErrorCode, nil)
-		}
-	}
-	return 0, s, tool.Plain("nobody has described the transaction of %s", id)
-}
-
 func (t *transactionTool) describe(ctx context.Context) error {
 	id := t.text("--transactional-id")
-	coordinator, s, err := t.described(ctx, id)
-	if tool.CodeOf(err) == kafka.ErrTransactionalIDNotFound {
-		return tool.Plain("Failed to describe transaction state of transactional-id `%s`: DescribeTransactions request for transactionalId `%s` failed because the ID could not be found. Enable debug logging for additional detail.", id, id)
+	described, err := t.admin.DescribeTransactions(ctx, id)
+	if tool.CodeOf(tool.ClientError(err)) == kafka.ErrTransactionalIDNotFound {
+		err = tool.WithHint(errors.New("the ID could not be found"), "The list command prints the transactional ids.")
 	}
 	if err != nil {
-		return tool.Plain("Failed to describe transaction state of transactional-id `%s`: %v. Enable debug logging for additional detail.", id, err)
+		return failedTo(err, "describe transaction state of transactional-id `%s`", id)
 	}
-	begun, took := "None", "None"
-	if s.StartTimestamp >= 0 {
-		begun, took = fmt.Sprint(s.StartTimestamp), fmt.Sprint(t.now.UnixMilli()-s.StartTimestamp)
+	d := described[id]
+	var started, duration any = "None", "None"
+	if !d.Started.IsZero() {
+		started, duration = d.Started.UnixMilli(), time.Since(d.Started).Milliseconds()
 	}
-	var partitions []string
-	for _, topic := range s.Topics {
-		for _, p := range topic.Partitions {
-			partitions = append(partitions, fmt.Sprintf("%s-%d", topic.Topic, p))
-		}
-	}
+	partitions := tool.JoinAll(tool.AsInHashMap(d.Partitions, partitionHash, tool.SmallestTable), ",")
 	tool.PrintTable(t.io, [][]string{
 		{"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch", "TransactionState", "TransactionTimeoutMs", "CurrentTransactionStartTimeMs", "TransactionDurationMs", "TopicPartitions"},
-		{fmt.Sprint(coordinator), id, fmt.Sprint(s.ProducerID), fmt.Sprint(s.ProducerEpoch), s.State, fmt.Sprint(s.TimeoutMillis), begun, took, strings.Join(partitions, ",")},
+		row(d.Coordinator, id, d.ProducerID, d.ProducerEpoch, d.State, d.Timeout.Milliseconds(), started, duration, partitions),
 	})
 	return nil
 }
 
-// forceTerminate aborts the transaction of an id and fences its producer: it is a
-// producer of that id itself, for a moment.
 func (t *transactionTool) forceTerminate(ctx context.Context) error {
 	id := t.text("--transactionalId")
-	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = &id, 30_000
-	for {
-		resp, err := t.Request(ctx, req)
-		if err == nil {
-			err = tool.CodeError(resp.(*kmsg.InitProducerIDResponse).ErrorCode, nil)
-		}
-		if tool.CodeOf(err) != kafka.ErrConcurrentTransactions || ctx.Err() != nil {
-			if err != nil {
-				return tool.Plain("Failed to force terminate transactionalId `%s`: %v. Enable debug logging for additional detail.", id, err)
-			}
-			return nil
-		}
-		tool.Sleep(ctx, 100*time.Millisecond)
+	if err := t.admin.FenceProducers(ctx, id); err != nil {
+		return failedTo(err, "force terminate transactionalId `%s`", id)
 	}
+	return nil
 }

@@ -3,250 +3,179 @@ package transactions
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
-// partitionProducer is a producer that a partition knows.
-type partitionProducer struct {
-	tool.TopicPartition
-	kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+func (t *transactionTool) partition() client.TopicPartition {
+	return client.TopicPartition{Topic: t.text("--topic"), Partition: int32(t.number("--partition", 0))}
 }
 
-// producersOf are the producers that partitions know, as their leaders say, or a broker
-// if one is named.
-func (t *transactionTool) producersOf(ctx context.Context, broker int64, list []tool.TopicPartition) ([]partitionProducer, error) {
-	if len(list) == 0 {
-		return nil, nil
-	}
-	req := kmsg.NewPtrDescribeProducersRequest()
-	for _, tp := range list {
-		at := slices.IndexFunc(req.Topics, func(x kmsg.DescribeProducersRequestTopic) bool { return x.Topic == tp.Topic })
-		if at < 0 {
-			at = len(req.Topics)
-			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: tp.Topic})
-		}
-		req.Topics[at].Partitions = append(req.Topics[at].Partitions, tp.Partition)
-	}
-	var answers []*kmsg.DescribeProducersResponse
-	if broker >= 0 {
-		resp, err := t.RequestNode(ctx, int32(broker), req)
-		if err != nil {
-			return nil, err
-		}
-		answers = append(answers, resp.(*kmsg.DescribeProducersResponse))
-	} else {
-		for _, shard := range t.Client.RequestSharded(ctx, req) {
-			if shard.Err != nil {
-				return nil, tool.AsUnsupported(req, shard.Err)
-			}
-			answers = append(answers, shard.Resp.(*kmsg.DescribeProducersResponse))
-		}
-	}
-	var all []partitionProducer
-	for _, resp := range answers {
-		for _, topic := range resp.Topics {
-			for _, p := range topic.Partitions {
-				if p.ErrorCode != 0 {
-					return nil, tool.CodeError(p.ErrorCode, p.ErrorMessage)
-				}
-				for _, producer := range p.ActiveProducers {
-					all = append(all, partitionProducer{tool.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, producer})
-				}
-			}
-		}
-	}
-	return all, nil
-}
-
-func (t *transactionTool) partition() tool.TopicPartition {
-	return tool.TopicPartition{Topic: t.text("--topic"), Partition: int32(t.number("--partition", 0))}
-}
+// broker returns --broker-id, or -1.
+func (t *transactionTool) broker() int32 { return int32(t.number("--broker-id", -1)) }
 
 func (t *transactionTool) describeProducers(ctx context.Context) error {
-	tp := t.partition()
-	all, err := t.producersOf(ctx, t.number("--broker-id", -1), []tool.TopicPartition{tp})
+	producers, err := t.admin.DescribeProducersOn(ctx, t.broker(), t.partition())
 	if err != nil {
-		return tool.Plain("Failed to describe producers for partition %s-%d: %v. Enable debug logging for additional detail.", tp.Topic, tp.Partition, tool.AsCodeError(err))
+		return failedTo(err, "describe producers for partition %s", t.partition())
 	}
 	rows := [][]string{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}}
-	for _, p := range all {
-		start := "None"
-		if p.CurrentTxnStartOffset >= 0 {
-			start = fmt.Sprint(p.CurrentTxnStartOffset)
+	for _, p := range producers {
+		var start any = "None"
+		if p.TransactionStart >= 0 {
+			start = p.TransactionStart
 		}
-		rows = append(rows, []string{fmt.Sprint(p.ProducerID), fmt.Sprint(p.ProducerEpoch), fmt.Sprint(p.CoordinatorEpoch), fmt.Sprint(p.LastSequence), fmt.Sprint(p.LastTimestamp), start})
+		rows = append(rows, row(p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp.UnixMilli(), start))
 	}
 	tool.PrintTable(t.io, rows)
 	return nil
 }
 
-// abort writes a marker to a partition in which a transaction is open that its
-// coordinator does not know.
+// abort writes a marker to a partition with an open transaction that its coordinator does not know.
 func (t *transactionTool) abort(ctx context.Context) error {
 	tp := t.partition()
-	m := kadm.TxnMarkers{
-		ProducerID: t.number("--producer-id", -1), ProducerEpoch: int16(t.number("--producer-epoch", -1)), CoordinatorEpoch: int32(t.number("--coordinator-epoch", -1)),
-	}
-	if start := t.number("--start-offset", -1); m.ProducerID < 0 {
-		all, err := t.producersOf(ctx, -1, []tool.TopicPartition{tp})
+	producer := client.ProducerState{TopicPartition: tp, ProducerID: t.number("--producer-id", -1),
+		ProducerEpoch: int16(t.number("--producer-epoch", -1)), CoordinatorEpoch: int32(t.number("--coordinator-epoch", -1))}
+	if _, byOffset := t.args.Value("--start-offset"); byOffset {
+		start := t.number("--start-offset", -1)
+		producers, err := t.admin.DescribeProducers(ctx, tp)
 		if err != nil {
-			return tool.Plain("Failed to find the transaction that starts at offset %d on partition %s-%d: %v. Enable debug logging for additional detail.", start, tp.Topic, tp.Partition, tool.AsCodeError(err))
+			return failedTo(err, "find the transaction that starts at offset %d on partition %s", start, tp)
 		}
-		at := slices.IndexFunc(all, func(p partitionProducer) bool {
-			return p.CurrentTxnStartOffset >= 0 && p.CurrentTxnStartOffset == start
-		})
+		at := slices.IndexFunc(producers, func(p client.ProducerState) bool { return start >= 0 && p.TransactionStart == start })
 		if at < 0 {
-			return tool.Plain("Could not find any open transactions starting at offset %d on partition %s-%d", start, tp.Topic, tp.Partition)
+			return tool.WithHint(tool.Plain("Could not find any open transactions starting at offset %d on partition %s", start, tp),
+				"describe-producers prints the start offset of each open transaction.")
 		}
-		m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch = all[at].ProducerID, int16(all[at].ProducerEpoch), all[at].CoordinatorEpoch
+		producer = producers[at]
 	}
-	m.CoordinatorEpoch = max(m.CoordinatorEpoch, 0)
-	m.Topics.Add(tp.Topic, tp.Partition)
-	answers, err := kadm.NewClient(t.Client).WriteTxnMarkers(ctx, m)
-	if err == nil {
-		answers.EachPartition(func(p kadm.TxnMarkersPartitionResponse) {
-			if p.Err != nil {
-				err = p.Err
-			}
-		})
-	}
-	if err != nil {
-		return tool.Plain("Failed to abort the transaction of producer %d on partition %s-%d: %v. Enable debug logging for additional detail.", m.ProducerID, tp.Topic, tp.Partition, tool.AsCodeError(err))
+	if err := t.admin.AbortTransaction(ctx, producer); err != nil {
+		return failedTo(err, "abort the transaction of producer %d on partition %s", producer.ProducerID, tp)
 	}
 	return nil
 }
 
-// findHanging looks for transactions that are open in partitions for longer than any may
-// be and that no coordinator has under way there.
+// findHanging prints the transactions that have been idle in a partition for longer than any may
+// last, and that no coordinator has open there.
 func (t *transactionTool) findHanging(ctx context.Context) error {
-	most := time.Duration(t.number("--max-transaction-timeout", 15)) * time.Minute
-	list, err := t.scope(ctx)
+	partitions, err := t.partitionsToSearch(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := t.producersOf(ctx, t.number("--broker-id", -1), list)
+	producers, err := t.admin.DescribeProducersOn(ctx, t.broker(), partitions...)
 	if err != nil {
-		return tool.Plain("Failed to describe producers for %d partitions: %v. Enable debug logging for additional detail.", len(list), tool.AsCodeError(err))
+		return failedTo(err, "describe producers for %d partitions", len(partitions))
 	}
-	old := slices.DeleteFunc(all, func(p partitionProducer) bool {
-		return p.CurrentTxnStartOffset < 0 || t.age(p) <= most
-	})
-	hanging, err := t.unknown(ctx, old)
+	now, maxMinutes := time.Now(), float64(t.number("--max-transaction-timeout", 15))
+	idleMinutes := func(p client.ProducerState) float64 { return now.Sub(p.LastTimestamp).Minutes() }
+	hanging, err := t.unknownToCoordinators(ctx, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
+		return p.TransactionStart < 0 || idleMinutes(p) <= maxMinutes
+	}))
 	if err != nil {
 		return err
 	}
-	hanging = asFound(hanging, list)
 	rows := [][]string{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}}
-	for _, p := range hanging {
-		rows = append(rows, []string{
-			p.Topic, fmt.Sprint(p.Partition), fmt.Sprint(p.ProducerID), fmt.Sprint(p.ProducerEpoch), fmt.Sprint(p.CoordinatorEpoch),
-			fmt.Sprint(p.CurrentTxnStartOffset), fmt.Sprint(p.LastTimestamp), fmt.Sprint(int64(t.age(p).Minutes())),
-		})
+	for _, p := range inJavaOrder(hanging, partitions) {
+		rows = append(rows, row(p.Topic, p.Partition, p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.TransactionStart, p.LastTimestamp.UnixMilli(), int64(idleMinutes(p))))
 	}
 	tool.PrintTable(t.io, rows)
 	return nil
 }
 
-// searchedAtOnce is how many partitions Apache's tool describes at a time.
-const searchedAtOnce = 500
+// javaBatchSize is how many partitions Apache Kafka's tool describes at a time.
+const javaBatchSize = 500
 
-// asFound puts hanging transactions into the order of Apache's tool: by producer, and of
-// each by partition, both as they lie in its maps.
-func asFound(hanging []partitionProducer, searched []tool.TopicPartition) []partitionProducer {
-	rank := map[tool.TopicPartition]int{}
-	for part := range slices.Chunk(searched, searchedAtOnce) {
-		hash := func(p tool.TopicPartition) int32 { return tool.PartitionHash(kafka.TopicPartition(p)) }
-		for _, p := range tool.AsInHashMap(part, hash, tool.PowerOfTwo(len(part))) {
+// inJavaOrder orders hanging transactions as the hash maps of Apache Kafka's tool do: by
+// producer, then by partition.
+func inJavaOrder(hanging []client.ProducerState, searched []client.TopicPartition) []client.ProducerState {
+	rank := map[client.TopicPartition]int{}
+	for batch := range slices.Chunk(searched, javaBatchSize) {
+		for _, p := range tool.AsInHashMap(batch, partitionHash, tool.PowerOfTwo(len(batch))) {
 			rank[p] = len(rank)
 		}
 	}
-	slices.SortStableFunc(hanging, func(a, b partitionProducer) int { return rank[a.TopicPartition] - rank[b.TopicPartition] })
+	slices.SortStableFunc(hanging, func(a, b client.ProducerState) int { return rank[a.TopicPartition] - rank[b.TopicPartition] })
 	var ids []int64
-	of := map[int64][]partitionProducer{}
+	byProducer := map[int64][]client.ProducerState{}
 	for _, p := range hanging {
-		if of[p.ProducerID] == nil {
+		if byProducer[p.ProducerID] == nil {
 			ids = append(ids, p.ProducerID)
 		}
-		of[p.ProducerID] = append(of[p.ProducerID], p)
+		byProducer[p.ProducerID] = append(byProducer[p.ProducerID], p)
 	}
-	var out []partitionProducer
+	var out []client.ProducerState
 	for _, id := range tool.AsInHashMap(ids, func(id int64) int32 { return int32(id ^ id>>32) }, tool.SmallestTable) {
-		out = append(out, of[id]...)
+		out = append(out, byProducer[id]...)
 	}
 	return out
 }
 
-func (t *transactionTool) age(p partitionProducer) time.Duration {
-	return time.Duration(t.now.UnixMilli()-p.LastTimestamp) * time.Millisecond
-}
+func partitionHash(p client.TopicPartition) int32 { return tool.PartitionHash(kafka.TopicPartition(p)) }
 
-// scope are the partitions that are searched.
-func (t *transactionTool) scope(ctx context.Context) ([]tool.TopicPartition, error) {
-	topic, broker := t.text("--topic"), t.number("--broker-id", -1)
+// partitionsToSearch includes internal topics: a hanging transaction in __consumer_offsets
+// blocks the consumers that wait for stable offsets.
+func (t *transactionTool) partitionsToSearch(ctx context.Context) (partitions []client.TopicPartition, err error) {
 	if _, one := t.args.Value("--partition"); one {
-		return []tool.TopicPartition{t.partition()}, nil
+		return []client.TopicPartition{t.partition()}, nil
 	}
-	var topics []string
-	if topic != "" {
-		topics = append(topics, topic)
+	var topics []string // nil is all
+	if topic, given := t.args.Value("--topic"); given {
+		topics = []string{topic}
 	}
-	details, err := kadm.NewClient(t.Client).ListTopicsWithInternal(ctx, topics...)
+	metadata, err := t.admin.Conn.Metadata(ctx, topics)
 	if err != nil {
-		return nil, err
+		return nil, failedTo(err, "list topics")
 	}
-	var list []tool.TopicPartition
-	for _, d := range details.Sorted() {
-		if d.Err != nil {
-			return nil, tool.Plain("Failed to describe topic %s: %v. Enable debug logging for additional detail.", d.Topic, tool.AsCodeError(d.Err))
+	for _, topic := range metadata.Topics {
+		if err := tool.CodeError(topic.ErrorCode, nil); err != nil {
+			return nil, failedTo(err, "describe topic %s", *topic.Topic)
 		}
-		for _, p := range d.Partitions.Sorted() {
-			if broker < 0 || slices.Contains(p.Replicas, int32(broker)) {
-				list = append(list, tool.TopicPartition{Topic: d.Topic, Partition: p.Partition})
+		first := len(partitions)
+		for _, p := range topic.Partitions {
+			if t.broker() < 0 || slices.Contains(p.Replicas, t.broker()) {
+				partitions = append(partitions, client.TopicPartition{Topic: *topic.Topic, Partition: p.Partition})
 			}
 		}
+		slices.SortFunc(partitions[first:], func(a, b client.TopicPartition) int { return int(a.Partition - b.Partition) })
 	}
-	return list, nil
+	return partitions, nil
 }
 
-// unknown are those of which no coordinator has the transaction under way in the
-// partition.
-func (t *transactionTool) unknown(ctx context.Context, candidates []partitionProducer) ([]partitionProducer, error) {
+// unknownToCoordinators returns the candidates whose partition is in no transaction of their producer.
+func (t *transactionTool) unknownToCoordinators(ctx context.Context, candidates []client.ProducerState) ([]client.ProducerState, error) {
 	if len(candidates) == 0 {
 		return nil, nil
 	}
-	req := kmsg.NewPtrListTransactionsRequest()
+	var producerIDs []int64
 	for _, p := range candidates {
-		if !slices.Contains(req.ProducerIDFilters, p.ProducerID) {
-			req.ProducerIDFilters = append(req.ProducerIDFilters, p.ProducerID)
-		}
+		producerIDs = append(producerIDs, p.ProducerID)
 	}
-	listed, err := t.listed(ctx, req)
+	listed, err := t.admin.ListTransactionsMatching(ctx, client.TransactionFilter{ProducerIDs: tool.SortedSet(producerIDs)})
 	if err != nil {
-		return nil, tool.Plain("Failed to list transactions: %v. Enable debug logging for additional detail.", err)
+		return nil, failedTo(err, "list transactions")
 	}
-	underWay := map[int64][]tool.TopicPartition{}
+	var ids []string
 	for _, l := range listed {
-		_, s, err := t.described(ctx, l.TransactionalID)
-		if tool.CodeOf(err) == kafka.ErrTransactionalIDNotFound {
-			continue
-		}
-		if err != nil {
-			return nil, tool.Plain("Failed to describe transaction state of transactional-id `%s`: %v. Enable debug logging for additional detail.", l.TransactionalID, err)
-		}
-		for _, topic := range s.Topics {
-			for _, p := range topic.Partitions {
-				underWay[s.ProducerID] = append(underWay[s.ProducerID], tool.TopicPartition{Topic: topic.Topic, Partition: p})
-			}
+		ids = append(ids, l.TransactionalID)
+	}
+	described, err := t.admin.DescribeTransactions(ctx, ids...)
+	failed, err := tool.ResourceErrors(err)
+	for _, resource := range slices.Sorted(maps.Keys(failed)) {
+		if tool.CodeOf(failed[resource]) != kafka.ErrTransactionalIDNotFound { // It has expired since it was listed.
+			err = fmt.Errorf("%s: %w", tool.Printable(resource), failed[resource])
 		}
 	}
-	return slices.DeleteFunc(candidates, func(p partitionProducer) bool {
-		return slices.Contains(underWay[p.ProducerID], p.TopicPartition)
-	}), nil
+	if err != nil {
+		return nil, failedTo(err, "describe %d transactions", len(ids))
+	}
+	open := map[int64][]client.TopicPartition{}
+	for _, d := range described {
+		open[d.ProducerID] = d.Partitions
+	}
+	return slices.DeleteFunc(candidates, func(p client.ProducerState) bool { return slices.Contains(open[p.ProducerID], p.TopicPartition) }), nil
 }

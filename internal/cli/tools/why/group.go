@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
@@ -60,7 +61,7 @@ func (*GroupReport) collect(c *whyCluster, group string) ([]byte, error) {
 }
 
 func (w *GroupReport) print(out io.Writer, now time.Time) {
-	fmt.Fprintf(out, "Group %s is %s with %s.\n", printable(w.Group), w.State, counted(w.Members, "member"))
+	fmt.Fprintf(out, "Group %s is %s with %s.\n", tool.Printable(w.Group), w.State, counted(w.Members, "member"))
 	if len(w.Rebalances) == 0 {
 		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
@@ -69,18 +70,18 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 	for _, r := range w.Rebalances {
 		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, counted(r.Members, "member"))
 		if r.Member != "" {
-			fmt.Fprintf(out, "; by %s (%s)", printable(r.Member), printable(r.Client))
+			fmt.Fprintf(out, "; by %s (%s)", tool.Printable(r.Member), tool.Printable(r.Client))
 		}
 		if r.Reason != "" {
-			fmt.Fprintf(out, ": %s", printable(r.Reason))
+			fmt.Fprintf(out, ": %s", tool.Printable(r.Reason))
 		}
 		if r.LostCount > 0 {
-			fmt.Fprintf(out, "; did not come in time: %s", printable(strings.Join(r.Lost, ", ")))
+			fmt.Fprintf(out, "; did not rejoin in time: %s", tool.Printable(strings.Join(r.Lost, ", ")))
 		}
 		fmt.Fprintln(out)
 	}
 	if w.Unwatched {
-		fmt.Fprint(out, "\nIts partitions are not watched: there are more of all groups than there is room for (barnabas_group_lag_dropped).\n")
+		fmt.Fprint(out, "\nIts lag is not tracked: all groups together have more partitions than the node tracks (barnabas_group_lag_dropped).\n")
 		return
 	}
 	stuck := 0
@@ -89,7 +90,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			continue
 		}
 		if stuck++; stuck == 1 {
-			fmt.Fprint(out, "\nStuck partitions: members are there, records wait, and nothing is committed:\n")
+			fmt.Fprint(out, "\nStuck partitions (the group has members and lag, but commits nothing):\n")
 		}
 		fmt.Fprintf(out, "  %s-%d at %d for %s, behind by %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), counted(p.Lag, "record"))
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/cli/tool"
 )
 
 // TopicReport is why old records of a topic are still there.
@@ -129,7 +131,7 @@ func (a *TopicReport) print(w io.Writer, _ time.Time) {
 		}
 		fmt.Fprintln(w)
 		for _, r := range p.Reasons {
-			fmt.Fprintf(w, "  - %s\n", printable(r.Text))
+			fmt.Fprintf(w, "  - %s\n", tool.Printable(r.Text))
 		}
 	}
 }

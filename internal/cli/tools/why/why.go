@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -91,7 +90,7 @@ func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDef
 		return 0
 	}
 	for line := range strings.SplitSeq(err.Error(), "\n") {
-		_, _ = fmt.Fprintf(o.Stderr, "%ss why: %s\n", what, line)
+		_, _ = fmt.Fprintf(o.Stderr, "%ss why: %s\n", what, tool.Printable(line))
 	}
 	return 1
 }
@@ -185,12 +184,12 @@ func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, erro
 		return nil, fmt.Errorf("admin listener %s: it must be host:port", address)
 	}
 	client := http.Client{
-		Timeout: tool.AdminTimeout, Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second},
+		Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("no node of Barnabas answers at %s, where its admin listener is asked (barnabas.admin.listener; --admin names another): %w", address, err)
+		return nil, fmt.Errorf("no Barnabas admin listener responds at %s (see barnabas.admin.listener, or name another with --admin): %w", address, err)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, adminLimit))
 	if err := cmp.Or(err, resp.Body.Close()); err != nil {
@@ -203,23 +202,9 @@ func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, erro
 	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404
 		r.refusal = strings.TrimSpace(string(body))
 	default:
-		return nil, fmt.Errorf("what answers at %s is not the admin listener of a Barnabas node (barnabas.admin.listener; --admin names another)", address)
+		return nil, fmt.Errorf("the server at %s is not the admin listener of a Barnabas node (see barnabas.admin.listener, or name another with --admin)", address)
 	}
 	return r, nil
-}
-
-// printable replaces control characters with Go escapes. Any client of a cluster can put
-// them into ids and reasons, from where they would reach the operator's terminal.
-func printable(text string) string {
-	var b strings.Builder
-	for _, r := range text {
-		if strconv.IsGraphic(r) {
-			b.WriteRune(r)
-		} else {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		}
-	}
-	return b.String()
 }
 
 // counted is a number with its word, which gets an s where it is more than one.

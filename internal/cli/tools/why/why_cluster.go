@@ -12,10 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	kafkaclient "barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -23,9 +21,9 @@ import (
 
 // whyCluster finds the admin listeners of a cluster's brokers over the Kafka protocol.
 type whyCluster struct {
-	ctx    context.Context
-	client *kgo.Client
-	close  func()
+	ctx    context.Context // bounds the whole command
+	cancel context.CancelFunc
+	admin  *tool.Admin
 
 	// Set by metadata.
 	id    string
@@ -34,11 +32,21 @@ type whyCluster struct {
 
 // connectWhy connects to --bootstrap-server.
 func connectWhy(set *options.Set, o tool.IO) (*whyCluster, error) {
-	ctx, client, done, err := tool.ConnectAdmin(set, o, 0)
+	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return nil, err
 	}
-	return &whyCluster{ctx: ctx, client: client, close: done}, nil
+	return newWhyCluster(o.Context, admin), nil
+}
+
+func newWhyCluster(ctx context.Context, admin *tool.Admin) *whyCluster {
+	ctx, cancel := context.WithTimeout(ctx, admin.Conn.Timeout)
+	return &whyCluster{ctx: ctx, cancel: cancel, admin: admin}
+}
+
+func (c *whyCluster) close() {
+	c.cancel()
+	c.admin.Done()
 }
 
 // defaultProbeTimeout bounds the test for a broker at the default address.
@@ -47,25 +55,29 @@ const defaultProbeTimeout = 5 * time.Second
 // connectWhyDefault connects to the default address without waiting for a broker to
 // start. It returns nil if no cluster with a Barnabas broker is there.
 func connectWhyDefault(set *options.Set, o tool.IO, address string) (*whyCluster, error) {
-	props, err := tool.ReadProperties(set.Get("command-config"), nil)
-	if err != nil {
+	target := tool.Target{Servers: address, ConfigFile: set.Get("command-config")}
+	if _, err := tool.ReadProperties(target.ConfigFile, nil); err != nil {
 		return nil, err
 	}
-	props["bootstrap.servers"] = address
-	client, err := tool.Open(kafkaclient.ForAdmin, props, o)
-	if err != nil {
-		return nil, err
-	}
-	probe, cancelProbe := context.WithTimeout(o.Context, defaultProbeTimeout)
-	defer cancelProbe()
-	c := &whyCluster{ctx: probe, client: client}
-	if _, err := tool.Reach(probe, client); err != nil || !c.hasBarnabas() {
-		client.Close()
+	ctx, cancel := context.WithTimeout(o.Context, defaultProbeTimeout)
+	defer cancel()
+	probe := o
+	probe.Context = ctx
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil || conn.Close() != nil {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(o.Context, tool.AdminTimeout)
-	c.ctx, c.close = ctx, func() { cancel(); client.Close() }
-	return c, nil
+	admin, err := tool.OpenAdmin(probe, target)
+	if tool.CodeOf(err) == kafka.ErrRequestTimedOut {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if !(&whyCluster{ctx: ctx, admin: admin}).hasBarnabas() {
+		admin.Done()
+		return nil, nil
+	}
+	return newWhyCluster(o.Context, admin), nil
 }
 
 func (c *whyCluster) hasBarnabas() bool {
@@ -82,14 +94,9 @@ func (c *whyCluster) hasBarnabas() bool {
 
 // metadata requests the brokers and the given topics. It creates no topic.
 func (c *whyCluster) metadata(topics ...string) ([]kmsg.MetadataResponseTopic, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	for _, name := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(c.ctx, c.client)
+	resp, err := c.admin.Conn.Metadata(c.ctx, append([]string{}, topics...))
 	if err != nil {
-		return nil, err
+		return nil, tool.ClientError(err)
 	}
 	if resp.ClusterID != nil {
 		c.id = *resp.ClusterID
@@ -125,9 +132,9 @@ func (c *whyCluster) adminListener(node int32) (string, error) {
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(node)), ConfigNames: []string{adminListenerKey},
 	}}
-	resp, err := c.client.Broker(int(node)).RetriableRequest(c.ctx, req)
+	resp, err := c.admin.Conn.Node(c.ctx, node, req)
 	if err != nil {
-		return "", err
+		return "", tool.ClientError(err)
 	}
 	for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
 		if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {

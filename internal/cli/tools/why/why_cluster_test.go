@@ -168,12 +168,12 @@ func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 
 func TestWhyRefusesAnAddressThatLeadsToAnotherNode(t *testing.T) {
 	node := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("t", 1))
-	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Addr()))
+	admin, err := tool.OpenAdmin(tool.IO{Context: t.Context(), Stderr: t.Output()}, tool.Target{Servers: node.Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cl.Close()
-	c := &whyCluster{ctx: t.Context(), client: cl}
+	c := newWhyCluster(t.Context(), admin)
+	defer c.close()
 	if _, err := c.metadata(); err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestTopicsWhy(t *testing.T) {
 		"why unknown --admin " + address:                             "topics why: no such topic here\n",
 		"why other --admin " + address:                               "is not the admin listener of a Barnabas node",
 		"why x --admin " + address:                                   "is not the admin listener of a Barnabas node",
-		"why a --admin " + strings.TrimPrefix(closed.URL, "http://"): "no node of Barnabas answers at",
+		"why a --admin " + strings.TrimPrefix(closed.URL, "http://"): "no Barnabas admin listener responds at",
 		"why":             "Usage: barnabas topics why TOPIC",
 		"why a b":         "Usage: barnabas topics why TOPIC",
 		"why a -o xml":    "-o xml is not supported",
@@ -87,10 +87,10 @@ func TestGroupsWhy(t *testing.T) {
 	want := `Group a b&c is Stable with 1 member.
 
 Last rebalances, the newest first:
-  1h0m0s ago  session-timeout        took 3.25s, stable: generation 4, 2 members; by m-1 (c): late; did not come in time: m-2
+  1h0m0s ago  session-timeout        took 3.25s, stable: generation 4, 2 members; by m-1 (c): late; did not rejoin in time: m-2
   1h0m0s ago  member-left            took 0s, empty: generation 3, 1 member
 
-Stuck partitions: members are there, records wait, and nothing is committed:
+Stuck partitions (the group has members and lag, but commits nothing):
   t-0 at 4 for 1m15s, behind by 6 records
 
 Behind:
@@ -102,7 +102,7 @@ Behind:
 	if stdout, _, exit := tooltest.Call(Groups, "why", "calm", "--admin", address); exit != 0 || stdout != "Group calm is Empty with 0 members.\n\nNo rebalance since this node became the coordinator.\n\nNo partition is stuck.\n" {
 		t.Errorf("exit %d, %s", exit, stdout)
 	}
-	if stdout, _, exit := tooltest.Call(Groups, "why", "unwatched", "--admin", address); exit != 0 || !strings.Contains(stdout, "Its partitions are not watched") || strings.Contains(stdout, "stuck") {
+	if stdout, _, exit := tooltest.Call(Groups, "why", "unwatched", "--admin", address); exit != 0 || !strings.Contains(stdout, "Its lag is not tracked") || strings.Contains(stdout, "stuck") {
 		t.Errorf("exit %d, %s", exit, stdout)
 	}
 	if stdout, _, exit := tooltest.Call(Groups, "why", "calm", "-o", "json", "--admin", address); exit != 0 || !strings.HasPrefix(stdout, `{"group":"calm"`) {
