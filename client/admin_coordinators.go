@@ -83,13 +83,33 @@ func callCoordinators[T any](ctx context.Context, a *Admin, typ keyType, keys []
 	for _, key := range keys {
 		if o := results[key]; o.err == nil {
 			values[key] = o.value
-		} else if _, named := errors.AsType[*ResourceError](o.err); named {
-			errs = append(errs, o.err)
+		} else if parts, ok := o.err.(refusedParts); ok {
+			errs = append(errs, parts...)
 		} else {
 			errs = append(errs, &ResourceError{typ.resource(key), told(o.err)})
 		}
 	}
 	return values, errors.Join(errs...)
+}
+
+// refusedParts holds a ResourceError for each partition or member that a coordinator refused.
+// They stand in the error of the call in place of one for the group.
+type refusedParts []error
+
+func (p refusedParts) Error() string   { return errors.Join(p...).Error() }
+func (p refusedParts) Unwrap() []error { return p }
+
+func (p *refusedParts) add(resource string, code int16) {
+	if err := kerr.ErrorForCode(code); err != nil {
+		*p = append(*p, &ResourceError{resource, err})
+	}
+}
+
+func (p refusedParts) orNil() error {
+	if len(p) == 0 {
+		return nil
+	}
+	return p
 }
 
 // callCoordinator is callCoordinators for one key and no value.

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -111,13 +110,13 @@ func (a *Admin) AlterConsumerGroupOffsets(ctx context.Context, group string, off
 		if err != nil {
 			return err
 		}
-		var errs []error
+		var refused refusedParts
 		for _, t := range response.(*kmsg.OffsetCommitResponse).Topics {
 			for _, p := range t.Partitions {
-				errs = append(errs, partitionRefusal(t.Topic, p.Partition, p.ErrorCode))
+				refused.add("partition "+TopicPartition{t.Topic, p.Partition}.String(), p.ErrorCode)
 			}
 		}
-		return errors.Join(errs...)
+		return refused.orNil()
 	})
 }
 
@@ -145,16 +144,12 @@ func (a *Admin) DeleteConsumerGroupOffsets(ctx context.Context, group string, pa
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 			return err
 		}
-		var errs []error
+		var refused refusedParts
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
-				errs = append(errs, partitionRefusal(t.Topic, p.Partition, p.ErrorCode))
+				refused.add("partition "+TopicPartition{t.Topic, p.Partition}.String(), p.ErrorCode)
 			}
 		}
-		return errors.Join(errs...)
+		return refused.orNil()
 	})
-}
-
-func partitionRefusal(topic string, partition int32, code int16) error {
-	return refusal("partition "+TopicPartition{topic, partition}.String(), kerr.ErrorForCode(code), "")
 }

@@ -242,10 +242,10 @@ func (a *Admin) RemoveMembersFromConsumerGroup(ctx context.Context, group, reaso
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 			return err
 		}
-		var errs []error
+		var refused refusedParts
 		for _, m := range response.Members {
-			errs = append(errs, refusal("member "+cmp.Or(textOf(m.InstanceID), m.MemberID), kerr.ErrorForCode(m.ErrorCode), ""))
+			refused.add("member "+cmp.Or(textOf(m.InstanceID), m.MemberID), m.ErrorCode)
 		}
-		return errors.Join(errs...)
+		return refused.orNil()
 	})
 }
