@@ -50,9 +50,8 @@ func TargetOfArgs(args *argparse.Args) Target {
 	return t
 }
 
-// OpenAdmin creates an admin client and waits until a node responds. It warns after the
-// first failed attempt, so that a wrong address is seen at once. The caller calls Done.
-func OpenAdmin(o IO, target Target) (*Admin, error) {
+// NewAdmin creates an admin client without contacting the cluster. The caller calls Done.
+func NewAdmin(o IO, target Target) (*Admin, error) {
 	props, err := ReadProperties(target.ConfigFile, nil)
 	if err != nil {
 		return nil, err
@@ -74,6 +73,16 @@ func OpenAdmin(o IO, target Target) (*Admin, error) {
 		func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })
 	if err != nil {
 		return nil, AsConfigError(err)
+	}
+	return a, nil
+}
+
+// OpenAdmin is NewAdmin, and waits until a node responds. It warns after the first failed
+// attempt, so that a wrong address is seen at once.
+func OpenAdmin(o IO, target Target) (*Admin, error) {
+	a, err := NewAdmin(o, target)
+	if err != nil {
+		return nil, err
 	}
 	err = a.Conn.Await(o.Context, func(cause error) {
 		o.Warnf("No node can be reached (%s). Trying again for %s.", cause, a.Conn.Timeout)

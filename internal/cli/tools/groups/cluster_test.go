@@ -178,6 +178,7 @@ func TestLeaderlessPartitionsRestartsAndRecreatedTopics(t *testing.T) {
 	c.write("l", 0, 1)
 	c.want("--group g --reset-offsets --topic l --to-latest --execute", "NEW-OFFSET g l 0 1")
 	c.want("--group g --delete-offsets --topic l --topic gone", "gone - Error:")
+	c.want("--group g --delete-offsets --topic gone:0,1", "gone 1 Error:")
 	c.want("--group g --delete", "Deletion of requested consumer groups ('g') was successful.")
 }
 

@@ -55,25 +55,14 @@ const defaultProbeTimeout = 5 * time.Second
 // connectWhyDefault connects to the default address without waiting for a broker to
 // start. It returns nil if no cluster with a Barnabas broker is there.
 func connectWhyDefault(set *options.Set, o tool.IO, address string) (*whyCluster, error) {
-	target := tool.Target{Servers: address, ConfigFile: set.Get("command-config")}
-	if _, err := tool.ReadProperties(target.ConfigFile, nil); err != nil {
+	admin, err := tool.NewAdmin(o, tool.Target{Servers: address, ConfigFile: set.Get("command-config")})
+	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(o.Context, defaultProbeTimeout)
+	probe, cancel := context.WithTimeout(o.Context, defaultProbeTimeout)
 	defer cancel()
-	probe := o
-	probe.Context = ctx
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil || conn.Close() != nil {
-		return nil, nil
-	}
-	admin, err := tool.OpenAdmin(probe, target)
-	if tool.CodeOf(err) == kafka.ErrRequestTimedOut {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	if !(&whyCluster{ctx: ctx, admin: admin}).hasBarnabas() {
+	err = admin.Conn.Await(probe, func(error) { cancel() })
+	if err != nil || !(&whyCluster{ctx: probe, admin: admin}).hasBarnabas() {
 		admin.Done()
 		return nil, nil
 	}
