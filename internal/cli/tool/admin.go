@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -166,4 +168,16 @@ func PartitionErrors(err error) (byPartition map[string]error, whole error) {
 		byPartition[strings.TrimPrefix(resource, "partition ")] = err
 	}
 	return byPartition, whole
+}
+
+// IgnoreUnknownTopics returns the first error of a client call other than a topic's absence.
+// It is for topics that were listed a moment ago and may have been deleted since.
+func IgnoreUnknownTopics(err error) error {
+	byResource, whole := ResourceErrors(err)
+	for _, resource := range slices.Sorted(maps.Keys(byResource)) {
+		if err := byResource[resource]; CodeOf(err) != kafka.ErrUnknownTopicOrPartition {
+			return err
+		}
+	}
+	return whole
 }

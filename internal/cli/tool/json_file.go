@@ -2,13 +2,14 @@ package tool
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
-	"unicode/utf16"
+	"strings"
 	"unicode/utf8"
+
+	"barnabas/internal/base/textfile"
 )
 
 // AdminOperationError and AdminCommandError are the two exceptions with which Apache
@@ -25,7 +26,7 @@ func AdminCommandError(format string, args ...any) error {
 // and column of the mistake.
 func DecodeJSONFile(data []byte, v any) error {
 	const invalid = "The input string is not a valid JSON"
-	text, err := toUTF8(data)
+	text, err := textfile.Decode(data)
 	if err != nil {
 		return AdminOperationError("%s: %v", invalid, err)
 	}
@@ -39,6 +40,10 @@ func DecodeJSONFile(data []byte, v any) error {
 		return nil
 	case errors.As(err, &syntax):
 		at := max(syntax.Offset-1, 0)
+		if before := bytes.TrimSpace(text[:at]); bytes.HasSuffix(before, []byte(",")) && bytes.ContainsAny(text[at:at+1], "]}") {
+			comma := int64(bytes.LastIndexByte(text[:at], ','))
+			return AdminOperationError("%s: %s: remove the comma before '%c'", invalid, textPosition(text, comma), text[at])
+		}
 		if r, size := utf8.DecodeRune(text[at:]); size > 1 {
 			// The decoder names only the first byte of a typographic quote or space.
 			return AdminOperationError("%s: %s: invalid character %#U", invalid, textPosition(text, at), r)
@@ -49,38 +54,32 @@ func DecodeJSONFile(data []byte, v any) error {
 		if mismatch.Field != "" {
 			where += ", field " + mismatch.Field
 		}
-		return AdminOperationError("Expected %s at %s, but found %s", jsonTypeName(mismatch.Type), where, mismatch.Value)
+		found, _, _ := strings.Cut(mismatch.Value, " ")
+		if literal, ok := valueEndingAt(text, mismatch.Offset); ok {
+			found += " " + literal
+		}
+		return AdminOperationError("Expected %s at %s, but found %s", jsonTypeName(mismatch.Type), where, found)
 	default:
 		return AdminOperationError("%s: %v", invalid, err)
 	}
 }
 
-// toUTF8 removes a byte order mark and converts UTF-16, which Windows PowerShell writes
-// when output is redirected. A JSON document begins with an ASCII character, so a zero
-// byte identifies UTF-16 without a mark.
-func toUTF8(data []byte) ([]byte, error) {
-	var order binary.ByteOrder
-	switch {
-	case len(data) < 2:
-	case data[0] == 0xff && data[1] == 0xfe, data[0] != 0 && data[1] == 0:
-		order = binary.LittleEndian
-	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0 && data[1] != 0:
-		order = binary.BigEndian
-	}
-	if order != nil {
-		if len(data)%2 != 0 {
-			return nil, errors.New("the file begins as UTF-16 but has an odd number of bytes; save it as UTF-8")
+// valueEndingAt returns the string, number or boolean that ends at an offset of valid JSON.
+func valueEndingAt(text []byte, offset int64) (literal string, ok bool) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	for {
+		token, err := decoder.Token()
+		if err != nil || decoder.InputOffset() > offset {
+			return "", false
 		}
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
+		if _, composite := token.(json.Delim); decoder.InputOffset() == offset && !composite {
+			if s, isString := token.(string); isString {
+				return fmt.Sprintf("%.80q", s), true
+			}
+			return fmt.Sprintf("%.80s", fmt.Sprint(token)), true
 		}
-		data = []byte(string(utf16.Decode(units)))
 	}
-	if !utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0 {
-		return nil, errors.New("the file is neither UTF-8 nor UTF-16; save it as UTF-8")
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff")), nil
 }
 
 func textPosition(text []byte, offset int64) string {

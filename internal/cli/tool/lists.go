@@ -63,3 +63,22 @@ func JoinIDs(ids []int32) string {
 	}
 	return strings.Join(words, ",")
 }
+
+// SplitList splits a command-line value and drops empty items at its end, as Java's
+// String.split does, so that a trailing separator is accepted.
+func SplitList(text, separator string) []string {
+	return DropTrailingBlanks(strings.Split(text, separator))
+}
+
+// DropTrailingBlanks removes the blank items at the end of a list, except the first item.
+func DropTrailingBlanks(items []string) []string {
+	for len(items) > 1 && strings.TrimSpace(items[len(items)-1]) == "" {
+		items = items[:len(items)-1]
+	}
+	return items
+}
+
+// NumberFormatError is the error for a word that should be a number.
+func NumberFormatError(word string) error {
+	return NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", word))
+}

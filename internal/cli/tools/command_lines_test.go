@@ -55,11 +55,11 @@ func TestMistakesOnCommandLines(t *testing.T) {
 		"groups":                        "Missing required option(s) [bootstrap-server]",
 		"groups --bootstrap-server h:1": "Command must include exactly one action: --list.",
 		"groups --bootstrap-server h:1 --list --group-type nosuch": "--group-type must be a valid group type.",
-		"get-offsets --nosuch": "Error occurred: nosuch is not a recognized option",
-		"get-offsets --time":   "Error occurred: Option time requires an argument",
+		"get-offsets --nosuch": "nosuch is not a recognized option",
+		"get-offsets --time":   "Option time requires an argument",
 		"get-offsets":          `Missing required argument "[bootstrap-server]"`,
-		"get-offsets --bootstrap-server h:1 --time soon":                     "Error occurred: Malformed time argument soon.",
-		"get-offsets --bootstrap-server h:1 --topic a --topic-partitions b:": "Error occurred: --topic-partitions cannot be used with --topic or --partitions",
+		"get-offsets --bootstrap-server h:1 --time soon":                     "Malformed time argument soon.",
+		"get-offsets --bootstrap-server h:1 --topic a --topic-partitions b:": "--topic-partitions cannot be used with --topic or --partitions",
 	} {
 		words := strings.Fields(line)
 		stdout, stderr, exit := tooltest.Call(tools[words[0]], words[1:]...)
@@ -103,7 +103,7 @@ func TestComplaintsOfTools(t *testing.T) {
 		{perf.E2ELatency, "--bootstrap-server a:1 --topic x --num-records 1 --producer-acks 7 --record-size 1", "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' or 'all'.\n"},
 		{perf.E2ELatency, "--bootstrap-server a:1 --topic x --num-records 1 --producer-acks 1 --record-size -1", "Value for --record-size must be a non-negative integer.\n"},
 		{features.Features, "nosuch", "Command line error: invalid choice: 'nosuch' (choose from 'describe', 'upgrade', 'downgrade', 'disable', 'version-mapping', 'feature-dependencies'). Type --help for help."},
-		{features.Features, "describe", "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. Type --help for help."},
+		{features.Features, "describe", "Command line error: You must specify either --bootstrap-controller or --bootstrap-server. Type --help for help.\n"},
 		{features.Features, "--bootstrap-server a:1 upgrade", "You must specify at least one feature to upgrade\n"},
 		{features.Features, "--bootstrap-server a:1 upgrade --metadata 4.0 --release-version 4.0", "Can not specify `release-version` with other feature flags.\n"},
 		{features.Features, "--bootstrap-server a:1 upgrade --feature x=y", "Can't parse feature=level string x=y: unable to parse y as a short.\n"},

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
@@ -56,7 +57,7 @@ func readTranscript(t *testing.T, path string) (steps []transcriptStep) {
 type transcriptCluster struct {
 	*kafkatest.Cluster
 	t            *testing.T
-	admin        *configs.Admin
+	admin        *tool.Admin
 	running      []int32
 	file         string
 	controllers  string
@@ -81,12 +82,12 @@ func startTranscriptCluster(t *testing.T) *transcriptCluster {
 		c.controllers = strings.TrimSuffix(strings.TrimPrefix(v.Endpoints[0], "CONTROLLER://")+","+c.controllers, ",")
 		pairs = append(pairs, fmt.Sprintf("{directory%d}", v.ID), v.Directory)
 	}
-	_, d, done, err := tool.OpenAdminConn(tool.IO{Context: t.Context(), Stderr: t.Output()}, c.Node(1).Addr(), "", "")
+	admin, err := tool.OpenAdmin(tool.IO{Context: t.Context(), Stderr: t.Output()}, tool.Target{Servers: c.Node(1).Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(done)
-	c.admin, c.running = &configs.Admin{AdminConn: d}, []int32{1, 2, 3}
+	t.Cleanup(admin.Done)
+	c.admin, c.running = admin, []int32{1, 2, 3}
 	c.placeholders = strings.NewReplacer(append(pairs, "{server}", c.Node(1).Addr())...)
 	return c
 }
@@ -154,7 +155,7 @@ func (c *transcriptCluster) act(action string) {
 func (c *transcriptCluster) awaitMetadata(marker int) {
 	d, ctx := c.admin, c.t.Context()
 	value := strconv.Itoa(1000 + marker)
-	if err := d.Alter(ctx, kmsg.ConfigResourceTypeClientMetrics, "marker", []configs.Op{{Key: "interval.ms", Value: &value}}); err != nil {
+	if err := d.AlterConfigs(ctx, client.ClientMetricsConfigs("marker"), client.Set("interval.ms", value)); err != nil {
 		c.t.Fatal(err)
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -162,7 +163,7 @@ func (c *transcriptCluster) awaitMetadata(marker int) {
 	isMarker := func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Value != nil && *c.Value == value }
 	for _, id := range c.running {
 		for deadline := time.Now().Add(clusterPatience); ; time.Sleep(time.Millisecond) {
-			resp, err := d.RequestNode(ctx, id, req)
+			resp, err := d.Conn.Node(ctx, id, req)
 			if err == nil && slices.ContainsFunc(resp.(*kmsg.DescribeConfigsResponse).Resources[0].Configs, isMarker) {
 				break
 			}

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"encoding/binary"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,62 +14,15 @@ import (
 	"barnabas/internal/kafka"
 )
 
-func listenLoopback(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() }) // a test may have closed it
-	return l
-}
-
-// serveFake answers ApiVersions, and passes empty responses of DescribeCluster and
-// UnregisterBroker to fill.
 func serveFake(l net.Listener, fill func(kmsg.Response)) {
-	for {
-		conn, err := l.Accept()
-		if err != nil {
-			return
-		}
-		go func() {
-			for serveFakeRequest(conn, fill) == nil {
-			}
-			_ = conn.Close() // the client has gone
-		}()
-	}
-}
-
-func serveFakeRequest(conn net.Conn, fill func(kmsg.Response)) error {
-	var size uint32
-	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
-		return err
-	}
-	frame := make([]byte, size)
-	if _, err := io.ReadFull(conn, frame); err != nil {
-		return err
-	}
-	resp := kmsg.ResponseForKey(int16(binary.BigEndian.Uint16(frame)))
-	resp.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
-	out := append(make([]byte, 4), frame[4:8]...)
-	if r, ok := resp.(*kmsg.ApiVersionsResponse); ok {
-		r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.ApiVersions.Int16(), MaxVersion: 3},
-			{ApiKey: kmsg.DescribeCluster.Int16(), MaxVersion: 1}, {ApiKey: kmsg.UnregisterBroker.Int16()}}
-	} else {
-		fill(resp)
-		out = append(out, 0) // the header's tagged fields
-	}
-	out = resp.AppendTo(out)
-	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
-	_, err := conn.Write(out)
-	return err
+	tooltest.FakeNode{MaxVersions: map[kmsg.Key]int16{kmsg.DescribeCluster: 1, kmsg.UnregisterBroker: 0}, Fill: fill}.Serve(l)
 }
 
 // TestToolFollowsTheActiveController bootstraps from a frozen controller, a dead one and a
 // standby. The standby first knows no leader, then names the dead controller, then one that
 // has resigned, and only then the active one.
 func TestToolFollowsTheActiveController(t *testing.T) {
-	frozen, dead, standby, active := listenLoopback(t), listenLoopback(t), listenLoopback(t), listenLoopback(t)
+	frozen, dead, standby, active := tooltest.Listen(t), tooltest.Listen(t), tooltest.Listen(t), tooltest.Listen(t)
 	if err := dead.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +47,7 @@ func TestToolFollowsTheActiveController(t *testing.T) {
 }
 
 func TestToolSaysThatNoControllerIsActive(t *testing.T) {
-	standby := listenLoopback(t)
+	standby := tooltest.Listen(t)
 	go serveFake(standby, func(resp kmsg.Response) { resp.(*kmsg.DescribeClusterResponse).ControllerID = -1 })
 	file := filepath.Join(t.TempDir(), "client.properties")
 	if err := os.WriteFile(file, []byte("default.api.timeout.ms=1000"), 0o644); err != nil {

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/wire"
@@ -37,7 +38,7 @@ func BrokerAPIVersions(args []string, o tool.IO) int {
 	if err := tool.MissingArgument(set, "bootstrap-server"); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	return tool.Exit(o, brokerAPIVersions(set, o))
+	return tool.Exit(o, tool.ClientError(brokerAPIVersions(set, o)))
 }
 
 func brokerAPIVersions(set *options.Set, o tool.IO) error {
@@ -45,12 +46,12 @@ func brokerAPIVersions(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, d, done, err := tool.OpenAdminConn(o, set.Get("bootstrap-server"), "", set.Get("command-config"))
+	a, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
-	return printAPIVersions(ctx, d, asJSON)
+	defer a.Done()
+	return printAPIVersions(a, asJSON)
 }
 
 // nodeAPIs is what a node says of the requests that it serves.
@@ -71,36 +72,43 @@ type apiVersion struct {
 	Max *int16 `json:"max"`
 }
 
-// printAPIVersions asks each node behind the door what it serves.
-func printAPIVersions(ctx context.Context, d *tool.AdminConn, asJSON bool) error {
-	nodes, err := d.DescribeCluster(ctx, false)
+// nodePatience is how long a listed node may stay silent before it is reported as down.
+const nodePatience = 10 * time.Second
+
+// printAPIVersions prints the API versions of all brokers, or of all controllers.
+func printAPIVersions(a *tool.Admin, asJSON bool) error {
+	nodes, err := a.Conn.DescribeCluster(a.IO.Context)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(nodes.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	var all []nodeAPIs
-	for _, n := range nodes.Brokers {
-		one := nodeAPIs{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack}
-		if one.APIs, err = apisOf(ctx, d, n.NodeID); err != nil {
-			one.Error = fmt.Sprintf("%s: %s", tool.Exception(err), err)
-		}
-		all = append(all, one)
+	ctx, cancel := context.WithTimeout(a.IO.Context, nodePatience)
+	defer cancel()
+	all := make([]nodeAPIs, len(nodes.Brokers))
+	var running sync.WaitGroup
+	for i, n := range nodes.Brokers {
+		running.Go(func() {
+			apis, err := apisOf(ctx, a, n.NodeID)
+			all[i] = nodeAPIs{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack, APIs: apis}
+			if err != nil {
+				all[i].Error = tool.ExceptionText(tool.ClientError(err))
+			}
+		})
 	}
+	running.Wait()
 	if asJSON {
-		return tool.PrintJSON(d.IO, all)
+		return tool.PrintJSON(a.IO, all)
 	}
 	for _, n := range all {
-		fmt.Fprintln(d.IO.Stdout, n.text())
+		a.IO.Printf("%s\n", n.text())
 	}
 	return nil
 }
 
-func apisOf(ctx context.Context, d *tool.AdminConn, id int32) ([]apiVersion, error) {
-	resp, err := d.RequestNode(ctx, id, tool.APIVersionsRequest())
+func apisOf(ctx context.Context, a *tool.Admin, id int32) ([]apiVersion, error) {
+	versions, err := adminconn.APIVersionsRequest().RequestWith(ctx, a.Conn.ToNode(id))
 	if err != nil {
 		return nil, err
 	}
-	versions := resp.(*kmsg.ApiVersionsResponse)
 	if err := tool.CodeError(versions.ErrorCode, nil); err != nil {
 		return nil, err
 	}

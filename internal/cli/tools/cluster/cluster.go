@@ -1,13 +1,12 @@
 package cluster
 
 import (
-	"cmp"
-	"context"
+	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -15,21 +14,21 @@ import (
 // ClusterTool is the command line of kafka-cluster.
 func ClusterTool() *argparse.Tool {
 	shared := []argparse.Option{
-		{Long: "--bootstrap-server", Short: "-b", Group: "door", Required: true},
-		{Long: "--bootstrap-controller", Short: "-C", Group: "door", Required: true},
+		{Long: "--bootstrap-server", Short: "-b", Group: "bootstrap", Required: true},
+		{Long: "--bootstrap-controller", Short: "-C", Group: "bootstrap", Required: true},
 		{Long: "--config"}, {Long: "--command-config", Short: "-c"}, tool.OutputArgument,
 	}
 	id := argparse.Option{Long: "--id", Short: "-i", Required: true, Number: "Integer"}
 	command := func(name, usage, about string, more ...argparse.Option) argparse.Command {
-		usage = "usage: kafka-cluster " + name + " [-h] [--config CONFIG]\n                     [--command-config COMMAND_CONFIG]" + usage + usageDoor
+		usage = "usage: kafka-cluster " + name + " [-h] [--config CONFIG]\n                     [--command-config COMMAND_CONFIG]" + usage + usageBootstrap
 		return argparse.Command{Name: name, Usage: usage, Help: usage + "\n\n" + about + "\n\n" + helpCluster, Options: append(more, shared...)}
 	}
 	return &argparse.Tool{
-		Name: "kafka-cluster", Usage: usageCluster, Help: usageCluster + "\n\nTells of a cluster as a whole, and forgets nodes.\n",
+		Name: "kafka-cluster", Usage: usageCluster, Help: usageCluster + "\n\nDescribes a cluster and unregisters nodes.\n",
 		Commands: []argparse.Command{
 			command("cluster-id", "", "Prints the id of the cluster."),
-			command("unregister", " --id ID", "Forgets a broker that is gone for good.", id),
-			command("unregister-controller", " --id ID", "Forgets a controller that is gone for good.", id),
+			command("unregister", " --id ID", "Unregisters a broker that has been removed permanently.", id),
+			command("unregister-controller", " --id ID", "Unregisters a controller that has been removed permanently.", id),
 			command("list-endpoints", "\n                     [--include-fenced-brokers]", "Lists the nodes and where they listen.",
 				argparse.Option{Long: "--include-fenced-brokers", Flag: true}),
 			command("api-versions", "", "Lists the requests that each node serves."),
@@ -41,13 +40,13 @@ const (
 	usageCluster = `usage: kafka-cluster [-h]
                      {cluster-id,unregister,unregister-controller,list-endpoints,api-versions}
                      ...`
-	usageDoor = `
+	usageBootstrap = `
                      (--bootstrap-server BOOTSTRAP_SERVER |
                      --bootstrap-controller BOOTSTRAP_CONTROLLER)`
 	helpCluster = `options:
   -h, --help            show this text
   --bootstrap-server BOOTSTRAP_SERVER, -b BOOTSTRAP_SERVER
-                        brokers to connect to, host:port, divided by commas
+                        brokers to connect to, host:port, separated by commas
   --bootstrap-controller BOOTSTRAP_CONTROLLER, -C BOOTSTRAP_CONTROLLER
                         controllers to connect to
   --command-config COMMAND_CONFIG, -c COMMAND_CONFIG
@@ -64,7 +63,7 @@ func Cluster(args []string, o tool.IO) int {
 	if done {
 		return exit
 	}
-	return tool.Exit(o, cluster(parsed, o))
+	return tool.Exit(o, tool.ClientError(cluster(parsed, o)))
 }
 
 func cluster(args *argparse.Args, o tool.IO) error {
@@ -72,57 +71,57 @@ func cluster(args *argparse.Args, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	file, given := args.Value("--command-config")
+	target, given := tool.TargetOfArgs(args), args.Has("--command-config")
 	old, oldGiven := args.Value("--config")
 	switch {
 	case given && oldGiven:
 		return tool.Plain("--config and --command-config cannot be specified together.")
 	case oldGiven:
 		fmt.Fprintln(o.Stdout, "Option --config has been deprecated and will be removed in a future version. Use --command-config instead.")
-		file = old
+		target.ConfigFile = old
 	}
 	if args.Has("--include-fenced-brokers") && args.Has("--bootstrap-controller") {
 		return tool.Plain("The option --include-fenced-brokers is only supported with --bootstrap-server option")
 	}
-	ctx, d, done, err := tool.OpenAdminConnOf(o, args, file)
+	a, err := tool.OpenAdmin(o, target)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer a.Done()
 	switch args.Command {
 	case "cluster-id":
-		return clusterID(ctx, d, asJSON)
+		return clusterID(a, asJSON)
 	case "unregister":
-		return unregister(ctx, d, args)
+		return unregister(a, args)
 	case "unregister-controller":
-		return unregisterController(ctx, d, args)
+		return unregisterController(a, args)
 	case "list-endpoints":
-		return listEndpoints(ctx, d, args.Has("--include-fenced-brokers"), asJSON)
+		return listEndpoints(a, args.Has("--include-fenced-brokers"), asJSON)
 	}
-	return printAPIVersions(ctx, d, asJSON)
+	return printAPIVersions(a, asJSON)
 }
 
-func clusterID(ctx context.Context, d *tool.AdminConn, asJSON bool) error {
-	c, err := d.DescribeCluster(ctx, false)
+func clusterID(a *tool.Admin, asJSON bool) error {
+	c, err := a.DescribeCluster(a.IO.Context)
 	switch {
 	case err != nil:
 		return err
 	case asJSON:
-		return tool.PrintJSON(d.IO, map[string]string{"clusterId": c.ClusterID})
-	case c.ClusterID == "":
-		fmt.Fprintln(d.IO.Stdout, "No cluster ID found. The Kafka version is probably too old.")
+		return tool.PrintJSON(a.IO, map[string]string{"clusterId": c.ID})
+	case c.ID == "":
+		fmt.Fprintln(a.IO.Stdout, "No cluster ID found. The Kafka version is probably too old.")
 	default:
-		fmt.Fprintf(d.IO.Stdout, "Cluster ID: %s\n", c.ClusterID)
+		fmt.Fprintf(a.IO.Stdout, "Cluster ID: %s\n", c.ID)
 	}
 	return nil
 }
 
-func unregister(ctx context.Context, d *tool.AdminConn, args *argparse.Args) error {
+func unregister(a *tool.Admin, args *argparse.Args) error {
 	id, _ := args.Int("--id")
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = int32(id)
-	resp, err := d.RequestActive(ctx, req)
-	if tool.IsUnsupported(err) {
+	resp, err := a.Conn.Controller(a.IO.Context, req)
+	if errors.Is(err, client.ErrUnsupportedVersion) {
 		return tool.Plain("The target cluster does not support the broker unregistration API.")
 	}
 	if err != nil {
@@ -132,16 +131,16 @@ func unregister(ctx context.Context, d *tool.AdminConn, args *argparse.Args) err
 	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.IO.Stdout, "Broker %d is no longer registered.\n", id)
+	fmt.Fprintf(a.IO.Stdout, "Broker %d is no longer registered.\n", id)
 	return nil
 }
 
-func unregisterController(ctx context.Context, d *tool.AdminConn, args *argparse.Args) error {
+func unregisterController(a *tool.Admin, args *argparse.Args) error {
 	id, _ := args.Int("--id")
 	req := kmsg.NewPtrUnregisterControllerRequest()
 	req.ControllerID = int32(id)
-	resp, err := d.RequestActive(ctx, req)
-	if tool.IsUnsupported(err) {
+	resp, err := a.Conn.Controller(a.IO.Context, req)
+	if errors.Is(err, client.ErrUnsupportedVersion) {
 		return tool.Plain("The target cluster does not support the controller unregistration API.")
 	}
 	if err != nil {
@@ -151,7 +150,7 @@ func unregisterController(ctx context.Context, d *tool.AdminConn, args *argparse
 	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.IO.Stdout, "Controller %d is no longer registered.\n", id)
+	fmt.Fprintf(a.IO.Stdout, "Controller %d is no longer registered.\n", id)
 	return nil
 }
 
@@ -165,17 +164,20 @@ type endpoint struct {
 	Type  string  `json:"endpointType"`
 }
 
-func listEndpoints(ctx context.Context, d *tool.AdminConn, fenced, asJSON bool) error {
-	c, err := d.DescribeCluster(ctx, fenced)
+func listEndpoints(a *tool.Admin, fenced, asJSON bool) error {
+	describe := a.Conn.DescribeCluster
+	if fenced {
+		describe = a.Conn.DescribeClusterWithFenced
+	}
+	c, err := describe(a.IO.Context)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(c.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	nodes := []endpoint{}
 	hostWidth, rackWidth := len("HOST"), 10
 	for _, n := range c.Brokers {
 		e := endpoint{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack, Type: "controller"}
-		if !d.Controllers {
+		if !a.Conn.Controllers {
 			e.Type, e.State = "broker", "unfenced"
 			if n.IsFenced {
 				e.State = "fenced"
@@ -188,14 +190,14 @@ func listEndpoints(ctx context.Context, d *tool.AdminConn, fenced, asJSON bool) 
 		nodes = append(nodes, e)
 	}
 	if asJSON {
-		return tool.PrintJSON(d.IO, nodes)
+		return tool.PrintJSON(a.IO, nodes)
 	}
 	row := func(id, host, port, rack, state, kind string) {
-		fmt.Fprintf(d.IO.Stdout, "%-10s %-*s %-10s %-*s ", id, hostWidth, host, port, rackWidth, rack)
-		if !d.Controllers {
-			fmt.Fprintf(d.IO.Stdout, "%-10s ", state)
+		fmt.Fprintf(a.IO.Stdout, "%-10s %-*s %-10s %-*s ", id, hostWidth, host, port, rackWidth, rack)
+		if !a.Conn.Controllers {
+			fmt.Fprintf(a.IO.Stdout, "%-10s ", state)
 		}
-		fmt.Fprintf(d.IO.Stdout, "%-15s\n", kind)
+		fmt.Fprintf(a.IO.Stdout, "%-15s\n", kind)
 	}
 	row("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE")
 	for _, e := range nodes {

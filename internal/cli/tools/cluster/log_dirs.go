@@ -2,16 +2,13 @@ package cluster
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -22,8 +19,8 @@ func LogDirsOptions() *options.Set {
 		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "The server(s) to use for bootstrapping", Help: "The servers to connect to."},
 		options.Option{Name: "command-config", Argument: options.Required, Value: "Admin client property file", Help: "Properties for the admin client."},
 		options.Option{Name: "describe", Help: "Describe the log directories of brokers."},
-		options.Option{Name: "topic-list", Argument: options.Required, Value: "Topic list", Help: "Topics to tell of, separated by commas; all without it."},
-		options.Option{Name: "broker-list", Argument: options.Required, Value: "Broker list", Help: "Brokers to ask, separated by commas; all without it."},
+		options.Option{Name: "topic-list", Argument: options.Required, Value: "Topic list", Help: "The topics to list, separated by commas. The default is all topics."},
+		options.Option{Name: "broker-list", Argument: options.Required, Value: "Broker list", Help: "The broker ids to query, separated by commas. The default is all live brokers."},
 		tool.OutputOption,
 	)
 }
@@ -37,7 +34,7 @@ func LogDirs(args []string, o tool.IO) int {
 	if err := tool.MissingArgument(set, "bootstrap-server", "describe"); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	return tool.Exit(o, logDirs(set, o))
+	return tool.Exit(o, tool.ClientError(logDirs(set, o)))
 }
 
 func logDirs(set *options.Set, o tool.IO) error {
@@ -45,25 +42,25 @@ func logDirs(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := tool.ConnectAdmin(set, o, 0)
+	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
-	brokers, err := brokersToAsk(ctx, cl, set.Get("broker-list"))
+	defer admin.Done()
+	brokers, err := brokersToAsk(admin, set.Get("broker-list"))
 	if err != nil {
 		return err
 	}
 	if !asJSON {
 		fmt.Fprintln(o.Stdout, "Querying brokers for log directories information")
 	}
+	dirs, err := admin.DescribeLogDirs(o.Context, brokers...)
+	if err != nil {
+		return err
+	}
 	answer := describedBrokers{Version: 1, Brokers: []describedBroker{}}
 	for _, id := range brokers {
-		b, err := describeLogDirs(ctx, cl, id, listOf(set.Get("topic-list")))
-		if err != nil {
-			return err
-		}
-		answer.Brokers = append(answer.Brokers, b)
+		answer.Brokers = append(answer.Brokers, describeBroker(id, dirs, listOf(set.Get("topic-list"))))
 	}
 	if asJSON {
 		return tool.PrintJSON(o, answer)
@@ -102,12 +99,12 @@ type (
 )
 
 func listOf(text string) []string {
-	return slices.DeleteFunc(strings.Split(text, ","), func(s string) bool { return s == "" })
+	return tool.Distinct(strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }))
 }
 
 // brokersToAsk are the brokers of a list, or all of them.
-func brokersToAsk(ctx context.Context, cl *kgo.Client, list string) ([]int32, error) {
-	there, err := tool.BrokerIDs(ctx, cl)
+func brokersToAsk(admin *tool.Admin, list string) ([]int32, error) {
+	there, err := admin.NodeIDs(admin.IO.Context)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +112,7 @@ func brokersToAsk(ctx context.Context, cl *kgo.Client, list string) ([]int32, er
 	for _, word := range listOf(list) {
 		id, err := strconv.ParseInt(word, 10, 32)
 		if err != nil {
-			return nil, tool.NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", word))
+			return nil, tool.NumberFormatError(word)
 		}
 		wanted = append(wanted, int32(id))
 		if !slices.Contains(there, int32(id)) {
@@ -124,53 +121,42 @@ func brokersToAsk(ctx context.Context, cl *kgo.Client, list string) ([]int32, er
 	}
 	switch {
 	case len(missing) > 0:
-		return nil, tool.Plain("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", tool.JoinIDs(missing), tool.JoinIDs(there))
+		return nil, tool.Plain("The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", tool.JoinIDs(missing), tool.JoinIDs(there))
 	case len(wanted) == 0:
 		return there, nil
 	}
 	return wanted, nil
 }
 
-// describeLogDirs asks one broker for everything, as Apache's tool does, and keeps
-// what belongs to the topics.
-func describeLogDirs(ctx context.Context, cl *kgo.Client, id int32, topics []string) (describedBroker, error) {
+// describeBroker selects a broker's directories, and in them the replicas of topics, or all
+// replicas if topics is empty.
+func describeBroker(id int32, dirs []client.LogDir, topics []string) describedBroker {
 	out := describedBroker{Broker: id, LogDirs: []describedDir{}}
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	resp, err := cl.Broker(int(id)).RetriableRequest(ctx, req)
-	if err != nil {
-		return out, err
-	}
-	answer := resp.(*kmsg.DescribeLogDirsResponse)
-	if err := tool.CodeError(answer.ErrorCode, nil); err != nil {
-		return out, err
-	}
-	for i := range answer.Dirs {
-		d := &answer.Dirs[i]
-		dir := describedDir{LogDir: d.Dir, Partitions: describedReplicas(d, topics)}
-		if d.ErrorCode != 0 {
-			class := kafka.ErrorCode(d.ErrorCode).Exception()
-			dir.Error = &class
+	for _, d := range dirs {
+		if d.Broker != id {
+			continue
+		}
+		dir := describedDir{LogDir: d.Path, Partitions: describedReplicas(d, topics)}
+		if d.Err != nil {
+			dir.Error = new(tool.Exception(d.Err))
 		}
 		out.LogDirs = append(out.LogDirs, dir)
 	}
-	return out, nil
+	return out
 }
 
-func describedReplicas(d *kmsg.DescribeLogDirsResponseDir, topics []string) []describedReplica {
-	var order []kafka.TopicPartition
-	replicas := map[kafka.TopicPartition]describedReplica{}
-	for _, t := range d.Topics {
-		for _, p := range t.Partitions {
-			tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			order = append(order, tp)
-			replicas[tp] = describedReplica{tp.String(), p.Size, p.OffsetLag, p.IsFuture}
+func describedReplicas(d client.LogDir, topics []string) []describedReplica {
+	var selected []kafka.TopicPartition
+	for tp := range d.Replicas {
+		if len(topics) == 0 || slices.Contains(topics, tp.Topic) {
+			selected = append(selected, kafka.TopicPartition(tp))
 		}
 	}
+	slices.SortFunc(selected, kafka.TopicPartition.Compare)
 	out := []describedReplica{}
-	for _, tp := range tool.AsInHashMap(order, tool.PartitionHash, tool.SmallestTable) {
-		if len(topics) == 0 || slices.Contains(topics, tp.Topic) {
-			out = append(out, replicas[tp])
-		}
+	for _, tp := range tool.AsInHashMap(selected, tool.PartitionHash, tool.SmallestTable) {
+		r := d.Replicas[client.TopicPartition(tp)]
+		out = append(out, describedReplica{tp.String(), r.Size, r.Lag, r.Future})
 	}
 	return out
 }

@@ -1,15 +1,12 @@
 package configs
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -22,12 +19,12 @@ func ClientMetricsOptions() *options.Set {
 		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
 		options.Option{Name: "list", Help: "List the client-metrics resources."},
 		options.Option{Name: "describe", Help: "Print client-metrics resources."},
-		options.Option{Name: "alter", Help: "Change or make a client-metrics resource."},
+		options.Option{Name: "alter", Help: "Change or create a client-metrics resource."},
 		options.Option{Name: "delete", Help: "Delete a client-metrics resource."},
 		options.Option{Name: "name", Argument: options.Required, Value: "name", Help: "The name of the resource."},
-		options.Option{Name: "generate-name", Help: "With --alter: a name that is made up."},
+		options.Option{Name: "generate-name", Help: "With --alter: generate a random name."},
 		options.Option{Name: "interval", Argument: options.Required, Value: "push interval", Help: "How often clients push, in milliseconds; empty for the default."},
-		options.Option{Name: "match", Argument: options.Required, Value: "k1=v1,k2=v2", Help: "Which clients are meant; empty for all."},
+		options.Option{Name: "match", Argument: options.Required, Value: "k1=v1,k2=v2", Help: "The clients that the subscription applies to; empty for all."},
 		options.Option{Name: "metrics", Argument: options.Required, Value: "m1,m2", Help: "Prefixes of the metrics to push; empty for none."},
 		tool.OutputOption,
 	)
@@ -46,9 +43,9 @@ func ClientMetrics(args []string, o tool.IO) int {
 	if err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	if err := runClientMetrics(set, action, o); err != nil {
+	if err := tool.ClientError(runClientMetrics(set, action, o)); err != nil {
 		fmt.Fprintf(o.Stdout, "Error while executing client metrics command : %s\n", err)
-		o.Logf("ERROR", "org.apache.kafka.tools.ClientMetricsCommand", "%s: %s\n", tool.Exception(err), err)
+		o.PrintError(err)
 		return 1
 	}
 	return 0
@@ -60,7 +57,7 @@ func checkClientMetrics(set *options.Set) (string, error) {
 	case !ok:
 		return "", errors.New("Command must include exactly one action: --alter, --delete, --describe or --list.")
 	case !set.Has("bootstrap-server"):
-		return "", errors.New("java.lang.IllegalArgumentException: --bootstrap-server must be specified.")
+		return "", errors.New("--bootstrap-server must be specified.")
 	case action == "delete" && !set.Has("name"):
 		return "", errors.New("A client metrics resource name must be specified with --delete.")
 	case action == "alter" && set.Has("name") == set.Has("generate-name"):
@@ -84,16 +81,16 @@ func runClientMetrics(set *options.Set, action string, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, a, done, err := OpenAdmin(set, o, "")
+	a, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
-	const kind = kmsg.ConfigResourceTypeClientMetrics
+	defer a.Done()
+	kind := kindOf("client-metrics")
 	name := set.Get("name")
 	switch action {
 	case "list":
-		names, err := a.names(ctx, kind)
+		names, err := entityNames(a, kind)
 		if asJSON && err == nil {
 			return tool.PrintJSON(o, append([]string{}, names...))
 		}
@@ -102,19 +99,19 @@ func runClientMetrics(set *options.Set, action string, o tool.IO) error {
 		}
 		return err
 	case "describe":
-		return describeClientMetrics(ctx, a, set, asJSON)
+		return describeClientMetrics(a, set, asJSON)
 	case "delete":
-		rows, err := a.describe(ctx, kind, name)
+		described, err := describe(a, kind, []string{name})
 		if err != nil {
 			return err
 		}
-		var ops []Op
-		for _, r := range rows {
-			if len(r.ConfigSynonyms) > 0 { // only what is set has any
-				ops = append(ops, Op{r.Name, nil})
+		var ops []configOp
+		for _, r := range described[name] {
+			if len(r.Synonyms) > 0 { // only keys that are set have synonyms
+				ops = append(ops, configOp{r.Name, nil})
 			}
 		}
-		if err := a.Alter(ctx, kind, name, ops); err != nil {
+		if err := alter(a, kind.named(name), ops); err != nil {
 			return err
 		}
 		fmt.Fprintf(o.Stdout, "Deleted client metrics config for %s.\n", name)
@@ -127,7 +124,7 @@ func runClientMetrics(set *options.Set, action string, o tool.IO) error {
 		}
 		name = id.String()
 	}
-	if err := a.Alter(ctx, kind, name, clientMetricsOps(set)); err != nil {
+	if err := alter(a, kind.named(name), clientMetricsOps(set)); err != nil {
 		return err
 	}
 	fmt.Fprintf(o.Stdout, "Altered client metrics config for %s.\n", name)
@@ -136,25 +133,25 @@ func runClientMetrics(set *options.Set, action string, o tool.IO) error {
 
 // clientMetricsOps are the changes that the options ask for: an empty value lets
 // the default hold again.
-func clientMetricsOps(set *options.Set) []Op {
-	var ops []Op
+func clientMetricsOps(set *options.Set) []configOp {
+	var ops []configOp
 	for _, k := range []struct{ option, key string }{{"interval", "interval.ms"}, {"match", "match"}, {"metrics", "metrics"}} {
 		if !set.Has(k.option) {
 			continue
 		}
 		value := set.Get(k.option)
-		op := Op{k.key, &value}
+		op := configOp{k.key, &value}
 		if strings.TrimSpace(value) == "" {
-			op.Value = nil
+			op.value = nil
 		}
 		ops = append(ops, op)
 	}
 	return ops
 }
 
-func describeClientMetrics(ctx context.Context, a *Admin, set *options.Set, asJSON bool) error {
+func describeClientMetrics(a *tool.Admin, set *options.Set, asJSON bool) error {
 	kind := kindOf("client-metrics")
-	names, err := a.names(ctx, kind.resource)
+	names, err := entityNames(a, kind)
 	if err != nil {
 		return err
 	}
@@ -165,19 +162,20 @@ func describeClientMetrics(ctx context.Context, a *Admin, set *options.Set, asJS
 			return nil
 		}
 	}
+	described, err := describe(a, kind, names)
+	if err != nil {
+		return err
+	}
 	out := []entityJSON{}
 	for _, name := range names {
-		rows, err := a.rows(ctx, kind, name, true)
-		if err != nil {
-			return err
-		}
+		rows := described[name]
 		if asJSON {
 			out = append(out, entityInJSON(kind.plural, name, rows))
 			continue
 		}
 		fmt.Fprintf(a.IO.Stdout, "Client metrics configs for %s are:\n", name)
 		for _, r := range rows {
-			fmt.Fprintf(a.IO.Stdout, "  %s=%s\n", r.Name, orNull(r.Value))
+			fmt.Fprintf(a.IO.Stdout, "  %s=%s\n", r.Name, orNull(valueOf(r)))
 		}
 	}
 	if asJSON {

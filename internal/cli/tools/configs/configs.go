@@ -1,16 +1,16 @@
 package configs
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/config"
 )
 
 func ConfigsOptions() *options.Set {
@@ -20,7 +20,7 @@ func ConfigsOptions() *options.Set {
 		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
 		options.Option{Name: "alter", Help: "Change the configuration of an entity."},
 		options.Option{Name: "describe", Help: "Print the configurations of entities."},
-		options.Option{Name: "all", Help: "With --describe: also what is not set."},
+		options.Option{Name: "all", Help: "With --describe: include defaults and static settings."},
 		options.Option{Name: "entity-type", Argument: options.Required, Value: "String", Many: true, Help: "topics, brokers, broker-loggers, groups, client-metrics, users, clients or ips."},
 		options.Option{Name: "entity-name", Argument: options.Required, Value: "String", Many: true, Help: "The name of the entity."},
 		options.Option{Name: "entity-default", Help: "The default of all entities of the type."},
@@ -30,7 +30,7 @@ func ConfigsOptions() *options.Set {
 		options.Option{Name: "topic", Argument: options.Required, Value: "String", Help: "The topic's name."},
 		options.Option{Name: "broker", Argument: options.Required, Value: "String", Help: "The broker's id."},
 		options.Option{Name: "broker-defaults", Help: "The default of all brokers."},
-		options.Option{Name: "broker-logger", Argument: options.Required, Value: "String", Help: "The id of the broker whose loggers are meant."},
+		options.Option{Name: "broker-logger", Argument: options.Required, Value: "String", Help: "The id of the broker whose log levels to describe or change."},
 		options.Option{Name: "group", Argument: options.Required, Value: "String", Help: "The group's id."},
 		options.Option{Name: "client-metrics", Argument: options.Required, Value: "String", Help: "The name of the client-metrics resource."},
 		options.Option{Name: "client", Argument: options.Required, Value: "String", Help: "The client's id."},
@@ -45,23 +45,29 @@ func ConfigsOptions() *options.Set {
 
 // entityKind is a type of entity that can be configured.
 type entityKind struct {
-	plural, singular string // "topics", "topic"
-	resource         kmsg.ConfigResourceType
-	own              config.Source // of what is set on an entity itself
+	plural, singular string                  // "topics", "topic"
+	resource         kmsg.ConfigResourceType // 0 for quotas and credentials
+	named            func(string) client.ConfigResource
+	own              string // the source of the values that are set on an entity itself
 }
 
 var entityKinds = []entityKind{
-	{"broker-loggers", "broker-logger", kmsg.ConfigResourceTypeBrokerLogger, config.SourceLogger},
-	{"topics", "topic", kmsg.ConfigResourceTypeTopic, config.SourceDynamicTopic},
-	{"clients", "client", 0, 0},
-	{"users", "user", 0, 0},
-	{"brokers", "broker", kmsg.ConfigResourceTypeBroker, config.SourceDynamicBroker},
-	{"ips", "ip", 0, 0},
-	{"client-metrics", "client-metric", kmsg.ConfigResourceTypeClientMetrics, config.SourceClientMetrics},
-	{"groups", "group", kmsg.ConfigResourceTypeGroupConfig, config.SourceGroup},
+	{"broker-loggers", "broker-logger", kmsg.ConfigResourceTypeBrokerLogger, client.BrokerLoggerConfigs, "DYNAMIC_BROKER_LOGGER_CONFIG"},
+	{"topics", "topic", kmsg.ConfigResourceTypeTopic, client.TopicConfigs, "DYNAMIC_TOPIC_CONFIG"},
+	{plural: "clients", singular: "client"},
+	{plural: "users", singular: "user"},
+	{"brokers", "broker", kmsg.ConfigResourceTypeBroker, client.BrokerConfigs, "DYNAMIC_BROKER_CONFIG"},
+	{plural: "ips", singular: "ip"},
+	{"client-metrics", "client-metric", kmsg.ConfigResourceTypeClientMetrics, client.ClientMetricsConfigs, "DYNAMIC_CLIENT_METRICS_CONFIG"},
+	{"groups", "group", kmsg.ConfigResourceTypeGroupConfig, client.GroupConfigs, "DYNAMIC_GROUP_CONFIG"},
 }
 
-// entity is what --entity-type and its brothers name.
+// isNode reports whether the entities are named by node id.
+func (k entityKind) isNode() bool {
+	return k.resource == kmsg.ConfigResourceTypeBroker || k.resource == kmsg.ConfigResourceTypeBrokerLogger
+}
+
+// entity is the topic, broker or other entity that a command line names.
 type entity struct {
 	kind  entityKind
 	name  string
@@ -95,16 +101,7 @@ func Configs(args []string, o tool.IO) int {
 	if err != nil {
 		return tool.Exit(o, err)
 	}
-	if err := runConfigs(set, action, e, o); err != nil {
-		var misuse *tool.PlainError
-		if errors.As(err, &misuse) {
-			return tool.Exit(o, err)
-		}
-		fmt.Fprintf(o.Stderr, "Error while executing config command with args '%s'\n", strings.Join(args, " "))
-		fmt.Fprintf(o.Stderr, "java.util.concurrent.ExecutionException: %[1]s: %[2]s\nCaused by: %[1]s: %[2]s\n", tool.Exception(err), err)
-		return 1
-	}
-	return 0
+	return tool.Exit(o, tool.ClientError(runConfigs(set, action, e, o)))
 }
 
 func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
@@ -112,7 +109,7 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	var ops []Op
+	var ops []configOp
 	if action == "alter" {
 		if ops, err = configOps(set); err != nil {
 			return err
@@ -121,20 +118,25 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 	if e.kind.resource == 0 {
 		return tool.Plain("Entity type %s is not supported by this release: quotas and SCRAM credentials are not served by it.", e.kind.plural)
 	}
-	ctx, a, done, err := OpenAdmin(set, o, set.Get("bootstrap-controller"))
+	target := tool.TargetOf(set)
+	target.Controllers = set.Get("bootstrap-controller")
+	a, err := tool.OpenAdmin(o, target)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer a.Done()
 	if action == "describe" {
-		return describeEntities(ctx, a, e, set.Has("all"), asJSON)
+		return describeEntities(a, e, set.Has("all"), asJSON)
 	}
-	if e.kind.plural == "broker-loggers" {
-		if err := checkLoggers(ctx, a, e, ops); err != nil {
+	if err := warnOfAbsentBroker(a, e); err != nil {
+		return err
+	}
+	if e.kind.resource == kmsg.ConfigResourceTypeBrokerLogger {
+		if err := checkLoggers(a, e, ops); err != nil {
 			return err
 		}
 	}
-	if err := a.Alter(ctx, e.kind.resource, e.name, ops); err != nil {
+	if err := alter(a, e.kind.named(e.name), ops); err != nil {
 		return err
 	}
 	if e.name == "" {
@@ -145,24 +147,42 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 	return nil
 }
 
-// checkLoggers refuses loggers that the broker does not have.
-func checkLoggers(ctx context.Context, a *Admin, e entity, ops []Op) error {
-	rows, err := a.describe(ctx, e.kind.resource, e.name)
+// warnOfAbsentBroker explains the wait for a broker that may be restarting.
+func warnOfAbsentBroker(a *tool.Admin, e entity) error {
+	if !e.kind.isNode() || e.name == "" || a.Conn.Controllers {
+		return nil
+	}
+	live, err := exists(a, e)
+	if err == nil && !live {
+		a.IO.Warnf("Broker %s is not live. Waiting for it for up to %s.", e.name, a.Conn.Timeout)
+	}
+	return err
+}
+
+// checkLoggers rejects loggers that the broker does not have.
+func checkLoggers(a *tool.Admin, e entity, ops []configOp) error {
+	loggers, err := a.DescribeConfigs(a.IO.Context, e.kind.named(e.name))
 	if err != nil {
 		return err
 	}
 	var unknown []string
 	for _, op := range ops {
-		known := false
-		for _, r := range rows {
-			known = known || r.Name == op.Key
-		}
-		if !known {
-			unknown = append(unknown, op.Key)
+		if !slices.ContainsFunc(loggers, func(l client.ConfigEntry) bool { return l.Name == op.key }) {
+			unknown = append(unknown, op.key)
 		}
 	}
 	if len(unknown) > 0 {
-		return tool.Plain("Invalid broker logger(s): %s", strings.Join(unknown, ","))
+		return tool.WithHint(tool.Plain("Invalid broker logger(s): %s", strings.Join(unknown, ",")), "barnabas configs --describe --broker-logger %s lists the loggers.", e.name)
 	}
 	return nil
+}
+
+func alter(a *tool.Admin, resource client.ConfigResource, ops []configOp) error {
+	changes := make([]client.ConfigChange, len(ops))
+	for i, op := range ops {
+		if changes[i] = client.Unset(op.key); op.value != nil {
+			changes[i] = client.Set(op.key, *op.value)
+		}
+	}
+	return a.AlterConfigs(a.IO.Context, resource, changes...)
 }

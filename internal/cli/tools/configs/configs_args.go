@@ -91,8 +91,7 @@ func checkEntityTypes(set *options.Set, types []string) error {
 }
 
 func checkEntityName(set *options.Set, action string, e entity) error {
-	number := e.kind.resource == kmsg.ConfigResourceTypeBroker || e.kind.resource == kmsg.ConfigResourceTypeBrokerLogger
-	if number && e.name != "" {
+	if e.kind.isNode() && e.name != "" {
 		if _, err := strconv.ParseInt(e.name, 10, 32); err != nil {
 			return tool.Plain("The entity name for %s must be a valid integer broker id, but it is: %s", e.kind.plural, e.name)
 		}
@@ -126,10 +125,10 @@ func checkEntityName(set *options.Set, action string, e entity) error {
 	return nil
 }
 
-// Op is what is to become of a key: a value to set, or nil to delete it.
-type Op struct {
-	Key   string
-	Value *string
+// configOp is what is to become of a key: a value to set, or nil to delete it.
+type configOp struct {
+	key   string
+	value *string
 }
 
 // splitOutside splits at commas that stand outside of brackets.
@@ -152,7 +151,7 @@ func splitOutside(text string) []string {
 var assignmentPattern = regexp.MustCompile(`\s*=\s*`)
 
 // configOps reads --add-config, --add-config-file and --delete-config.
-func configOps(set *options.Set) ([]Op, error) {
+func configOps(set *options.Set) ([]configOp, error) {
 	values := map[string]string{}
 	var keys []string
 	add := func(key, value string) {
@@ -171,7 +170,7 @@ func configOps(set *options.Set) ([]Op, error) {
 		}
 	}
 	if text := set.Get("add-config"); text != "" {
-		for _, pair := range splitOutside(text) {
+		for _, pair := range tool.DropTrailingBlanks(splitOutside(text)) {
 			parts := assignmentPattern.Split(pair, 2)
 			if len(parts) != 2 {
 				return nil, tool.Plain(`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`)
@@ -179,15 +178,15 @@ func configOps(set *options.Set) ([]Op, error) {
 			add(strings.TrimSpace(parts[0]), strings.Trim(strings.TrimSpace(parts[1]), "[]"))
 		}
 	}
-	var out []Op
+	var out []configOp
 	slices.Sort(keys)
 	for _, key := range keys {
 		value := values[key]
-		out = append(out, Op{key, &value})
+		out = append(out, configOp{key, &value})
 	}
 	if text := set.Get("delete-config"); text != "" {
-		for key := range strings.SplitSeq(text, ",") {
-			out = append(out, Op{strings.TrimSpace(key), nil})
+		for _, key := range tool.SplitList(text, ",") {
+			out = append(out, configOp{strings.TrimSpace(key), nil})
 		}
 	}
 	return out, nil

@@ -1,92 +1,109 @@
 package configs
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/config"
 )
 
-// sourceNames are Apache's names of the places that values come from.
-var sourceNames = map[kmsg.ConfigSource]string{
-	kmsg.ConfigSource(config.SourceDynamicTopic): "DYNAMIC_TOPIC_CONFIG", kmsg.ConfigSource(config.SourceDynamicBroker): "DYNAMIC_BROKER_CONFIG",
-	kmsg.ConfigSource(config.SourceDynamicDefaultBroker): "DYNAMIC_DEFAULT_BROKER_CONFIG", kmsg.ConfigSource(config.SourceStaticBroker): "STATIC_BROKER_CONFIG",
-	kmsg.ConfigSource(config.SourceDefault): "DEFAULT_CONFIG", kmsg.ConfigSource(config.SourceLogger): "DYNAMIC_BROKER_LOGGER_CONFIG",
-	kmsg.ConfigSource(config.SourceClientMetrics): "DYNAMIC_CLIENT_METRICS_CONFIG", kmsg.ConfigSource(config.SourceGroup): "DYNAMIC_GROUP_CONFIG",
-}
-
-// describeEntities prints the configurations of one entity, or of all of its kind; all
-// says that those that are not set are printed too.
-func describeEntities(ctx context.Context, a *Admin, e entity, all, asJSON bool) error {
-	names := []string{e.name}
-	if e.named {
-		exists, err := a.exists(ctx, e)
-		switch {
-		case err != nil:
-			return err
-		case !exists && asJSON:
-			names = nil
-		case !exists:
-			fmt.Fprintf(a.IO.Stdout, "The %s '%s' doesn't exist and doesn't have dynamic config.\n", e.kind.singular, e.name)
-			return nil
-		}
-	} else {
-		var err error
-		if names, err = a.names(ctx, e.kind.resource); err != nil {
-			return err
-		}
+// describeEntities prints the configuration of one entity, or of all of its kind. With all it
+// includes the values that are not set on the entity itself.
+func describeEntities(a *tool.Admin, e entity, all, asJSON bool) error {
+	names, err := selectedNames(a, e)
+	if err != nil {
+		return err
 	}
+	described, err := describe(a, e.kind, names)
 	out := []entityJSON{}
 	for _, name := range names {
-		rows, err := a.rows(ctx, e.kind, name, all)
-		switch {
-		case err != nil:
-			return err
-		case asJSON:
+		rows, ok := described[name]
+		if !ok {
+			continue
+		}
+		own := e.kind.own
+		if name == "" {
+			own = "DYNAMIC_DEFAULT_BROKER_CONFIG"
+		}
+		rows = slices.DeleteFunc(rows, func(r client.ConfigDescription) bool { return !all && sourceName(r.Source) != own })
+		if asJSON {
 			out = append(out, entityInJSON(e.kind.plural, name, rows))
-		default:
+		} else {
 			printEntity(a.IO, e.kind, name, rows, all)
 		}
 	}
-	if asJSON {
+	switch {
+	case err != nil:
+		return err
+	case asJSON:
 		return tool.PrintJSON(a.IO, out)
+	case e.named && len(described) == 0:
+		a.IO.Printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", e.kind.singular, e.name)
 	}
 	return nil
 }
 
-// rows are the configurations of an entity by name: all, or those that are set on it.
-func (a *Admin) rows(ctx context.Context, kind entityKind, name string, all bool) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
-	rows, err := a.describe(ctx, kind.resource, name)
-	own := kmsg.ConfigSource(kind.own)
-	if name == "" {
-		own = kmsg.ConfigSource(config.SourceDynamicDefaultBroker)
+func selectedNames(a *tool.Admin, e entity) ([]string, error) {
+	if !e.named {
+		return entityNames(a, e.kind)
 	}
-	rows = slices.DeleteFunc(rows, func(r kmsg.DescribeConfigsResponseResourceConfig) bool { return !all && r.Source != own })
-	slices.SortFunc(rows, func(x, y kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(x.Name, y.Name) })
-	return rows, err
+	if found, err := exists(a, e); !found {
+		return nil, err
+	}
+	return []string{e.name}, nil
 }
 
-func printEntity(o tool.IO, kind entityKind, name string, rows []kmsg.DescribeConfigsResponseResourceConfig, all bool) {
+// describe returns the configurations of entities, each sorted by key, also if some failed.
+// It skips topics that have been deleted since they were listed.
+func describe(a *tool.Admin, kind entityKind, names []string) (map[string][]client.ConfigDescription, error) {
+	resources := make([]client.ConfigResource, len(names))
+	for i, name := range names {
+		resources[i] = kind.named(name)
+	}
+	described, err := a.DescribeConfigsOf(a.IO.Context, resources...)
+	byName := map[string][]client.ConfigDescription{}
+	for i, name := range names {
+		if rows, ok := described[resources[i]]; ok {
+			slices.SortFunc(rows, func(x, y client.ConfigDescription) int { return strings.Compare(x.Name, y.Name) })
+			byName[name] = rows
+		}
+	}
+	return byName, tool.IgnoreUnknownTopics(err)
+}
+
+// sourceName returns the name that Apache Kafka's tools print for the source of a value.
+func sourceName(source string) string {
+	if source == "CLIENT_METRICS_CONFIG" || source == "GROUP_CONFIG" {
+		return "DYNAMIC_" + source
+	}
+	return source
+}
+
+func printEntity(o tool.IO, kind entityKind, name string, rows []client.ConfigDescription, all bool) {
 	switch {
 	case name == "":
-		fmt.Fprintf(o.Stdout, "Default configs for %s in the cluster are:\n", kind.plural)
+		o.Printf("Default configs for %s in the cluster are:\n", kind.plural)
 	case all:
-		fmt.Fprintf(o.Stdout, "All configs for %s %s are:\n", kind.singular, name)
+		o.Printf("All configs for %s %s are:\n", kind.singular, name)
 	default:
-		fmt.Fprintf(o.Stdout, "Dynamic configs for %s %s are:\n", kind.singular, name)
+		o.Printf("Dynamic configs for %s %s are:\n", kind.singular, name)
 	}
 	for _, r := range rows {
 		var synonyms []string
-		for _, s := range r.ConfigSynonyms {
-			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", sourceNames[s.Source], s.Name, orNull(s.Value)))
+		for _, s := range r.Synonyms {
+			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", sourceName(s.Source), s.Name, orNull(s.Value)))
 		}
-		fmt.Fprintf(o.Stdout, "  %s=%s sensitive=%v synonyms={%s}\n", r.Name, orNull(r.Value), r.IsSensitive, strings.Join(synonyms, ", "))
+		o.Printf("  %s=%s sensitive=%v synonyms={%s}\n", r.Name, orNull(valueOf(r)), r.Sensitive, strings.Join(synonyms, ", "))
 	}
+}
+
+func valueOf(c client.ConfigDescription) *string {
+	if c.Null {
+		return nil
+	}
+	return &c.Value
 }
 
 func orNull(text *string) string {

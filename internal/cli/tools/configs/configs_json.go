@@ -1,8 +1,7 @@
 package configs
 
 import (
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 )
 
@@ -28,12 +27,12 @@ type synonymJSON struct {
 	Source string  `json:"source"`
 }
 
-func entityInJSON(kind, name string, rows []kmsg.DescribeConfigsResponseResourceConfig) entityJSON {
+func entityInJSON(kind, name string, rows []client.ConfigDescription) entityJSON {
 	out := entityJSON{Type: kind, Name: tool.OrNil(name), Configs: []configJSON{}}
 	for _, r := range rows {
-		c := configJSON{Name: r.Name, Value: r.Value, Source: sourceNames[r.Source], Sensitive: r.IsSensitive, ReadOnly: r.ReadOnly, Synonyms: []synonymJSON{}}
-		for _, s := range r.ConfigSynonyms {
-			c.Synonyms = append(c.Synonyms, synonymJSON{s.Name, s.Value, sourceNames[s.Source]})
+		c := configJSON{Name: r.Name, Value: valueOf(r), Source: sourceName(r.Source), Sensitive: r.Sensitive, ReadOnly: r.ReadOnly, Synonyms: []synonymJSON{}}
+		for _, s := range r.Synonyms {
+			c.Synonyms = append(c.Synonyms, synonymJSON{s.Name, s.Value, sourceName(s.Source)})
 		}
 		out.Configs = append(out.Configs, c)
 	}

@@ -6,8 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tooltest"
 )
@@ -68,8 +67,9 @@ func TestMistakesOnTheCommandLineOfConfigs(t *testing.T) {
 
 func TestConfigurationsInJSON(t *testing.T) {
 	value := "7"
-	rows := []kmsg.DescribeConfigsResponseResourceConfig{{Name: "a", Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig, ReadOnly: true,
-		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: "b", Value: &value, Source: kmsg.ConfigSourceDefaultConfig}}}, {Name: "p", IsSensitive: true}}
+	rows := []client.ConfigDescription{
+		{ConfigEntry: client.ConfigEntry{Name: "a", Value: value, Source: "STATIC_BROKER_CONFIG", ReadOnly: true}, Synonyms: []client.ConfigSynonym{{Name: "b", Value: &value, Source: "DEFAULT_CONFIG"}}},
+		{ConfigEntry: client.ConfigEntry{Name: "p", Sensitive: true}, Null: true}}
 	got, err := json.Marshal(entityInJSON("brokers", "", rows))
 	want := `{"entityType":"brokers","entityName":null,"configs":[{"name":"a","value":"7","source":"STATIC_BROKER_CONFIG","sensitive":false,"readOnly":true,` +
 		`"synonyms":[{"name":"b","value":"7","source":"DEFAULT_CONFIG"}]},{"name":"p","value":null,"source":"","sensitive":true,"readOnly":false,"synonyms":[]}]}`
@@ -84,13 +84,15 @@ func TestConfigsToSetAreReadAsApacheReadsThem(t *testing.T) {
 		"cleanup.policy=[compact,delete],x=1": "cleanup.policy=compact,delete x=1",
 		" a = 1 , b=[] ":                      "a=1 b=",
 		"match=[client_id=a.*]":               "match=client_id=a.*",
+		"retention.ms=1000,":                  "retention.ms=1000",
+		"a=[1,2],, ":                          "a=1,2",
 		"a=b=c":                               "a=b=c",
 		"a=":                                  "a=",
 		"a":                                   `Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`,
 		"=1":                                  "=1",
 	} {
 		set := ConfigsOptions()
-		if err := set.Parse([]string{"--add-config", text, "--delete-config", "x.y, z"}); err != nil {
+		if err := set.Parse([]string{"--add-config", text, "--delete-config", "x.y, z,"}); err != nil {
 			t.Fatal(err)
 		}
 		if got := opsText(set); got != want+" -x.y -z" && got != want {
@@ -106,10 +108,10 @@ func opsText(set *options.Set) string {
 	}
 	var out []string
 	for _, op := range ops {
-		if op.Value == nil {
-			out = append(out, "-"+op.Key)
+		if op.value == nil {
+			out = append(out, "-"+op.key)
 		} else {
-			out = append(out, fmt.Sprintf("%s=%s", op.Key, *op.Value))
+			out = append(out, fmt.Sprintf("%s=%s", op.key, *op.value))
 		}
 	}
 	return strings.Join(out, " ")

@@ -1,7 +1,6 @@
 package features
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/levels"
 	"barnabas/internal/cli/tool"
@@ -32,7 +31,7 @@ func FeaturesTool() *argparse.Tool {
 	return &argparse.Tool{
 		Name: "kafka-features", Usage: usageFeatures, Help: usageFeatures + helpFeatures,
 		Options: []argparse.Option{
-			{Long: "--bootstrap-server", Group: "door"}, {Long: "--bootstrap-controller", Group: "door"},
+			{Long: "--bootstrap-server", Group: "bootstrap"}, {Long: "--bootstrap-controller", Group: "bootstrap"},
 			{Long: "--command-config"}, tool.OutputArgument,
 		},
 		Commands: []argparse.Command{
@@ -44,7 +43,7 @@ func FeaturesTool() *argparse.Tool {
 				metadata, feature, release, unsafe, dryRun),
 			command("disable", " [-h] [--feature FEATURE] [--unsafe] [--dry-run]\n\nLowers levels to 0.\n", feature, unsafe, dryRun),
 			command("version-mapping", " [-h] [--release-version RELEASE_VERSION]\n\nPrints the levels of a release of Apache Kafka.\n", release),
-			command("feature-dependencies", " [-h] --feature FEATURE\n\nPrints what levels of features depend on.\n", required),
+			command("feature-dependencies", " [-h] --feature FEATURE\n\nPrints the levels that a feature level requires.\n", required),
 		},
 	}
 }
@@ -57,7 +56,7 @@ const (
                       ...`
 	helpFeatures = `
 
-Tells of the feature levels of a cluster, and changes them.
+Describes and changes the feature levels of a cluster.
 
 commands:
   describe              the levels that are supported and finalized
@@ -65,12 +64,12 @@ commands:
   downgrade             lower levels
   disable               lower levels to 0
   version-mapping       the levels that belong to a release
-  feature-dependencies  what levels of features depend on
+  feature-dependencies  the levels that a feature level requires
 
 options:
   -h, --help            show this text
   --bootstrap-server BOOTSTRAP_SERVER
-                        brokers to connect to, host:port, divided by commas
+                        brokers to connect to, host:port, separated by commas
   --bootstrap-controller BOOTSTRAP_CONTROLLER
                         controllers to connect to
   --command-config COMMAND_CONFIG
@@ -96,33 +95,24 @@ func Features(args []string, o tool.IO) int {
 	}
 	asJSON, err := tool.WantsJSONOf(parsed, "describe")
 	if err != nil {
-		return featuresExit(o, err)
+		return tool.Exit(o, err)
 	}
 	switch parsed.Command {
 	case "version-mapping":
 		release, _ := parsed.Value("--release-version")
-		return featuresExit(o, levels.Mapping(o.Stdout, release))
+		return tool.Exit(o, levels.Mapping(o.Stdout, release))
 	case "feature-dependencies":
-		return featuresExit(o, levels.Dependencies(o.Stdout, parsed.Values("--feature")))
+		return tool.Exit(o, levels.Dependencies(o.Stdout, parsed.Values("--feature")))
 	}
 	if !parsed.Has("--bootstrap-server") && !parsed.Has("--bootstrap-controller") {
 		return commandLineError(o, "You must specify either --bootstrap-controller or --bootstrap-server.")
 	}
-	return featuresExit(o, features(parsed, o, asJSON))
+	return tool.Exit(o, tool.ClientError(features(parsed, o, asJSON)))
 }
 
 func commandLineError(o tool.IO, message string) int {
-	fmt.Fprintf(o.Stderr, "Command line error: %s. Type --help for help.", message)
+	fmt.Fprintf(o.Stderr, "Command line error: %s. Type --help for help.\n", strings.TrimSuffix(message, "."))
 	return 1
-}
-
-// featuresExit tells of an error: one that is not of a cluster has no class.
-func featuresExit(o tool.IO, err error) int {
-	var f *tool.Failure
-	if err != nil && !errors.As(err, &f) && !errors.Is(err, context.DeadlineExceeded) {
-		err = tool.Plain("%s", err)
-	}
-	return tool.Exit(o, err)
 }
 
 func features(args *argparse.Args, o tool.IO, asJSON bool) error {
@@ -133,16 +123,15 @@ func features(args *argparse.Args, o tool.IO, asJSON bool) error {
 			return err
 		}
 	}
-	file, _ := args.Value("--command-config")
-	ctx, d, done, err := tool.OpenAdminConnOf(o, args, file)
+	a, err := tool.OpenAdmin(o, tool.TargetOfArgs(args))
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer a.Done()
 	if args.Command == "describe" {
-		return describeFeatures(ctx, d, args, asJSON)
+		return describeFeatures(a, args, asJSON)
 	}
-	return updateFeatures(ctx, d, change)
+	return updateFeatures(a, change)
 }
 
 // featureLevels is what is known of one feature.
@@ -154,19 +143,16 @@ type featureLevels struct {
 	Epoch     *int64 `json:"epoch"` // nil: nothing is finalized
 }
 
-func describeFeatures(ctx context.Context, d *tool.AdminConn, args *argparse.Args, asJSON bool) error {
-	req := tool.APIVersionsRequest()
-	var resp kmsg.Response
-	var err error
+func describeFeatures(a *tool.Admin, args *argparse.Args, asJSON bool) error {
+	// Admin.DescribeFeatures has neither the epoch nor a choice of node.
+	route := adminconn.Route(a.Conn.Controller)
 	if id, given := args.Int("--node-id"); given {
-		resp, err = d.RequestNode(ctx, int32(id), req)
-	} else {
-		resp, err = d.Request(ctx, req)
+		route = a.Conn.ToNode(int32(id))
 	}
+	versions, err := adminconn.APIVersionsRequest().RequestWith(a.IO.Context, route)
 	if err != nil {
 		return err
 	}
-	versions := resp.(*kmsg.ApiVersionsResponse)
 	if err := tool.CodeError(versions.ErrorCode, nil); err != nil {
 		return err
 	}
@@ -184,14 +170,14 @@ func describeFeatures(ctx context.Context, d *tool.AdminConn, args *argparse.Arg
 	}
 	slices.SortFunc(all, func(a, b featureLevels) int { return strings.Compare(a.Name, b.Name) })
 	if asJSON {
-		return tool.PrintJSON(d.IO, all)
+		return tool.PrintJSON(a.IO, all)
 	}
 	for _, f := range all {
 		epoch := "-"
 		if f.Epoch != nil {
 			epoch = strconv.FormatInt(*f.Epoch, 10)
 		}
-		fmt.Fprintf(d.IO.Stdout, "Feature: %-42sSupportedMinVersion: %-17sSupportedMaxVersion: %-17sFinalizedVersionLevel: %-17sEpoch: %s\n",
+		fmt.Fprintf(a.IO.Stdout, "Feature: %-42sSupportedMinVersion: %-17sSupportedMaxVersion: %-17sFinalizedVersionLevel: %-17sEpoch: %s\n",
 			f.Name, levelText(f.Name, f.Min), levelText(f.Name, f.Max), levelText(f.Name, f.Finalized), epoch)
 	}
 	return nil
@@ -208,27 +194,20 @@ func levelText(feature string, level int16) string {
 	return fmt.Sprintf("UNKNOWN [%d]", level)
 }
 
-// The kinds of a change (class FeatureUpdate.UpgradeType).
-const (
-	upgradeOnly     int8 = 1
-	safeDowngrade   int8 = 2
-	unsafeDowngrade int8 = 3
-)
-
 // featureChange is what upgrade, downgrade or disable is asked to do.
 type featureChange struct {
 	verb   string // "upgrade", "downgrade", "disable"
-	kind   int8
+	kind   client.UpgradeType
 	levels map[string]int16
 	dryRun bool
 }
 
 func parseChange(args *argparse.Args, o tool.IO) (featureChange, error) {
-	c := featureChange{verb: args.Command, kind: upgradeOnly, levels: map[string]int16{}, dryRun: args.Has("--dry-run")}
+	c := featureChange{verb: args.Command, kind: client.Upgrade, levels: map[string]int16{}, dryRun: args.Has("--dry-run")}
 	if c.verb != "upgrade" {
-		c.kind = safeDowngrade
+		c.kind = client.SafeDowngrade
 		if args.Has("--unsafe") {
-			c.kind = unsafeDowngrade
+			c.kind = client.UnsafeDowngrade
 		}
 	}
 	var err error
@@ -255,7 +234,7 @@ func (c *featureChange) takeLevels(args *argparse.Args, o tool.IO) error {
 		}
 		c.levels[kafka.FeatureMetadataVersion] = int16(mv)
 		for _, f := range kafka.Features() {
-			if level := f.DefaultLevel(mv); level > 0 || c.kind != upgradeOnly {
+			if level := f.DefaultLevel(mv); level > 0 || c.kind != client.Upgrade {
 				c.levels[f.Name] = level
 			}
 		}
@@ -281,7 +260,7 @@ func (c *featureChange) take(texts []string, read func(string) (string, int16, e
 		if _, twice := c.levels[name]; twice {
 			return tool.Plain("Feature %s was specified more than once.", name)
 		}
-		if level < 1 && c.kind == upgradeOnly {
+		if level < 1 && c.kind == client.Upgrade {
 			return tool.Plain("The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided maxVersionLevel:%d is < 1.", level)
 		}
 		c.levels[name] = level
@@ -290,35 +269,22 @@ func (c *featureChange) take(texts []string, read func(string) (string, int16, e
 }
 
 // updateFeatures sends a change and tells of each feature what became of it.
-func updateFeatures(ctx context.Context, d *tool.AdminConn, c featureChange) error {
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.TimeoutMillis, req.ValidateOnly = int32(tool.AdminTimeout.Milliseconds()), c.dryRun
-	names := slices.Sorted(maps.Keys(c.levels))
-	for _, name := range names {
-		u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		u.Feature, u.MaxVersionLevel, u.UpgradeType, u.AllowDowngrade = name, c.levels[name], c.kind, c.kind != upgradeOnly
-		req.FeatureUpdates = append(req.FeatureUpdates, u)
+func updateFeatures(a *tool.Admin, c featureChange) error {
+	update := a.UpdateFeatures
+	if c.dryRun {
+		update = a.ValidateOnly().UpdateFeatures
 	}
-	resp, err := d.RequestActive(ctx, req)
+	failed, err := tool.ResourceErrors(update(a.IO.Context, c.kind, c.levels))
 	if err != nil {
 		return err
 	}
-	r := resp.(*kmsg.UpdateFeaturesResponse)
-	failed := map[string]error{}
-	for _, result := range r.Results {
-		failed[result.Feature] = tool.CodeError(result.ErrorCode, result.ErrorMessage)
-	}
-	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-		for _, name := range names {
-			failed[name] = err
-		}
-	}
-	failures := 0
+	names, failures := slices.Sorted(maps.Keys(c.levels)), 0
 	for _, name := range names {
-		if failed[name] != nil {
+		err := tool.FirstError(failed["features"], failed["feature "+name])
+		if err != nil {
 			failures++
 		}
-		fmt.Fprintln(d.IO.Stdout, c.outcome(name, failed[name]))
+		a.IO.Printf("%s\n", c.outcome(name, err))
 	}
 	if failures > 0 {
 		return tool.Plain("%d out of %d operation(s) failed.", failures, len(names))

@@ -1,7 +1,7 @@
 package quorum
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -20,8 +20,8 @@ func MetadataQuorumTool() *argparse.Tool {
 	return &argparse.Tool{
 		Name: "kafka-metadata-quorum", Usage: usageQuorum, Help: usageQuorum + helpQuorum,
 		Options: []argparse.Option{
-			{Long: "--bootstrap-server", Group: "door", Required: true},
-			{Long: "--bootstrap-controller", Group: "door", Required: true},
+			{Long: "--bootstrap-server", Group: "bootstrap", Required: true},
+			{Long: "--bootstrap-controller", Group: "bootstrap", Required: true},
 			{Long: "--command-config"}, tool.OutputArgument,
 		},
 		Commands: []argparse.Command{
@@ -56,18 +56,18 @@ const (
                              [--dry-run] [--unregister]`
 	helpQuorum = `
 
-Tells of the controllers that keep the metadata log, and changes who they are.
+Describes the controller quorum, and adds and removes voters.
 
 commands:
-  describe              the leader, the voters and how far each is
+  describe              print the leader, the voters and their lag
   add-controller        make a running controller a voter; --command-config is its
                         configuration file
-  remove-controller     take a voter out
+  remove-controller     remove a voter
 
 options:
   -h, --help            show this text
   --bootstrap-server BOOTSTRAP_SERVER
-                        brokers to connect to, host:port, divided by commas
+                        brokers to connect to, host:port, separated by commas
   --bootstrap-controller BOOTSTRAP_CONTROLLER
                         controllers to connect to
   --command-config COMMAND_CONFIG
@@ -79,7 +79,7 @@ options:
 
 options:
   -h, --help            show this text
-  --status              the quorum in short
+  --status              print a summary of the quorum
   --replication         a line for each controller and broker
   --human-readable      with --replication: times as "ms ago"
   --output json, -o json
@@ -93,7 +93,7 @@ func MetadataQuorum(args []string, o tool.IO) int {
 	if done {
 		return exit
 	}
-	return tool.Exit(o, metadataQuorum(parsed, o))
+	return tool.Exit(o, tool.ClientError(metadataQuorum(parsed, o)))
 }
 
 func metadataQuorum(args *argparse.Args, o tool.IO) error {
@@ -117,18 +117,18 @@ func metadataQuorum(args *argparse.Args, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, d, done, err := tool.OpenAdminConnOf(o, args, file)
+	a, err := tool.OpenAdmin(o, tool.TargetOfArgs(args))
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer a.Done()
 	switch {
 	case args.Command == "remove-controller":
-		return removeController(ctx, d, removed, args)
+		return removeController(a, removed, args)
 	case args.Command == "add-controller":
-		return addController(ctx, d, file, args.Has("--dry-run"))
+		return addController(a, file, args.Has("--dry-run"))
 	}
-	q, err := describeQuorum(ctx, d)
+	q, err := describeQuorum(a)
 	if err != nil {
 		return err
 	}
@@ -176,13 +176,13 @@ type quorumReplica struct {
 	LastCaughtUp int64      `json:"lastCaughtUpTimestamp"` // ms; -1: not known
 }
 
-func describeQuorum(ctx context.Context, d *tool.AdminConn) (*QuorumState, error) {
+func describeQuorum(a *tool.Admin) (*QuorumState, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	rt := kmsg.NewDescribeQuorumRequestTopic()
 	rt.Topic = kafka.ClusterMetadataTopic
 	rt.Partitions = append(rt.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	req.Topics = append(req.Topics, rt)
-	resp, err := d.RequestActive(ctx, req)
+	resp, err := a.Conn.Controller(a.IO.Context, req)
 	if err != nil {
 		return nil, err
 	}
@@ -191,17 +191,17 @@ func describeQuorum(ctx context.Context, d *tool.AdminConn) (*QuorumState, error
 		return nil, err
 	}
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the answer to DescribeQuorum has not one partition")
+		return nil, errors.New("the DescribeQuorum response does not have exactly one partition")
 	}
 	p := r.Topics[0].Partitions[0]
 	if err := tool.CodeError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
-	cluster, err := d.DescribeCluster(ctx, false)
+	cluster, err := a.DescribeCluster(a.IO.Context)
 	if err != nil {
 		return nil, err
 	}
-	q := &QuorumState{ClusterID: cluster.ClusterID, LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
+	q := &QuorumState{ClusterID: cluster.ID, LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
 	endpoints := map[int32][]string{}
 	for _, n := range r.Nodes {
 		for _, l := range n.Listeners {

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -38,47 +37,47 @@ func memberToRemove(args *argparse.Args) (quorumMember, error) {
 
 // removeController takes a voter out of the quorum (KIP-853), and forgets its
 // registration if --unregister asks for it.
-func removeController(ctx context.Context, d *tool.AdminConn, m quorumMember, args *argparse.Args) error {
+func removeController(a *tool.Admin, m quorumMember, args *argparse.Args) error {
 	unregister := args.Has("--unregister")
 	if args.Has("--dry-run") {
-		d.IO.Printf("DRY RUN of removing KRaft controller %d with directory id %s\n", m.id, m.directory)
+		a.IO.Printf("DRY RUN of removing KRaft controller %d with directory id %s\n", m.id, m.directory)
 		if unregister {
-			d.IO.Printf("DRY RUN of unregistering KRaft controller %d\n", m.id)
+			a.IO.Printf("DRY RUN of unregistering KRaft controller %d\n", m.id)
 		}
 		return nil
 	}
-	advice := fmt.Sprintf("To unregister the controller from the cluster, run `kafka-cluster.sh unregister-controller --id %d`.", m.id)
+	advice := fmt.Sprintf("To unregister the controller from the cluster, run `barnabas cluster unregister-controller --id %d`.", m.id)
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = m.id, m.directory
-	resp, err := d.RequestActive(ctx, req)
+	resp, err := a.Conn.Controller(a.IO.Context, req)
 	if r, ok := resp.(*kmsg.RemoveRaftVoterResponse); ok && err == nil {
 		err = tool.CodeError(r.ErrorCode, r.ErrorMessage)
 	}
-	switch {
-	case unregister && (tool.CodeOf(err) == kafka.ErrVoterNotFound || tool.IsUnsupported(err)):
+	switch err = tool.ClientError(err); {
+	case unregister && (tool.CodeOf(err) == kafka.ErrVoterNotFound || tool.CodeOf(err) == kafka.ErrUnsupportedVersion):
 		return tool.Plain("Failed to remove KRaft voter %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
 	case err != nil:
 		return err
 	}
-	d.IO.Printf("Removed KRaft controller %d with directory id %s\n", m.id, m.directory)
+	a.IO.Printf("Removed KRaft controller %d with directory id %s\n", m.id, m.directory)
 	if !unregister {
 		return nil
 	}
 	forget := kmsg.NewPtrUnregisterControllerRequest()
 	forget.ControllerID = m.id
-	resp, err = d.RequestActive(ctx, forget)
+	resp, err = a.Conn.Controller(a.IO.Context, forget)
 	if r, ok := resp.(*kmsg.UnregisterControllerResponse); ok && err == nil {
 		err = tool.CodeError(r.ErrorCode, r.ErrorMessage)
 	}
-	if err != nil {
+	if err = tool.ClientError(err); err != nil {
 		return tool.Plain("Failed to unregister controller %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
 	}
-	d.IO.Printf("Unregistered KRaft controller %d\n", m.id)
+	a.IO.Printf("Unregistered KRaft controller %d\n", m.id)
 	return nil
 }
 
 // addController makes the controller of a configuration file a voter.
-func addController(ctx context.Context, d *tool.AdminConn, file string, dryRun bool) error {
+func addController(a *tool.Admin, file string, dryRun bool) error {
 	m, err := memberOfFile(file)
 	if err != nil {
 		return err
@@ -89,13 +88,13 @@ func addController(ctx context.Context, d *tool.AdminConn, file string, dryRun b
 	}
 	what := fmt.Sprintf("controller %d with directory id %s and endpoints: %s", m.id, m.directory, strings.Join(endpoints, ", "))
 	if dryRun {
-		fmt.Fprintln(d.IO.Stdout, "DRY RUN of adding", what)
+		fmt.Fprintln(a.IO.Stdout, "DRY RUN of adding", what)
 		return nil
 	}
 	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.TimeoutMillis, req.VoterID, req.VoterDirectoryID = int32(tool.AdminTimeout.Milliseconds()), m.id, m.directory
+	req.TimeoutMillis, req.VoterID, req.VoterDirectoryID = int32(a.Conn.Timeout.Milliseconds()), m.id, m.directory
 	req.Listeners, req.AckWhenCommitted = m.listeners, true
-	resp, err := d.RequestActive(ctx, req)
+	resp, err := a.Conn.Controller(a.IO.Context, req)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,7 @@ func addController(ctx context.Context, d *tool.AdminConn, file string, dryRun b
 	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
 		return err
 	}
-	fmt.Fprintln(d.IO.Stdout, "Added", what)
+	fmt.Fprintln(a.IO.Stdout, "Added", what)
 	return nil
 }
 
@@ -140,7 +139,7 @@ func memberOfFile(file string) (quorumMember, error) {
 	if meta["directory.id"] == "" {
 		return m, tool.Plain("No directory id found in %s", dir)
 	}
-	if m.directory, err = tool.ParseUUID(meta["directory.id"]); err != nil {
+	if m.directory, err = tool.ParseUUID(strings.TrimSpace(meta["directory.id"])); err != nil {
 		return m, err
 	}
 	m.listeners, err = controllerListeners(props)
@@ -149,7 +148,7 @@ func memberOfFile(file string) (quorumMember, error) {
 
 func controllerListeners(props map[string]string) ([]kmsg.AddRaftVoterRequestListener, error) {
 	var out []kmsg.AddRaftVoterRequestListener
-	for name := range strings.SplitSeq(props["controller.listener.names"], ",") {
+	for _, name := range tool.SplitList(props["controller.listener.names"], ",") {
 		name = strings.ToUpper(strings.TrimSpace(name))
 		l, ok, err := listenerIn(props["advertised.listeners"]+","+props["listeners"], name)
 		if err != nil {

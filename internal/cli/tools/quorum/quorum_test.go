@@ -32,7 +32,7 @@ CurrentObservers:       []
 }
 
 func TestControllerIsReadFromItsFile(t *testing.T) {
-	l, err := controllerListeners(map[string]string{"controller.listener.names": "C", "listeners": "P://h:1,C://:93"})
+	l, err := controllerListeners(map[string]string{"controller.listener.names": "C,", "listeners": "P://h:1,C://:93"})
 	want := kmsg.AddRaftVoterRequestListener{Name: "C", Host: "localhost", Port: 93}
 	if err != nil || len(l) != 1 || l[0].Name != want.Name || l[0].Host != want.Host || l[0].Port != want.Port {
 		t.Errorf("%v, %v", l, err)

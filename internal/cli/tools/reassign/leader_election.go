@@ -1,12 +1,12 @@
 package reassign
 
 import (
-	"os"
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -36,41 +36,50 @@ func LeaderElection(args []string, o tool.IO) int {
 	if set.Has("admin.config") && set.Has("command-config") {
 		return tool.UsageExit(set, o, tool.Plain(`Option "[admin.config]" can't be used with option "[command-config]"`))
 	}
-	if err := electLeaders(set, o); err != nil {
-		o.Errorf("%s\n%s\n", err, tool.ExceptionText(err))
-		return 1
-	}
-	return 0
+	return tool.Exit(o, electLeaders(set, o))
+}
+
+// election is what a command line asks for.
+type election struct {
+	how        client.ElectionType
+	name       string // of the type
+	all        bool
+	partitions []kafka.TopicPartition
 }
 
 func electLeaders(set *options.Set, o tool.IO) error {
-	req, typeName, err := electionRequest(set)
+	e, err := parseElection(set)
 	if err != nil {
 		return err
 	}
-	file := set.Get("command-config")
+	target := tool.TargetOf(set)
 	if set.Has("admin.config") {
 		o.Printf("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
-		file = set.Get("admin.config")
+		target.ConfigFile = set.Get("admin.config")
 	}
-	ctx, d, done, err := tool.OpenAdminConn(o, set.Get("bootstrap-server"), "", file)
-	var resp kmsg.Response
-	if err == nil {
-		defer done()
-		if resp, err = d.RequestActive(ctx, req); err == nil {
-			err = tool.CodeError(resp.(*kmsg.ElectLeadersResponse).ErrorCode, nil)
-		}
-	}
-	if err == nil {
-		return reportElections(o, typeName, resp.(*kmsg.ElectLeadersResponse))
-	}
-	switch tool.Exception(err) {
-	case kafka.ErrRequestTimedOut.Exception():
+	elected, err := e.hold(o, target)
+	failed, err := tool.PartitionErrors(err)
+	switch tool.CodeOf(err) {
+	case kafka.ErrNone:
+		return e.report(o, elected, failed)
+	case kafka.ErrRequestTimedOut:
 		o.Printf("Timeout waiting for election results\n")
-	case kafka.ErrClusterAuthorizationFailed.Exception():
+	case kafka.ErrClusterAuthorizationFailed:
 		o.Printf("Not authorized to perform leader election\n")
 	}
 	return err
+}
+
+func (e election) hold(o tool.IO, target tool.Target) (map[client.TopicPartition]bool, error) {
+	admin, err := tool.OpenAdmin(o, target)
+	if err != nil {
+		return nil, err
+	}
+	defer admin.Done()
+	if e.all {
+		return admin.ElectAllLeaders(o.Context, e.how)
+	}
+	return admin.ElectLeaders(o.Context, e.how, clientPartitions(e.partitions)...)
 }
 
 func checkElectionOptions(set *options.Set) error {
@@ -89,46 +98,29 @@ func checkElectionOptions(set *options.Set) error {
 	return nil
 }
 
-// electionRequest returns the request of a command line and the name of its election type.
-func electionRequest(set *options.Set) (req *kmsg.ElectLeadersRequest, typeName string, err error) {
+func parseElection(set *options.Set) (election, error) {
+	e := election{name: strings.ToUpper(set.Get("election-type")), all: set.Has("all-topic-partitions")}
 	if err := checkElectionOptions(set); err != nil {
-		return nil, "", err
+		return e, err
 	}
-	req, typeName = kmsg.NewPtrElectLeadersRequest(), strings.ToUpper(set.Get("election-type"))
-	if req.ElectionType = int8(slices.Index([]string{"PREFERRED", "UNCLEAN"}, typeName)); req.ElectionType < 0 {
-		return nil, "", tool.NewFailure("joptsimple.OptionArgumentConversionException", "Cannot parse argument '"+set.Get("election-type")+"' of option election-type")
+	if e.name == "UNCLEAN" {
+		e.how = client.UncleanElection
+	} else if e.name != "PREFERRED" {
+		return e, tool.WithHint(tool.Plain("Cannot parse argument '%s' of option election-type", set.Get("election-type")), "The types are preferred and unclean.")
 	}
-	var partitions []kafka.TopicPartition
 	switch {
-	case set.Has("all-topic-partitions"):
-		return req, typeName, nil
+	case e.all:
+		return e, nil
 	case set.Has("topic"):
 		n, _, err := set.Int("partition", 32)
-		if err != nil {
-			return nil, "", err
-		}
-		partitions = append(partitions, kafka.TopicPartition{Topic: set.Get("topic"), Partition: int32(n)})
-	default:
-		data, err := os.ReadFile(set.Get("path-to-json-file"))
-		if err != nil {
-			return nil, "", err
-		}
-		if partitions, err = parseElectionFile(data); err != nil {
-			return nil, "", err
-		}
+		e.partitions = []kafka.TopicPartition{{Topic: set.Get("topic"), Partition: int32(n)}}
+		return e, err
 	}
-	// The list must not be nil even if the file names no partition: nil means all of them.
-	req.Topics = []kmsg.ElectLeadersRequestTopic{}
-	index := map[string]int{}
-	for _, tp := range tool.AsInHashMap(partitions, tool.PartitionHash, tool.SmallestTable) {
-		i, ok := index[tp.Topic]
-		if !ok {
-			i, req.Topics = len(req.Topics), append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
-			index[tp.Topic] = i
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, tp.Partition)
+	data, err := textfile.ReadBytes(set.Get("path-to-json-file"))
+	if err == nil {
+		e.partitions, err = parseElectionFile(data)
 	}
-	return req, typeName, nil
+	return e, err
 }
 
 func parseElectionFile(data []byte) ([]kafka.TopicPartition, error) {
@@ -157,37 +149,56 @@ func parseElectionFile(data []byte) ([]kafka.TopicPartition, error) {
 	return partitions, nil
 }
 
-func reportElections(o tool.IO, typeName string, resp *kmsg.ElectLeadersResponse) error {
-	var order []kafka.TopicPartition
-	results := map[kafka.TopicPartition]error{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			tp := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			order, results[tp] = append(order, tp), tool.CodeError(p.ErrorCode, p.ErrorMessage)
-		}
+// report prints the results in the order of Apache Kafka's hash maps.
+func (e election) report(o tool.IO, elected map[client.TopicPartition]bool, failed map[string]error) error {
+	inMap := func(partitions []kafka.TopicPartition) []kafka.TopicPartition {
+		return tool.AsInHashMap(partitions, tool.PartitionHash, tool.SmallestTable)
 	}
-	var elected, unneeded, failed []kafka.TopicPartition
-	for _, tp := range tool.AsInHashMap(order, tool.PartitionHash, tool.SmallestTable) {
-		switch tool.CodeOf(results[tp]) {
-		case kafka.ErrNone:
-			elected = append(elected, tp)
-		case kafka.ErrElectionNotNeeded:
-			unneeded = append(unneeded, tp)
+	var changed, unneeded, rejected []kafka.TopicPartition
+	for _, tp := range inMap(e.responseOrder(elected, failed)) {
+		switch {
+		case failed[tp.String()] != nil:
+			rejected = append(rejected, tp)
+		case elected[client.TopicPartition(tp)]:
+			changed = append(changed, tp)
 		default:
-			failed = append(failed, tp)
+			unneeded = append(unneeded, tp)
 		}
 	}
-	if len(elected) > 0 {
-		o.Printf("Successfully completed leader election (%s) for partitions %s\n", typeName, tool.JoinAll(tool.AsInHashMap(elected, tool.PartitionHash, tool.SmallestTable), ", "))
+	if len(changed) > 0 {
+		o.Printf("Successfully completed leader election (%s) for partitions %s\n", e.name, tool.JoinAll(inMap(changed), ", "))
 	}
 	if len(unneeded) > 0 {
-		o.Printf("Valid replica already elected for partitions %s\n", tool.JoinAll(tool.AsInHashMap(unneeded, tool.PartitionHash, tool.SmallestTable), ", "))
+		o.Printf("Valid replica already elected for partitions %s\n", tool.JoinAll(inMap(unneeded), ", "))
 	}
-	for _, tp := range tool.AsInHashMap(failed, tool.PartitionHash, tool.SmallestTable) {
-		o.Printf("Error completing leader election (%s) for partition: %s: %s\n", typeName, tp, tool.ExceptionText(results[tp]))
+	for _, tp := range inMap(rejected) {
+		o.Printf("Error completing leader election (%s) for partition: %s: %s\n", e.name, tp, tool.ExceptionText(failed[tp.String()]))
 	}
-	if len(failed) > 0 {
-		return tool.AdminCommandError("%d replica(s) could not be elected", len(failed))
+	if len(rejected) > 0 {
+		return tool.AdminCommandError("%d replica(s) could not be elected", len(rejected))
 	}
 	return nil
+}
+
+// responseOrder returns the partitions as Apache Kafka's tool receives them, which decides the
+// order within a hash bucket: grouped by topic, in the order of its request.
+func (e election) responseOrder(elected map[client.TopicPartition]bool, failed map[string]error) []kafka.TopicPartition {
+	order := tool.AsInHashMap(e.partitions, tool.PartitionHash, tool.SmallestTable)
+	if e.all {
+		for tp := range elected {
+			order = append(order, kafka.TopicPartition(tp))
+		}
+		for name := range failed {
+			dash := strings.LastIndexByte(name, '-')
+			n, _ := strconv.ParseInt(name[dash+1:], 10, 32) // the client formatted it
+			order = append(order, kafka.TopicPartition{Topic: name[:dash], Partition: int32(n)})
+		}
+		slices.SortFunc(order, kafka.TopicPartition.Compare)
+	}
+	first := map[string]int{}
+	for i, tp := range slices.Backward(order) {
+		first[tp.Topic] = i
+	}
+	slices.SortStableFunc(order, func(a, b kafka.TopicPartition) int { return first[a.Topic] - first[b.Topic] })
+	return order
 }

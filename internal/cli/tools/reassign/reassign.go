@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/client"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/kafka"
 )
 
@@ -71,16 +71,17 @@ type reassignTool struct {
 	throttle, logDirThrottle int64 // bytes per second; negative for none
 	moveTimeout              time.Duration
 
-	// Set by connect.
-	ctx   context.Context
-	admin *configs.Admin
-	done  func()
+	ctx context.Context
+
+	// Set by begin.
+	admin *tool.Admin
+	nodes []int32 // the live brokers, or the registered controllers
 }
 
 // ReassignPartitions is kafka-reassign-partitions. Like Apache Kafka's, it prints errors
 // other than usage errors to standard output.
 func ReassignPartitions(args []string, o tool.IO) int {
-	t := &reassignTool{set: ReassignOptions(), o: o, done: func() {}}
+	t := &reassignTool{set: ReassignOptions(), o: o, ctx: o.Context}
 	if done, exit := tool.Parse(t.set, args, o, ""); done {
 		return exit
 	}
@@ -88,9 +89,13 @@ func ReassignPartitions(args []string, o tool.IO) int {
 	if err != nil {
 		return tool.UsageExit(t.set, o, err)
 	}
-	defer func() { t.done() }()
+	defer func() {
+		if t.admin != nil {
+			t.admin.Done()
+		}
+	}()
 	if err = t.readNumbers(); err == nil {
-		err = action.run(t)
+		err = tool.ClientError(action.run(t))
 	}
 	var terse *tool.PlainError
 	var failedCall *tool.ExecutionError
@@ -107,6 +112,7 @@ func ReassignPartitions(args []string, o tool.IO) int {
 			o.Printf("Caused by: %s\n", tool.ExceptionText(caused.cause))
 		}
 	}
+	o.PrintHint(err)
 	return 1
 }
 
@@ -152,16 +158,8 @@ func (t *reassignTool) readNumbers() (err error) {
 	return err
 }
 
-func (t *reassignTool) connect() error {
-	ctx, admin, done, err := configs.OpenAdmin(t.set, t.o, t.set.Get("bootstrap-controller"))
-	if err == nil {
-		t.ctx, t.admin, t.done = ctx, admin, done
-	}
-	return err
-}
-
 func (t *reassignTool) readPlan() (*reassignmentPlan, error) {
-	data, err := os.ReadFile(t.set.Get("reassignment-json-file"))
+	data, err := textfile.ReadBytes(t.set.Get("reassignment-json-file"))
 	if err != nil {
 		return nil, err
 	}
@@ -169,12 +167,25 @@ func (t *reassignTool) readPlan() (*reassignmentPlan, error) {
 }
 
 // begin connects and returns the reassignments that are running.
-func (t *reassignTool) begin() (map[kafka.TopicPartition]tool.Reassignment, error) {
-	if err := t.connect(); err != nil {
+func (t *reassignTool) begin() (running reassignments, err error) {
+	target := tool.TargetOf(t.set)
+	target.Controllers = t.set.Get("bootstrap-controller")
+	if t.admin, err = tool.OpenAdmin(t.o, target); err != nil {
 		return nil, err
 	}
-	return t.admin.ListReassignments(t.ctx)
+	if t.nodes, err = t.admin.NodeIDs(t.ctx); err != nil {
+		return nil, err
+	}
+	listed, err := t.admin.ListPartitionReassignments(t.ctx)
+	running = reassignments{}
+	for tp, r := range listed {
+		running[kafka.TopicPartition(tp)] = r
+	}
+	return running, err
 }
+
+// reassignments holds the running reassignments.
+type reassignments map[kafka.TopicPartition]client.PartitionReassignment
 
 func (t *reassignTool) list() error {
 	running, err := t.begin()
@@ -218,7 +229,7 @@ func (t *reassignTool) execute() error {
 			"change the throttle by resubmitting the current reassignment.")
 	}
 	for _, id := range plan.target.brokers() {
-		if !slices.Contains(t.admin.Nodes, id) {
+		if !slices.Contains(t.nodes, id) {
 			return tool.AdminCommandError("Unknown broker id %d", id)
 		}
 	}
@@ -234,7 +245,7 @@ func (t *reassignTool) execute() error {
 	if err := t.setThrottles(plan, current, running); err != nil {
 		return err
 	}
-	failed, err := t.alterReassignments(plan.target)
+	failed, err := t.startReassignments(plan.target)
 	if err != nil {
 		return err
 	}
@@ -298,7 +309,7 @@ func (t *reassignTool) cancel() error {
 	if len(cancelled) == 0 {
 		t.o.Printf("None of the specified partition reassignments are active.\n")
 	} else {
-		failed, err := t.alterReassignments(cancelled)
+		failed, err := t.cancelReassignments(sortedPartitions(cancelled))
 		if err != nil {
 			return err
 		}

@@ -3,11 +3,11 @@ package reassign
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
@@ -17,7 +17,7 @@ func (t *reassignTool) generate() error {
 	if err != nil {
 		return err
 	}
-	data, err := os.ReadFile(t.set.Get("topics-to-move-json-file"))
+	data, err := textfile.ReadBytes(t.set.Get("topics-to-move-json-file"))
 	if err != nil {
 		return err
 	}
@@ -59,10 +59,10 @@ func (t *reassignTool) generate() error {
 
 func parseBrokerList(list string) ([]int32, error) {
 	var ids []int32
-	for word := range strings.SplitSeq(strings.TrimRight(list, ","), ",") {
+	for _, word := range tool.SplitList(list, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
 		if err != nil {
-			return nil, tool.NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", word))
+			return nil, tool.NumberFormatError(word)
 		}
 		ids = append(ids, int32(id))
 	}
@@ -80,26 +80,26 @@ type rackedBroker struct {
 
 // usableBrokers returns the live brokers among ids.
 func (t *reassignTool) usableBrokers(ids []int32) ([]rackedBroker, error) {
-	cluster, err := t.admin.DescribeCluster(t.ctx, false)
+	cluster, err := t.admin.DescribeCluster(t.ctx)
 	if err != nil {
 		return nil, err
 	}
 	var brokers []rackedBroker
 	racked := 0
-	for _, n := range cluster.Brokers {
-		if !slices.Contains(ids, n.NodeID) {
+	for _, n := range cluster.Nodes {
+		if !slices.Contains(ids, n.ID) {
 			continue
 		}
-		b := rackedBroker{id: n.NodeID}
-		if n.Rack != nil && !t.set.Has("disable-rack-aware") {
-			b.rack = *n.Rack
+		b := rackedBroker{id: n.ID}
+		if n.Rack != "" && !t.set.Has("disable-rack-aware") {
+			b.rack = n.Rack
 			racked++
 		}
 		brokers = append(brokers, b)
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(brokers, func(b rackedBroker) bool { return b.id == id }) {
-			t.o.Logf("WARN", "barnabas.client", "Broker %d of --broker-list is not live and gets no replicas.", id)
+			t.o.Warnf("Broker %d of --broker-list is not live and gets no replicas.", id)
 		}
 	}
 	if racked != 0 && racked != len(brokers) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
@@ -20,42 +21,27 @@ type replicaDirs struct{ current, future string }
 // describeReplicaDirs asks the live brokers where they store the replicas. A replica that
 // is offline, absent or on a broker that is down has no entry.
 func (t *reassignTool) describeReplicaDirs(replicas []replicaID) (map[replicaID]replicaDirs, error) {
-	wanted := map[int32]map[string][]int32{}
-	for _, r := range replicas {
-		if wanted[r.broker] == nil {
-			wanted[r.broker] = map[string][]int32{}
-		}
-		wanted[r.broker][r.partition.Topic] = append(wanted[r.broker][r.partition.Topic], r.partition.Partition)
-	}
+	brokers := slices.DeleteFunc(slices.Clone(t.nodes), func(id int32) bool {
+		return !slices.ContainsFunc(replicas, func(r replicaID) bool { return r.broker == id })
+	})
 	found := map[replicaID]replicaDirs{}
-	for _, id := range t.admin.Nodes {
-		if wanted[id] == nil {
-			continue
-		}
-		req := kmsg.NewPtrDescribeLogDirsRequest()
-		for topic, partitions := range wanted[id] {
-			req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: partitions})
-		}
-		resp, err := t.admin.RequestNode(t.ctx, id, req)
-		if err == nil {
-			err = tool.CodeError(resp.(*kmsg.DescribeLogDirsResponse).ErrorCode, nil)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("log directories of broker %d: %w", id, err)
-		}
-		for _, dir := range resp.(*kmsg.DescribeLogDirsResponse).Dirs {
-			for _, topic := range dir.Topics {
-				for _, p := range topic.Partitions {
-					r := replicaID{kafka.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, id}
-					dirs := found[r]
-					if p.IsFuture {
-						dirs.future = dir.Dir
-					} else {
-						dirs.current = dir.Dir
-					}
-					found[r] = dirs
-				}
+	if len(brokers) == 0 {
+		return found, nil
+	}
+	dirs, err := t.admin.DescribeLogDirs(t.ctx, brokers...)
+	if err != nil {
+		return nil, fmt.Errorf("cannot describe the log directories: %w", tool.ClientError(err))
+	}
+	for _, dir := range dirs {
+		for tp, info := range dir.Replicas {
+			r := replicaID{kafka.TopicPartition(tp), dir.Broker}
+			where := found[r]
+			if info.Future {
+				where.future = dir.Path
+			} else {
+				where.current = dir.Path
 			}
+			found[r] = where
 		}
 	}
 	return found, nil
@@ -92,7 +78,7 @@ func (t *reassignTool) verifyMoves(targets map[replicaID]string) (unfinished boo
 		dirs, target := found[r], targets[r]
 		unfinished = unfinished || dirs.current == "" || dirs.future != ""
 		switch {
-		case !slices.Contains(t.admin.Nodes, r.broker):
+		case !slices.Contains(t.nodes, r.broker):
 			lines[i] = fmt.Sprintf("Partition %s cannot be found in any live log directory on broker %d.", r.partition, r.broker)
 		case dirs.current == "":
 			lines[i] = fmt.Sprintf("Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.", r.partition, r.broker)
@@ -132,7 +118,7 @@ func (t *reassignTool) cancelMoves(targets map[replicaID]string) error {
 // that the reassignment has not created yet, so those are retried until --timeout.
 func (t *reassignTool) startMoves(targets map[replicaID]string) error {
 	deadline := time.Now().Add(t.moveTimeout)
-	ctx, cancel := context.WithDeadline(t.o.Context, deadline.Add(tool.AdminTimeout))
+	ctx, cancel := context.WithDeadline(t.o.Context, deadline.Add(t.admin.Conn.Timeout))
 	defer cancel()
 	for pending := maps.Clone(targets); ; {
 		results := t.alterReplicaLogDirs(ctx, pending)
@@ -150,7 +136,7 @@ func (t *reassignTool) startMoves(targets map[replicaID]string) error {
 			return failed
 		case time.Now().After(deadline):
 			return tool.Plain("Timed out before log directory move%s could be started for: %s", plural(len(pending)), tool.JoinAll(sortedReplicas(pending), ","))
-		case !tool.Sleep(ctx, tool.ClusterPause):
+		case !tool.Sleep(ctx, adminconn.RetryPause):
 			return ctx.Err()
 		}
 	}
@@ -167,9 +153,9 @@ func (t *reassignTool) alterReplicaLogDirs(ctx context.Context, targets map[repl
 	}
 	results, brokerErrors := map[replicaID]error{}, map[int32]error{}
 	for id, req := range requests {
-		resp, err := t.admin.RequestNode(ctx, id, req)
+		resp, err := t.admin.Conn.Node(ctx, id, req)
 		if err != nil {
-			brokerErrors[id] = err
+			brokerErrors[id] = tool.ClientError(err)
 			continue
 		}
 		brokerErrors[id] = tool.Plain("The response does not include the replica.")

@@ -4,92 +4,61 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
 
-// alterReassignments starts reassignments, and cancels those whose replicas are nil. It
-// returns one line for each partition that the controller rejected.
-func (t *reassignTool) alterReassignments(target assignment) (failed []string, err error) {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.AllowReplicationFactorChange = !t.set.Has("disallow-replication-factor-change")
-	if !req.AllowReplicationFactorChange {
-		if err := t.checkReplicationFactorGuard(); err != nil {
-			return nil, err
-		}
+// startReassignments returns one line for each partition that the controller rejected.
+func (t *reassignTool) startReassignments(target assignment) (failed []string, err error) {
+	targets := map[client.TopicPartition][]int32{}
+	for tp, replicas := range target {
+		targets[client.TopicPartition(tp)] = replicas
 	}
-	for _, tp := range sortedPartitions(target) {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != tp.Topic {
-			req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: tp.Topic})
-		}
-		topic := &req.Topics[len(req.Topics)-1]
-		topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: tp.Partition, Replicas: target[tp]})
-	}
-	resp, err := t.admin.RequestActive(t.ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	r := resp.(*kmsg.AlterPartitionAssignmentsResponse)
-	results := map[kafka.TopicPartition]error{}
-	for _, topic := range r.Topics {
-		for _, p := range topic.Partitions {
-			results[kafka.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = tool.CodeError(p.ErrorCode, p.ErrorMessage)
-		}
-	}
-	for _, tp := range sortedPartitions(target) {
-		err, ok := results[tp]
-		if r.ErrorCode != 0 {
-			err = tool.CodeError(r.ErrorCode, r.ErrorMessage)
-		} else if !ok {
-			err = tool.Plain("The response does not include the partition.")
-		}
-		if err != nil {
-			failed = append(failed, fmt.Sprintf("%s: %s", tp, err))
-		}
-	}
-	return failed, nil
+	guard := client.ReassignmentOptions{KeepReplicationFactor: t.set.Has("disallow-replication-factor-change")}
+	return failureLines(sortedPartitions(target), t.admin.AlterPartitionReassignments(t.ctx, targets, guard))
 }
 
-// checkReplicationFactorGuard fails unless every broker serves AlterPartitionReassignments
-// version 1. Version 0 has no field for the guard, and would drop it silently.
-func (t *reassignTool) checkReplicationFactorGuard() error {
-	for _, id := range t.admin.Nodes {
-		resp, err := t.admin.RequestNode(t.ctx, id, tool.APIVersionsRequest())
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(resp.(*kmsg.ApiVersionsResponse).ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-			return k.ApiKey == kmsg.AlterPartitionAssignments.Int16() && k.MaxVersion >= 1
-		}) {
-			return tool.CodeFailure(kafka.ErrUnsupportedVersion, fmt.Sprintf("Broker %d does not support --disallow-replication-factor-change.", id))
+// cancelReassignments returns one line for each partition that the controller rejected.
+func (t *reassignTool) cancelReassignments(partitions []kafka.TopicPartition) (failed []string, err error) {
+	return failureLines(partitions, t.admin.CancelPartitionReassignments(t.ctx, clientPartitions(partitions)...))
+}
+
+func failureLines(partitions []kafka.TopicPartition, callErr error) (lines []string, err error) {
+	failed, err := tool.PartitionErrors(callErr)
+	for _, tp := range partitions {
+		if cause := failed[tp.String()]; cause != nil {
+			lines = append(lines, fmt.Sprintf("%s: %s", tp, cause))
 		}
 	}
-	return nil
+	return lines, err
+}
+
+func clientPartitions(partitions []kafka.TopicPartition) []client.TopicPartition {
+	out := make([]client.TopicPartition, len(partitions))
+	for i, tp := range partitions {
+		out[i] = client.TopicPartition(tp)
+	}
+	return out
 }
 
 // describeAssignment returns the replicas of all partitions of the topics, and the topics
 // that do not exist.
 func (t *reassignTool) describeAssignment(topics []string) (current assignment, missing []string, err error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics, req.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{}, false
-	for _, name := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(t.ctx, t.admin.Client)
+	described, err := t.admin.DescribeTopics(t.ctx, topics...)
+	failed, err := tool.ResourceErrors(err)
 	if err != nil {
 		return nil, nil, err
 	}
 	current = assignment{}
-	for _, topic := range resp.Topics {
-		if kafka.ErrorCode(topic.ErrorCode) == kafka.ErrUnknownTopicOrPartition {
-			missing = append(missing, *topic.Topic)
-		} else if err := tool.CodeError(topic.ErrorCode, nil); err != nil {
-			return nil, nil, fmt.Errorf("topic %q: %w", *topic.Topic, err)
+	for _, name := range topics {
+		if cause := failed["topic "+name]; tool.CodeOf(cause) == kafka.ErrUnknownTopicOrPartition {
+			missing = append(missing, name)
+		} else if cause != nil {
+			return nil, nil, fmt.Errorf("topic %q: %w", name, cause)
 		}
-		for _, p := range topic.Partitions {
-			current[kafka.TopicPartition{Topic: *topic.Topic, Partition: p.Partition}] = p.Replicas
+		for _, p := range described[name].Partitions {
+			current[kafka.TopicPartition(p.TopicPartition)] = p.Replicas
 		}
 	}
 	return current, missing, nil

@@ -6,11 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/cli/tools/configs"
-	"barnabas/internal/kafka"
 )
 
 // The configuration keys of replication throttles (KIP-73, KIP-113).
@@ -25,10 +22,10 @@ const (
 // throttledReplicas returns the replicas that send data and those that receive it, for
 // the running reassignments and the new ones together: the topic's lists are replaced as
 // a whole, and must keep covering the running ones.
-func throttledReplicas(target, current assignment, running map[kafka.TopicPartition]tool.Reassignment) (sources, destinations assignment) {
+func throttledReplicas(target, current assignment, running reassignments) (sources, destinations assignment) {
 	sources, destinations = assignment{}, assignment{}
 	for tp, r := range running {
-		sources[tp], destinations[tp] = r.Original(), r.Adding
+		sources[tp], destinations[tp] = tool.WithoutIDs(r.Replicas, r.Adding), r.Adding
 	}
 	for tp, replicas := range target {
 		if _, ok := sources[tp]; !ok {
@@ -54,22 +51,22 @@ func throttleLists(a assignment) map[string]string {
 	return lists
 }
 
-func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, running map[kafka.TopicPartition]tool.Reassignment) error {
+func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, running reassignments) error {
 	if t.throttle >= 0 || t.logDirThrottle >= 0 {
 		t.o.Printf("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n")
 	}
 	if t.throttle >= 0 {
 		sources, destinations := throttledReplicas(plan.target, current, running)
 		leaders, followers := throttleLists(sources), throttleLists(destinations)
+		changes := configChanges{}
 		for _, topic := range sources.topics() {
-			ops := []configs.Op{{Key: leaderReplicasKey, Value: new(leaders[topic])}, {Key: followerReplicasKey, Value: new(followers[topic])}}
-			if err := t.admin.Alter(t.ctx, kmsg.ConfigResourceTypeTopic, topic, ops); err != nil {
-				return &tool.ExecutionError{Err: err}
-			}
+			changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Set(leaderReplicasKey, leaders[topic]), client.Set(followerReplicasKey, followers[topic])}
+		}
+		if err := t.alterConfigs(changes); err != nil {
+			return err
 		}
 		rate := strconv.FormatInt(t.throttle, 10)
-		ops := []configs.Op{{Key: leaderRateKey, Value: &rate}, {Key: followerRateKey, Value: &rate}}
-		if err := t.alterBrokers(append(sources.brokers(), destinations.brokers()...), ops); err != nil {
+		if err := t.alterBrokers(append(sources.brokers(), destinations.brokers()...), client.Set(leaderRateKey, rate), client.Set(followerRateKey, rate)); err != nil {
 			return err
 		}
 		t.o.Printf("The inter-broker throttle limit was set to %s B/s\n", rate)
@@ -80,7 +77,7 @@ func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, 
 			brokers = append(brokers, r.broker)
 		}
 		rate := strconv.FormatInt(t.logDirThrottle, 10)
-		if err := t.alterBrokers(brokers, []configs.Op{{Key: logDirRateKey, Value: &rate}}); err != nil {
+		if err := t.alterBrokers(brokers, client.Set(logDirRateKey, rate)); err != nil {
 			return err
 		}
 		t.o.Printf("The replica-alter-dir throttle limit was set to %s B/s\n", rate)
@@ -91,32 +88,41 @@ func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, 
 // clearThrottles removes the throttles of the topics, of the brokers and of all live
 // brokers, since a finished reassignment no longer names its sources.
 func (t *reassignTool) clearThrottles(topics []string, brokers []int32) error {
-	brokers = tool.SortedSet(slices.Concat(brokers, t.admin.Nodes))
+	brokers = tool.SortedSet(slices.Concat(brokers, t.nodes))
 	t.o.Printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), tool.JoinIDs(brokers))
-	if err := t.alterBrokers(brokers, []configs.Op{{Key: leaderRateKey}, {Key: followerRateKey}, {Key: logDirRateKey}}); err != nil {
+	if err := t.alterBrokers(brokers, client.Unset(leaderRateKey), client.Unset(followerRateKey), client.Unset(logDirRateKey)); err != nil {
 		return err
 	}
 	t.o.Printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), strings.Join(tool.AsInHashMap(topics, tool.StringHash, tool.SmallestTable), ","))
-	var failed error // a deleted topic must not leave the others throttled
+	changes := configChanges{}
 	for _, topic := range topics {
-		err := t.admin.Alter(t.ctx, kmsg.ConfigResourceTypeTopic, topic, []configs.Op{{Key: leaderReplicasKey}, {Key: followerReplicasKey}})
-		if err != nil && failed == nil {
-			failed = &tool.ExecutionError{Err: err}
-		}
+		changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Unset(leaderReplicasKey), client.Unset(followerReplicasKey)}
 	}
-	return failed
+	return t.alterConfigs(changes)
+}
+
+type configChanges = map[client.ConfigResource][]client.ConfigChange
+
+// alterConfigs changes all resources that it can, so that a deleted topic does not leave the
+// others throttled.
+func (t *reassignTool) alterConfigs(changes configChanges) error {
+	if err := t.admin.AlterConfigsOf(t.ctx, changes); err != nil {
+		return &tool.ExecutionError{Err: tool.ClientError(err)}
+	}
+	return nil
 }
 
 // alterBrokers changes the configuration of each broker. Only a broker itself accepts such
 // a request, so one that is down is skipped with a warning; Apache Kafka's tool times out,
 // which rules out a throttle when moving replicas off a dead broker.
-func (t *reassignTool) alterBrokers(brokers []int32, ops []configs.Op) error {
+func (t *reassignTool) alterBrokers(brokers []int32, each ...client.ConfigChange) error {
+	changes := configChanges{}
 	for _, id := range tool.SortedSet(brokers) {
-		if !t.admin.Controllers && !slices.Contains(t.admin.Nodes, id) {
-			t.o.Logf("WARN", "barnabas.client", "Broker %d is not live. Its throttle rates are left unchanged.", id)
-		} else if err := t.admin.Alter(t.ctx, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)), ops); err != nil {
-			return &tool.ExecutionError{Err: err}
+		if t.admin.Conn.Controllers || slices.Contains(t.nodes, id) {
+			changes[client.BrokerConfigs(strconv.Itoa(int(id)))] = each
+		} else {
+			t.o.Warnf("Broker %d is not live. Its throttle rates are left unchanged.", id)
 		}
 	}
-	return nil
+	return t.alterConfigs(changes)
 }

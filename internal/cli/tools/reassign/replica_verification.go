@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -27,7 +27,6 @@ const (
 	verificationFetchBytes = 50 << 20
 	// verificationTimeout is how long a broker may take beyond --max-wait-ms.
 	verificationTimeout = 10 * time.Second
-	verificationLogger  = "org.apache.kafka.tools.ReplicaVerificationTool"
 )
 
 func ReplicaVerificationOptions() *options.Set {
@@ -44,17 +43,18 @@ func ReplicaVerificationOptions() *options.Set {
 // replicaVerifier is one run of kafka-replica-verification.
 type replicaVerifier struct {
 	o              tool.IO
-	cl             *kgo.Client
+	admin          *tool.Admin
 	start          int64
 	fetchSize      int32
 	maxWait        time.Duration
 	reportInterval time.Duration
 	partitions     []*verifiedPartition
 	warnings       map[string]string // the last warning about each subject
+	mismatches     int
 }
 
 // ReplicaVerification is kafka-replica-verification. It runs until it is interrupted, or
-// until replicas disagree about offsets.
+// until replicas disagree about offsets. It exits with 1 if it has reported a mismatch.
 func ReplicaVerification(args []string, o tool.IO) int {
 	set := ReplicaVerificationOptions()
 	if done, exit := tool.Parse(set, args, o, ""); done {
@@ -63,18 +63,20 @@ func ReplicaVerification(args []string, o tool.IO) int {
 	if err := tool.MissingArgument(set, "broker-list"); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	for address := range strings.SplitSeq(set.Get("broker-list"), ",") {
+	for _, address := range tool.SplitList(set.Get("broker-list"), ",") {
+		if _, withoutListener, found := strings.Cut(address, "://"); found {
+			address = withoutListener
+		}
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			return tool.UsageExit(set, o, tool.Plain("Please provide valid host:port like host1:9091,host2:9092"))
 		}
 	}
 	v := &replicaVerifier{o: o, warnings: map[string]string{}}
 	switch err := v.run(set); {
-	case errors.Is(err, errVerificationFailed):
-		return 1
+	case v.mismatches > 0:
+		return tool.Exit(o, fmt.Errorf("Found %d mismatch(es) between replicas.", v.mismatches))
 	case o.Context.Err() == nil:
-		o.Errorf("%s\n%s\n", err, tool.ExceptionText(err))
-		return 1
+		return tool.Exit(o, tool.ClientError(err))
 	}
 	return 0
 }
@@ -107,17 +109,15 @@ func (v *replicaVerifier) run(set *options.Set) error {
 	if err := v.readNumbers(set); err != nil {
 		return err
 	}
-	include, err := tool.TopicFilter(set.Get("topics-include"))
+	include, err := tool.NewTopicMatcher(set.Get("topics-include"))
 	if err != nil {
 		return err
 	}
-	ctx, d, done, err := tool.OpenAdminConn(v.o, set.Get("broker-list"), "", "")
-	if err != nil {
+	if v.admin, err = tool.OpenAdmin(v.o, tool.Target{Servers: set.Get("broker-list")}); err != nil {
 		return err
 	}
-	defer done()
-	v.cl = d.Client
-	if err := v.findPartitions(ctx, include); err != nil {
+	defer v.admin.Done()
+	if err := v.findPartitions(include); err != nil {
 		return err
 	}
 	v.printf("verification process is started")
@@ -132,7 +132,7 @@ func (v *replicaVerifier) run(set *options.Set) error {
 			lastReport = time.Now()
 		}
 		// While one replica is behind, the others return the same batches without waiting.
-		if !progressed && !tool.Sleep(v.o.Context, tool.ClusterPause) {
+		if !progressed && !tool.Sleep(v.o.Context, adminconn.RetryPause) {
 			return v.o.Context.Err()
 		}
 	}
@@ -142,52 +142,74 @@ func (v *replicaVerifier) printf(format string, args ...any) {
 	v.o.Printf("%s: %s\n", tool.LogTime(time.Now()), fmt.Sprintf(format, args...))
 }
 
+func (v *replicaVerifier) reportMismatch(format string, args ...any) {
+	v.mismatches++
+	v.printf(format, args...)
+}
+
 // warn logs a problem of a broker or replica when it appears or changes; nil clears it.
 func (v *replicaVerifier) warn(subject string, err error) {
 	if err == nil {
 		delete(v.warnings, subject)
 	} else if v.warnings[subject] != err.Error() {
 		v.warnings[subject] = err.Error()
-		v.o.Logf("WARN", verificationLogger, "Cannot verify %s: %s", subject, err)
+		v.o.Warnf("Cannot verify %s: %s", subject, err)
 	}
 }
 
 // findPartitions lists the partitions to verify and their first offsets.
-func (v *replicaVerifier) findPartitions(ctx context.Context, include func(string) bool) error {
-	admin := kadm.NewClient(v.cl)
-	topics, err := admin.ListTopicsWithInternal(ctx)
+func (v *replicaVerifier) findPartitions(include *tool.TopicMatcher) error {
+	metadata, err := v.admin.Conn.Metadata(v.o.Context, nil)
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return !include(name) })
+	topics := slices.DeleteFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool { return !include.Match(*t.Topic) })
+	if err := include.Err(); err != nil {
+		return err
+	}
 	if len(topics) == 0 {
-		v.o.Logf("ERROR", verificationLogger, "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.")
-		return errVerificationFailed
+		return tool.WithHint(errors.New("No topics found."), "--topics-include must match a whole name; barnabas topics --list prints the topics.")
 	}
-	var offsets kadm.ListedOffsets
-	switch v.start {
-	case -1:
-		offsets, err = admin.ListEndOffsets(ctx, topics.Names()...)
-	case -2:
-		offsets, err = admin.ListStartOffsets(ctx, topics.Names()...)
-	default:
-		offsets, err = admin.ListOffsetsAfterMilli(ctx, v.start, topics.Names()...)
-	}
-	for _, t := range topics.Sorted() {
-		for _, p := range t.Partitions.Sorted() {
-			name := kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			listed, ok := offsets.Lookup(t.Topic, p.Partition)
-			if !ok || listed.Err != nil {
-				v.warn("partition "+name.String(), fmt.Errorf("its first offset is unknown: %w", errors.Join(listed.Err, p.Err, err)))
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			name := kafka.TopicPartition{Topic: *t.Topic, Partition: p.Partition}
+			if p.Leader < 0 {
+				v.warn("partition "+name.String(), errors.New("it has no leader"))
 				continue
 			}
-			v.partitions = append(v.partitions, &verifiedPartition{name: name, topicID: t.ID, replicas: tool.SortedSet(p.Replicas), offset: listed.Offset})
+			v.partitions = append(v.partitions, &verifiedPartition{name: name, topicID: t.TopicID, replicas: tool.SortedSet(p.Replicas)})
 		}
 	}
+	slices.SortFunc(v.partitions, func(a, b *verifiedPartition) int { return a.name.Compare(b.name) })
+	// A time after the last record means the end. It is listed first so that no record is missed.
+	offsets := v.listOffsets(v.o.Context, client.LatestOffset, v.partitions)
+	if v.start != kafka.TimestampLatest {
+		maps.Copy(offsets, v.listOffsets(v.o.Context, client.TimestampOffset(time.UnixMilli(v.start)), v.partitions))
+	}
+	v.partitions = slices.DeleteFunc(v.partitions, func(p *verifiedPartition) bool {
+		offset, known := offsets[client.TopicPartition(p.name)]
+		p.offset = offset
+		return !known
+	})
 	if len(v.partitions) == 0 {
 		return errors.New("none of the partitions is available")
 	}
 	return nil
+}
+
+// listOffsets returns the offsets that it could list, and warns of the others.
+func (v *replicaVerifier) listOffsets(ctx context.Context, spec client.OffsetSpec, partitions []*verifiedPartition) map[client.TopicPartition]int64 {
+	names := make([]client.TopicPartition, len(partitions))
+	for i, p := range partitions {
+		names[i] = client.TopicPartition(p.name)
+	}
+	offsets, err := v.admin.ListOffsets(ctx, spec, names...)
+	if failed, err := tool.PartitionErrors(err); v.o.Context.Err() == nil {
+		for _, tp := range names {
+			v.warn("the offset of partition "+tp.String(), tool.FirstError(err, failed[tp.String()]))
+		}
+	}
+	return offsets
 }
 
 // verifyRound fetches from all replicas, and compares what all of them returned.
@@ -208,7 +230,7 @@ func (v *replicaVerifier) verifyRound(round int) (progressed bool, err error) {
 			data[i] = replicaData{r.HighWatermark, r.RecordBatches}
 		}
 		before := p.offset
-		err := p.compare(data, v.printf)
+		err := p.compare(data, v.reportMismatch)
 		if errors.Is(err, errVerificationFailed) {
 			return false, err
 		}
@@ -225,18 +247,11 @@ func (v *replicaVerifier) skipDeletedRecords(partitions []*verifiedPartition) {
 	if len(partitions) == 0 {
 		return
 	}
-	var topics []string
-	for _, p := range partitions {
-		topics = append(topics, p.name.Topic)
-	}
 	ctx, cancel := context.WithTimeout(v.o.Context, verificationTimeout)
 	defer cancel()
-	offsets, err := kadm.NewClient(v.cl).ListStartOffsets(ctx, tool.SortedSet(topics)...)
-	v.warn("log start offsets", err)
+	offsets := v.listOffsets(ctx, client.EarliestOffset, partitions)
 	for _, p := range partitions {
-		if listed, ok := offsets.Lookup(p.name.Topic, p.name.Partition); ok && listed.Err == nil {
-			p.offset = max(p.offset, listed.Offset)
-		}
+		p.offset = max(p.offset, offsets[client.TopicPartition(p.name)])
 	}
 }
 
@@ -277,7 +292,7 @@ func (v *replicaVerifier) fetchReplicas(round int) map[replicaID]kmsg.FetchRespo
 	var wg sync.WaitGroup
 	for i, id := range brokers {
 		wg.Go(func() {
-			if responses[i], errs[i] = requests[id].RequestWith(ctx, v.cl.Broker(int(id))); errs[i] == nil {
+			if responses[i], errs[i] = requests[id].RequestWith(ctx, v.admin.Conn.Engine.Broker(int(id))); errs[i] == nil {
 				errs[i] = tool.CodeError(responses[i].ErrorCode, nil)
 			}
 		})

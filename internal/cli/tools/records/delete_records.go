@@ -1,18 +1,13 @@
 package records
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"barnabas/client"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -38,11 +33,7 @@ func DeleteRecords(args []string, o tool.IO) int {
 	if err := tool.MissingArgument(set, "bootstrap-server", "offset-json-file"); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	if err := deleteRecords(set, o); err != nil {
-		fmt.Fprintf(o.Stderr, "%s\n%s: %s\n", err, tool.Exception(err), err)
-		return 1
-	}
-	return 0
+	return tool.Exit(o, tool.ClientError(deleteRecords(set, o)))
 }
 
 // deletedRecords is what became of one partition.
@@ -58,7 +49,7 @@ func deleteRecords(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	text, err := os.ReadFile(set.Get("offset-json-file"))
+	text, err := textfile.ReadBytes(set.Get("offset-json-file"))
 	if err != nil {
 		return err
 	}
@@ -66,15 +57,15 @@ func deleteRecords(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := tool.ConnectAdmin(set, o, 0)
+	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer admin.Done()
 	if !asJSON {
 		fmt.Fprintln(o.Stdout, "Executing records delete operation")
 	}
-	results, err := askDeleteRecords(ctx, cl, order, offsets)
+	results, err := deleteBefore(admin, order, offsets)
 	if err != nil {
 		return err
 	}
@@ -99,7 +90,7 @@ func ParseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartit
 		Version    *int `json:"version"`
 		Partitions *[]struct {
 			Topic     *string `json:"topic"`
-			Partition *int64  `json:"partition"`
+			Partition *int32  `json:"partition"`
 			Offset    *int64  `json:"offset"`
 		} `json:"partitions"`
 	}
@@ -114,11 +105,11 @@ func ParseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartit
 	}
 	var order []kafka.TopicPartition
 	offsets, twice := map[kafka.TopicPartition]int64{}, map[string]bool{}
-	for _, p := range *file.Partitions {
-		if p.Topic == nil || p.Partition == nil || p.Offset == nil || *p.Partition != int64(int32(*p.Partition)) {
-			return nil, nil, tool.AdminOperationError("Each of partitions needs the fields topic, partition and offset")
+	for i, p := range *file.Partitions {
+		if p.Topic == nil || p.Partition == nil || p.Offset == nil {
+			return nil, nil, tool.AdminOperationError("Entry %d of partitions needs the fields topic, partition and offset", i+1)
 		}
-		tp := kafka.TopicPartition{Topic: *p.Topic, Partition: int32(*p.Partition)}
+		tp := kafka.TopicPartition{Topic: *p.Topic, Partition: *p.Partition}
 		if _, again := offsets[tp]; again {
 			twice[tp.String()] = true
 			continue
@@ -131,28 +122,29 @@ func ParseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartit
 	return order, offsets, nil
 }
 
-// askDeleteRecords asks the leaders. The results come in the order of Apache's
-// hash map.
-func askDeleteRecords(ctx context.Context, cl *kgo.Client, order []kafka.TopicPartition, offsets map[kafka.TopicPartition]int64) ([]deletedRecords, error) {
-	ask := kadm.Offsets{}
-	for tp, o := range offsets {
-		ask.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: o, LeaderEpoch: -1})
+// deleteBefore returns the result of each partition, in the order of Apache Kafka's tool.
+func deleteBefore(admin *tool.Admin, order []kafka.TopicPartition, offsets map[kafka.TopicPartition]int64) ([]deletedRecords, error) {
+	before, topics := map[client.TopicPartition]int64{}, []string{}
+	var partitions []client.TopicPartition
+	for _, tp := range order {
+		before[client.TopicPartition(tp)] = offsets[tp]
+		partitions, topics = append(partitions, client.TopicPartition(tp)), append(topics, tp.Topic)
 	}
-	answers, err := kadm.NewClient(cl).DeleteRecords(ctx, ask)
-	if err != nil && len(answers) == 0 && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+	metadata, err := admin.Conn.Metadata(admin.IO.Context, tool.SortedSet(topics))
+	if err != nil {
 		return nil, err
 	}
-	var out []deletedRecords
+	warnOfMissingLeaders(admin, metadata, partitions)
+	lowWatermarks, err := admin.DeleteRecords(admin.IO.Context, before)
+	failed, err := tool.PartitionErrors(err)
+	if err != nil {
+		return nil, err
+	}
+	out := []deletedRecords{}
 	for _, tp := range tool.AsInHashMap(order, tool.PartitionHash, tool.SmallestTable) {
-		r := deletedRecords{Topic: tp.Topic, Partition: tp.Partition, LowWatermark: -1}
-		a, ok := answers.Lookup(tp.Topic, tp.Partition)
-		switch {
-		case !ok:
-			r.Error = tool.ExceptionText(tool.CodeError(int16(kafka.ErrUnknownTopicOrPartition), nil))
-		case a.Err != nil:
-			r.Error = tool.ExceptionText(a.Err)
-		default:
-			r.LowWatermark = a.LowWatermark
+		r := deletedRecords{Topic: tp.Topic, Partition: tp.Partition, LowWatermark: lowWatermarks[client.TopicPartition(tp)]}
+		if err := failed[tp.String()]; err != nil {
+			r.LowWatermark, r.Error = -1, tool.ExceptionText(err)
 		}
 		out = append(out, r)
 	}

@@ -1,7 +1,6 @@
 package records
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,11 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -28,7 +27,7 @@ func GetOffsetsOptions() *options.Set {
 		options.Option{Name: "partitions", Argument: options.Required, Value: "partition ids", Help: "Partitions, separated by commas."},
 		options.Option{Name: "time", Argument: options.Required, Value: "timestamp", Default: "latest",
 			Help: "-1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload, or milliseconds."},
-		options.Option{Name: "exclude-internal-topics", Help: "Leave internal topics out."},
+		options.Option{Name: "exclude-internal-topics", Help: "Skip internal topics."},
 		tool.OutputOption,
 	)
 }
@@ -36,17 +35,13 @@ func GetOffsetsOptions() *options.Set {
 // GetOffsets is kafka-get-offsets.
 func GetOffsets(args []string, o tool.IO) int {
 	set := GetOffsetsOptions()
-	if done, exit := tool.Parse(set, args, o, "Error occurred: "); done {
+	if done, exit := tool.Parse(set, args, o, ""); done {
 		return exit
 	}
 	if err := tool.MissingArgument(set, "bootstrap-server"); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	if err := getOffsets(set, o); err != nil {
-		fmt.Fprintf(o.Stderr, "Error occurred: %s\n", err)
-		return 1
-	}
-	return 0
+	return tool.Exit(o, tool.ClientError(getOffsets(set, o)))
 }
 
 var timeWords = map[string]int64{"latest": kafka.TimestampLatest, "earliest": kafka.TimestampEarliest, "max-timestamp": kafka.TimestampMax,
@@ -79,142 +74,156 @@ func getOffsets(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := tool.ConnectAdmin(set, o, 0)
+	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
-	listed, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx)
+	defer admin.Done()
+	listed, err := admin.Conn.Metadata(o.Context, nil)
 	if err != nil {
 		return err
 	}
-	byLeader := map[int32][]kafka.TopicPartition{}
-	found := false
-	for _, t := range listed.Sorted() {
-		for _, p := range t.Partitions.Sorted() {
-			if !filter(t.Topic, p.Partition) || set.Has("exclude-internal-topics") && t.IsInternal {
-				continue
+	var partitions []client.TopicPartition
+	for _, t := range listed.Topics {
+		if t.IsInternal && set.Has("exclude-internal-topics") {
+			continue
+		}
+		for _, p := range t.Partitions {
+			if filter.matches(*t.Topic, p.Partition) {
+				partitions = append(partitions, client.TopicPartition{Topic: *t.Topic, Partition: p.Partition})
 			}
-			found = true
-			if p.Leader < 0 {
-				fmt.Fprintf(o.Stderr, "Skip getting offsets for topic-partition %s-%d due to error: partition has no leader\n", t.Topic, p.Partition)
-				continue
-			}
-			byLeader[p.Leader] = append(byLeader[p.Leader], kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition})
 		}
 	}
-	if !found {
-		return errors.New("Could not match any topic-partitions with the specified filters")
+	if err := filter.err(); err != nil {
+		return err
 	}
-	offsets, err := offsetsAt(ctx, cl, o, byLeader, timestamp)
+	if len(partitions) == 0 {
+		return tool.WithHint(errors.New("Could not match any topic-partitions with the specified filters"), "barnabas topics --describe lists the topics and their partitions.")
+	}
+	warnOfMissingLeaders(admin, listed, partitions)
+	offsets, err := admin.ListOffsets(o.Context, client.TimestampOffset(time.UnixMilli(timestamp)), partitions...)
+	failed, err := tool.PartitionErrors(err)
 	if err != nil {
 		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(failed)) {
+		o.Warnf("Skipping partition %s: %s", name, failed[name])
 	}
 	return printOffsets(o, offsets, asJSON)
 }
 
-// offsetsAt asks each leader for its partitions. Partitions without such an offset
-// are left out.
-func offsetsAt(ctx context.Context, cl *kgo.Client, o tool.IO, byLeader map[int32][]kafka.TopicPartition, timestamp int64) (map[kafka.TopicPartition]int64, error) {
-	offsets := map[kafka.TopicPartition]int64{}
-	for i, leader := range slices.Sorted(maps.Keys(byLeader)) {
-		o.Progressf("%d of %d brokers asked", i, len(byLeader))
-		resp, err := cl.Broker(int(leader)).RetriableRequest(ctx, tool.ListOffsetsRequest(byLeader[leader], timestamp))
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				if err := tool.CodeError(p.ErrorCode, nil); err != nil {
-					fmt.Fprintf(o.Stderr, "Skip getting offsets for topic-partition %s-%d due to error: %s\n", t.Topic, p.Partition, err)
-				} else if p.Offset >= 0 {
-					offsets[kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
-				}
-			}
+// warnOfMissingLeaders explains the wait for those of partitions that have no leader.
+func warnOfMissingLeaders(admin *tool.Admin, metadata *kmsg.MetadataResponse, partitions []client.TopicPartition) {
+	leaderless := map[client.TopicPartition]bool{}
+	for _, t := range metadata.Topics {
+		for _, p := range t.Partitions {
+			leaderless[client.TopicPartition{Topic: *t.Topic, Partition: p.Partition}] = p.Leader < 0
 		}
 	}
-	return offsets, nil
+	awaited := slices.DeleteFunc(slices.Clone(partitions), func(tp client.TopicPartition) bool { return !leaderless[tp] })
+	if len(awaited) > 0 {
+		admin.IO.Warnf("Waiting up to %s for %d partition(s) without a leader, such as %s.", admin.Conn.Timeout, len(awaited), awaited[0])
+	}
 }
 
-// printOffsets prints lines, or a document, partition by partition.
-func printOffsets(o tool.IO, offsets map[kafka.TopicPartition]int64, asJSON bool) error {
+func printOffsets(o tool.IO, offsets map[client.TopicPartition]int64, asJSON bool) error {
 	list := []tool.PartitionOffset{}
-	for _, tp := range slices.SortedFunc(maps.Keys(offsets), kafka.TopicPartition.Compare) {
-		list = append(list, tool.PartitionOffset{TopicPartition: tool.TopicPartition{Topic: tp.Topic, Partition: tp.Partition}, Offset: offsets[tp]})
+	for tp, offset := range offsets {
+		list = append(list, tool.PartitionOffset{TopicPartition: tool.TopicPartition(tp), Offset: offset})
 	}
 	if asJSON {
+		slices.SortFunc(list, func(a, b tool.PartitionOffset) int {
+			return kafka.TopicPartition(a.TopicPartition).Compare(kafka.TopicPartition(b.TopicPartition))
+		})
 		return tool.PrintJSON(o, list)
 	}
+	// Apache Kafka's tool sorts the names as text, so t-10 comes before t-2.
+	slices.SortFunc(list, func(a, b tool.PartitionOffset) int {
+		return strings.Compare(client.TopicPartition(a.TopicPartition).String(), client.TopicPartition(b.TopicPartition).String())
+	})
 	for _, l := range list {
-		fmt.Fprintf(o.Stdout, "%s:%d:%d\n", l.Topic, l.Partition, l.Offset)
+		o.Printf("%s:%d:%d\n", l.Topic, l.Partition, l.Offset)
 	}
 	return nil
 }
 
-// partitionFilter says which partitions the options choose.
-func partitionFilter(set *options.Set) (func(topic string, partition int32) bool, error) {
-	if !set.Has("topic-partitions") {
-		topic, err := tool.TopicFilter(set.Get("topic"))
-		if err != nil {
-			return nil, err
-		}
-		wanted, err := partitionList(set.Get("partitions"))
-		if err != nil {
-			return nil, err
-		}
-		return func(t string, p int32) bool {
-			return topic(t) && (len(wanted) == 0 || slices.Contains(wanted, p))
-		}, nil
-	}
-	var rules []func(string, int32) bool
-	for _, word := range strings.Split(set.Get("topic-partitions"), ",") {
-		rule, err := topicPartitionRule(word)
-		if err != nil {
-			return nil, err
-		}
-		rules = append(rules, rule)
-	}
-	return func(t string, p int32) bool {
-		return slices.ContainsFunc(rules, func(rule func(string, int32) bool) bool { return rule(t, p) })
-	}, nil
+// partitionRule selects the partitions from low up to, but not including, high.
+type partitionRule struct {
+	topics    *tool.TopicMatcher
+	low, high int64
 }
 
-func partitionList(text string) ([]int32, error) {
-	var out []int32
-	for word := range strings.SplitSeq(text, ",") {
+// partitionRules selects the partitions that any of its rules selects.
+type partitionRules []partitionRule
+
+func (rules partitionRules) matches(topic string, partition int32) bool {
+	return slices.ContainsFunc(rules, func(r partitionRule) bool {
+		return int64(partition) >= r.low && int64(partition) < r.high && r.topics.Match(topic)
+	})
+}
+
+// err reports an expression that could not be evaluated.
+func (rules partitionRules) err() error {
+	for _, r := range rules {
+		if err := r.topics.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partitionFilter parses --topic-partitions, or --topic and --partitions.
+func partitionFilter(set *options.Set) (partitionRules, error) {
+	var rules partitionRules
+	if set.Has("topic-partitions") {
+		for _, word := range tool.SplitList(set.Get("topic-partitions"), ",") {
+			rule, err := topicPartitionRule(word)
+			if err != nil {
+				return nil, err
+			}
+			rules = append(rules, rule)
+		}
+		return rules, nil
+	}
+	topics, err := tool.NewTopicMatcher(set.Get("topic"))
+	if err != nil {
+		return nil, err
+	}
+	for word := range strings.SplitSeq(set.Get("partitions"), ",") {
 		if word = strings.TrimSpace(word); word == "" {
 			continue
 		}
 		n, err := strconv.ParseInt(word, 10, 32)
 		if err != nil {
-			return nil, fmt.Errorf("--partitions expects a comma separated list of numeric partition ids, but received: %s", text)
+			return nil, fmt.Errorf("--partitions expects a comma separated list of numeric partition ids, but received: %s", set.Get("partitions"))
 		}
-		out = append(out, int32(n))
+		rules = append(rules, partitionRule{topics, n, n + 1})
 	}
-	return out, nil
+	if len(rules) == 0 {
+		rules = append(rules, partitionRule{topics, 0, math.MaxInt64})
+	}
+	return rules, nil
 }
 
-// topicPartitionRule reads one of "topic", "topic:1", "topic:0-3", "topic:5-",
-// "topic:-3", ":1"; upper bounds are exclusive.
-func topicPartitionRule(word string) (func(string, int32) bool, error) {
-	name, span, hasSpan := strings.Cut(word, ":")
-	topic, err := tool.TopicFilter(name)
+// topicPartitionRule parses one of "topic", "topic:1", "topic:0-3", "topic:5-", "topic:-3"
+// and ":1". Upper bounds are exclusive.
+func topicPartitionRule(word string) (partitionRule, error) {
+	name, span, _ := strings.Cut(word, ":")
+	topics, err := tool.NewTopicMatcher(name)
+	rule := partitionRule{topics, 0, math.MaxInt64}
+	if err != nil || span == "" {
+		return rule, err
+	}
+	from, to, isRange := strings.Cut(span, "-")
+	if rule.low, err = bound(from, 0); err == nil && isRange {
+		rule.high, err = bound(to, rule.high)
+	} else {
+		rule.high = rule.low + 1
+	}
 	if err != nil {
-		return nil, err
+		return rule, fmt.Errorf("Invalid rule specification: %s", word)
 	}
-	low, high := int64(0), int64(math.MaxInt32)+1
-	if hasSpan && span != "" {
-		from, to, isRange := strings.Cut(span, "-")
-		if low, err = bound(from, 0); err != nil {
-			return nil, badRule(word)
-		}
-		if !isRange {
-			high = low + 1
-		} else if high, err = bound(to, high); err != nil {
-			return nil, badRule(word)
-		}
-	}
-	return func(t string, p int32) bool { return topic(t) && int64(p) >= low && int64(p) < high }, nil
+	return rule, nil
 }
 
 func bound(text string, otherwise int64) (int64, error) {
@@ -223,5 +232,3 @@ func bound(text string, otherwise int64) (int64, error) {
 	}
 	return strconv.ParseInt(text, 10, 32)
 }
-
-func badRule(word string) error { return fmt.Errorf("Invalid rule specification: %s", word) }

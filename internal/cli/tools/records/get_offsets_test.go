@@ -16,6 +16,8 @@ func TestPartitionsAreChosenByPattern(t *testing.T) {
 		"--topic a --partitions 5":        "a-5",
 		"--topic-partitions a:1":          "a-1",
 		"--topic-partitions a:0-5,b:":     "a-0 a-1 b-3",
+		"--topic-partitions a:1,":         "a-1",
+		"--topic (?!a$).*":                "ab-0 b-3",
 		"--topic-partitions a:1-":         "a-1 a-5",
 		"--topic-partitions :-1":          "a-0 ab-0",
 		"--topic-partitions a.?:0,b:3":    "a-0 ab-0 b-3",
@@ -38,7 +40,7 @@ func TestPartitionsAreChosenByPattern(t *testing.T) {
 				topic     string
 				partition int32
 			}{{"a", 0}, {"a", 1}, {"a", 5}, {"ab", 0}, {"b", 3}} {
-				if filter(p.topic, p.partition) {
+				if filter.matches(p.topic, p.partition) {
 					got = append(got, fmt.Sprintf("%s-%d", p.topic, p.partition))
 				}
 			}

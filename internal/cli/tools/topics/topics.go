@@ -8,10 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/why"
@@ -26,23 +23,23 @@ func TopicsOptions() *options.Set {
 		options.Option{Name: "create", Help: "Create a new topic."},
 		options.Option{Name: "delete", Help: "Delete a topic."},
 		options.Option{Name: "alter", Help: "Raise the number of partitions of a topic."},
-		options.Option{Name: "describe", Help: "Print the details of topics."},
+		options.Option{Name: "describe", Help: "Print the partitions, replicas and configuration of topics."},
 		options.Option{Name: "topic", Argument: options.Required, Value: "topic", Help: "The topic; a regular expression except with --create."},
 		options.Option{Name: "topic-id", Argument: options.Required, Value: "topic-id", Help: "The topic to describe, by id."},
 		options.Option{Name: "config", Argument: options.Required, Many: true, Value: "name=value", Help: "A configuration of the topic to create."},
 		options.Option{Name: "delete-config", Argument: options.Required, Value: "name", Help: "Not supported; use the configs tool.", Deprecated: true},
-		options.Option{Name: "partitions", Argument: options.Required, Value: "# of partitions", Help: "The number of partitions to create or alter to."},
+		options.Option{Name: "partitions", Argument: options.Required, Value: "# of partitions", Help: "The number of partitions of a new topic, or the new total with --alter."},
 		options.Option{Name: "replication-factor", Argument: options.Required, Value: "replication factor", Help: "The replication factor of the topic to create."},
 		options.Option{Name: "replica-assignment", Argument: options.Required, Value: "broker:broker,broker:broker,...", Help: "The replicas of each partition."},
-		options.Option{Name: "under-replicated-partitions", Help: "With --describe: only partitions that lack replicas."},
+		options.Option{Name: "under-replicated-partitions", Help: "With --describe: only partitions whose ISR is smaller than their replica set."},
 		options.Option{Name: "unavailable-partitions", Help: "With --describe: only partitions without a live leader."},
 		options.Option{Name: "under-min-isr-partitions", Help: "With --describe: only partitions below min.insync.replicas."},
 		options.Option{Name: "at-min-isr-partitions", Help: "With --describe: only partitions at min.insync.replicas."},
-		options.Option{Name: "topics-with-overrides", Help: "With --describe: only topics with configurations of their own."},
+		options.Option{Name: "topics-with-overrides", Help: "With --describe: only topics that override a configuration."},
 		options.Option{Name: "if-exists", Help: "With --alter, --delete, --describe: no error if the topic does not exist."},
 		options.Option{Name: "if-not-exists", Help: "With --create: no error if the topic exists."},
-		options.Option{Name: "exclude-internal", Help: "With --list, --describe: leave internal topics out."},
-		options.Option{Name: "partition-size-limit-per-response", Argument: options.Required, Value: "maximum number of partitions per response", Help: "With --describe: partitions asked for at once."},
+		options.Option{Name: "exclude-internal", Help: "With --list, --describe: skip internal topics."},
+		options.Option{Name: "partition-size-limit-per-response", Argument: options.Required, Value: "maximum number of partitions per response", Help: "With --describe: the number of partitions to fetch per request (default 2000)."},
 		tool.OutputOption,
 	)
 }
@@ -67,9 +64,9 @@ func Topics(args []string, o tool.IO) int {
 		fmt.Fprintln(o.Stderr, "--bootstrap-server must be specified")
 		return 1
 	}
-	if err := runTopics(set, action, o); err != nil {
+	if err := tool.ClientError(runTopics(set, action, o)); err != nil {
 		fmt.Fprintf(o.Stdout, "Error while executing topic command : %s\n", err)
-		o.Logf("ERROR", "org.apache.kafka.tools.TopicCommand", "%s: %s\n", tool.Exception(err), err)
+		o.PrintError(err)
 		return 1
 	}
 	return 0
@@ -123,12 +120,12 @@ func runTopics(set *options.Set, action string, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := tool.ConnectAdmin(set, o, 0)
+	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
 	if err != nil {
 		return err
 	}
-	defer done()
-	t := topicsTool{ctx: ctx, cl: cl, set: set, o: o, asJSON: asJSON}
+	defer admin.Done()
+	t := topicsTool{ctx: o.Context, admin: admin, set: set, o: o, asJSON: asJSON}
 	switch action {
 	case "list":
 		return t.list()
@@ -144,29 +141,32 @@ func runTopics(set *options.Set, action string, o tool.IO) error {
 
 // topicsTool is one run of the tool.
 type topicsTool struct {
-	ctx context.Context
-	cl  *kgo.Client
-	set *options.Set
-	o   tool.IO
+	ctx   context.Context
+	admin *tool.Admin
+	set   *options.Set
+	o     tool.IO
 
 	asJSON bool
 }
 
-// names lists the cluster's topics that --topic allows, sorted.
+// names returns the sorted names of the topics that --topic selects.
 func (t topicsTool) names() ([]string, error) {
-	listed, err := kadm.NewClient(t.cl).ListTopicsWithInternal(t.ctx)
+	matcher, err := tool.NewTopicMatcher(t.set.Get("topic"))
 	if err != nil {
 		return nil, err
 	}
-	filter, err := tool.TopicFilter(t.set.Get("topic"))
+	listed, err := t.admin.Conn.Metadata(t.ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	var names []string
-	for _, d := range listed.Sorted() {
-		if filter(d.Topic) && !(t.set.Has("exclude-internal") && kafka.IsInternalTopic(d.Topic)) {
-			names = append(names, d.Topic)
+	for _, d := range listed.Topics {
+		if matcher.Match(*d.Topic) && (!t.set.Has("exclude-internal") || !kafka.IsInternalTopic(*d.Topic)) {
+			names = append(names, *d.Topic)
 		}
+	}
+	if err := matcher.Err(); err != nil {
+		return nil, err
 	}
 	return names, nil
 }
@@ -174,10 +174,23 @@ func (t topicsTool) names() ([]string, error) {
 // mustMatch is names, but no match is an error unless --if-exists is given.
 func (t topicsTool) mustMatch() ([]string, error) {
 	names, err := t.names()
-	if err == nil && len(names) == 0 && t.set.Has("topic") && !t.set.Has("if-exists") {
-		err = tool.IllegalArgument("Topic '%s' does not exist as expected", t.set.Get("topic"))
+	if err == nil && len(names) == 0 {
+		err = t.noMatch()
 	}
 	return names, err
+}
+
+// noMatch is the result of a command whose --topic or --topic-id selects nothing.
+func (t topicsTool) noMatch() error {
+	const hint = "barnabas topics --list prints the topics that exist."
+	switch {
+	case t.set.Has("if-exists"):
+	case t.set.Has("topic-id"):
+		return tool.WithHint(tool.IllegalArgument("TopicId '%s' does not exist as expected", t.set.Get("topic-id")), hint)
+	case t.set.Has("topic"):
+		return tool.WithHint(tool.IllegalArgument("Topic '%s' does not exist as expected", t.set.Get("topic")), hint)
+	}
+	return nil
 }
 
 func (t topicsTool) list() error {
@@ -196,95 +209,71 @@ func (t topicsTool) create() error {
 	if strings.ContainsAny(topic, "._") {
 		fmt.Fprintln(t.o.Stdout, "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
 	}
-	req, err := t.createRequest(topic)
+	spec, err := t.newTopic(topic)
 	if err != nil {
 		return err
 	}
-	resp, err := req.RequestWith(t.ctx, t.cl)
-	if err != nil {
+	switch err := t.admin.CreateTopics(t.ctx, spec); {
+	case errors.Is(err, client.ErrTopicExists) && t.set.Has("if-not-exists"):
+		return nil
+	case errors.Is(err, client.ErrTopicExists):
+		return tool.WithHint(tool.ClientError(err), "--if-not-exists accepts a topic that exists.")
+	case err != nil:
 		return err
 	}
-	for _, r := range resp.Topics {
-		if kafka.ErrorCode(r.ErrorCode) == kafka.ErrTopicAlreadyExists && t.set.Has("if-not-exists") {
-			return nil
-		}
-		if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
-		}
-	}
-	fmt.Fprintf(t.o.Stdout, "Created topic %s.\n", topic)
+	t.o.Printf("Created topic %s.\n", topic)
 	return nil
 }
 
-func (t topicsTool) createRequest(topic string) (*kmsg.CreateTopicsRequest, error) {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = int32(tool.AdminTimeout.Milliseconds())
-	rt := kmsg.NewCreateTopicsRequestTopic()
-	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = topic, -1, -1
+func (t topicsTool) newTopic(name string) (client.NewTopic, error) {
+	topic := client.NewTopic{Name: name, Configs: map[string]string{}}
 	partitions, given, err := t.set.Int("partitions", 32)
-	switch {
-	case err != nil:
-		return nil, err
-	case given && partitions < 1:
-		return nil, tool.IllegalArgument("The partitions must be greater than 0")
-	case given:
-		rt.NumPartitions = int32(partitions)
+	if err != nil {
+		return topic, err
+	}
+	if given && partitions < 1 {
+		return topic, tool.IllegalArgument("The partitions must be greater than 0")
 	}
 	factor, given, err := t.set.Int("replication-factor", 32)
-	switch {
-	case err != nil:
-		return nil, err
-	case given && (factor < 1 || factor > 32767):
-		return nil, tool.IllegalArgument("The replication factor must be between 1 and 32767 inclusive")
-	case given:
-		rt.ReplicationFactor = int16(factor)
+	if err != nil {
+		return topic, err
 	}
-	if rt.Configs, err = topicConfigs(t.set.All("config")); err != nil {
-		return nil, err
+	if given && (factor < 1 || factor > 32767) {
+		return topic, tool.IllegalArgument("The replication factor must be between 1 and 32767 inclusive")
+	}
+	topic.Partitions, topic.ReplicationFactor = int32(partitions), int16(factor)
+	for _, pair := range t.set.All("config") {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return topic, tool.IllegalArgument("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")
+		}
+		topic.Configs[strings.TrimSpace(key)] = strings.TrimSpace(value)
 	}
 	if t.set.Has("replica-assignment") {
-		if rt.ReplicaAssignment, err = replicaAssignment(t.set.Get("replica-assignment")); err != nil {
-			return nil, err
-		}
+		topic.Assignments, err = replicaAssignment(t.set.Get("replica-assignment"))
 	}
-	req.Topics = append(req.Topics, rt)
-	return req, nil
+	return topic, err
 }
 
-func topicConfigs(pairs []string) ([]kmsg.CreateTopicsRequestTopicConfig, error) {
-	var out []kmsg.CreateTopicsRequestTopicConfig
-	for _, pair := range pairs {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok {
-			return nil, tool.IllegalArgument("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")
-		}
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = strings.TrimSpace(name), kmsg.StringPtr(strings.TrimSpace(value))
-		out = append(out, c)
-	}
-	return out, nil
-}
-
-// replicaAssignment reads "1:2,2:1": the replicas of partition 0, of 1, ...
-func replicaAssignment(text string) ([]kmsg.CreateTopicsRequestTopicReplicaAssignment, error) {
-	var out []kmsg.CreateTopicsRequestTopicReplicaAssignment
-	for i, part := range strings.Split(text, ",") {
-		a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-		a.Partition = int32(i)
-		for _, word := range strings.Split(part, ":") {
+// replicaAssignment parses "1:2,2:1": the replicas of partition 0, of 1 and so on.
+func replicaAssignment(text string) ([][]int32, error) {
+	var out [][]int32
+	for i, part := range tool.SplitList(text, ",") {
+		var replicas []int32
+		for _, word := range tool.SplitList(part, ":") {
 			id, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
 			if err != nil {
-				return nil, tool.NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", strings.TrimSpace(word)))
+				return nil, tool.NumberFormatError(strings.TrimSpace(word))
 			}
-			if slices.Contains(a.Replicas, int32(id)) {
-				return nil, tool.NewFailure("org.apache.kafka.tools.AdminCommandFailedException", fmt.Sprintf("Partition replica lists may not contain duplicate entries: %d", id))
+			if slices.Contains(replicas, int32(id)) {
+				return nil, tool.AdminCommandError("Partition replica lists may not contain duplicate entries: %d", id)
 			}
-			a.Replicas = append(a.Replicas, int32(id))
+			replicas = append(replicas, int32(id))
 		}
-		if i > 0 && len(a.Replicas) != len(out[0].Replicas) {
-			return nil, tool.IllegalArgument("Partition %d has different replication factor: %v", i, a.Replicas)
+		if i > 0 && len(replicas) != len(out[0]) {
+			return nil, tool.IllegalArgument("Partition %d has different replication factor: %v", i, replicas)
 		}
-		out = append(out, a)
+		out = append(out, replicas)
 	}
 	return out, nil
 }
@@ -294,78 +283,42 @@ func (t topicsTool) alter() error {
 	if err != nil {
 		return err
 	}
-	partitions, _, err := t.set.Int("partitions", 32)
+	total, _, err := t.set.Int("partitions", 32)
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.TimeoutMillis = int32(tool.AdminTimeout.Milliseconds())
-	for _, n := range names {
-		rt := kmsg.NewCreatePartitionsRequestTopic()
-		rt.Topic, rt.Count = n, int32(partitions)
-		if rt.Assignment, err = t.addedReplicas(n); err != nil {
+	changes := make([]client.NewPartitions, len(names))
+	for i, name := range names {
+		changes[i] = client.NewPartitions{Topic: name, Total: int32(total)}
+	}
+	if t.set.Has("replica-assignment") {
+		all, err := replicaAssignment(t.set.Get("replica-assignment"))
+		if err != nil {
 			return err
 		}
-		req.Topics = append(req.Topics, rt)
-	}
-	if len(req.Topics) == 0 {
-		return nil
-	}
-	resp, err := req.RequestWith(t.ctx, t.cl)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Topics {
-		if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
+		current, err := t.admin.DescribeTopics(t.ctx, names...)
+		if err != nil {
 			return err
 		}
+		// The option also lists the existing partitions, which the request must leave out.
+		for i, name := range names {
+			changes[i].Assignments = all[min(len(all), len(current[name].Partitions)):]
+		}
 	}
-	return nil
-}
-
-// addedReplicas are the replicas of the partitions that --replica-assignment
-// names beyond those that the topic has.
-func (t topicsTool) addedReplicas(topic string) ([]kmsg.CreatePartitionsRequestTopicAssignment, error) {
-	if !t.set.Has("replica-assignment") {
-		return nil, nil
-	}
-	all, err := replicaAssignment(t.set.Get("replica-assignment"))
-	if err != nil {
-		return nil, err
-	}
-	details, err := kadm.NewClient(t.cl).ListTopicsWithInternal(t.ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	var out []kmsg.CreatePartitionsRequestTopicAssignment
-	for _, a := range all[min(len(all), len(details[topic].Partitions)):] {
-		p := kmsg.NewCreatePartitionsRequestTopicAssignment()
-		p.Replicas = a.Replicas
-		out = append(out, p)
-	}
-	return out, nil
+	return t.admin.IncreasePartitions(t.ctx, changes...)
 }
 
 func (t topicsTool) delete() error {
 	names, err := t.mustMatch()
-	if err != nil || len(names) == 0 {
-		return err
-	}
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = int32(tool.AdminTimeout.Milliseconds())
-	for _, n := range names {
-		rt := kmsg.NewDeleteTopicsRequestTopic()
-		rt.Topic = kmsg.StringPtr(n)
-		req.Topics = append(req.Topics, rt)
-		req.TopicNames = append(req.TopicNames, n)
-	}
-	resp, err := req.RequestWith(t.ctx, t.cl)
 	if err != nil {
 		return err
 	}
-	var failed []error
-	for _, r := range resp.Topics {
-		failed = append(failed, tool.CodeError(r.ErrorCode, r.ErrorMessage))
+	failed, err := tool.ResourceErrors(t.admin.DeleteTopics(t.ctx, names...))
+	for _, name := range names {
+		// With --if-exists it does not matter who deleted a topic.
+		if cause := failed["topic "+name]; tool.CodeOf(cause) != kafka.ErrUnknownTopicOrPartition || !t.set.Has("if-exists") {
+			err = errors.Join(err, cause)
+		}
 	}
-	return errors.Join(failed...)
+	return err
 }

@@ -1,14 +1,13 @@
 package topics
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
@@ -18,7 +17,7 @@ type describedTopic struct {
 	name       string
 	id         kafka.UUID
 	partitions []describedPartition
-	configs    []kadm.Config // set somewhere, in the server's order
+	configs    []client.ConfigDescription // those that are not defaults, in the broker's order
 	minISR     int
 }
 
@@ -31,21 +30,28 @@ type describedPartition struct {
 }
 
 func (t topicsTool) describe() error {
-	names, err := t.describeNames()
-	if err != nil || len(names) == 0 {
-		if err == nil && t.asJSON {
-			err = t.printJSON(nil)
-		}
-		return err
-	}
-	topics, err := t.describePartitions(names)
+	limit, _, err := t.set.Int("partition-size-limit-per-response", 32)
 	if err != nil {
 		return err
 	}
-	if err := t.addConfigs(topics); err != nil {
+	t.admin.Conn.PartitionsPerResponse = int32(limit)
+	names, id, err := t.describeNames()
+	if err != nil {
 		return err
 	}
-	if err := t.addReassignments(topics); err != nil {
+	t.o.Progressf("describing %d topics", len(names))
+	topics, err := t.describeTopics(names)
+	if err != nil {
+		return err
+	}
+	// The name may belong to a recreated topic by now.
+	topics = slices.DeleteFunc(topics, func(d *describedTopic) bool { return id != nil && d.id != *id })
+	if len(topics) == 0 {
+		err = t.noMatch()
+	} else {
+		err = t.addReassignments(topics)
+	}
+	if err != nil {
 		return err
 	}
 	if t.asJSON {
@@ -57,146 +63,83 @@ func (t topicsTool) describe() error {
 	return nil
 }
 
-// describeNames are the topics that --topic or --topic-id chooses.
-func (t topicsTool) describeNames() ([]string, error) {
+// describeNames returns the topics that --topic or --topic-id selects, and that id.
+func (t topicsTool) describeNames() ([]string, *kafka.UUID, error) {
 	if !t.set.Has("topic-id") {
-		return t.mustMatch()
+		names, err := t.names()
+		return names, nil, err
 	}
-	text := t.set.Get("topic-id")
-	id, err := tool.ParseUUID(text)
+	id, err := tool.ParseUUID(t.set.Get("topic-id"))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	listed, err := kadm.NewClient(t.cl).ListTopicsWithInternal(t.ctx)
+	listed, err := t.admin.Conn.Metadata(t.ctx, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	for _, d := range listed {
-		if kafka.UUID(d.ID) == id {
-			return []string{d.Topic}, nil
+	for _, d := range listed.Topics {
+		if kafka.UUID(d.TopicID) == id {
+			return []string{*d.Topic}, &id, nil
 		}
 	}
-	if t.set.Has("if-exists") {
-		return nil, nil
-	}
-	return nil, tool.IllegalArgument("TopicId '%s' does not exist as expected", text)
+	return nil, &id, nil
 }
 
-// describePartitions pages through DescribeTopicPartitions (KIP-966); a server
-// without it is asked for Metadata, which knows nothing of eligible leaders.
-func (t topicsTool) describePartitions(names []string) ([]*describedTopic, error) {
-	limit, given, err := t.set.Int("partition-size-limit-per-response", 32)
-	if err != nil {
+// describeTopics skips the topics that have been deleted since they were listed.
+func (t topicsTool) describeTopics(names []string) ([]*describedTopic, error) {
+	described, err := t.admin.DescribeTopics(t.ctx, names...)
+	if err := tool.IgnoreUnknownTopics(err); err != nil {
 		return nil, err
 	}
-	if !given {
-		limit = 2000
+	var resources []client.ConfigResource
+	for name := range described {
+		resources = append(resources, client.TopicConfigs(name))
 	}
-	var topics []*describedTopic
-	byName := map[string]*describedTopic{}
-	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	req.ResponsePartitionLimit = int32(limit)
-	for _, n := range names {
-		rt := kmsg.NewDescribeTopicPartitionsRequestTopic()
-		rt.Topic = n
-		req.Topics = append(req.Topics, rt)
-	}
-	for {
-		t.o.Progressf("%d of %d topics", len(topics), len(names))
-		resp, err := req.RequestWith(t.ctx, t.cl)
-		if tool.IsUnsupported(err) {
-			return t.describeByMetadata(names)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range resp.Topics {
-			if err := tool.CodeError(r.ErrorCode, nil); err != nil {
-				return nil, err
-			}
-			d := byName[*r.Topic]
-			if d == nil {
-				d = &describedTopic{name: *r.Topic, id: r.TopicID}
-				byName[d.name], topics = d, append(topics, d)
-			}
-			for _, p := range r.Partitions {
-				d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.LeaderID, replicas: p.Replicas,
-					isr: p.ISR, elr: p.EligibleLeaderReplicas, lastKnownELR: p.LastKnownELR, knowsELR: true})
-			}
-		}
-		if resp.NextCursor == nil {
-			return topics, nil
-		}
-		c := kmsg.NewDescribeTopicPartitionsRequestCursor()
-		c.Topic, c.Partition = resp.NextCursor.Topic, resp.NextCursor.Partition
-		req.Cursor = &c
-	}
-}
-
-func (t topicsTool) describeByMetadata(names []string) ([]*describedTopic, error) {
-	listed, err := kadm.NewClient(t.cl).ListTopicsWithInternal(t.ctx, names...)
-	if err != nil {
+	configs, err := t.admin.DescribeConfigsOf(t.ctx, resources...)
+	if err := tool.IgnoreUnknownTopics(err); err != nil {
 		return nil, err
 	}
 	var topics []*describedTopic
-	for _, l := range listed.Sorted() {
-		if l.Err != nil {
-			return nil, l.Err
+	for _, name := range names {
+		if entries, ok := configs[client.TopicConfigs(name)]; ok {
+			topics = append(topics, newDescribedTopic(described[name], entries))
 		}
-		d := &describedTopic{name: l.Topic, id: kafka.UUID(l.ID)}
-		for _, p := range l.Partitions.Sorted() {
-			d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.Leader, replicas: p.Replicas, isr: p.ISR})
-		}
-		topics = append(topics, d)
 	}
 	return topics, nil
 }
 
-func (t topicsTool) addConfigs(topics []*describedTopic) error {
-	var names []string
-	for _, d := range topics {
-		names = append(names, d.name)
+func newDescribedTopic(topic client.TopicDescription, configs []client.ConfigDescription) *describedTopic {
+	d := &describedTopic{name: topic.Name, id: topic.ID}
+	for _, p := range topic.Partitions {
+		eligible, known := topic.Eligible[p.Partition]
+		d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.Leader, replicas: p.Replicas,
+			isr: p.InSync, elr: eligible.Replicas, lastKnownELR: eligible.LastKnown, knowsELR: known})
 	}
-	resources, err := kadm.NewClient(t.cl).DescribeTopicConfigs(t.ctx, names...)
-	if err != nil {
-		return err
-	}
-	for _, r := range resources {
-		if r.Err != nil {
-			return r.Err
+	for _, c := range configs {
+		if !c.Default {
+			d.configs = append(d.configs, c)
 		}
-		i := slices.IndexFunc(topics, func(d *describedTopic) bool { return d.name == r.Name })
-		if i < 0 {
-			continue
-		}
-		for _, c := range r.Configs {
-			if c.Source != kmsg.ConfigSourceDefaultConfig {
-				topics[i].configs = append(topics[i].configs, c)
-			}
-			if c.Key == "min.insync.replicas" {
-				topics[i].minISR, _ = strconv.Atoi(c.MaybeValue()) // 0 if the server sends no number
-			}
+		if c.Name == "min.insync.replicas" {
+			d.minISR, _ = strconv.Atoi(c.Value) // 0 if the broker sends no number
 		}
 	}
-	return nil
+	return d
 }
 
+// addReassignments needs DESCRIBE on the cluster, which describing a topic must not require.
 func (t topicsTool) addReassignments(topics []*describedTopic) error {
-	running, err := (&tool.AdminConn{Client: t.cl}).ListReassignments(t.ctx)
-	if tool.IsUnsupported(err) || tool.CodeOf(err) == kafka.ErrClusterAuthorizationFailed {
+	running, err := t.admin.ListPartitionReassignments(t.ctx)
+	if errors.Is(err, client.ErrUnsupportedVersion) || errors.Is(err, client.ErrClusterAuthorization) {
 		return nil
-	}
-	if err != nil {
-		return err
 	}
 	for _, d := range topics {
 		for i := range d.partitions {
 			p := &d.partitions[i]
-			r := running[kafka.TopicPartition{Topic: d.name, Partition: p.partition}]
+			r := running[client.TopicPartition{Topic: d.name, Partition: p.partition}]
 			p.adding, p.removing = r.Adding, r.Removing
 		}
 	}
-	return nil
+	return err
 }
 
 // print writes a topic and those of its partitions that the report options let
@@ -238,7 +181,7 @@ func (p describedPartition) replicationFactor() int {
 func (d *describedTopic) configText() string {
 	var pairs []string
 	for _, c := range d.configs {
-		pairs = append(pairs, c.Key+"="+c.MaybeValue())
+		pairs = append(pairs, c.Name+"="+c.Value)
 	}
 	return strings.Join(pairs, ",")
 }

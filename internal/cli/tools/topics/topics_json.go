@@ -35,7 +35,7 @@ func (t topicsTool) printJSON(topics []*describedTopic) error {
 		one := topicJSON{Name: d.name, ID: d.id.String(), PartitionCount: len(d.partitions), ReplicationFactor: d.replicationFactor(),
 			Configs: map[string]string{}, Partitions: []partitionJSON{}}
 		for _, c := range d.configs {
-			one.Configs[c.Key] = c.MaybeValue()
+			one.Configs[c.Name] = c.Value
 		}
 		for _, p := range d.partitions {
 			if !reports || t.reported(d, p) {

@@ -6,8 +6,8 @@ import (
 )
 
 func TestReplicaAssignments(t *testing.T) {
-	got, err := replicaAssignment("1:2,2:1")
-	if err != nil || len(got) != 2 || fmt.Sprint(got[0].Replicas, got[1].Partition, got[1].Replicas) != "[1 2] 1 [2 1]" {
+	got, err := replicaAssignment("1:2,2:1,")
+	if err != nil || fmt.Sprint(got) != "[[1 2] [2 1]]" {
 		t.Errorf("%v, %v", got, err)
 	}
 	for _, bad := range []string{"", "a", "1:1", "1:2,3"} {

@@ -1,0 +1,258 @@
+package client_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/internal/kafka"
+	"barnabas/kafkatest"
+)
+
+func openAdmin(t *testing.T, properties client.Properties) *client.Admin {
+	t.Helper()
+	admin, err := client.NewAdmin(properties)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { wantAdminError(t, admin.Close(), nil) })
+	return admin
+}
+
+// wantAdminError ends the test unless err is or wraps want.
+func wantAdminError(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("got %v, want %v", err, want)
+	}
+}
+
+// awaitPartition waits until every listed broker reports the wanted leader and replicas.
+func awaitPartition(t *testing.T, admin *client.Admin, tp client.TopicPartition, leader int32, replicas ...int32) {
+	t.Helper()
+	ctx := testContext(t)
+	for agreeing := 0; agreeing < 8; { // requests rotate over the brokers
+		topics, err := admin.DescribeTopics(ctx, tp.Topic)
+		partitions := topics[tp.Topic].Partitions
+		if ctx.Err() != nil {
+			t.Fatalf("%s never had leader %d and replicas %v: %v", tp, leader, replicas, err)
+		}
+		if agreeing++; len(partitions) <= int(tp.Partition) || partitions[tp.Partition].Leader != leader || !slices.Equal(partitions[tp.Partition].Replicas, replicas) {
+			agreeing = 0
+			time.Sleep(5 * time.Millisecond)
+		}
+	}
+}
+
+func TestAdminSeesChangesOfOtherClientsAtOnce(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	admin, other, ctx := newAdmin(t, node), newAdmin(t, node), testContext(t)
+	_, err1 := admin.ListTopics(ctx)
+	_, err2 := admin.DescribeTopics(ctx, "a", "b")
+	_, err3 := admin.ListOffsets(ctx, client.LatestOffset, a0)
+	wantAdminError(t, errors.Join(err1, err2, err3, other.DeleteTopics(ctx, "b"), other.CreatePartitions(ctx, "a", 2)), nil)
+	a1 := client.TopicPartition{Topic: "a", Partition: 1}
+	awaitPartition(t, other, a1, 1, 1)
+
+	if names, err := admin.ListTopics(ctx); err != nil || !slices.Equal(names, []string{"a"}) {
+		t.Errorf("ListTopics: %v, %v", names, err)
+	}
+	if topics, err := admin.DescribeTopics(ctx, "a", "b"); !errors.Is(err, client.ErrUnknownTopic) || len(topics) != 1 || len(topics["a"].Partitions) != 2 {
+		t.Errorf("DescribeTopics: %v, %v", topics, err)
+	}
+	if offsets, err := admin.ListOffsets(ctx, client.LatestOffset, a1); err != nil || len(offsets) != 1 {
+		t.Errorf("ListOffsets: %v, %v", offsets, err)
+	}
+}
+
+func TestValidateOnlyChangesNothing(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	admin, ctx := newAdmin(t, node), testContext(t)
+	check := admin.ValidateOnly()
+	segment := func(ms string) map[client.ConfigResource][]client.ConfigChange {
+		return map[client.ConfigResource][]client.ConfigChange{client.TopicConfigs("a"): {client.Set("segment.ms", ms)}}
+	}
+	state := func() string {
+		names, err1 := admin.ListTopics(ctx)
+		topics, err2 := admin.DescribeTopics(ctx, "a")
+		configs, err3 := admin.DescribeConfigs(ctx, client.TopicConfigs("a"))
+		features, err4 := admin.DescribeFeatures(ctx)
+		wantAdminError(t, errors.Join(err1, err2, err3, err4), nil)
+		return fmt.Sprint(names, topics, configs, features)
+	}
+	before := state()
+	wantAdminError(t, check.CreateTopics(ctx, client.NewTopic{Name: "new"}), nil)
+	wantAdminError(t, check.CreateTopics(ctx, client.NewTopic{Name: "a"}), client.ErrTopicExists)
+	wantAdminError(t, check.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 3}), nil)
+	wantAdminError(t, check.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 1}), kerr.InvalidPartitions)
+	wantAdminError(t, check.AlterConfigsOf(ctx, segment("7000")), nil)
+	wantAdminError(t, check.AlterConfigsOf(ctx, segment("x")), kerr.InvalidConfig)
+	wantAdminError(t, check.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"group.version": 0}), nil)
+	wantAdminError(t, check.UpdateFeatures(ctx, client.Upgrade, map[string]int16{"group.version": 99}), kerr.InvalidUpdateVersion)
+	if after := state(); after != before {
+		t.Errorf("before: %s\nafter: %s", before, after)
+	}
+}
+
+func TestConfigsInBulkSucceedOrFailAlone(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	admin, ctx := newAdmin(t, node), testContext(t)
+	a, b, gone, broker := client.TopicConfigs("a"), client.TopicConfigs("b"), client.TopicConfigs("gone"), client.BrokerConfigs("1")
+	err := admin.AlterConfigsOf(ctx, map[client.ConfigResource][]client.ConfigChange{
+		a: {client.Set("segment.ms", "7000")}, b: {client.Set("segment.ms", "x")}, broker: {client.Set("log.roll.ms", "9000")}})
+	if failed, _ := errors.AsType[*client.ResourceError](err); !errors.Is(err, kerr.InvalidConfig) || failed.Resource != b.String() {
+		t.Fatal(err)
+	}
+	described, err := admin.DescribeConfigsOf(ctx, a, b, gone, broker, client.BrokerConfigs("one"))
+	if !errors.Is(err, client.ErrUnknownTopic) || !errors.Is(err, kerr.InvalidRequest) || len(described) != 3 {
+		t.Fatalf("%d resources, %v", len(described), err)
+	}
+	for resource, want := range map[client.ConfigResource]string{a: "7000 segment.ms", b: "9000 log.roll.ms"} {
+		c := described[resource][slices.IndexFunc(described[resource], func(c client.ConfigDescription) bool { return c.Name == "segment.ms" })]
+		if got := c.Value + " " + c.Synonyms[0].Name; got != want {
+			t.Errorf("%s: %s, want %s", resource, got, want)
+		}
+	}
+}
+
+func TestListOffsetsStopsAtAnOpenTransaction(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	write(t, node, "a", "0")
+	admin, producer, ctx := newAdmin(t, node), newTransactional(t, node), testContext(t)
+	wantAdminError(t, producer.BeginTransaction(), nil)
+	_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a", Timestamp: time.Now().Add(time.Minute)})
+	wantAdminError(t, err, nil)
+	for spec, want := range map[client.OffsetSpec]int64{{}: 0, client.LatestOffset: 2, client.LatestOffset.ReadCommitted(): 1, client.MaxTimestampOffset: 1} {
+		if offsets, err := admin.ListOffsets(ctx, spec, a0); err != nil || !maps.Equal(offsets, map[client.TopicPartition]int64{a0: want}) {
+			t.Errorf("%+v: %v, %v; want %d", spec, offsets, err, want)
+		}
+	}
+	wantAdminError(t, producer.AbortTransaction(ctx), nil)
+}
+
+// TestAdminWhileABrokerIsDown has a-0 on broker 1 only, a-1 on broker 3 only, and b-0 on both.
+func TestAdminWhileABrokerIsDown(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("min.insync.replicas", "1"))
+	admin, ctx := newAdmin(t, cluster.Node(1)), testContext(t)
+	a1, b0, gone := client.TopicPartition{Topic: "a", Partition: 1}, client.TopicPartition{Topic: "b"}, client.TopicPartition{Topic: "gone"}
+	wantAdminError(t, admin.CreateTopics(ctx, client.NewTopic{Name: "a", Assignments: [][]int32{{1}}}, client.NewTopic{Name: "b", Assignments: [][]int32{{3, 1}}}), nil)
+	wantAdminError(t, admin.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 2, Assignments: [][]int32{{3}}}), nil)
+	awaitPartition(t, admin, a1, 3, 3)
+	wantAdminError(t, cluster.Node(3).Stop(), nil)
+	awaitPartition(t, admin, a1, -1, 3)
+
+	t.Run("partial results", func(t *testing.T) {
+		hurried := openAdmin(t, with(cluster.Node(1), "default.api.timeout.ms", "3000"))
+		for name, call := range map[string]func() (int, error){
+			"ListOffsets": func() (int, error) {
+				offsets, err := hurried.ListOffsets(ctx, client.LatestOffset, a0, a1, gone)
+				return len(offsets), err
+			},
+			"DeleteRecords": func() (int, error) {
+				offsets, err := hurried.DeleteRecords(ctx, map[client.TopicPartition]int64{a0: 0, a1: 0, gone: 0})
+				return len(offsets), err
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				n, err := call()
+				if text := fmt.Sprint(err); n != 1 || !strings.Contains(text, "partition a-1: REQUEST_TIMED_OUT") || !strings.Contains(text, "LEADER_NOT_AVAILABLE") ||
+					!strings.Contains(text, "partition gone-0: UNKNOWN_TOPIC_OR_PARTITION") {
+					t.Errorf("%d results, %v", n, err)
+				}
+			})
+		}
+		t.Run("DescribeLogDirs", func(t *testing.T) {
+			t.Parallel()
+			if dirs, err := hurried.DescribeLogDirs(ctx, 3, 1); len(dirs) != 1 || dirs[0].Broker != 1 || !errors.Is(err, client.ErrTimeout) {
+				t.Errorf("%v, %v", dirs, err)
+			}
+		})
+	})
+
+	elected, err := admin.ElectLeaders(ctx, client.PreferredElection, a0, b0, gone)
+	if !maps.Equal(elected, map[client.TopicPartition]bool{a0: false}) || !errors.Is(err, kerr.PreferredLeaderNotAvailable) || !errors.Is(err, client.ErrUnknownTopic) {
+		t.Errorf("ElectLeaders: %v, %v", elected, err)
+	}
+	_, err = admin.ElectAllLeaders(ctx, client.UncleanElection)
+	wantAdminError(t, err, kerr.EligibleLeadersNotAvailable)
+	testReassignmentToStoppedBroker(t, admin)
+
+	listed := make(chan error, 1)
+	go func() {
+		_, err := admin.ListOffsets(ctx, client.LatestOffset, a1)
+		listed <- err
+	}()
+	wantAdminError(t, errors.Join(cluster.Node(3).Restart(), <-listed), nil)
+	for !elected[b0] && ctx.Err() == nil { // until broker 3 is in the ISR again
+		elected, _ = admin.ElectAllLeaders(ctx, client.PreferredElection)
+		time.Sleep(5 * time.Millisecond)
+	}
+	awaitPartition(t, admin, b0, 3, 3, 1)
+}
+
+// testReassignmentToStoppedBroker moves a-0 from broker 1 to broker 3, which cannot finish.
+func testReassignmentToStoppedBroker(t *testing.T, admin *client.Admin) {
+	ctx := testContext(t)
+	move := func(options client.ReassignmentOptions, replicas ...int32) error {
+		return admin.AlterPartitionReassignments(ctx, map[client.TopicPartition][]int32{a0: replicas}, options)
+	}
+	wantAdminError(t, move(client.ReassignmentOptions{KeepReplicationFactor: true}, 1, 3), kerr.InvalidReplicationFactor)
+	wantAdminError(t, move(client.ReassignmentOptions{KeepReplicationFactor: true}, 3), nil)
+	wantAdminError(t, move(client.ReassignmentOptions{}), kerr.InvalidReplicaAssignment) // and does not cancel
+	if running, err := admin.ListPartitionReassignments(ctx); err != nil || fmt.Sprint(running) != "map[a-0:{[3 1] [3] [1]}]" {
+		t.Errorf("%v, %v", running, err)
+	}
+	wantAdminError(t, admin.CancelPartitionReassignments(ctx, a0), nil)
+	wantAdminError(t, admin.CancelPartitionReassignments(ctx, a0), kerr.NoReassignmentInProgress)
+}
+
+func TestAdminOnControllersFollowsTheActiveOne(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1))
+	ctx := testContext(t)
+	request := kmsg.NewPtrDescribeQuorumRequest()
+	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.ClusterMetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
+	raw, _, err := client.New(client.ForAdmin, with(cluster.Node(1)))
+	wantAdminError(t, err, nil)
+	quorum, err := request.RequestWith(ctx, raw)
+	raw.Close()
+	wantAdminError(t, err, nil)
+	var addresses []string
+	for _, n := range quorum.Nodes {
+		addresses = append(addresses, fmt.Sprintf("CONTROLLER://%s:%d", n.Listeners[0].Host, n.Listeners[0].Port))
+	}
+	properties := client.Properties{"bootstrap.controllers": strings.Join(addresses, ",")}
+	admin := openAdmin(t, properties)
+
+	described, err := admin.DescribeCluster(ctx)
+	if err != nil || len(described.Nodes) == 0 || described.ID == "" {
+		t.Fatalf("%+v, %v", described, err)
+	}
+	_, err = admin.ListTopics(ctx)
+	wantAdminError(t, err, kerr.UnsupportedEndpointType)
+	wantAdminError(t, admin.AlterConfigs(ctx, client.TopicConfigs("a"), client.Set("segment.ms", "7000")), nil)
+	wantAdminError(t, cluster.Node(cluster.Controller()).Stop(), nil)
+	wantAdminError(t, admin.AlterConfigs(ctx, client.TopicConfigs("a"), client.Set("segment.ms", "8000")), nil)
+	entries, err := admin.DescribeConfigs(ctx, client.TopicConfigs("a"))
+	if !slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "segment.ms" && e.Value == "8000" }) {
+		t.Errorf("%v, %v", entries, err)
+	}
+	wantAdminError(t, admin.Close(), nil)
+	_, err = admin.ListPartitionReassignments(ctx)
+	wantAdminError(t, err, client.ErrClosed)
+
+	properties["bootstrap.servers"] = cluster.Node(1).Addr()
+	if _, err := client.NewAdmin(properties); err == nil {
+		t.Error("both kinds of bootstrap addresses are accepted")
+	}
+}
