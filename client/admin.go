@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"strings"
 	"sync"
@@ -149,7 +148,7 @@ func textOf(s *string) string {
 }
 
 // errOmitted is the error of a resource that a response should have listed.
-var errOmitted = fmt.Errorf("%w: the response does not include it", kerr.UnknownServerError)
+var errOmitted error = &adminconn.Error{Err: kerr.UnknownServerError, Message: "The response does not include it."}
 
 // inParallel calls f for all indexes below n at once, so that a node that is down uses up
 // nobody else's time.

@@ -1,6 +1,7 @@
 package adminconn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -51,24 +53,31 @@ func (c *Conn) Close() {
 
 // Await waits until a bootstrap node responds, since a script that starts a broker goes on
 // before the broker listens. It calls waiting after the first failed attempt. It fails at
-// once if no name resolves, and leaves errors other than silence to the next request.
+// once if no name resolves, if the node rejects the connection, or if a controller responds
+// where a broker is expected.
 func (c *Conn) Await(ctx context.Context, waiting func(cause error)) error {
 	var unresolved error
-	_, err := retry(ctx, c, "a node assignment", func(ctx context.Context) (*kgo.Broker, error) {
-		node, err := reach(ctx, c.Engine.SeedBrokers())
-		if isUnresolved(err) {
-			unresolved = err
-		}
-		if unresolved != nil || !IsUnreachable(err) && ctx.Err() == nil {
-			return node, nil
-		}
-		if err != nil && waiting != nil && ctx.Err() == nil {
+	versions, err := retry(ctx, c, "a node assignment", func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+		versions, err := firstOf(ctx, c.Engine.SeedBrokers(), func(ctx context.Context, seed *kgo.Broker) (*kmsg.ApiVersionsResponse, error) {
+			return APIVersionsRequest().RequestWith(ctx, seed)
+		})
+		switch {
+		case ctx.Err() != nil:
+		case isUnresolved(err):
+			unresolved, err = err, nil // ends the retries
+		case IsUnreachable(err) && waiting != nil:
 			waiting(err)
 			waiting = nil
 		}
-		return node, err
+		return versions, err
 	})
-	return errors.Join(unresolved, err)
+	switch {
+	case err != nil || unresolved != nil:
+		return cmp.Or(err, unresolved)
+	case !c.Controllers && versions.ErrorCode == 0 && maxVersion(versions, kmsg.Metadata.Int16()) < 0:
+		return &Error{kerr.MismatchedEndpointType, "The bootstrap address belongs to a controller, not to a broker."}
+	}
+	return nil
 }
 
 func isUnresolved(err error) bool {
@@ -87,7 +96,7 @@ func (c *Conn) Any(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 		if err != nil {
 			return nil, err
 		}
-		return seed.Request(ctx, req)
+		return sendIfServed(ctx, seed, req, 0, "")
 	})
 	return resp, Unsupported(req, err)
 }
@@ -101,7 +110,7 @@ func (c *Conn) Node(ctx context.Context, id int32, req kmsg.Request) (kmsg.Respo
 			if err != nil {
 				return nil, err
 			}
-			return node.Request(ctx, req)
+			return sendIfServed(ctx, node, req, 0, "")
 		}
 		resp, err := c.Engine.Broker(int(id)).Request(ctx, req)
 		if isUnknownBroker(err) {

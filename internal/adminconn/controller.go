@@ -36,12 +36,9 @@ func (c *Conn) Controller(ctx context.Context, req kmsg.Request) (kmsg.Response,
 func (c *Conn) ControllerAtLeast(ctx context.Context, req kmsg.Request, version int16, feature string) (kmsg.Response, error) {
 	resp, err := retry(ctx, c, "the active controller", func(ctx context.Context) (kmsg.Response, error) {
 		node, err := c.controllerOrForwarder(ctx)
-		if err == nil && version > 0 {
-			err = requireVersion(ctx, node, req.Key(), version, feature)
-		}
 		var resp kmsg.Response
 		if err == nil {
-			resp, err = node.Request(ctx, req)
+			resp, err = sendIfServed(ctx, node, req, version, feature)
 		}
 		if err == nil && isFromStandby(resp) {
 			err = errNoActiveController
@@ -54,15 +51,30 @@ func (c *Conn) ControllerAtLeast(ctx context.Context, req kmsg.Request, version 
 	return resp, Unsupported(req, err)
 }
 
-func requireVersion(ctx context.Context, node *kgo.Broker, key, version int16, feature string) error {
-	resp, err := APIVersionsRequest().RequestWith(ctx, node)
+// sendIfServed sends a request if the node serves it in at least a version. franz-go makes no
+// such check for controllers, which close the connection on a request that they do not serve.
+func sendIfServed(ctx context.Context, node *kgo.Broker, req kmsg.Request, version int16, feature string) (kmsg.Response, error) {
+	versions, err := APIVersionsRequest().RequestWith(ctx, node)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key && k.MaxVersion >= version }) {
-		return &Error{kerr.UnsupportedVersion, fmt.Sprintf("The node does not support %s, which needs version %d of %s.", feature, version, kmsg.NameForKey(key))}
+	switch served := maxVersion(versions, req.Key()); {
+	case served < 0:
+		return nil, notServed(req)
+	case served < version:
+		return nil, &Error{kerr.UnsupportedVersion, fmt.Sprintf("The node does not support %s: that needs version %d of %s.", feature, version, kmsg.NameForKey(req.Key()))}
 	}
-	return nil
+	return node.Request(ctx, req)
+}
+
+// maxVersion returns -1 for an API that the node does not serve.
+func maxVersion(versions *kmsg.ApiVersionsResponse, key int16) int16 {
+	for _, k := range versions.ApiKeys {
+		if k.ApiKey == key {
+			return k.MaxVersion
+		}
+	}
+	return -1
 }
 
 func (c *Conn) controllerOrForwarder(ctx context.Context) (*kgo.Broker, error) {

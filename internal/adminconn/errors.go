@@ -71,5 +71,9 @@ func Unsupported(req kmsg.Request, err error) error {
 	if err == nil || !strings.Contains(err.Error(), "broker is too old") && !strings.Contains(err.Error(), "request key is unknown") {
 		return err
 	}
+	return notServed(req)
+}
+
+func notServed(req kmsg.Request) error {
 	return &Error{kerr.UnsupportedVersion, "The node does not support " + kmsg.NameForKey(req.Key())}
 }

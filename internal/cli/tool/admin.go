@@ -68,9 +68,13 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	if target.Timeout > 0 {
 		props["default.api.timeout.ms"] = strconv.FormatInt(max(target.Timeout.Milliseconds(), 1), 10)
 	}
+	logger := o.ClientLogger()
+	if o.ServerProperties {
+		logger = client.Logger(slog.New(slog.DiscardHandler))
+	}
 	a := &Admin{IO: o}
 	a.Admin, err = client.NewAdmin(props,
-		client.Logger(slog.New(propertyWarnings{slog.DiscardHandler, o})),
+		logger,
 		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
 		func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })
 	if err != nil {
@@ -92,6 +96,9 @@ func OpenAdmin(o IO, target Target) (*Admin, error) {
 	})
 	if err != nil {
 		a.Done()
+		if errors.Is(err, kerr.MismatchedEndpointType) {
+			return nil, WithHint(ClientError(err), "Use the port of a broker listener, or --bootstrap-controller if the command has that option.")
+		}
 		return nil, ClientError(err)
 	}
 	return a, nil
@@ -99,21 +106,6 @@ func OpenAdmin(o IO, target Target) (*Admin, error) {
 
 // Done closes the client.
 func (a *Admin) Done() { a.Conn.Close() }
-
-// propertyWarnings prints the client's warnings about properties that have no effect.
-type propertyWarnings struct {
-	slog.Handler
-	o IO
-}
-
-func (w propertyWarnings) Enabled(_ context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn && !w.o.ServerProperties
-}
-
-func (w propertyWarnings) Handle(_ context.Context, r slog.Record) error {
-	w.o.Warnf("%s", r.Message)
-	return nil
-}
 
 // NodeIDs returns the sorted ids of the live brokers, or of the registered controllers.
 func (a *Admin) NodeIDs(ctx context.Context) ([]int32, error) {

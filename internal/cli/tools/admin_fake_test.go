@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/features"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tools/records"
@@ -23,7 +24,7 @@ import (
 // Their replicas differ. They list the topic "gone", which is deleted before it is described.
 func startOldCluster(t *testing.T) (address string) {
 	listeners := []net.Listener{tooltest.Listen(t), tooltest.Listen(t)}
-	versions := map[kmsg.Key]int16{kmsg.Metadata: 9, kmsg.DescribeConfigs: 2, kmsg.ListPartitionReassignments: 0, kmsg.ListOffsets: 5,
+	versions := map[kmsg.Key]int16{kmsg.Produce: 8, kmsg.Metadata: 9, kmsg.DescribeConfigs: 2, kmsg.ListPartitionReassignments: 0, kmsg.ListOffsets: 5,
 		kmsg.Fetch: 11, kmsg.UpdateFeatures: 0, kmsg.ElectLeaders: 1}
 	for id, l := range listeners {
 		go tooltest.FakeNode{MaxVersions: versions, Fill: func(resp kmsg.Response) {
@@ -85,5 +86,17 @@ func TestReplicaVerificationFailsWhenInterruptedAfterAMismatch(t *testing.T) {
 	exit := reassign.ReplicaVerification([]string{"--broker-list", "PLAINTEXT://" + startOldCluster(t) + ","}, tool.IO{Context: ctx, Stdout: stdout, Stderr: stderr})
 	if exit != 1 || !strings.Contains(stderr.String(), "mismatch(es) between replicas") {
 		t.Errorf("exit %d\n%s%s", exit, &stdout.Written, stderr)
+	}
+}
+
+// TestAdminToolsFailAtOnceOnAController: a controller closes the connection on a request for
+// brokers, which must not be taken for a restart.
+func TestAdminToolsFailAtOnceOnAController(t *testing.T) {
+	l := tooltest.Listen(t)
+	go tooltest.FakeNode{Fill: func(r kmsg.Response) { t.Errorf("the controller got %s", kmsg.NameForKey(r.Key())) }}.Serve(l)
+	for option, want := range map[string]string{"--bootstrap-server": "belongs to a controller", "--bootstrap-controller": "does not support Metadata"} {
+		if _, stderr, exit := tooltest.Call(configs.Configs, option, l.Addr().String(), "--describe", "--entity-type", "topics"); exit != 1 || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit %d, %s", option, exit, stderr)
+		}
 	}
 }

@@ -122,7 +122,7 @@ func (c *transcriptCluster) run(words []string) (result string) {
 		}
 	}
 	for line := range strings.Lines(stderr) {
-		if !strings.HasPrefix(line, "Warning: ") {
+		if !strings.HasPrefix(line, "Warning: ") && !strings.HasPrefix(line, "Hint: ") {
 			result += "! " + line
 			break
 		}
