@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -267,5 +268,30 @@ func TestPartitionerHook(t *testing.T) {
 	}
 	if _, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"}); !errors.Is(err, client.ErrIllegalState) {
 		t.Errorf("partition 100 of 100: %v", err)
+	}
+}
+
+// A compacted topic rejects a batch that has a record without a key.
+func TestAnInvalidRecordFailsAtMostBatchSizeBytes(t *testing.T) {
+	node, ctx := kafkatest.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact")), testContext(t)
+	producer := newProducer(t, with(node, "batch.size", "2000"))
+	const invalid = 1500
+	var failed []int
+	var next int64
+	for i := range 3000 {
+		record := client.ProducerRecord{Topic: "a", Key: []byte("k"), Value: make([]byte, 100)}
+		if i == invalid {
+			record.Key = nil
+		}
+		producer.Send(ctx, record, func(at client.RecordMetadata, err error) {
+			if _, name := client.Code(err); name == "INVALID_RECORD" {
+				failed = append(failed, i)
+			} else if next++; at.Offset != next-1 || int(next)+len(failed) != i+1 {
+				t.Errorf("record %d at offset %d: %v", i, at.Offset, err)
+			}
+		})
+	}
+	if err := producer.Flush(ctx); err != nil || len(failed) > 20 || !slices.Contains(failed, invalid) {
+		t.Fatalf("%d records failed: %v", len(failed), err)
 	}
 }

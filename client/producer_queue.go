@@ -18,6 +18,10 @@ import (
 // Other records wait in the partition's queue. A record above the window is sent alone,
 // and the broker decides about its compressed size.
 //
+// franz-go also fails all records of a partition when a broker rejects one batch for an
+// invalid record. An idempotent producer sends them again with batch.size as the window,
+// so that no more records fail than in the Java client.
+//
 // Invariants:
 //  1. Records of a partition enter franz-go in the order of Send, resent ones included.
 //  2. A queue holds records only while franz-go holds some of the same partition, or
@@ -34,8 +38,9 @@ type partitionQueue struct {
 	returned   []*sending // failed in franz-go, to be sent again before waiting
 	inEngine   int64      // bytes that franz-go holds
 	unsent     int64      // bytes added since batch.size was last reached
+	suspects   int        // the next waiting records, of which one was rejected as invalid
 	backlogged bool       // counted as a waiter of the lingerBreaker
-	// rejected is set from the moment a broker rejects a batch as too large until
+	// rejected is set from the moment a broker rejects a batch that will be resent until
 	// franz-go has returned all records of the partition.
 	rejected atomic.Bool
 }
@@ -62,7 +67,14 @@ func (t *producerTopic) hasSpaceLocked(q *partitionQueue, s *sending) bool {
 	if t.resetting || len(q.returned) > 0 {
 		return false
 	}
-	return q.inEngine == 0 || q.inEngine+s.wireSize <= t.window
+	return q.inEngine == 0 || q.inEngine+s.wireSize <= t.windowLocked(q)
+}
+
+func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
+	if q.suspects > 0 {
+		return min(t.window, t.producer.batchSize)
+	}
+	return t.window
 }
 
 // produceLocked does not block: franz-go's own buffer limits are turned off.
@@ -77,7 +89,7 @@ func (t *producerTopic) refillLocked(q *partitionQueue) {
 	n := 0
 	for ; n < len(q.waiting) && t.hasSpaceLocked(q, q.waiting[n]); n++ {
 		t.produceLocked(q, q.waiting[n])
-		q.waiting[n] = nil
+		q.waiting[n], q.suspects = nil, max(q.suspects-1, 0)
 	}
 	if q.waiting = q.waiting[n:]; n > 0 {
 		t.producer.linger.sendNow()
@@ -131,7 +143,7 @@ func (t *producerTopic) settleLocked(q *partitionQueue, s *sending, finished []*
 			finished, q.waiting = append(finished, q.waiting[0]), q.waiting[1:]
 		}
 	}
-	if q.inEngine <= t.window/2 {
+	if q.inEngine <= t.windowLocked(q)/2 {
 		t.refillLocked(q)
 	}
 	return finished
@@ -146,9 +158,9 @@ func (t *producerTopic) resendsLocked(q *partitionQueue, s *sending) bool {
 		t.recreatedLocked()
 		return !transactional
 	case s.record.Context == cancelled: // see rejectionWatch
-		s.err = ErrRecordTooLarge
+		s.err = errAfterRejection
 		return true
-	case !isTooLarge(s.err):
+	case !t.producer.recoversFrom(s.err):
 		return false
 	case transactional:
 		if q.inEngine > 0 && !q.rejected.Swap(true) {
@@ -160,7 +172,7 @@ func (t *producerTopic) resendsLocked(q *partitionQueue, s *sending) bool {
 }
 
 // requeueLocked puts returned records back at the head of the queue, with a smaller
-// window. A record that was rejected on its own is too large, and fails.
+// window. Records fail if they were rejected although the window was small enough.
 func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []*sending {
 	var records, bytes int64
 	for _, s := range q.returned {
@@ -169,10 +181,13 @@ func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []
 		}
 	}
 	switch {
-	case records == 1:
-		finished, q.returned = append(finished, q.returned[0]), q.returned[1:]
-	case records > 1:
+	case records == 0:
+	case records > 1 && isTooLarge(q.returned[0].err):
 		t.shrinkLocked(bytes)
+	case records > 1 && bytes > t.producer.batchSize:
+		q.suspects += len(q.returned)
+	default:
+		finished, q.returned = append(finished, q.returned[:records]...), q.returned[records:]
 	}
 	if len(q.returned) > 0 {
 		q.waiting = append(q.returned, q.waiting...)
@@ -188,12 +203,19 @@ func (t *producerTopic) shrinkLocked(rejected int64) {
 	t.stale = true
 }
 
+var errAfterRejection = errors.New("an earlier batch of the partition was rejected")
+
+// recoversFrom reports whether smaller batches can avoid a broker's error for most records.
+func (p *Producer) recoversFrom(err error) bool {
+	return isTooLarge(err) || p.resendsExactly && (errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp))
+}
+
 func isTooLarge(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// rejectionWatch keeps later records from overtaking a batch that was rejected as too
-// large. franz-go fails the partition's records at once but calls their promises later,
+// rejectionWatch keeps later records from overtaking a batch that was rejected.
+// franz-go fails the partition's records at once but calls their promises later,
 // and it would send a record that arrives in between. Its only synchronous notice of the
 // rejection is a log entry, written under the partition's lock. From then on, new records
 // get a cancelled context under the same lock, so franz-go returns them unsent.
@@ -210,7 +232,7 @@ func (w *rejectionWatch) Level() kgo.LogLevel { return max(w.Logger.Level(), kgo
 func (w *rejectionWatch) Log(level kgo.LogLevel, text string, pairs ...any) {
 	if text == "batch in a produce request failed" {
 		topic, partition := logValue[string](pairs, "topic"), logValue[int32](pairs, "partition")
-		if q := w.producer.queueOf(topic, partition); q != nil && isTooLarge(logValue[error](pairs, "err")) {
+		if q := w.producer.queueOf(topic, partition); q != nil && w.producer.recoversFrom(logValue[error](pairs, "err")) {
 			w.seen.Store(true)
 			q.rejected.Store(true)
 		}
