@@ -1,7 +1,6 @@
-// Package client is Kafka's client for Go programs: Producer, Consumer and Admin, with
-// the words, the properties and the promises of Apache's Java client. It works against
-// any Kafka and knows nothing of this project's server. The engine is franz-go; Engine
-// is the door to it.
+// Package client provides a Kafka Producer, Consumer and Admin with the properties and
+// guarantees of the Java client. It works with any Kafka broker. It is built on franz-go,
+// which the Engine methods expose. The guides are in docs/clients.
 //
 // # Writing
 //
@@ -11,11 +10,11 @@
 //	producer.Send(ctx, client.ProducerRecord{Topic: "orders", Key: id, Value: order}, nil)
 //	err = producer.Flush(ctx)
 //
-// Send hands over and returns; SendSync waits. Partitions are chosen as in Java: the one
-// that was asked for, murmur2 of the key, or one for many records (KIP-794). Records are
-// written once and in order as long as the producer lives (enable.idempotence=true). What
-// waits is bounded by buffer.memory, for how long by max.block.ms and
-// delivery.timeout.ms; both end in ErrTimeout.
+// Send returns once the record is buffered; SendSync waits for its acknowledgement.
+// Partitions are chosen as in Java, or by the Partitioner option. By default, records are
+// written once and in order (enable.idempotence=true). Batches stay within the topic's
+// max.message.bytes. buffer.memory limits the buffer, and max.block.ms and
+// delivery.timeout.ms limit the waiting; both end in ErrTimeout.
 //
 // # Reading
 //
@@ -45,8 +44,8 @@
 //		return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
 //	})
 //	switch {
-//	case client.IsFatal(err):     // fenced, or nobody says how it ended: close the producer
-//	case err != nil:              // aborted: consumer.Rewind, and again
+//	case client.IsFatal(err):     // fenced, or the outcome is unknown: close the producer
+//	case err != nil:              // aborted: call consumer.Rewind and retry
 //	}
 //
 // # Managing
@@ -58,52 +57,46 @@
 //
 // # Errors
 //
-// An error that a broker answered wraps Kafka's code: errors.Is(err,
-// client.ErrTopicExists). The end of the caller's context is the context's error, the end
-// of a limit of Kafka's is ErrTimeout, with what the last attempt failed for. IsRetriable,
-// IsAbortable and IsFatal say what to do, as the classes of Java's exceptions do. There are
-// no panics.
+// An error from a broker wraps Kafka's error code: errors.Is(err, client.ErrTopicExists).
+// A call whose context ends returns the context's error. A call that exceeds one of Kafka's
+// time limits returns ErrTimeout, with the cause of the last failed attempt. IsRetriable,
+// IsAbortable and IsFatal classify errors as Java's exception classes do.
 //
-// A broker that is away is no error of Poll; all other calls wait for it, until their limit.
+// An unreachable broker is not an error of Poll. Other calls retry until their time limit.
 //
-// # The end
+// # Closing
 //
-// Close may be called more than once and while other goroutines are inside other calls,
-// which then return ErrClosed. CloseContext gives it a limit. Nothing is left of a client a
-// moment later, no goroutine and no connection.
+// Close may be called more than once, and concurrently with other calls, which then return
+// ErrClosed. CloseContext limits its duration. The client's goroutines and connections end
+// shortly afterwards.
 //
 // # Properties
 //
-// Each property of Apache Kafka's three clients has an effect, or none, or is refused:
-// an error of the constructor. What has no effect, is not known, or is for another kind
-// of client is a line of the log, one for each reason.
+// Each property of Apache Kafka's clients takes effect, is logged as having no effect, or
+// makes the constructor fail. TLS (ssl.*), SASL (sasl.*, except Kerberos) and the file,
+// directory and environment config providers are supported. The Metrics option installs
+// hooks for a metrics library.
 //
-// New and Options open franz-go's own client by the same properties, for tools that want
-// the engine as it is.
+// New and Options configure a plain franz-go client from the same properties. Such a client
+// has none of the guarantees that Producer and Consumer add.
 //
 // # What differs from Java
 //
 //   - Keys and values are bytes; there are no serializers and no interceptors.
 //   - RecordMetadata has the record's own time, also with LogAppendTime.
-//   - A batch may be larger than batch.size, up to max.request.size; batch.size is how
-//     much goes to one partition before the next.
-//   - In a transaction delivery.timeout.ms does not give up what may have been written;
-//     max.block.ms ends the commit, and the abort.
+//   - A batch may be larger than batch.size, up to max.request.size or the topic's limit.
+//   - In a transaction, delivery.timeout.ms does not fail a record that may have been
+//     written; max.block.ms limits the commit or abort.
 //   - Poll waits until there are records, unless the option ReportProgress is set.
 //   - Offsets of a transaction are sent in the way before KIP-890 part 2, one request
 //     more for each transaction.
 //
-// # What it costs
-//
-// Beside the engine alone a record that is sent costs no further allocation (one in all,
-// about 150 bytes more of it: the record with its callback and its deadline) and a record
-// that is polled none: go test -run '^$' -bench 'Produce|Poll' -benchtime 200000x ./client
-//
 // # Locks
 //
-// The producer's buffer and the state of a transaction have a lock each. Consumer.mu
-// guards all state of a consumer and is never held during I/O or application code.
-// Consumer.polls serializes the calls that may change the assignment.
+// The producer's buffer, each of its topics and the state of a transaction have a lock
+// each. A topic's lock is taken before franz-go's locks and released before callbacks.
+// Consumer.mu guards all state of a consumer and is never held during I/O or application
+// code. Consumer.polls serializes the calls that may change the assignment.
 //
 // Files:
 //

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -293,5 +295,50 @@ func TestAnInvalidRecordFailsAtMostBatchSizeBytes(t *testing.T) {
 	}
 	if err := producer.Flush(ctx); err != nil || len(failed) > 20 || !slices.Contains(failed, invalid) {
 		t.Fatalf("%d records failed: %v", len(failed), err)
+	}
+}
+
+// logWatch signals each log line that contains a text.
+type logWatch struct {
+	text string
+	seen chan struct{}
+}
+
+func (w logWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.text) {
+		select {
+		case w.seen <- struct{}{}:
+		default:
+		}
+	}
+	return len(line), nil
+}
+
+// A blocked callback delays the news of a rejection, and another record is sent meanwhile.
+func TestNoRecordOvertakesARejectedBatch(t *testing.T) {
+	node, ctx := kafkatest.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact")), testContext(t)
+	rejected := logWatch{"INVALID_RECORD", make(chan struct{}, 1)}
+	producer, err := client.NewProducer(with(node, "batch.size", "0", "linger.ms", "60000"),
+		client.Logger(slog.New(slog.NewTextHandler(rejected, &slog.HandlerOptions{Level: slog.LevelDebug}))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocked, release := make(chan struct{}), make(chan struct{})
+	producer.Send(ctx, client.ProducerRecord{Topic: "a", Key: []byte{}}, func(client.RecordMetadata, error) { close(blocked); <-release })
+	<-blocked
+	var offsets []int64
+	send := func(key []byte) {
+		producer.Send(ctx, client.ProducerRecord{Topic: "a", Key: key}, func(at client.RecordMetadata, _ error) { offsets = append(offsets, at.Offset) })
+	}
+	send(nil)
+	send([]byte{})
+	select {
+	case <-rejected.seen:
+	case <-ctx.Done():
+	}
+	send([]byte{})
+	close(release)
+	if err := producer.Close(); err != nil || !slices.Equal(offsets, []int64{-1, 1, 2}) {
+		t.Errorf("offsets %v: %v", offsets, err)
 	}
 }

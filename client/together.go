@@ -105,9 +105,8 @@ func (v values) delivery() time.Duration {
 // ofProducer are the options of a producer that follow from several properties, or
 // from Kafka's defaults.
 //
-// The engine has one size of batches where Kafka has two: it takes no record beyond
-// it. So it is max.request.size; batch.size is how much goes to one partition before
-// the next is chosen, for records without a key.
+// franz-go has one size limit for batches and records, so it gets max.request.size.
+// Producer keeps batches within the topic's limit; see producer_queue.go.
 func (v values) ofProducer() ([]kgo.Opt, error) {
 	linger, timeout := v.milliseconds("linger.ms", 5), v.milliseconds("request.timeout.ms", 30_000)
 	delivery := v.delivery()
