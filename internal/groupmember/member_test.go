@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
 	"barnabas/kafkatest"
@@ -287,4 +290,23 @@ func TestInvalidPropertiesAreRefusedByName(t *testing.T) {
 			t.Errorf("%s=%s: %v", name, value, err)
 		}
 	}
+}
+
+func TestMemberLeavesACoordinatorThatNeverResponds(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 1))
+	var frozen atomic.Value
+	c := config(strings.Join(cluster.Addrs(), ","), "session.timeout.ms", "9000")
+	c.Engine = []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		if frozen.Load() == address {
+			silent, _ := net.Pipe()
+			return silent, nil
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	})}
+	m, first := alone(t, c)
+	node := cluster.Node(cluster.Leader("__consumer_offsets", 0))
+	frozen.Store(node.Addr())
+	check(t, node.Crash())
+	check(t, m.Commit(t.Context(), first.Generation, at(1)))
 }
