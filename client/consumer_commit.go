@@ -168,6 +168,9 @@ func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry fu
 // new generation or member epoch is sent again, provided that the member has owned its
 // partitions all the time.
 func (c *Consumer) commitRejected(ctx context.Context, commit *offsetCommit, err error) (again bool, _ error) {
+	if endsMembership(err) || errors.Is(err, kerr.StaleMemberEpoch) || errors.Is(err, kerr.RebalanceInProgress) {
+		commit.member.beatNow() // the response says where the member stands
+	}
 	outdated := errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) || errors.Is(err, kerr.RebalanceInProgress)
 	if !outdated {
 		return false, memberRefused(err)
@@ -175,7 +178,6 @@ func (c *Consumer) commitRejected(ctx context.Context, commit *offsetCommit, err
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := commit.member
-	m.beatNow()
 	deadline := time.Now().Add(newIdentityWait)
 	for m.losses == commit.losses && m.releases == commit.releases && ctx.Err() == nil {
 		if m.identity != commit.identity {

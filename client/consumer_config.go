@@ -3,7 +3,7 @@ package client
 import (
 	"errors"
 	"log/slog"
-	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,6 +54,7 @@ type consumerConfig struct {
 	rack            string
 	backoff         func(failures int) time.Duration
 	fetching        fetchConfig
+	hooks           consumerHooks
 
 	consumerProtocol  bool    // group.protocol=consumer
 	serverAssignor    *string // nil leaves the choice to the broker
@@ -73,13 +74,15 @@ type fetchConfig struct {
 	sessions          bool
 	decode            kgo.ProcessFetchPartitionOpts
 	decompressor      kgo.Decompressor
-	hooks             []kgo.HookFetchBatchRead
 }
 
 // configureConsumer opens the franz-go client of a Consumer and reads the settings back
 // from it, so that an EngineOption overrides a property.
 func configureConsumer(properties Properties, options []Option) (config consumerConfig, engine *kgo.Client, log *slog.Logger, err error) {
-	if config.reset, properties, err = resetOf(maps.Clone(properties)); err != nil {
+	if properties, err = prepared(ForConsumer, properties); err != nil {
+		return config, nil, nil, err
+	}
+	if config.reset, properties, err = resetOf(properties); err != nil {
 		return config, nil, nil, err
 	}
 	v := values(properties)
@@ -107,46 +110,20 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	if config.apiTimeout, err = APITimeout(properties); err != nil {
 		return config, nil, nil, err
 	}
-	if engine, err = kgo.NewClient(append(append(translation, s.Engine...), kgo.ConsumerGroup(""))...); err != nil {
+	translation = append(translation, kgo.ConsumerGroup(""))
+	if engine, err = kgo.NewClient(slices.Concat(translation, s.Engine)...); err != nil {
 		return config, nil, nil, err
 	}
 	config.readEngine(engine)
-	custom, _ := s.Assignors.([]Assignor)
-	if err := config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != ""); err != nil {
+	if len(s.Engine) > 0 {
+		err = config.applyEngineOptions(engine, translation, s.Log)
+	}
+	if custom, _ := s.Assignors.([]Assignor); err == nil {
+		err = config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != "")
+	}
+	if err != nil {
 		engine.Close()
 		return config, nil, nil, err
 	}
 	return config, engine, s.Log, nil
-}
-
-func (c *consumerConfig) readEngine(engine *kgo.Client) {
-	c.isolation = engine.OptValue(kgo.FetchIsolationLevel).(int8)
-	c.metadataAge = engine.OptValue(kgo.MetadataMaxAge).(time.Duration)
-	c.autoCreate = engine.OptValue(kgo.AllowAutoTopicCreation).(bool)
-	c.rack = engine.OptValue(kgo.Rack).(string)
-	c.pollLimit = engine.OptValue(kgo.RebalanceTimeout).(time.Duration)
-	c.sessionTimeout = engine.OptValue(kgo.SessionTimeout).(time.Duration)
-	c.heartbeatInterval = max(engine.OptValue(kgo.HeartbeatInterval).(time.Duration), time.Millisecond)
-	backoff := engine.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration)
-	c.backoff = func(failures int) time.Duration { return max(backoff(failures), time.Millisecond) }
-	c.fetching = fetchConfig{
-		maxWait:           engine.OptValue(kgo.FetchMaxWait).(time.Duration),
-		minBytes:          engine.OptValue(kgo.FetchMinBytes).(int32),
-		maxBytes:          engine.OptValue(kgo.FetchMaxBytes).(int32),
-		maxPartitionBytes: engine.OptValue(kgo.FetchMaxPartitionBytes).(int32),
-		sessions:          !engine.OptValue(kgo.DisableFetchSessions).(bool),
-		decompressor:      engine.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
-		decode: kgo.ProcessFetchPartitionOpts{
-			DisableCRCValidation: engine.OptValue(kgo.DisableFetchCRCValidation).(bool),
-			Pools:                engine.OptValue(kgo.WithPools).([]kgo.Pool),
-		},
-	}
-	if c.isolation == 1 {
-		c.fetching.decode.IsolationLevel = kgo.ReadCommitted()
-	}
-	for _, hook := range engine.OptValue(kgo.WithHooks).([]kgo.Hook) {
-		if h, ok := hook.(kgo.HookFetchBatchRead); ok {
-			c.fetching.hooks = append(c.fetching.hooks, h)
-		}
-	}
 }

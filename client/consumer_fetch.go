@@ -120,7 +120,7 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 	f.parked = true
 	for _, p := range f.wanted {
 		partitions[p.TopicPartition] = p.request()
-		f.parked = f.parked && !p.mayHaveRecords()
+		f.parked = f.parked && p.probed && p.position >= p.end
 		if !p.probed {
 			request.MaxWaitMillis = 0 // CurrentLag is known at once, even for an idle partition
 		}
@@ -211,7 +211,7 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			options := c.fetching.decode
 			options.Topic, options.Partition, options.Offset = t.Topic, p.Partition, request.position
 			decoded, next := kgo.ProcessFetchPartition(options, p, c.fetching.decompressor, func(m kgo.FetchBatchMetrics) {
-				for _, hook := range c.fetching.hooks {
+				for _, hook := range c.hooks.batchRead {
 					hook.OnFetchBatchRead(broker, t.Topic, p.Partition, m)
 				}
 			})
@@ -226,6 +226,7 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 				r.err = fmt.Errorf("%w (at offset %d: %v)", kerr.CorruptMessage, request.position, r.err)
 			}
 			r.records, r.next, r.nextEpoch = decoded.Records, next, epochBefore(p.RecordBatches, next)
+			c.hooks.onBuffered(r.records)
 			results = append(results, r)
 		}
 	}
@@ -256,6 +257,7 @@ func (c *Consumer) applyFetchLocked(broker int32, r *fetchResult) {
 		p.end = r.end // even after a seek: a session reports each value only once
 	}
 	if !r.current() || p.position != r.position || p.buffer != nil {
+		c.discardLocked(r.records)
 		return
 	}
 	switch outOfRange := errors.Is(r.err, kerr.OffsetOutOfRange); {

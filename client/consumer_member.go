@@ -103,13 +103,15 @@ func (c *Consumer) heartbeatLoop(m *member) {
 func (c *Consumer) leaveIfOverdue(m *member) time.Duration {
 	c.mu.Lock()
 	left := c.pollLimit - time.Since(m.lastPoll)
-	if m.inPoll || m.stopping || m.lost && m.id == "" || m.fatal != nil {
+	if m.inPoll || m.stopping || m.lost && m.lossCause == errPollTimeout || m.fatal != nil {
 		left = c.pollLimit
 	}
 	id := m.id
 	if left <= 0 {
 		c.loseMembershipLocked(m, errPollTimeout)
-		m.id = ""
+		if !c.consumerProtocol { // there the id is the member's own and stays
+			m.id = ""
+		}
 	}
 	c.mu.Unlock()
 	if left > 0 {

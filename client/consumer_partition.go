@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -112,6 +112,7 @@ func (c *Consumer) removePartitionsLocked(partitions []TopicPartition) {
 // invalidateLocked drops a partition's buffer, error and responses in flight.
 func (c *Consumer) invalidateLocked(p *partitionState) {
 	if p.buffer != nil {
+		c.discardLocked(p.buffer.records)
 		c.ready = slices.DeleteFunc(c.ready, func(q *partitionState) bool { return q == p })
 	}
 	p.version++
@@ -177,8 +178,10 @@ func transient(err error) bool {
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		return e.Op != "remote error" // a TLS alert
 	}
-	return IsRetriable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	// A leader or coordinator may be missing from the newest metadata. franz-go does not
+	// export the error for that.
+	unknownBroker := err != nil && strings.HasSuffix(err.Error(), "unknown broker")
+	return IsRetriable(err) || unknownBroker || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }
 
 // errMissingPartition stands for a partition that a response should contain and does not.

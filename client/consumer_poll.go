@@ -79,7 +79,9 @@ func ReportProgress() Option { return func(s *settings) { s.ReportProgress = tru
 // poll again), ErrFencedInstanceID, ErrInvalidTopic, authorization errors, damaged
 // batches and the errors of listeners. An error never comes with records and moves no
 // position.
-func (c *Consumer) Poll(ctx context.Context) (Records, error) {
+func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
+	c.hooks.onPollStart(ctx)
+	defer c.hooks.onPolled(&records)
 	if err := c.enterPoll(); err != nil {
 		return Records{}, err
 	}
@@ -103,7 +105,9 @@ func (c *Consumer) Poll(ctx context.Context) (Records, error) {
 // TryPoll is Poll that does not wait for the network (poll with a zero timeout). It
 // returns the records that have been fetched, which may be none, and starts the requests
 // for more. NextOffsets reports moved positions even if there are no records.
-func (c *Consumer) TryPoll() (Records, error) {
+func (c *Consumer) TryPoll() (records Records, err error) {
+	c.hooks.onPollStart(context.Background())
+	defer c.hooks.onPolled(&records)
 	if err := c.enterPoll(); err != nil {
 		return Records{}, err
 	}

@@ -84,11 +84,9 @@ func (c *Consumer) reconcileLocked(m *member) bool {
 		return true
 	}
 	if !m.lost {
-		c.assignLocked(partitions)
-	}
-	if !m.lost {
 		m.owned, m.reported = owned, false
 		m.beatNow()
+		c.assignLocked(partitions)
 	}
 	return true
 }

@@ -117,6 +117,7 @@
 //	topics.go                metadata of topics
 //	consumer.go              Consumer: open, subscribe, assign, close
 //	consumer_config.go       a consumer's settings
+//	consumer_engine_options.go  franz-go's options and hooks in a Consumer
 //	consumer_poll.go         Poll, TryPoll and Records
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids

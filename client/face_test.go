@@ -12,7 +12,10 @@ import (
 	"barnabas/kafkatest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// The clock of the backtracking regular expression engine stops by itself after a while.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/dlclark/regexp2/v2.runClock"))
+}
 
 // patience bounds what a test waits for.
 const patience = 30 * time.Second

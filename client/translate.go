@@ -80,7 +80,7 @@ var translators = map[string]translator{
 	maxPollRecords:              {kinds: consumer, option: checked(positive)}, // MaxPollRecords reads it
 	"isolation.level":           {kinds: consumer, option: isolation},
 	"auto.offset.reset":         {kinds: consumer, option: offsetReset},
-	"check.crcs":                {kinds: consumer, option: one("true", "checksums are always checked, only true is supported")},
+	"check.crcs":                {kinds: consumer, option: unless(kgo.DisableFetchCRCValidation)},
 	"exclude.internal.topics":   {kinds: consumer, option: checked(boolean)}, // Consumer reads it
 	"allow.auto.create.topics":  {kinds: consumer, option: checked(boolean)}, // Options reads it
 	"group.id":                  {kinds: consumer, option: groupID},

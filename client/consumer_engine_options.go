@@ -1,0 +1,170 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// engineOption is a franz-go option by name, for kgo.Client.OptValue.
+type engineOption struct {
+	name string
+	key  any
+}
+
+// conflictingOptions would make the franz-go client consume beside the Consumer.
+var conflictingOptions = []engineOption{
+	{"ConsumerGroup", kgo.ConsumerGroup}, {"ShareGroup", kgo.ShareGroup},
+	{"ConsumeTopics", kgo.ConsumeTopics}, {"ConsumePartitions", kgo.ConsumePartitions},
+}
+
+// ineffectiveOptions configure parts of franz-go that a Consumer does not use.
+var ineffectiveOptions = []engineOption{
+	{"AdjustFetchOffsetsFn", kgo.AdjustFetchOffsetsFn}, {"AutoCommitInterval", kgo.AutoCommitInterval},
+	{"BalanceRacks", kgo.BalanceRacks}, {"ConsumeExcludeTopics", kgo.ConsumeExcludeTopics},
+	{"ConsumePreferringLagFn", kgo.ConsumePreferringLagFn}, {"ConsumeRegex", kgo.ConsumeRegex},
+	{"GroupProtocol", kgo.GroupProtocol}, {"KeepControlRecords", kgo.KeepControlRecords},
+	{"KeepRetryableFetchErrors", kgo.KeepRetryableFetchErrors}, {"MaxConcurrentFetches", kgo.MaxConcurrentFetches},
+	{"OnOffsetsFetched", kgo.OnOffsetsFetched}, {"OnPartitionsCallbackBlocked", kgo.OnPartitionsCallbackBlocked},
+	{"RecheckPreferredReplicaInterval", kgo.RecheckPreferredReplicaInterval},
+}
+
+// applyEngineOptions handles the EngineOptions that readEngine does not. Options are
+// opaque, so it compares the engine with a client that has only the properties.
+func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []kgo.Opt, log *slog.Logger) error {
+	plain, err := kgo.NewClient(ofProperties...)
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	isSet := func(key any) bool { return fmt.Sprint(engine.OptValue(key)) != fmt.Sprint(plain.OptValue(key)) }
+	for _, o := range conflictingOptions {
+		if isSet(o.key) {
+			return fmt.Errorf("a Consumer cannot have the engine option %s; use group.id, Subscribe or Assign", o.name)
+		}
+	}
+	var ignored []string
+	for _, o := range ineffectiveOptions {
+		if isSet(o.key) {
+			ignored = append(ignored, o.name)
+		}
+	}
+	if isSet(kgo.InstanceID) {
+		c.group.InstanceID = engine.OptValue(kgo.InstanceID).(string)
+	}
+	if isSet(kgo.ServerSideBalancer) {
+		c.consumerProtocol = true
+	}
+	if c.consumerProtocol && isSet(kgo.Balancers) {
+		ignored = append(ignored, "Balancers")
+	}
+	reset := engine.OptValue(kgo.ConsumeResetOffset).(kgo.Offset)
+	policies := map[kgo.Offset]resetKind{kgo.NewOffset().AtStart(): toEarliest, kgo.NewOffset().AtEnd(): toLatest, kgo.NoResetOffset(): toNone}
+	switch kind, ok := policies[reset]; {
+	case reset == plain.OptValue(kgo.ConsumeResetOffset):
+	case ok:
+		c.reset = resetPolicy{kind: kind}
+	default:
+		ignored = append(ignored, "ConsumeResetOffset")
+	}
+	if engine.OptValue(kgo.ConsumeStartOffset) != reset {
+		ignored = append(ignored, "ConsumeStartOffset")
+	}
+	if len(hooksOf[kgo.HookGroupManageError](engine)) > len(hooksOf[kgo.HookGroupManageError](plain)) {
+		ignored = append(ignored, "HookGroupManageError")
+	}
+	if len(ignored) > 0 {
+		slices.Sort(ignored)
+		log.Warn("these engine options have no effect on a Consumer", "options", ignored)
+	}
+	return nil
+}
+
+// readEngine reads the settings that both a property and an EngineOption can give.
+func (c *consumerConfig) readEngine(engine *kgo.Client) {
+	c.isolation = engine.OptValue(kgo.FetchIsolationLevel).(int8)
+	c.metadataAge = engine.OptValue(kgo.MetadataMaxAge).(time.Duration)
+	c.autoCreate = engine.OptValue(kgo.AllowAutoTopicCreation).(bool)
+	c.rack = engine.OptValue(kgo.Rack).(string)
+	c.pollLimit = engine.OptValue(kgo.RebalanceTimeout).(time.Duration)
+	c.sessionTimeout = engine.OptValue(kgo.SessionTimeout).(time.Duration)
+	c.heartbeatInterval = max(engine.OptValue(kgo.HeartbeatInterval).(time.Duration), time.Millisecond)
+	backoff := engine.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration)
+	c.backoff = func(failures int) time.Duration { return max(backoff(failures), time.Millisecond) }
+	c.fetching = fetchConfig{
+		maxWait:           engine.OptValue(kgo.FetchMaxWait).(time.Duration),
+		minBytes:          engine.OptValue(kgo.FetchMinBytes).(int32),
+		maxBytes:          engine.OptValue(kgo.FetchMaxBytes).(int32),
+		maxPartitionBytes: engine.OptValue(kgo.FetchMaxPartitionBytes).(int32),
+		sessions:          !engine.OptValue(kgo.DisableFetchSessions).(bool),
+		decompressor:      engine.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
+		decode: kgo.ProcessFetchPartitionOpts{
+			DisableCRCValidation: engine.OptValue(kgo.DisableFetchCRCValidation).(bool),
+			Pools:                engine.OptValue(kgo.WithPools).([]kgo.Pool),
+		},
+	}
+	if c.isolation == 1 {
+		c.fetching.decode.IsolationLevel = kgo.ReadCommitted()
+	}
+	c.hooks = consumerHooks{hooksOf[kgo.HookFetchBatchRead](engine), hooksOf[kgo.HookFetchRecordBuffered](engine),
+		hooksOf[kgo.HookFetchRecordUnbuffered](engine), hooksOf[kgo.HookPollStart](engine)}
+}
+
+// consumerHooks are the franz-go hooks that the Consumer calls itself, never with mu held.
+type consumerHooks struct {
+	batchRead  []kgo.HookFetchBatchRead
+	buffered   []kgo.HookFetchRecordBuffered
+	unbuffered []kgo.HookFetchRecordUnbuffered
+	pollStart  []kgo.HookPollStart
+}
+
+func hooksOf[H any](engine *kgo.Client) (hooks []H) {
+	for _, hook := range engine.OptValue(kgo.WithHooks).([]kgo.Hook) {
+		if h, ok := hook.(H); ok {
+			hooks = append(hooks, h)
+		}
+	}
+	return hooks
+}
+
+func (h *consumerHooks) onPollStart(ctx context.Context) {
+	for _, hook := range h.pollStart {
+		hook.OnPollStart(ctx)
+	}
+}
+
+func (h *consumerHooks) onBuffered(records []*Record) {
+	for _, hook := range h.buffered {
+		for _, record := range records {
+			hook.OnFetchRecordBuffered(record)
+		}
+	}
+}
+
+func (h *consumerHooks) onPolled(records *Records) {
+	for _, hook := range h.unbuffered {
+		for _, p := range records.partitions {
+			for _, record := range p.records {
+				hook.OnFetchRecordUnbuffered(record, true)
+			}
+		}
+	}
+}
+
+// discardLocked reports fetched records that no poll will return.
+func (c *Consumer) discardLocked(records []*Record) {
+	if len(c.hooks.unbuffered) == 0 || len(records) == 0 {
+		return
+	}
+	c.tasks.Go(func() {
+		for _, hook := range c.hooks.unbuffered {
+			for _, record := range records {
+				hook.OnFetchRecordUnbuffered(record, false)
+			}
+		}
+	})
+}
