@@ -28,15 +28,6 @@ func (o IO) Progressf(format string, args ...any) {
 	}
 }
 
-// Logf writes a warning, or an error if level is "ERROR".
-func (o IO) Logf(level, _, format string, args ...any) {
-	if level == "ERROR" {
-		o.PrintError(fmt.Errorf(format, args...))
-		return
-	}
-	o.Warnf(format, args...)
-}
-
 // Printf and Errorf write to standard output and standard error. A tool has no place to
 // report that these fail, and must not abandon a change to the cluster because they do.
 func (o IO) Printf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stdout, format, args...) }
@@ -44,3 +35,13 @@ func (o IO) Errorf(format string, args ...any) { _, _ = fmt.Fprintf(o.Stderr, fo
 
 // LogTime formats a time as Apache Kafka's tools do in their reports.
 func LogTime(t time.Time) string { return t.Format("2006-01-02 15:04:05,000") }
+
+// Sleep waits for d, and returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -42,9 +42,3 @@ func (m *TopicMatcher) Match(topic string) bool {
 
 // Err reports a match that exceeded its time limit. No topic matches after that.
 func (m *TopicMatcher) Err() error { return m.err }
-
-// TopicFilter returns the Match method of a new TopicMatcher.
-func TopicFilter(expression string) (func(string) bool, error) {
-	m, err := NewTopicMatcher(expression)
-	return m.Match, err
-}
