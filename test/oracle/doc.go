@@ -45,6 +45,7 @@
 // Apache's (testdata/samples; treatment.txt there lists what can't be equal).
 //
 //	tools_test.go           both tools, one Apache Kafka
+//	console_test.go         line formats and deserializers of both console tools
 //	hanging_test.go         both kafka-transactions, and transactions that hang in our node
 //	samples.go              reading samples, and naming what varies in them
 //	samples_test.go         scenes: nodes on which samples are played

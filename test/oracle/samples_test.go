@@ -213,6 +213,8 @@ func (st stage) play(t *testing.T, s sample, how string) {
 		t.Errorf("$ %s\nstandard error %s:\n%s", strings.Join(s.args, " "), problem, out.Stderr)
 	}
 	switch how {
+	case undelivered:
+		exit = 1
 	case runOnly:
 		return
 	case anyOrder:
@@ -235,12 +237,13 @@ func (st stage) play(t *testing.T, s sample, how string) {
 
 // How a sample is compared when not byte by byte.
 const (
-	leftOut  = "left-out"      // not run
-	runOnly  = "run-only"      // run for what it does, not compared
-	anyOrder = "any-order"     // lines are sorted first
-	byShape  = "by-shape"      // numbers stand for any number
-	byExit   = "by-exit"       // exit code alone
-	byEnds   = "by-shape-ends" // as by-shape, but of lines between the first and the last none counts
+	leftOut     = "left-out"      // not run
+	runOnly     = "run-only"      // run for what it does, not compared
+	anyOrder    = "any-order"     // lines are sorted first
+	byShape     = "by-shape"      // numbers stand for any number
+	undelivered = "undelivered"   // the exit code is 1, because a record was not delivered
+	byExit      = "by-exit"       // exit code alone
+	byEnds      = "by-shape-ends" // as by-shape, but of lines between the first and the last none counts
 )
 
 // treatment is a line of treatment.txt.
@@ -275,7 +278,7 @@ func readTreatments(t *testing.T) *treatments {
 			t.Fatalf("treatment.txt: %q: %v", line, err)
 		}
 		how := strings.TrimSpace(fields[2])
-		if !slices.Contains([]string{leftOut, runOnly, anyOrder, byShape, byEnds, byExit}, how) {
+		if !slices.Contains([]string{leftOut, runOnly, anyOrder, byShape, byEnds, byExit, undelivered}, how) {
 			t.Fatalf("treatment.txt: %q is no treatment", how)
 		}
 		out.list = append(out.list, &treatment{file: strings.TrimSpace(fields[0]), text: strings.TrimSpace(fields[1]), numbers: numbers, how: how})

@@ -33,7 +33,9 @@ func Consumer(args []string, o tool.IO) int {
 		return tool.Exit(o, err)
 	}
 	if err = r.start(set); err == nil {
+		stop := r.warnIfMissing(set)
 		err = r.run()
+		stop()
 	}
 	exit := tool.Exit(o, err)
 	if err := r.consumer.Close(); err != nil {
@@ -102,6 +104,35 @@ func (r *receiver) start(set *options.Set) error {
 		return r.consumer.SeekToEnd(r.o.Context, p)
 	}
 	return r.consumer.Seek(p, offset)
+}
+
+// missingAfter leaves the cluster time to create a topic automatically.
+const missingAfter = time.Second
+
+// warnIfMissing checks once, in the background, that --topic and --partition exist: the
+// consumer waits silently for them, also after a typing error. stop ends the check.
+func (r *receiver) warnIfMissing(set *options.Set) (stop func()) {
+	if !set.Has("topic") {
+		return func() {}
+	}
+	topic := set.Get("topic")
+	partition, _, _ := set.Int("partition", 32) // start has checked it
+	ctx, cancel := context.WithCancel(r.o.Context)
+	done := make(chan struct{})
+	timer := time.AfterFunc(missingAfter, func() {
+		defer close(done)
+		switch partitions, err := r.consumer.PartitionsFor(ctx, topic); {
+		case errors.Is(err, client.ErrUnknownTopic):
+			r.o.Warnf("Topic %s does not exist. Waiting for it to be created.", topic)
+		case err == nil && partition >= int64(len(partitions)):
+			r.o.Warnf("The last partition of topic %s is %d. Waiting for partition %d to be created.", topic, len(partitions)-1, partition)
+		}
+	})
+	return func() {
+		if cancel(); !timer.Stop() {
+			<-done
+		}
+	}
 }
 
 // run prints records until the limit, the timeout or an interrupt. As in Apache Kafka, a

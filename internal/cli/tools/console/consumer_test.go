@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"syscall"
@@ -159,5 +160,25 @@ func TestConsumerWaitsForAStoppedNode(t *testing.T) {
 				t.Errorf("exit %d\n%s%s", code, &stdout.Written, &stderr.Written)
 			}
 		})
+	}
+}
+
+func TestAMissingTopicOrPartitionIsNamed(t *testing.T) {
+	t.Parallel()
+	node := startNode(t, kafkatest.Config("auto.create.topics.enable", "false"))
+	for line, want := range map[string]string{"--topic tt": "Topic tt does not exist", "--topic t --partition 1": "Waiting for partition 1"} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		stderr := tooltest.Watch(want)
+		go func() {
+			select {
+			case <-stderr.Seen:
+				interrupt()
+			case <-ctx.Done():
+			}
+		}()
+		Consumer(arguments(node, line+" --timeout-ms 60000"), tool.IO{Context: ctx, Stderr: stderr})
+		if interrupt(); !strings.Contains(stderr.Written.String(), want) {
+			t.Errorf("%s: %s", line, &stderr.Written)
+		}
 	}
 }

@@ -3,5 +3,5 @@
 //
 // The record formats are separate from delivery and commits. The producer takes records
 // from a recordReader, and the consumer prints them with a formatter. The built-in ones
-// convert each key and value with an encoder or a decoder; see codec.go.
+// convert each key and value with an encoder or a decoder.
 package console
