@@ -84,13 +84,13 @@ func openDirectories(o Options, peers peer.Options, log *slog.Logger) (_ *direct
 // without it.
 func (d *directories) fail(dir *directory, c *config.Broker, doing string, err error) error {
 	if dir.path == c.Node.MetadataLogDir {
-		return fmt.Errorf("log directory %s, in which the metadata log lies, cannot be used: %w", dir.path, err)
+		return fmt.Errorf("log directory %s, which holds the metadata log, cannot be used: %w", dir.path, err)
 	}
 	if vfs.IsFull(err) {
 		return fmt.Errorf("log directory %s: %w", dir.path, err) // it works, and a start needs some space
 	}
 	d.log.Error("a log directory has failed and is offline until the next start", "dir", dir.path, "while", doing, "error", err)
-	dir.failed, d.failure = true, fmt.Errorf("none of the log directories (%s) can be used, the last one (%s) because of: %w", strings.Join(c.Node.LogDirs, ", "), dir.path, err)
+	dir.failed, d.failure = true, fmt.Errorf("none of the log directories (%s) can be used; the last one (%s) failed: %w", strings.Join(c.Node.LogDirs, ", "), dir.path, err)
 	return nil
 }
 
@@ -146,7 +146,7 @@ func (d *directories) readMeta(c *config.Broker) error {
 			continue
 		}
 		if err == nil && meta.ClusterID == "" {
-			return fmt.Errorf("%s names no cluster.id; it is damaged, or was not written by a format", filepath.Join(dir.path, logdir.MetaFile))
+			return fmt.Errorf("%s has no cluster.id: it is damaged, or was not written by formatting", filepath.Join(dir.path, logdir.MetaFile))
 		}
 		dir.meta = meta
 	}
