@@ -23,7 +23,7 @@ type endedTxn struct{ start, marker kafka.Offset }
 const indexFrom = 16
 
 // maxProducers is how many producers without an open transaction a log remembers; one
-// takes some 200 bytes. Apache Kafka has no bound but producer.id.expiration.ms, a day,
+// takes some 290 bytes. Apache Kafka has no bound but producer.id.expiration.ms, a day,
 // in which a client that asks for id after id can fill any memory.
 const maxProducers = 20_000
 
