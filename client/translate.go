@@ -48,7 +48,7 @@ var translators = map[string]translator{
 	"receive.buffer.bytes":               {kinds: all, option: checked(whole(-1, math.MaxInt32))},
 	"send.buffer.bytes":                  {kinds: all, option: checked(whole(-1, math.MaxInt32))},
 	"socket.connection.setup.timeout.ms": {kinds: all, option: milliseconds(kgo.DialTimeout)},
-	"bootstrap.controllers":              {kinds: admin, option: refused("a client can't be opened on controllers by a property; the tools have --bootstrap-controller")},
+	"bootstrap.controllers":              {kinds: admin, option: refused("only NewAdmin can connect to controllers")},
 	defaultAPITimeout:                    {kinds: admin | consumer, option: checked(whole(0, math.MaxInt32))}, // APITimeout reads it
 
 	"acks":                                     {kinds: producer, option: acks},

@@ -3,6 +3,7 @@ package tool
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
@@ -115,6 +117,31 @@ func (a *Admin) NodeIDs(ctx context.Context) ([]int32, error) {
 		ids[i] = n.ID
 	}
 	return ids, err
+}
+
+// CheckNode prepares a request to one node. It warns that a broker that is down will be
+// awaited. For an id that is not registered it returns at once the timeout that Apache Kafka's
+// tools wait for.
+func (a *Admin) CheckNode(id int32) error {
+	describe := a.Conn.DescribeClusterWithFenced
+	if a.Conn.Controllers {
+		describe = a.Conn.DescribeCluster
+	}
+	cluster, err := describe(a.IO.Context)
+	if errors.Is(err, client.ErrUnsupportedVersion) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(cluster.Brokers, func(n kmsg.DescribeClusterResponseBroker) bool { return n.NodeID == id })
+	const listsFenced = 2 // the version of KIP-1073
+	switch {
+	case i < 0 && (a.Conn.Controllers || cluster.Version >= listsFenced):
+		return WithHint(CodeFailure(kafka.ErrRequestTimedOut, fmt.Sprintf("Node %d is not registered in the cluster.", id)), "barnabas cluster list-endpoints lists the nodes.")
+	case i < 0 || cluster.Brokers[i].IsFenced:
+		a.IO.Warnf("Broker %d is not live. Waiting for it for up to %s.", id, a.Conn.Timeout)
+	}
+	return nil
 }
 
 // ClientError turns an error of the client that holds a Kafka error code into the form of

@@ -83,6 +83,8 @@ func TestAdminToolsTakeInputAsPeopleWriteIt(t *testing.T) {
 			stderr: `line 2, column 40, field partitions.offset, but found string "4"`, exit: 1},
 		adminCase{run: reassign.LeaderElection, line: "--election-type preferred --topic t --partition 11", stdout: "t-11: org.apache.kafka.common.errors.UnknownTopicOrPartitionException", exit: 1},
 		adminCase{run: reassign.LeaderElection, line: "--election-type unclean --topic nosuch --partition 0", stdout: "nosuch-0: org.apache.kafka.common.errors.UnknownTopicOrPartitionException", exit: 1},
+		adminCase{run: configs.Configs, line: "--alter --broker 7 --add-config log.roll.ms=1", stderr: "Node 7 is not registered", exit: 1},
+		adminCase{run: features.Features, line: "describe --node-id 7", stderr: "Node 7 is not registered", exit: 1},
 		adminCase{run: cluster.LogDirs, line: "--describe --broker-list 1, --topic-list t,", stdout: `"partition":"t-10"`},
 	)
 	awaitAdminCase(t, servers, adminCase{run: configs.Configs, line: "--describe --topic t", stdout: "  segment.ms=7000 sensitive"})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -128,7 +129,7 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 	if action == "describe" {
 		return describeEntities(a, e, set.Has("all"), asJSON)
 	}
-	if err := warnOfAbsentBroker(a, e); err != nil {
+	if err := checkNode(a, e); err != nil {
 		return err
 	}
 	if e.kind.resource == kmsg.ConfigResourceTypeBrokerLogger {
@@ -147,16 +148,16 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 	return nil
 }
 
-// warnOfAbsentBroker explains the wait for a broker that may be restarting.
-func warnOfAbsentBroker(a *tool.Admin, e entity) error {
-	if !e.kind.isNode() || e.name == "" || a.Conn.Controllers {
+// checkNode checks the node that a change will be sent to, if it goes to a particular one.
+func checkNode(a *tool.Admin, e entity) error {
+	if !e.kind.isNode() || e.name == "" || a.Conn.Controllers && e.kind.resource == kmsg.ConfigResourceTypeBroker {
 		return nil
 	}
-	live, err := exists(a, e)
-	if err == nil && !live {
-		a.IO.Warnf("Broker %s is not live. Waiting for it for up to %s.", e.name, a.Conn.Timeout)
+	id, err := strconv.ParseInt(e.name, 10, 32)
+	if err != nil {
+		return err
 	}
-	return err
+	return a.CheckNode(int32(id))
 }
 
 // checkLoggers rejects loggers that the broker does not have.

@@ -49,7 +49,7 @@ func selectedNames(a *tool.Admin, e entity) ([]string, error) {
 	if !e.named {
 		return entityNames(a, e.kind)
 	}
-	if found, err := exists(a, e); !found {
+	if found, err := exists(a, e); err != nil || !found {
 		return nil, err
 	}
 	return []string{e.name}, nil

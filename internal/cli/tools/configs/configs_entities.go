@@ -68,7 +68,7 @@ func configuredNames(a *tool.Admin, kind entityKind) ([]string, error) {
 // exists reports whether an entity exists or has a configuration.
 func exists(a *tool.Admin, e entity) (bool, error) {
 	if e.kind.isNode() && a.Conn.Controllers {
-		return true, nil // controllers do not list brokers, but hold their settings
+		return true, checkNode(a, e) // controllers do not list brokers, but hold their settings
 	}
 	if e.kind.resource == kmsg.ConfigResourceTypeGroupConfig {
 		// This needs no coordinator, which may be down.

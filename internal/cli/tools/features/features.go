@@ -147,6 +147,9 @@ func describeFeatures(a *tool.Admin, args *argparse.Args, asJSON bool) error {
 	// Admin.DescribeFeatures has neither the epoch nor a choice of node.
 	route := adminconn.Route(a.Conn.Controller)
 	if id, given := args.Int("--node-id"); given {
+		if err := a.CheckNode(int32(id)); err != nil {
+			return err
+		}
 		route = a.Conn.ToNode(int32(id))
 	}
 	versions, err := adminconn.APIVersionsRequest().RequestWith(a.IO.Context, route)
