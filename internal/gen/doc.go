@@ -8,4 +8,4 @@
 package gen
 
 //go:generate sh -c "go run ./configdoc > ../../docs/reference/configuration.md"
-//go:generate go test -count=1 ../api ../metrics -run ^(TestReferenceIsCurrent|TestDocumentHasTheTable)$ -rewrite
+//go:generate go test -count=1 ../api ../cli ../metrics -run ^(TestReferenceIsCurrent|TestDocumentHasTheTable)$ -rewrite
