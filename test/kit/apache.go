@@ -110,6 +110,7 @@ var toolClasses = map[string]string{
 	"console-producer":     "org.apache.kafka.tools.ConsoleProducer",
 	"console-consumer":     "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"get-offsets":          "org.apache.kafka.tools.GetOffsetShell",
+	"log-dirs":             "org.apache.kafka.tools.LogDirsCommand",
 	"dump-log":             "org.apache.kafka.tools.DumpLogSegments",
 	"storage":              "kafka.tools.StorageTool",
 	"cluster":              "org.apache.kafka.tools.ClusterTool",
