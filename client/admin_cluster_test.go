@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -150,34 +151,7 @@ func TestAdminWhileABrokerIsDown(t *testing.T) {
 	wantAdminError(t, cluster.Node(3).Stop(), nil)
 	awaitPartition(t, admin, a1, -1, 3)
 
-	t.Run("partial results", func(t *testing.T) {
-		hurried := openAdmin(t, with(cluster.Node(1), "default.api.timeout.ms", "3000"))
-		for name, call := range map[string]func() (int, error){
-			"ListOffsets": func() (int, error) {
-				offsets, err := hurried.ListOffsets(ctx, client.LatestOffset, a0, a1, gone)
-				return len(offsets), err
-			},
-			"DeleteRecords": func() (int, error) {
-				offsets, err := hurried.DeleteRecords(ctx, map[client.TopicPartition]int64{a0: 0, a1: 0, gone: 0})
-				return len(offsets), err
-			},
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				n, err := call()
-				if text := fmt.Sprint(err); n != 1 || !strings.Contains(text, "partition a-1: REQUEST_TIMED_OUT") || !strings.Contains(text, "LEADER_NOT_AVAILABLE") ||
-					!strings.Contains(text, "partition gone-0: UNKNOWN_TOPIC_OR_PARTITION") {
-					t.Errorf("%d results, %v", n, err)
-				}
-			})
-		}
-		t.Run("DescribeLogDirs", func(t *testing.T) {
-			t.Parallel()
-			if dirs, err := hurried.DescribeLogDirs(ctx, 3, 1); len(dirs) != 1 || dirs[0].Broker != 1 || !errors.Is(err, client.ErrTimeout) {
-				t.Errorf("%v, %v", dirs, err)
-			}
-		})
-	})
+	testPartialResults(t, openAdmin(t, with(cluster.Node(1), "default.api.timeout.ms", "3000")), a0, a1, gone)
 
 	elected, err := admin.ElectLeaders(ctx, client.PreferredElection, a0, b0, gone)
 	if !maps.Equal(elected, map[client.TopicPartition]bool{a0: false}) || !errors.Is(err, kerr.PreferredLeaderNotAvailable) || !errors.Is(err, client.ErrUnknownTopic) {
@@ -198,6 +172,27 @@ func TestAdminWhileABrokerIsDown(t *testing.T) {
 		time.Sleep(5 * time.Millisecond)
 	}
 	awaitPartition(t, admin, b0, 3, 3, 1)
+}
+
+// testPartialResults runs its calls concurrently, because each waits for the whole timeout.
+func testPartialResults(t *testing.T, admin *client.Admin, healthy, leaderless, missing client.TopicPartition) {
+	ctx := testContext(t)
+	check := func(offsets map[client.TopicPartition]int64, err error) {
+		text := fmt.Sprint(err)
+		if _, ok := offsets[healthy]; !ok || len(offsets) != 1 || !strings.Contains(text, leaderless.String()+": REQUEST_TIMED_OUT") ||
+			!strings.Contains(text, "LEADER_NOT_AVAILABLE") || !strings.Contains(text, missing.String()+": UNKNOWN_TOPIC_OR_PARTITION") {
+			t.Errorf("%v, %v", offsets, err)
+		}
+	}
+	var running sync.WaitGroup
+	running.Go(func() { check(admin.ListOffsets(ctx, client.LatestOffset, healthy, leaderless, missing)) })
+	running.Go(func() {
+		check(admin.DeleteRecords(ctx, map[client.TopicPartition]int64{healthy: 0, leaderless: 0, missing: 0}))
+	})
+	if dirs, err := admin.DescribeLogDirs(ctx, 3, 1); len(dirs) != 1 || dirs[0].Broker != 1 || !errors.Is(err, client.ErrTimeout) {
+		t.Errorf("%v, %v", dirs, err)
+	}
+	running.Wait()
 }
 
 // testReassignmentToStoppedBroker moves a-0 from broker 1 to broker 3, which cannot finish.
