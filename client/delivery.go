@@ -16,7 +16,9 @@ import (
 // an application may set to any time.
 type cohort struct {
 	context.Context
-	pending  atomic.Int64  // unfinished records, plus one while the cohort accepts more
+	// pending is the number of unfinished records once the cohort is sealed. Before that
+	// it counts the finished ones down from zero.
+	pending  atomic.Int64
 	finished chan struct{} // closed when pending reaches zero
 }
 
@@ -32,11 +34,14 @@ type cohorts struct {
 	timeout time.Duration
 	all     context.Context // cancelling it cancels every deadline
 
+	_        cacheLine
 	mu       sync.Mutex
 	deadline context.Context // for records accepted before until; guarded by mu
 	until    time.Time       // guarded by mu
 	current  *cohort         // nil after a Flush; guarded by mu
+	joined   int64           // records of current; guarded by mu
 	sealed   []*cohort       // may have unfinished records; guarded by mu
+	_        cacheLine
 }
 
 // slots is the number of deadlines per delivery.timeout.ms. It limits the number of
@@ -56,9 +61,9 @@ func (d *cohorts) join(now time.Time) *cohort {
 	}
 	if d.current == nil {
 		d.current = &cohort{Context: d.deadline, finished: make(chan struct{})}
-		d.current.pending.Store(1)
+		d.joined = 0
 	}
-	d.current.pending.Add(1)
+	d.joined++
 	return d.current
 }
 
@@ -72,7 +77,9 @@ func (d *cohorts) seal() []*cohort {
 
 func (d *cohorts) sealLocked() {
 	if d.current != nil {
-		d.current.release()
+		if d.current.pending.Add(d.joined) == 0 {
+			close(d.current.finished)
+		}
 		d.sealed, d.current = append(d.sealed, d.current), nil
 	}
 	d.sealed = slices.DeleteFunc(d.sealed, func(c *cohort) bool { return c.pending.Load() == 0 })

@@ -65,9 +65,9 @@ func (t *producerTopic) chooseLocked(s *sending) *partitionQueue {
 // backlog estimates the bytes that are not acknowledged yet.
 func (q *partitionQueue) backlog() int64 {
 	if len(q.waiting) == 0 {
-		return q.inEngine
+		return q.inEngine()
 	}
-	return q.inEngine + int64(len(q.waiting))*q.waiting[0].wireSize
+	return q.inEngine() + int64(len(q.waiting))*q.waiting[0].wireSize
 }
 
 // randomAvailableLocked picks a partition with a leader, in client.rack if there is one.

@@ -31,24 +31,38 @@ import (
 const noWindow = math.MaxInt64
 
 // partitionQueue is the producer's state for one partition. Its fields are guarded by the
-// topic's mutex, except for rejected.
+// topic's mutex, except for the atomic ones.
 type partitionQueue struct {
 	partition  int32
 	waiting    []*sending // not yet handed to franz-go
 	returned   []*sending // failed in franz-go, to be sent again before waiting
-	inEngine   int64      // bytes that franz-go holds
+	handed     int64      // bytes ever handed to franz-go
 	unsent     int64      // bytes added since batch.size was last reached
 	suspects   int        // the next waiting records, of which one was rejected as invalid
 	backlogged bool       // counted as a waiter of the lingerBreaker
 	// rejected is set from the moment a broker rejects a batch that will be resent until
 	// franz-go has returned all records of the partition.
 	rejected atomic.Bool
+
+	// Successful records complete without the lock, unless records are held.
+	_        cacheLine
+	finished atomic.Int64 // bytes that franz-go has returned
+	holding  atomic.Bool  // waiting or returned may have records; written under the lock
+	_        cacheLine
 }
+
+// inEngine returns the bytes that franz-go holds. The caller holds the topic's mutex.
+func (q *partitionQueue) inEngine() int64 { return q.handed - q.finished.Load() }
 
 // enqueueLocked hands a record to franz-go, or queues it.
 func (t *producerTopic) enqueueLocked(q *partitionQueue, s *sending) {
 	s.queue = q
-	if len(q.waiting) == 0 && t.hasSpaceLocked(q, s) {
+	direct := len(q.waiting) == 0 && t.hasSpaceLocked(q, s)
+	if !direct && !q.holding.Swap(true) {
+		// The last record in franz-go may have completed before it could see the flag.
+		direct = t.hasSpaceLocked(q, s)
+	}
+	if direct {
 		t.produceLocked(q, s)
 		if q.unsent += s.wireSize; q.unsent >= t.producer.batchSize {
 			q.unsent = 0
@@ -67,7 +81,12 @@ func (t *producerTopic) hasSpaceLocked(q *partitionQueue, s *sending) bool {
 	if t.resetting || len(q.returned) > 0 {
 		return false
 	}
-	return q.inEngine == 0 || q.inEngine+s.wireSize <= t.windowLocked(q)
+	window := t.windowLocked(q)
+	if window == noWindow {
+		return true
+	}
+	held := q.inEngine()
+	return held == 0 || held+s.wireSize <= window
 }
 
 func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
@@ -79,7 +98,7 @@ func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
 
 // produceLocked does not block: franz-go's own buffer limits are turned off.
 func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
-	q.inEngine += s.wireSize
+	q.handed += s.wireSize
 	s.record.Partition, s.record.Context = q.partition, s.cohort
 	t.producer.engine.Produce(s.cohort, &s.record, s.promise)
 }
@@ -107,15 +126,18 @@ func (t *producerTopic) refillLocked(q *partitionQueue) {
 func (s *sending) completed(_ *kgo.Record, err error) {
 	t, q := s.topic, s.queue
 	s.err = err
-	t.mu.Lock()
-	q.inEngine -= s.wireSize
-	if err == nil && len(q.waiting) == 0 && len(q.returned) == 0 {
-		t.mu.Unlock()
+	if err != nil {
+		t.mu.Lock()
+		q.finished.Add(s.wireSize)
+	} else if q.finished.Add(s.wireSize); q.holding.Load() {
+		t.mu.Lock()
+	} else {
 		s.finish()
 		return
 	}
 	var one [1]*sending
 	finished := t.settleLocked(q, s, one[:0])
+	q.holding.Store(len(q.waiting) > 0 || len(q.returned) > 0)
 	t.mu.Unlock()
 	for _, s := range finished {
 		s.finish()
@@ -135,7 +157,7 @@ func (t *producerTopic) settleLocked(q *partitionQueue, s *sending, finished []*
 	if t.resetting {
 		return finished
 	}
-	if q.inEngine == 0 {
+	if q.inEngine() == 0 {
 		q.rejected.Store(false)
 		finished = t.requeueLocked(q, finished)
 		for len(q.waiting) > 0 && q.waiting[0].cohort.Err() != nil {
@@ -143,7 +165,7 @@ func (t *producerTopic) settleLocked(q *partitionQueue, s *sending, finished []*
 			finished, q.waiting = append(finished, q.waiting[0]), q.waiting[1:]
 		}
 	}
-	if q.inEngine <= t.windowLocked(q)/2 {
+	if q.inEngine() <= t.windowLocked(q)/2 {
 		t.refillLocked(q)
 	}
 	return finished
@@ -163,8 +185,8 @@ func (t *producerTopic) resendsLocked(q *partitionQueue, s *sending) bool {
 	case !t.producer.recoversFrom(s.err):
 		return false
 	case transactional:
-		if q.inEngine > 0 && !q.rejected.Swap(true) {
-			t.shrinkLocked(q.inEngine + s.wireSize)
+		if q.inEngine() > 0 && !q.rejected.Swap(true) {
+			t.shrinkLocked(q.inEngine() + s.wireSize)
 		}
 		return false
 	}

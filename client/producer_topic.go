@@ -22,6 +22,7 @@ type producerTopic struct {
 	queues   atomic.Pointer[[]*partitionQueue] // only grows; written under mu
 	count    atomic.Int32                      // len(partitions); written under mu
 
+	_          cacheLine
 	mu         sync.Mutex      // guards the rest, and the queues
 	partitions []PartitionInfo // empty until the first load
 	local      []bool          // by partition: the leader is in client.rack
@@ -262,7 +263,7 @@ func (t *producerTopic) reset() {
 func (t *producerTopic) inEngine() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.ContainsFunc(*t.queues.Load(), func(q *partitionQueue) bool { return q.inEngine > 0 })
+	return slices.ContainsFunc(*t.queues.Load(), func(q *partitionQueue) bool { return q.inEngine() > 0 })
 }
 
 // PartitionsFor returns the topic's partitions. As in the Java client, it waits up to

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,10 +14,20 @@ type room struct {
 	limit int64
 
 	mu      sync.Mutex
-	free    int64     // guarded by mu
+	free    int64     // not counting released; guarded by mu
 	told    time.Time // when full was called last; guarded by mu
 	waiting []*waiter // in the order of arrival; guarded by mu
+
+	// Callbacks release bytes without the lock, unless a sender waits.
+	_        cacheLine
+	released atomic.Int64
+	awaited  atomic.Bool // written under mu
+	_        cacheLine
 }
+
+// cacheLine separates the fields that Send writes from those that callbacks use. The two
+// usually run on different processors.
+type cacheLine [64]byte
 
 type waiter struct {
 	size    int64
@@ -30,6 +41,9 @@ func newRoom(limit int64) *room { return &room{limit: limit, free: limit} }
 // limit has passed.
 func (r *room) take(ctx context.Context, size int64, limit time.Duration, closed <-chan struct{}, full func()) error {
 	r.mu.Lock()
+	if r.free < size {
+		r.grantLocked()
+	}
 	if len(r.waiting) == 0 && r.free >= size {
 		r.free -= size
 		r.mu.Unlock()
@@ -37,7 +51,13 @@ func (r *room) take(ctx context.Context, size int64, limit time.Duration, closed
 	}
 	w := &waiter{size, make(chan struct{})}
 	r.waiting = append(r.waiting, w)
+	r.awaited.Store(true)
+	r.grantLocked() // for bytes that were released before awaited was set
+	granted := len(r.waiting) == 0
 	r.mu.Unlock()
+	if granted {
+		return nil
+	}
 	timer, again := time.NewTimer(limit), time.NewTicker(fullAgain)
 	defer timer.Stop()
 	defer again.Stop()
@@ -92,17 +112,21 @@ func (r *room) leave(w *waiter) {
 
 // give gives bytes back.
 func (r *room) give(size int64) {
+	if r.released.Add(size); !r.awaited.Load() {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.free += size
 	r.grantLocked()
 }
 
 func (r *room) grantLocked() {
+	r.free += r.released.Swap(0)
 	for len(r.waiting) > 0 && r.free >= r.waiting[0].size {
 		r.free -= r.waiting[0].size
 		close(r.waiting[0].granted)
 		r.waiting[0] = nil
 		r.waiting = r.waiting[1:]
 	}
+	r.awaited.Store(len(r.waiting) > 0)
 }
