@@ -73,7 +73,7 @@ var toolCases = []toolCase{
 	{tool: "console-producer", args: "--nosuchflag"},
 	{tool: "console-consumer", args: "--topic tool-ra-1 --partition 0 --offset earliest --timeout-ms 2000"},
 	{tool: "console-consumer", args: "--topic tool-1 --partition 1 --offset earliest --timeout-ms 2000 --formatter-property print.key=true --formatter-property print.headers=true --formatter-property print.partition=true --formatter-property print.offset=true --formatter-property print.epoch=true --formatter-property print.delivery=true --formatter-property null.literal=NIL"},
-	{tool: "console-consumer", args: "--topic tool-1 --partition 1 --offset 1 --max-messages 1"},
+	{tool: "console-consumer", args: "--topic tool-1 --partition 1 --offset 1 --max-messages 1 --timeout-ms 2000"},
 	{tool: "console-consumer", args: "--topic tool-1 --offset 5"},
 	{tool: "console-consumer", args: ""},
 	{tool: "configs", args: "--alter --topic tool-ra-{n} --add-config cleanup.policy=[compact,delete],segment.ms=100000", numbered: true},

@@ -59,7 +59,7 @@ func payloadOf(parser *argparse.Tool, args *argparse.Args, o tool.IO) (*payloadM
 	if m.parts, err = readPayloads(path, delimiter); err != nil {
 		return nil, err
 	}
-	o.Printf("Number of messages read: %d\n", len(m.parts))
+	o.Printf("Number of records read: %d\n", len(m.parts))
 	return m, nil
 }
 
