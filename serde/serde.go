@@ -1,0 +1,32 @@
+// Package serde converts keys and values to and from the bytes of Kafka records.
+//
+// String, Bytes and the number serdes use the encodings of Apache Kafka's Java serializers,
+// so that Go and Java programs can share topics. A null key or value never reaches a Serde:
+// the caller represents it by other means.
+package serde
+
+import (
+	"context"
+
+	"barnabas/client"
+)
+
+// Serde encodes and decodes values of one type. It is safe for concurrent use.
+type Serde[T any] interface {
+	// Append appends the encoding of v to dst and returns the extended slice.
+	Append(at *Site, dst []byte, v T) ([]byte, error)
+	// Decode returns the value that b encodes. The value must not refer to b, which the
+	// caller reuses.
+	Decode(at *Site, b []byte) (T, error)
+}
+
+// Site describes where the bytes are stored, for a Serde whose encoding depends on it. It may
+// be nil, and it is valid only during the call.
+type Site struct {
+	Context context.Context
+	Topic   string
+	// Key is true for a record's key and false for its value.
+	Key bool
+	// Headers are those of the record that is decoded.
+	Headers []client.Header
+}
