@@ -1,0 +1,114 @@
+// Package disk keeps all persistent state stores of a process in one Pebble database.
+//
+// The database has no write-ahead log: the changelog topics are the log. A commit is one
+// atomic batch, and memtables reach the disk in order, so after a crash each store is at
+// some earlier commit and restores only the tail of its changelog.
+//
+// A key is the store's name, a zero byte, the partition in four bytes, and then either
+// tagCheckpoint or tagData followed by the store's own key.
+package disk
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"barnabas/streams/internal/state"
+)
+
+const (
+	tagCheckpoint = 'c'
+	tagData       = 'd'
+	tagEnd        = 'e'
+)
+
+// Options configure a DB.
+type Options struct {
+	// MemoryBytes bounds the block cache and the memtables together.
+	MemoryBytes int64
+	Log         *slog.Logger
+	// FS replaces the operating system's file system in tests.
+	FS vfs.FS
+}
+
+// DB is the database of a process. It is safe for concurrent use.
+type DB struct{ db *pebble.DB }
+
+// Open opens or creates the database in dir. It fails if another process has it open.
+func Open(dir string, o Options) (*DB, error) {
+	options := &pebble.Options{
+		FS:                          o.FS,
+		DisableWAL:                  true,
+		FormatMajorVersion:          pebble.FormatVirtualSSTables,
+		CacheSize:                   o.MemoryBytes, // Pebble charges memtables to the cache
+		MemTableSize:                uint64(min(max(o.MemoryBytes/4, 1<<20), 256<<20)),
+		MemTableStopWritesThreshold: 2,
+		L0CompactionThreshold:       4,
+		L0StopWritesThreshold:       32,
+		MaxOpenFiles:                256,
+		Logger:                      logger{o.Log},
+	}
+	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // deeper levels inherit it
+	db, err := pebble.Open(dir, options)
+	if err != nil {
+		return nil, fmt.Errorf("open state directory %s: %w", dir, err)
+	}
+	return &DB{db}, nil
+}
+
+// Flush writes the memtables to disk, which bounds what a crash has to restore.
+func (d *DB) Flush() error { return d.db.Flush() }
+
+// Close flushes and closes the database. No store may be in use.
+func (d *DB) Close() error { return errors.Join(d.db.Flush(), d.db.Close()) }
+
+// Store returns one partition of a store. At most one such value may be in use at a time.
+func (d *DB) Store(name string, partition int32) state.Store {
+	return &store{db: d.db, prefix: prefixOf(name, partition)}
+}
+
+func prefixOf(name string, partition int32) []byte {
+	return binary.BigEndian.AppendUint32(append([]byte(name), 0), uint32(partition))
+}
+
+// Partition names one partition of a store.
+type Partition struct {
+	Store     string
+	Partition int32
+}
+
+// Partitions lists the store partitions that have committed state.
+func (d *DB) Partitions() (found []Partition, err error) {
+	it, err := d.db.NewIter(nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	for valid := it.First(); valid; {
+		name, rest, _ := bytes.Cut(it.Key(), []byte{0})
+		if len(rest) < 5 {
+			return nil, fmt.Errorf("the state directory has a foreign key %q", it.Key())
+		}
+		p := Partition{string(name), int32(binary.BigEndian.Uint32(rest))}
+		found = append(found, p)
+		valid = it.SeekGE(append(prefixOf(p.Store, p.Partition), tagEnd))
+	}
+	return found, nil
+}
+
+// logger passes Pebble's messages to slog.
+type logger struct{ log *slog.Logger }
+
+func (l logger) Infof(format string, args ...any)  { l.log.Debug(fmt.Sprintf(format, args...)) }
+func (l logger) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
+
+// Fatalf must not return: Pebble calls it when it cannot go on safely.
+func (l logger) Fatalf(format string, args ...any) {
+	panic(fmt.Errorf("state store: "+format, args...))
+}

@@ -1,0 +1,110 @@
+package state
+
+import (
+	"bytes"
+	"sync/atomic"
+
+	"github.com/tidwall/btree"
+)
+
+type item struct{ key, value []byte }
+
+// itemOverhead is the size of an item in a tree node that is two thirds full.
+const itemOverhead = 72
+
+// memory is a Store in a copy-on-write B-tree: a commit publishes a copy of the working tree.
+type memory struct {
+	working    *btree.BTreeG[item]
+	committed  atomic.Pointer[btree.BTreeG[item]]
+	base       *btree.BTreeG[item] // the owner's copy of committed, since copying changes a tree
+	pending    int
+	checkpoint []byte
+}
+
+// NewMemory returns an empty Store that keeps its state in memory.
+func NewMemory() Store {
+	m := new(memory)
+	m.clear()
+	return m
+}
+
+func (m *memory) clear() {
+	m.working = btree.NewBTreeGOptions(func(a, b item) bool { return bytes.Compare(a.key, b.key) < 0 },
+		btree.Options{NoLocks: true, Degree: 16})
+	m.publish(nil)
+}
+
+func (m *memory) publish(checkpoint []byte) {
+	m.base = m.working.Copy()
+	m.committed.Store(m.working.Copy())
+	m.pending, m.checkpoint = 0, bytes.Clone(checkpoint)
+}
+
+func (m *memory) Get(key []byte) ([]byte, error) { return get(m.working, key), nil }
+
+func (m *memory) Scan(from, to []byte, yield func(key, value []byte) bool) error {
+	scan(m.working, from, to, yield)
+	return nil
+}
+
+func (m *memory) Put(key, value []byte) error {
+	m.pending += len(key) + len(value) + itemOverhead
+	if value == nil {
+		m.working.Delete(item{key: key})
+		return nil
+	}
+	both := append(append(make([]byte, 0, len(key)+len(value)), key...), value...)
+	m.working.Set(item{both[:len(key):len(key)], both[len(key):]})
+	return nil
+}
+
+func (m *memory) DeleteRange(from, to []byte) error {
+	scan(m.working.Copy(), from, to, func(key, _ []byte) bool {
+		m.working.Delete(item{key: key})
+		return true
+	})
+	return nil
+}
+
+func (m *memory) Pending() int { return m.pending }
+
+func (m *memory) Commit(checkpoint []byte) error {
+	m.publish(checkpoint)
+	return nil
+}
+
+func (m *memory) Abort() error {
+	m.working, m.pending = m.base.Copy(), 0
+	return nil
+}
+
+func (m *memory) Checkpoint() ([]byte, error) { return m.checkpoint, nil }
+
+func (m *memory) Wipe() error {
+	m.clear()
+	return nil
+}
+
+func (m *memory) Committed() Reader { return committedMemory{m} }
+
+type committedMemory struct{ m *memory }
+
+func (c committedMemory) Get(key []byte) ([]byte, error) {
+	return get(c.m.committed.Load(), key), nil
+}
+
+func (c committedMemory) Scan(from, to []byte, yield func(key, value []byte) bool) error {
+	scan(c.m.committed.Load(), from, to, yield)
+	return nil
+}
+
+func get(tree *btree.BTreeG[item], key []byte) []byte {
+	found, _ := tree.Get(item{key: key})
+	return found.value
+}
+
+func scan(tree *btree.BTreeG[item], from, to []byte, yield func(key, value []byte) bool) {
+	tree.Ascend(item{key: from}, func(i item) bool {
+		return (to == nil || bytes.Compare(i.key, to) < 0) && yield(i.key, i.value)
+	})
+}

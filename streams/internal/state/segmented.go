@@ -1,0 +1,137 @@
+package state
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+)
+
+// The sizes of the suffixes that follow the record key in a changelog key.
+const (
+	WindowSuffix  = 12 // window start, sequence number
+	SessionSuffix = 16 // session end, session start
+)
+
+const minSegmentMs = 60_000
+
+// Local keys begin with one of these bytes.
+const (
+	tagEntry    = 0
+	tagObserved = 1
+)
+
+// Segmented is the Layout of window and session stores. A changelog key is the record key and
+// a suffix that begins with a time. The local key is
+//
+//	tagEntry, time / segment length, length of the record key, record key, suffix
+//
+// so the entries of a record key are ordered by time within a segment, and a whole segment
+// expires with one range deletion. An entry expires when the greatest time that was written
+// is at least the retention ahead of its own.
+type Segmented struct {
+	w           Writer
+	undo        *Undo
+	suffix      int
+	retentionMs int64
+	segmentMs   int64
+	observed    int64 // the greatest time written; -1 if there is none
+	saved       int64 // observed, as the store has it
+	from, to    []byte
+}
+
+// OpenSegmented returns the OpenLayout of a Segmented store. The segment length is kept in the
+// store, so the retention may change between runs.
+func OpenSegmented(suffix int, retentionMs int64) OpenLayout {
+	return func(w Writer, undo *Undo) (Layout, error) {
+		s := &Segmented{w: w, undo: undo, suffix: suffix, retentionMs: retentionMs,
+			segmentMs: max(retentionMs/2, minSegmentMs), observed: -1, saved: -1}
+		b, err := w.Get([]byte{tagObserved})
+		if len(b) == 16 {
+			s.observed = int64(binary.BigEndian.Uint64(b))
+			s.segmentMs = max(int64(binary.BigEndian.Uint64(b[8:])), 1)
+			s.saved = s.observed
+		}
+		return s, err
+	}
+}
+
+// oldest returns the smallest time that has not expired.
+func (s *Segmented) oldest() int64 { return max(s.observed-s.retentionMs+1, 0) }
+
+func (s *Segmented) split(key []byte) (recordKey, suffix []byte, time int64, err error) {
+	n := len(key) - s.suffix
+	if n < 0 {
+		return nil, nil, 0, fmt.Errorf("a key of %d bytes is too short for a window", len(key))
+	}
+	return key[:n], key[n:], int64(binary.BigEndian.Uint64(key[n:])), nil
+}
+
+func appendSegment(dst []byte, segment int64) []byte {
+	return binary.BigEndian.AppendUint64(append(dst, tagEntry), uint64(segment))
+}
+
+func appendPrefix(dst []byte, segment int64, recordKey []byte) []byte {
+	return append(binary.AppendUvarint(appendSegment(dst, segment), uint64(len(recordKey))), recordKey...)
+}
+
+// Get returns the value of a changelog key, or nil if there is none or it has expired.
+func (s *Segmented) Get(key []byte) ([]byte, error) {
+	recordKey, suffix, time, err := s.split(key)
+	if err != nil || time < s.oldest() || time > s.observed {
+		return nil, err
+	}
+	s.from = append(appendPrefix(s.from[:0], time/s.segmentMs, recordKey), suffix...)
+	return s.w.Get(s.from)
+}
+
+// Put sets the value of a changelog key, unless the key has expired.
+func (s *Segmented) Put(key, value []byte) error {
+	recordKey, suffix, time, err := s.split(key)
+	if err != nil || time < s.oldest() {
+		return err
+	}
+	if before := s.observed; time > before {
+		if s.undo != nil {
+			s.undo.Add(func() { s.observed = before })
+		}
+		s.observed = time
+	}
+	s.from = append(appendPrefix(s.from[:0], time/s.segmentMs, recordKey), suffix...)
+	return s.w.Put(s.from, value)
+}
+
+// Fetch calls yield for the entries of a record key whose time is in [from, to], ordered by
+// their suffixes, until it returns false. The arguments of yield are valid only during the
+// call, and yield must not use the store.
+func (s *Segmented) Fetch(recordKey []byte, from, to int64, yield func(suffix, value []byte) bool) error {
+	from, to = max(from, s.oldest()), min(to, s.observed)
+	more := from <= to
+	for segment := from / s.segmentMs; more && segment <= to/s.segmentMs; segment++ {
+		s.from = binary.BigEndian.AppendUint64(appendPrefix(s.from[:0], segment, recordKey), uint64(from))
+		s.to = binary.BigEndian.AppendUint64(appendPrefix(s.to[:0], segment, recordKey), uint64(to)+1)
+		err := s.w.Scan(s.from, s.to, func(key, value []byte) bool {
+			more = yield(key[len(key)-s.suffix:], value)
+			return more
+		})
+		if err != nil || segment == math.MaxInt64 {
+			return err
+		}
+	}
+	return nil
+}
+
+// Expire deletes the segments whose entries have all expired.
+func (s *Segmented) Expire() error {
+	if s.observed == s.saved {
+		return nil
+	}
+	before := max(s.saved-s.retentionMs+1, 0) / s.segmentMs
+	if now := s.oldest() / s.segmentMs; now > before {
+		if err := s.w.DeleteRange(appendSegment(nil, 0), appendSegment(nil, now)); err != nil {
+			return err
+		}
+	}
+	s.saved = s.observed
+	value := binary.BigEndian.AppendUint64(nil, uint64(s.observed))
+	return s.w.Put([]byte{tagObserved}, binary.BigEndian.AppendUint64(value, uint64(s.segmentMs)))
+}
