@@ -1,0 +1,134 @@
+// Package graph describes a topology without its types: nodes, topics and stores.
+//
+// The DSL adds nodes to a Builder. Compile checks the graph and splits it into sub-topologies,
+// and Topology.Partitions derives the sizes of the internal topics. The package does no I/O.
+package graph
+
+import (
+	"fmt"
+
+	"barnabas/streams/internal/task"
+)
+
+// Builder collects the nodes of a topology. The zero value is empty.
+type Builder struct {
+	nodes  []*Node
+	stores []*task.StoreSpec
+	errs   []error
+}
+
+// Node is a source, a processor or a sink.
+type Node struct {
+	// Kind names the operator, such as "filter".
+	Kind    string
+	Parents []*Node
+	// Stores lists the stores that the node reads or writes.
+	Stores []*task.StoreSpec
+	// Source is set for a node that reads a topic.
+	Source *task.Source
+	// Sink is set for a node that writes a topic.
+	Sink *Sink
+	// Global is true for the nodes that fill a global store.
+	Global bool
+	// Keyed is true if the node relies on all records of a key being in one task. The topics
+	// that feed it must then have the same number of partitions.
+	Keyed bool
+	// JoinsNullKeys is true if a record without a key can give a result here.
+	JoinsNullKeys bool
+
+	builder  *Builder
+	index    int
+	children []*Node
+}
+
+// Sink is a topic that a node writes.
+type Sink struct {
+	Topic task.Topic
+	// Partitions is the size that the user chose for an internal topic, or 0.
+	Partitions int32
+}
+
+// Name returns the node's name in a printed topology.
+func (n *Node) Name() string { return fmt.Sprintf("%s-%d", n.Kind, n.index) }
+
+// Builder returns the builder that has the node.
+func (n *Node) Builder() *Builder { return n.builder }
+
+// Add adds a node after its parents.
+func (b *Builder) Add(n *Node) *Node {
+	n.builder, n.index = b, len(b.nodes)
+	b.nodes = append(b.nodes, n)
+	for _, parent := range n.Parents {
+		if parent.builder != b {
+			b.Errorf("%s: its inputs come from different builders", n.Name())
+			n.Parents = nil
+			break
+		}
+		parent.children = append(parent.children, n)
+	}
+	for _, s := range n.Stores {
+		b.addStore(s)
+	}
+	return n
+}
+
+func (b *Builder) addStore(s *task.StoreSpec) {
+	for _, known := range b.stores {
+		if known == s {
+			return
+		}
+		if known.Name == s.Name {
+			b.Errorf("two stores are named %q", s.Name)
+		}
+	}
+	b.stores = append(b.stores, s)
+}
+
+// Errorf records a mistake in the topology. Compile reports all of them.
+func (b *Builder) Errorf(format string, args ...any) {
+	b.errs = append(b.errs, fmt.Errorf(format, args...))
+}
+
+// ReachesNullKeyJoin reports whether records from n flow into a node with JoinsNullKeys, also
+// through internal topics.
+func (n *Node) ReachesNullKeyJoin() bool {
+	reached := map[*Node]bool{n: true}
+	topics := map[task.Topic]bool{}
+	for _, m := range n.builder.nodes[n.index:] {
+		for _, parent := range m.Parents {
+			reached[m] = reached[m] || reached[parent]
+		}
+		if !reached[m] && (m.Source == nil || !topics[m.Source.Topic]) {
+			continue
+		}
+		reached[m] = true
+		if m.JoinsNullKeys {
+			return true
+		}
+		if m.Sink != nil && m.Sink.Topic.Internal {
+			topics[m.Sink.Topic] = true
+		}
+	}
+	return false
+}
+
+// sources returns the topics whose records flow into n within its sub-topology.
+func (n *Node) sources() []task.Topic {
+	var topics []task.Topic
+	seen := map[*Node]bool{}
+	var visit func(*Node)
+	visit = func(m *Node) {
+		if seen[m] {
+			return
+		}
+		seen[m] = true
+		if m.Source != nil {
+			topics = append(topics, m.Source.Topic)
+		}
+		for _, parent := range m.Parents {
+			visit(parent)
+		}
+	}
+	visit(n)
+	return topics
+}

@@ -1,0 +1,116 @@
+package task
+
+import (
+	"slices"
+
+	"barnabas/client"
+)
+
+// StoreCache is an operator's cache of decoded values in front of one store.
+type StoreCache interface {
+	// Flush writes the dirty entries to the store and forwards them, through FlushEntry.
+	Flush() error
+	// Evict drops clean entries, preferably cold ones, that take about a quarter of the
+	// cache's memory.
+	Evict()
+}
+
+// Cache bounds the memory of the store caches of one goroutine's tasks.
+type Cache struct {
+	limit    int64
+	coalesce bool
+	used     int64
+	dirty    int64
+	handles  []*cacheHandle
+}
+
+type cacheHandle struct {
+	StoreCache
+	account *Account
+}
+
+// NewCache returns a Cache of limit bytes. If coalesce is true, the updates of a key between
+// two commits are written and forwarded as one; otherwise each is, at once.
+func NewCache(limit int64, coalesce bool) *Cache { return &Cache{limit: limit, coalesce: coalesce} }
+
+// Used returns the memory of all entries, in bytes.
+func (c *Cache) Used() int64 { return c.used }
+
+// Full evicts clean entries if the cache is over its limit, and reports whether so many
+// entries are dirty that the tasks must be flushed. It must not be called inside a unit.
+func (c *Cache) Full() bool {
+	if c.dirty > c.limit/2 {
+		return true
+	}
+	if c.used > c.limit {
+		for _, h := range c.handles {
+			h.Evict()
+		}
+	}
+	return false
+}
+
+func (c *Cache) remove(h *cacheHandle) {
+	h.account.Charge(-h.account.used, -h.account.dirty)
+	c.handles = slices.DeleteFunc(c.handles, func(other *cacheHandle) bool { return other == h })
+}
+
+// Account is one StoreCache's share of a Cache.
+type Account struct {
+	cache       *Cache
+	used, dirty int64
+}
+
+// AddCache registers the cache of one of the task's stores.
+func (t *Task) AddCache(spec *StoreSpec, c StoreCache) *Account {
+	h := &cacheHandle{c, &Account{cache: t.config.Cache}}
+	t.caches[slices.Index(t.plan.Stores, spec)] = h
+	t.config.Cache.handles = append(t.config.Cache.handles, h)
+	return h.account
+}
+
+// Charge adds to the bytes of all entries and to those of the dirty ones.
+func (a *Account) Charge(used, dirty int64) {
+	a.used += used
+	a.dirty += dirty
+	a.cache.used += used
+	a.cache.dirty += dirty
+}
+
+// Used returns the memory of the entries, in bytes.
+func (a *Account) Used() int64 { return a.used }
+
+// Coalesces reports whether updates wait for the next flush.
+func (a *Account) Coalesces() bool { return a.cache.coalesce }
+
+// flushCaches flushes upstream caches first, since their entries flow into the later ones.
+func (t *Task) flushCaches() error {
+	for _, c := range t.caches {
+		if c == nil {
+			continue
+		}
+		if err := c.Flush(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// FlushEntry flushes one cache entry in two units. write stores it and cannot be skipped,
+// because the entry sums up earlier records. forward passes it downstream; record describes
+// the entry to the handler if that fails.
+func (t *Task) FlushEntry(origin Origin, write, forward func(), record func() *client.Record) error {
+	err := t.run(Process, origin, nil, func() {
+		defer t.finalizeFailure()
+		t.recovering(Process, write)
+	})
+	if err != nil {
+		return err
+	}
+	return t.run(Process, origin, nil, func() {
+		t.recovering(Process, forward)
+		if f := t.unit.failure; f != nil {
+			f.Record = record()
+		}
+	})
+}

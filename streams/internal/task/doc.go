@@ -1,0 +1,30 @@
+// Package task runs one partition of a sub-topology.
+//
+// A Task buffers input records, processes them in timestamp order, runs punctuators, and
+// produces output records, store writes and the offsets to commit. It starts no goroutine and
+// talks to no broker, so the runtime and the test driver run the same code. One goroutine
+// uses a Task at a time.
+//
+// Invariants:
+//
+//  1. Work happens in units: one input record, one punctuation, or one cache entry that is
+//     forwarded. A unit that fails has no effect. Its output is dropped, and if the handler
+//     lets the task go on, its changes to stores, caches and clocks are reverted.
+//  2. After a method has returned an error the task is unusable, and its uncommitted state
+//     must be dropped.
+//  3. After Flush, the records passed to Config.Send and the stores' uncommitted writes are
+//     exactly the effect of the input before Offsets.
+//
+// Files:
+//
+//	plan.go        what a task runs, and its surroundings
+//	task.go        creation, the commit cycle, and services for operators
+//	input.go       input queues and the choice of the next record
+//	unit.go        units of work, failures and dead letters
+//	output.go      output records
+//	partition.go   the partition of a key
+//	store.go       a store with its changelog; restoration
+//	cache.go       the memory limit of the operators' caches
+//	punctuate.go   punctuators and idle timeouts
+//	metadata.go    stream time in the metadata of committed offsets
+package task

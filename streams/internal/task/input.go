@@ -1,0 +1,191 @@
+package task
+
+import (
+	"fmt"
+	"time"
+
+	"barnabas/client"
+)
+
+// recordOverhead is the memory of a buffered record beside its key and value.
+const recordOverhead = 200
+
+// queue buffers the records of one source partition.
+type queue struct {
+	source *Source
+	topic  string
+	input  Input
+
+	records  []*client.Record
+	bytes    int
+	decoded  bool  // whether input holds records[0]
+	headTime int64 // the event time of records[0], if decoded
+
+	position int64 // the offset after everything that was fetched
+	epoch    int32 // the leader epoch before position, or -1
+	time     int64 // the greatest timestamp processed, or -1
+
+	caughtUp  bool
+	idleSince time.Time // zero unless the task is waiting for this queue
+}
+
+func sizeOf(r *client.Record) int { return len(r.Key) + len(r.Value) + recordOverhead }
+
+func (q *queue) pop() {
+	q.bytes -= sizeOf(q.records[0])
+	q.records[0] = nil
+	q.records, q.decoded = q.records[1:], false
+}
+
+func (t *Task) queue(topic string) *queue {
+	for _, q := range t.queues {
+		if q.topic == topic {
+			return q
+		}
+	}
+	panic(fmt.Sprintf("BUG: task %s does not read topic %s", t.id, topic))
+}
+
+// Add buffers fetched records of one source topic.
+func (t *Task) Add(topic string, records ...*client.Record) {
+	if len(records) == 0 {
+		return
+	}
+	q := t.queue(topic)
+	q.records = append(q.records, records...)
+	for _, r := range records {
+		q.bytes += sizeOf(r)
+	}
+	last := records[len(records)-1]
+	q.position, q.epoch, q.idleSince = last.Offset+1, last.LeaderEpoch, time.Time{}
+}
+
+// SetPosition notes that the consumer has passed transaction markers or aborted records, so
+// that the committed offset reaches the end of the partition.
+func (t *Task) SetPosition(topic string, offset int64) {
+	if q := t.queue(topic); offset > q.position {
+		q.position, t.changed = offset, true
+	}
+}
+
+// SetCaughtUp notes whether everything that a source partition holds is known to be fetched.
+// Until then the task does not get ahead of that partition.
+func (t *Task) SetCaughtUp(topic string, caughtUp bool) { t.queue(topic).caughtUp = caughtUp }
+
+// Buffered returns the memory that the buffered records of a source topic take, in bytes.
+func (t *Task) Buffered(topic string) int { return t.queue(topic).bytes }
+
+// Process processes up to limit records, oldest first, and returns how many it consumed. It
+// stops early when it must wait for an input, or when the cache is full.
+func (t *Task) Process(limit int) (n int, err error) {
+	now := t.config.Now()
+	t.nowMs = now.UnixMilli()
+	for ; n < limit && err == nil && (n == 0 || !t.config.Cache.Full()); n++ {
+		q := t.next(now)
+		if q == nil {
+			break
+		}
+		if q.decoded {
+			err = t.processHead(q)
+		} else if err = t.decodeHead(q); q.decoded {
+			n--
+		}
+	}
+	if n > 0 {
+		t.lastRecord, t.changed = now, true
+		t.config.Counters.Processed.Add(int64(n))
+	}
+	return n, err
+}
+
+// next returns a queue whose first record is not yet decoded, else the queue with the oldest
+// first record, or nil if the task has to wait.
+func (t *Task) next(now time.Time) *queue {
+	var oldest *queue
+	wait := false
+	for _, q := range t.queues {
+		switch {
+		case len(q.records) == 0:
+			wait = t.waitsFor(q, now) || wait
+		case !q.decoded:
+			return q
+		case oldest == nil || q.headTime < oldest.headTime,
+			q.headTime == oldest.headTime && q.source.Table && !oldest.source.Table:
+			oldest = q
+		}
+	}
+	if wait {
+		return nil
+	}
+	return oldest
+}
+
+// waitsFor reports whether an empty queue holds back the others (KIP-695).
+func (t *Task) waitsFor(q *queue, now time.Time) bool {
+	switch {
+	case t.config.MaxIdle < 0:
+		return false
+	case !q.caughtUp:
+		q.idleSince = time.Time{}
+		return true
+	case t.config.MaxIdle == 0:
+		return false
+	case q.idleSince.IsZero():
+		if !t.hasRecords() {
+			return true
+		}
+		q.idleSince = now
+	}
+	return now.Sub(q.idleSince) < t.config.MaxIdle
+}
+
+func (t *Task) hasRecords() bool {
+	for _, q := range t.queues {
+		if len(q.records) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// decodeHead decodes the first record of q. A record that fails and is skipped is removed.
+func (t *Task) decodeHead(q *queue) error {
+	r := q.records[0]
+	err := t.run(Decode, t.originOf(q, r.Offset), r, func() {
+		timestamp, err := q.input.Decode(r)
+		if err == nil && timestamp < 0 {
+			err = fmt.Errorf("the timestamp %d is before 1970", timestamp)
+		}
+		if err != nil {
+			t.Fail(Decode, err)
+			return
+		}
+		q.headTime, q.decoded = timestamp, true
+	})
+	if !q.decoded && err == nil {
+		q.pop()
+	}
+	return err
+}
+
+func (t *Task) processHead(q *queue) error {
+	r, before := q.records[0], t.streamTime
+	t.streamTime = max(before, q.headTime)
+	if err := t.run(Process, t.originOf(q, r.Offset), r, q.input.Process); err != nil {
+		return err
+	}
+	q.pop()
+	if t.unit.failure != nil {
+		t.streamTime = before
+		return nil
+	}
+	q.time = max(q.time, q.headTime)
+	if len(t.schedules) == 0 {
+		return nil
+	}
+	return t.punctuate(false, t.streamTime)
+}
+
+func (t *Task) originOf(q *queue, offset int64) Origin {
+	return Origin{&q.topic, offset}
+}

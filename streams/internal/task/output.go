@@ -1,0 +1,103 @@
+package task
+
+import (
+	"fmt"
+
+	"barnabas/client"
+)
+
+const (
+	// slabBytes is the size of the blocks from which output records are cut.
+	slabBytes = 32 << 10
+	// batchOverhead bounds a batch's header and the fields of one record, as the producer does.
+	batchOverhead = 61 + 36
+	// headerOverhead bounds the two length fields of a header.
+	headerOverhead = 10
+)
+
+// Keep returns a copy of b that stays valid, without an allocation for each record. Only a nil
+// b gives nil.
+func (t *Task) Keep(b []byte) []byte {
+	switch {
+	case b == nil:
+		return nil
+	case len(b) > slabBytes/8:
+		return append(make([]byte, 0, len(b)), b...)
+	case t.slab == nil || len(b) > cap(t.slab)-len(t.slab):
+		t.slab = make([]byte, 0, slabBytes)
+	}
+	start := len(t.slab)
+	t.slab = append(t.slab, b...)
+	return t.slab[start:len(t.slab):len(t.slab)]
+}
+
+// Limits are the conditions that a topic puts on a record.
+type Limits struct {
+	// MaxBytes bounds a record with its batch header.
+	MaxBytes int
+	// Compacted is true if a record needs a key.
+	Compacted bool
+	// MaxBeforeMs and MaxAfterMs bound how far a timestamp may be from the broker's clock.
+	MaxBeforeMs, MaxAfterMs int64
+}
+
+// Output writes to one topic.
+type Output struct {
+	task   *Task
+	topic  string
+	limits Limits
+}
+
+// Output returns the task's writer for a topic.
+func (t *Task) Output(topic Topic) *Output {
+	name := t.TopicName(topic)
+	return &Output{task: t, topic: name, limits: t.config.Limits(name)}
+}
+
+// Topic returns the topic's name in the cluster.
+func (o *Output) Topic() string { return o.topic }
+
+// Partitions returns the topic's number of partitions.
+func (o *Output) Partitions() int32 { return o.task.config.Partitions(o.topic) }
+
+// Send adds r, with copies of its key and value, to the output of the current unit. A record
+// that the broker would refuse fails the unit here, where it can still be skipped: a failed
+// write aborts the whole transaction.
+func (o *Output) Send(r client.ProducerRecord) {
+	t := o.task
+	if r.Key == nil && o.limits.Compacted {
+		t.Fail(Produce, fmt.Errorf("topic %s is compacted, but the record has no key", o.topic))
+		return
+	}
+	if o.Accepts(wireSize(&r)-batchOverhead, r.Timestamp.UnixMilli()) {
+		r.Topic, r.Key, r.Value = o.topic, t.Keep(r.Key), t.Keep(r.Value)
+		t.unit.output = append(t.unit.output, r)
+	}
+}
+
+// Accepts reports whether the topic accepts a record with a timestamp and so many bytes of key,
+// value and headers. If not, it fails the current unit.
+func (o *Output) Accepts(bytes int, timestampMs int64) bool {
+	var err error
+	switch t := o.task; {
+	case bytes+batchOverhead > o.limits.MaxBytes:
+		err = fmt.Errorf("a record of %d bytes exceeds the limit of %d for topic %s (max.message.bytes or max.request.size)",
+			bytes+batchOverhead, o.limits.MaxBytes, o.topic)
+	case timestampMs-t.nowMs > o.limits.MaxAfterMs && timestampMs-t.Now().UnixMilli() > o.limits.MaxAfterMs:
+		err = fmt.Errorf("the timestamp %d is too far in the future for topic %s (message.timestamp.after.max.ms)", timestampMs, o.topic)
+	case t.nowMs-timestampMs > o.limits.MaxBeforeMs:
+		err = fmt.Errorf("the timestamp %d is too old for topic %s (message.timestamp.before.max.ms)", timestampMs, o.topic)
+	default:
+		return true
+	}
+	o.task.Fail(Produce, err)
+	return false
+}
+
+func wireSize(r *client.ProducerRecord) int {
+	size := batchOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	return size
+}

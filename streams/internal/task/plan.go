@@ -1,0 +1,101 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/state"
+)
+
+// ID names a task.
+type ID struct {
+	Subtopology int
+	Partition   int32
+}
+
+// String returns the name that Kafka Streams uses, such as "0_3".
+func (id ID) String() string { return fmt.Sprintf("%d_%d", id.Subtopology, id.Partition) }
+
+// Topic is a topic as a topology names it.
+type Topic struct {
+	Name string
+	// Internal is true for a topic that the application creates for itself.
+	Internal bool
+}
+
+// Resolve returns the topic's name in the cluster.
+func (t Topic) Resolve(applicationID string) string {
+	if t.Internal {
+		return applicationID + "-" + t.Name
+	}
+	return t.Name
+}
+
+// Source is a topic that a task reads.
+type Source struct {
+	Topic Topic
+	// Table is true if the topic feeds a table. Among records with equal timestamps those of
+	// tables come first, so that a lookup sees an update made at the same time.
+	Table bool
+	// Open creates the operators that follow the source.
+	Open func(*Task) Input
+}
+
+// Input decodes and processes the records of a Source.
+type Input interface {
+	// Decode decodes the next record, keeps the result, and returns its event time.
+	Decode(r *client.Record) (timestampMs int64, err error)
+	// Process passes the decoded record to the operators.
+	Process()
+}
+
+// Plan is what the tasks of one sub-topology run.
+type Plan struct {
+	Sources []*Source
+	// Stores lists the stores that the tasks own, upstream ones first.
+	Stores []*StoreSpec
+}
+
+// Config is the environment of a task.
+type Config struct {
+	Context       context.Context
+	ApplicationID string
+	Log           *slog.Logger
+	// Now returns the wall-clock time.
+	Now func() time.Time
+	// Send receives each output, changelog and dead letter record, and owns its bytes.
+	Send func(client.ProducerRecord)
+	// Handle decides about a failed unit of work. If it is nil every failure is final, and no
+	// undo log is kept.
+	Handle func(*Failure) Verdict
+	// Store returns the task's partition of a store, already restored.
+	Store func(*StoreSpec) state.Store
+	// GlobalStore returns the committed state of a global store.
+	GlobalStore func(*StoreSpec) state.Reader
+	// Partitions returns the number of partitions of a topic that the task writes.
+	Partitions func(topic string) int32
+	// Limits returns what a topic that the task writes accepts.
+	Limits func(topic string) Limits
+	// Cache is shared by the tasks of one goroutine.
+	Cache *Cache
+	// MaxIdle is max.task.idle.ms: how long to wait for an input that has no lag and no
+	// records. If it is negative the task does not even wait for an input that has lag.
+	MaxIdle  time.Duration
+	Counters *Counters
+}
+
+// Counters count the work of tasks. They are safe for concurrent use.
+type Counters struct {
+	Processed atomic.Int64
+	// Dropped counts records that an operator ignored for a null key or value.
+	Dropped atomic.Int64
+	// Late counts records that arrived after their window had closed.
+	Late atomic.Int64
+	// Skipped and DeadLetters count failed units by the handler's verdict.
+	Skipped, DeadLetters atomic.Int64
+	Punctuations         atomic.Int64
+}

@@ -1,0 +1,202 @@
+package task
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/state"
+)
+
+// Task runs one partition of a sub-topology.
+type Task struct {
+	id     ID
+	config Config
+
+	queues     []*queue
+	streamTime int64 // the greatest timestamp processed; -1 before the first record
+	clocks     map[string]*Clock
+	schedules  []*schedule
+	idleHooks  []*idleHook
+	nowMs      int64     // a recent wall-clock time
+	lastRecord time.Time // when a record was last processed, or the task was created
+
+	shared map[any]any
+	stores map[*StoreSpec]*Store
+	caches []*cacheHandle // in the order of Plan.Stores
+	plan   *Plan
+
+	unit    unit
+	undo    *state.Undo // nil without a handler
+	slab    []byte
+	changed bool // whether there is anything to commit
+}
+
+// New creates a task whose stores are restored. start has an entry for each source topic that
+// has the task's partition: the offset to read next, with the metadata that was committed with it, if any.
+func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) {
+	t := &Task{id: id, config: config, plan: plan, streamTime: -1, lastRecord: config.Now(), nowMs: config.Now().UnixMilli(),
+		clocks: map[string]*Clock{}, shared: map[any]any{}, stores: map[*StoreSpec]*Store{},
+		caches: make([]*cacheHandle, len(plan.Stores))}
+	if config.Handle != nil {
+		t.undo = new(state.Undo)
+	}
+	for _, source := range plan.Sources {
+		q := &queue{source: source, topic: source.Topic.Resolve(config.ApplicationID)}
+		if at, exists := start[client.TopicPartition{Topic: q.topic, Partition: id.Partition}]; exists {
+			t.resume(q, at)
+			t.queues = append(t.queues, q)
+		}
+	}
+	err := t.runFinal(func() {
+		for _, source := range plan.Sources {
+			input := source.Open(t)
+			if i := slices.IndexFunc(t.queues, func(q *queue) bool { return q.source == source }); i >= 0 {
+				t.queues[i].input = input
+			}
+		}
+	})
+	if err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *Task) resume(q *queue, start client.OffsetAndMetadata) {
+	q.position, q.epoch = start.Offset, -1
+	if start.LeaderEpoch != nil {
+		q.epoch = *start.LeaderEpoch
+	}
+	var clocks map[string]int64
+	q.time, clocks = decodeMetadata(start.Metadata)
+	t.streamTime = max(t.streamTime, q.time)
+	for name, time := range clocks {
+		c := t.clock(name)
+		c.time = max(c.time, time)
+	}
+}
+
+// Flush forwards the dirty cache entries, writes them to their stores and expires old
+// segments. It is the first step of a commit.
+func (t *Task) Flush() error {
+	if err := t.flushCaches(); err != nil {
+		return err
+	}
+	return t.runFinal(func() {
+		for _, spec := range t.plan.Stores {
+			if s := t.stores[spec]; s != nil {
+				s.Check(s.Layout.Expire())
+			}
+		}
+	})
+}
+
+// NeedsCommit reports whether anything has happened since the last call of Committed.
+func (t *Task) NeedsCommit() bool { return t.changed }
+
+// Offsets returns the next offset to process of each source partition, with the stream time
+// in its metadata.
+func (t *Task) Offsets() client.Offsets {
+	offsets := make(client.Offsets, len(t.queues))
+	for _, q := range t.queues {
+		at := client.OffsetAndMetadata{Offset: q.position, Metadata: encodeMetadata(q.time, t.clocks)}
+		epoch := q.epoch
+		if len(q.records) > 0 {
+			at.Offset, epoch = q.records[0].Offset, q.records[0].LeaderEpoch
+		}
+		if epoch >= 0 {
+			at.LeaderEpoch = &epoch
+		}
+		offsets[client.TopicPartition{Topic: q.topic, Partition: t.id.Partition}] = at
+	}
+	return offsets
+}
+
+// Committed notes that the offsets were committed.
+func (t *Task) Committed() { t.changed = false }
+
+// Close releases the task's caches. It does not touch the stores.
+func (t *Task) Close() {
+	for _, c := range t.caches {
+		if c != nil {
+			t.config.Cache.remove(c)
+		}
+	}
+	clear(t.caches)
+}
+
+// ID returns the task's name.
+func (t *Task) ID() ID { return t.id }
+
+// Context returns the context for user code.
+func (t *Task) Context() context.Context { return t.config.Context }
+
+// Log returns the application's logger.
+func (t *Task) Log() *slog.Logger { return t.config.Log }
+
+// Now returns the wall-clock time.
+func (t *Task) Now() time.Time { return t.config.Now() }
+
+// StreamTime returns the greatest timestamp that the task has processed, or -1.
+func (t *Task) StreamTime() int64 { return t.streamTime }
+
+// Counters returns the counters that operators add to.
+func (t *Task) Counters() *Counters { return t.config.Counters }
+
+// Undo returns the undo log of the current unit, or nil if failures are final.
+func (t *Task) Undo() *state.Undo { return t.undo }
+
+// TopicName returns a topic's name in the cluster.
+func (t *Task) TopicName(topic Topic) string { return topic.Resolve(t.config.ApplicationID) }
+
+// Shared returns the task's value for key, calling create the first time. Operators with
+// several inputs share their state through it.
+func Shared[T any](t *Task, key any, create func() T) T {
+	if v, ok := t.shared[key]; ok {
+		return v.(T)
+	}
+	v := create()
+	t.shared[key] = v
+	return v
+}
+
+// Clock is the greatest timestamp that one operator has seen. It is committed with the input
+// offsets, so a window that has closed stays closed after a restart.
+type Clock struct {
+	task *Task
+	time int64
+	used bool // false for a clock that was committed by an operator that no longer exists
+}
+
+// Clock returns the clock of a name that is stable across runs.
+func (t *Task) Clock(name string) *Clock {
+	c := t.clock(name)
+	c.used = true
+	return c
+}
+
+func (t *Task) clock(name string) *Clock {
+	c := t.clocks[name]
+	if c == nil {
+		c = &Clock{task: t, time: -1}
+		t.clocks[name] = c
+	}
+	return c
+}
+
+// Time returns the clock's time in milliseconds, or -1.
+func (c *Clock) Time() int64 { return c.time }
+
+// Advance moves the clock to time unless it is already later, and returns the clock's time.
+func (c *Clock) Advance(time int64) int64 {
+	if before := c.time; time > before {
+		if undo := c.task.undo; undo != nil {
+			undo.Add(func() { c.time = before })
+		}
+		c.time, c.task.changed = time, true
+	}
+	return c.time
+}
