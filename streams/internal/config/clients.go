@@ -1,0 +1,122 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+)
+
+// Clients holds the properties of each client, without client.id.
+type Clients struct {
+	Admin, Producer                           client.Properties
+	Consumer, RestoreConsumer, GlobalConsumer client.Properties
+}
+
+// readClients distributes the remaining properties. A prefix such as "producer." names the
+// client; a property without one goes to each client that knows it.
+func (c *Config) readClients(r *reader) {
+	main, restore, global := r.prefixed("main.consumer."), r.prefixed("restore.consumer."), r.prefixed("global.consumer.")
+	consumer, producer, admin := r.prefixed("consumer."), r.prefixed("producer."), r.prefixed("admin.")
+	known := c.byClient(r.rest)
+	fetchBytes := strconv.FormatInt(min(c.Memory.Input/4, 50<<20), 10)
+	consumerDefaults := client.Properties{
+		"auto.offset.reset": "earliest", "max.poll.records": "2000", "fetch.max.wait.ms": "100", "fetch.max.bytes": fetchBytes,
+		"session.timeout.ms": "10000", "heartbeat.interval.ms": "1000",
+	}
+	producerDefaults := client.Properties{"linger.ms": "100", "batch.size": "262144",
+		"buffer.memory": strconv.FormatInt(max(c.Memory.Output, 2<<20), 10)}
+	fixed := client.Properties{"enable.auto.commit": "false", "allow.auto.create.topics": "false"}
+	if c.ExactlyOnce {
+		fixed["isolation.level"] = "read_committed"
+		producerDefaults["transaction.timeout.ms"] = "10000"
+	}
+	c.Admin = merge(known[client.ForAdmin], admin)
+	c.Producer = merge(producerDefaults, known[client.ForProducer], producer)
+	c.Consumer = merge(consumerDefaults, known[client.ForConsumer], consumer, main)
+	c.RestoreConsumer = merge(consumerDefaults, known[client.ForConsumer], consumer, restore)
+	c.GlobalConsumer = merge(consumerDefaults, known[client.ForConsumer], consumer, global)
+	r.fix(c.Consumer, merge(fixed, client.Properties{"group.id": c.ApplicationID}))
+	for _, p := range []client.Properties{c.RestoreConsumer, c.GlobalConsumer} {
+		maps.Copy(p, merge(fixed, client.Properties{"isolation.level": "read_committed", "auto.offset.reset": "earliest"}))
+		for _, name := range []string{"group.id", "group.instance.id", "session.timeout.ms", "heartbeat.interval.ms"} {
+			delete(p, name)
+		}
+	}
+	if policy := c.Consumer["auto.offset.reset"]; strings.HasPrefix(policy, "by_duration") {
+		r.invalid("auto.offset.reset", policy, "Streams supports earliest, latest and none")
+	}
+	c.checkProducer(r)
+}
+
+func (c *Config) checkProducer(r *reader) {
+	if id, set := c.Producer["transactional.id"]; set {
+		r.invalid("transactional.id", id, "each thread derives its own from application.id")
+	}
+	if c.Producer["acks"] == "0" {
+		r.invalid("acks", 0, "a commit must know that its records were written")
+	}
+	if !c.ExactlyOnce {
+		return
+	}
+	r.fix(c.Producer, client.Properties{"enable.idempotence": "true"})
+	timeoutMs, err := strconv.ParseInt(c.Producer["transaction.timeout.ms"], 10, 32)
+	if err == nil && c.CommitInterval >= time.Duration(timeoutMs)*time.Millisecond {
+		r.invalid("commit.interval.ms", c.CommitInterval.Milliseconds(), "it must be less than transaction.timeout.ms")
+	}
+}
+
+// byClient sorts properties by the clients on which they have an effect.
+func (c *Config) byClient(properties client.Properties) map[client.Kind]client.Properties {
+	known := map[client.Kind]client.Properties{client.ForAdmin: {}, client.ForProducer: {}, client.ForConsumer: {}}
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		used := false
+		for kind, p := range known {
+			// Only the warnings count: a value is checked when its client is created.
+			if _, warnings, _ := client.Options(kind, client.Properties{name: properties[name]}); len(warnings) == 0 {
+				p[name], used = properties[name], true
+			}
+		}
+		if !used {
+			c.Log.Warn("a property is unknown or has no effect", "property", name)
+		}
+	}
+	return known
+}
+
+// CheckClients returns an error if a client cannot be created from its properties.
+func (c *Config) CheckClients() error {
+	for _, p := range []struct {
+		kind       client.Kind
+		properties client.Properties
+	}{{client.ForAdmin, c.Admin}, {client.ForProducer, c.Producer}, {client.ForConsumer, c.Consumer},
+		{client.ForConsumer, c.RestoreConsumer}, {client.ForConsumer, c.GlobalConsumer}} {
+		if _, _, err := client.Options(p.kind, p.properties); err != nil {
+			return fmt.Errorf("%s client: %w", p.kind, err)
+		}
+	}
+	return nil
+}
+
+// fix sets the properties on which the guarantees depend, and refuses other values.
+func (r *reader) fix(p, fixed client.Properties) {
+	for _, name := range slices.Sorted(maps.Keys(fixed)) {
+		if value, set := p[name]; set && value != fixed[name] {
+			r.invalid(name, value, "this application needs "+fixed[name])
+		}
+		p[name] = fixed[name]
+	}
+}
+
+// merge returns the union of the layers. Later ones win.
+func merge(layers ...client.Properties) client.Properties {
+	merged := client.Properties{}
+	for _, layer := range layers {
+		maps.Copy(merged, layer)
+	}
+	return merged
+}

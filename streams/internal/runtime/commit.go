@@ -1,0 +1,197 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/client"
+)
+
+// abortTimeout bounds the abort of a transaction after a failure. The next producer with the same
+// transactional id aborts it in any case.
+const abortTimeout = 2 * time.Second
+
+// output is a thread's producer.
+type output struct {
+	*membership
+	producer *client.Producer
+	open     bool // whether a transaction has begun
+	failure  atomic.Pointer[error]
+	sizes    map[string]int32
+}
+
+func (t *thread) openOutput() (*output, error) {
+	properties := t.properties(t.config.Producer, fmt.Sprintf("thread-%d-producer", t.index+1))
+	if t.config.ExactlyOnce {
+		properties["transactional.id"] = fmt.Sprintf("%s-%s-%d", t.config.ApplicationID, t.processID, t.index+1)
+	}
+	producer, err := client.NewProducer(properties, client.Logger(t.config.Log))
+	if err != nil {
+		return nil, err
+	}
+	o := &output{membership: t.membership, producer: producer, sizes: map[string]int32{}}
+	if t.config.ExactlyOnce {
+		if err := producer.InitTransactions(t.running); err != nil {
+			o.close()
+			return nil, fromCluster("initialize transactions", err)
+		}
+	}
+	return o, nil
+}
+
+// close aborts the open transaction, if any, and closes the producer. Errors only show that the
+// producer had already failed.
+func (o *output) close() {
+	ctx, cancel := context.WithTimeout(o.working, abortTimeout)
+	defer cancel()
+	if o.open {
+		if err := o.producer.AbortTransaction(ctx); err != nil {
+			o.config.Log.Debug("could not abort the transaction", "error", err)
+		}
+	}
+	if err := o.producer.CloseContext(ctx); err != nil {
+		o.config.Log.Debug("could not close the producer cleanly", "error", err)
+	}
+}
+
+// failWith keeps the first error.
+func (o *output) failWith(action string, err error) {
+	if err != nil {
+		o.failure.CompareAndSwap(nil, new(fromCluster(action, err)))
+	}
+}
+
+func (o *output) err() error {
+	if err := o.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (o *output) begin() {
+	if o.config.ExactlyOnce && !o.open {
+		o.open = true
+		o.failWith("begin a transaction", o.producer.BeginTransaction())
+	}
+}
+
+// sender returns a task's Config.Send. There is one callback for each topic, not for each record.
+func (o *output) sender(r *replica) func(client.ProducerRecord) {
+	callbacks := map[string]func(client.RecordMetadata, error){}
+	for _, s := range r.stores {
+		// A new counter, since callbacks of a failed producer may still run.
+		acknowledged := new(atomic.Int64)
+		s.acknowledged = acknowledged
+		callbacks[s.changelog.Topic] = func(m client.RecordMetadata, err error) {
+			if err != nil {
+				o.failWith("write to "+s.changelog.Topic, err)
+			} else {
+				acknowledged.Store(m.Offset + 1)
+			}
+		}
+	}
+	var topic string
+	var callback func(client.RecordMetadata, error)
+	return func(record client.ProducerRecord) {
+		if record.Topic != topic {
+			name := record.Topic
+			if callbacks[name] == nil {
+				callbacks[name] = func(_ client.RecordMetadata, err error) {
+					if err != nil {
+						o.failWith("write to "+name, err)
+					}
+				}
+			}
+			topic, callback = name, callbacks[name]
+		}
+		// After a failure nothing is sent, so that no later record overtakes the lost one.
+		if o.begin(); o.failure.Load() == nil {
+			o.producer.Send(o.working, record, callback)
+		}
+	}
+}
+
+// partitions returns the size of a topic that a task writes. After an error the result does not
+// matter, since nothing more is sent.
+func (o *output) partitions(topic string) int32 {
+	if o.sizes[topic] == 0 {
+		infos, err := o.producer.PartitionsFor(o.working, topic)
+		o.failWith("describe "+topic, err)
+		o.sizes[topic] = max(int32(len(infos)), 1)
+	}
+	return o.sizes[topic]
+}
+
+// commit makes the records sent so far and the offsets durable.
+func (o *output) commit(p *plan, offsets client.Offsets) error {
+	if !o.config.ExactlyOnce {
+		if err := join(o.err(), fromCluster("flush", o.producer.Flush(o.working))); err != nil {
+			return err
+		}
+		if err := o.err(); err != nil {
+			return err
+		}
+		return fromCluster("commit offsets", p.member.Commit(o.working, p.generation, offsets))
+	}
+	if o.begin(); o.err() != nil {
+		return o.err()
+	}
+	err := o.producer.SendOffsetsToTransaction(o.working, offsets, p.generation)
+	if err == nil {
+		// A record that was refused before it joined the transaction must also prevent the commit.
+		err = o.producer.Flush(o.working)
+	}
+	if err == nil && o.err() == nil {
+		err = o.producer.CommitTransaction(o.working)
+	}
+	if err == nil && o.err() == nil {
+		o.open = false
+		return nil
+	}
+	return join(o.err(), fromCluster("commit the transaction", err))
+}
+
+func (t *thread) needsCommit() bool {
+	return slices.ContainsFunc(t.tasks, func(a *activeTask) bool { return a.NeedsCommit() })
+}
+
+// commit commits all of the thread's tasks: first to the cluster, then to their stores.
+func (t *thread) commit() error {
+	started := time.Now()
+	offsets := client.Offsets{}
+	for _, a := range t.tasks {
+		if a.NeedsCommit() {
+			if err := a.Flush(); err != nil {
+				return err
+			}
+			maps.Copy(offsets, a.Offsets())
+		}
+	}
+	if len(offsets) > 0 {
+		err := t.output.commit(t.current, offsets)
+		if errors.Is(err, client.ErrRebalanceInProgress) && !t.config.ExactlyOnce {
+			offsets, err = nil, nil // the changelogs are written, so the stores may be; the offsets follow later
+		}
+		if err != nil {
+			return err
+		}
+		t.metrics.commits.Add(1)
+		t.metrics.commitNanos.Add(int64(time.Since(started)))
+	}
+	for _, a := range t.tasks {
+		if err := a.commitWrites(started); err != nil {
+			return err
+		}
+		if offsets != nil {
+			a.Committed()
+		}
+	}
+	t.noteCommitted(offsets)
+	t.lastCommit = time.Now()
+	return nil
+}

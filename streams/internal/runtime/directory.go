@@ -1,0 +1,47 @@
+package runtime
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"barnabas/streams/internal/state/disk"
+)
+
+// processIDLength is the length of crypto/rand.Text.
+const processIDLength = 26
+
+// openDirectory opens STATE.DIR/APPLICATION. The database's lock also guards the process id.
+func (in *Instance) openDirectory() (err error) {
+	dir := filepath.Join(in.config.StateDir, in.config.ApplicationID)
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return fmt.Errorf("state.dir: %w", err)
+	}
+	in.db, err = disk.Open(filepath.Join(dir, "pebble"), disk.Options{MemoryBytes: in.config.Memory.Disk, Log: in.config.Log})
+	if err != nil {
+		return fmt.Errorf("%w (each instance needs its own state.dir; a damaged one can be deleted, and is restored from the changelogs)", err)
+	}
+	if in.processID, err = readProcessID(filepath.Join(dir, "process-id")); err != nil {
+		return errors.Join(fmt.Errorf("state.dir: %w", err), in.db.Close())
+	}
+	return nil
+}
+
+// readProcessID returns the id that names the instance in its group and its transactional ids. A
+// restart with the same id takes over from its predecessor at once. The file is not synced:
+// losing it only makes the restart wait for the old session to expire.
+func readProcessID(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
+	}
+	id := strings.TrimSpace(string(text))
+	if len(id) == processIDLength && strings.Trim(id, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == "" {
+		return id, nil
+	}
+	id = rand.Text()[:processIDLength]
+	return id, os.WriteFile(path, []byte(id+"\n"), 0o640)
+}

@@ -1,0 +1,45 @@
+// Package runtime runs a topology against a cluster.
+//
+// An Instance is one member of the application's classic group. Its goroutines are:
+//
+//   - the coordinator, which handles the group's events and publishes a plan: the tasks that each
+//     thread should run, the standby replicas, and the generation to commit under;
+//   - the threads, each with a consumer, a producer and its active tasks;
+//   - the restorer, which applies changelogs to every replica that no thread holds;
+//   - one goroutine for each global table, and one for periodic maintenance.
+//
+// A replica is the stores of one task. It has one owner at a time: the restorer lends it to a
+// thread when it is restored, and gets it back when the task stops or fails.
+//
+// Invariants:
+//
+//  1. Stores are committed only after the transaction, or the offsets, were. So the local state
+//     is always a prefix of the committed changelog, and its checkpoint says which.
+//  2. A task starts in this order: read the committed input offsets, waiting for pending
+//     transactions; read the changelogs' high watermarks; restore up to them.
+//  3. A thread takes its tasks and the generation from the same plan, and every transaction
+//     includes input offsets. So a task that has moved cannot commit.
+//  4. After a failed commit, whatever its outcome, a thread drops its tasks and their
+//     uncommitted state and starts them again by invariant 2.
+//
+// Files:
+//
+//	instance.go      Instance: Run, and the goroutines of one membership
+//	directory.go     the state directory and the process id
+//	topics.go        source topics, internal topics and their limits
+//	coordinator.go   group events and plans
+//	protocol.go      subscriptions and assignments in the group protocol
+//	leader.go        the leader's assignment
+//	plan.go          what the coordinator publishes
+//	replica.go       the stores of a task and their checkpoints
+//	restorer.go      ownership of replicas; standby replicas
+//	restore.go       reading changelogs
+//	thread.go        a thread's loop and its tasks
+//	commit.go        a thread's producer and commits
+//	global.go        global tables
+//	maintenance.go   purging repartition topics, flushing, watching partition counts
+//	registry.go      interactive queries
+//	metrics.go       Prometheus metrics
+//	errors.go        which errors are final
+//	wake.go          interrupting a poll
+package runtime

@@ -1,0 +1,101 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"barnabas/client"
+)
+
+// clusterError is an error of a client, as opposed to one of a task or of the disk.
+type clusterError struct{ error }
+
+func (e clusterError) Unwrap() error { return e.error }
+
+// fromCluster marks err, which may be nil, as an error of a client.
+func fromCluster(action string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return clusterError{fmt.Errorf("%s: %w", action, err)}
+}
+
+// isTransient reports whether starting again from the last commit can get past err.
+func isTransient(err error) bool {
+	if _, ok := errors.AsType[clusterError](err); !ok {
+		return false
+	}
+	for _, final := range []error{
+		client.ErrTopicAuthorization, client.ErrGroupAuthorization, client.ErrTransactionalIDAuth, client.ErrClusterAuthorization,
+		client.ErrRecordTooLarge, client.ErrInvalidTopic, client.ErrUnsupportedVersion, client.ErrPolicyViolation,
+		client.ErrNoOffset, client.ErrOffsetOutOfRange, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism,
+		kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.RecordListTooLarge, kerr.OffsetMetadataTooLarge, kerr.InvalidConfig,
+		kerr.InvalidReplicationFactor, kerr.InvalidTransactionTimeout, kerr.InvalidSessionTimeout, kerr.GroupMaxSizeReached,
+	} {
+		if errors.Is(err, final) {
+			return false
+		}
+	}
+	return true
+}
+
+const (
+	minBackoff = 20 * time.Millisecond
+	maxBackoff = time.Second
+)
+
+// retrier bounds a series of transient failures by task.timeout.ms.
+type retrier struct {
+	log     *slog.Logger
+	limit   time.Duration
+	since   time.Time // of the first failure in the series
+	backoff time.Duration
+}
+
+// again returns nil after a pause if the work that failed with err should be repeated, and
+// otherwise the error to give up with.
+func (r *retrier) again(ctx context.Context, err error) error {
+	if ctx.Err() != nil || !isTransient(err) {
+		return err
+	}
+	if r.since.IsZero() {
+		r.since = time.Now()
+	}
+	if time.Since(r.since) >= r.limit {
+		return fmt.Errorf("no success within task.timeout.ms: %s", err.Error()) // no longer transient
+	}
+	r.log.Warn("trying again", "error", err)
+	r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
+	select {
+	case <-time.After(r.backoff):
+		return nil
+	case <-ctx.Done():
+		return err
+	}
+}
+
+// succeeded ends the series.
+func (r *retrier) succeeded() { r.since, r.backoff = time.Time{}, 0 }
+
+// retry repeats work until it succeeds or the retrier gives up.
+func (in *Instance) retry(ctx context.Context, work func() error) error {
+	r := in.newRetrier()
+	for {
+		err := work()
+		if err == nil {
+			return nil
+		}
+		if err = r.again(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (in *Instance) newRetrier() retrier {
+	return retrier{log: in.config.Log, limit: in.config.TaskTimeout}
+}

@@ -1,0 +1,57 @@
+package runtime
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/streams/internal/task"
+)
+
+// metrics are an instance's figures. They are updated once per batch, not per record.
+type metrics struct {
+	task.Counters
+	commits, commitNanos, restarts, rebalances atomic.Int64
+	restored, restoreRemaining, standbyLag     atomic.Int64
+	assignedTasks, activeTasks, standbyTasks   atomic.Int64
+	// joined is true between an assignment and the next rebalance.
+	joined atomic.Bool
+}
+
+// Ready reports whether the instance has an assignment and runs all of its active tasks.
+func (in *Instance) Ready() bool {
+	return in.metrics.joined.Load() && in.metrics.assignedTasks.Load() == in.metrics.activeTasks.Load()
+}
+
+// Collector returns the instance's metrics.
+func (in *Instance) Collector() prometheus.Collector {
+	return prometheus.CollectorFunc(in.collect)
+}
+
+func (in *Instance) collect(out chan<- prometheus.Metric) {
+	m := &in.metrics
+	labels := prometheus.Labels{"application": in.config.ApplicationID}
+	send := func(kind prometheus.ValueType, name, help string, value float64) {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("kafka_streams_"+name, help, nil, labels), kind, value)
+	}
+	counter := func(name, help string, v *atomic.Int64) { send(prometheus.CounterValue, name, help, float64(v.Load())) }
+	gauge := func(name, help string, v *atomic.Int64) { send(prometheus.GaugeValue, name, help, float64(v.Load())) }
+
+	counter("records_processed_total", "Records read from source and repartition topics and processed.", &m.Processed)
+	counter("records_dropped_total", "Records that an operator ignored for a null key or value.", &m.Dropped)
+	counter("records_late_total", "Records that arrived after their window had closed, once per window.", &m.Late)
+	counter("records_skipped_total", "Records that failed and were skipped.", &m.Skipped)
+	counter("dead_letters_total", "Records that failed and were sent to the dead letter topic.", &m.DeadLetters)
+	counter("punctuations_total", "Calls of punctuators.", &m.Punctuations)
+	counter("commits_total", "Commits that succeeded.", &m.commits)
+	send(prometheus.CounterValue, "commit_seconds_total", "Time spent in commits that succeeded.", time.Duration(m.commitNanos.Load()).Seconds())
+	counter("thread_restarts_total", "Times that a thread restarted its tasks from their last commit.", &m.restarts)
+	counter("rebalances_total", "Assignments received.", &m.rebalances)
+	counter("restored_records_total", "Changelog records applied to active and standby stores.", &m.restored)
+	gauge("restore_remaining_offsets", "Changelog offsets that active tasks must apply before they start.", &m.restoreRemaining)
+	gauge("standby_lag_offsets", "Changelog offsets that standby replicas have not applied.", &m.standbyLag)
+	gauge("assigned_tasks", "Active tasks in the current assignment.", &m.assignedTasks)
+	gauge("active_tasks", "Active tasks that are running.", &m.activeTasks)
+	gauge("standby_tasks", "Standby and warm-up replicas.", &m.standbyTasks)
+}

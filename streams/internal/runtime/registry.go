@@ -1,0 +1,148 @@
+package runtime
+
+import (
+	"fmt"
+	"sync"
+
+	"barnabas/streams/internal/query"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// registry lists the stores that queries can read, and who has the others. A query holds the lock
+// while it reads, so a store that has been removed is no longer in use.
+type registry struct {
+	mu      sync.RWMutex
+	topics  *topics // nil while the application is not running
+	readers map[storeKey]*registered
+	// owners has the endpoints of other members' tasks, and assigned this member's tasks.
+	owners   map[task.ID]string
+	assigned map[task.ID]bool
+}
+
+type storeKey struct {
+	spec      *task.StoreSpec
+	partition int32
+}
+
+// registered is a store's committed state for as long as its task runs.
+type registered struct {
+	registry *registry
+	key      storeKey
+	reader   state.Reader
+}
+
+func (r *registered) Get(key []byte) ([]byte, error) {
+	r.registry.mu.RLock()
+	defer r.registry.mu.RUnlock()
+	if r.registry.readers[r.key] != r {
+		return nil, query.ErrUnavailable
+	}
+	return r.reader.Get(key)
+}
+
+func (r *registered) Scan(from, to []byte, yield func(key, value []byte) bool) error {
+	r.registry.mu.RLock()
+	defer r.registry.mu.RUnlock()
+	if r.registry.readers[r.key] != r {
+		return query.ErrUnavailable
+	}
+	return r.reader.Scan(from, to, yield)
+}
+
+func (r *registry) reset(t *topics) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.topics, r.readers, r.owners, r.assigned = t, map[storeKey]*registered{}, nil, nil
+}
+
+func (r *registry) add(replica *replica) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range replica.stores {
+		key := storeKey{s.spec, replica.id.Partition}
+		r.readers[key] = &registered{r, key, s.Committed()}
+	}
+}
+
+func (r *registry) addGlobal(spec *task.StoreSpec, reader state.Reader) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.readers[storeKey{spec: spec}] = &registered{r, storeKey{spec: spec}, reader}
+}
+
+func (r *registry) remove(replica *replica) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range replica.stores {
+		delete(r.readers, storeKey{s.spec, replica.id.Partition})
+	}
+}
+
+// setOwners records an assignment. With two nils there is none.
+func (r *registry) setOwners(active []task.ID, others []owner) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.owners, r.assigned = map[task.ID]string{}, map[task.ID]bool{}
+	for _, id := range active {
+		r.assigned[id] = true
+	}
+	for _, o := range others {
+		for _, id := range o.Tasks {
+			r.owners[id] = o.Endpoint
+		}
+	}
+}
+
+// Locate returns the partition of a store that has the encoded record key.
+func (in *Instance) Locate(spec *task.StoreSpec, key []byte) (query.Location, error) {
+	in.registry.mu.RLock()
+	defer in.registry.mu.RUnlock()
+	partitions, err := in.partitionsOf(spec)
+	if err != nil {
+		return query.Location{}, err
+	}
+	return in.locate(spec, task.PartitionOf(key, partitions))
+}
+
+// Local returns the partitions of a store that this instance serves. It fails unless each
+// partition is either served here or known to be elsewhere.
+func (in *Instance) Local(spec *task.StoreSpec) (readers []state.Reader, err error) {
+	in.registry.mu.RLock()
+	defer in.registry.mu.RUnlock()
+	partitions, err := in.partitionsOf(spec)
+	for p := int32(0); err == nil && p < partitions; p++ {
+		var at query.Location
+		if at, err = in.locate(spec, p); at.Reader != nil {
+			readers = append(readers, at.Reader)
+		}
+	}
+	return readers, err
+}
+
+// partitionsOf and locate need the registry's lock.
+func (in *Instance) partitionsOf(spec *task.StoreSpec) (int32, error) {
+	known, sub := in.topology.Store(spec.Name)
+	switch {
+	case known != spec:
+		return 0, query.UnknownStore(spec)
+	case in.registry.topics == nil:
+		return 0, fmt.Errorf("%w: the application is not running", query.ErrUnavailable)
+	case sub.Global:
+		return 1, nil
+	}
+	return in.registry.topics.sizes.Tasks(sub), nil
+}
+
+func (in *Instance) locate(spec *task.StoreSpec, partition int32) (query.Location, error) {
+	r := &in.registry
+	_, sub := in.topology.Store(spec.Name)
+	id := task.ID{Subtopology: sub.ID, Partition: partition}
+	if local := r.readers[storeKey{spec, partition}]; local != nil && (sub.Global || r.assigned[id]) {
+		return query.Location{Partition: partition, Owner: in.config.Endpoint, Reader: local}, nil
+	}
+	if endpoint, elsewhere := r.owners[id]; elsewhere {
+		return query.Location{Partition: partition, Owner: endpoint}, nil
+	}
+	return query.Location{}, fmt.Errorf("%w: partition %d of store %s is being assigned or restored", query.ErrUnavailable, partition, spec.Name)
+}

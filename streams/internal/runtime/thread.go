@@ -1,0 +1,330 @@
+package runtime
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+const (
+	// batchRecords is how many records a task processes before the next task's turn.
+	batchRecords = 2000
+	// lagInterval is how often a task that waits for an input checks that input's lag.
+	lagInterval = 2 * time.Millisecond
+)
+
+// thread runs a share of the active tasks.
+type thread struct {
+	*membership
+	index int
+	waker waker
+	// applied is the last plan that the thread has acted on.
+	applied atomic.Pointer[plan]
+	// connected is false while the thread has no producer, and so no task to commit.
+	connected atomic.Bool
+
+	mu       sync.Mutex
+	received []*replica
+
+	// Owned by run.
+	consumer   *client.Consumer
+	output     *output
+	cache      *task.Cache
+	current    *plan
+	tasks      []*activeTask
+	inputs     map[client.TopicPartition]*input
+	lastCommit time.Time
+	busy       bool // whether the last round processed a record
+}
+
+// activeTask is a running task with its replica.
+type activeTask struct {
+	*task.Task
+	*replica
+}
+
+// input is a source partition of a running task.
+type input struct {
+	task   *activeTask
+	paused bool
+}
+
+func newThread(m *membership, index int) *thread {
+	return &thread{membership: m, index: index, inputs: map[client.TopicPartition]*input{}, current: new(plan),
+		cache: task.NewCache(m.config.Memory.Cache, m.config.Memory.Coalesce)}
+}
+
+// receive takes a restored replica.
+func (t *thread) receive(r *replica) {
+	t.mu.Lock()
+	t.received = append(t.received, r)
+	t.mu.Unlock()
+	t.waker.wake()
+}
+
+func (t *thread) run() (err error) {
+	if t.consumer, err = t.newConsumer(t.config.Consumer, fmt.Sprintf("thread-%d-consumer", t.index+1)); err != nil {
+		return err
+	}
+	defer func() { err = join(err, t.consumer.Close()) }()
+	retrier := t.newRetrier()
+	for t.running.Err() == nil {
+		before := t.lastCommit
+		if err = t.step(); err == nil {
+			if t.lastCommit != before {
+				retrier.succeeded()
+			}
+			continue
+		}
+		if !isTransient(err) {
+			t.fail(err) // before the abort, which can be slow
+		}
+		if dropErr := t.dropAll(); dropErr != nil {
+			return dropErr
+		}
+		t.metrics.restarts.Add(1)
+		if err = retrier.again(t.running, err); err != nil {
+			return t.unlessStopped(err)
+		}
+	}
+	return join(t.finish(), t.dropAll())
+}
+
+// finish makes the last commit. During a rebalance there is no generation to commit under: under
+// exactly-once nothing is uncommitted then, and otherwise the records are processed again.
+func (t *thread) finish() error {
+	if t.current.rebalancing || t.plan.Load().lostBefore != t.current.lostBefore {
+		return nil
+	}
+	err := t.commit()
+	if isTransient(err) {
+		t.config.Log.Warn("the last commit failed; its records will be processed again", "error", err)
+		return nil
+	}
+	return err
+}
+
+// step is one round of the loop.
+func (t *thread) step() (err error) {
+	if t.output == nil {
+		if t.output, err = t.openOutput(); err != nil {
+			return err
+		}
+		t.connected.Store(true)
+	}
+	if err := t.follow(t.plan.Load()); err != nil {
+		return err
+	}
+	// While it cannot commit, a thread processes nothing under exactly-once, and otherwise only
+	// as much as its memory holds.
+	if t.current.rebalancing && (t.config.ExactlyOnce || t.full()) || len(t.tasks) == 0 {
+		_, err := t.waker.poll(t.running, nil, time.Second)
+		return err
+	}
+	if err := t.fetch(); err != nil {
+		return err
+	}
+	t.busy = false
+	for _, a := range t.tasks {
+		n, err := a.Process(batchRecords)
+		if err == nil {
+			err = a.Punctuate()
+		}
+		if err != nil {
+			return err
+		}
+		t.busy = t.busy || n > 0
+	}
+	if err := t.output.err(); err != nil {
+		return err
+	}
+	if !t.current.rebalancing && (time.Since(t.lastCommit) >= t.config.CommitInterval || t.full()) {
+		return t.commit()
+	}
+	return nil
+}
+
+// full reports whether the uncommitted state has used up its memory.
+func (t *thread) full() bool {
+	pending := 0
+	for _, a := range t.tasks {
+		for _, s := range a.stores {
+			pending += s.Pending()
+		}
+	}
+	return t.cache.Full() || int64(pending) > t.config.Memory.Pending
+}
+
+// follow acts on a plan and starts the tasks whose replicas have arrived.
+func (t *thread) follow(p *plan) error {
+	if p != t.current {
+		if err := t.apply(p); err != nil {
+			return err
+		}
+	}
+	t.applied.Store(p)
+	if p.rebalancing {
+		return nil
+	}
+	for {
+		t.mu.Lock()
+		// A replica that was lent under a newer plan waits until the thread has seen that plan.
+		if len(t.received) == 0 || t.plan.Load() != p {
+			t.mu.Unlock()
+			return nil
+		}
+		r := t.received[0]
+		t.received = t.received[1:]
+		t.mu.Unlock()
+		if p.active[r.id] != r.grant {
+			t.restorer.giveBack(r)
+		} else if err := t.start(r); err != nil {
+			return err
+		}
+	}
+}
+
+func (t *thread) apply(p *plan) error {
+	last := t.current
+	t.current = p
+	revoked := func(a *activeTask) bool { return p.active[a.id] != a.grant }
+	switch {
+	case p.lostBefore != last.lostBefore:
+		if t.needsCommit() {
+			return fromCluster("commit", client.ErrCommitFailed)
+		}
+	case p.rebalancing && last.rebalancing && p.generation == last.generation:
+		return nil // the commit for this generation was made, and the member may have joined
+	case p.rebalancing || slices.ContainsFunc(t.tasks, revoked):
+		if err := t.commit(); err != nil {
+			return err
+		}
+	}
+	return t.stopTasks(revoked)
+}
+
+// start runs the task of a restored replica.
+func (t *thread) start(r *replica) error {
+	c := t.taskConfig()
+	c.Cache, c.Send, c.Partitions = t.cache, t.output.sender(r), t.output.partitions
+	c.Store = func(spec *task.StoreSpec) state.Store { return r.store(spec) }
+	started, err := task.New(r.id, &t.topology.Subtopologies[r.id.Subtopology].Plan, c, r.start)
+	if err != nil {
+		defer t.restorer.giveBack(r)
+		return join(err, r.abort())
+	}
+	a := &activeTask{started, r}
+	t.tasks = append(t.tasks, a)
+	for p := range r.start {
+		t.inputs[p] = &input{task: a}
+	}
+	if err := t.assignInputs(); err != nil {
+		return err
+	}
+	for p, at := range r.start {
+		if err := t.consumer.SeekTo(p, at); err != nil {
+			return err
+		}
+	}
+	t.registry.add(r)
+	t.metrics.activeTasks.Add(1)
+	t.config.Log.Debug("started a task", "task", r.id.String(), "thread", t.index+1)
+	return nil
+}
+
+func (t *thread) assignInputs() error {
+	partitions := make([]client.TopicPartition, 0, len(t.inputs))
+	for p := range t.inputs {
+		partitions = append(partitions, p)
+	}
+	return t.consumer.Assign(partitions...)
+}
+
+// stopTasks stops the chosen tasks, drops what they have not committed, and returns their replicas.
+func (t *thread) stopTasks(chosen func(*activeTask) bool) (err error) {
+	before := len(t.tasks)
+	t.tasks = slices.DeleteFunc(t.tasks, func(a *activeTask) bool {
+		if !chosen(a) {
+			return false
+		}
+		for p := range a.start {
+			delete(t.inputs, p)
+		}
+		a.Close()
+		t.registry.remove(a.replica)
+		err = join(err, a.abort())
+		t.restorer.giveBack(a.replica)
+		return true
+	})
+	if len(t.tasks) == before {
+		return nil
+	}
+	t.metrics.activeTasks.Add(int64(len(t.tasks) - before))
+	return join(err, t.assignInputs())
+}
+
+// dropAll aborts the transaction and stops all tasks. The restorer lends their replicas again if
+// the plan still has them.
+func (t *thread) dropAll() error {
+	if t.output != nil {
+		t.output.close()
+		t.output = nil
+	}
+	err := t.stopTasks(func(*activeTask) bool { return true })
+	t.connected.Store(false)
+	return err
+}
+
+// fetch moves fetched records to the tasks. It waits for some only if the tasks have no work.
+func (t *thread) fetch() error {
+	records, err := t.waker.poll(t.running, t.consumer, t.pollTimeout())
+	if err != nil {
+		return err
+	}
+	for p, batch := range records.Partitions() {
+		t.inputs[p].task.Add(p.Topic, batch...)
+	}
+	for p, next := range records.NextOffsets() {
+		if in := t.inputs[p]; in != nil {
+			in.task.SetPosition(p.Topic, next.Offset)
+		}
+	}
+	// The consumer's own buffers take the other half.
+	share := int(t.config.Memory.Input) / 2 / len(t.inputs)
+	for p, in := range t.inputs {
+		lag, known := t.consumer.CurrentLag(p)
+		in.task.SetCaughtUp(p.Topic, known && lag == 0)
+		switch buffered := in.task.Buffered(p.Topic); {
+		case !in.paused && buffered > share:
+			in.paused, err = true, t.consumer.Pause(p)
+		case in.paused && buffered <= share/2:
+			in.paused, err = false, t.consumer.Resume(p)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *thread) pollTimeout() time.Duration {
+	if t.busy {
+		return 0
+	}
+	timeout := t.config.Poll
+	if !t.current.rebalancing && t.needsCommit() {
+		timeout = min(timeout, t.config.CommitInterval-time.Since(t.lastCommit))
+	}
+	for p, in := range t.inputs {
+		if in.task.Buffered(p.Topic) > 0 {
+			return min(timeout, lagInterval)
+		}
+	}
+	return timeout
+}

@@ -1,0 +1,261 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// missingTopicWait is how long a source topic that was just created may take to appear.
+const missingTopicWait = 3 * time.Second
+
+// topics is the shape of the application's topics. It is fixed for one membership.
+type topics struct {
+	sizes graph.Sizes
+	// fingerprint is equal on instances that mean the same partitions by each task id.
+	fingerprint string
+}
+
+// prepareTopics checks the source topics and creates the internal ones.
+func (in *Instance) prepareTopics(ctx context.Context) (*topics, error) {
+	sources, err := in.awaitSources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sizes, err := in.topology.Partitions(sources)
+	if err != nil {
+		return nil, err
+	}
+	if err := in.createInternalTopics(ctx, sizes); err != nil {
+		return nil, err
+	}
+	h := fnv.New64a()
+	for _, sub := range in.topology.Subtopologies {
+		for _, source := range sub.Sources {
+			if !sub.Global {
+				_, _ = fmt.Fprintln(h, sub.ID, source.Topic, sizes[source.Topic]) // a hash does not fail
+			}
+		}
+	}
+	return &topics{sizes, strconv.FormatUint(h.Sum64(), 16)}, nil
+}
+
+func (in *Instance) awaitSources(ctx context.Context) (graph.Sizes, error) {
+	for deadline := time.Now().Add(missingTopicWait); ; {
+		sizes, missing, err := in.describeSources(ctx)
+		if err != nil || len(missing) == 0 {
+			return sizes, err
+		}
+		if time.Now().After(deadline) {
+			return nil, fmt.Errorf("these source topics do not exist: %v; create them first", missing)
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// describeSources returns the sizes of the user's source topics.
+func (in *Instance) describeSources(ctx context.Context) (sizes graph.Sizes, missing []string, err error) {
+	var names []string
+	for _, sub := range in.topology.Subtopologies {
+		for _, source := range sub.Sources {
+			if !source.Topic.Internal {
+				names = append(names, source.Topic.Name)
+			}
+		}
+	}
+	described, err := in.describe(ctx, names)
+	sizes = graph.Sizes{}
+	for _, name := range names {
+		if d, exists := described[name]; exists {
+			sizes[task.Topic{Name: name}] = int32(len(d.Partitions))
+		} else {
+			missing = append(missing, name)
+		}
+	}
+	return sizes, missing, err
+}
+
+// describe returns the metadata of those topics that exist.
+func (in *Instance) describe(ctx context.Context, names []string) (map[string]client.TopicDescription, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	described, err := in.admin.DescribeTopics(ctx, names...)
+	return described, fromCluster("describe topics", except(err, client.ErrUnknownTopic))
+}
+
+// except returns err without the joined errors that are of one kind.
+func except(err, kind error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var rest []error
+		for _, e := range joined.Unwrap() {
+			rest = append(rest, except(e, kind))
+		}
+		return errors.Join(rest...)
+	}
+	if errors.Is(err, kind) {
+		return nil
+	}
+	return err
+}
+
+// internalTopics returns the internal topics with the configurations that Kafka Streams gives them.
+func (in *Instance) internalTopics(sizes graph.Sizes) map[string]client.NewTopic {
+	wanted := map[string]client.NewTopic{}
+	add := func(topic task.Topic, configs map[string]string) {
+		configs["message.timestamp.type"] = "CreateTime"
+		maps.Copy(configs, in.config.TopicConfigs)
+		name := in.TopicName(topic)
+		wanted[name] = client.NewTopic{Name: name, Partitions: sizes[topic], ReplicationFactor: in.config.ReplicationFactor, Configs: configs}
+	}
+	for _, sub := range in.topology.Subtopologies {
+		for _, sink := range sub.Sinks {
+			if sink.Topic.Internal {
+				add(sink.Topic, map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "52428800"})
+			}
+		}
+		for _, store := range sub.Stores {
+			retention := strconv.FormatInt(store.Retention.Milliseconds()+in.config.AdditionalRetention.Milliseconds(), 10)
+			switch {
+			case store.Global:
+			case store.Duplicates:
+				add(store.Changelog(), map[string]string{"cleanup.policy": "delete", "retention.ms": retention})
+			case store.Retention > 0:
+				add(store.Changelog(), map[string]string{"cleanup.policy": "compact,delete", "retention.ms": retention})
+			default:
+				add(store.Changelog(), map[string]string{"cleanup.policy": "compact"})
+			}
+		}
+	}
+	return wanted
+}
+
+// createInternalTopics returns when the cluster's metadata has every internal topic.
+func (in *Instance) createInternalTopics(ctx context.Context, sizes graph.Sizes) error {
+	wanted := in.internalTopics(sizes)
+	names := slices.Sorted(maps.Keys(wanted))
+	for attempt := range 8 {
+		described, err := in.describe(ctx, names)
+		if err != nil {
+			return err
+		}
+		var missing []client.NewTopic
+		for _, name := range names {
+			d, exists := described[name]
+			if !exists {
+				missing = append(missing, wanted[name])
+			} else if n := wanted[name].Partitions; len(d.Partitions) != int(n) {
+				return fmt.Errorf("internal topic %s has %d partitions, but the source topics now need %d; "+
+					"state cannot follow such a change: reset the application with streams-application-reset", name, len(d.Partitions), n)
+			}
+		}
+		if len(missing) == 0 {
+			return nil
+		}
+		if err := except(in.admin.CreateTopics(ctx, missing...), client.ErrTopicExists); err != nil {
+			return fromCluster("create internal topics", err)
+		}
+		select {
+		case <-time.After(time.Duration(attempt*attempt) * 10 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+	return fromCluster("create internal topics", errors.New("the metadata does not list them yet"))
+}
+
+// topicFacts caches what tasks need to know about the topics that they write.
+type topicFacts struct {
+	mu      sync.Mutex
+	configs map[string]map[string]string
+}
+
+// topicConfig returns a topic's configuration. It is empty if the topic does not exist yet or
+// may not be described; the broker then has the last word.
+func (in *Instance) topicConfig(ctx context.Context, topic string) map[string]string {
+	f := &in.facts
+	f.mu.Lock()
+	configs, known := f.configs[topic]
+	f.mu.Unlock()
+	if known {
+		return configs
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	entries, err := in.admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	configs = map[string]string{}
+	for _, e := range entries {
+		configs[e.Name] = e.Value
+	}
+	if err == nil || errors.Is(err, client.ErrTopicAuthorization) {
+		f.mu.Lock()
+		f.configs[topic] = configs
+		f.mu.Unlock()
+	}
+	return configs
+}
+
+func numberOr(text string, fallback int64) int64 {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n
+	}
+	return fallback
+}
+
+// limits returns what a topic accepts from this application's producers.
+func (in *Instance) limits(ctx context.Context, topic string) task.Limits {
+	configs, producer := in.topicConfig(ctx, topic), in.config.Producer
+	maxBytes := min(numberOr(producer["max.request.size"], 1<<20), numberOr(producer["buffer.memory"], math.MaxInt32), math.MaxInt32)
+	if compression := producer["compression.type"]; compression == "" || compression == "none" {
+		maxBytes = min(maxBytes, numberOr(configs["max.message.bytes"], maxBytes))
+	}
+	l := task.Limits{MaxBytes: int(maxBytes), MaxBeforeMs: math.MaxInt64, MaxAfterMs: math.MaxInt64,
+		Compacted: slices.Contains([]string{"compact", "compact,delete", "delete,compact"}, configs["cleanup.policy"])}
+	if configs["message.timestamp.type"] == "CreateTime" {
+		l.MaxBeforeMs = numberOr(configs["message.timestamp.before.max.ms"], math.MaxInt64)
+		l.MaxAfterMs = numberOr(configs["message.timestamp.after.max.ms"], math.MaxInt64)
+	}
+	return l
+}
+
+// sourcesOf returns the input partitions of a task.
+func (in *Instance) sourcesOf(t *topics, id task.ID) (partitions []client.TopicPartition) {
+	for _, source := range in.topology.Subtopologies[id.Subtopology].Sources {
+		if id.Partition < t.sizes[source.Topic] {
+			partitions = append(partitions, client.TopicPartition{Topic: in.TopicName(source.Topic), Partition: id.Partition})
+		}
+	}
+	return partitions
+}
+
+// changelogsOf returns the changelog partitions of a task, in the order of its stores.
+func (in *Instance) changelogsOf(id task.ID) (partitions []client.TopicPartition) {
+	for _, store := range in.topology.Subtopologies[id.Subtopology].Stores {
+		partitions = append(partitions, client.TopicPartition{Topic: in.TopicName(store.Changelog()), Partition: id.Partition})
+	}
+	return partitions
+}
+
+// tasksOf lists the application's tasks.
+func (in *Instance) tasksOf(t *topics) (ids []task.ID) {
+	for _, sub := range in.topology.Subtopologies {
+		for p := int32(0); !sub.Global && p < t.sizes.Tasks(sub); p++ {
+			ids = append(ids, task.ID{Subtopology: sub.ID, Partition: p})
+		}
+	}
+	return ids
+}
