@@ -1,0 +1,138 @@
+package streams
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"barnabas/serde"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// GroupedTable is a table whose rows are partitioned by a new key (KGroupedTable).
+type GroupedTable[K, V any] struct {
+	flow *flow[Record[K, delta[V]]]
+	key  serde.Serde[K]
+}
+
+// delta is a change of a row within one group: the old value leaves and the new one enters.
+type delta[V any] struct {
+	new, old       V
+	hasNew, hasOld bool
+}
+
+// Regroup gives each row of a table the key and value that f returns, and partitions the rows
+// by that key through the internal topic NAME-repartition. f is also called for old values, so
+// it must depend on its arguments alone.
+func Regroup[K, V, L, W any](name string, tb Table[K, V], key serde.Serde[L], value serde.Serde[W], f func(K, V) (L, W)) GroupedTable[L, W] {
+	tb.sendOld()
+	topic := NewTopic[L, delta[W]](name+"-repartition", key, deltaSerde[W]{value})
+	deltas := derive(tb.flow, graph.Node{Kind: "regroup"}, func(t *task.Task, emit func(Record[L, delta[W]])) func(change[K, V]) {
+		site := t.TopicName(task.Topic{Name: topic.Name, Internal: true})
+		newKeys, oldKeys := keyCodec(t, key, site), keyCodec(t, key, site)
+		return func(c change[K, V]) {
+			enters := Record[L, delta[W]]{Time: c.Time, Headers: c.Headers}
+			leaves := enters
+			if enters.Value.hasNew = !c.NullValue; enters.Value.hasNew {
+				enters.Key, enters.Value.new = f(c.Key, c.Value)
+			}
+			if leaves.Value.hasOld = c.hasOld; c.hasOld {
+				leaves.Key, leaves.Value.old = f(c.Key, c.old)
+			}
+			if c.hasOld && !c.NullValue && bytes.Equal(newKeys.encode(enters.Key), oldKeys.encode(leaves.Key)) {
+				enters.Value.old, enters.Value.hasOld = leaves.Value.old, true
+			} else if c.hasOld {
+				emit(leaves)
+			}
+			if !c.NullValue {
+				emit(enters)
+			}
+		}
+	})
+	deltas.require(value != nil, "the value serde of "+name)
+	return GroupedTable[L, W]{through(deltas, topic, 0), key}
+}
+
+// AggregateTable folds the rows of each group into the store of the given name. When a row
+// changes, its old value is removed from its group before the new one is added.
+func AggregateTable[K, V, A any](name string, g GroupedTable[K, V], f Fold[V, A], options ...StoreOption) Table[K, A] {
+	n := graph.Node{Kind: "aggregate-table", Parents: []*graph.Node{g.flow.node}}
+	table, open := newStoredTable(n, tableSpec(g.flow.node.Builder(), name, options), g.key, f.Serde)
+	table.flow.require(f.Add != nil && f.Remove != nil, "Fold.Add or Fold.Remove")
+	g.flow.subscribe(func(t *task.Task) func(Record[K, delta[V]]) {
+		store := open(t)
+		return func(r Record[K, delta[V]]) {
+			if r.NullKey || r.NullValue {
+				t.Counters().Dropped.Add(1)
+				return
+			}
+			e := store.edit(r.Key)
+			if timestamp := r.Time.UnixMilli(); !e.present || timestamp > e.timestamp {
+				e.timestamp = timestamp
+			}
+			if r.Value.hasOld && e.present {
+				e.value = f.Remove(e.value, r.Value.old)
+			}
+			if r.Value.hasNew {
+				e.value, e.present = f.add(e.value, e.present, r.Value.new), true
+			}
+			store.updated(e, r.Headers)
+		}
+	})
+	return table
+}
+
+// The last byte of an encoded delta says which values precede it (KIP-904).
+const (
+	deltaOld  = 0 // the old value
+	deltaNew  = 1 // the new value
+	deltaBoth = 2 // the length of the new value as a varint, the new value, the old value
+)
+
+var errBadDelta = errors.New("the bytes are not a change of a table")
+
+type deltaSerde[V any] struct{ value serde.Serde[V] }
+
+func (s deltaSerde[V]) Append(at *serde.Site, dst []byte, d delta[V]) (_ []byte, err error) {
+	switch {
+	case !d.hasNew:
+		dst, err = s.value.Append(at, dst, d.old)
+		return append(dst, deltaOld), err
+	case !d.hasOld:
+		dst, err = s.value.Append(at, dst, d.new)
+		return append(dst, deltaNew), err
+	}
+	encoded, err := s.value.Append(at, nil, d.new)
+	if err != nil {
+		return dst, err
+	}
+	dst, err = s.value.Append(at, append(binary.AppendVarint(dst, int64(len(encoded))), encoded...), d.old)
+	return append(dst, deltaBoth), err
+}
+
+func (s deltaSerde[V]) Decode(at *serde.Site, b []byte) (d delta[V], err error) {
+	if len(b) == 0 {
+		return d, errBadDelta
+	}
+	format, newValue, oldValue := b[len(b)-1], b[:len(b)-1], b[:len(b)-1]
+	if format > deltaBoth {
+		return d, errBadDelta
+	}
+	if format == deltaBoth {
+		length, n := binary.Varint(newValue)
+		if n <= 0 || length < 0 || length > int64(len(newValue)-n) {
+			return d, errBadDelta
+		}
+		newValue, oldValue = newValue[n:n+int(length)], newValue[n+int(length):]
+	}
+	if d.hasNew = format != deltaOld; d.hasNew {
+		if d.new, err = s.value.Decode(at, newValue); err != nil {
+			return d, err
+		}
+	}
+	if d.hasOld = format != deltaNew; d.hasOld {
+		d.old, err = s.value.Decode(at, oldValue)
+	}
+	return d, err
+}

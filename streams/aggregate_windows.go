@@ -1,0 +1,61 @@
+package streams
+
+import (
+	"strconv"
+	"time"
+
+	"barnabas/serde"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// AggregateWindows folds the values of each key and window into the store of the given name.
+// Records with a null key are dropped. As in Kafka Streams, null values are not: the Fold gets
+// the zero value. The result has every update of a window; Final keeps only the last.
+func AggregateWindows[K, V, A any](name string, s Keyed[K, V], w Windows, f Fold[V, A], options ...StoreOption) Table[Windowed[K], A] {
+	return CogroupWindows(name, w, GroupOf(s, f), nil, options...)
+}
+
+// CogroupWindows is AggregateWindows for several streams with one aggregate per key and window.
+// The serdes and Fold.Merge are those of the first group.
+func CogroupWindows[K, A any](name string, w Windows, first Group[K, A], others []Group[K, A], options ...StoreOption) Table[Windowed[K], A] {
+	if err := w.check(); err != nil {
+		first.node.Builder().Errorf("windows of %s: %w", name, err)
+	}
+	groups := append([]Group[K, A]{first}, others...)
+	windows := &windowing{Windows: w, clocks: []string{name}}
+	for i := range others {
+		windows.clocks = append(windows.clocks, name+"/"+strconv.Itoa(i+1))
+	}
+	table := aggregateTimeWindows(name, windows, groups, options)
+	table.windows = windows
+	return table
+}
+
+// aggregateTimeWindows aggregates tumbling and hopping windows.
+func aggregateTimeWindows[K, A any](name string, w *windowing, groups []Group[K, A], options []StoreOption) Table[Windowed[K], A] {
+	first := groups[0]
+	spec := segmentedSpec(first.node.Builder(), name, state.WindowSuffix, w.size+w.grace, options)
+	spec.Timestamped = true
+	var changelogKey serde.Serde[Windowed[K]] = windowedSerde[K]{key: first.key, size: w.size, padding: 4}
+	table, open := newStoredTable(aggregationNode("aggregate-windows", groups), spec, changelogKey, first.serde)
+	table.key = WindowedSerde(first.key, w.size)
+	size, advance, grace := w.size.Milliseconds(), w.advance.Milliseconds(), w.grace.Milliseconds()
+	for i, g := range groups {
+		g.subscribe(func(t *task.Task) func(*Record[K, adder[A]]) {
+			store, clock := open(t), t.Clock(w.clocks[i])
+			return func(r *Record[K, adder[A]]) {
+				timestamp := r.Time.UnixMilli()
+				closed := clock.Advance(timestamp) - grace
+				for start := max(0, timestamp-size+advance) / advance * advance; start <= timestamp; start += advance {
+					if start+size <= closed {
+						t.Counters().Late.Add(1)
+						continue
+					}
+					accumulate(store, Windowed[K]{Key: r.Key, Start: time.UnixMilli(start)}, r)
+				}
+			}
+		})
+	}
+	return table
+}

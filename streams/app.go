@@ -1,0 +1,58 @@
+package streams
+
+import (
+	"context"
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/client"
+	"barnabas/streams/internal/config"
+	"barnabas/streams/internal/query"
+	"barnabas/streams/internal/runtime"
+)
+
+// ref keeps query.Ref out of the App's exported fields.
+type ref = query.Ref
+
+// App is one instance of an application (KafkaStreams). Its methods are safe for concurrent use.
+type App struct {
+	ref
+	instance *runtime.Instance
+}
+
+// New checks a topology and its properties, and returns an error that lists every mistake. It
+// touches neither the disk nor the network. The properties are those of Kafka Streams and its
+// clients; application.id and bootstrap.servers are required.
+func New(b *Builder, properties client.Properties, options ...Option) (*App, error) {
+	var o config.Options
+	for _, option := range options {
+		option(&o)
+	}
+	c, err := config.Parse(properties, o)
+	if err == nil {
+		err = c.CheckClients()
+	}
+	topology, topologyErr := b.graph().Compile()
+	if err := errors.Join(topologyErr, err); err != nil {
+		return nil, err
+	}
+	instance := runtime.New(c, topology)
+	return &App{query.NewRef(instance), instance}, nil
+}
+
+// Run creates the internal topics, joins the application's group and processes records. When ctx
+// ends it commits, leaves the group and returns nil. It may be called once.
+//
+// Run rides out failures of brokers and of other instances by restarting tasks from their last
+// commit, for up to task.timeout.ms without progress. It returns an error for a missing source
+// topic, inputs that are not co-partitioned, a failure of the disk, a request that the cluster
+// will not accept, and a record that failed and was not skipped (a *RecordError).
+func (a *App) Run(ctx context.Context) error { return a.instance.Run(ctx) }
+
+// Ready reports whether the instance is a member of its group, no rebalance is in progress, and
+// all of its active tasks are restored and running.
+func (a *App) Ready() bool { return a.instance.Ready() }
+
+// Metrics returns the instance's metrics, to register with Prometheus.
+func (a *App) Metrics() prometheus.Collector { return a.instance.Collector() }

@@ -1,0 +1,35 @@
+// Package streams is stateful stream processing for Go programs, with the semantics and the
+// internal topics of Kafka Streams. It runs inside the program, against Barnabas or any Kafka.
+//
+// A program describes a topology with a Builder, and runs it as an App:
+//
+//	text, b := serde.String(), new(streams.Builder)
+//	lines := streams.From(b, streams.NewTopic("lines", text, text))
+//	words := streams.FlatMap(lines.Stream, func(r streams.Record[string, string], emit func(string, string)) error {
+//		for word := range strings.FieldsSeq(r.Value) {
+//			emit(word, "")
+//		}
+//		return nil
+//	})
+//	counts := streams.Aggregate("counts", words.ByKey("words", text, text), streams.Count[string]())
+//	counts.Stream().To(streams.NewTopic("counts", text, serde.Int64()))
+//
+//	app, err := streams.New(b, client.Properties{"application.id": "wordcount", "bootstrap.servers": "localhost:9092"})
+//	...
+//	err = app.Run(ctx)
+//
+// Instances with the same application.id share the partitions. Every store and internal topic
+// has a name that the program gives, so editing a topology does not rename its state. Package
+// streamstest runs a topology in a test, and docs/streams has the guide.
+//
+// The functions of a topology are called by several goroutines at once, one for each of
+// num.stream.threads. Keys, values and headers are shared between operators and are read-only,
+// except the aggregate that a Fold receives.
+//
+// # Inside
+//
+// This package holds the typed operators. Each adds an untyped node to internal/graph and
+// subscribes to the flows of its inputs; a task (internal/task) turns the flows into a chain of
+// function calls. internal/state holds the bytes of stores, internal/assign places tasks, and
+// internal/runtime connects them to a cluster.
+package streams

@@ -1,0 +1,117 @@
+package streams
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// Task is a processor's view of the task that runs it. Use it only inside the processor's
+// functions and punctuators, which one goroutine calls.
+type Task struct {
+	task   *task.Task
+	stores []*task.StoreSpec
+	// time is that of the current record or punctuation, in milliseconds.
+	time int64
+}
+
+// Processor creates the function that handles the records of one task. It is called when the
+// task starts, after its stores are restored, and again whenever the task restarts from its last
+// commit. Only stores are transactional, so state that must be exact belongs in them.
+//
+// emit passes a record downstream. A record with the zero Time gets that of the current record
+// or punctuation. An error downstream fails the current record; the processor need not check.
+type Processor[K, V, L, W any] func(t *Task, emit func(Record[L, W])) func(Record[K, V]) error
+
+// Process runs a processor that can use the given stores and emit any keys.
+func Process[K, V, L, W any](s Stream[K, V], open Processor[K, V, L, W], stores ...AnyStore) Stream[L, W] {
+	return Stream[L, W]{addProcessor(s.flow, open, stores), true}
+}
+
+// ProcessValues is Process for a processor that emits only keys that belong to its own task,
+// such as those of its input or its stores. No repartition is needed after it.
+func ProcessValues[K, V, W any](s Stream[K, V], open Processor[K, V, K, W], stores ...AnyStore) Stream[K, W] {
+	return Stream[K, W]{addProcessor(s.flow, open, stores), s.rekeyed}
+}
+
+func addProcessor[K, V, L, W any](in *flow[Record[K, V]], open Processor[K, V, L, W], stores []AnyStore) *flow[Record[L, W]] {
+	n := graph.Node{Kind: "process"}
+	for _, s := range stores {
+		if spec, err := s.specification(); err != nil {
+			in.errorf("a store of the processor after %s: %w", in.node.Name(), err)
+		} else {
+			n.Stores = append(n.Stores, spec)
+		}
+	}
+	return derive(in, n, func(t *task.Task, emit func(Record[L, W])) func(Record[K, V]) {
+		view := &Task{task: t, stores: n.Stores, time: t.Now().UnixMilli()}
+		process := open(view, func(r Record[L, W]) {
+			if r.Time.IsZero() {
+				r.Time = time.UnixMilli(view.time)
+			}
+			if r.Time.UnixMilli() < 0 {
+				t.Fail(task.Process, fmt.Errorf("a processor emitted the time %v, which is before 1970", r.Time))
+				return
+			}
+			emit(r)
+		})
+		return func(r Record[K, V]) {
+			if view.time = r.Time.UnixMilli(); !t.Failed() {
+				succeeded(t, process(r))
+			}
+		}
+	})
+}
+
+// Context returns a context that ends when the application stops.
+func (t *Task) Context() context.Context { return t.task.Context() }
+
+// Logger returns the application's logger, with the task's id.
+func (t *Task) Logger() *slog.Logger { return t.task.Log().With("task", t.task.ID().String()) }
+
+// Partition returns the partition of the input topics that the task reads.
+func (t *Task) Partition() int32 { return t.task.ID().Partition }
+
+// Source returns the topic and offset of the input record that is being processed. In a
+// punctuation they are "" and -1.
+func (t *Task) Source() (topic string, offset int64) { return t.task.Origin().Record() }
+
+// Now returns the wall-clock time, which the test driver controls.
+func (t *Task) Now() time.Time { return t.task.Now() }
+
+// StreamTime returns the greatest timestamp that the task has processed, or the zero Time.
+func (t *Task) StreamTime() time.Time {
+	if ms := t.task.StreamTime(); ms >= 0 {
+		return time.UnixMilli(ms)
+	}
+	return time.Time{}
+}
+
+// PunctuationType is the kind of time that drives a punctuator.
+type PunctuationType int
+
+// The kinds of time.
+const (
+	// StreamTime advances only with records. The first call follows the first record, and later
+	// ones follow the first record of each interval; intervals are aligned to the epoch.
+	StreamTime PunctuationType = iota
+	// WallClock advances by itself. The first call is one interval after Schedule.
+	WallClock
+)
+
+// Schedule calls f with the current time once per interval, until cancel is called. Intervals
+// that were missed are skipped.
+func (t *Task) Schedule(interval time.Duration, kind PunctuationType, f func(time.Time) error) (cancel func()) {
+	if interval < time.Millisecond || kind != StreamTime && kind != WallClock {
+		t.task.Fatal(fmt.Errorf("cannot schedule a punctuator of type %d every %v", kind, interval))
+		return func() {}
+	}
+	return t.task.Schedule(kind == WallClock, interval.Milliseconds(), func(timeMs int64) {
+		t.time = timeMs
+		succeeded(t.task, f(time.UnixMilli(timeMs)))
+	})
+}

@@ -1,0 +1,59 @@
+package streams
+
+import (
+	"fmt"
+	"time"
+
+	"barnabas/client"
+	"barnabas/serde"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// From reads a topic as a stream. The topic must be partitioned by key as the Java producer
+// does it, if the stream is joined or aggregated without a repartition.
+func From[K, V any](b *Builder, topic Topic[K, V]) Keyed[K, V] {
+	return Keyed[K, V]{Stream[K, V]{flow: addSource(b.graph(), topic, false)}, topic.Key, topic.Value}
+}
+
+// addSource adds a node that reads a topic.
+func addSource[K, V any](b *graph.Builder, topic Topic[K, V], internal bool) *flow[Record[K, V]] {
+	source := &task.Source{Topic: task.Topic{Name: topic.Name, Internal: internal}}
+	out := &flow[Record[K, V]]{node: b.Add(&graph.Node{Kind: "source", Source: source})}
+	out.require(topic.Key != nil && topic.Value != nil, "a serde of topic "+topic.Name)
+	source.Open = func(t *task.Task) task.Input {
+		return &input[K, V]{topic: topic, emit: out.open(t), site: serde.Site{Context: t.Context(), Topic: t.TopicName(source.Topic)}}
+	}
+	return out
+}
+
+// input decodes the records of a source topic.
+type input[K, V any] struct {
+	topic Topic[K, V]
+	site  serde.Site
+	head  Record[K, V]
+	emit  func(Record[K, V])
+}
+
+func (in *input[K, V]) Decode(r *client.Record) (timestampMs int64, err error) {
+	in.head = Record[K, V]{NullKey: r.Key == nil, NullValue: r.Value == nil, Time: r.Timestamp, Headers: r.Headers}
+	in.site.Headers = r.Headers
+	if r.Key != nil {
+		in.site.Key = true
+		if in.head.Key, err = in.topic.Key.Decode(&in.site, r.Key); err != nil {
+			return 0, fmt.Errorf("key: %w", err)
+		}
+	}
+	if r.Value != nil {
+		in.site.Key = false
+		if in.head.Value, err = in.topic.Value.Decode(&in.site, r.Value); err != nil {
+			return 0, fmt.Errorf("value: %w", err)
+		}
+	}
+	if in.topic.TimeFrom != nil {
+		in.head.Time = time.UnixMilli(in.topic.TimeFrom(in.head).UnixMilli())
+	}
+	return in.head.Time.UnixMilli(), nil
+}
+
+func (in *input[K, V]) Process() { in.emit(in.head) }

@@ -1,0 +1,172 @@
+package streams
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"barnabas/serde"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// AnyStore is a store that a processor can use.
+type AnyStore interface {
+	specification() (*task.StoreSpec, error)
+}
+
+// storeHandle is the untyped part of a store's description.
+type storeHandle struct {
+	spec *task.StoreSpec
+	// ofTable is true for a store that an operator writes; processors cannot use it.
+	ofTable bool
+	err     error
+}
+
+func (h storeHandle) specification() (*task.StoreSpec, error) {
+	switch {
+	case h.err != nil:
+		return nil, h.err
+	case h.spec == nil:
+		return nil, errors.New("the store was not made by a constructor")
+	case h.ofTable && !h.spec.Global:
+		return nil, fmt.Errorf("store %s belongs to a table; read it with Lookup", h.spec.Name)
+	}
+	return h.spec, nil
+}
+
+// open returns the task's partition of the store. It panics, which fails the task, unless the
+// processor has named the store.
+func (h storeHandle) open(t *Task) *task.Store {
+	if h.spec == nil || !slices.Contains(t.stores, h.spec) {
+		panic("the processor uses a store that was not passed to Process")
+	}
+	return t.task.Store(h.spec)
+}
+
+// Store describes a key-value store. Each task has its own partition of it, backed by the
+// changelog topic APPLICATION-NAME-changelog.
+type Store[K, V any] struct {
+	storeHandle
+	key   serde.Serde[K]
+	value serde.Serde[V]
+}
+
+// NewStore describes a key-value store for processors.
+func NewStore[K, V any](name string, key serde.Serde[K], value serde.Serde[V], options ...StoreOption) Store[K, V] {
+	o := applyStoreOptions(options)
+	h := storeHandle{spec: &task.StoreSpec{Name: name, InMemory: o.inMemory, Layout: state.OpenKeyValue}}
+	if key == nil || value == nil || o.retention != 0 {
+		h.err = fmt.Errorf("store %s needs two serdes, and cannot have a retention", name)
+	}
+	return Store[K, V]{h, key, value}
+}
+
+// Store returns the table's store, for Query. Only TableFrom, ToTable, Materialize and the
+// aggregations without windows give a table a key-value store.
+func (tb Table[K, V]) Store() Store[K, V] {
+	h := storeHandle{spec: tb.own, ofTable: true}
+	if tb.own == nil || tb.own.Retention != 0 {
+		h.err = fmt.Errorf("the table of %s has no key-value store; see Materialize", tb.flow.node.Name())
+	}
+	return Store[K, V]{h, tb.key, tb.value}
+}
+
+// Store returns the table's store, for Query and for processors to read.
+func (tb GlobalTable[K, V]) Store() Store[K, V] {
+	return Store[K, V]{storeHandle{spec: tb.spec, ofTable: true}, tb.key, tb.value}
+}
+
+// In returns the task's partition of the store.
+func (s Store[K, V]) In(t *Task) *State[K, V] {
+	store := s.open(t)
+	topic := store.Changelog.Topic()
+	return &State[K, V]{t, store, s.spec.Timestamped, keyCodec(t.task, s.key, topic), valueCodec(t.task, s.value, topic)}
+}
+
+// State is a task's partition of a key-value store. Its changes are committed together with the
+// task's input offsets and output. Its methods return no errors: a key or value that cannot be
+// encoded fails the current record, and an error of the disk stops the application.
+type State[K, V any] struct {
+	task        *Task
+	store       *task.Store
+	timestamped bool
+	key         *codec[K]
+	value       *codec[V]
+}
+
+// Get returns the value of key.
+func (s *State[K, V]) Get(key K) (value V, found bool) {
+	if local := s.store.Get(s.key.encode(key)); local != nil {
+		return s.decode(local), true
+	}
+	return value, false
+}
+
+func (s *State[K, V]) decode(local []byte) V {
+	if s.timestamped {
+		var err error
+		_, local, err = task.SplitTimestamped(local)
+		s.store.Check(err)
+	}
+	return s.value.decodeStored(local)
+}
+
+// Put sets the value of key.
+func (s *State[K, V]) Put(key K, value V) {
+	s.store.Put(s.key.encode(key), s.value.encode(value), s.task.time)
+}
+
+// Delete deletes key.
+func (s *State[K, V]) Delete(key K) { s.store.Put(s.key.encode(key), nil, s.task.time) }
+
+// All returns the entries in the order of their encoded keys. The loop may change the store.
+// Entries are read in pages, so it may not see its changes to entries that it has yet to reach.
+func (s *State[K, V]) All() iter.Seq2[K, V] { return s.scan(nil, nil) }
+
+// Range is All for the keys from first to last, both included.
+func (s *State[K, V]) Range(first, last K) iter.Seq2[K, V] {
+	return s.scan(bytes.Clone(s.key.encode(first)), successor(s.key.encode(last)))
+}
+
+func (s *State[K, V]) scan(from, to []byte) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		s.store.Check(scanPages(s.store.Layout.(state.KeyValue), from, to, func(key, local []byte) bool {
+			k, v := s.key.decodeStored(key), s.decode(local)
+			return !s.task.task.Failed() && yield(k, v)
+		}))
+	}
+}
+
+// successor returns the smallest key that is greater than key.
+func successor(key []byte) []byte { return slices.Concat(key, []byte{0}) }
+
+// pageBytes bounds the entries that scanPages holds at a time.
+const pageBytes = 32 << 10
+
+// scanPages is Reader.Scan for a yield that may write to the store or take long.
+func scanPages(r state.Reader, from, to []byte, yield func(key, value []byte) bool) error {
+	for {
+		var page [][2][]byte
+		size := 0
+		err := r.Scan(from, to, func(key, value []byte) bool {
+			page = append(page, [2][]byte{bytes.Clone(key), bytes.Clone(value)})
+			size += len(key) + len(value) + 48
+			return size < pageBytes
+		})
+		if err != nil {
+			return err
+		}
+		for _, e := range page {
+			if !yield(e[0], e[1]) {
+				return nil
+			}
+		}
+		if size < pageBytes {
+			return nil
+		}
+		from = successor(page[len(page)-1][0])
+	}
+}

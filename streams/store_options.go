@@ -1,0 +1,53 @@
+package streams
+
+import (
+	"time"
+
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// StoreOption changes how a store is kept.
+type StoreOption func(*storeOptions)
+
+type storeOptions struct {
+	inMemory  bool
+	retention time.Duration
+}
+
+// InMemory keeps a store in memory instead of on disk. It is restored from its changelog at
+// each start, and its contents are outside the memory budget.
+func InMemory() StoreOption { return func(o *storeOptions) { o.inMemory = true } }
+
+// Retention keeps windows or sessions for queries after they have closed. The default, and the
+// least, is the time for which a window accepts records.
+func Retention(d time.Duration) StoreOption { return func(o *storeOptions) { o.retention = d } }
+
+func applyStoreOptions(options []StoreOption) (o storeOptions) {
+	for _, option := range options {
+		option(&o)
+	}
+	return o
+}
+
+// tableSpec describes the key-value store of a table.
+func tableSpec(b *graph.Builder, name string, options []StoreOption) *task.StoreSpec {
+	o := applyStoreOptions(options)
+	if o.retention != 0 {
+		b.Errorf("store %s: only window and session stores have a retention", name)
+	}
+	return &task.StoreSpec{Name: name, InMemory: o.inMemory, Timestamped: true, Layout: state.OpenKeyValue}
+}
+
+// segmentedSpec describes a window or session store that must keep entries for least.
+func segmentedSpec(b *graph.Builder, name string, suffix int, least time.Duration, options []StoreOption) *task.StoreSpec {
+	o := applyStoreOptions(options)
+	if o.retention == 0 {
+		o.retention = least
+	} else if o.retention < least {
+		b.Errorf("store %s: the retention %v is shorter than the %v for which a window is open", name, o.retention, least)
+	}
+	return &task.StoreSpec{Name: name, InMemory: o.inMemory, Retention: o.retention,
+		Layout: state.OpenSegmented(suffix, o.retention.Milliseconds())}
+}

@@ -1,0 +1,155 @@
+package streams
+
+import (
+	"barnabas/serde"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// Table is the latest value of each key (KTable). A null value deletes a key.
+//
+// A table with a store passes on only the last update of each key between two commits, unless
+// statestore.cache.max.bytes is 0.
+type Table[K, V any] struct {
+	flow  *flow[change[K, V]]
+	key   serde.Serde[K]
+	value serde.Serde[V] // nil after an operator that computes values
+
+	// own is the table's store, or nil if its values are computed from other tables.
+	own *task.StoreSpec
+	// stores are those that lookup reads.
+	stores []*task.StoreSpec
+	// lookup creates the table's getter in a task.
+	lookup func(*task.Task, view) getter[K, V]
+	// sendOld makes the table's changes carry the old value, which costs a decoding.
+	sendOld func()
+	// windows is set for the result of a windowed aggregation.
+	windows *windowing
+}
+
+// change is an update of a table. The record is the new value; its key is never null.
+type change[K, V any] struct {
+	Record[K, V]
+	old    V
+	hasOld bool // always false unless sendOld was called
+}
+
+// getter returns the value of a key with its timestamp.
+type getter[K, V any] func(key K) (value V, timestampMs int64, found bool)
+
+// view says which value of a cached key a getter returns.
+type view int
+
+const (
+	// latest includes updates that wait in the cache.
+	latest view = iota
+	// forwarded is what the table's subscribers have seen. A join of two tables needs it: when
+	// both sides are flushed, the old values that it emits must be values that it emitted before.
+	forwarded
+)
+
+// TableFrom reads a topic as a table that is kept in the store of the given name.
+func TableFrom[K, V any](b *Builder, name string, topic Topic[K, V], options ...StoreOption) Table[K, V] {
+	source := From(b, topic)
+	source.flow.node.Source.Table = true
+	return source.ToTable(name, options...)
+}
+
+// ToTable keeps the latest value of each key in the store of the given name. Records without a
+// key are dropped.
+func (s Keyed[K, V]) ToTable(name string, options ...StoreOption) Table[K, V] {
+	spec := tableSpec(s.flow.node.Builder(), name, options)
+	table, open := newStoredTable(graph.Node{Kind: "table", Parents: []*graph.Node{s.flow.node}, Keyed: true}, spec, s.key, s.value)
+	s.flow.subscribe(func(t *task.Task) func(Record[K, V]) {
+		store := open(t)
+		return func(r Record[K, V]) {
+			if r.NullKey {
+				t.Counters().Dropped.Add(1)
+				return
+			}
+			store.put(&r)
+		}
+	})
+	return table
+}
+
+// Materialize keeps the table in the store of the given name, so that it can be queried and
+// lookups need not compute its values again.
+func (tb Table[K, V]) Materialize(name string, value serde.Serde[V], options ...StoreOption) Table[K, V] {
+	spec := tableSpec(tb.flow.node.Builder(), name, options)
+	table, open := newStoredTable(graph.Node{Kind: "materialize", Parents: []*graph.Node{tb.flow.node}}, spec, tb.key, value)
+	tb.flow.subscribe(func(t *task.Task) func(change[K, V]) {
+		store := open(t)
+		return func(c change[K, V]) { store.put(&c.Record) }
+	})
+	table.windows = tb.windows
+	return table
+}
+
+// Stream returns the table's updates. A deletion is a record with a null value.
+func (tb Table[K, V]) Stream() Stream[K, V] {
+	return Stream[K, V]{flow: derive(tb.flow, graph.Node{Kind: "to-stream"}, func(_ *task.Task, emit func(Record[K, V])) func(change[K, V]) {
+		return func(c change[K, V]) { emit(c.Record) }
+	})}
+}
+
+// Filter keeps the keys for which keep returns true. A key that stops matching is deleted.
+func (tb Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
+	tb.sendOld()
+	out := tb
+	out.own = nil
+	out.flow = derive(tb.flow, graph.Node{Kind: "filter-table"}, func(_ *task.Task, emit func(change[K, V])) func(change[K, V]) {
+		return func(c change[K, V]) {
+			var zero V
+			if !c.NullValue && !keep(c.Key, c.Value) {
+				c.Value, c.NullValue = zero, true
+			}
+			if c.hasOld && !keep(c.Key, c.old) {
+				c.old, c.hasOld = zero, false
+			}
+			if !c.NullValue || c.hasOld {
+				emit(c)
+			}
+		}
+	})
+	out.lookup = func(t *task.Task, v view) getter[K, V] {
+		get := tb.lookup(t, v)
+		return func(key K) (zero V, _ int64, _ bool) {
+			if value, timestamp, found := get(key); found && keep(key, value) {
+				return value, timestamp, true
+			}
+			return zero, 0, false
+		}
+	}
+	return out
+}
+
+// MapTable replaces each value of a table. The result has no store, so f is also called for old
+// values and for lookups, and must depend on its arguments alone.
+func MapTable[K, V, W any](tb Table[K, V], f func(K, V) W) Table[K, W] {
+	out := Table[K, W]{key: tb.key, stores: tb.stores, sendOld: tb.sendOld, windows: tb.windows}
+	out.flow = derive(tb.flow, graph.Node{Kind: "map-table"}, func(_ *task.Task, emit func(change[K, W])) func(change[K, V]) {
+		return func(c change[K, V]) {
+			var zero W
+			mapped := change[K, W]{Record: withValue(&c.Record, zero), hasOld: c.hasOld}
+			if mapped.NullValue = c.NullValue; !c.NullValue {
+				mapped.Value = f(c.Key, c.Value)
+			}
+			if c.hasOld {
+				mapped.old = f(c.Key, c.old)
+			}
+			emit(mapped)
+		}
+	})
+	out.lookup = func(t *task.Task, v view) getter[K, W] {
+		get := tb.lookup(t, v)
+		return func(key K) (mapped W, _ int64, _ bool) {
+			value, timestamp, found := get(key)
+			if found {
+				mapped = f(key, value)
+			}
+			return mapped, timestamp, found
+		}
+	}
+	return out
+}

@@ -1,0 +1,102 @@
+package streams
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"barnabas/serde"
+)
+
+// Windows divides event time for an aggregation. A window accepts records until the operator
+// has seen a timestamp that is the grace period past the window's end; later ones are dropped.
+// Durations must be whole milliseconds.
+type Windows struct {
+	kind                 windowKind
+	size, advance, grace time.Duration
+	idle                 time.Duration
+}
+
+type windowKind int
+
+const (
+	timeWindows windowKind = iota
+	slidingWindows
+	sessionWindows
+)
+
+// Tumbling returns adjacent windows of one size, aligned to the epoch. A window includes its
+// start and excludes its end.
+func Tumbling(size, grace time.Duration) Windows { return Hopping(size, size, grace) }
+
+// Hopping is Tumbling with overlapping windows, one of which starts every advance.
+func Hopping(size, advance, grace time.Duration) Windows {
+	return Windows{kind: timeWindows, size: size, advance: advance, grace: grace}
+}
+
+// CloseIdle returns windows that also close while no input arrives. Once a task has been idle
+// for timeout, the operator's event time advances with the wall clock, counted from the last
+// record. Results then depend on when records arrive, and not only on their timestamps.
+func (w Windows) CloseIdle(timeout time.Duration) Windows {
+	w.idle = timeout
+	return w
+}
+
+func (w Windows) check() error {
+	for _, d := range []time.Duration{w.size, w.advance, w.grace, w.idle} {
+		if d < 0 || d%time.Millisecond != 0 {
+			return fmt.Errorf("%v is negative or not in whole milliseconds", d)
+		}
+	}
+	if w.kind == timeWindows && (w.advance == 0 || w.advance > w.size) {
+		return fmt.Errorf("windows of size %v cannot advance by %v", w.size, w.advance)
+	}
+	return nil
+}
+
+// windowing is what the operators after a windowed aggregation know about it.
+type windowing struct {
+	Windows
+	// clocks names the clocks of the aggregation's inputs.
+	clocks []string
+}
+
+// Windowed is a key with its window.
+type Windowed[K any] struct {
+	Key        K
+	Start, End time.Time
+}
+
+// WindowedSerde encodes the keys of tumbling, hopping and sliding windows as Java's
+// TimeWindowedSerde does: the key and the window's start. Decoding adds size to get the end.
+// Records with such keys are partitioned by the key without the window.
+func WindowedSerde[K any](key serde.Serde[K], size time.Duration) serde.Serde[Windowed[K]] {
+	return windowedSerde[K]{key: key, size: size}
+}
+
+// windowedSerde encodes a key and a window's start. In a changelog, four zero bytes follow.
+type windowedSerde[K any] struct {
+	key     serde.Serde[K]
+	size    time.Duration
+	padding int
+}
+
+func (s windowedSerde[K]) Append(at *serde.Site, dst []byte, w Windowed[K]) ([]byte, error) {
+	dst, err := s.key.Append(at, dst, w.Key)
+	return append(binary.BigEndian.AppendUint64(dst, uint64(w.Start.UnixMilli())), make([]byte, s.padding)...), err
+}
+
+func (s windowedSerde[K]) Decode(at *serde.Site, b []byte) (w Windowed[K], err error) {
+	n := len(b) - 8 - s.padding
+	if n < 0 {
+		return w, fmt.Errorf("a key of %d bytes is too short for a window", len(b))
+	}
+	w.Start = time.UnixMilli(int64(binary.BigEndian.Uint64(b[n:])))
+	w.End = w.Start.Add(s.size)
+	w.Key, err = s.key.Decode(at, b[:n])
+	return w, err
+}
+
+func (s windowedSerde[K]) partitionKey(encoded []byte) []byte {
+	return encoded[:len(encoded)-8-s.padding]
+}
