@@ -1,0 +1,67 @@
+package config
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"barnabas/client"
+)
+
+func parse(pairs ...string) (c *Config, log string, err error) {
+	properties := client.Properties{"application.id": "app", "bootstrap.servers": "localhost:1"}
+	for _, pair := range pairs {
+		name, value, _ := strings.Cut(pair, "=")
+		properties[name] = value
+	}
+	var lines bytes.Buffer
+	if c, err = Parse(properties, Options{Log: slog.New(slog.NewTextHandler(&lines, nil))}); err == nil {
+		err = c.CheckClients()
+	}
+	return c, lines.String(), err
+}
+
+func TestPropertiesReachTheirClients(t *testing.T) {
+	c, log, err := parse("compression.type=lz4", "max.poll.records=7", "restore.consumer.max.poll.records=9", "producer.linger.ms=3",
+		"topic.min.insync.replicas=2", "processing.guarantee=exactly_once_v2", "topology.optimization=none",
+		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";`)
+	if err != nil || log != "" {
+		t.Fatalf("error %v, log %q", err, log)
+	}
+	for _, check := range [][2]string{
+		{c.Producer["compression.type"], "lz4"}, {c.Consumer["compression.type"], ""}, {c.Producer["linger.ms"], "3"},
+		{c.Consumer["max.poll.records"], "7"}, {c.RestoreConsumer["max.poll.records"], "9"}, {c.TopicConfigs["min.insync.replicas"], "2"},
+		{c.Consumer["isolation.level"], "read_committed"}, {c.Consumer["group.id"], "app"}, {c.RestoreConsumer["group.id"], ""},
+		{c.Admin["sasl.mechanism"], "PLAIN"}, {c.GlobalConsumer["security.protocol"], "SASL_PLAINTEXT"},
+	} {
+		if check[0] != check[1] {
+			t.Errorf("got %q, want %q", check[0], check[1])
+		}
+	}
+}
+
+func TestMistakesAreRefusedByName(t *testing.T) {
+	for _, pairs := range [][]string{
+		{"application.id=../x"}, {"processing.guarantee=exactly_once"}, {"num.stream.threads=0"}, {"application.server=host"},
+		{"topology.optimization=all"}, {"group.protocol=streams"}, {"default.timestamp.extractor=my.Extractor"},
+		{"enable.auto.commit=true"}, {"group.id=other"}, {"transactional.id=mine"}, {"acks=0"}, {"memory.budget.bytes=1000"},
+		{"statestore.cache.max.bytes=9999999999"}, {"linger.ms=soon"}, {"bootstrap.servers="}, {"auto.offset.reset=by_duration:PT1H"},
+		{"isolation.level=read_uncommitted", "processing.guarantee=exactly_once_v2"},
+		{"commit.interval.ms=30000", "processing.guarantee=exactly_once_v2"},
+	} {
+		name, _, _ := strings.Cut(pairs[0], "=")
+		if _, _, err := parse(pairs...); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%v: got %v", pairs, err)
+		}
+	}
+}
+
+func TestPropertiesWithoutEffectGetAWarning(t *testing.T) {
+	for _, name := range []string{"rocksdb.config.setter", "default.key.serde", "client.tag.zone", "num.stream.thread"} {
+		if _, log, err := parse(name + "=1"); err != nil || strings.Count(log, name) != 1 {
+			t.Errorf("%s: error %v, log %q", name, err, log)
+		}
+	}
+}
