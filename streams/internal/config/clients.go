@@ -22,7 +22,14 @@ type Clients struct {
 func (c *Config) readClients(r *reader) {
 	main, restore, global := r.prefixed("main.consumer."), r.prefixed("restore.consumer."), r.prefixed("global.consumer.")
 	consumer, producer, admin := r.prefixed("consumer."), r.prefixed("producer."), r.prefixed("admin.")
-	known := c.byClient(r.rest)
+	used := map[string]bool{}
+	of := func(kind client.Kind, defaults client.Properties, prefixed ...client.Properties) client.Properties {
+		common := effective(kind, r.rest, merge(prefixed...))
+		for name := range common {
+			used[name] = true
+		}
+		return merge(defaults, common, merge(prefixed...))
+	}
 	fetchBytes := strconv.FormatInt(min(c.Memory.Input/4, 50<<20), 10)
 	consumerDefaults := client.Properties{
 		"auto.offset.reset": "earliest", "max.poll.records": "2000", "fetch.max.wait.ms": "100", "fetch.max.bytes": fetchBytes,
@@ -35,11 +42,16 @@ func (c *Config) readClients(r *reader) {
 		fixed["isolation.level"] = "read_committed"
 		producerDefaults["transaction.timeout.ms"] = "10000"
 	}
-	c.Admin = merge(known[client.ForAdmin], admin)
-	c.Producer = merge(producerDefaults, known[client.ForProducer], producer)
-	c.Consumer = merge(consumerDefaults, known[client.ForConsumer], consumer, main)
-	c.RestoreConsumer = merge(consumerDefaults, known[client.ForConsumer], consumer, restore)
-	c.GlobalConsumer = merge(consumerDefaults, known[client.ForConsumer], consumer, global)
+	c.Admin = of(client.ForAdmin, nil, admin)
+	c.Producer = of(client.ForProducer, producerDefaults, producer)
+	c.Consumer = of(client.ForConsumer, consumerDefaults, consumer, main)
+	c.RestoreConsumer = of(client.ForConsumer, consumerDefaults, consumer, restore)
+	c.GlobalConsumer = of(client.ForConsumer, consumerDefaults, consumer, global)
+	for _, name := range slices.Sorted(maps.Keys(r.rest)) {
+		if !used[name] {
+			c.Log.Warn("a property is unknown or has no effect", "property", name)
+		}
+	}
 	r.fix(c.Consumer, merge(fixed, client.Properties{"group.id": c.ApplicationID}))
 	for _, p := range []client.Properties{c.RestoreConsumer, c.GlobalConsumer} {
 		maps.Copy(p, merge(fixed, client.Properties{"isolation.level": "read_committed", "auto.offset.reset": "earliest"}))
@@ -70,22 +82,19 @@ func (c *Config) checkProducer(r *reader) {
 	}
 }
 
-// byClient sorts properties by the clients on which they have an effect.
-func (c *Config) byClient(properties client.Properties) map[client.Kind]client.Properties {
-	known := map[client.Kind]client.Properties{client.ForAdmin: {}, client.ForProducer: {}, client.ForConsumer: {}}
-	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		used := false
-		for kind, p := range known {
-			// Only the warnings count: a value is checked when its client is created.
-			if _, warnings, _ := client.Options(kind, client.Properties{name: properties[name]}); len(warnings) == 0 {
-				p[name], used = properties[name], true
-			}
-		}
-		if !used {
-			c.Log.Warn("a property is unknown or has no effect", "property", name)
+// effective returns the common properties without those about which a client would warn, given
+// its own properties. A warning lists the names as '[a, b]'. CheckClients reports the errors.
+func effective(kind client.Kind, common, own client.Properties) client.Properties {
+	_, warnings, _ := client.Options(kind, merge(common, own))
+	kept := merge(common)
+	for _, warning := range warnings {
+		_, list, _ := strings.Cut(warning, "'[")
+		list, _, _ = strings.Cut(list, "]'")
+		for name := range strings.SplitSeq(list, ", ") {
+			delete(kept, name)
 		}
 	}
-	return known
+	return kept
 }
 
 // CheckClients returns an error if a client cannot be created from its properties.
