@@ -25,8 +25,8 @@ func (p *Producer) InitTransactions(ctx context.Context) error {
 	defer cancel()
 	err := persist(limited, metadataAgain, IsRetriable, func() error {
 		_, _, err := p.engine.ProducerID(limited)
-		if err == nil || endsProducer(err) {
-			return err
+		if err == nil || endsProducer(err) || limited.Err() != nil {
+			return err // BeginTransaction below has no context, so it must not start late
 		}
 		// The engine keeps the error; a transaction that is begun has it try again.
 		if begun := p.engine.BeginTransaction(); begun == nil {

@@ -3,6 +3,7 @@ package tools
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/console"
@@ -26,7 +27,11 @@ func TestTransactionalToolsEnd(t *testing.T) {
 		{unable, perf.Producer, load + "500", 1, "cannot initialize transactions within max.block.ms: "},
 		{able, console.Producer, "--topic a --command-property transactional.id=x", 1, "transactional.id is not supported"},
 	} {
+		begin := time.Now()
 		stdout, stderr, exit := tooltest.Call(c.tool, append([]string{"--bootstrap-server", c.node.Addr()}, strings.Fields(c.line)...)...)
+		if took := time.Since(begin); c.node == unable && took > 15*time.Second {
+			t.Errorf("%s: took %v", c.line, took)
+		}
 		if exit != c.exit || !strings.HasPrefix(stdout+stderr, c.want) {
 			t.Errorf("%s: exit %d\n%s%s", c.line, exit, stdout, stderr)
 		}
