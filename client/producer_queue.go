@@ -63,8 +63,9 @@ func (t *producerTopic) enqueueLocked(q *partitionQueue, s *sending) {
 		direct = t.hasSpaceLocked(q, s)
 	}
 	if direct {
+		q.unsent += s.wireSize
 		t.produceLocked(q, s)
-		if q.unsent += s.wireSize; q.unsent >= t.producer.batchSize {
+		if q.unsent >= t.producer.batchSize {
 			q.unsent = 0
 			t.producer.linger.sendSoon()
 		}
@@ -96,7 +97,8 @@ func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
 	return t.window
 }
 
-// produceLocked does not block: franz-go's own buffer limits are turned off.
+// produceLocked does not block: franz-go's own buffer limits are turned off. The
+// caller must not use s afterwards, because it may already be finished and reused.
 func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
 	q.handed += s.wireSize
 	s.record.Partition, s.record.Context = q.partition, s.cohort

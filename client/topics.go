@@ -43,15 +43,6 @@ func retriableMetadata(err error) bool {
 	return !errors.Is(told(err), ErrClosed) && !errors.Is(err, ErrNoOffset) && (!isCode || IsRetriable(err))
 }
 
-// partitionsOf is what metadata says of a topic, in the order of partitions.
-func partitionsOf(ctx context.Context, engine *kgo.Client, topic string) ([]PartitionInfo, error) {
-	response, err := topicMetadataOf(ctx, engine, topic)
-	if err != nil {
-		return nil, err
-	}
-	return partitionInfos(topic, response.Topics[0].Partitions), nil
-}
-
 // topicMetadataOf returns a metadata response with exactly this topic, free of errors.
 func topicMetadataOf(ctx context.Context, engine *kgo.Client, topic string) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
