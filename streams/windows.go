@@ -2,6 +2,7 @@ package streams
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,6 +16,7 @@ type Windows struct {
 	kind                 windowKind
 	size, advance, grace time.Duration
 	idle                 time.Duration
+	closesIdle           bool
 }
 
 type windowKind int
@@ -37,16 +39,35 @@ func Hopping(size, advance, grace time.Duration) Windows {
 // CloseIdle returns windows that also close while no input arrives. Once a task has been idle
 // for timeout, the operator's event time advances with the wall clock, counted from the last
 // record. Results then depend on when records arrive, and not only on their timestamps.
+// It is a mistake in the topology unless Final follows the aggregation.
 func (w Windows) CloseIdle(timeout time.Duration) Windows {
-	w.idle = timeout
+	w.idle, w.closesIdle = timeout, true
 	return w
 }
 
-func (w Windows) check() error {
-	for _, d := range []time.Duration{w.size, w.advance, w.grace, w.idle} {
+func checkDurations(durations ...time.Duration) error {
+	for _, d := range durations {
 		if d < 0 || d%time.Millisecond != 0 {
 			return fmt.Errorf("%v is negative or not in whole milliseconds", d)
 		}
+	}
+	return nil
+}
+
+// closesAfter returns the time from a window's end until it closes.
+func (w Windows) closesAfter() time.Duration {
+	if w.kind == sessionWindows {
+		return w.size + w.grace
+	}
+	return w.grace
+}
+
+func (w Windows) check() error {
+	if err := checkDurations(w.size, w.advance, w.grace, w.idle); err != nil {
+		return err
+	}
+	if w.closesIdle && w.idle == 0 {
+		return errors.New("the timeout of CloseIdle must be positive")
 	}
 	if w.kind == timeWindows && (w.advance == 0 || w.advance > w.size) {
 		return fmt.Errorf("windows of size %v cannot advance by %v", w.size, w.advance)
@@ -59,6 +80,8 @@ type windowing struct {
 	Windows
 	// clocks names the clocks of the aggregation's inputs.
 	clocks []string
+	// hasFinal is true once Final was applied to the result.
+	hasFinal bool
 }
 
 // Windowed is a key with its window.

@@ -184,8 +184,14 @@ func (d *Driver) append(r client.ProducerRecord) *client.Record {
 // settle commits, and processes records one at a time until none is waiting.
 func (d *Driver) settle() error {
 	for {
-		if err := d.commit(); err != nil || len(d.waiting) == 0 {
+		if err := d.commit(); err != nil {
 			return err
+		}
+		if slices.ContainsFunc(d.tasks, (*task.Task).Backlogged) {
+			continue // each commit does a part of it
+		}
+		if len(d.waiting) == 0 {
+			return nil
 		}
 		r := d.takeNext()
 		t := d.tasks[d.readers[r.Topic]]

@@ -15,6 +15,7 @@ type Builder struct {
 	nodes  []*Node
 	stores []*task.StoreSpec
 	errs   []error
+	checks []func() error
 }
 
 // Node is a source, a processor or a sink.
@@ -88,6 +89,9 @@ func (b *Builder) addStore(s *task.StoreSpec) {
 func (b *Builder) Errorf(format string, args ...any) {
 	b.errs = append(b.errs, fmt.Errorf(format, args...))
 }
+
+// Check registers a condition on the whole topology, which Compile checks.
+func (b *Builder) Check(f func() error) { b.checks = append(b.checks, f) }
 
 // ReachesNullKeyJoin reports whether records from n flow into a node with JoinsNullKeys, also
 // through internal topics.

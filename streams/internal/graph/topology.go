@@ -116,6 +116,9 @@ func (b *Builder) check() (errs []error) {
 	for _, s := range b.stores {
 		errs = append(errs, CheckName("store", s.Name))
 	}
+	for _, check := range b.checks {
+		errs = append(errs, check())
+	}
 	if len(read) == 0 {
 		errs = append(errs, errors.New("the topology reads no topic"))
 	}

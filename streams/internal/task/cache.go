@@ -84,7 +84,11 @@ func (a *Account) Used() int64 { return a.used }
 func (a *Account) Coalesces() bool { return a.cache.coalesce }
 
 // flushCaches flushes upstream caches first, since their entries flow into the later ones.
+// Backlogs come before all of them: a later step could change a cache that is already flushed.
 func (t *Task) flushCaches() error {
+	if err := t.startDrain(); err != nil {
+		return err
+	}
 	for _, c := range t.caches {
 		if c == nil {
 			continue
@@ -107,10 +111,19 @@ func (t *Task) FlushEntry(origin Origin, write, forward func(), record func() *c
 	if err != nil {
 		return err
 	}
-	return t.run(Process, origin, nil, func() {
+	return t.Forward(origin, forward, record)
+}
+
+// Forward is the second unit of FlushEntry.
+func (t *Task) Forward(origin Origin, forward func(), record func() *client.Record) error {
+	err := t.run(Process, origin, nil, func() {
 		t.recovering(Process, forward)
 		if f := t.unit.failure; f != nil {
 			f.Record = record()
 		}
 	})
+	if err != nil {
+		return err
+	}
+	return t.drain()
 }

@@ -13,7 +13,7 @@
 //  2. After a method has returned an error the task is unusable, and its uncommitted state
 //     must be dropped.
 //  3. After Flush, the records passed to Config.Send and the stores' uncommitted writes are
-//     exactly the effect of the input before Offsets.
+//     exactly the effect of the input before Offsets, apart from what remains in a Backlog.
 //
 // Files:
 //
@@ -25,6 +25,7 @@
 //	partition.go   the partition of a key
 //	store.go       a store with its changelog; restoration
 //	cache.go       the memory limit of the operators' caches
+//	backlog.go     work that is due and runs in units of its own
 //	punctuate.go   punctuators and idle timeouts
 //	metadata.go    stream time in the metadata of committed offsets
 package task

@@ -76,11 +76,13 @@ func (t *Task) SetCaughtUp(topic string, caughtUp bool) { t.queue(topic).caughtU
 func (t *Task) Buffered(topic string) int { return t.queue(topic).bytes }
 
 // Process processes up to limit records, oldest first, and returns how many it consumed. It
-// stops early when it must wait for an input, or when the cache is full.
+// stops early when it must wait for an input, or when the cache is full. A backlog comes first; if
+// some of it remains, the result is at least 1, so that the caller comes back without waiting.
 func (t *Task) Process(limit int) (n int, err error) {
 	now := t.config.Now()
 	t.nowMs = now.UnixMilli()
-	for ; n < limit && err == nil && (n == 0 || !t.config.Cache.Full()); n++ {
+	err = t.startDrain()
+	for ; n < limit && err == nil && t.steps > 0 && (n == 0 || !t.config.Cache.Full()); n++ {
 		q := t.next(now)
 		if q == nil {
 			break
@@ -94,6 +96,9 @@ func (t *Task) Process(limit int) (n int, err error) {
 	if n > 0 {
 		t.lastRecord, t.changed = now, true
 		t.config.Counters.Processed.Add(int64(n))
+	}
+	if t.steps == 0 {
+		n = max(n, 1)
 	}
 	return n, err
 }
@@ -180,8 +185,8 @@ func (t *Task) processHead(q *queue) error {
 		return nil
 	}
 	q.time = max(q.time, q.headTime)
-	if len(t.schedules) == 0 {
-		return nil
+	if err := t.drain(); err != nil || len(t.schedules) == 0 {
+		return err
 	}
 	return t.punctuate(false, t.streamTime)
 }

@@ -56,6 +56,7 @@ func (t *Task) Punctuate() error {
 		return nil
 	}
 	now := t.config.Now()
+	t.steps = backlogSteps
 	if err := t.punctuate(true, now.UnixMilli()); err != nil {
 		return err
 	}
@@ -78,6 +79,9 @@ func (t *Task) Punctuate() error {
 		if err := t.run(Process, Origin{}, nil, func() { h.run(elapsed) }); err != nil {
 			return err
 		}
+		if err := t.drain(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -98,6 +102,9 @@ func (t *Task) punctuate(wallClock bool, time int64) error {
 		due.next += ((time-due.next)/due.intervalMs + 1) * due.intervalMs
 		t.config.Counters.Punctuations.Add(1)
 		if err := t.run(Process, Origin{}, nil, func() { due.run(time) }); err != nil {
+			return err
+		}
+		if err := t.drain(); err != nil {
 			return err
 		}
 	}

@@ -23,6 +23,10 @@ type Task struct {
 	nowMs      int64     // a recent wall-clock time
 	lastRecord time.Time // when a record was last processed, or the task was created
 
+	backlogs []Backlog
+	steps    int // how many steps of backlogs the current call may still take
+	draining bool
+
 	shared map[any]any
 	stores map[*StoreSpec]*Store
 	caches []*cacheHandle // in the order of Plan.Stores

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
@@ -27,6 +28,12 @@ func CogroupWindows[K, A any](name string, w Windows, first Group[K, A], others 
 	for i := range others {
 		windows.clocks = append(windows.clocks, name+"/"+strconv.Itoa(i+1))
 	}
+	first.node.Builder().Check(func() error {
+		if w.closesIdle && !windows.hasFinal {
+			return fmt.Errorf("windows of %s: CloseIdle has no effect without Final", name)
+		}
+		return nil
+	})
 	table := aggregateTimeWindows(name, windows, groups, options)
 	table.windows = windows
 	return table

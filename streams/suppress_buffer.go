@@ -1,0 +1,200 @@
+package streams
+
+import (
+	"bytes"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// suppressBuffer holds the updates that wait in one task. It writes them to its store at once,
+// and to the changelog once per key and commit. The entries that are due are its task.Backlog.
+type suppressBuffer[K, V any] struct {
+	suppression[K]
+	task      *task.Task
+	store     *task.Store
+	entries   *state.Timed
+	clock     *task.Clock
+	key       *codec[K]
+	value     *codec[V]
+	old       *codec[V]
+	emit      func(change[K, V])
+	sendOld   bool
+	partition int32
+	encoded   []byte
+
+	account *task.Account
+	// unlogged has the changelog records for the next commit, and positions their indexes by key.
+	unlogged  []unloggedEntry
+	positions map[string]int
+}
+
+type unloggedEntry struct{ key, value []byte }
+
+// unloggedOverhead is the memory of an unloggedEntry with its position.
+const unloggedOverhead = 48 + mapSlotBytes
+
+func newSuppressBuffer[K, V any](t *task.Task, spec *task.StoreSpec, tb Table[K, V], s suppression[K], sendOld bool) *suppressBuffer[K, V] {
+	store := t.Store(spec)
+	topic := store.Changelog.Topic()
+	b := &suppressBuffer[K, V]{suppression: s, task: t, store: store, entries: store.Layout.(*state.Timed), clock: t.Clock(spec.Name),
+		key: keyCodec(t, tb.key, topic), value: valueCodec(t, tb.value, topic), old: valueCodec(t, tb.value, topic),
+		sendOld: sendOld, partition: t.ID().Partition, positions: map[string]int{}}
+	b.account = t.AddCache(spec, b)
+	t.AddBacklog(b)
+	return b
+}
+
+// read returns the entry of an encoded key and its bytes, which are nil if there is none.
+func (b *suppressBuffer[K, V]) read(key []byte) (e suppressed, stored []byte) {
+	if stored = b.store.Get(key); stored != nil {
+		var err error
+		e, err = decodeSuppressed(stored)
+		b.store.Check(err)
+	}
+	return e, stored
+}
+
+// inlineEntries bounds the entries that an update emits within its own unit of work.
+const inlineEntries = 64
+
+func (b *suppressBuffer[K, V]) update(c change[K, V]) {
+	key := b.key.encode(c.Key)
+	e, stored := b.read(key)
+	e.timestamp, e.partition, e.headers = c.Time.UnixMilli(), b.partition, c.Headers
+	e.topic, e.offset = b.task.Origin().Record()
+	e.old, e.value = b.old.encodeOrNull(c.old, !c.hasOld), b.value.encodeOrNull(c.Value, c.NullValue)
+	if stored == nil {
+		if e.prior, e.time = e.old, e.timestamp; b.windowEnd != nil {
+			e.time = b.windowEnd(c.Key)
+		}
+	}
+	b.encoded = e.append(b.encoded[:0])
+	const headerBytes = 12
+	if b.task.Failed() || !b.store.Changelog.Accepts(len(key)+len(b.encoded)+headerBytes, b.task.Now().UnixMilli()) {
+		return
+	}
+	b.replace(key, stored, b.encoded)
+	b.clock.Advance(e.timestamp)
+	// Without a cache, one record can cause several updates, and Kafka Streams emits between
+	// them. That is safe only if failures are final: a skip would put a failing entry back.
+	if !b.account.Coalesces() && b.task.Undo() == nil {
+		for i := 0; i < inlineEntries && !b.task.Failed() && b.Due(); i++ {
+			b.forward(b.takeFirst())
+		}
+	}
+}
+
+// replace changes an entry in the store and notes its changelog record.
+func (b *suppressBuffer[K, V]) replace(key, stored, value []byte) {
+	b.store.Check(b.entries.Replace(key, stored, value))
+	i, known := b.positions[string(key)]
+	if !known {
+		i = len(b.unlogged)
+		b.positions[string(key)], b.unlogged = i, append(b.unlogged, unloggedEntry{key: b.task.Keep(key)})
+	}
+	before := b.unlogged[i].value
+	b.unlogged[i].value = bytes.Clone(value)
+	size := int64(len(value) - len(before))
+	if !known {
+		size += int64(2*len(key) + unloggedOverhead)
+	}
+	b.account.Charge(size, size)
+	if undo := b.task.Undo(); undo != nil {
+		undo.Add(func() {
+			b.account.Charge(-size, -size)
+			if b.unlogged[i].value = before; !known {
+				delete(b.positions, string(b.unlogged[i].key))
+				b.unlogged = b.unlogged[:i]
+			}
+		})
+	}
+}
+
+// Due reports whether the first entry has waited long enough.
+func (b *suppressBuffer[K, V]) Due() bool {
+	key, since, err := b.entries.First()
+	return err != nil || key != nil && since <= b.clock.Time()-b.waitMs
+}
+
+// takeFirst removes and returns the first entry.
+func (b *suppressBuffer[K, V]) takeFirst() (key []byte, e suppressed) {
+	key, _, err := b.entries.First()
+	if b.store.Check(err) {
+		var stored []byte
+		e, stored = b.read(key)
+		b.replace(key, stored, nil)
+	}
+	return key, e
+}
+
+// forward emits an entry. Its old value is the one that the subscribers saw last.
+func (b *suppressBuffer[K, V]) forward(key []byte, e suppressed) {
+	if b.task.Failed() || e.value == nil && b.windowEnd != nil {
+		return
+	}
+	c := change[K, V]{Record: Record[K, V]{Key: b.key.decodeStored(key), NullValue: e.value == nil, Time: time.UnixMilli(e.timestamp), Headers: e.headers}}
+	if !c.NullValue {
+		c.Value = b.value.decodeStored(e.value)
+	}
+	if c.hasOld = b.sendOld && e.prior != nil; c.hasOld {
+		c.old = b.value.decodeStored(e.prior)
+	}
+	if !b.task.Failed() {
+		b.emit(c)
+	}
+}
+
+// Step emits the first entry.
+func (b *suppressBuffer[K, V]) Step() error {
+	var key []byte
+	var e suppressed
+	if err := b.task.RunFinal(func() { key, e = b.takeFirst() }); err != nil {
+		return err
+	}
+	return b.task.Forward(task.NewOrigin(e.topic, e.offset), func() { b.forward(key, e) }, func() *client.Record {
+		return &client.Record{Key: key, Value: e.value, Headers: e.headers, Timestamp: time.UnixMilli(e.timestamp)}
+	})
+}
+
+// getter returns the value before the first update that waits. As in Kafka Streams it has no
+// timestamp.
+func (b *suppressBuffer[K, V]) getter(parent getter[K, V]) getter[K, V] {
+	return func(key K) (value V, _ int64, _ bool) {
+		e, stored := b.read(b.key.encode(key))
+		if stored == nil {
+			return parent(key)
+		}
+		if e.prior != nil {
+			value = b.value.decodeStored(e.prior)
+		}
+		return value, -1, e.prior != nil
+	}
+}
+
+// Flush writes the changelog records.
+func (b *suppressBuffer[K, V]) Flush() error {
+	if len(b.unlogged) == 0 {
+		return nil
+	}
+	version, now := []client.Header{{Key: "v", Value: []byte{3}}}, b.task.Now()
+	for _, e := range b.unlogged {
+		r := client.ProducerRecord{Partition: &b.partition, Key: e.key, Value: e.value, Timestamp: now}
+		if e.value != nil {
+			r.Headers = version
+		}
+		if err := b.task.RunFinal(func() { b.store.Changelog.Send(r) }); err != nil {
+			return err
+		}
+	}
+	clear(b.unlogged)
+	clear(b.positions)
+	b.unlogged = b.unlogged[:0]
+	b.account.Charge(-b.account.Used(), -b.account.Used())
+	return nil
+}
+
+// Evict does nothing: the buffer keeps nothing in memory after Flush.
+func (*suppressBuffer[K, V]) Evict() {}
