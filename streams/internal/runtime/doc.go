@@ -35,6 +35,8 @@
 //	restorer.go      ownership of replicas; standby replicas
 //	restore.go       reading changelogs
 //	thread.go        a thread's loop and its tasks
+//	merge.go         processing the tasks of a thread in time order
+//	delay.go         max.task.idle.ms
 //	commit.go        a thread's producer and commits
 //	global.go        global tables
 //	maintenance.go   purging repartition topics, flushing, watching partition counts

@@ -102,7 +102,7 @@ func (g *globalTable) open() error {
 		return err
 	}
 	c := g.taskConfig()
-	c.Cache, c.Send, c.MaxIdle = task.NewCache(0, false), g.sendDeadLetter, -1
+	c.Cache, c.Send, c.IgnoreLag = task.NewCache(0, false), g.sendDeadLetter, true
 	c.Store = func(*task.StoreSpec) state.Store { return g.store }
 	for i, p := range g.partitions {
 		offset := g.checkpoints[i].offset

@@ -27,7 +27,9 @@ type Instance struct {
 	registry registry
 	metrics  metrics
 	facts    topicFacts
-	started  atomic.Bool
+	// merges is true for the sub-topologies whose tasks a thread merges by time.
+	merges  []bool
+	started atomic.Bool
 
 	// Set by Run before it starts a goroutine.
 	db        *disk.DB
@@ -39,7 +41,7 @@ type Instance struct {
 
 // New returns an Instance that has touched neither the disk nor the network.
 func New(c *config.Config, topology *graph.Topology) *Instance {
-	return &Instance{config: c, topology: topology, facts: topicFacts{configs: map[string]map[string]string{}}}
+	return &Instance{config: c, topology: topology, merges: mergedSubtopologies(c, topology), facts: topicFacts{configs: map[string]map[string]string{}}}
 }
 
 // TopicName returns a topic's name in the cluster.
@@ -226,7 +228,7 @@ func (m *membership) requestRejoin(reason string) {
 func (m *membership) taskConfig() task.Config {
 	return task.Config{
 		Context: m.working, ApplicationID: m.config.ApplicationID, Log: m.config.Log, Now: time.Now,
-		Handle: m.config.Handler(), MaxIdle: m.config.MaxTaskIdle, Counters: &m.metrics.Counters,
+		Handle: m.config.Handler(), IgnoreLag: m.config.MaxTaskIdle < 0, Counters: &m.metrics.Counters,
 		GlobalStore: func(spec *task.StoreSpec) state.Reader { return m.globals[spec] },
 		Limits:      func(topic string) task.Limits { return m.limits(m.working, topic) },
 	}

@@ -108,9 +108,7 @@ func (m *membership) resetOffset(ctx context.Context, p client.TopicPartition, p
 	case "none":
 		return client.OffsetAndMetadata{}, client.ErrNoOffset
 	case "latest":
-		if spec = client.LatestOffset; m.config.Consumer["isolation.level"] == "read_committed" {
-			spec = spec.ReadCommitted()
-		}
+		spec = m.endOfInput()
 	}
 	offsets, err := m.admin.ListOffsets(ctx, spec, p)
 	return client.At(offsets[p]), err

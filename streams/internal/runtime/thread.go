@@ -41,6 +41,10 @@ type thread struct {
 	inputs     map[client.TopicPartition]*input
 	lastCommit time.Time
 	busy       bool // whether the last round processed a record
+	// alone has the tasks that take turns, and merged the groups whose records are merged by time.
+	alone  []*activeTask
+	merged []*mergeGroup
+	delay  delay
 }
 
 // activeTask is a running task with its replica.
@@ -51,8 +55,13 @@ type activeTask struct {
 
 // input is a source partition of a running task.
 type input struct {
-	task   *activeTask
-	paused bool
+	task             *activeTask
+	paused, caughtUp bool
+	// delayed is true if the records wait for max.task.idle.ms. held then lists the fetches that
+	// still wait, and end is an offset that must be fetched before the input counts as caught up.
+	delayed bool
+	held    []arrival
+	end     int64
 }
 
 func newThread(m *membership, index int) *thread {
@@ -73,6 +82,7 @@ func (t *thread) run() (err error) {
 		return err
 	}
 	defer func() { err = join(err, t.consumer.Close()) }()
+	defer t.delay.close()
 	retrier := t.newRetrier()
 	for t.running.Err() == nil {
 		before := t.lastCommit
@@ -130,24 +140,38 @@ func (t *thread) step() (err error) {
 	if err := t.fetch(); err != nil {
 		return err
 	}
-	t.busy = false
-	for _, a := range t.tasks {
-		n, err := a.Process(batchRecords)
-		if err == nil {
-			err = a.Punctuate()
-		}
-		if err != nil {
-			return err
-		}
-		t.busy = t.busy || n > 0
-	}
-	if err := t.output.err(); err != nil {
+	if err := t.processTasks(); err != nil {
 		return err
 	}
 	if !t.current.rebalancing && (time.Since(t.lastCommit) >= t.config.CommitInterval || t.full()) {
 		return t.commit()
 	}
 	return nil
+}
+
+// processTasks gives each task a turn.
+func (t *thread) processTasks() error {
+	t.busy = false
+	for _, a := range t.alone {
+		n, err := a.Process(batchRecords)
+		if err != nil {
+			return err
+		}
+		t.busy = t.busy || n > 0
+	}
+	for _, g := range t.merged {
+		n, err := g.process()
+		if err != nil {
+			return err
+		}
+		t.busy = t.busy || n > 0
+	}
+	for _, a := range t.tasks {
+		if err := a.Punctuate(); err != nil {
+			return err
+		}
+	}
+	return t.output.err()
 }
 
 // full reports whether the uncommitted state has used up its memory.
@@ -193,6 +217,7 @@ func (t *thread) follow(p *plan) error {
 func (t *thread) apply(p *plan) error {
 	last := t.current
 	t.current = p
+	defer t.groupTasks()
 	revoked := func(a *activeTask) bool { return p.active[a.id] != a.grant }
 	switch {
 	case p.lostBefore != last.lostBefore:
@@ -221,8 +246,11 @@ func (t *thread) start(r *replica) error {
 	}
 	a := &activeTask{started, r}
 	t.tasks = append(t.tasks, a)
+	t.groupTasks()
+	t.metrics.activeTasks.Add(1)
+	delayed := t.config.MaxTaskIdle > 0 && (len(r.start) > 1 || t.merges[r.id.Subtopology])
 	for p := range r.start {
-		t.inputs[p] = &input{task: a}
+		t.inputs[p] = &input{task: a, delayed: delayed}
 	}
 	if err := t.assignInputs(); err != nil {
 		return err
@@ -233,7 +261,6 @@ func (t *thread) start(r *replica) error {
 		}
 	}
 	t.registry.add(r)
-	t.metrics.activeTasks.Add(1)
 	t.config.Log.Debug("started a task", "task", r.id.String(), "thread", t.index+1)
 	return nil
 }
@@ -265,6 +292,7 @@ func (t *thread) stopTasks(chosen func(*activeTask) bool) (err error) {
 	if len(t.tasks) == before {
 		return nil
 	}
+	t.groupTasks()
 	t.metrics.activeTasks.Add(int64(len(t.tasks) - before))
 	return join(err, t.assignInputs())
 }
@@ -288,8 +316,12 @@ func (t *thread) fetch() error {
 		return err
 	}
 	for p, batch := range records.Partitions() {
-		t.inputs[p].task.Add(p.Topic, batch...)
+		in := t.inputs[p]
+		if in.task.Add(p.Topic, batch...); in.delayed {
+			t.hold(in, p, batch[0].Offset)
+		}
 	}
+	t.release()
 	for p, next := range records.NextOffsets() {
 		if in := t.inputs[p]; in != nil {
 			in.task.SetPosition(p.Topic, next.Offset)
@@ -298,8 +330,8 @@ func (t *thread) fetch() error {
 	// The consumer's own buffers take the other half.
 	share := int(t.config.Memory.Input) / 2 / len(t.inputs)
 	for p, in := range t.inputs {
-		lag, known := t.consumer.CurrentLag(p)
-		in.task.SetCaughtUp(p.Topic, known && lag == 0)
+		in.caughtUp = t.caughtUp(in, p)
+		in.task.SetCaughtUp(p.Topic, in.caughtUp)
 		switch buffered := in.task.Buffered(p.Topic); {
 		case !in.paused && buffered > share:
 			in.paused, err = true, t.consumer.Pause(p)
@@ -321,10 +353,30 @@ func (t *thread) pollTimeout() time.Duration {
 	if !t.current.rebalancing && t.needsCommit() {
 		timeout = min(timeout, t.config.CommitInterval-time.Since(t.lastCommit))
 	}
+	buffered, lagging := false, false
 	for p, in := range t.inputs {
-		if in.task.Buffered(p.Topic) > 0 {
-			return min(timeout, lagInterval)
-		}
+		buffered, lagging = buffered || in.task.Buffered(p.Topic) > 0, lagging || !in.caughtUp
+	}
+	if buffered && lagging {
+		return min(timeout, lagInterval)
+	}
+	if due, _ := t.nextRelease(time.Now()); !due.IsZero() {
+		return min(timeout, time.Until(due))
 	}
 	return timeout
+}
+
+// caughtUp reports whether all records that an input is known to have are fetched.
+func (t *thread) caughtUp(in *input, p client.TopicPartition) bool {
+	if lag, known := t.consumer.CurrentLag(p); !known || lag > 0 {
+		return false
+	}
+	if in.end > 0 {
+		// The position is known, since the lag is, so this does not block.
+		if position, err := t.consumer.Position(t.running, p); err != nil || position < in.end {
+			return false
+		}
+		in.end = 0
+	}
+	return true
 }

@@ -2,7 +2,7 @@ package task
 
 import (
 	"fmt"
-	"time"
+	"math"
 
 	"barnabas/client"
 )
@@ -25,8 +25,8 @@ type queue struct {
 	epoch    int32 // the leader epoch before position, or -1
 	time     int64 // the greatest timestamp processed, or -1
 
-	caughtUp  bool
-	idleSince time.Time // zero unless the task is waiting for this queue
+	caughtUp bool
+	heldFrom int64 // the first offset that may not be processed yet
 }
 
 func sizeOf(r *client.Record) int { return len(r.Key) + len(r.Value) + recordOverhead }
@@ -57,7 +57,7 @@ func (t *Task) Add(topic string, records ...*client.Record) {
 		q.bytes += sizeOf(r)
 	}
 	last := records[len(records)-1]
-	q.position, q.epoch, q.idleSince = last.Offset+1, last.LeaderEpoch, time.Time{}
+	q.position, q.epoch = last.Offset+1, last.LeaderEpoch
 }
 
 // SetPosition notes that the consumer has passed transaction markers or aborted records, so
@@ -72,19 +72,26 @@ func (t *Task) SetPosition(topic string, offset int64) {
 // Until then the task does not get ahead of that partition.
 func (t *Task) SetCaughtUp(topic string, caughtUp bool) { t.queue(topic).caughtUp = caughtUp }
 
+// Hold keeps the records of a source topic from an offset on, and with them all later records of
+// the task, from being processed. It replaces the previous hold; math.MaxInt64 holds none.
+func (t *Task) Hold(topic string, from int64) { t.queue(topic).heldFrom = from }
+
 // Buffered returns the memory that the buffered records of a source topic take, in bytes.
 func (t *Task) Buffered(topic string) int { return t.queue(topic).bytes }
 
 // Process processes up to limit records, oldest first, and returns how many it consumed. It
 // stops early when it must wait for an input, or when the cache is full. A backlog comes first; if
 // some of it remains, the result is at least 1, so that the caller comes back without waiting.
-func (t *Task) Process(limit int) (n int, err error) {
+func (t *Task) Process(limit int) (n int, err error) { return t.ProcessUntil(limit, math.MaxInt64) }
+
+// ProcessUntil is Process that also stops before a record whose event time is after untilMs.
+func (t *Task) ProcessUntil(limit int, untilMs int64) (n int, err error) {
 	now := t.config.Now()
 	t.nowMs = now.UnixMilli()
 	err = t.startDrain()
 	for ; n < limit && err == nil && t.steps > 0 && (n == 0 || !t.config.Cache.Full()); n++ {
-		q := t.next(now)
-		if q == nil {
+		q := t.next()
+		if q == nil || q.decoded && (q.headTime > untilMs || q.records[0].Offset >= q.heldFrom) {
 			break
 		}
 		if q.decoded {
@@ -103,15 +110,35 @@ func (t *Task) Process(limit int) (n int, err error) {
 	return n, err
 }
 
+// NextTime returns the event time of the record that is next, or math.MaxInt64 if all inputs are
+// used up. It is unknown while the task waits for an input, and until ProcessUntil has decoded the
+// first records.
+func (t *Task) NextTime() (timeMs int64, known bool) {
+	if q := t.next(); q != nil {
+		return q.headTime, q.decoded
+	}
+	return math.MaxInt64, t.Drained()
+}
+
+// Drained reports whether all inputs are caught up and all their records are processed.
+func (t *Task) Drained() bool {
+	for _, q := range t.queues {
+		if len(q.records) > 0 || !q.caughtUp {
+			return false
+		}
+	}
+	return true
+}
+
 // next returns a queue whose first record is not yet decoded, else the queue with the oldest
 // first record, or nil if the task has to wait.
-func (t *Task) next(now time.Time) *queue {
+func (t *Task) next() *queue {
 	var oldest *queue
 	wait := false
 	for _, q := range t.queues {
 		switch {
 		case len(q.records) == 0:
-			wait = t.waitsFor(q, now) || wait
+			wait = wait || !q.caughtUp && !t.config.IgnoreLag // KIP-695
 		case !q.decoded:
 			return q
 		case oldest == nil || q.headTime < oldest.headTime,
@@ -123,34 +150,6 @@ func (t *Task) next(now time.Time) *queue {
 		return nil
 	}
 	return oldest
-}
-
-// waitsFor reports whether an empty queue holds back the others (KIP-695).
-func (t *Task) waitsFor(q *queue, now time.Time) bool {
-	switch {
-	case t.config.MaxIdle < 0:
-		return false
-	case !q.caughtUp:
-		q.idleSince = time.Time{}
-		return true
-	case t.config.MaxIdle == 0:
-		return false
-	case q.idleSince.IsZero():
-		if !t.hasRecords() {
-			return true
-		}
-		q.idleSince = now
-	}
-	return now.Sub(q.idleSince) < t.config.MaxIdle
-}
-
-func (t *Task) hasRecords() bool {
-	for _, q := range t.queues {
-		if len(q.records) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // decodeHead decodes the first record of q. A record that fails and is skipped is removed.

@@ -82,10 +82,9 @@ type Config struct {
 	Limits func(topic string) Limits
 	// Cache is shared by the tasks of one goroutine.
 	Cache *Cache
-	// MaxIdle is max.task.idle.ms: how long to wait for an input that has no lag and no
-	// records. If it is negative the task does not even wait for an input that has lag.
-	MaxIdle  time.Duration
-	Counters *Counters
+	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
+	IgnoreLag bool
+	Counters  *Counters
 }
 
 // Counters count the work of tasks. They are safe for concurrent use.

@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) 
 		t.undo = new(state.Undo)
 	}
 	for _, source := range plan.Sources {
-		q := &queue{source: source, topic: source.Topic.Resolve(config.ApplicationID)}
+		q := &queue{source: source, heldFrom: math.MaxInt64, topic: source.Topic.Resolve(config.ApplicationID)}
 		if at, exists := start[client.TopicPartition{Topic: q.topic, Partition: id.Partition}]; exists {
 			t.resume(q, at)
 			t.queues = append(t.queues, q)

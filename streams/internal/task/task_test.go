@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -32,7 +33,7 @@ func (n *noting) Decode(r *client.Record) (int64, error) {
 
 func (n *noting) Process() { n.f.order = append(n.f.order, n.head) }
 
-func newFixture(t *testing.T, maxIdle time.Duration, start client.Offsets) *fixture {
+func newFixture(t *testing.T, ignoreLag bool, start client.Offsets) *fixture {
 	f := &fixture{t: t, now: time.Unix(1000, 0), offsets: map[string]int64{}}
 	open := func(*Task) Input { return &noting{f: f} }
 	plan := &Plan{Sources: []*Source{{Topic: Topic{Name: "s"}, Open: open}, {Topic: Topic{Name: "t"}, Table: true, Open: open}}}
@@ -41,7 +42,7 @@ func newFixture(t *testing.T, maxIdle time.Duration, start client.Offsets) *fixt
 	}
 	var err error
 	f.Task, err = New(ID{}, plan, Config{Context: context.Background(), Now: func() time.Time { return f.now },
-		Cache: NewCache(1<<20, true), MaxIdle: maxIdle, Counters: new(Counters)}, start)
+		Cache: NewCache(1<<20, true), IgnoreLag: ignoreLag, Counters: new(Counters)}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,7 @@ func (f *fixture) expect(want ...string) {
 }
 
 func TestRecordsAreTakenInTimeOrderAndALaggingInputIsAwaited(t *testing.T) {
-	f := newFixture(t, 0, nil)
+	f := newFixture(t, false, nil)
 	f.add("s", 10, 20, 15, 40)
 	f.expect()
 	f.add("t", 5, 20)
@@ -73,24 +74,36 @@ func TestRecordsAreTakenInTimeOrderAndALaggingInputIsAwaited(t *testing.T) {
 	f.expect("s20", "s15", "s40")
 }
 
-func TestMaxIdleWaitsForAnInputWithoutLag(t *testing.T) {
-	f := newFixture(t, time.Second, nil)
+func TestProcessingStopsAtAHoldAndAtATime(t *testing.T) {
+	f := newFixture(t, false, nil)
+	f.add("s", 10, 20, 40)
+	if _, known := f.NextTime(); known {
+		t.Error("the next time is known while an input lags")
+	}
+	f.add("t", 15, 30)
 	f.SetCaughtUp("s", true)
 	f.SetCaughtUp("t", true)
-	f.expect()
-	f.now = f.now.Add(time.Hour) // time without any record does not count
-	f.add("s", 10)
-	f.expect()
-	f.now = f.now.Add(time.Second)
-	f.expect("s10")
+	f.Hold("s", 1)
+	f.expect("s10", "t15")
+	f.Hold("s", math.MaxInt64)
+	n, err := f.ProcessUntil(100, 30)
+	if next, known := f.NextTime(); n != 2 || err != nil || next != 40 || !known {
+		t.Errorf("processed %d records (%v); the next time is %d, %v", n, err, next, known)
+	}
+	f.expect("s40")
+	if next, known := f.NextTime(); next != math.MaxInt64 || !known {
+		t.Errorf("without records the next time is %d, %v", next, known)
+	}
+}
 
-	f = newFixture(t, -1, nil)
+func TestIgnoreLagDoesNotWaitForAnInput(t *testing.T) {
+	f := newFixture(t, true, nil)
 	f.add("s", 10)
 	f.expect("s10")
 }
 
 func TestOffsetsStopAtTheFirstUnprocessedRecordAndCarryTheTimes(t *testing.T) {
-	f := newFixture(t, 0, nil)
+	f := newFixture(t, false, nil)
 	f.add("s", 10, 30)
 	f.add("t", 20)
 	f.SetPosition("s", 7)
@@ -101,7 +114,7 @@ func TestOffsetsStopAtTheFirstUnprocessedRecordAndCarryTheTimes(t *testing.T) {
 	if s, table := offsets[client.TopicPartition{Topic: "s"}], offsets[client.TopicPartition{Topic: "t"}]; s.Offset != 1 || table.Offset != 5 {
 		t.Fatalf("the offsets are %+v", offsets)
 	}
-	if f = newFixture(t, 0, offsets); f.StreamTime() != 20 || f.Clock("window").Time() != 17 {
+	if f = newFixture(t, false, offsets); f.StreamTime() != 20 || f.Clock("window").Time() != 17 {
 		t.Errorf("after a restart the stream time is %d and the clock is at %d", f.StreamTime(), f.Clock("window").Time())
 	}
 }

@@ -1,0 +1,98 @@
+package streams_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+	"barnabas/serde"
+	"barnabas/streams"
+)
+
+// visitsByRegion joins visits with the regions of their keys and counts them in windows of a second.
+func visitsByRegion() *streams.Builder {
+	b := new(streams.Builder)
+	regions := streams.TableFrom(b, "regions", streams.NewTopic("regions", text, text))
+	joined := streams.Lookup(streams.From(b, streams.NewTopic("visits", text, text)), regions, streams.Inner)
+	keyed := streams.Map(joined, func(r streams.Record[string, streams.Pair[string, string]]) (string, string, error) {
+		return r.Value.Right, "", nil
+	})
+	counts := streams.AggregateWindows("counts", keyed.ByKey("by-region", text, text), streams.Tumbling(time.Second, 0), streams.Count[string]())
+	streams.Final("final", counts).To(streams.NewTopic("out", streams.WindowedSerde(text, time.Second), serde.Int64()))
+	return b
+}
+
+func startVisitsNode(t *testing.T) string {
+	return kafkatest.Start(t, kafkatest.Topic("visits", 4), kafkatest.Topic("regions", 4), kafkatest.Topic("out", 1)).Addr()
+}
+
+// awaitWindows checks that the first windows from begin on all have one count.
+func awaitWindows(t *testing.T, addr string, begin time.Time, windows int, want int64) {
+	t.Helper()
+	seen := 0
+	readUntil(t, addr, "out", func(r *client.Record) bool {
+		w, _ := streams.WindowedSerde(text, time.Second).Decode(nil, r.Key)
+		if n, err := serde.Int64().Decode(nil, r.Value); err != nil || n != want || !w.Start.Equal(begin.Add(time.Duration(seen)*time.Second)) {
+			t.Fatalf("result %d is %d for the window at %v (%v), want %d", seen, n, w.Start.Sub(begin), err, want)
+		}
+		seen++
+		return seen == windows
+	})
+}
+
+func TestCatchingUpAcrossPartitionsMakesNoRecordLate(t *testing.T) {
+	for _, idleMs := range []string{"0", "50"} {
+		t.Run("max.task.idle.ms="+idleMs, func(t *testing.T) {
+			t.Parallel()
+			addr, begin := startVisitsNode(t), time.Now().Add(-time.Hour).Truncate(time.Second)
+			var records []client.ProducerRecord
+			for i := range 20 {
+				records = append(records, client.ProducerRecord{Topic: "regions", Key: fmt.Append(nil, i), Value: []byte("north"), Timestamp: begin})
+			}
+			// Many times what the buffers hold.
+			for i := range 30_001 {
+				records = append(records, client.ProducerRecord{Topic: "visits", Key: fmt.Append(nil, i%20), Value: []byte("v"),
+					Timestamp: begin.Add(time.Duration(i) * 10 * time.Millisecond)})
+			}
+			produce(t, addr, records...)
+			start(t, addr, visitsByRegion(), client.Properties{"max.task.idle.ms": idleMs, "memory.budget.bytes": "8388608"})
+			awaitWindows(t, addr, begin, 300, 100)
+		})
+	}
+}
+
+// The consumer learns of the second topic's record late, because its fetches wait for more bytes.
+func TestMaxTaskIdleMergesEveryRecordWithThoseWrittenBeforeIt(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 2, kafkatest.Topic("out", 1))
+	addr, begin := cluster.Addrs()[0], time.Now().Add(-time.Hour).Truncate(time.Second)
+	admin := newAdmin(t, addr)
+	check(t, admin.CreateTopics(t.Context(), client.NewTopic{Name: "visits", Assignments: [][]int32{{1}}}, client.NewTopic{Name: "regions", Assignments: [][]int32{{2}}}))
+	app := start(t, addr, visitsByRegion(), client.Properties{"max.task.idle.ms": "1", "main.consumer.fetch.min.bytes": "1000", "main.consumer.fetch.max.wait.ms": "300"})
+	eventually(t, "the tasks run", app.Ready)
+	for i := range 4 {
+		key, at := fmt.Append(nil, i), begin.Add(time.Duration(i)*time.Second)
+		produce(t, addr, client.ProducerRecord{Topic: "regions", Key: key, Value: []byte("north"), Timestamp: at})
+		produce(t, addr, client.ProducerRecord{Topic: "visits", Key: key, Value: make([]byte, 2000), Timestamp: at})
+		if i > 0 {
+			awaitWindows(t, addr, begin, i, 1)
+		}
+	}
+}
+
+func newAdmin(t *testing.T, bootstrap string) *client.Admin {
+	t.Helper()
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": bootstrap})
+	check(t, err)
+	t.Cleanup(func() { check(t, admin.Close()) })
+	return admin
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
