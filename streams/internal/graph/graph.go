@@ -6,6 +6,7 @@ package graph
 
 import (
 	"fmt"
+	"slices"
 
 	"barnabas/streams/internal/task"
 )
@@ -15,7 +16,9 @@ type Builder struct {
 	nodes  []*Node
 	stores []*task.StoreSpec
 	errs   []error
-	checks []func() error
+	// onDemand has the stores of KeepOnDemand that nothing needs yet, with their nodes.
+	onDemand map[*task.StoreSpec]*Node
+	checks   []func() error
 }
 
 // Node is a source, a processor or a sink.
@@ -73,7 +76,22 @@ func (b *Builder) Add(n *Node) *Node {
 	return n
 }
 
+// KeepOnDemand takes a store from n until a later node lists it or keep is called.
+func (n *Node) KeepOnDemand(s *task.StoreSpec) (keep func()) {
+	b := n.builder
+	if b.onDemand == nil {
+		b.onDemand = map[*task.StoreSpec]*Node{}
+	}
+	b.onDemand[s] = n
+	n.Stores = slices.DeleteFunc(slices.Clone(n.Stores), func(other *task.StoreSpec) bool { return other == s })
+	return func() { b.addStore(s) }
+}
+
 func (b *Builder) addStore(s *task.StoreSpec) {
+	if owner := b.onDemand[s]; owner != nil {
+		owner.Stores = append(owner.Stores, s)
+		delete(b.onDemand, s)
+	}
 	for _, known := range b.stores {
 		if known == s {
 			return
