@@ -49,6 +49,18 @@ func (t *Task) startDrain() error {
 	return t.drain()
 }
 
+// RunAhead does work of a backlog within the current unit, where the order of results matters. If
+// the work fails and could be skipped, the unit is reverted and repeated without it. The backlog
+// then meets the failure in a unit of its own.
+func (t *Task) RunAhead(work func()) {
+	if u := &t.unit; !u.repeated && u.failure == nil {
+		outer := u.ahead
+		u.ahead = true
+		work()
+		u.ahead = outer || u.failure != nil
+	}
+}
+
 // RunFinal runs a unit that cannot be skipped. It must not be called inside a unit.
 func (t *Task) RunFinal(work func()) error { return t.runFinal(work) }
 

@@ -78,6 +78,9 @@ type unit struct {
 	record  *client.Record
 	failure *Failure
 	output  []client.ProducerRecord
+	// ahead is true while RunAhead runs and after it has failed. repeated is true in the second
+	// attempt that follows.
+	ahead, repeated bool
 }
 
 // Origin returns the input record that caused the current unit.
@@ -117,7 +120,15 @@ func (t *Task) Failed() bool { return t.unit.failure != nil }
 func (t *Task) run(stage Stage, origin Origin, record *client.Record, work func()) error {
 	u := &t.unit
 	u.origin, u.record, u.failure = origin, record, nil
+	u.ahead, u.repeated = false, false
 	t.recovering(stage, work)
+	if u.ahead && t.undo != nil && !u.failure.final {
+		if err := t.undo.Revert(); err != nil {
+			return fmt.Errorf("task %s: revert a record: %w", t.id, err)
+		}
+		u.failure, u.output, u.repeated = nil, u.output[:0], true
+		t.recovering(stage, work)
+	}
 	if u.failure != nil {
 		u.output = u.output[:0]
 		return t.handle(u.failure)
