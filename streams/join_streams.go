@@ -1,0 +1,224 @@
+package streams
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+	"time"
+
+	"barnabas/serde"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// JoinWindow says how far apart in event time two records can be and still join. Durations must
+// be whole milliseconds.
+type JoinWindow struct {
+	// A left record at time t joins the right records from t-Before to t+After, inclusive. One of
+	// the two may be negative if their sum is not.
+	Before, After time.Duration
+	// Grace is how much longer a record waits for partners that arrive out of order.
+	Grace time.Duration
+	// CloseIdle, if set, lets a Left or Outer join release its last records without a partner.
+	// Once the task has been idle for so long, the join's event time advances with the wall
+	// clock, as with Windows.CloseIdle.
+	CloseIdle time.Duration
+}
+
+func (w JoinWindow) check(how JoinKind) error {
+	switch {
+	case how < Inner || how > Outer:
+		return errors.New("the join must be Inner, Left or Outer")
+	case how == Inner && w.CloseIdle != 0:
+		return errors.New("an Inner join holds no results back, so CloseIdle does not apply")
+	case max(w.Before.Abs(), w.After.Abs(), w.Grace) > math.MaxInt64/3:
+		return errors.New("the limit for Before, After and Grace is 97 years")
+	case w.Before+w.After < 0:
+		return errors.New("the window ends before it starts")
+	}
+	return checkDurations(w.Before.Abs(), w.After.Abs(), w.Grace, w.CloseIdle)
+}
+
+// side is an input of a stream-stream join. The values are those in Kafka Streams' stores.
+type side byte
+
+const (
+	rightSide side = 0
+	leftSide  side = 1
+)
+
+func (s side) other() side { return 1 - s }
+
+// streamJoin describes a stream-stream join. The arrays are indexed by side.
+type streamJoin[K, L, R any] struct {
+	name  string
+	key   serde.Serde[K]
+	left  serde.Serde[L]
+	right serde.Serde[R]
+	// aheadMs is how much later than a record its partners can be.
+	aheadMs [2]int64
+	graceMs int64
+	idle    time.Duration
+	// outer is true for a side whose records are in the result even without a partner.
+	outer     [2]bool
+	windows   [2]*task.StoreSpec
+	unmatched *task.StoreSpec // nil in an inner join
+	out       *flow[Record[K, Pair[L, R]]]
+}
+
+// Join joins the records of two streams that have the same key and are within a window of each
+// other. Each pair is emitted when its second record arrives, with that record's headers and the
+// greater timestamp. A record without a partner is in the result of a Left or Outer join once its
+// window and the grace period have passed. Records with a null value are dropped, and a record
+// with a null key has no partner. Both sides may be the same stream.
+//
+// The stores are named as by Java's StreamJoined.withStoreName(name); see docs/streams/joins.md.
+func Join[K, L, R any](name string, left Keyed[K, L], right Keyed[K, R], how JoinKind, w JoinWindow, options ...StoreOption) Stream[K, Pair[L, R]] {
+	b, o := left.flow.node.Builder(), applyStoreOptions(options)
+	if err := errors.Join(graph.CheckName("join", name), w.check(how)); err != nil {
+		b.Errorf("join %s: %w", name, err)
+	}
+	if o.retention != 0 {
+		b.Errorf("join %s: the retention of its stores follows from the window and its grace period", name)
+	}
+	j := &streamJoin[K, L, R]{name: name, key: left.key, left: left.value, right: right.value, graceMs: w.Grace.Milliseconds(), idle: w.CloseIdle,
+		aheadMs: [2]int64{leftSide: w.After.Milliseconds(), rightSide: w.Before.Milliseconds()},
+		outer:   [2]bool{leftSide: how != Inner, rightSide: how == Outer}}
+	this, other, shared := "-this-join-store", "-other-join-store", "-left-shared-join-store"
+	if how != Inner {
+		other = "-outer" + other
+	}
+	if how == Outer {
+		this, shared = "-outer"+this, "-outer-shared-join-store"
+	}
+	// With no retention at all, not even records with equal timestamps would meet.
+	retention := max(w.Before+w.After+w.Grace, time.Millisecond)
+	for s, suffix := range [2]string{leftSide: this, rightSide: other} {
+		j.windows[s] = &task.StoreSpec{Name: name + suffix, InMemory: o.inMemory, Retention: retention, Duplicates: true,
+			Layout: state.OpenDuplicates(retention.Milliseconds())}
+	}
+	stores := []*task.StoreSpec{j.windows[leftSide], j.windows[rightSide]}
+	if how != Inner {
+		j.unmatched = &task.StoreSpec{Name: name + shared, InMemory: o.inMemory, Layout: state.OpenKeyValue}
+		stores = append(stores, j.unmatched)
+	}
+	j.out = newFlow[Record[K, Pair[L, R]]](&graph.Node{Kind: "join", Parents: []*graph.Node{left.flow.node, right.flow.node},
+		Stores: stores, Keyed: true, JoinsNullKeys: how != Inner})
+	left.flow.subscribe(func(t *task.Task) func(Record[K, L]) {
+		op := j.open(t)
+		return joinInput(op, leftSide, op.leftValues, op.rightValues, func(l L, r R, found bool) Pair[L, R] { return Pair[L, R]{l, r, true, found} })
+	})
+	right.flow.subscribe(func(t *task.Task) func(Record[K, R]) {
+		op := j.open(t)
+		return joinInput(op, rightSide, op.rightValues, op.leftValues, func(r R, l L, found bool) Pair[L, R] { return Pair[L, R]{l, r, found, true} })
+	})
+	return Stream[K, Pair[L, R]]{flow: j.out}
+}
+
+// streamJoiner is a stream-stream join in one task.
+type streamJoiner[K, L, R any] struct {
+	*streamJoin[K, L, R]
+	task        *task.Task
+	clock       *task.Clock
+	stores      [2]*task.Store
+	waiting     *unmatchedStore // nil in an inner join
+	keys        *codec[K]
+	leftValues  *codec[L]
+	rightValues *codec[R]
+	emit        func(Record[K, Pair[L, R]])
+}
+
+func (j *streamJoin[K, L, R]) open(t *task.Task) *streamJoiner[K, L, R] {
+	return task.Shared(t, j, func() *streamJoiner[K, L, R] {
+		left, right := t.Store(j.windows[leftSide]), t.Store(j.windows[rightSide])
+		op := &streamJoiner[K, L, R]{streamJoin: j, task: t, clock: t.Clock(j.name + "/join"), emit: j.out.open(t),
+			stores: [2]*task.Store{leftSide: left, rightSide: right}, keys: keyCodec(t, j.key, left.Changelog.Topic()),
+			leftValues: valueCodec(t, j.left, left.Changelog.Topic()), rightValues: valueCodec(t, j.right, right.Changelog.Topic())}
+		if j.unmatched == nil {
+			return op
+		}
+		op.waiting = &unmatchedStore{task: t, store: t.Store(j.unmatched), clock: t.Clock(j.name + "/released"),
+			waitMs: [2]int64{j.aheadMs[0] + j.graceMs, j.aheadMs[1] + j.graceMs}, emit: op.emitUnmatched}
+		t.AddBacklog(op.waiting)
+		if j.idle > 0 {
+			t.OnIdle(j.idle, func(elapsed time.Duration) {
+				if now := op.clock.Time(); now >= 0 {
+					op.waiting.clock.Advance(op.clock.Advance(now + elapsed.Milliseconds()))
+				}
+			})
+		}
+		return op
+	})
+}
+
+func (op *streamJoiner[K, L, R]) emitUnmatched(u unmatchedRecord) {
+	r := Record[K, Pair[L, R]]{Key: op.keys.decodeStored(u.key), Time: time.UnixMilli(u.timestamp), Headers: u.headers}
+	if u.side == leftSide {
+		r.Value.Left, r.Value.HasLeft = op.leftValues.decodeStored(u.value), true
+	} else {
+		r.Value.Right, r.Value.HasRight = op.rightValues.decodeStored(u.value), true
+	}
+	op.emit(r)
+}
+
+// joinInput returns the operator for the records of one side, whose values have type V.
+func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *codec[V], others *codec[O], pair func(V, O, bool) Pair[L, R]) func(Record[K, V]) {
+	var (
+		none     O
+		r        Record[K, V]
+		key      []byte
+		storeKey []byte
+		matched  bool
+	)
+	own, partners := op.stores[s], op.stores[s.other()]
+	// The operators downstream cannot reach the store that is being read.
+	match := func(suffix, value []byte) bool {
+		timestamp, partnerTime := r.Time.UnixMilli(), int64(binary.BigEndian.Uint64(suffix))
+		if matched = true; op.outer[s.other()] {
+			op.waiting.remove(s.other(), partnerTime, key, timestamp)
+		}
+		result := withValue(&r, pair(r.Value, others.decodeStored(bytes.Clone(value)), true))
+		result.Time = time.UnixMilli(max(timestamp, partnerTime))
+		op.emit(result)
+		return !op.task.Failed()
+	}
+	return func(record Record[K, V]) {
+		r, matched = record, false
+		timestamp := r.Time.UnixMilli()
+		now := op.clock.Advance(timestamp)
+		if r.NullKey && !r.NullValue && op.outer[s] {
+			op.emit(withValue(&r, pair(r.Value, none, false)))
+			return
+		}
+		if r.NullKey || r.NullValue {
+			op.task.Counters().Dropped.Add(1)
+		}
+		if r.NullKey {
+			return
+		}
+		key = op.keys.encode(r.Key)
+		value := values.encodeOrNull(r.Value, r.NullValue)
+		if op.task.Failed() {
+			return
+		}
+		if !r.NullValue {
+			if op.waiting != nil && timestamp == now {
+				op.waiting.release(now, r.Headers)
+			}
+			last := max(timestamp+op.aheadMs[s], 0)
+			partners.Check(partners.Layout.(*state.Duplicates).Fetch(key, max(timestamp-op.aheadMs[s.other()], 0), last, match))
+			switch {
+			case matched || !op.outer[s]:
+			case last < now:
+				op.emit(withValue(&r, pair(r.Value, none, false)))
+			default:
+				op.waiting.add(s, timestamp, key, value)
+			}
+		}
+		storeKey = binary.BigEndian.AppendUint64(append(storeKey[:0], key...), uint64(timestamp))
+		storeKey = binary.BigEndian.AppendUint32(storeKey, own.Layout.(*state.Duplicates).Next())
+		own.Put(storeKey, value, timestamp)
+	}
+}
