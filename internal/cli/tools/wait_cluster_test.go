@@ -76,7 +76,7 @@ func TestToolsWaitAsLongAsTheyAreTold(t *testing.T) {
 	for _, state := range []string{"a proxy", "nobody", "nobody, and a name that is none"} {
 		servers := l.Addr().String()
 		if strings.Contains(state, "a name") {
-			servers += ",nosuch.invalid:1"
+			servers += ",no..name:1"
 		}
 		begin := time.Now()
 		_, stderr, exit := tooltest.Call(groups.ConsumerGroups, "--bootstrap-server", servers, "--timeout", "300", "--list")
