@@ -104,6 +104,7 @@
 //	errors.go                Kafka's codes, and what to do about them
 //	options.go               constructors' options, the engine's log
 //	producer.go              Producer: open, flush, close
+//	producer_engine.go       franz-go's options in a Producer
 //	producer_send.go         Send and callbacks
 //	producer_topic.go        metadata, size limit and recreation of a topic
 //	producer_queue.go        partition queues; batches within max.message.bytes

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +25,12 @@ type Producer struct {
 	unacknowledged  bool   // acks=0
 	resendsExactly  bool   // idempotent and not transactional
 	partitioning    partitioning
+
+	// EngineOptions can change these; see openEngine.
+	batchLimit    func(topic string) int64 // max.request.size
+	minRecordSize int64                    // the least that a record takes of buffer.memory
+	enginePlaces  bool                     // franz-go chooses the partition, so a topic has one queue and resends nothing
+	flushesEngine atomic.Bool              // Flush must wait until franz-go holds no record
 
 	room            *room
 	cohorts         cohorts
@@ -82,38 +87,14 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 	}
 	p.resendsExactly = p.transactionalID == "" && v.idempotent()
 	p.transaction.init(p.transactionalID != "")
-	p.engine, err = kgo.NewClient(slices.Concat(engine, p.engineOptions(v, s), s.Engine)...)
-	if err != nil {
+	p.batchLimit = func(string) int64 { return p.maxRequestSize }
+	if err := p.openEngine(engine, v, s); err != nil {
 		return nil, err
 	}
 	p.cohorts.timeout = DeliveryTimeout(properties)
 	p.cohorts.all, p.cancelDeadlines = context.WithCancel(context.Background())
 	p.closeLimit, p.giveUp = context.WithCancelCause(context.Background())
-	p.linger.engine, p.linger.long = p.engine, p.engine.OptValue(kgo.ProducerLinger).(time.Duration) > lingerRepeat
-	p.unacknowledged = p.engine.OptValue(kgo.RequiredAcks) == kgo.NoAck()
 	return p, nil
-}
-
-// engineOptions turn off the parts of franz-go that the producer replaces.
-func (p *Producer) engineOptions(v values, s settings) []kgo.Opt {
-	options := []kgo.Opt{
-		kgo.RecordPartitioner(chosenPartitions{v.partitioner()}),
-		// franz-go's own buffer limits would block without a timeout.
-		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordDeliveryTimeout(0),
-		// As in Java, records of a missing topic wait for delivery.timeout.ms.
-		kgo.UnknownTopicRetries(-1),
-		// The default of five seconds would delay the search for a new leader.
-		kgo.MetadataMinAge(min(p.metadataMaxAge, 250*time.Millisecond)),
-	}
-	if p.resendsExactly {
-		// As in Java, delivery.timeout.ms also fails records that may have been written.
-		options = append(options, kgo.AllowIdempotentProduceCancellation())
-	}
-	if p.transactionalID == "" {
-		watch := &rejectionWatch{Logger: engineLog{s.Log}, producer: p}
-		options = append(options, kgo.WithLogger(watch), kgo.WithHooks(watch))
-	}
-	return options
 }
 
 // Flush sends buffered records at once and waits until every record accepted before the
@@ -131,6 +112,11 @@ func (p *Producer) flush(ctx context.Context) error {
 	earlier := p.cohorts.seal()
 	p.linger.beginWait()
 	defer p.linger.endWait()
+	if p.flushesEngine.Load() {
+		if err := p.engine.Flush(ctx); err != nil {
+			return err
+		}
+	}
 	for _, c := range earlier {
 		select {
 		case <-c.finished:
@@ -183,8 +169,7 @@ func (p *Producer) settle() error {
 	defer t.close()
 	switch {
 	case t.is(notTransactional):
-		// The second flush is for records that were produced through Engine.
-		return outOfTime(p.closeLimit, cmpError(p.flush(p.closeLimit), p.engine.Flush(p.closeLimit)), "flush")
+		return outOfTime(p.closeLimit, p.flush(p.closeLimit), "flush")
 	case t.is(committing):
 		return p.commit(p.closeLimit)
 	case t.is(open, failed, aborting):
@@ -212,6 +197,7 @@ func (p *Producer) limitedTo(ctx context.Context, timeout time.Duration) (contex
 	return limited, func() { stop(); cancel() }
 }
 
-// Engine is the franz-go client below: a door for what has no words here. It belongs
-// to the producer; don't close it.
+// Engine returns the producer's franz-go client, for requests that have no method here.
+// Do not close it. Once a record has been produced through it, Flush waits until the
+// client holds no record at all.
 func (p *Producer) Engine() *kgo.Client { return p.engine }

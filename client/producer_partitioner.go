@@ -42,6 +42,8 @@ type stickyPartition struct {
 func (t *producerTopic) chooseLocked(s *sending) *partitionQueue {
 	by, queues := &t.producer.partitioning, *t.queues.Load()
 	switch {
+	case t.producer.enginePlaces:
+		return queues[0]
 	case s.explicit:
 		return queues[s.record.Partition]
 	case by.byKey != nil && s.record.Key != nil:
@@ -121,9 +123,20 @@ func (c chosenPartitions) ForTopic(topic string) kgo.TopicPartitioner {
 
 type chosenPartition struct{ otherwise kgo.TopicPartitioner }
 
+// fromSend reports whether a record came through Send. A hook may have wrapped its context.
 func fromSend(r *kgo.Record) bool {
 	_, ok := r.Context.(*cohort)
-	return ok
+	return ok || r.Context != nil && r.Context.Value(cohortKey{}) != nil
+}
+
+type cohortKey struct{}
+
+// Value lets fromSend find the cohort below other contexts.
+func (c *cohort) Value(key any) any {
+	if key == (cohortKey{}) {
+		return c
+	}
+	return c.Context.Value(key)
 }
 
 func (c chosenPartition) RequiresConsistency(r *kgo.Record) bool {

@@ -101,7 +101,9 @@ func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
 // caller must not use s afterwards, because it may already be finished and reused.
 func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
 	q.handed += s.wireSize
-	s.record.Partition, s.record.Context = q.partition, s.cohort
+	if s.record.Context = s.cohort; !t.producer.enginePlaces {
+		s.record.Partition = q.partition
+	}
 	t.producer.engine.Produce(s.cohort, &s.record, s.promise)
 }
 
@@ -223,7 +225,7 @@ func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []
 // shrinkLocked halves the window after a batch of at most this size was rejected, and
 // has the next Send read the topic's limit again.
 func (t *producerTopic) shrinkLocked(rejected int64) {
-	t.window = min(t.window, min(rejected, t.producer.maxRequestSize)/2)
+	t.window = min(t.window, min(rejected, t.batchLimit)/2)
 	t.stale = true
 }
 
@@ -231,7 +233,8 @@ var errAfterRejection = errors.New("an earlier batch of the partition was reject
 
 // recoversFrom reports whether smaller batches can avoid a broker's error for most records.
 func (p *Producer) recoversFrom(err error) bool {
-	return isTooLarge(err) || p.resendsExactly && (errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp))
+	invalid := errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
+	return !p.enginePlaces && (isTooLarge(err) || p.resendsExactly && invalid)
 }
 
 func isTooLarge(err error) bool {

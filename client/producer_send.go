@@ -60,6 +60,7 @@ func (p *Producer) Send(ctx context.Context, r ProducerRecord, delivered func(Re
 	}
 	now, err := p.admit(ctx, s)
 	if err != nil {
+		s.topic.forgetIfUnknown()
 		s.err = err
 		s.finish()
 		return
@@ -112,10 +113,10 @@ func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err er
 			return now, err
 		}
 	}
-	size := s.measure()
+	size := max(s.measure(), p.minRecordSize)
 	switch {
-	case batchOverhead+s.wireSize > p.maxRequestSize:
-		return now, fmt.Errorf("%w: %d bytes, max.request.size is %d", ErrRecordTooLarge, batchOverhead+s.wireSize, p.maxRequestSize)
+	case batchOverhead+s.wireSize > s.topic.batchLimit:
+		return now, fmt.Errorf("%w: %d bytes, max.request.size is %d", ErrRecordTooLarge, batchOverhead+s.wireSize, s.topic.batchLimit)
 	case size > p.room.limit:
 		return now, fmt.Errorf("%w: %d bytes, buffer.memory is %d", ErrRecordTooLarge, size, p.room.limit)
 	case s.explicit && s.record.Partition < 0:
@@ -126,7 +127,7 @@ func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err er
 		begun := time.Now()
 		limited, cancel := p.limitedTo(ctx, p.maxBlock)
 		defer cancel()
-		if _, err := s.topic.await(limited, least); err != nil {
+		if s.topic, err = s.topic.await(limited, least); err != nil {
 			return now, outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s in metadata within max.block.ms", least, s.record.Topic))
 		}
 		remaining = max(remaining-time.Since(begun), 0)

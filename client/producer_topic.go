@@ -17,10 +17,11 @@ import (
 // producerTopic is the producer's state for one topic: metadata, the size limit and a
 // queue per partition.
 type producerTopic struct {
-	producer *Producer
-	name     string
-	queues   atomic.Pointer[[]*partitionQueue] // only grows; written under mu
-	count    atomic.Int32                      // len(partitions); written under mu
+	producer   *Producer
+	name       string
+	batchLimit int64                             // the largest batch that franz-go builds
+	queues     atomic.Pointer[[]*partitionQueue] // only grows; written under mu
+	count      atomic.Int32                      // len(partitions); written under mu
 
 	_          cacheLine
 	mu         sync.Mutex      // guards the rest, and the queues
@@ -32,6 +33,7 @@ type producerTopic struct {
 	load       *metadataLoad // the load in progress, or nil
 	loadedAt   time.Time
 	stale      bool // load again before metadata.max.age.ms has passed
+	forgotten  bool // no longer in Producer.topics; it never has partitions
 	recreated  bool // the topic has a new id, which franz-go does not adopt
 	resetting  bool // records are held back until franz-go has forgotten the old topic
 }
@@ -56,12 +58,26 @@ func (p *Producer) topic(name string) *producerTopic {
 	}
 	found, ok := p.topics.Load(name)
 	if !ok {
-		t := &producerTopic{producer: p, name: name}
+		t := &producerTopic{producer: p, name: name, batchLimit: p.batchLimit(name)}
 		t.queues.Store(new([]*partitionQueue))
 		found, _ = p.topics.LoadOrStore(name, t)
 	}
-	p.lastTopic.Store(found.(*producerTopic))
-	return found.(*producerTopic)
+	t := found.(*producerTopic)
+	if t.count.Load() > 0 { // it cannot be forgotten any more
+		p.lastTopic.Store(t)
+	}
+	return t
+}
+
+// forgetIfUnknown drops a topic that has no metadata and is not being loaded, so that
+// names of topics that do not exist take no memory.
+func (t *producerTopic) forgetIfUnknown() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.partitions) == 0 && t.load == nil {
+		t.forgotten = true
+		t.producer.topics.CompareAndDelete(t.name, t)
+	}
 }
 
 // queueOf returns a partition's queue, or nil. It takes no lock.
@@ -75,10 +91,14 @@ func (p *Producer) queueOf(topic string, partition int32) *partitionQueue {
 }
 
 // await loads metadata until the topic has the partition or ctx ends. The request creates
-// the topic if the broker has auto.create.topics.enable.
-func (t *producerTopic) await(ctx context.Context, partition int) (partitions []PartitionInfo, err error) {
-	err = persist(ctx, metadataAgain, retriableMetadata, func() error {
-		t.mu.Lock()
+// the topic if the broker has auto.create.topics.enable. It returns the topic's current
+// state, which is not t if t was forgotten meanwhile.
+func (t *producerTopic) await(ctx context.Context, partition int) (*producerTopic, error) {
+	err := persist(ctx, metadataAgain, retriableMetadata, func() error {
+		for t.mu.Lock(); t.forgotten; t.mu.Lock() {
+			t.mu.Unlock()
+			t = t.producer.topic(t.name)
+		}
 		load := t.startLoadLocked()
 		t.mu.Unlock()
 		select {
@@ -86,12 +106,12 @@ func (t *producerTopic) await(ctx context.Context, partition int) (partitions []
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if partitions = t.known(); load.err == nil && partition >= len(partitions) {
+		if partitions := t.known(); load.err == nil && partition >= len(partitions) {
 			return fmt.Errorf("%w: there are %d partitions", ErrUnknownTopic, len(partitions))
 		}
 		return load.err
 	})
-	return partitions, err
+	return t, err
 }
 
 // known returns the partitions from the last load. The caller must not modify them.
@@ -109,6 +129,7 @@ func (t *producerTopic) startLoadLocked() *metadataLoad {
 	t.load, t.stale = load, false
 	go func() {
 		defer close(load.done)
+		defer t.forgetIfUnknown()
 		m, err := t.fetchMetadata()
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -178,7 +199,7 @@ func (t *producerTopic) describeLimit(ctx context.Context) (limit int64) {
 func (t *producerTopic) adoptLocked(m topicMetadata) {
 	// An unchanged limit leaves the window alone: rejections may have shrunk it.
 	if len(t.partitions) == 0 || m.limit > 0 && m.limit != t.limit {
-		t.limit, t.window = m.limit, t.producer.windowFor(m.limit)
+		t.limit, t.window = m.limit, t.windowFor(m.limit)
 	}
 	t.partitions, t.local = m.partitions, m.local
 	queues := slices.Clone(*t.queues.Load())
@@ -192,7 +213,8 @@ func (t *producerTopic) adoptLocked(m topicMetadata) {
 // windowFor returns the window for a topic's max.message.bytes. If that is unknown, a
 // producer that can resend a rejected batch without duplicates assumes the default, and
 // any other keeps to batch.size.
-func (p *Producer) windowFor(limit int64) int64 {
+func (t *producerTopic) windowFor(limit int64) int64 {
+	p := t.producer
 	switch {
 	case limit > 0:
 	case p.resendsExactly:
@@ -200,7 +222,7 @@ func (p *Producer) windowFor(limit int64) int64 {
 	default:
 		limit = p.batchSize
 	}
-	if limit >= p.maxRequestSize {
+	if limit >= t.batchLimit {
 		return noWindow
 	}
 	return max(limit-batchOverhead, 0)
@@ -273,10 +295,10 @@ func (t *producerTopic) inEngine() bool {
 func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {
 	limited, cancel := p.limitedTo(ctx, p.maxBlock)
 	defer cancel()
-	t := p.topic(topic)
-	partitions, err := t.await(limited, 0)
+	t, err := p.topic(topic).await(limited, 0)
+	partitions := t.known()
 	if _, answered := errors.AsType[*gaveUp](err); !answered && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-		if partitions = t.known(); len(partitions) > 0 {
+		if len(partitions) > 0 {
 			err = nil
 		}
 	}

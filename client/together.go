@@ -102,6 +102,9 @@ func (v values) delivery() time.Duration {
 	return max(2*time.Minute, v.milliseconds("linger.ms", 5)+v.milliseconds("request.timeout.ms", 30_000))
 }
 
+// minBatchLimit is the lowest limit for batches that franz-go accepts.
+const minBatchLimit = 512
+
 // ofProducer are the options of a producer that follow from several properties, or
 // from Kafka's defaults.
 //
@@ -113,9 +116,7 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 	if delivery < linger+timeout {
 		return nil, errors.New("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
 	}
-	batch := min(max(v.number("max.request.size", 1<<20), 512), maxMessage)
-	// max.request.size also limits a request with batches of many partitions.
-	headers := int64(1024 + len(v["client.id"]) + 2*len(v["transactional.id"]))
+	batch := min(max(v.number("max.request.size", 1<<20), minBatchLimit), maxMessage)
 	options := []kgo.Opt{
 		kgo.AllowAutoTopicCreation(),
 		kgo.ProducerBatchCompression(v.codec()),
@@ -124,7 +125,7 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 		kgo.RecordDeliveryTimeout(max(delivery, time.Second)),
 		kgo.ProduceRequestTimeout(max(timeout, 100*time.Millisecond)),
 		kgo.ProducerBatchMaxBytes(int32(batch)),
-		kgo.BrokerMaxWriteBytes(int32(min(max(batch+headers, 128<<10), maxMessage))),
+		kgo.BrokerMaxWriteBytes(int32(max(batch, 100<<20))),
 		kgo.MaxBufferedBytes(int(max(v.number("buffer.memory", 32<<20), 1))),
 		kgo.TransactionTimeout(v.milliseconds("transaction.timeout.ms", 60_000)),
 		kgo.RecordRetries(int(v.number("retries", math.MaxInt32))),

@@ -1,0 +1,99 @@
+package client
+
+import (
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// openEngine opens the producer's franz-go client, and adapts the producer to the
+// application's EngineOptions. Options are opaque, so their effect is read from a client,
+// which is replaced if it has settings that the producer cannot work with.
+func (p *Producer) openEngine(ofProperties []kgo.Opt, v values, s settings) (err error) {
+	var ownBatchLimit atomic.Bool
+	options := slices.Concat(ofProperties, p.engineOptions(v, s), []kgo.Opt{kgo.ProducerBatchMaxBytesFn(func(string) int32 {
+		ownBatchLimit.Store(true)
+		return int32(max(p.maxRequestSize, minBatchLimit))
+	})})
+	// max.request.size also limits a request with batches of many partitions.
+	headers := int64(1024 + len(v["client.id"]) + 2*len(v["transactional.id"]))
+	requestLimit := []kgo.Opt{kgo.BrokerMaxWriteBytes(int32(min(max(p.maxRequestSize+headers, 128<<10), maxMessage)))}
+	// Validation asks for the batch limit, which shows whether an option has replaced ours.
+	if err := kgo.ValidateOpts(slices.Concat(options, s.Engine)...); err != nil {
+		return err
+	}
+	if ownBatchLimit.Load() {
+		options = append(options, requestLimit...)
+	}
+	options = append(options, s.Engine...)
+	if p.engine, err = kgo.NewClient(options...); err != nil {
+		return err
+	}
+	if !ownBatchLimit.Load() {
+		ofTopic := p.engine.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
+		ofRequest := p.engine.OptValue(kgo.BrokerMaxWriteBytes).(int32)
+		p.batchLimit = func(topic string) int64 { return int64(min(ofTopic(topic), ofRequest)) }
+	}
+	if p.takeOverBufferLimits() {
+		p.engine.Close()
+		if p.engine, err = kgo.NewClient(append(options, kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0))...); err != nil {
+			return err
+		}
+	}
+	_, ownPartitioner := p.engine.OptValue(kgo.RecordPartitioner).(chosenPartitions)
+	p.enginePlaces = !ownPartitioner || p.engine.OptValue(kgo.DefaultProduceTopicAlways).(bool)
+	p.resendsExactly = p.resendsExactly && !p.engine.OptValue(kgo.DisableIdempotentWrite).(bool)
+	p.unacknowledged = p.engine.OptValue(kgo.RequiredAcks) == kgo.NoAck()
+	p.flushesEngine.Store(p.engine.OptValue(kgo.ManualFlushing).(bool))
+	p.linger.engine, p.linger.long = p.engine, p.engine.OptValue(kgo.ProducerLinger).(time.Duration) > lingerRepeat
+	return nil
+}
+
+// engineOptions turn off the parts of franz-go that the producer replaces.
+func (p *Producer) engineOptions(v values, s settings) []kgo.Opt {
+	options := []kgo.Opt{
+		kgo.RecordPartitioner(chosenPartitions{v.partitioner()}),
+		// franz-go's own buffer limits would block without a timeout.
+		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordDeliveryTimeout(0),
+		// As in Java, records of a missing topic wait for delivery.timeout.ms.
+		kgo.UnknownTopicRetries(-1),
+		// The default of five seconds would delay the search for a new leader.
+		kgo.MetadataMinAge(min(p.metadataMaxAge, 250*time.Millisecond)),
+		kgo.WithHooks(directRecordWatch{p}),
+	}
+	if p.resendsExactly {
+		// As in Java, delivery.timeout.ms also fails records that may have been written.
+		options = append(options, kgo.AllowIdempotentProduceCancellation())
+	}
+	if p.transactionalID == "" {
+		watch := &rejectionWatch{Logger: engineLog{s.Log}, producer: p}
+		options = append(options, kgo.WithLogger(watch), kgo.WithHooks(watch))
+	}
+	return options
+}
+
+// takeOverBufferLimits enforces MaxBufferedBytes and MaxBufferedRecords through
+// buffer.memory, and reports whether either is set. franz-go must not enforce them: it
+// would block Send under the topic's mutex, which the completion of a record may need.
+func (p *Producer) takeOverBufferLimits() bool {
+	bytes, records := p.engine.OptValue(kgo.MaxBufferedBytes).(int64), p.engine.OptValue(kgo.MaxBufferedRecords).(int64)
+	if bytes > 0 {
+		p.room = newRoom(min(p.room.limit, bytes+recordOverhead))
+	}
+	if records < math.MaxInt32 {
+		p.minRecordSize = p.room.limit / records
+	}
+	return bytes > 0 || records < math.MaxInt32
+}
+
+// directRecordWatch notices records that the application produces through Engine.
+type directRecordWatch struct{ producer *Producer }
+
+func (w directRecordWatch) OnProduceRecordBuffered(r *kgo.Record) {
+	if !fromSend(r) {
+		w.producer.flushesEngine.Store(true)
+	}
+}
