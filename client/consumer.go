@@ -67,9 +67,9 @@ type Consumer struct {
 // subscription is what the application asked to read.
 type subscription struct {
 	topics   []string
-	pattern  *javaregex.Regexp
-	regex    string // the pattern for the broker; empty if RE2 cannot express it
-	manual   bool   // Assign
+	pattern  func(topic string) (bool, error) // reports whether the whole name matches
+	regex    string                           // the pattern for the broker; empty if RE2 cannot express it
+	manual   bool                             // Assign
 	listener RebalanceListener
 }
 
@@ -79,7 +79,7 @@ func (s subscription) includes(topic string) bool {
 	if s.pattern == nil {
 		return slices.Contains(s.topics, topic)
 	}
-	matches, _ := s.pattern.Matches(topic) // subscribedTopicsLocked reports the error
+	matches, _ := s.pattern(topic) // subscribedTopicsLocked reports the error
 	return matches
 }
 
@@ -90,7 +90,7 @@ func (c *Consumer) subscribedTopicsLocked() []string {
 		if c.subscription.pattern == nil || t.err != nil || t.internal && !c.includeInternal {
 			continue
 		}
-		matches, err := c.subscription.pattern.Matches(name)
+		matches, err := c.subscription.pattern(name)
 		c.noteLocked(refusal("topic "+name, err, ""))
 		if matches {
 			topics = append(topics, name)
@@ -140,13 +140,17 @@ func (c *Consumer) SubscribePattern(pattern string, listener RebalanceListener) 
 	if pattern == "" {
 		return illegal("SubscribePattern: no pattern")
 	}
-	compiled, err := javaregex.Compile(pattern)
-	if err != nil {
+	s, whole := subscription{listener: listener}, "^(?:"+pattern+")$"
+	_, notRE2 := regexp.Compile(pattern)
+	if java, err := javaregex.Compile(pattern); err == nil {
+		s.pattern = java.Matches
+	} else if re, _ := regexp.Compile(whole); notRE2 == nil && re != nil { // such as [[:alpha:]]
+		s.pattern = func(topic string) (bool, error) { return re.MatchString(topic), nil }
+	} else {
 		return fmt.Errorf("SubscribePattern: %w", err)
 	}
-	s := subscription{pattern: compiled, listener: listener}
-	if _, err := regexp.Compile(pattern); err == nil && c.consumerProtocol {
-		s.regex = "^(?:" + pattern + ")$"
+	if notRE2 == nil && c.consumerProtocol {
+		s.regex = whole
 	}
 	return c.subscribe(s)
 }
@@ -426,5 +430,7 @@ func (c *Consumer) GroupMetadata() GroupMetadata {
 }
 
 // Engine returns the franz-go client that holds the consumer's connections, for requests
-// that have no method here. It is in no group and consumes nothing. Do not close it.
+// that have no method here. Do not close it. It joins no group and consumes nothing, so its
+// methods for polling, committing, pausing, seeking and rebalancing do not act on the
+// Consumer; use the Consumer's own.
 func (c *Consumer) Engine() *kgo.Client { return c.engine }

@@ -298,7 +298,7 @@ func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
 	noFailure(t, c.Assign(a0), c.Engine().Ping(testContext(t)))
 	same(t, poll(t, c, 1), "0")
 	noFailure(t, c.Close())
-	if _, err := client.NewConsumer(with(node), client.EngineOption(kgo.ConsumeTopics("a"))); err == nil || !strings.Contains(err.Error(), "ConsumeTopics") {
+	if _, err := client.NewConsumer(with(node), client.EngineOption(kgo.ShareGroup("s"))); err == nil || !strings.Contains(err.Error(), "ShareGroup") {
 		t.Error(err)
 	}
 }

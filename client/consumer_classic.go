@@ -109,6 +109,9 @@ func (c *Consumer) startJoinLocked(m *member) {
 	m.join, m.awaitsJoin, m.assignedCounts = join, true, nil
 	c.tasks.Go(func() {
 		defer cancel()
+		c.mu.Lock()
+		c.awaitRevokedCommitLocked(ctx, m)
+		c.mu.Unlock()
 		synced, err := c.joinAndSync(ctx, m, join)
 		c.mu.Lock()
 		defer c.mu.Unlock()

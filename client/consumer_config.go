@@ -101,7 +101,7 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	if name := v.text(remoteAssignor, ""); name != "" {
 		config.serverAssignor = &name
 	}
-	if config.group.GroupID != "" && autoCommit {
+	if autoCommit {
 		config.autoCommit = max(v.milliseconds("auto.commit.interval.ms", 5000), time.Millisecond)
 	}
 	if config.maxRecords, err = MaxPollRecords(properties); err != nil {
@@ -114,14 +114,17 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	if engine, err = kgo.NewClient(slices.Concat(translation, s.Engine)...); err != nil {
 		return config, nil, nil, err
 	}
-	config.readEngine(engine)
 	if len(s.Engine) > 0 {
-		err = config.applyEngineOptions(engine, translation, s.Log)
+		if engine, err = config.applyEngineOptions(engine, translation, s); err != nil {
+			return config, nil, nil, err
+		}
 	}
-	if custom, _ := s.Assignors.([]Assignor); err == nil {
-		err = config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != "")
+	config.readEngine(engine)
+	if config.group.GroupID == "" {
+		config.autoCommit = 0
 	}
-	if err != nil {
+	custom, _ := s.Assignors.([]Assignor)
+	if err = config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != ""); err != nil {
 		engine.Close()
 		return config, nil, nil, err
 	}

@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -16,12 +16,6 @@ type engineOption struct {
 	key  any
 }
 
-// conflictingOptions would make the franz-go client consume beside the Consumer.
-var conflictingOptions = []engineOption{
-	{"ConsumerGroup", kgo.ConsumerGroup}, {"ShareGroup", kgo.ShareGroup},
-	{"ConsumeTopics", kgo.ConsumeTopics}, {"ConsumePartitions", kgo.ConsumePartitions},
-}
-
 // ineffectiveOptions configure parts of franz-go that a Consumer does not use.
 var ineffectiveOptions = []engineOption{
 	{"AdjustFetchOffsetsFn", kgo.AdjustFetchOffsetsFn}, {"AutoCommitInterval", kgo.AutoCommitInterval},
@@ -31,27 +25,55 @@ var ineffectiveOptions = []engineOption{
 	{"KeepRetryableFetchErrors", kgo.KeepRetryableFetchErrors}, {"MaxConcurrentFetches", kgo.MaxConcurrentFetches},
 	{"OnOffsetsFetched", kgo.OnOffsetsFetched}, {"OnPartitionsCallbackBlocked", kgo.OnPartitionsCallbackBlocked},
 	{"RecheckPreferredReplicaInterval", kgo.RecheckPreferredReplicaInterval},
+	{"ConsumeTopics", kgo.ConsumeTopics}, {"ConsumePartitions", kgo.ConsumePartitions},
+	{"AutoCommitMarks", kgo.AutoCommitMarks}, {"GreedyAutoCommit", kgo.GreedyAutoCommit},
 }
 
 // applyEngineOptions handles the EngineOptions that readEngine does not. Options are
-// opaque, so it compares the engine with a client that has only the properties.
-func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []kgo.Opt, log *slog.Logger) error {
+// opaque, so it compares the engine with a client that has only the properties. It returns
+// the engine to use, and closes the given one if that is another or there is an error.
+func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []kgo.Opt, s settings) (*kgo.Client, error) {
+	if engine.OptValue(kgo.ShareGroup) != "" {
+		engine.Close()
+		return nil, errors.New("a Consumer cannot have the engine option ShareGroup")
+	}
+	// Only a client with topics fetches or joins its group.
+	consumes := len(engine.OptValue(kgo.ConsumeTopics).([]string))+len(engine.OptValue(kgo.ConsumePartitions).(map[string]map[int32]kgo.Offset)) > 0
+	if consumes {
+		engine.Close()
+	}
 	plain, err := kgo.NewClient(ofProperties...)
 	if err != nil {
-		return err
+		engine.Close()
+		return nil, err
 	}
 	defer plain.Close()
-	isSet := func(key any) bool { return fmt.Sprint(engine.OptValue(key)) != fmt.Sprint(plain.OptValue(key)) }
-	for _, o := range conflictingOptions {
-		if isSet(o.key) {
-			return fmt.Errorf("a Consumer cannot have the engine option %s; use group.id, Subscribe or Assign", o.name)
-		}
+	if ignored := c.adoptEngineOptions(engine, plain); len(ignored) > 0 {
+		s.Log.Warn("these engine options have no effect on a Consumer", "options", ignored)
 	}
+	if consumes {
+		return kgo.NewClient(slices.Concat(ofProperties, s.Engine, []kgo.Opt{kgo.ConsumeTopics(), kgo.ConsumePartitions(nil)})...)
+	}
+	return engine, nil
+}
+
+// adoptEngineOptions takes the settings in which engine differs from plain, and returns
+// the sorted names of the options that have no effect.
+func (c *consumerConfig) adoptEngineOptions(engine, plain *kgo.Client) []string {
+	isSet := func(key any) bool { return fmt.Sprint(engine.OptValue(key)) != fmt.Sprint(plain.OptValue(key)) }
 	var ignored []string
 	for _, o := range ineffectiveOptions {
 		if isSet(o.key) {
 			ignored = append(ignored, o.name)
 		}
+	}
+	if isSet(kgo.ConsumerGroup) {
+		c.group.GroupID = engine.OptValue(kgo.ConsumerGroup).(string)
+		// They need this option, and franz-go does not reveal whether they were given.
+		ignored = append(ignored, "any partition and commit callbacks")
+	}
+	if isSet(kgo.DisableAutoCommit) {
+		c.autoCommit = 0
 	}
 	if isSet(kgo.InstanceID) {
 		c.group.InstanceID = engine.OptValue(kgo.InstanceID).(string)
@@ -77,11 +99,8 @@ func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []k
 	if len(hooksOf[kgo.HookGroupManageError](engine)) > len(hooksOf[kgo.HookGroupManageError](plain)) {
 		ignored = append(ignored, "HookGroupManageError")
 	}
-	if len(ignored) > 0 {
-		slices.Sort(ignored)
-		log.Warn("these engine options have no effect on a Consumer", "options", ignored)
-	}
-	return nil
+	slices.Sort(ignored)
+	return ignored
 }
 
 // readEngine reads the settings that both a property and an EngineOption can give.

@@ -197,6 +197,7 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 	for tp, r := range partitions {
 		names[r.topicID] = tp.Topic
 	}
+	decompressor := &boundedDecompressor{Decompressor: c.fetching.decompressor, left: max(maxExpansion*int64(c.fetching.maxBytes), minDecompressedBytes)}
 	var results []fetchResult
 	for _, t := range response.Topics {
 		if response.Version >= 13 {
@@ -210,7 +211,8 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			}
 			options := c.fetching.decode
 			options.Topic, options.Partition, options.Offset = t.Topic, p.Partition, request.position
-			decoded, next := kgo.ProcessFetchPartition(options, p, c.fetching.decompressor, func(m kgo.FetchBatchMetrics) {
+			decompressor.begun, decompressor.stopped = false, false
+			decoded, next := kgo.ProcessFetchPartition(options, p, decompressor, func(m kgo.FetchBatchMetrics) {
 				for _, hook := range c.hooks.batchRead {
 					hook.OnFetchBatchRead(broker, t.Topic, p.Partition, m)
 				}
@@ -219,11 +221,13 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			if c.isolation == 1 {
 				r.end = p.LastStableOffset
 			}
-			if r.err != nil && len(decoded.Records) > 0 {
+			if decompressor.stopped {
+				r.err = nil
+			} else if r.err != nil && len(decoded.Records) > 0 {
 				// The records before a damaged batch are returned; the next fetch meets it again.
 				r.err, next = nil, decoded.Records[len(decoded.Records)-1].Offset+1
 			} else if r.err != nil && p.ErrorCode == 0 {
-				r.err = fmt.Errorf("%w (at offset %d: %v)", kerr.CorruptMessage, request.position, r.err)
+				r.err = fmt.Errorf("%w (at offset %d: %w)", kerr.CorruptMessage, request.position, r.err)
 			}
 			r.records, r.next, r.nextEpoch = decoded.Records, next, epochBefore(p.RecordBatches, next)
 			c.hooks.onBuffered(r.records)
@@ -231,6 +235,33 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 		}
 	}
 	return results
+}
+
+// A response is decompressed up to maxExpansion times fetch.max.bytes, but at least up to
+// minDecompressedBytes. Batches beyond that are fetched again.
+const (
+	maxExpansion         = 5
+	minDecompressedBytes = 16 << 20
+)
+
+// boundedDecompressor decompresses the batches of one response until its limit is reached.
+// After that it decompresses one batch per partition, so that each makes progress.
+type boundedDecompressor struct {
+	kgo.Decompressor
+	left    int64
+	begun   bool // a batch of the current partition has been decompressed
+	stopped bool // a batch of the current partition has been left for the next fetch
+}
+
+var errDecompressedEnough = errors.New("the response has reached its limit of decompressed bytes")
+
+func (d *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if d.stopped = d.begun && d.left <= 0; d.stopped {
+		return nil, errDecompressedEnough
+	}
+	out, err := d.Decompressor.Decompress(src, codec)
+	d.begun, d.left = true, d.left-int64(len(out))
+	return out, err
 }
 
 // epochBefore returns the leader epoch of the last batch that starts below an offset, or

@@ -36,6 +36,8 @@ type member struct {
 	fatal      error // ends the membership for good
 	committing bool  // the commit before a revocation is in flight
 	committed  bool  // it has ended, and no poll has returned records since
+	// revokedCommit is closed when the commits that Revoked started have ended. It may be nil.
+	revokedCommit chan struct{}
 
 	classicMember
 	consumerMember

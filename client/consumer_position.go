@@ -298,24 +298,38 @@ func (c *Consumer) validatePositions(broker int32, partitions []partitionRequest
 		}
 	}
 	c.finishLookUp(partitions, func(r partitionRequest, p *partitionState) {
-		switch end, ok := ends[p.TopicPartition]; {
-		case !ok:
+		if end, ok := ends[p.TopicPartition]; ok {
+			c.applyEpochEndLocked(r, end)
+		} else {
 			c.retryOrFailLocked(p, err)
-		case end.ErrorCode != 0:
-			c.retryOrFailLocked(p, kerr.ErrorForCode(end.ErrorCode))
-		case r.leaderEpoch != p.leaderEpoch || r.position != p.position: // ask again
-		case end.EndOffset >= p.position:
-			p.validated, p.failures = r.leaderEpoch, 0
-		case end.EndOffset < 0 || end.LeaderEpoch < 0:
-			c.resetByPolicyLocked(p, fmt.Errorf("%w (offset %d: %w)", ErrOffsetOutOfRange, p.position, errTruncated))
-		case c.reset.kind == toNone:
-			c.failLocked(p, fmt.Errorf("%w (offset %d: %w at offset %d)", ErrOffsetOutOfRange, p.position, errTruncated, end.EndOffset))
-		default:
-			c.log.Warn("the log was truncated", "partition", p.String(), "position", p.position, "new_position", end.EndOffset)
-			c.setPositionLocked(p, end.EndOffset, end.LeaderEpoch)
-			p.validated = r.leaderEpoch
 		}
 	})
+}
+
+// newerEpochAttempts is how often metadata is refreshed for a position whose epoch is
+// newer than the leader's. After that the epoch is taken to be of a deleted topic.
+const newerEpochAttempts = 4
+
+// applyEpochEndLocked compares a position with the end of its epoch in the leader's log.
+func (c *Consumer) applyEpochEndLocked(r partitionRequest, end kmsg.OffsetForLeaderEpochResponseTopicPartition) {
+	switch p := r.state; {
+	case end.ErrorCode != 0:
+		c.retryOrFailLocked(p, kerr.ErrorForCode(end.ErrorCode))
+	case r.leaderEpoch != p.leaderEpoch || r.position != p.position: // ask again
+	case end.EndOffset >= p.position:
+		p.validated, p.failures = r.leaderEpoch, 0
+	case p.epoch > p.leaderEpoch && p.failures < newerEpochAttempts:
+		// The broker may be a former leader that does not know of its successor.
+		c.retryOrFailLocked(p, kerr.FencedLeaderEpoch)
+	case end.EndOffset < 0 || end.LeaderEpoch < 0:
+		c.resetByPolicyLocked(p, fmt.Errorf("%w (offset %d: %w)", ErrOffsetOutOfRange, p.position, errTruncated))
+	case c.reset.kind == toNone:
+		c.failLocked(p, fmt.Errorf("%w (offset %d: %w at offset %d)", ErrOffsetOutOfRange, p.position, errTruncated, end.EndOffset))
+	default:
+		c.log.Warn("the log was truncated", "partition", p.String(), "position", p.position, "new_position", end.EndOffset)
+		c.setPositionLocked(p, end.EndOffset, end.LeaderEpoch)
+		p.validated = r.leaderEpoch
+	}
 }
 
 var errTruncated = errors.New("the log was truncated")

@@ -100,13 +100,28 @@ func (c *Consumer) revokeLocked(m *member, partitions []TopicPartition) bool {
 		})
 		return false
 	}
+	before := c.lastCommit
 	c.unlocked(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), max(closeLimit, c.pollLimit))
 		defer cancel()
 		c.revokePartitions(ctx, partitions)
 	})
+	if c.lastCommit != before {
+		m.revokedCommit = c.lastCommit
+	}
 	m.committed = false
 	return true
+}
+
+// awaitRevokedCommitLocked keeps a rebalance from overtaking a CommitAsync in Revoked, which the
+// coordinator would then reject. The wait is short enough to keep the session alive.
+func (c *Consumer) awaitRevokedCommitLocked(ctx context.Context, m *member) {
+	if commit := m.revokedCommit; commit != nil {
+		m.revokedCommit = nil
+		ctx, cancel := context.WithTimeout(ctx, min(c.sessionTimeout, c.pollLimit)/10)
+		defer cancel()
+		c.unlocked(func() { awaitClosed(ctx, commit) })
+	}
 }
 
 // revokePartitions calls Revoked and removes the partitions. The caller holds polls.

@@ -132,6 +132,7 @@ func (c *Consumer) consumerHeartbeat(m *member) (time.Duration, error) {
 	var response *kmsg.ConsumerGroupHeartbeatResponse
 	if err == nil {
 		c.mu.Lock()
+		c.awaitRevokedCommitLocked(m.stop, m)
 		request := c.consumerHeartbeatLocked(m)
 		c.mu.Unlock()
 		ctx, cancel := c.heartbeatContext(m)

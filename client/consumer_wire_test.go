@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/binary"
+	"log/slog"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +18,28 @@ func TestABrokerMissingFromMetadataIsTransient(t *testing.T) {
 	// A negative id that is no seed fails without a connection.
 	if _, err = engine.Broker(-7).Request(t.Context(), kmsg.NewPtrHeartbeatRequest()); !transient(err) {
 		t.Errorf("%v is not transient", err)
+	}
+}
+
+// The group has committed an offset of epoch 4, and the cached leader still has epoch 3.
+func TestAFormerLeaderDoesNotResetAPosition(t *testing.T) {
+	c, err := NewConsumer(Properties{"bootstrap.servers": "127.0.0.1:1"}, Logger(slog.New(slog.DiscardHandler)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := &partitionState{position: 100, epoch: 4, leaderEpoch: 3, validated: -1}
+	unknown := kmsg.OffsetForLeaderEpochResponseTopicPartition{LeaderEpoch: -1, EndOffset: -1}
+	if c.applyEpochEndLocked(p.request(), unknown); p.position != 100 || !c.metadata.stale {
+		t.Fatalf("position %d, refresh of metadata %v", p.position, c.metadata.stale)
+	}
+	for range newerEpochAttempts {
+		c.applyEpochEndLocked(p.request(), unknown)
+	}
+	if !p.resetting {
+		t.Error("an epoch that no leader knows is never given up")
 	}
 }
 
