@@ -46,6 +46,7 @@ var faceScenarios = []struct {
 	{"patterns in the consumer protocol", onBoth, func(t *testing.T, f face) { patterns(t, f, "consumer") }},
 	{"no poll in the classic protocol", onBoth, func(t *testing.T, f face) { noPoll(t, f, "classic") }},
 	{"no poll in the consumer protocol", onBoth, func(t *testing.T, f face) { noPoll(t, f, "consumer") }},
+	{"Go and Java members share groups", onBoth, mixedGroups},
 }
 
 // TestClientFace plays the scenarios of package client.
