@@ -54,7 +54,7 @@ var (
 	// on without this member, most often because it did not call Poll for
 	// max.poll.interval.ms. What was polled will be delivered again, to whoever owns the
 	// partitions now (CommitFailedException).
-	ErrCommitFailed = errors.New("the group has gone on without this member")
+	ErrCommitFailed = errors.New("the consumer is no longer a member of its group")
 	// ErrNoOffset says that nothing is committed for a partition and auto.offset.reset
 	// is none (NoOffsetForPartitionException).
 	ErrNoOffset = errors.New("no offset is committed and auto.offset.reset is none")
@@ -109,7 +109,7 @@ type transactionError struct {
 
 func (e *transactionError) Error() string {
 	if e.fatal {
-		return "the producer can't go on: " + e.err.Error()
+		return "the producer must be closed: " + e.err.Error()
 	}
 	return "the transaction must be aborted: " + e.err.Error()
 }

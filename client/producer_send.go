@@ -128,7 +128,7 @@ func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err er
 		limited, cancel := p.limitedTo(ctx, p.maxBlock)
 		defer cancel()
 		if s.topic, err = s.topic.await(limited, least); err != nil {
-			return now, outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s in metadata within max.block.ms", least, s.record.Topic))
+			return now, outOfTime(ctx, err, fmt.Sprintf("partition %d of topic %s not found in metadata within max.block.ms", least, s.record.Topic))
 		}
 		remaining = max(remaining-time.Since(begun), 0)
 	}

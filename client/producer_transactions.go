@@ -135,7 +135,7 @@ func (p *Producer) abort(ctx context.Context) error {
 	limited, cancel := p.limited(ctx)
 	defer cancel()
 	if err := p.engine.AbortBufferedRecords(limited); err != nil {
-		return outOfTime(ctx, err, "the end of records that are on their way")
+		return outOfTime(ctx, err, "waiting for records in flight before the abort")
 	}
 	err := p.end(limited, kgo.TryAbort)
 	_ = p.takeFailure() // the records are aborted, whatever became of each

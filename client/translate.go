@@ -70,7 +70,7 @@ var translators = map[string]translator{
 	maxBlock:                                   {kinds: producer, option: checked(long(0))}, // MaxBlock reads it
 	"transactional.id":                         {kinds: producer, option: transactionalID},
 	"transaction.timeout.ms":                   {kinds: producer, option: milliseconds(kgo.TransactionTimeout)},
-	"transaction.two.phase.commit.enable":      {kinds: producer, option: one("false", "transactions of two phases are not supported")},
+	"transaction.two.phase.commit.enable":      {kinds: producer, option: one("false", "two-phase commit is not supported")},
 	"retries":                                  {kinds: producer | admin, option: checked(whole(0, math.MaxInt32))},
 
 	"fetch.min.bytes":           {kinds: consumer, option: number(0, kgo.FetchMinBytes)},

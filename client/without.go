@@ -5,8 +5,8 @@ import "math"
 // Why a property that Kafka's clients know has no effect.
 const (
 	noMetrics   = "metrics go to the hooks of the Metrics option"
-	onlyBytes   = "records are bytes here"
-	otherwise   = "this client goes about it in its own way"
+	onlyBytes   = "keys and values are bytes in this client"
+	otherwise   = "this client does not use them"
 	noSecurity  = "depends on security.protocol" // securityIgnores gives the reason
 	noShareYet  = "share groups are not supported"
 	noProviders = "there are no Java classes here"
