@@ -65,6 +65,7 @@ func commands() []command {
 		{"Topics and records", "delete-records", "kafka-delete-records", "delete the records before an offset", waits("delete-records", records.DeleteRecords)},
 		{"Consumer groups", "consumer-groups", "kafka-consumer-groups", "list, describe and delete consumer groups, and reset their offsets", waits("consumer-groups", groups.ConsumerGroups)},
 		{"Consumer groups", "groups", "kafka-groups", "list groups of all types; why GROUP: explain its rebalances and lag", waits("groups", groups.Groups)},
+		{"Consumer groups", "streams-application-reset", "kafka-streams-application-reset", "reset a Streams application's offsets and delete its internal topics", waits("streams-application-reset", groups.StreamsReset)},
 		{"Transactions", "transactions", "kafka-transactions", "list, describe and abort transactions; find hanging ones", waits("transactions", transactions.Transactions)},
 		{"Cluster", "cluster", "kafka-cluster", "show the cluster id and endpoints; unregister a node", waits("cluster", cluster.Cluster)},
 		{"Cluster", "broker-api-versions", "kafka-broker-api-versions", "list the API versions that each broker supports", waits("broker-api-versions", cluster.BrokerAPIVersions)},
@@ -187,7 +188,7 @@ func usage(w io.Writer, exit int) int {
 			group = c.group
 			fmt.Fprintf(&text, "%s\n", group)
 		}
-		fmt.Fprintf(&text, "  %-20s %s\n", c.name, c.about)
+		fmt.Fprintf(&text, "  %-25s %s\n", c.name, c.about)
 	}
 	text.WriteString("\nRun barnabas help COMMAND for the options of a command. A link to this binary that has\nthe name of a Kafka script, such as kafka-topics.sh, runs that tool.\n")
 	return write(w, text.String(), exit)

@@ -28,7 +28,7 @@ func Completion() map[string]completion.Command {
 		"client-metrics": configs.ClientMetricsOptions(), "get-offsets": records.GetOffsetsOptions(), "delete-records": records.DeleteRecordsOptions(),
 		"log-dirs": cluster.LogDirsOptions(), "broker-api-versions": cluster.BrokerAPIVersionsOptions(), "consumer-perf-test": perf.ConsumerOptions(),
 		"e2e-latency": perf.E2ELatencyOptions(), "reassign-partitions": reassign.ReassignOptions(), "leader-election": reassign.LeaderElectionOptions(),
-		"replica-verification": reassign.ReplicaVerificationOptions(),
+		"replica-verification": reassign.ReplicaVerificationOptions(), "streams-application-reset": groups.StreamsResetOptions(),
 	} {
 		out[name] = completion.OfSet(set)
 	}

@@ -96,11 +96,15 @@ func (t *groupsTool) resetGroup(group, state string) ([]newOffset, error) {
 	if err != nil || !t.set.Has("execute") {
 		return offsets, err
 	}
+	return offsets, t.commitOffsets(group, offsets)
+}
+
+func (t *groupsTool) commitOffsets(group string, offsets []newOffset) error {
 	commit := client.Offsets{}
 	for _, n := range offsets {
 		commit[n.partition] = client.At(n.offset)
 	}
-	return offsets, tool.ClientError(t.admin.AlterConsumerGroupOffsets(t.o.Context, group, commit))
+	return tool.ClientError(t.admin.AlterConsumerGroupOffsets(t.o.Context, group, commit))
 }
 
 // partitionsToReset returns those of --topic, or all that the group has offsets of.
@@ -155,33 +159,43 @@ func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition
 		}
 		return t.clampedToLog(partitions, func(client.TopicPartition) int64 { return offset })
 	case t.set.Has("to-earliest"):
-		starts, err := t.listOffsets(client.EarliestOffset, partitions)
-		if err != nil {
-			return nil, err
-		}
-		return t.orLogEnd(partitions, starts)
+		return t.logStart(partitions)
 	case t.set.Has("to-latest"):
 		return t.orLogEnd(partitions, nil)
 	case t.set.Has("shift-by"):
 		return t.shifted(group, partitions)
-	case t.set.Has("to-datetime"):
-		at, err := parseDateTime(t.set.Get("to-datetime"))
+	case t.set.HasAny("to-datetime", "by-duration"):
+		at, err := t.resetTime()
 		if err != nil {
 			return nil, err
 		}
 		return t.atTime(partitions, at)
-	case t.set.Has("by-duration"):
-		ago, err := kafka.ParseDuration(t.set.Get("by-duration"))
-		if err != nil {
-			return nil, tool.WithHint(tool.Plain("Text cannot be parsed to a Duration"), "--by-duration: %v.", err)
-		}
-		return t.atTime(partitions, time.Now().Add(-ago))
 	case t.set.Has("from-file"):
 		return t.fromFile(group)
 	case t.set.Has("to-current"):
 		return t.current(group, partitions)
 	}
 	return nil, &tool.UsageError{Text: "Option '[reset-offsets]' requires one of the following scenarios: [[" + strings.Join(resetScenarios, "], [") + "]]"}
+}
+
+// resetTime returns the time of --to-datetime or --by-duration.
+func (t *groupsTool) resetTime() (time.Time, error) {
+	if t.set.Has("to-datetime") {
+		return parseDateTime(t.set.Get("to-datetime"))
+	}
+	ago, err := kafka.ParseDuration(t.set.Get("by-duration"))
+	if err != nil {
+		return time.Time{}, tool.WithHint(tool.Plain("Text cannot be parsed to a Duration"), "--by-duration: %v.", err)
+	}
+	return time.Now().Add(-ago), nil
+}
+
+func (t *groupsTool) logStart(partitions []client.TopicPartition) ([]newOffset, error) {
+	starts, err := t.listOffsets(client.EarliestOffset, partitions)
+	if err != nil {
+		return nil, err
+	}
+	return t.orLogEnd(partitions, starts)
 }
 
 // clampedToLog returns the wanted offsets, moving those outside of the log to its nearer end.

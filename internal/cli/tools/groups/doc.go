@@ -1,4 +1,5 @@
-// Package groups implements the tools consumer-groups and groups on client.Admin.
+// Package groups implements the tools consumer-groups, groups and streams-application-reset on
+// client.Admin.
 //
 // Standard output is that of Apache Kafka's tools, including the order of their hash maps and
 // the Java classes in their errors. Names that clients choose pass through tool.Printable.
@@ -14,5 +15,7 @@
 //	consumer_groups_plan.go      the CSV of --export and --from-file
 //	consumer_groups_datetime.go  the argument of --to-datetime
 //	consumer_groups_json.go      the documents of -o json
+//	streams_reset.go             streams-application-reset: options, members, internal topics
+//	streams_reset_offsets.go     its new offsets
 //	partitions.go                partitions, their leaders and their offsets
 package groups
