@@ -54,3 +54,15 @@ func TestAvroConvertsBothWays(t *testing.T) {
 	_, err = s.AppendFromJSON(nil, []byte(`{"id": 1, "next": {"shop.Order": {"id": "x"}}}`))
 	wantError(t, err, `field "next.id": expected long, found a string`)
 }
+
+// wantPayload checks that json and the payload, given in hex, convert to each other.
+func wantPayload(t *testing.T, s schemas.Schema, json, payload string) {
+	t.Helper()
+	got, err := s.AppendFromJSON([]byte("head"), []byte(json))
+	if err != nil || string(got[:4]) != "head" || hex.EncodeToString(got[4:]) != payload {
+		t.Fatalf("%s gives %x, %v; want %s", json, got[4:], err, payload)
+	}
+	if back, err := s.AppendJSON([]byte("head"), got[4:]); err != nil || string(back) != "head"+json {
+		t.Errorf("%s gives %s, %v; want %s", payload, back, err, json)
+	}
+}

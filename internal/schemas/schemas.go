@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/schemas/avro"
 	"barnabas/internal/schemas/limits"
+	"barnabas/internal/schemas/protobuf"
 )
 
 // Type is a schema format, as the registry's API names it.
@@ -94,6 +95,12 @@ func parse(t Type, text string, references []Source, options avro.Options) (Sche
 			return nil, err
 		}
 		return avroSchema{s}, nil
+	case Protobuf:
+		s, err := protobuf.Parse(text, sources)
+		if err != nil {
+			return nil, err
+		}
+		return protobufSchema{s}, nil
 	}
 	return nil, fmt.Errorf("unsupported schema type %s", limits.Quote(string(t)))
 }
@@ -108,6 +115,17 @@ func (avroSchema) Type() Type { return Avro }
 
 func (s avroSchema) Incompatibilities(writer Schema) []string {
 	if w, ok := writer.(avroSchema); ok {
+		return s.Schema.Incompatibilities(w.Schema)
+	}
+	return otherType(s, writer)
+}
+
+type protobufSchema struct{ *protobuf.Schema }
+
+func (protobufSchema) Type() Type { return Protobuf }
+
+func (s protobufSchema) Incompatibilities(writer Schema) []string {
+	if w, ok := writer.(protobufSchema); ok {
 		return s.Schema.Incompatibilities(w.Schema)
 	}
 	return otherType(s, writer)

@@ -188,22 +188,25 @@ func (p *Parser) digits() bool {
 // maxNumberBytes keeps exact arithmetic on numbers cheap.
 const maxNumberBytes = 1000
 
+func (p *Parser) scanNumber() bool {
+	p.accept('-')
+	if !p.accept('0') && !p.digits() || p.accept('.') && !p.digits() {
+		return false
+	}
+	if !p.accept('e') && !p.accept('E') {
+		return true
+	}
+	if !p.accept('+') {
+		p.accept('-')
+	}
+	return p.digits()
+}
+
 func (p *Parser) number() error {
 	start := p.pos
-	p.accept('-')
-	if !p.accept('0') && !p.digits() {
+	if !p.scanNumber() {
+		p.pos = start
 		return p.expected("a value")
-	}
-	if p.accept('.') && !p.digits() {
-		return p.expected("a digit")
-	}
-	if p.accept('e') || p.accept('E') {
-		if !p.accept('+') {
-			p.accept('-')
-		}
-		if !p.digits() {
-			return p.expected("a digit")
-		}
 	}
 	if p.pos-start > maxNumberBytes {
 		return fmt.Errorf("the number at byte %d is longer than %d characters", start, maxNumberBytes)
@@ -282,4 +285,10 @@ func codeUnit(s string) (rune, bool) {
 	}
 	n, err := strconv.ParseUint(s[1:5], 16, 16)
 	return rune(n), err == nil
+}
+
+// IsNumber reports whether text is exactly one JSON number.
+func IsNumber(text string) bool {
+	p := Parser{text: text}
+	return p.scanNumber() && p.pos == len(text) && len(text) <= maxNumberBytes
 }

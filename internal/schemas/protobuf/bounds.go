@@ -1,0 +1,132 @@
+package protobuf
+
+import (
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/descriptorpb"
+)
+
+// The compiler has no limits of its own, so each input is measured before it runs.
+const (
+	maxTokens    = 200_000    // in a schema and its references, comments included
+	maxNesting   = 64         // of brackets in a text, and of messages in a descriptor
+	maxNameBytes = 500        // of a full name
+	maxNameParts = 40         // of a dotted name
+	maxLookups   = 20_000_000 // tokens, times the files and scopes that a name is searched in
+)
+
+func tooManyTokens() error { return fmt.Errorf("more than %d tokens", maxTokens) }
+
+func isWordByte(c byte) bool {
+	return c == '_' || c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
+}
+
+// tokenLength returns the length of the token or comment at the start of text.
+func tokenLength(text string) int {
+	n := 1
+	switch c := text[0]; {
+	case strings.HasPrefix(text, "//"):
+		line, _, _ := strings.Cut(text, "\n")
+		n = len(line)
+	case strings.HasPrefix(text, "/*"):
+		comment, _, _ := strings.Cut(text[2:], "*/")
+		n = len(comment) + 4
+	case c == '"' || c == '\'':
+		for ; n < len(text) && text[n] != c && text[n] != '\n'; n++ {
+			if text[n] == '\\' {
+				n++
+			}
+		}
+		n++
+	case isWordByte(c):
+		for n < len(text) && isWordByte(text[n]) {
+			n++
+		}
+	}
+	return min(n, len(text))
+}
+
+// measureText returns the number of tokens, or an error for a text beyond the limits.
+func measureText(text string) (tokens int, err error) {
+	depth, dots := 0, 0
+	for {
+		if text = strings.TrimLeft(text, " \t\r\n"); text == "" {
+			return tokens, nil
+		}
+		n := tokenLength(text)
+		switch text[0] {
+		case '{', '[', '<':
+			depth, dots = depth+1, 0
+		case '}', ']', '>':
+			depth = max(depth-1, 0)
+		case ';', '=', ',', ':':
+			dots = 0
+		case '.':
+			dots++
+		}
+		switch tokens++; {
+		case tokens > maxTokens:
+			return 0, tooManyTokens()
+		case depth > maxNesting:
+			return 0, fmt.Errorf("nested more than %d levels deep", maxNesting)
+		case dots > 2*maxNameParts || isWordByte(text[0]) && n > maxNameBytes:
+			return 0, nameTooLong()
+		}
+		text = text[n:]
+	}
+}
+
+func nameTooLong() error {
+	return fmt.Errorf("a name has more than %d bytes or %d parts", maxNameBytes, maxNameParts)
+}
+
+// countFields bounds the fields that unmarshaling data can create, by counting
+// inside every value that might be a message.
+func countFields(data []byte, depth int) (n int) {
+	for len(data) > 0 && n <= maxTokens && depth <= maxNesting {
+		number, typ, size := protowire.ConsumeTag(data)
+		if size < 0 {
+			break
+		}
+		value := data[size:]
+		if size = protowire.ConsumeFieldValue(number, typ, value); size < 0 {
+			break
+		}
+		if n++; typ == protowire.BytesType {
+			inner, _ := protowire.ConsumeBytes(value)
+			n += countFields(inner, depth+1)
+		} else if typ == protowire.StartGroupType {
+			n += size / 2
+		}
+		data = value[size:]
+	}
+	return n
+}
+
+// measureNames returns the most parts in the name of a scope of file.
+func measureNames(file *descriptorpb.FileDescriptorProto) (int, error) {
+	deepest, longest := 0, 0
+	var visit func(messages []*descriptorpb.DescriptorProto, parts, size int)
+	visit = func(messages []*descriptorpb.DescriptorProto, parts, size int) {
+		deepest, longest = max(deepest, parts), max(longest, size)
+		for _, m := range messages {
+			visit(m.NestedType, parts+1, size+1+len(m.GetName()))
+			for _, e := range m.EnumType {
+				longest = max(longest, size+len(m.GetName())+len(e.GetName()))
+			}
+		}
+	}
+	visit(file.MessageType, 1+strings.Count(file.GetPackage(), "."), len(file.GetPackage()))
+	for _, e := range file.EnumType {
+		longest = max(longest, len(e.GetName()))
+	}
+	for _, s := range file.Service {
+		longest = max(longest, len(s.GetName()))
+	}
+	if deepest > maxNameParts || longest > maxNameBytes {
+		return 0, nameTooLong()
+	}
+	return deepest, nil
+}

@@ -1,0 +1,225 @@
+package schemas_test
+
+import (
+	"encoding/base64"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"barnabas/internal/schemas"
+)
+
+// These files are in the printed form.
+const (
+	proto3File = `syntax = "proto3";
+package shop.v1;
+
+import "google/protobuf/timestamp.proto";
+import "google/protobuf/duration.proto";
+import "google/protobuf/struct.proto";
+import "google/protobuf/wrappers.proto";
+import "google/protobuf/any.proto";
+import "google/protobuf/field_mask.proto";
+import "google/type/money.proto";
+import "confluent/meta.proto";
+
+option java_package = "com.example";
+
+message Order {
+  reserved 40;
+  reserved 50 to max;
+  reserved "old";
+
+  option deprecated = true;
+
+  int64 order_id = 1 [(confluent.field_meta) = { doc: "a \"b\"\n", params: { key: "k", value: "v" }, tags: "PII" }];
+  optional string note = 3 [json_name = "remark"];
+  repeated sint32 deltas = 2;
+  message Line {
+    float weight = 1;
+    repeated fixed64 codes = 2 [packed = false];
+    Order parent = 3;
+  }
+  map<string, Line> lines = 4;
+  map<int32, bytes> blobs = 5;
+  map<bool, State> flags = 6;
+
+  oneof payment {
+    google.type.Money cash = 7;
+    uint64 account = 8;
+    bool free = 9;
+  }
+  google.protobuf.Timestamp at = 10;
+  google.protobuf.Duration took = 11;
+  google.protobuf.Value extra = 12;
+  google.protobuf.Int64Value count = 13;
+  google.protobuf.Any detail = 14;
+  google.protobuf.FieldMask mask = 15;
+  double total = 16;
+  State state = 17;
+  repeated Line history = 18;
+  sfixed32 offset = 19;
+  uint32 size = 20;
+
+  message Empty {}
+}
+message Receipt {
+  .shop.v1.Order.Line line = 1;
+  .shop.v1.Order order = 2;
+
+  message Order {}
+}
+enum State {
+  option allow_alias = true;
+  NEW = 0;
+  PAID = 2;
+  SETTLED = 2 [deprecated = true];
+  LOST = -1;
+}
+
+service Orders {
+  rpc Place (Order) returns (stream Receipt);
+  rpc Check (stream Order) returns (Receipt) {
+    option idempotency_level = NO_SIDE_EFFECTS;
+  }
+}
+`
+	proto2File = `syntax = "proto2";
+
+import "google/protobuf/descriptor.proto";
+
+message Legacy {
+  option (weight) = -inf;
+
+  required int32 id = 1 [default = -7];
+  optional bytes raw = 2 [default = "\000\377é"];
+  optional Kind kind = 3 [default = B];
+  repeated group Item = 4 {
+    optional double x = 1 [default = 1e+30];
+  }
+  repeated int32 packed = 5 [packed = true];
+
+  extensions 100 to 199;
+
+  enum Kind {
+    reserved 5 to max;
+    A = 1;
+    B = 2;
+  }
+}
+
+extend Legacy {
+  optional string label = 100;
+}
+extend google.protobuf.MessageOptions {
+  optional float weight = 5000;
+}
+`
+	editionsFile = `edition = "2023";
+
+option features = { field_presence: IMPLICIT };
+
+message Modern {
+  reserved old;
+
+  int32 id = 1 [features = { field_presence: LEGACY_REQUIRED }];
+  Modern next = 2 [features = { message_encoding: DELIMITED }];
+  repeated int32 list = 3;
+}
+`
+)
+
+func serialized(t testing.TB, s schemas.Schema) string {
+	t.Helper()
+	text, err := s.Formatted("serialized")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func TestProtobufTextAndDescriptorGiveTheSameText(t *testing.T) {
+	for _, text := range []string{proto3File, proto2File, editionsFile} {
+		s := mustParse(t, schemas.Protobuf, "// A comment.\n"+strings.ReplaceAll(text, "\n", " \t"))
+		if s.Text() != text {
+			t.Errorf("from text:\n%s", s.Text())
+		}
+		if got := mustParse(t, schemas.Protobuf, serialized(t, s)).Text(); got != text {
+			t.Errorf("from the descriptor:\n%s", got)
+		}
+		if again := mustParse(t, schemas.Protobuf, s.Normalized()); again.Normalized() != s.Normalized() || len(again.Incompatibilities(s)) > 0 {
+			t.Errorf("normalizing changed the schema:\n%s", again.Normalized())
+		}
+	}
+}
+
+// descriptor.proto stands for a large file that protoc compiled.
+func TestProtobufKeepsADescriptorFromProtoc(t *testing.T) {
+	for _, path := range []string{"descriptor", "struct", "api"} {
+		file, err := protoregistry.GlobalFiles.FindFileByPath("google/protobuf/" + path + ".proto")
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := protodesc.ToFileDescriptorProto(file)
+		want.Name = new("default")
+		data, err := proto.Marshal(want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := mustParse(t, schemas.Protobuf, base64.StdEncoding.EncodeToString(data))
+		if got := descriptorOf(t, mustParse(t, schemas.Protobuf, s.Text())); !proto.Equal(got, want) {
+			t.Errorf("%s changed on its way through text", path)
+		}
+	}
+}
+
+func descriptorOf(t testing.TB, s schemas.Schema) *descriptorpb.FileDescriptorProto {
+	t.Helper()
+	data, err := base64.StdEncoding.DecodeString(serialized(t, s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file descriptorpb.FileDescriptorProto
+	if err := proto.Unmarshal(data, &file); err != nil {
+		t.Fatal(err)
+	}
+	return &file
+}
+
+// linked returns s as Go's Protobuf library sees it.
+func linked(t testing.TB, s schemas.Schema) protoreflect.FileDescriptor {
+	t.Helper()
+	file, err := protodesc.FileOptions{AllowUnresolvable: true}.New(descriptorOf(t, s), protoregistry.GlobalFiles)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func TestProtobufAcceptsConfluentsSpellings(t *testing.T) {
+	got := mustParse(t, schemas.Protobuf, `syntax = "proto3"; package p; message M {
+		repeated .p.M.TagsEntry tags = 1;
+		int32 n = 2 [(confluent.field_meta) = { params: [{ key: "connect.type", value: "int8" }] }];
+		message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; } }`)
+	want := mustParse(t, schemas.Protobuf, `syntax = "proto3"; package p; import "confluent/meta.proto"; message M {
+		map<string, int32> tags = 1; int32 n = 2 [(confluent.field_meta).params = { key: "connect.type" value: "int8" }]; }`)
+	if got.Text() != want.Text() {
+		t.Errorf("got\n%s\nwant\n%s", got.Text(), want.Text())
+	}
+}
+
+func TestProtobufBuiltInImports(t *testing.T) {
+	text := `syntax = "proto3"; import "confluent/type/decimal.proto"; import "confluent/type/variant.proto";`
+	for name := range strings.FieldsSeq(`calendar_period color date datetime dayofweek decimal expr fraction interval latlng
+		localized_text money month phone_number postal_address quaternion timeofday`) {
+		text += `import "google/type/` + name + `.proto";`
+	}
+	s := mustParse(t, schemas.Protobuf, text+`message M { google.type.Date date = 1; google.type.Month month = 2; confluent.type.Decimal d = 3; }`)
+	wantPayload(t, s, `{"date":{"year":1,"month":2,"day":3},"month":"MAY","d":{"value":"AQ==","precision":0,"scale":2}}`,
+		"00"+"0a06080110021803"+"1005"+"1a050a01011802")
+}
