@@ -38,7 +38,9 @@ type flow[T any] struct {
 
 // newFlow adds a node to the builder of its first parent.
 func newFlow[T any](n *graph.Node) *flow[T] {
-	return &flow[T]{node: n.Parents[0].Builder().Add(n)}
+	f := &flow[T]{node: n.Parents[0].Builder().Add(n)}
+	n.Output = f
+	return f
 }
 
 // subscribe makes an operator receive the flow. open creates the operator in a task.

@@ -4,12 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/client"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
 )
 
 // JoinTables joins two tables by key. A change of either side updates the result, whose
-// timestamp is the greater of the two sides'. The result has no store of its own.
+// timestamp is the greater of the two sides'. The result has no store of its own. If both sides
+// derive from one table, a change of that table updates the result once.
 func JoinTables[K, L, R any](left Table[K, L], right Table[K, R], how JoinKind) Table[K, Pair[L, R]] {
 	left.sendOld()
 	right.sendOld()
@@ -21,8 +23,23 @@ func JoinTables[K, L, R any](left Table[K, L], right Table[K, R], how JoinKind) 
 	joined := func(p Pair[L, R]) bool {
 		return p.HasLeft && (p.HasRight || how != Inner) || p.HasRight && how == Outer
 	}
-	joinSide(left, right, out, joined, func(l L, hasLeft bool, r R, hasRight bool) Pair[L, R] { return Pair[L, R]{l, r, hasLeft, hasRight} })
-	joinSide(right, left, out, joined, func(r R, hasRight bool, l L, hasLeft bool) Pair[L, R] { return Pair[L, R]{l, r, hasLeft, hasRight} })
+	open := func(t *task.Task) *tableJoiner[K, L, R] {
+		return task.Shared(t, &joined, func() *tableJoiner[K, L, R] {
+			return &tableJoiner[K, L, R]{joined: joined, getLeft: left.lookup(t, forwarded), getRight: right.lookup(t, forwarded), emit: out.open(t)}
+		})
+	}
+	if related(left.flow.node, right.flow.node) {
+		joinRelated(left, right, out.node, open)
+	} else {
+		left.flow.subscribe(func(t *task.Task) func(change[K, L]) {
+			j := open(t)
+			return func(c change[K, L]) { j.update(c.Key, c.Headers, sideOf(&c), unchanged(j.getRight(c.Key))) }
+		})
+		right.flow.subscribe(func(t *task.Task) func(change[K, R]) {
+			j := open(t)
+			return func(c change[K, R]) { j.update(c.Key, c.Headers, unchanged(j.getLeft(c.Key)), sideOf(&c)) }
+		})
+	}
 	lookup := func(t *task.Task, v view) getter[K, Pair[L, R]] {
 		getLeft, getRight := left.lookup(t, v), right.lookup(t, v)
 		return func(key K) (Pair[L, R], int64, bool) {
@@ -44,26 +61,47 @@ func timeIf(found bool, timestampMs int64) int64 {
 	return -1
 }
 
-// joinSide turns the changes of one table into changes of the join. joined says whether a pair
-// is in the result.
-func joinSide[K, V, O, P any](this Table[K, V], other Table[K, O], out *flow[change[K, P]], joined func(P) bool, pair func(V, bool, O, bool) P) {
-	this.flow.subscribe(func(t *task.Task) func(change[K, V]) {
-		get, emit := other.lookup(t, forwarded), out.open(t)
-		return func(c change[K, V]) {
-			partner, partnerTime, found := get(c.Key)
-			newPair, oldPair := pair(c.Value, !c.NullValue, partner, found), pair(c.old, c.hasOld, partner, found)
-			result := change[K, P]{hasOld: joined(oldPair), Record: Record[K, P]{Key: c.Key, NullValue: !joined(newPair), Headers: c.Headers,
-				Time: time.UnixMilli(max(c.Time.UnixMilli(), timeIf(found, partnerTime)))}}
-			if !found && result.NullValue && !result.hasOld {
-				return
-			}
-			if !result.NullValue {
-				result.Value = newPair
-			}
-			if result.hasOld {
-				result.old = oldPair
-			}
-			emit(result)
-		}
-	})
+// tableSide is a row of one side of a join, before and after an update of the join.
+type tableSide[V any] struct {
+	new, old       V
+	hasNew, hasOld bool
+	changed        bool
+	timestamp      int64 // -1 for a row that is missing and has not changed
+}
+
+func sideOf[K, V any](c *change[K, V]) tableSide[V] {
+	return tableSide[V]{c.Value, c.old, !c.NullValue, c.hasOld, true, c.Time.UnixMilli()}
+}
+
+func unchanged[V any](value V, timestampMs int64, found bool) tableSide[V] {
+	return tableSide[V]{value, value, found, found, false, timeIf(found, timestampMs)}
+}
+
+// isPartner reports whether the row exists and is not the cause of the update.
+func (s *tableSide[V]) isPartner() bool { return s.hasNew && !s.changed }
+
+// tableJoiner is a join of two tables in one task.
+type tableJoiner[K, L, R any] struct {
+	// joined says whether a pair is in the result.
+	joined   func(Pair[L, R]) bool
+	getLeft  getter[K, L]
+	getRight getter[K, R]
+	emit     func(change[K, Pair[L, R]])
+}
+
+func (j *tableJoiner[K, L, R]) update(key K, headers []client.Header, l tableSide[L], r tableSide[R]) {
+	newPair, oldPair := Pair[L, R]{l.new, r.new, l.hasNew, r.hasNew}, Pair[L, R]{l.old, r.old, l.hasOld, r.hasOld}
+	result := change[K, Pair[L, R]]{hasOld: j.joined(oldPair),
+		Record: Record[K, Pair[L, R]]{Key: key, NullValue: !j.joined(newPair), Headers: headers, Time: time.UnixMilli(max(l.timestamp, r.timestamp))}}
+	// Kafka Streams repeats a deletion if the other side has the key.
+	if result.NullValue && !result.hasOld && !l.isPartner() && !r.isPartner() {
+		return
+	}
+	if !result.NullValue {
+		result.Value = newPair
+	}
+	if result.hasOld {
+		result.old = oldPair
+	}
+	j.emit(result)
 }

@@ -39,6 +39,8 @@ type Node struct {
 	Keyed bool
 	// JoinsNullKeys is true if a record without a key can give a result here.
 	JoinsNullKeys bool
+	// Output is the node's typed output, for package streams. It may be nil.
+	Output any
 
 	builder  *Builder
 	index    int
@@ -134,23 +136,25 @@ func (n *Node) ReachesNullKeyJoin() bool {
 	return false
 }
 
-// sources returns the topics whose records flow into n within its sub-topology.
-func (n *Node) sources() []task.Topic {
-	var topics []task.Topic
-	seen := map[*Node]bool{}
-	var visit func(*Node)
-	visit = func(m *Node) {
-		if seen[m] {
-			return
+// Upstream returns n and the nodes whose records flow into it within its sub-topology.
+func (n *Node) Upstream() []*Node {
+	nodes := []*Node{n}
+	for i := 0; i < len(nodes); i++ {
+		for _, parent := range nodes[i].Parents {
+			if !slices.Contains(nodes, parent) {
+				nodes = append(nodes, parent)
+			}
 		}
-		seen[m] = true
+	}
+	return nodes
+}
+
+// sources returns the topics whose records flow into n within its sub-topology.
+func (n *Node) sources() (topics []task.Topic) {
+	for _, m := range n.Upstream() {
 		if m.Source != nil {
 			topics = append(topics, m.Source.Topic)
 		}
-		for _, parent := range m.Parents {
-			visit(parent)
-		}
 	}
-	visit(n)
 	return topics
 }
