@@ -209,7 +209,7 @@ func (p *responder[F, R]) receive(r Record[F, subscription]) {
 	var value []byte
 	if !r.NullKey {
 		ends := s.instruction <= unsubscribeAndRespond
-		p.store.Put(p.storeKeyOf(r.Key, s.key), p.subscriptions.encodeOrNull(s, ends), timestamp)
+		p.store.Put(p.storeKeyOf(r.Key, s.key), p.subscriptions.encodeOrNull(s, ends), timestamp, r.Headers...)
 		if s.instruction == unsubscribe {
 			return
 		}

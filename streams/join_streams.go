@@ -219,6 +219,6 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 		}
 		storeKey = binary.BigEndian.AppendUint64(append(storeKey[:0], key...), uint64(timestamp))
 		storeKey = binary.BigEndian.AppendUint32(storeKey, own.Layout.(*state.Duplicates).Next())
-		own.Put(storeKey, value, timestamp)
+		own.Put(storeKey, value, timestamp, r.Headers...)
 	}
 }
