@@ -1,0 +1,167 @@
+package streams_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/serde"
+	"barnabas/streams"
+)
+
+// These are the topologies of testdata/differential/JoinCases.java.
+
+type (
+	textPair  = streams.Pair[string, string]
+	textKeyed = streams.Keyed[string, string]
+)
+
+var joinKinds = map[string]streams.JoinKind{"inner": streams.Inner, "left": streams.Left, "outer": streams.Outer}
+
+func pairText(p textPair) string {
+	if !p.HasLeft {
+		p.Left = "null"
+	}
+	if !p.HasRight {
+		p.Right = "null"
+	}
+	return p.Left + "+" + p.Right
+}
+
+func writePairs(s streams.Stream[string, textPair]) {
+	streams.MapValues(s, func(r streams.Record[string, textPair]) (string, error) { return pairText(r.Value), nil }).To(plainTopic("out"))
+}
+
+func pairTable(tb streams.Table[string, textPair]) textTable {
+	return streams.MapTable(tb, func(_ string, p textPair) string { return pairText(p) })
+}
+
+// referenceOf returns the key that a value refers to. Values that begin with d refer to none.
+func referenceOf(_, v string) (string, bool) { return initialOf(v), !strings.HasPrefix(v, "d") }
+
+func leftTable(b *streams.Builder) textTable { return streams.TableFrom(b, "left", plainTopic("in")) }
+func rightTable(b *streams.Builder) textTable {
+	return streams.TableFrom(b, "right", plainTopic("other"))
+}
+
+func earlyRows(tb textTable) textTable {
+	return tb.Filter(func(_, v string) bool { return sortsEarly(v) })
+}
+
+func keyedRows(tb textTable) textTable {
+	return streams.MapTable(tb, func(k, v string) string { return k + v })
+}
+
+func reducedTable(name string, s textKeyed) textTable {
+	return streams.Aggregate(name, s, streams.Reduce(serde.String(), concatTail))
+}
+
+func byReference(s textKeyed) textKeyed {
+	return streams.Process(s.Stream, func(_ *streams.Task, emit func(textRecord)) func(textRecord) error {
+		return func(r textRecord) error {
+			key, ok := referenceOf(r.Key, r.Value)
+			r.Key, r.NullKey = key, !ok || r.NullValue
+			emit(r)
+			return nil
+		}
+	}).Repartition("keys", serde.String(), serde.String(), 0)
+}
+
+func joinSeconds(before, after, grace time.Duration) streams.JoinWindow {
+	return streams.JoinWindow{Before: before * time.Second, After: after * time.Second, Grace: grace * time.Second}
+}
+
+func TestDifferentialJoins(t *testing.T) {
+	cases := map[string]differentialCase{}
+	for kind, how := range joinKinds {
+		add := func(name string, build func(*streams.Builder)) {
+			cases[strings.Replace(name, "*", kind, 1)] = differentialCase{build: build}
+		}
+		streamJoinCases(how, add)
+		tableJoinCases(how, add)
+		if how != streams.Outer {
+			lookupCases(how, add)
+			foreignJoinCases(how, add)
+		}
+	}
+	runDifferential(t, "join", cases)
+}
+
+func streamJoinCases(how streams.JoinKind, add func(string, func(*streams.Builder))) {
+	join := func(left, right textKeyed, w streams.JoinWindow) {
+		writePairs(streams.Join("join", left, right, how, w))
+	}
+	plain := func(w streams.JoinWindow) func(*streams.Builder) {
+		return func(b *streams.Builder) { join(plainStream(b, "in"), plainStream(b, "other"), w) }
+	}
+	add("streams-*", plain(joinSeconds(3, 3, 2)))
+	add("streams-*-rekeyed", func(b *streams.Builder) {
+		join(byReference(plainStream(b, "in")), plainStream(b, "other"), joinSeconds(1, 6, 0))
+	})
+	switch how {
+	case streams.Inner:
+		add("streams-*-self", func(b *streams.Builder) {
+			in := plainStream(b, "in")
+			join(in, in, joinSeconds(2, 2, 3))
+		})
+	case streams.Outer:
+		add("streams-*-before", plain(joinSeconds(7, 0, 1)))
+		add("streams-*-shifted", plain(joinSeconds(-2, 9, 4)))
+		add("streams-*-self", func(b *streams.Builder) {
+			in := plainStream(b, "in")
+			join(in, in.Filter(func(r textRecord) bool { return sortsEarly(r.Value) }), joinSeconds(2, 2, 3))
+		})
+	}
+}
+
+func tableJoinCases(how streams.JoinKind, add func(string, func(*streams.Builder))) {
+	text := serde.String()
+	join := func(left, right textTable) textTable { return pairTable(streams.JoinTables(left, right, how)) }
+	add("tables-*", func(b *streams.Builder) { writeTable(join(leftTable(b), rightTable(b)), text) })
+	add("tables-*-filtered", func(b *streams.Builder) { writeTable(join(earlyRows(leftTable(b)), keyedRows(rightTable(b))), text) })
+	add("tables-*-aggregated", func(b *streams.Builder) {
+		writeTable(join(reducedTable("left", plainStream(b, "in")), earlyRows(rightTable(b))), text)
+	})
+	add("tables-*-regrouped", func(b *streams.Builder) {
+		writeTable(streams.AggregateTable("folded", byInitial(join(leftTable(b), rightTable(b))), concatFold("")), serde.Bytes())
+	})
+	add("tables-*-chained", func(b *streams.Builder) {
+		writeTable(join(join(leftTable(b), rightTable(b)), streams.TableFrom(b, "third", plainTopic("third"))), text)
+	})
+}
+
+func lookupCases(how streams.JoinKind, add func(string, func(*streams.Builder))) {
+	add("lookup-*", func(b *streams.Builder) { writePairs(streams.Lookup(plainStream(b, "in"), rightTable(b), how)) })
+	add("lookup-*-rekeyed", func(b *streams.Builder) {
+		writePairs(streams.Lookup(byReference(plainStream(b, "in")), rightTable(b), how))
+	})
+	add("lookup-*-derived", func(b *streams.Builder) {
+		writePairs(streams.Lookup(plainStream(b, "in"), keyedRows(earlyRows(reducedTable("right", plainStream(b, "other")))), how))
+	})
+	add("global-*", func(b *streams.Builder) {
+		global := streams.GlobalTableFrom(b, "right", plainTopic("other"))
+		writePairs(streams.LookupGlobal(plainStream(b, "in").Stream, global, how, func(r textRecord) (string, bool) { return referenceOf(r.Key, r.Value) }))
+	})
+}
+
+func foreignJoinCases(how streams.JoinKind, add func(string, func(*streams.Builder))) {
+	text := serde.String()
+	join := func(left, right textTable) {
+		writeTable(pairTable(streams.JoinForeign("join", left, right, how, referenceOf)), text)
+	}
+	nonEmpty := func(b *streams.Builder) textTable {
+		return plainStream(b, "other").Filter(func(r textRecord) bool { return r.NullValue || r.Value != "" }).ToTable("right")
+	}
+	add("foreign-*", func(b *streams.Builder) { join(leftTable(b), nonEmpty(b)) })
+	add("foreign-*-derived", func(b *streams.Builder) {
+		// Values of many lengths exercise the hash.
+		padded := streams.MapTable(leftTable(b), func(_, v string) string {
+			hashCode := 0
+			for _, c := range v {
+				hashCode = 31*hashCode + int(c)
+			}
+			return v + strings.Repeat("-", hashCode%40)
+		})
+		join(padded.Materialize("long", text), earlyRows(nonEmpty(b)))
+	})
+}

@@ -1,0 +1,277 @@
+package streams_test
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+	"barnabas/serde"
+	"barnabas/streams"
+	"barnabas/streams/streamstest"
+)
+
+func joinSend(d *streamstest.Driver, topic, key, value string, timeMs int64) {
+	streamstest.SendRecord(d, plainTopic(topic), textRecord{Key: key, Value: value, NullValue: value == "null", Time: time.UnixMilli(timeMs)})
+}
+
+func expectJoined(t *testing.T, d *streamstest.Driver, want ...string) {
+	t.Helper()
+	var got []string
+	for _, r := range streamstest.Read(d, plainTopic("out")) {
+		if r.NullValue {
+			r.Value = "deleted"
+		}
+		got = append(got, r.Value)
+	}
+	if !slices.Equal(got, want) {
+		t.Fatalf("the results are %q, want %q", got, want)
+	}
+}
+
+// failOnPoison fails each result with a value that contains "poison".
+func failOnPoison(s streams.Stream[string, textPair]) streams.Stream[string, textPair] {
+	return s.Peek(func(r streams.Record[string, textPair]) error {
+		if strings.Contains(pairText(r.Value), "poison") {
+			return errors.New("poison")
+		}
+		return nil
+	})
+}
+
+func streamJoinOf(how streams.JoinKind, w streams.JoinWindow) *streams.Builder {
+	b := new(streams.Builder)
+	writePairs(failOnPoison(streams.Join("join", plainStream(b, "in"), plainStream(b, "other"), how, w)))
+	return b
+}
+
+// skippingJoined returns options that skip failed records and count them.
+func skippingJoined(failures *int) []streams.Option {
+	return []streams.Option{streams.Logger(slog.New(slog.DiscardHandler)), streams.OnError(func(*streams.RecordError) streams.Action {
+		*failures++
+		return streams.Skip
+	})}
+}
+
+func TestIdleJoinReleasesItsLastRecordsOnce(t *testing.T) {
+	w := joinSeconds(1, 10, 2)
+	w.CloseIdle = 5 * time.Second
+	d := streamstest.New(t, streamJoinOf(streams.Outer, w), nil)
+	d.Advance(time.Hour)
+	joinSend(d, "in", "a", "l", 1000)
+	joinSend(d, "other", "b", "r", 1000)
+	d.Advance(4 * time.Second)
+	expectJoined(t, d)
+	d.Advance(time.Second)
+	expectJoined(t, d, "null+r")
+	d.Advance(7 * time.Second)
+	expectJoined(t, d)
+	d.Advance(time.Second)
+	expectJoined(t, d, "l+null")
+	d.Restart()
+	d.Advance(time.Minute)
+	joinSend(d, "in", "c", "late", 2000)
+	expectJoined(t, d, "late+null")
+}
+
+func TestJoinWithoutWindowMatchesEqualTimestamps(t *testing.T) {
+	d := streamstest.New(t, streamJoinOf(streams.Inner, streams.JoinWindow{}), nil)
+	joinSend(d, "in", "a", "l", 5)
+	joinSend(d, "other", "a", "r", 5)
+	joinSend(d, "other", "a", "later", 6)
+	expectJoined(t, d, "l+r")
+}
+
+func TestOneRecordReleasesAnyNumberOfOthersInOrder(t *testing.T) {
+	d := streamstest.New(t, streamJoinOf(streams.Outer, joinSeconds(60, 50, 0)), nil)
+	var want []string
+	for i := range 600 {
+		value := fmt.Sprint(i, strings.Repeat(".", 4000))
+		joinSend(d, []string{"other", "in"}[i%2], fmt.Sprintf("%04d", i), value, int64(i/2))
+		want = append(want, []string{"null+" + value, value + "+null"}[i%2])
+	}
+	expectJoined(t, d)
+	joinSend(d, "in", "last", "l", 1e6)
+	expectJoined(t, d, want...)
+}
+
+func TestUnmatchedRecordThatFailsIsSkippedAlone(t *testing.T) {
+	failures := 0
+	d := streamstest.New(t, streamJoinOf(streams.Left, joinSeconds(1, 1, 0)), nil, skippingJoined(&failures)...)
+	for i, value := range []string{"first", "poison", "third"} {
+		joinSend(d, "in", "a", value, int64(i))
+	}
+	joinSend(d, "other", "b", "r", 1000)
+	joinSend(d, "in", "b", "l", 1500)
+	expectJoined(t, d, "l+r", "first+null", "third+null")
+	joinSend(d, "in", "c", "more", 9000)
+	if expectJoined(t, d); failures != 1 {
+		t.Errorf("the handler saw %d failures", failures)
+	}
+}
+
+// Each topology gets the same records twice, once with failing records between them.
+func TestSkippedRecordLeavesNoTraceInAJoin(t *testing.T) {
+	// The last subscriber of each input fails, after the join has done all of its work.
+	inputs := func(b *streams.Builder, join func(left, right textKeyed)) {
+		left, right := plainStream(b, "in"), plainStream(b, "other")
+		join(left, right)
+		for _, s := range []textKeyed{left, right} {
+			s.Filter(func(r textRecord) bool { return strings.HasSuffix(r.Value, "!") }).Peek(func(textRecord) error { panic("poison") })
+		}
+	}
+	for name, join := range map[string]func(left, right textKeyed){
+		"streams": func(l, r textKeyed) { writePairs(streams.Join("join", l, r, streams.Outer, joinSeconds(2, 4, 1))) },
+		"tables": func(l, r textKeyed) {
+			writeTable(pairTable(streams.JoinTables(l.ToTable("l"), r.ToTable("r"), streams.Outer)), serde.String())
+		},
+		"related": func(l, _ textKeyed) {
+			tb := l.ToTable("l")
+			strict := tb.Filter(func(_, v string) bool { return v[:1] != "b" || !strings.HasSuffix(v, "!") || v[99] == 0 })
+			writeTable(pairTable(streams.JoinTables(earlyRows(tb), strict, streams.Outer)), serde.String())
+		},
+		"foreign": func(l, r textKeyed) {
+			writeTable(earlyRows(pairTable(streams.JoinForeign("join", l.ToTable("l"), r.ToTable("r"), streams.Left, referenceOf))), serde.String())
+		},
+	} {
+		for _, cache := range []string{"0", "1000000"} {
+			t.Run(name+"/cache="+cache, func(t *testing.T) {
+				b, failures := new(streams.Builder), 0
+				inputs(b, join)
+				properties := client.Properties{"statestore.cache.max.bytes": cache}
+				clean, poisoned := streamstest.New(t, b, properties), streamstest.New(t, b, properties, skippingJoined(&failures)...)
+				random := rand.New(rand.NewPCG(1, 2))
+				for i := range int64(400) {
+					topic, key, value := []string{"in", "other"}[random.IntN(2)], string(rune('a'+random.IntN(4))), fmt.Sprintf("%c%d", 'a'+random.IntN(4), i)
+					if at := 500*i + 1000*random.Int64N(5); i%4 == 0 {
+						joinSend(poisoned, topic, key, value+"!", at+5000*random.Int64N(4))
+					} else {
+						joinSend(poisoned, topic, key, value, at)
+						joinSend(clean, topic, key, value, at)
+					}
+				}
+				for _, topic := range poisoned.Topics() {
+					if !slices.EqualFunc(clean.ReadRaw(topic), poisoned.ReadRaw(topic), func(a, b *client.Record) bool { return recordLine(a) == recordLine(b) }) {
+						t.Errorf("topic %s differs", topic)
+					}
+				}
+				if failures != 100 || !slices.Equal(clean.Topics(), poisoned.Topics()) || !slices.Contains(clean.Topics(), "out") {
+					t.Errorf("%d records failed, and the topics are %v and %v", failures, clean.Topics(), poisoned.Topics())
+				}
+			})
+		}
+	}
+}
+
+func TestStreamJoinKeepsDuplicatesAcrossRestoration(t *testing.T) {
+	t.Parallel()
+	addr := kafkatest.Start(t, kafkatest.Topic("in", 2), kafkatest.Topic("other", 2), kafkatest.Topic("out", 1)).Addr()
+	record := func(topic, key, value string, timeMs int64) client.ProducerRecord {
+		return client.ProducerRecord{Topic: topic, Partition: new(int32(1)), Key: []byte(key), Value: []byte(value), Timestamp: time.UnixMilli(timeMs)}
+	}
+	var got []string
+	for round, dir := range slices.Concat(slices.Repeat([]string{t.TempDir()}, 2), []string{t.TempDir()}) {
+		app := start(t, addr, streamJoinOf(streams.Left, joinSeconds(1, 1, 0)), client.Properties{"state.dir": dir})
+		// A record without a key passes at once, which shows that those before it are committed.
+		last := client.ProducerRecord{Topic: "in", Partition: new(int32(1)), Value: fmt.Append(nil, "end", round), Timestamp: time.UnixMilli(1000)}
+		records := []client.ProducerRecord{record("in", "a", fmt.Sprint("a", round), 1000), record("in", "b", fmt.Sprint("b", round), 1000)}
+		want := fmt.Sprint("end", round, "+null")
+		if records = append(records, last); round == 2 {
+			records, want = append(records, record("other", "a", "r", 1001), record("other", "c", "r", 9000)), "b2+null"
+		}
+		produce(t, addr, records[:3]...)
+		produce(t, addr, records[3:]...)
+		got = nil
+		readUntil(t, addr, "out", func(r *client.Record) bool {
+			got = append(got, string(r.Value))
+			return string(r.Value) == want
+		})
+		app.stop(t)
+	}
+	if want := strings.Fields("end0+null end1+null end2+null a0+r a1+r a2+r b0+null b1+null b2+null"); !slices.Equal(got, want) {
+		t.Errorf("the results are %q, want %q", got, want)
+	}
+}
+
+func TestForeignJoinKeepsItsResultOnlyOnDemand(t *testing.T) {
+	for name, use := range map[string]func(*streams.Builder, streams.Table[string, textPair]){
+		"nothing": nil,
+		"lookup": func(b *streams.Builder, tb streams.Table[string, textPair]) {
+			writePairs(streams.Lookup(plainStream(b, "third"), pairTable(tb), streams.Inner))
+		},
+	} {
+		b := new(streams.Builder)
+		joined := streams.JoinForeign("join", leftTable(b), rightTable(b), streams.Inner, referenceOf)
+		copied := pairTable(joined).Materialize("copy", serde.String())
+		if use != nil {
+			use(b, joined)
+		}
+		d := streamstest.New(t, b, nil)
+		joinSend(d, "in", "k", "a1", 1)
+		joinSend(d, "other", "a", "", 2) // an empty value is a row
+		if v, _, err := streams.Query(d, copied.Store()).Get("k"); v != "a1+" || err != nil {
+			t.Errorf("%s: the row is %q (%v)", name, v, err)
+		}
+		if stored := slices.Contains(d.Topics(), "test-join-result-store-changelog"); stored != (use != nil) {
+			t.Errorf("%s: the topics are %v", name, d.Topics())
+		}
+		if use != nil {
+			d.Restart()
+			joinSend(d, "third", "k", "s", 3)
+			joinSend(d, "other", "a", "null", 4)
+			joinSend(d, "third", "k", "s", 5)
+			expectJoined(t, d, "s+a1+")
+		}
+	}
+}
+
+func TestJoinOfATableWithItselfUpdatesOnce(t *testing.T) {
+	b := new(streams.Builder)
+	tb := leftTable(b)
+	writeTable(pairTable(streams.JoinTables(earlyRows(tb), keyedRows(tb), streams.Inner)), serde.String())
+	d := streamstest.New(t, b, nil)
+	for _, value := range []string{"a1", "a2", "b", "a3", "null"} {
+		joinSend(d, "in", "k", value, 1)
+	}
+	expectJoined(t, d, "a1+ka1", "a2+ka2", "deleted", "a3+ka3", "deleted")
+}
+
+func TestInvalidJoinsAreRefused(t *testing.T) {
+	join := func(name string, how streams.JoinKind, w streams.JoinWindow, options ...streams.StoreOption) func(*streams.Builder) {
+		return func(b *streams.Builder) {
+			streams.Join(name, plainStream(b, "in"), plainStream(b, "other"), how, w, options...)
+		}
+	}
+	for want, build := range map[string]func(*streams.Builder){
+		"Inner, Left or Outer":  join("j", 3, streams.JoinWindow{}),
+		"invalid join name":     join("", streams.Inner, streams.JoinWindow{}),
+		"ends before it starts": join("j", streams.Inner, joinSeconds(-2, 1, 0)),
+		"-1s is negative":       join("j", streams.Inner, joinSeconds(1, 1, -1)),
+		"whole milliseconds":    join("j", streams.Inner, streams.JoinWindow{After: 1}),
+		"97 years":              join("j", streams.Inner, streams.JoinWindow{Before: -1 << 63, After: -time.Second}),
+		"CloseIdle":             join("j", streams.Inner, streams.JoinWindow{CloseIdle: time.Second}),
+		"retention":             join("j", streams.Inner, streams.JoinWindow{}, streams.Retention(time.Hour)),
+		"Inner or Left": func(b *streams.Builder) {
+			streams.JoinForeign("j", leftTable(b), rightTable(b), streams.Outer, referenceOf)
+		},
+		"see Materialize": func(b *streams.Builder) {
+			streams.JoinForeign("j", leftTable(b), keyedRows(rightTable(b)), streams.Inner, referenceOf)
+		},
+		"foreign key function": func(b *streams.Builder) { streams.JoinForeign("j", leftTable(b), rightTable(b), streams.Inner, nil) },
+		"different builders": func(b *streams.Builder) {
+			streams.JoinForeign("j", leftTable(b), rightTable(new(streams.Builder)), streams.Inner, referenceOf)
+		},
+	} {
+		b := new(streams.Builder)
+		build(b)
+		if _, err := b.Describe(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error %v does not mention %q", err, want)
+		}
+	}
+}
