@@ -54,6 +54,8 @@ type Group[K, A any] struct {
 	key   serde.Serde[K]
 	serde serde.Serde[A]
 	merge func(A, A) A
+	// hasFirst is true if Fold.First is set.
+	hasFirst bool
 	// subscribe passes the stream's records to an operator, with their adders as values.
 	// Records without a key are dropped.
 	subscribe func(open func(*task.Task) func(*Record[K, adder[A]]))
@@ -62,7 +64,7 @@ type Group[K, A any] struct {
 // GroupOf returns an input of Cogroup or CogroupWindows.
 func GroupOf[K, V, A any](s Keyed[K, V], f Fold[V, A]) Group[K, A] {
 	s.flow.require(f.Add != nil, "Fold.Add")
-	return Group[K, A]{node: s.flow.node, key: s.key, serde: f.Serde, merge: f.Merge,
+	return Group[K, A]{node: s.flow.node, key: s.key, serde: f.Serde, merge: f.Merge, hasFirst: f.First != nil,
 		subscribe: func(open func(*task.Task) func(*Record[K, adder[A]])) {
 			s.flow.subscribe(func(t *task.Task) func(Record[K, V]) {
 				next := open(t)
@@ -79,6 +81,10 @@ func GroupOf[K, V, A any](s Keyed[K, V], f Fold[V, A]) Group[K, A] {
 			})
 		}}
 }
+
+// starts reports whether r can be the first record of a window. As in Java's reduce, a null value
+// does not become an aggregate.
+func (g *Group[K, A]) starts(r *Record[K, adder[A]]) bool { return !r.NullValue || !g.hasFirst }
 
 // aggregationNode returns the node that aggregates groups.
 func aggregationNode[K, A any](kind string, groups []Group[K, A]) graph.Node {

@@ -51,9 +51,14 @@ func (r keyRouter[K]) locate(key K) (encoded []byte, at query.Location, err erro
 	if err = r.check(); err != nil {
 		return nil, at, err
 	}
-	if encoded, err = r.key.Append(r.site(true), []byte{}, key); err == nil {
-		at, err = r.stores.Locate(r.handle.spec, encoded)
+	if encoded, err = r.key.Append(r.site(true), []byte{}, key); err != nil {
+		return nil, at, err
 	}
+	routed := encoded
+	if partial, ok := r.key.(partialKey); ok {
+		routed = partial.partitionKey(encoded)
+	}
+	at, err = r.stores.Locate(r.handle.spec, routed)
 	return encoded, at, err
 }
 

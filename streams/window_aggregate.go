@@ -11,8 +11,8 @@ import (
 )
 
 // AggregateWindows folds the values of each key and window into the store of the given name.
-// Records with a null key are dropped. As in Kafka Streams, null values are not: the Fold gets
-// the zero value. The result has every update of a window; Final keeps only the last.
+// Records with a null key are dropped. As in Kafka Streams, null values are not: Fold.Add gets
+// the zero value, though Fold.First does not. The result has every update of a window; Final keeps only the last.
 func AggregateWindows[K, V, A any](name string, s Keyed[K, V], w Windows, f Fold[V, A], options ...StoreOption) Table[Windowed[K], A] {
 	return CogroupWindows(name, w, GroupOf(s, f), nil, options...)
 }
@@ -34,7 +34,14 @@ func CogroupWindows[K, A any](name string, w Windows, first Group[K, A], others 
 		}
 		return nil
 	})
-	table := aggregateTimeWindows(name, windows, groups, options)
+	aggregate := aggregateTimeWindows[K, A]
+	switch w.kind {
+	case slidingWindows:
+		aggregate = aggregateSlidingWindows[K, A]
+	case sessionWindows:
+		aggregate = aggregateSessions[K, A]
+	}
+	table := aggregate(name, windows, groups, options)
 	table.windows = windows
 	return table
 }
@@ -59,7 +66,11 @@ func aggregateTimeWindows[K, A any](name string, w *windowing, groups []Group[K,
 						t.Counters().Late.Add(1)
 						continue
 					}
-					accumulate(store, Windowed[K]{Key: r.Key, Start: time.UnixMilli(start)}, r)
+					if key := (Windowed[K]{Key: r.Key, Start: time.UnixMilli(start)}); g.starts(r) || store.current(key).present {
+						accumulate(store, key, r)
+					} else {
+						store.put(&Record[Windowed[K], A]{Key: key, NullValue: true, Time: r.Time, Headers: r.Headers})
+					}
 				}
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/serde"
+	"barnabas/streams/internal/state"
 )
 
 // Windows divides event time for an aggregation. A window accepts records until the operator
@@ -34,6 +35,21 @@ func Tumbling(size, grace time.Duration) Windows { return Hopping(size, size, gr
 // Hopping is Tumbling with overlapping windows, one of which starts every advance.
 func Hopping(size, advance, grace time.Duration) Windows {
 	return Windows{kind: timeWindows, size: size, advance: advance, grace: grace}
+}
+
+// Sliding returns one window for each distinct set of records that are at most size apart: one
+// ends at each record, and one starts a millisecond after it. A window includes its start and its
+// end. Records with a null value are dropped.
+func Sliding(size, grace time.Duration) Windows {
+	return Windows{kind: slidingWindows, size: size, grace: grace}
+}
+
+// Session returns windows that span the records of a key which follow each other within gap. A
+// window reaches from its first record to its last, and the grace period begins gap after that.
+// A record that extends or joins sessions deletes them from the result, and adds the merged one.
+// The Fold needs Merge.
+func Session(gap, grace time.Duration) Windows {
+	return Windows{kind: sessionWindows, size: gap, grace: grace}
 }
 
 // CloseIdle returns windows that also close while no input arrives. Once a task has been idle
@@ -68,6 +84,9 @@ func (w Windows) check() error {
 	}
 	if w.closesIdle && w.idle == 0 {
 		return errors.New("the timeout of CloseIdle must be positive")
+	}
+	if w.size == 0 {
+		return errors.New("the size or gap must be positive")
 	}
 	if w.kind == timeWindows && (w.advance == 0 || w.advance > w.size) {
 		return fmt.Errorf("windows of size %v cannot advance by %v", w.size, w.advance)
@@ -123,3 +142,33 @@ func (s windowedSerde[K]) Decode(at *serde.Site, b []byte) (w Windowed[K], err e
 func (s windowedSerde[K]) partitionKey(encoded []byte) []byte {
 	return encoded[:len(encoded)-8-s.padding]
 }
+
+func (s windowedSerde[K]) recordKey() serde.Serde[K] { return s.key }
+
+// SessionSerde encodes the keys of session windows as Java's SessionWindowedSerde does: the key,
+// the end and the start. Records with such keys are partitioned by the key without the window.
+func SessionSerde[K any](key serde.Serde[K]) serde.Serde[Windowed[K]] { return sessionSerde[K]{key} }
+
+type sessionSerde[K any] struct{ key serde.Serde[K] }
+
+func (s sessionSerde[K]) Append(at *serde.Site, dst []byte, w Windowed[K]) ([]byte, error) {
+	dst, err := s.key.Append(at, dst, w.Key)
+	return Windows{kind: sessionWindows}.appendSuffix(dst, w.Start.UnixMilli(), w.End.UnixMilli()), err
+}
+
+func (s sessionSerde[K]) Decode(at *serde.Site, b []byte) (w Windowed[K], err error) {
+	n := len(b) - state.SessionSuffix
+	if n < 0 {
+		return w, fmt.Errorf("a key of %d bytes is too short for a session", len(b))
+	}
+	start, end := Windows{kind: sessionWindows}.parseSuffix(b[n:])
+	w.Start, w.End = time.UnixMilli(start), time.UnixMilli(end)
+	w.Key, err = s.key.Decode(at, b[:n])
+	return w, err
+}
+
+func (s sessionSerde[K]) partitionKey(encoded []byte) []byte {
+	return encoded[:len(encoded)-state.SessionSuffix]
+}
+
+func (s sessionSerde[K]) recordKey() serde.Serde[K] { return s.key }

@@ -120,6 +120,39 @@ func (s *Segmented) Fetch(recordKey []byte, from, to int64, yield func(suffix, v
 	return nil
 }
 
+// FetchAll is Fetch for all record keys, one segment after the other.
+func (s *Segmented) FetchAll(from, to int64, yield func(recordKey, suffix, value []byte) bool) error {
+	from, to = max(from, s.oldest()), min(to, s.observed)
+	if from > to {
+		return nil
+	}
+	s.from, s.to = appendSegment(s.from[:0], from/s.segmentMs), appendSegment(s.to[:0], to/s.segmentMs+1)
+	return s.w.Scan(s.from, s.to, func(key, value []byte) bool {
+		const segmentBytes = 9
+		_, n := binary.Uvarint(key[segmentBytes:])
+		recordKey, suffix := key[segmentBytes+n:len(key)-s.suffix], key[len(key)-s.suffix:]
+		time := int64(binary.BigEndian.Uint64(suffix))
+		return time < from || time > to || yield(recordKey, suffix, value)
+	})
+}
+
+// ScanningWith returns a copy of s, only for Fetch and FetchAll, that reads through scan. What
+// their yield may do is then up to scan.
+func (s *Segmented) ScanningWith(scan func(r Reader, from, to []byte, yield func(key, value []byte) bool) error) *Segmented {
+	c := *s
+	c.w, c.from, c.to = scanner{s.w, scan}, nil, nil
+	return &c
+}
+
+type scanner struct {
+	Writer
+	scan func(r Reader, from, to []byte, yield func(key, value []byte) bool) error
+}
+
+func (s scanner) Scan(from, to []byte, yield func(key, value []byte) bool) error {
+	return s.scan(s.Writer, from, to, yield)
+}
+
 // Expire deletes the segments whose entries have all expired.
 func (s *Segmented) Expire() error {
 	if s.observed == s.saved {

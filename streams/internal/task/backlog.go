@@ -61,6 +61,9 @@ func (t *Task) RunAhead(work func()) {
 	}
 }
 
+// Coalesces is Account.Coalesces for an operator without a cache.
+func (t *Task) Coalesces() bool { return t.config.Cache.coalesce }
+
 // RunFinal runs a unit that cannot be skipped. It must not be called inside a unit.
 func (t *Task) RunFinal(work func()) error { return t.runFinal(work) }
 

@@ -13,6 +13,7 @@ final class Case {
     int records = 80;
     /** If not null, whether Java's cache is on, whatever the run's setting is. */
     Boolean cache;
+    List<Boolean> runs = List.of(true, false);
 
     Case(String name, Consumer<StreamsBuilder> topology) {
         this.name = name;
@@ -28,6 +29,12 @@ final class Case {
     /** Sets the number of input records of a run. */
     Case records(int n) {
         records = n;
+        return this;
+    }
+
+    /** Runs with only one setting of the cache. The caller says why. */
+    Case onlyWithCache(boolean on) {
+        runs = List.of(on);
         return this;
     }
 

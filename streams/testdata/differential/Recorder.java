@@ -44,7 +44,7 @@ public final class Recorder {
                 }
                 StringBuilder text = new StringBuilder();
                 for (int seed = 1; seed <= SEEDS; seed++) {
-                    for (boolean cache : new boolean[] {true, false}) {
+                    for (boolean cache : c.runs) {
                         text.append("run seed=" + seed + " cache=" + cache + "\n");
                         new Recorder(c, seed, text).run(properties(scratch, stores, c.cache == null ? cache : c.cache));
                     }

@@ -5,8 +5,11 @@ import java.util.List;
 import java.util.function.Function;
 import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.*;
+import org.apache.kafka.streams.processor.StateStore;
+import org.apache.kafka.streams.state.KeyValueStore;
 
 /** Windows and suppression. differential_window_test.go has the same topologies. */
 final class WindowCases {
@@ -20,7 +23,7 @@ final class WindowCases {
         return b.stream("in", Consumed.with(TEXT, TEXT)).groupByKey();
     }
 
-    static <S extends org.apache.kafka.streams.processor.StateStore> Materialized<String, String, S> store() {
+    static <S extends StateStore> Materialized<String, String, S> store() {
         return Materialized.<String, String, S>as("windows").withKeySerde(TEXT).withValueSerde(TEXT);
     }
 
@@ -60,22 +63,44 @@ final class WindowCases {
         return all;
     }
 
+    /**
+     * Java's cache still returns windows that have expired in the store, for as long as it happens to
+     * hold them. Sessions and cogroups can ask for such windows, so with a cache they keep all.
+     */
+    static <V, S extends StateStore> Materialized<String, V, S> keeping(Materialized<String, V, S> store) {
+        return store.withRetention(ofSeconds(3600));
+    }
+
+    /**
+     * Without a cache, Java's aggregations forward an old value for a new window, or none for a
+     * session of one instant, and the buffer logs that. A copy of the table has the true old values.
+     */
+    static KTable<Windowed<String>, Long> copy(KTable<Windowed<String>, Long> t, Serde<Windowed<String>> key) {
+        return t.toStream().toTable(Materialized.<Windowed<String>, Long, KeyValueStore<Bytes, byte[]>>as("copy").withKeySerde(key).withValueSerde(Serdes.Long()));
+    }
+
+    static void counts(List<Case> all, String name, Serde<Windowed<String>> key, Function<StreamsBuilder, KTable<Windowed<String>, Long>> count) {
+        all.add(new Case(name + "-final", b -> write(last(count.apply(b)), key, Serdes.Long())).onlyWithCache(true));
+        all.add(new Case(name + "-copy-final", b -> write(last(copy(count.apply(b), key)), key, Serdes.Long())).records(40));
+    }
+
     static void time(List<Case> all, String name, Function<StreamsBuilder, TimeWindowedKStream<String, String>> one,
                      Function<StreamsBuilder, TimeWindowedCogroupedKStream<String, String>> two) {
         all.add(new Case(name, b -> write(one.apply(b).aggregate(() -> "", ADD, store()), WINDOW, TEXT)));
-        all.add(new Case(name + "-final", b -> write(last(one.apply(b).count(Materialized.as("windows"))), WINDOW, Serdes.Long())).records(50));
+        counts(all, name, WINDOW, b -> one.apply(b).count(Materialized.as("windows")));
         if (!name.endsWith("no-grace")) {
             all.add(new Case(name + "-reduce", b -> write(one.apply(b).reduce(OperatorCases::concat, store()), WINDOW, TEXT)).records(50));
-            all.add(new Case(name + "-cogroup", b -> write(two.apply(b).aggregate(() -> "", store()), WINDOW, TEXT)).topics("in", "other"));
+            all.add(new Case(name + "-cogroup", b -> write(two.apply(b).aggregate(() -> "", keeping(store())), WINDOW, TEXT)).topics("in", "other"));
         }
     }
 
     static void sessions(List<Case> all, String name, SessionWindows w) {
-        all.add(new Case(name, b -> write(in(b).windowedBy(w).aggregate(() -> "", ADD, MERGE, store()), SESSION, TEXT)));
-        all.add(new Case(name + "-final", b -> write(last(in(b).windowedBy(w).count(Materialized.as("windows"))), SESSION, Serdes.Long())));
+        all.add(new Case(name, b -> write(in(b).windowedBy(w).aggregate(() -> "", ADD, MERGE, keeping(store())), SESSION, TEXT)));
+        all.add(new Case(name + "-expiry", b -> write(in(b).windowedBy(w).aggregate(() -> "", ADD, MERGE, store()), SESSION, TEXT)).onlyWithCache(false));
+        counts(all, name, SESSION, b -> in(b).windowedBy(w).count(keeping(Materialized.as("windows"))));
         if (!name.endsWith("no-grace")) {
-            all.add(new Case(name + "-reduce", b -> write(in(b).windowedBy(w).reduce(OperatorCases::concat, store()), SESSION, TEXT)));
-            all.add(new Case(name + "-cogroup", b -> write(OperatorCases.cogroup(b).windowedBy(w).aggregate(() -> "", MERGE, store()), SESSION, TEXT))
+            all.add(new Case(name + "-reduce", b -> write(in(b).windowedBy(w).reduce(OperatorCases::concat, keeping(store())), SESSION, TEXT)));
+            all.add(new Case(name + "-cogroup", b -> write(OperatorCases.cogroup(b).windowedBy(w).aggregate(() -> "", MERGE, keeping(store())), SESSION, TEXT))
                 .topics("in", "other"));
         }
     }

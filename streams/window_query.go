@@ -1,0 +1,72 @@
+package streams
+
+import (
+	"time"
+
+	"barnabas/streams/internal/query"
+	"barnabas/streams/internal/state"
+)
+
+// WindowView reads the committed state of a store of windows or sessions. It is safe for concurrent
+// use, and stays valid across rebalances.
+type WindowView[K, V any] struct {
+	router keyRouter[K]
+	store  WindowStore[K, V]
+}
+
+// QueryWindows is Query for a WindowStore.
+func QueryWindows[K, V any](instance Instance, s WindowStore[K, V]) WindowView[K, V] {
+	return WindowView[K, V]{keyRouter[K]{query.Of(instance), s.storeHandle, s.key}, s}
+}
+
+// Owner returns the application.server of the instance that has key, and whether that is this one.
+func (v WindowView[K, V]) Owner(key K) (address string, local bool, err error) {
+	_, at, err := v.router.locate(key)
+	return at.Owner, at.Reader != nil, err
+}
+
+// Fetch calls f for the windows that WindowState.Fetch returns, until it returns false. The error
+// is a *NotLocalError if another instance has the key.
+func (v WindowView[K, V]) Fetch(key K, from, to time.Time, f func(Windowed[K], V) bool) error {
+	encoded, reader, err := v.router.local(key)
+	if err != nil {
+		return err
+	}
+	return v.scan([]state.Reader{reader}, append([]byte{}, encoded...), from, to, f)
+}
+
+// Each is Fetch for all keys on this instance. Only the windows of one key are in order. It reads
+// in pages, which may come from different commits.
+func (v WindowView[K, V]) Each(from, to time.Time, f func(Windowed[K], V) bool) error {
+	if err := v.router.check(); err != nil {
+		return err
+	}
+	readers, err := v.router.stores.Local(v.store.spec)
+	if err != nil {
+		return err
+	}
+	return v.scan(readers, nil, from, to, f)
+}
+
+func (v WindowView[K, V]) scan(readers []state.Reader, recordKey []byte, from, to time.Time, f func(Windowed[K], V) bool) (err error) {
+	more := true
+	visit := func(key []byte, start, end time.Time, local []byte) bool {
+		w := Windowed[K]{Start: start, End: end}
+		var value V
+		if w.Key, err = v.router.key.Decode(v.router.site(true), key); err == nil {
+			value, err = decodeLocal(v.router, v.store.value, local)
+		}
+		more = err == nil && f(w, value)
+		return more
+	}
+	for i := 0; more && i < len(readers); i++ {
+		layout, readErr := v.store.spec.Layout(state.ReadOnly(readers[i]), nil)
+		if readErr == nil {
+			readErr = scanWindows(layout.(*state.Segmented), v.store.windows, recordKey, from, to, visit)
+		}
+		if readErr != nil {
+			return readErr
+		}
+	}
+	return err
+}

@@ -1,0 +1,63 @@
+package streams
+
+import (
+	"barnabas/streams/internal/state"
+	"barnabas/streams/internal/task"
+)
+
+// aggregateSessions aggregates session windows.
+func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A], options []StoreOption) Table[Windowed[K], A] {
+	first := groups[0]
+	spec := segmentedSpec(first.node.Builder(), name, state.SessionSuffix, w.closesAfter(), options)
+	table, open := newWindowTable(aggregationNode("aggregate-sessions", groups), spec, w.Windows, first, SessionSerde(first.key))
+	table.flow.require(first.merge != nil, "Fold.Merge")
+	gap, closesAfter := w.size.Milliseconds(), w.closesAfter().Milliseconds()
+	for i, g := range groups {
+		g.subscribe(func(t *task.Task) func(*Record[K, adder[A]]) {
+			store, clock := open(t), t.Clock(w.clocks[i])
+			return func(r *Record[K, adder[A]]) {
+				timestamp := r.Time.UnixMilli()
+				merged := storedWindow{start: timestamp, end: timestamp}
+				parts := store.fetch(r, timestamp-gap, timestamp+gap)
+				if !t.Coalesces() {
+					store.headers = nil // as in Kafka Streams, where only the cache passes them on
+				}
+				for _, part := range parts {
+					merged.start, merged.end = min(merged.start, part.start), max(merged.end, part.end)
+				}
+				if merged.timestamp = merged.end; merged.end < clock.Advance(timestamp)-closesAfter {
+					t.Counters().Late.Add(1)
+					return
+				}
+				aggregate, exists := mergeSessions(store, &merged, parts, first.merge, timestamp)
+				if exists || g.starts(r) {
+					store.write(merged, r.Value(aggregate, exists), true, timestamp)
+				} else if !t.Coalesces() {
+					store.write(merged, aggregate, false, timestamp)
+				}
+			}
+		})
+	}
+	return table
+}
+
+// mergeSessions deletes the parts of the session merged, and returns their aggregate. If a part
+// has the same window and is not deleted, merged gets its value.
+func mergeSessions[K, A any](s *windowTable[K, A], merged *storedWindow, parts []storedWindow, merge func(A, A) A, loggedMs int64) (aggregate A, exists bool) {
+	for _, part := range parts {
+		if value, _ := s.decode(part.value); exists {
+			aggregate = merge(aggregate, value)
+		} else {
+			aggregate, exists = value, true
+		}
+		// Kafka Streams also deletes a longer session that keeps its window, which shows only
+		// without a cache.
+		if part.start == merged.start && part.end == merged.end && (s.task.Coalesces() || part.start == part.end) {
+			merged.value = part.value
+			continue
+		}
+		var none A
+		s.write(part, none, false, loggedMs)
+	}
+	return aggregate, exists
+}
