@@ -11,8 +11,9 @@ import (
 )
 
 // AggregateWindows folds the values of each key and window into the store of the given name.
-// Records with a null key are dropped. As in Kafka Streams, null values are not: Fold.Add gets
-// the zero value, though Fold.First does not. The result has every update of a window; Final keeps only the last.
+// Records with a null key are dropped. As in Kafka Streams, null values are not, except by sliding
+// windows: Fold.Add gets the zero value, though Fold.First does not. The result has every update of
+// a window; Final keeps only the last.
 func AggregateWindows[K, V, A any](name string, s Keyed[K, V], w Windows, f Fold[V, A], options ...StoreOption) Table[Windowed[K], A] {
 	return CogroupWindows(name, w, GroupOf(s, f), nil, options...)
 }

@@ -50,4 +50,6 @@
 //	samples.go              reading samples, and naming what varies in them
 //	samples_test.go         scenes: nodes on which samples are played
 //	samples_*_test.go       what single scenes need
+//
+// streams_test.go checks the recordings of Kafka Streams that package streams replays.
 package oracle
