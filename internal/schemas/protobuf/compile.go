@@ -226,6 +226,9 @@ func (c *compiler) linkDescriptor(path string, data []byte) (linker.File, error)
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(data, &descriptor); err != nil {
 		return nil, fmt.Errorf("neither .proto text nor a FileDescriptorProto in base64: %w", plain(err))
 	}
+	if descriptor.GetSyntax() == "editions" && descriptor.GetEdition() != descriptorpb.Edition_EDITION_2023 {
+		return nil, fmt.Errorf("%s is not supported; use proto2, proto3 or edition 2023", descriptor.GetEdition())
+	}
 	descriptor.Name, descriptor.SourceCodeInfo = &path, nil
 	imports, err := c.imports(&descriptor, fields)
 	if err != nil {

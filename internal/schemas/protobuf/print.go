@@ -10,7 +10,6 @@ import (
 
 	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"barnabas/internal/schemas/limits"
@@ -151,8 +150,7 @@ func ordered[T any, K cmp.Ordered](p *printer, l list[T], key func(T) K) []T {
 
 func (p *printer) header() {
 	if p.file.Syntax() == protoreflect.Editions {
-		edition := protodesc.ToFileDescriptorProto(p.file).GetEdition().String()
-		p.line("edition = %q;", strings.TrimPrefix(edition, "EDITION_"))
+		p.line(`edition = "2023";`) // the only one that compiles
 	} else {
 		p.line("syntax = %q;", p.file.Syntax())
 	}
