@@ -1,0 +1,145 @@
+package httpd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"reflect"
+	"slices"
+)
+
+// MaxDepth bounds the nesting of JSON in a request.
+const MaxDepth = 256
+
+// firstRead is the most that is allocated for a body before any of it has arrived.
+const firstRead = 32 << 10
+
+// Reserve charges memory to the budget of all requests until this one ends. A negative count
+// returns memory early. The error is a 429.
+func (r *Request) Reserve(bytes int64) error {
+	s := r.server
+	if total := s.buffered.Add(bytes); bytes > 0 && total > s.config.MaxBufferedBytes {
+		s.buffered.Add(-bytes)
+		r.writer.Header().Set("Retry-After", "1")
+		return Errorf(429, "The server holds too many request bytes (max.buffered.request.bytes); try again.")
+	}
+	r.charged += bytes
+	return nil
+}
+
+// MaxBodyBytes returns the limit for a body, or for one item of a streamed body.
+func (r *Request) MaxBodyBytes() int64 { return r.server.config.MaxBodyBytes }
+
+// ReadBody returns the whole body.
+func (r *Request) ReadBody() ([]byte, error) {
+	limit := r.MaxBodyBytes()
+	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
+		return nil, Errorf(415, "Compressed request bodies are not supported.")
+	}
+	expected := limit
+	if r.ContentLength >= 0 {
+		expected = r.ContentLength
+	}
+	var body []byte
+	for expected <= limit && int64(len(body)) <= limit {
+		if len(body) == cap(body) {
+			// One spare byte shows the end of the body, or that it is too long.
+			more := min(max(int64(3*len(body)), firstRead), expected-int64(len(body)))
+			if err := r.Reserve(more); err != nil {
+				return nil, err
+			}
+			body = slices.Grow(body, int(more)+1)
+		}
+		n, err := r.Body.Read(body[len(body):cap(body)])
+		body = body[:len(body)+n]
+		switch {
+		case errors.Is(err, io.EOF) && int64(len(body)) <= limit:
+			return body, nil
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			return nil, Errorf(408, "The request did not arrive within client.timeout.ms.")
+		case err != nil && !errors.Is(err, io.EOF):
+			return nil, Errorf(400, "The request body is incomplete.")
+		}
+	}
+	r.writer.Header().Set("Connection", "close")
+	return nil, Errorf(413, "The request body is larger than %d bytes (max.request.body.bytes).", limit)
+}
+
+// ReadJSON decodes the body into v. An empty body is a 422, and a malformed one a 400.
+func (r *Request) ReadJSON(v any) error {
+	body, err := r.ReadBody()
+	if err != nil {
+		return err
+	}
+	return DecodeJSON(body, v)
+}
+
+// DecodeJSON is ReadJSON for bytes that have been read. Unknown fields are ignored.
+func DecodeJSON(data []byte, v any) error {
+	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
+	if len(data) == 0 || string(data) == "null" {
+		return Errorf(422, "The request needs a JSON body.")
+	}
+	if err := CheckDepth(data); err != nil {
+		return err
+	}
+	err := json.Unmarshal(data, v)
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		field := mismatch.Field
+		if field == "" {
+			field = "the body"
+		}
+		return Errorf(400, "Malformed request: %s must be of type %s.", field, jsonType(mismatch.Type))
+	}
+	if err != nil {
+		return Errorf(400, "Malformed JSON: %v.", err)
+	}
+	return nil
+}
+
+// CheckDepth returns a 400 if JSON text is nested deeper than MaxDepth.
+func CheckDepth(data []byte) error {
+	depth := 0
+	for i := 0; i < len(data); i++ {
+		switch data[i] {
+		case '"':
+			for i++; i < len(data) && data[i] != '"'; i++ {
+				if data[i] == '\\' {
+					i++
+				}
+			}
+		case '{', '[':
+			if depth++; depth > MaxDepth {
+				return Errorf(400, "The JSON is nested more than %d levels deep.", MaxDepth)
+			}
+		case '}', ']':
+			depth--
+		}
+	}
+	return nil
+}
+
+// jsonType returns the JSON Schema type that encoding/json uses for t, or "" if it can be any.
+func jsonType(t reflect.Type) string {
+	switch k := t.Kind(); {
+	case k == reflect.Pointer:
+		return jsonType(t.Elem())
+	case t.Implements(reflect.TypeFor[json.Marshaler]()) || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
+		return ""
+	case k == reflect.Bool:
+		return "boolean"
+	case k >= reflect.Int && k <= reflect.Uint64:
+		return "integer"
+	case k == reflect.Float32 || k == reflect.Float64:
+		return "number"
+	case k == reflect.String || k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+		return "string"
+	case k == reflect.Slice || k == reflect.Array:
+		return "array"
+	case k == reflect.Map || k == reflect.Struct:
+		return "object"
+	}
+	return ""
+}

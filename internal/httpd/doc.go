@@ -1,0 +1,30 @@
+// Package httpd is the HTTP server of the schema registry, the REST proxy and later services.
+//
+// A service is a table of routes whose handlers return a value or an error. The package adds
+// listeners and TLS, limits, JSON errors, an access log, metrics, CORS, a graceful stop, and the
+// pages /livez, /readyz, /metrics and /openapi.json. The OpenAPI document is derived from the
+// routes and their Go types, so it cannot drift from them.
+//
+// Invariants:
+//
+//  1. Every error response, also for an unknown path or a panic, is {"error_code", "message"}.
+//  2. A request's memory follows the bytes that have arrived, and all bodies share one budget.
+//  3. No read or write waits for a client without a deadline.
+//  4. A web page cannot use a service unless its origin is allowed: other origins are refused,
+//     and so are foreign host names on a loopback listener (DNS rebinding).
+//
+// Files:
+//
+//	settings.go     reading a service's properties
+//	config.go       the keys that all services share
+//	tls.go          key stores and trust stores
+//	server.go       listeners, start and stop
+//	connections.go  the limit on connections
+//	route.go        Service, Route and dispatch
+//	browser.go      Host and Origin checks, CORS
+//	request.go      query parameters and media types
+//	body.go         request bodies
+//	response.go     responses, errors and streams
+//	observe.go      metrics and the access log
+//	openapi.go      the OpenAPI document
+package httpd

@@ -1,0 +1,122 @@
+package httpd
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/config/provider"
+)
+
+// Settings hands out a service's properties, each once, and collects the mistakes. Finish warns
+// about those that nobody took, so none is silently ignored.
+type Settings struct {
+	rest map[string]string
+	errs []error
+}
+
+// NewSettings returns the Settings for properties, with references to config providers resolved.
+func NewSettings(properties map[string]string) *Settings {
+	s := &Settings{rest: maps.Clone(properties)}
+	providers, err := provider.Configure(func(name string) string { return properties[name] }, os.Environ())
+	s.Fail(err)
+	maps.DeleteFunc(s.rest, func(name, _ string) bool { return strings.HasPrefix(name, "config.providers") })
+	for _, name := range slices.Sorted(maps.Keys(s.rest)) {
+		if s.rest[name], err = providers.Expand(s.rest[name]); err != nil {
+			s.Fail(fmt.Errorf("%s: %w", name, err))
+		}
+	}
+	return s
+}
+
+// Fail records a mistake, unless err is nil.
+func (s *Settings) Fail(err error) {
+	if err != nil {
+		s.errs = append(s.errs, err)
+	}
+}
+
+// Text returns a property, or fallback if it is absent or empty.
+func (s *Settings) Text(name, fallback string) string {
+	value := strings.TrimSpace(s.rest[name])
+	delete(s.rest, name)
+	if value == "" {
+		return fallback
+	}
+	return value
+}
+
+// List returns the items of a comma-separated property.
+func (s *Settings) List(name, fallback string) (items []string) {
+	for item := range strings.SplitSeq(s.Text(name, fallback), ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// Int returns a number from least to most.
+func (s *Settings) Int(name string, fallback, least, most int64) int64 {
+	text := s.Text(name, strconv.FormatInt(fallback, 10))
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < least || n > most {
+		s.Fail(fmt.Errorf("%s: %q must be a number from %d to %d", name, text, least, most))
+		return fallback
+	}
+	return n
+}
+
+// Millis returns a positive time that is given in milliseconds.
+func (s *Settings) Millis(name string, fallback time.Duration) time.Duration {
+	return time.Duration(s.Int(name, fallback.Milliseconds(), 1, 1<<40)) * time.Millisecond
+}
+
+// Choice returns the one of choices that the property names, in any case. The first is the default.
+func (s *Settings) Choice(name string, choices ...string) string {
+	text := s.Text(name, choices[0])
+	i := slices.IndexFunc(choices, func(choice string) bool { return strings.EqualFold(choice, text) })
+	if i < 0 {
+		s.Fail(fmt.Errorf("%s: %q must be one of %s", name, text, strings.Join(choices, ", ")))
+	}
+	return choices[max(i, 0)]
+}
+
+// Bool returns a property that is true or false.
+func (s *Settings) Bool(name string, fallback bool) bool {
+	return s.Choice(name, strconv.FormatBool(fallback), strconv.FormatBool(!fallback)) == "true"
+}
+
+// Prefixed returns the properties that begin with prefix, without it.
+func (s *Settings) Prefixed(prefix string) map[string]string {
+	found := map[string]string{}
+	for name, value := range s.rest {
+		if short, ok := strings.CutPrefix(name, prefix); ok {
+			found[short] = value
+			delete(s.rest, name)
+		}
+	}
+	return found
+}
+
+// Refuse records a mistake if a property is set to anything but one of the harmless values.
+func (s *Settings) Refuse(name, why string, harmless ...string) {
+	value := s.Text(name, "")
+	if value != "" && !slices.ContainsFunc(harmless, func(h string) bool { return strings.EqualFold(h, value) }) {
+		s.Fail(fmt.Errorf("%s is not supported: %s", name, why))
+	}
+}
+
+// Finish warns about the properties that were not read, and returns the mistakes.
+func (s *Settings) Finish(log *slog.Logger) error {
+	if len(s.rest) > 0 {
+		log.Warn("these settings are unknown or have no effect", "keys", strings.Join(slices.Sorted(maps.Keys(s.rest)), ","))
+	}
+	return errors.Join(s.errs...)
+}
