@@ -1,0 +1,31 @@
+// Package catalog is the state of a schema registry and the rules for changing it. It does no I/O.
+//
+// A State replays the records of the _schemas topic, which have Confluent's format. A Snapshot
+// of it is immutable. An operation that changes the registry is a method of Snapshot that
+// returns the records to write; only replaying them changes the state. Errors are httpd.Errors
+// with the codes on which clients act.
+//
+// Invariants:
+//
+//  1. Within a context an id belongs to one definition: text, type, references, metadata and
+//     rules. A replayed record that would change that is skipped.
+//  2. A new id is above every id that was ever written to the context, also after permanent
+//     deletions and compaction.
+//  3. A version that a live version refers to cannot be deleted.
+//
+// Files:
+//
+//	subject.go        subject names and contexts
+//	version.go        definitions and versions
+//	records.go        keys and values in the topic
+//	state.go          replay and indexes
+//	snapshot.go       queries
+//	parse.go          references and the cache of parsed schemas
+//	lookup.go         finding a schema that is registered
+//	register.go       registration
+//	compatibility.go  compatibility levels
+//	delete.go         soft and permanent deletion
+//	config.go         configurations
+//	mode.go           modes
+//	errors.go         error codes
+package catalog

@@ -1,0 +1,44 @@
+package catalog
+
+import "barnabas/internal/httpd"
+
+// Error codes of the registry's API.
+const (
+	CodeSubjectNotFound       = 40401
+	CodeVersionNotFound       = 40402
+	CodeSchemaNotFound        = 40403
+	CodeSubjectSoftDeleted    = 40404
+	CodeSubjectNotSoftDeleted = 40405
+	CodeVersionSoftDeleted    = 40406
+	CodeVersionNotSoftDeleted = 40407
+	CodeNoSubjectConfig       = 40408
+	CodeNoSubjectMode         = 40409
+	CodeIncompatible          = 409
+	CodeInvalidSchema         = 42201
+	CodeInvalidVersion        = 42202
+	CodeInvalidLevel          = 42203
+	CodeInvalidMode           = 42204
+	CodeNotPermitted          = 42205
+	CodeReferenceExists       = 42206
+	CodeInvalidSubject        = 42208
+	CodeSchemaTooLarge        = 42209
+	CodeInvalidRuleSet        = 42210
+	CodeContextNotEmpty       = 42211
+	CodeStore                 = 50001
+	CodeTimeout               = 50002
+)
+
+func subjectNotFound(subject string) error {
+	return httpd.Errorf(CodeSubjectNotFound, "Subject '%s' not found.", subject)
+}
+
+// SchemaNotFound returns the error for an id, a GUID or a definition that is not registered.
+func SchemaNotFound() error { return httpd.Errorf(CodeSchemaNotFound, "Schema not found.") }
+
+func invalidSchema(format string, args ...any) error {
+	return httpd.Errorf(CodeInvalidSchema, "Invalid schema: "+format, args...)
+}
+
+func notPermitted(format string, args ...any) error {
+	return httpd.Errorf(CodeNotPermitted, format, args...)
+}

@@ -1,0 +1,15 @@
+// Package registry is a schema registry with the HTTP interface and the topic format of
+// Confluent's. It works against any Kafka cluster.
+//
+// Package catalog has the state and the rules, and package store keeps the state in its topic.
+// This package has the configuration and thin HTTP handlers.
+//
+// Files:
+//
+//	config.go    the keys of the properties file
+//	registry.go  Run, and what all handlers share
+//	routes.go    the table of operations; context prefixes
+//	subjects.go  /subjects and /compatibility
+//	schemas.go   /schemas
+//	settings.go  /config, /mode, /contexts and /v1/metadata
+package registry
