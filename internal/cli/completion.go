@@ -33,6 +33,7 @@ func completions() []completion.Command {
 	tables["storage"] = completion.OfTool(storage.Tool())
 	tables["dump-log"] = completion.OfSet(dumplog.Options())
 	tables["server"] = run.Completion()
+	tables["schema-registry"] = completion.OfSet(run.ServiceOptions())
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

@@ -2,7 +2,7 @@
 // arguments. The same binary serves "barnabas topics ..." and, through a link with one of
 // Kafka's names, "kafka-topics.sh ..." and "kafka-topics ...".
 //
-//	run/             the server
+//	run/             the server and the HTTP services
 //	dev/             a local cluster of server processes
 //	tools/           tools that connect to a cluster, one package for each family
 //	tool/            what those tools share

@@ -9,6 +9,7 @@
 //
 //	arguments.go     the command line
 //	server.go        a node from start to end
+//	service.go       an HTTP service, such as the schema registry, from start to end
 //	welcome.go       the start line
 //	completion.go    shell completion
 //	notify.go        notifications to a service manager

@@ -1,0 +1,97 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/config/properties"
+	"barnabas/internal/httpd"
+)
+
+// Service is a command that runs an HTTP service from a properties file.
+type Service struct {
+	// Name is that of the command.
+	Name string
+	// About is a paragraph of the help text.
+	About string
+	// Version is that of the program.
+	Version string
+	Run     func(ctx context.Context, properties map[string]string, env httpd.Environment) error
+}
+
+// ServiceOptions returns the flags of every Service.
+func ServiceOptions() *options.Set {
+	return options.New(
+		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
+			Help: "A setting that takes precedence over the file. May be repeated."},
+		options.Option{Name: "h", Help: "The same as --help."},
+	)
+}
+
+// Main runs the service until ctx ends or the service fails, and returns the exit code.
+func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	// Nobody is left to tell if the output fails.
+	printf := func(w io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(w, format, args...) }
+	set := ServiceOptions()
+	err := set.Parse(args)
+	switch {
+	case err == nil && set.HasAny("help", "h"):
+		printf(stdout, "Usage: barnabas %s [FILE] [--override key=value]...\n\n%s\n\n%s sets the log level: debug, info, warn or error.\n\n", s.Name, s.About, levelVariable)
+		set.Usage(stdout)
+		return 0
+	case err == nil && set.Has("version"):
+		printf(stdout, "%s\n", s.Version)
+		return 0
+	case err == nil && len(set.Rest()) > 1:
+		err = fmt.Errorf("unexpected argument %q: the command takes one configuration file", set.Rest()[1])
+	}
+	if err != nil {
+		printf(stderr, "barnabas %s: %v\nSee barnabas %[1]s --help.\n", s.Name, err)
+		return 1
+	}
+	started := time.Now()
+	err = s.run(ctx, set, stderr, func(urls []string) {
+		printf(stdout, "barnabas %s is ready at %s (%d ms)\n", s.Name, strings.Join(urls, ", "), time.Since(started).Milliseconds())
+	})
+	if err != nil {
+		printf(stderr, "barnabas %s: %v\n", s.Name, err)
+		return 1
+	}
+	return 0
+}
+
+func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, greet func(urls []string)) error {
+	log, _, err := newLog(stderr, os.Environ())
+	if err != nil {
+		return err
+	}
+	if _, err := limitMemory("", os.Environ(), cgroupMemoryLimit(os.DirFS("/")), log); err != nil {
+		return err
+	}
+	settings := map[string]string{}
+	for _, file := range set.Rest() {
+		list, err := properties.Read(file)
+		if err != nil {
+			return err
+		}
+		settings = properties.Map(list)
+	}
+	for _, override := range set.All("override") {
+		key, value, found := strings.Cut(override, "=")
+		if !found || key == "" {
+			return fmt.Errorf("--override %q must be key=value", override)
+		}
+		settings[key] = value
+	}
+	return s.Run(ctx, settings, httpd.Environment{Log: log, Version: s.Version, Ready: func(urls []string) {
+		greet(urls)
+		if err := notify(os.Environ(), notifyReady); err != nil {
+			log.Warn("cannot notify the service manager", "error", err)
+		}
+	}})
+}

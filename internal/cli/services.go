@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"context"
+	"runtime/debug"
+
+	"barnabas/internal/cli/dev"
+	"barnabas/internal/cli/run"
+	"barnabas/internal/registry"
+)
+
+// schemaRegistry is the command schema-registry.
+func schemaRegistry(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, args, s, run.Service{Name: "schema-registry", Run: registry.Run,
+		About: "Runs a schema registry for Avro, Protobuf and JSON Schema, with the HTTP interface and the\n" +
+			"keys of Confluent's. It needs kafkastore.bootstrap.servers, and listens on\n" +
+			"http://127.0.0.1:8081 unless listeners is set."})
+}
+
+func runService(ctx context.Context, args []string, s Streams, service run.Service) int {
+	dev.ExitWithParent(s.Stdin)
+	info, _ := debug.ReadBuildInfo()
+	service.Version = buildVersion(info)
+	return service.Main(ctx, args, s.Stdout, s.Stderr)
+}
