@@ -52,7 +52,7 @@ func TestFlagsAreApaches(t *testing.T) {
 		}
 	}
 	for _, c := range completions() {
-		if c.Name == "server" || c.Name == "dev" || c.Name == "completion" {
+		if slices.Contains([]string{"server", "dev", "completion", "schema-registry", "rest-proxy"}, c.Name) {
 			continue
 		}
 		compare(c.Name, c)
