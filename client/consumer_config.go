@@ -46,6 +46,7 @@ type consumerConfig struct {
 	isolation       int8 // 1 is read_committed
 	maxRecords      int
 	reportProgress  bool
+	fetchMemory     int64         // see clientopt.Settings
 	includeInternal bool          // patterns match internal topics
 	autoCommit      time.Duration // 0 is off
 	apiTimeout      time.Duration
@@ -97,7 +98,7 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	config.group = GroupMetadata{GroupID: v.text("group.id", ""), GenerationID: -1, InstanceID: v.text("group.instance.id", "")}
 	config.consumerProtocol = strings.EqualFold(v.text(groupProtocol, ""), "consumer")
 	config.includeInternal = !v.isTrue("exclude.internal.topics", true)
-	config.reportProgress = s.ReportProgress
+	config.reportProgress, config.fetchMemory = s.ReportProgress, s.FetchMemory
 	if name := v.text(remoteAssignor, ""); name != "" {
 		config.serverAssignor = &name
 	}

@@ -27,6 +27,9 @@ type fetcher struct {
 	sessionEpoch int32
 	session      map[TopicPartition]partitionRequest // of the last request; never modified
 
+	// wireBytes is how large a response can be whose records fit fetchMemory, judging by the last.
+	wireBytes int32
+
 	cancel context.CancelFunc // ends the request in flight; nil if there is none
 	sent   time.Time
 	parked bool // the broker is expected to hold the request for fetch.max.wait.ms
@@ -63,11 +66,12 @@ func (c *Consumer) fetchIfDueLocked(f *fetcher, now time.Time) {
 		defer cancel()
 		response, err := c.engine.Broker(int(f.broker)).Request(ctx, request)
 		var results []fetchResult
+		limit := &decodeLimit{bytes: c.fetchMemory}
 		if err == nil {
 			err = kerr.ErrorForCode(response.(*kmsg.FetchResponse).ErrorCode)
 		}
 		if err == nil {
-			results = c.decodeFetch(broker, response.(*kmsg.FetchResponse), partitions)
+			results = c.decodeFetch(broker, response.(*kmsg.FetchResponse), partitions, limit)
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -77,6 +81,7 @@ func (c *Consumer) fetchIfDueLocked(f *fetcher, now time.Time) {
 			c.fetchFailedLocked(ctx, f, err)
 			return
 		}
+		f.wireBytes = limit.nextWireBytes(f.wireBytes)
 		f.continueSession(response.(*kmsg.FetchResponse).SessionID)
 		for _, r := range partitions {
 			if r.current() {
@@ -116,6 +121,9 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 	request := kmsg.NewPtrFetchRequest()
 	request.ReplicaID, request.Rack, request.IsolationLevel = -1, c.rack, c.isolation
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = int32(c.fetching.maxWait.Milliseconds()), c.fetching.minBytes, c.fetching.maxBytes
+	if c.fetchMemory > 0 {
+		request.MaxBytes = min(request.MaxBytes, max(f.wireBytes, minWireBytes))
+	}
 	partitions := make(map[TopicPartition]partitionRequest, len(f.wanted))
 	f.parked = true
 	for _, p := range f.wanted {
@@ -145,6 +153,10 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 		}
 		one := kmsg.NewFetchRequestTopicPartition()
 		one.Partition, one.FetchOffset, one.CurrentLeaderEpoch, one.PartitionMaxBytes = p.Partition, p.position, p.leaderEpoch, c.fetching.maxPartitionBytes
+		if c.fetchMemory > 0 {
+			// Every partition may be paused while it holds its share.
+			one.PartitionMaxBytes = min(one.PartitionMaxBytes, max(request.MaxBytes/int32(len(c.partitions)), p.batchBytes, minWireBytes))
+		}
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, one)
 	}
 	for tp, old := range f.session {
@@ -186,19 +198,22 @@ func (c *Consumer) fetchFailedLocked(ctx context.Context, f *fetcher, err error)
 type fetchResult struct {
 	partitionRequest
 	fetchedRecords
-	err     error
-	end     int64
-	replica int32
+	err        error
+	end        int64
+	replica    int32
+	batchBytes int32
 }
 
 // decodeFetch decodes a response. It runs without mu.
-func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchResponse, partitions map[TopicPartition]partitionRequest) []fetchResult {
+func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchResponse, partitions map[TopicPartition]partitionRequest, limit *decodeLimit) []fetchResult {
 	names := map[[16]byte]string{}
 	for tp, r := range partitions {
 		names[r.topicID] = tp.Topic
 	}
 	decompressor := &boundedDecompressor{Decompressor: c.fetching.decompressor, left: max(maxExpansion*int64(c.fetching.maxBytes), minDecompressedBytes)}
 	var results []fetchResult
+	limit.Decompressor = decompressor
+	limit.shuffle(response)
 	for _, t := range response.Topics {
 		if response.Version >= 13 {
 			t.Topic = names[t.TopicID]
@@ -212,12 +227,13 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			options := c.fetching.decode
 			options.Topic, options.Partition, options.Offset = t.Topic, p.Partition, request.position
 			decompressor.begun, decompressor.stopped = false, false
-			decoded, next := kgo.ProcessFetchPartition(options, p, decompressor, func(m kgo.FetchBatchMetrics) {
+			batchBytes := limit.cut(p)
+			decoded, next := kgo.ProcessFetchPartition(options, p, limit.decompressor(), func(m kgo.FetchBatchMetrics) {
 				for _, hook := range c.hooks.batchRead {
 					hook.OnFetchBatchRead(broker, t.Topic, p.Partition, m)
 				}
 			})
-			r := fetchResult{partitionRequest: request, err: decoded.Err, end: p.HighWatermark, replica: p.PreferredReadReplica}
+			r := fetchResult{partitionRequest: request, err: limit.finish(decoded.Err), end: p.HighWatermark, replica: p.PreferredReadReplica, batchBytes: batchBytes}
 			if c.isolation == 1 {
 				r.end = p.LastStableOffset
 			}
@@ -300,6 +316,9 @@ func (c *Consumer) applyFetchLocked(broker int32, r *fetchResult) {
 		c.retryOrFailLocked(p, r.err)
 	default:
 		p.failures, p.validated = 0, r.leaderEpoch
+		if r.batchBytes > 0 {
+			p.batchBytes = r.batchBytes
+		}
 		if r.replica >= 0 {
 			p.replica, p.replicaUntil = r.replica, time.Now().Add(c.metadataAge)
 		}

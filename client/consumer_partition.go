@@ -37,6 +37,7 @@ type partitionState struct {
 	replicaUntil time.Time
 	end          int64 // the high watermark or last stable offset, -1 if unknown
 	probed       bool  // a fetch has succeeded
+	batchBytes   int32 // with fetchMemory: the largest batch of the last response
 
 	buffer *fetchedRecords // nil if nothing waits for a Poll
 

@@ -122,6 +122,7 @@
 //	consumer_poll.go         Poll, TryPoll and Records
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids
+//	consumer_fetch_limit.go  the memory limit of a decoded response
 //	consumer_fetch.go        fetch requests, fetch sessions and decoding
 //	consumer_position.go     position, lag, seek, pause; truncation checks
 //	consumer_reset.go        auto.offset.reset

@@ -25,6 +25,7 @@ type Producer struct {
 	unacknowledged  bool   // acks=0
 	resendsExactly  bool   // idempotent and not transactional
 	partitioning    partitioning
+	countsHeap      bool // see clientopt.Settings
 
 	// EngineOptions can change these; see openEngine.
 	batchLimit    func(topic string) int64 // max.request.size
@@ -36,7 +37,8 @@ type Producer struct {
 	cohorts         cohorts
 	cancelDeadlines context.CancelFunc
 	linger          lingerBreaker
-	topics          sync.Map // name to *producerTopic
+	unsent          atomic.Int64 // with countsHeap: the memory of the records since batches were last sent
+	topics          sync.Map     // name to *producerTopic
 	lastTopic       atomic.Pointer[producerTopic]
 	unused          sync.Pool // of *sending
 	transaction     transaction
@@ -55,6 +57,9 @@ type Producer struct {
 
 // recordOverhead is what a record costs of buffer.memory beside its bytes.
 const recordOverhead = 70
+
+// heapOverhead is the memory of a record beside its bytes, here and in franz-go.
+const heapOverhead = 360
 
 // NewProducer makes a producer. It connects to nothing yet.
 //
@@ -79,6 +84,7 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 		batchSize:       v.number("batch.size", 16<<10),
 		maxRequestSize:  min(v.number("max.request.size", 1<<20), maxMessage),
 		partitioning:    v.partitioning(s),
+		countsHeap:      s.CountHeap,
 		room:            newRoom(max(v.number("buffer.memory", 32<<20), 1)),
 		closing:         make(chan struct{}),
 	}

@@ -122,6 +122,9 @@ func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err er
 	case s.explicit && s.record.Partition < 0:
 		return now, illegal(fmt.Sprintf("partition %d", s.record.Partition))
 	}
+	if p.countsHeap {
+		size = p.chargeHeap(size)
+	}
 	remaining := p.maxBlock
 	if least := max(int(s.record.Partition), 0); least >= int(s.topic.count.Load()) {
 		begun := time.Now()
@@ -140,6 +143,18 @@ func (p *Producer) admit(ctx context.Context, s *sending) (now time.Time, err er
 	}
 	s.size = size
 	return time.Now(), nil
+}
+
+// chargeHeap returns the memory of a record whose share of buffer.memory is otherwise size. Its
+// bytes count twice, since the request has a copy. Far fewer records fit then, so batches are sent
+// whenever a third of the buffer has filled, and Send seldom has to wait.
+func (p *Producer) chargeHeap(size int64) int64 {
+	size = min(heapOverhead+2*(size-recordOverhead), p.room.limit)
+	if p.unsent.Add(size) > p.room.limit/3 {
+		p.unsent.Store(0)
+		p.linger.sendNow()
+	}
+	return size
 }
 
 // measure sets wireSize, as the Java client estimates it, and returns the record's share

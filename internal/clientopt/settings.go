@@ -25,6 +25,12 @@ type Settings struct {
 	Partitioner func(topic string, key, value []byte, partitions int) int32
 	// ReportProgress makes a consumer's Poll return when only a position has moved.
 	ReportProgress bool
+	// FetchMemory, if positive, bounds the memory of the decoded records of one fetch response,
+	// apart from its last batch.
+	FetchMemory int64
+	// CountHeap makes a producer's buffer.memory count all memory that a record takes until it
+	// is delivered, and not only what the Java client would count.
+	CountHeap bool
 	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.
 	Assignors any
 }

@@ -1,0 +1,62 @@
+package client_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"barnabas/client"
+	"barnabas/internal/clientopt"
+	"barnabas/kafkatest"
+)
+
+func TestFetchMemoryBoundsDecodedRecordsAndLosesNone(t *testing.T) {
+	const batches, batchRecords, memory = 60, 20, 64 << 10
+	for compression, valueBytes := range map[string]int{"none": 1, "zstd": 1000} {
+		t.Run(compression, func(t *testing.T) {
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			address := kafkatest.Start(t, kafkatest.Topic("a", 1)).Addr()
+			producer := newProducer(t, client.Properties{"bootstrap.servers": address, "compression.type": compression,
+				"transactional.id": "writer", "linger.ms": "10000", "batch.size": "1000000"})
+			check(producer.InitTransactions(testContext(t)))
+			var want []string
+			for batch := range batches {
+				check(producer.BeginTransaction())
+				var keys []string
+				for i := range batchRecords {
+					keys = append(keys, fmt.Sprint(batch, "-", i))
+					producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Key: []byte(keys[i]), Value: []byte(strings.Repeat("x", valueBytes))}, nil)
+				}
+				check(producer.Flush(testContext(t)))
+				if batch%10 < 4 {
+					check(producer.AbortTransaction(testContext(t)))
+				} else {
+					check(producer.CommitTransaction(testContext(t)))
+					want = append(want, keys...)
+				}
+			}
+			consumer, err := client.NewConsumer(client.Properties{"bootstrap.servers": address, "auto.offset.reset": "earliest",
+				"isolation.level": "read_committed", "max.poll.records": "100000"}, func(s *clientopt.Settings) { s.FetchMemory = memory })
+			check(err)
+			defer func() { check(consumer.Close()) }()
+			check(consumer.Assign(a0))
+			var got []string
+			for len(got) < len(want) {
+				records, err := consumer.Poll(testContext(t))
+				check(err)
+				if most := memory/(150+valueBytes) + batchRecords; records.Len() > most {
+					t.Fatalf("one fetch decoded %d records, want at most %d", records.Len(), most)
+				}
+				for r := range records.All() {
+					got = append(got, string(r.Key))
+				}
+			}
+			same(t, got, want...)
+		})
+	}
+}
