@@ -2,6 +2,7 @@ package streams
 
 import (
 	"cmp"
+	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"barnabas/client"
 	"barnabas/serde"
 	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/state"
 	"barnabas/streams/internal/task"
 )
 
@@ -44,49 +46,66 @@ type tableStore[K, V any] struct {
 	value   *codec[V]
 	emit    func(change[K, V])
 	sendOld bool
+	// keepsStored is true if entries keep their encoded values, because old values are needed.
+	keepsStored bool
 	// mutable is true if a copy of a V can share memory that a fold changes in place.
 	mutable bool
-	// grows is true if the size of a V is not fixed. It is unknown until the value is encoded,
-	// so each update is charged with the size of its input record.
-	grows    bool
-	overhead int64 // of an entry and its slot in the map
+	// factor estimates the memory that a V refers to from its encoded size; 0 if it refers to none.
+	// That size is unknown until the value is encoded, so each update is charged with the size of
+	// its input record.
+	factor   int
+	overhead int // of an entry and its bucket
 
-	entries map[string]*entry[V]
-	dirty   []*entry[V]
+	entries entryTable[V]
+	filter  *windowFilter // nil unless the keys are windows
+	dirty   []update[V]
 	updates uint64
+	encoded []byte // the value that was written last, until the next is encoded
 }
 
-// entry is a cached key.
-type entry[V any] struct {
-	key       string
-	value     V
+// storedValue is what the store has for a key.
+type storedValue struct {
+	encoded   []byte // nil if it has nothing
 	timestamp int64
-	present   bool
+}
 
-	// stored is the encoded value in the store, or nil. It is valid only if loaded: an entry
-	// that is just overwritten does not read the store.
-	stored          []byte
-	storedTimestamp int64
-	loaded          bool
-
-	dirty   bool
-	used    bool   // since the last eviction
-	update  uint64 // the number of the last update
+// update is the last update of a dirty entry.
+type update[V any] struct {
+	entry   *entry[V] // nil if the update was reverted
+	number  uint64
 	origin  task.Origin
 	headers []client.Header
-	charged int64
 }
 
-// mapSlotBytes is the memory of an entry's slot in a map that is half full.
-const mapSlotBytes = 56
+// The memory of the parts of the cache, in bytes.
+const (
+	mapSlotBytes = 56  // in a map that is half full
+	bucketBytes  = 16  // in a table that is half full
+	updateBytes  = 128 // in a list that is half full
+	storedBytes  = 48
+	headerBytes  = 56
+	// referenceFactor is the factor of a type with maps, slices or pointers.
+	referenceFactor = 4
+)
+
+// allocated returns about the memory that an object of n bytes takes.
+func allocated(n int) int { return (n + n/16 + 15) &^ 15 }
 
 func newTableStore[K, V any](t *task.Task, spec *task.StoreSpec, key serde.Serde[K], value serde.Serde[V], sendOld bool) *tableStore[K, V] {
-	store := t.Store(spec)
-	references := []reflect.Kind{reflect.Map, reflect.Slice, reflect.Pointer, reflect.Interface}
-	s := &tableStore[K, V]{task: t, store: store, sendOld: sendOld, entries: map[string]*entry[V]{},
+	store, valueType := t.Store(spec), reflect.TypeFor[V]()
+	s := &tableStore[K, V]{task: t, store: store, sendOld: sendOld, keepsStored: sendOld,
 		key: keyCodec(t, key, store.Changelog.Topic()), value: valueCodec(t, value, store.Changelog.Topic()),
-		mutable: contains(reflect.TypeFor[V](), references), grows: contains(reflect.TypeFor[V](), append(references, reflect.String)),
-		overhead: int64(reflect.TypeFor[entry[V]]().Size()) + mapSlotBytes}
+		mutable:  contains(valueType, []reflect.Kind{reflect.Map, reflect.Slice, reflect.Pointer, reflect.Interface}),
+		overhead: (int(reflect.TypeFor[entry[V]]().Size())+15)&^15 + bucketBytes}
+	switch {
+	case valueType == reflect.TypeFor[[]byte](), !s.mutable && contains(valueType, []reflect.Kind{reflect.String}):
+		s.factor = 1
+	case s.mutable:
+		s.factor = referenceFactor
+	}
+	if layout, windowed := store.Layout.(*state.Segmented); windowed {
+		s.filter = newWindowFilter(layout)
+	}
 	s.account = t.AddCache(spec, s)
 	return s
 }
@@ -106,16 +125,11 @@ func contains(t reflect.Type, kinds []reflect.Kind) bool {
 	return slices.Contains(kinds, t.Kind())
 }
 
-// entry returns the cache entry of key, which may not be loaded.
+// entry returns the cache entry of key, whose value may not be known.
 func (s *tableStore[K, V]) entry(key K) *entry[V] {
-	encoded := s.key.encode(key)
-	e := s.entries[string(encoded)]
-	if e == nil {
-		e = &entry[V]{key: string(encoded)}
-		s.entries[e.key] = e
+	e, added := s.entries.get(s.key.encode(key))
+	if added {
 		s.charge(e, 0)
-	} else {
-		e.used = true
 	}
 	return e
 }
@@ -123,74 +137,92 @@ func (s *tableStore[K, V]) entry(key K) *entry[V] {
 // current returns the entry of key with its latest value.
 func (s *tableStore[K, V]) current(key K) *entry[V] {
 	e := s.entry(key)
-	if !e.loaded && !e.dirty {
-		s.load(e)
-		if e.present = e.stored != nil; e.present {
-			e.value, e.timestamp = s.value.decodeStored(e.stored), e.storedTimestamp
+	if !e.known && s.filter != nil && s.filter.excludes(e.key, e.hash) {
+		if e.known = true; s.keepsStored {
+			e.stored = new(storedValue)
+			s.addCharge(e, storedBytes)
 		}
-		s.charge(e, len(e.stored))
+	}
+	if !e.known {
+		stored := s.load(e)
+		if e.known, e.present = true, stored.encoded != nil; e.present {
+			e.value, e.timestamp = s.value.decodeStored(stored.encoded), stored.timestamp
+		}
+		s.charge(e, len(stored.encoded))
 	}
 	return e
 }
 
-func (s *tableStore[K, V]) load(e *entry[V]) {
-	if e.loaded {
-		return
+// load returns what the store has for the key of e.
+func (s *tableStore[K, V]) load(e *entry[V]) (stored storedValue) {
+	if e.stored != nil {
+		return *e.stored
 	}
-	e.loaded = true
 	if local := s.store.Get(append(s.key.buf[:0], e.key...)); local != nil {
 		var err error
-		e.storedTimestamp, e.stored, err = task.SplitTimestamped(local)
+		stored.timestamp, stored.encoded, err = task.SplitTimestamped(local)
 		s.store.Check(err)
 	}
+	if s.keepsStored {
+		e.stored = new(stored)
+		s.addCharge(e, storedBytes+len(stored.encoded))
+	}
+	return stored
 }
-
-// decodedFactor estimates the memory of a value, encoded and decoded, from its encoded size.
-const decodedFactor = 3
 
 // charge sets the memory that is accounted for e, whose value encodes to about size bytes.
 func (s *tableStore[K, V]) charge(e *entry[V], size int) {
-	s.setCharge(e, s.overhead+int64(len(e.key)+decodedFactor*size))
+	bytes := s.overhead + allocated(len(e.key)) + allocated(s.factor*size)
+	if e.stored != nil {
+		bytes += storedBytes + allocated(len(e.stored.encoded))
+	}
+	if e.update != 0 {
+		bytes += updateBytes + sizeOfHeaders(s.dirty[e.update-1].headers)
+	}
+	s.addCharge(e, bytes-int(e.charged))
 }
 
-func (s *tableStore[K, V]) setCharge(e *entry[V], bytes int64) {
-	delta := bytes - e.charged
-	if e.charged = bytes; e.dirty {
+func (s *tableStore[K, V]) addCharge(e *entry[V], bytes int) {
+	delta := min(int64(bytes), math.MaxInt32-int64(e.charged))
+	if e.charged += int32(delta); e.update != 0 {
 		s.account.Charge(delta, delta)
 	} else {
 		s.account.Charge(delta, 0)
 	}
 }
 
-func (s *tableStore[K, V]) setDirty(e *entry[V], dirty bool) {
+// setUpdate sets e.update, which makes the entry dirty or clean.
+func (s *tableStore[K, V]) setUpdate(e *entry[V], update int32) {
 	switch {
-	case dirty && !e.dirty:
-		s.account.Charge(0, e.charged)
-	case !dirty && e.dirty:
-		s.account.Charge(0, -e.charged)
+	case update != 0 && e.update == 0:
+		s.account.Charge(0, int64(e.charged))
+	case update == 0 && e.update != 0:
+		s.account.Charge(0, -int64(e.charged))
 	}
-	e.dirty = dirty
+	e.update = update
 }
 
 func (s *tableStore[K, V]) getter(v view) getter[K, V] {
+	s.keepsStored = s.keepsStored || v == forwarded
 	return func(key K) (value V, _ int64, _ bool) {
 		e := s.current(key)
-		if v == latest || !e.dirty {
+		if v == latest || e.update == 0 {
 			return e.value, e.timestamp, e.present
 		}
-		if s.load(e); e.stored != nil {
-			value = s.value.decodeStored(e.stored)
+		stored := s.load(e)
+		if stored.encoded != nil {
+			value = s.value.decodeStored(stored.encoded)
 		}
-		return value, e.storedTimestamp, e.stored != nil
+		return value, stored.timestamp, stored.encoded != nil
 	}
 }
 
-// put sets or deletes the key of r.
+// put sets or deletes the key of r. It does not read the store.
 func (s *tableStore[K, V]) put(r *Record[K, V]) {
 	e := s.entry(r.Key)
 	s.save(e)
-	e.value, e.present, e.timestamp = r.Value, !r.NullValue, r.Time.UnixMilli()
-	s.charge(e, max(len(e.stored), s.task.InputBytes()))
+	e.value, e.known, e.present, e.timestamp = r.Value, true, !r.NullValue, r.Time.UnixMilli()
+	s.charge(e, s.task.InputBytes())
 	s.updated(e, r.Headers)
 }
 
@@ -198,8 +230,8 @@ func (s *tableStore[K, V]) put(r *Record[K, V]) {
 func (s *tableStore[K, V]) edit(key K) *entry[V] {
 	e := s.current(key)
 	s.save(e)
-	if s.grows {
-		s.setCharge(e, e.charged+int64(s.task.InputBytes()))
+	if s.factor > 0 {
+		s.addCharge(e, s.task.InputBytes())
 	}
 	return e
 }
@@ -211,6 +243,10 @@ func (s *tableStore[K, V]) save(e *entry[V]) {
 		return
 	}
 	saved := *e
+	var last update[V]
+	if e.update != 0 {
+		last = s.dirty[e.update-1]
+	}
 	var encoded []byte
 	if s.mutable && e.present {
 		encoded = slices.Clone(s.value.encode(e.value))
@@ -219,8 +255,12 @@ func (s *tableStore[K, V]) save(e *entry[V]) {
 		if encoded != nil {
 			saved.value = s.value.decodeStored(encoded)
 		}
-		s.setDirty(e, saved.dirty)
-		s.setCharge(e, saved.charged)
+		if e.update != 0 {
+			s.dirty[e.update-1] = last
+		}
+		s.setUpdate(e, saved.update)
+		s.addCharge(e, int(saved.charged-e.charged))
+		saved.next = e.next
 		*e = saved
 	})
 }
@@ -230,61 +270,89 @@ func (s *tableStore[K, V]) updated(e *entry[V], headers []client.Header) {
 	if s.task.Failed() {
 		return
 	}
-	e.origin, e.headers = s.task.Origin(), headers
 	if !s.account.Coalesces() {
-		s.emit(s.write(e))
+		s.emit(s.write(e, headers))
 		return
 	}
 	if s.task.Undo() != nil {
 		// A value that cannot be stored must fail now, while its record can be skipped.
 		s.store.Changelog.Accepts(len(e.key)+len(s.value.encodeOrNull(e.value, !e.present)), e.timestamp)
 	}
-	if !e.dirty {
-		s.setDirty(e, true)
-		s.dirty = append(s.dirty, e)
+	if e.update == 0 {
+		s.dirty = append(s.dirty, update[V]{entry: e})
+		s.setUpdate(e, int32(len(s.dirty)))
+		s.addCharge(e, updateBytes)
+	}
+	u := &s.dirty[e.update-1]
+	if len(headers)+len(u.headers) > 0 {
+		s.addCharge(e, sizeOfHeaders(headers)-sizeOfHeaders(u.headers))
+		u.headers = cloneHeaders(headers)
 	}
 	s.updates++
-	e.update = s.updates
+	u.number, u.origin = s.updates, s.task.Origin()
+}
+
+func sizeOfHeaders(headers []client.Header) (bytes int) {
+	for _, h := range headers {
+		bytes += headerBytes + len(h.Key) + len(h.Value)
+	}
+	return bytes
+}
+
+// cloneHeaders copies headers, whose values would otherwise keep a whole fetch response in memory.
+func cloneHeaders(headers []client.Header) []client.Header {
+	headers = slices.Clone(headers)
+	for i := range headers {
+		headers[i].Value = slices.Clone(headers[i].Value)
+	}
+	return headers
 }
 
 // write stores e and returns the change to forward.
-func (s *tableStore[K, V]) write(e *entry[V]) (c change[K, V]) {
+func (s *tableStore[K, V]) write(e *entry[V], headers []client.Header) (c change[K, V]) {
 	if s.sendOld {
-		s.load(e)
-		if c.hasOld = e.stored != nil; c.hasOld {
-			c.old = s.value.decodeStored(e.stored)
+		if old := s.load(e).encoded; old != nil {
+			c.old, c.hasOld = s.value.decodeStored(old), true
 		}
 	}
-	encoded := slices.Clone(s.value.encodeOrNull(e.value, !e.present))
+	s.encoded = s.value.encodeOrNull(e.value, !e.present)
 	key := append(s.key.buf[:0], e.key...)
-	s.store.Put(key, encoded, e.timestamp)
-	c.Record = Record[K, V]{Key: s.key.decodeStored(key), Value: e.value, NullValue: !e.present, Time: time.UnixMilli(e.timestamp), Headers: e.headers}
+	s.store.Put(key, s.encoded, e.timestamp)
+	c.Record = Record[K, V]{Key: s.key.decodeStored(key), Value: e.value, NullValue: !e.present, Time: time.UnixMilli(e.timestamp), Headers: headers}
 	if s.mutable && e.present && !s.task.Failed() {
-		c.Value = s.value.decodeStored(encoded) // subscribers may keep it while a fold changes e.value
+		c.Value = s.value.decodeStored(s.encoded) // subscribers may keep it while a fold changes e.value
 	}
-	e.stored, e.storedTimestamp, e.loaded, e.headers = encoded, e.timestamp, true, nil
-	s.setDirty(e, false)
-	s.charge(e, len(encoded))
+	if s.keepsStored {
+		e.stored = &storedValue{slices.Clone(s.encoded), e.timestamp}
+	}
+	s.setUpdate(e, 0)
+	s.charge(e, len(s.encoded))
 	return c
 }
 
 // Flush writes and forwards the dirty entries in the order of their last updates. So a window's
-// last update arrives downstream before the update that closes the window.
+// last update arrives downstream before the update that closes the window. Downstream operators
+// may read the table meanwhile, but none updates it.
 func (s *tableStore[K, V]) Flush() error {
-	slices.SortFunc(s.dirty, func(a, b *entry[V]) int { return cmp.Compare(a.update, b.update) })
+	order := make([]int32, 0, len(s.dirty))
+	for i := range s.dirty {
+		if s.dirty[i].entry != nil {
+			order = append(order, int32(i))
+		}
+	}
+	slices.SortFunc(order, func(a, b int32) int { return cmp.Compare(s.dirty[a].number, s.dirty[b].number) })
 	var (
-		e       *entry[V]
+		u       *update[V]
 		c       change[K, V]
 		changed bool
 	)
 	write := func() {
-		if !e.present {
-			s.load(e)
+		if changed = u.entry.present || s.load(u.entry).encoded != nil; changed {
+			c = s.write(u.entry, u.headers)
+		} else {
+			s.setUpdate(u.entry, 0)
+			s.charge(u.entry, 0)
 		}
-		if changed = e.present || e.stored != nil; changed {
-			c = s.write(e)
-		}
-		s.setDirty(e, false)
 	}
 	forward := func() {
 		if changed {
@@ -292,37 +360,33 @@ func (s *tableStore[K, V]) Flush() error {
 		}
 	}
 	record := func() *client.Record {
-		return &client.Record{Key: []byte(e.key), Value: e.stored, Headers: c.Headers, Timestamp: c.Time}
+		return &client.Record{Key: []byte(u.entry.key), Value: slices.Clone(s.encoded), Headers: c.Headers, Timestamp: c.Time}
 	}
-	for _, e = range s.dirty {
-		if !e.dirty {
-			continue
-		}
-		if err := s.task.FlushEntry(e.origin, write, forward, record); err != nil {
+	for _, i := range order {
+		u = &s.dirty[i]
+		if err := s.task.FlushEntry(u.origin, write, forward, record); err != nil {
 			return err
 		}
 	}
-	clear(s.dirty)
-	s.dirty = s.dirty[:0]
+	s.dirty = nil // only dirty entries are charged for it
 	return nil
 }
 
-// Evict drops clean entries. Those used since the last eviction get a second chance. Go starts
-// each iteration of a map at a random place, which spreads the evictions.
+// Evict drops a sixteenth of the cache, as far as it is clean.
 func (s *tableStore[K, V]) Evict() {
-	target := s.account.Used() * 3 / 4
-	for range 2 {
-		for key, e := range s.entries {
-			switch {
-			case s.account.Used() <= target:
-				return
-			case e.dirty:
-			case e.used:
-				e.used = false
-			default:
-				s.setCharge(e, 0)
-				delete(s.entries, key)
-			}
-		}
+	used := s.account.Used()
+	if s.filter == nil {
+		s.account.Charge(-s.entries.evict(used/16+1, func(*entry[V]) {}), 0)
+		return
 	}
+	before := s.filter.bytes()
+	freed := s.entries.evict(used/16+1, func(e *entry[V]) {
+		if e.present {
+			s.filter.add(e.key, e.hash, used)
+		}
+	})
+	if s.filter.bytes() > used/4 { // other tables have taken over the cache
+		s.filter.reset()
+	}
+	s.account.Charge(s.filter.bytes()-before-freed, 0)
 }

@@ -66,6 +66,18 @@ func (s *Segmented) split(key []byte) (recordKey, suffix []byte, time int64, err
 	return key[:n], key[n:], int64(binary.BigEndian.Uint64(key[n:])), nil
 }
 
+// Observed returns the greatest time that was written, or -1.
+func (s *Segmented) Observed() int64 { return s.observed }
+
+// TimeOf returns the time of a changelog key, or -1 if the key is too short.
+func (s *Segmented) TimeOf(key string) int64 {
+	n := len(key) - s.suffix
+	if n < 0 {
+		return -1
+	}
+	return int64(binary.BigEndian.Uint64([]byte(key[n : n+8])))
+}
+
 func appendSegment(dst []byte, segment int64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, tagEntry), uint64(segment))
 }

@@ -10,8 +10,8 @@ import (
 type StoreCache interface {
 	// Flush writes the dirty entries to the store and forwards them, through FlushEntry.
 	Flush() error
-	// Evict drops clean entries, preferably cold ones, that take about a quarter of the
-	// cache's memory.
+	// Evict drops clean entries, preferably cold ones, that take at most about a quarter
+	// of the cache's memory.
 	Evict()
 }
 
@@ -39,7 +39,7 @@ func (c *Cache) Used() int64 { return c.used }
 // Full evicts clean entries if the cache is over its limit, and reports whether so many
 // entries are dirty that the tasks must be flushed. It must not be called inside a unit.
 func (c *Cache) Full() bool {
-	if c.dirty > c.limit/2 {
+	if c.dirty > c.limit/4 { // a flush copies them to the stores' uncommitted writes
 		return true
 	}
 	if c.used > c.limit {
