@@ -30,9 +30,8 @@ func (c *Config) readClients(r *reader) {
 		}
 		return merge(defaults, common, merge(prefixed...))
 	}
-	fetchBytes := strconv.FormatInt(min(c.Memory.Input/4, 50<<20), 10)
 	consumerDefaults := client.Properties{
-		"auto.offset.reset": "earliest", "max.poll.records": "2000", "fetch.max.wait.ms": "100", "fetch.max.bytes": fetchBytes,
+		"auto.offset.reset": "earliest", "max.poll.records": "2000", "fetch.max.wait.ms": "100",
 		"session.timeout.ms": "10000", "heartbeat.interval.ms": "1000",
 	}
 	producerDefaults := client.Properties{"linger.ms": "100", "batch.size": "262144",

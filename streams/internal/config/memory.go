@@ -1,6 +1,6 @@
 package config
 
-// Memory divides memory.budget.bytes. All but Disk are per thread.
+// Memory divides the live data that memory.budget.bytes allows. All but Disk are per thread.
 type Memory struct {
 	// Disk is for Pebble's block cache and memtables.
 	Disk int64
@@ -15,24 +15,29 @@ type Memory struct {
 }
 
 const (
-	defaultBudget = 64 << 20
+	defaultBudget = 128 << 20
 	// minBudget is the least budget per thread.
 	minBudget = 8 << 20
+	// threadBudget is the default budget per thread, if that gives more than defaultBudget.
+	threadBudget = 32 << 20
 )
 
 func readMemory(r *reader, threads int) Memory {
 	n := int64(threads)
-	budget := r.number("memory.budget.bytes", max(defaultBudget, n*minBudget), n*minBudget, maxNumber)
-	cache := r.number("cache.max.bytes.buffering", budget/4, 0, maxNumber)
+	budget := r.number("memory.budget.bytes", max(defaultBudget, n*threadBudget), n*minBudget, maxNumber)
+	// With GOGC=100 the heap grows to twice the live data. The rest of the budget is for code,
+	// stacks, connections, compactions and fragmentation.
+	live := budget / 3
+	cache := r.number("cache.max.bytes.buffering", budget/8, 0, maxNumber)
 	cache = r.number("statestore.cache.max.bytes", cache, 0, maxNumber)
-	if cache > budget/2 {
-		r.invalid("statestore.cache.max.bytes", cache, "it must be at most half of memory.budget.bytes")
+	if cache > budget/4 {
+		r.invalid("statestore.cache.max.bytes", cache, "it must be at most a quarter of memory.budget.bytes")
 	}
 	m := Memory{Coalesce: cache > 0}
 	if !m.Coalesce {
-		cache = budget / 4 // still used for reads
+		cache = budget / 8 // still used for reads
 	}
-	rest := budget - min(cache, budget/2)
-	m.Cache, m.Disk, m.Pending, m.Input, m.Output = cache/n, rest/2, rest/6/n, rest/6/n, rest/6/n
+	rest := live - min(cache, budget/4)
+	m.Cache, m.Disk, m.Pending, m.Input, m.Output = cache/n, rest/8*5, rest/8/n, rest/8/n, rest/8/n
 	return m
 }

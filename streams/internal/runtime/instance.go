@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientopt"
 	"barnabas/streams/internal/config"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/state"
@@ -107,7 +108,8 @@ func (in *Instance) properties(base client.Properties, role string) client.Prope
 func (in *Instance) newConsumer(base client.Properties, role string) (*client.Consumer, error) {
 	p := in.properties(base, role)
 	delete(p, "group.instance.id")
-	return client.NewConsumer(p, client.Logger(in.config.Log), client.ReportProgress())
+	return client.NewConsumer(p, client.Logger(in.config.Log), client.ReportProgress(),
+		func(s *clientopt.Settings) { s.FetchMemory = in.config.Memory.Input / 2 })
 }
 
 // openStore returns one partition of a store.

@@ -49,12 +49,16 @@ func Open(dir string, o Options) (*DB, error) {
 		CacheSize:                   o.MemoryBytes, // Pebble charges memtables to the cache
 		MemTableSize:                uint64(min(max(o.MemoryBytes/4, 1<<20), 256<<20)),
 		MemTableStopWritesThreshold: 2,
-		L0CompactionThreshold:       4,
+		L0CompactionThreshold:       10, // five overlapping files, since a compaction rewrites most of the next level
 		L0StopWritesThreshold:       32,
 		MaxOpenFiles:                256,
 		Logger:                      logger{o.Log},
 	}
-	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // deeper levels inherit it
+	// Most reads are point lookups that miss the block cache, so blocks are small and, as in Kafka
+	// Streams, not compressed. Deeper levels inherit the options. Get reads no filter in the last.
+	options.Levels[0] = pebble.LevelOptions{BlockSize: 2 << 10, IndexBlockSize: 4 << 10, FilterPolicy: bloom.FilterPolicy(10)}
+	options.Levels[len(options.Levels)-1].FilterPolicy = pebble.NoFilterPolicy
+	options.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	db, err := pebble.Open(dir, options)
 	if err != nil {
 		return nil, fmt.Errorf("open state directory %s: %w", dir, err)
