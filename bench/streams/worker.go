@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"barnabas/client"
+	"barnabas/serde"
+	"barnabas/streams"
+)
+
+type order struct {
+	ID     int64  `json:"id"`
+	Item   string `json:"item"`
+	Amount int64  `json:"amount"`
+}
+
+type customer struct {
+	Name   string `json:"name"`
+	Email  string `json:"email"`
+	Region string `json:"region"`
+	Tier   int    `json:"tier"`
+}
+
+type enrichedOrder struct {
+	ID     int64  `json:"id"`
+	Item   string `json:"item"`
+	Amount int64  `json:"amount"`
+	Name   string `json:"name"`
+	Region string `json:"region"`
+	Tier   int    `json:"tier"`
+}
+
+// build returns the topology of a workload. It calls tick for each record that counts.
+func build(name, output string, tick func()) *streams.Builder {
+	b, text, number := new(streams.Builder), serde.String(), serde.Int64()
+	switch name {
+	case "wordcount":
+		words := streams.FlatMap(streams.From(b, streams.NewTopic(inputTopic, text, text)).Stream,
+			func(r streams.Record[string, string], emit func(string, string)) error {
+				for word := range strings.SplitSeq(strings.ToLower(r.Value), " ") {
+					emit(word, word)
+				}
+				return nil
+			})
+		count := streams.Fold[string, int64]{Serde: number, Add: func(n int64, _ string) int64 { tick(); return n + 1 }}
+		streams.Aggregate("counts", words.ByKey("words", text, text), count).Stream().To(streams.NewTopic(output, text, number))
+	case "windows":
+		sum := streams.Fold[int64, int64]{Serde: number, Add: func(sum, n int64) int64 { tick(); return sum + n }}
+		streams.AggregateWindows("sums", streams.From(b, streams.NewTopic(inputTopic, text, number)), streams.Tumbling(windowSize, windowGrace), sum).
+			Stream().To(streams.NewTopic(output, streams.WindowedSerde(text, windowSize), number))
+	case "join":
+		join(b, text, text, streams.NewTopic(output, text, text), func(o, c string) string { tick(); return o + "|" + c })
+	case "join-json":
+		join(b, serde.JSON[order](), serde.JSON[customer](), streams.NewTopic(output, text, serde.JSON[enrichedOrder]()), func(o order, c customer) enrichedOrder {
+			tick()
+			return enrichedOrder{o.ID, o.Item, o.Amount, c.Name, c.Region, c.Tier}
+		})
+	}
+	return b
+}
+
+func join[O, C, R any](b *streams.Builder, orders serde.Serde[O], customers serde.Serde[C], output streams.Topic[string, R], combine func(O, C) R) {
+	table := streams.TableFrom(b, "customers", streams.NewTopic(tableTopic, serde.String(), customers))
+	pairs := streams.Lookup(streams.From(b, streams.NewTopic(inputTopic, serde.String(), orders)), table, streams.Inner)
+	streams.MapValues(pairs, func(r streams.Record[string, streams.Pair[O, C]]) (R, error) {
+		return combine(r.Value.Left, r.Value.Right), nil
+	}).To(output)
+}
+
+// work is the process of the Go side.
+func work() error {
+	total, err := strconv.ParseInt(flag.Arg(1), 10, 64)
+	if err != nil {
+		return err
+	}
+	properties := client.Properties{}
+	for _, pair := range flag.Args()[2:] {
+		name, value, _ := strings.Cut(pair, "=")
+		properties[name] = value
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	name := fmt.Sprintf("%s-%s-%d", flag.Arg(0), properties["application.id"], total)
+	var count atomic.Int64
+	tick := func() {
+		switch count.Add(1) {
+		case total / 2:
+			fmt.Println(eventHalf)
+		case total:
+			fmt.Println(eventAll)
+			if err := writeProfile(name+".heap", pprof.WriteHeapProfile); err != nil {
+				slog.Error("could not write the heap profile", "error", err)
+			}
+			stop()
+		}
+	}
+	app, err := streams.New(build(flag.Arg(0), outputTopic(properties["application.id"]), tick), properties, streams.OnRestore(reportRestore),
+		streams.Logger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	if err != nil {
+		return err
+	}
+	if *profile == "" {
+		err = app.Run(ctx)
+	} else {
+		err = writeProfile(name+".cpu", func(w io.Writer) error {
+			defer pprof.StopCPUProfile()
+			return errors.Join(pprof.StartCPUProfile(w), app.Run(ctx))
+		})
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Println(eventClosed)
+	_, err = io.Copy(io.Discard, os.Stdin)
+	return err
+}
+
+func reportRestore(p streams.RestoreProgress) {
+	switch p.Done {
+	case p.Total:
+		fmt.Println(eventRestored)
+	case 0:
+		fmt.Println(eventRestoring)
+	}
+}
+
+func writeProfile(name string, write func(io.Writer) error) error {
+	if *profile == "" {
+		return nil
+	}
+	f, err := os.Create(filepath.Join(*profile, name))
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(f), f.Close())
+}
