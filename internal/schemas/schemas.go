@@ -14,6 +14,7 @@ import (
 	"fmt"
 
 	"barnabas/internal/schemas/avro"
+	"barnabas/internal/schemas/jsonschema"
 	"barnabas/internal/schemas/limits"
 	"barnabas/internal/schemas/protobuf"
 )
@@ -54,7 +55,8 @@ type Schema interface {
 	// AppendFromJSON converts JSON to the payload that follows the magic byte
 	// and the schema id. On error it returns dst unchanged.
 	AppendFromJSON(dst, json []byte) ([]byte, error)
-	// AppendJSON converts a payload to compact JSON. On error it returns dst unchanged.
+	// AppendJSON converts a payload to compact JSON. A JSON Schema payload is
+	// not validated. On error it returns dst unchanged.
 	AppendJSON(dst, payload []byte) ([]byte, error)
 }
 
@@ -101,6 +103,12 @@ func parse(t Type, text string, references []Source, options avro.Options) (Sche
 			return nil, err
 		}
 		return protobufSchema{s}, nil
+	case JSON:
+		s, err := jsonschema.Parse(text, sources)
+		if err != nil {
+			return nil, err
+		}
+		return jsonSchema{s}, nil
 	}
 	return nil, fmt.Errorf("unsupported schema type %s", limits.Quote(string(t)))
 }
@@ -126,6 +134,17 @@ func (protobufSchema) Type() Type { return Protobuf }
 
 func (s protobufSchema) Incompatibilities(writer Schema) []string {
 	if w, ok := writer.(protobufSchema); ok {
+		return s.Schema.Incompatibilities(w.Schema)
+	}
+	return otherType(s, writer)
+}
+
+type jsonSchema struct{ *jsonschema.Schema }
+
+func (jsonSchema) Type() Type { return JSON }
+
+func (s jsonSchema) Incompatibilities(writer Schema) []string {
+	if w, ok := writer.(jsonSchema); ok {
 		return s.Schema.Incompatibilities(w.Schema)
 	}
 	return otherType(s, writer)

@@ -116,3 +116,6 @@ func (v Value) Int64() (int64, bool) {
 	}
 	return v.Decimal().Int64()
 }
+
+// Digits returns the number of significant digits of d.
+func (d Decimal) Digits() int { return len(d.digits) }
