@@ -1,0 +1,293 @@
+//nolint:errcheck // the snippets defer Close, as programs do
+package client_test
+
+// This file holds the Go snippets of docs/clients, and runs them.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+)
+
+// A snippet may differ from its copy in white space, and in the broker's address.
+func TestManualSnippetsAreInThisFile(t *testing.T) {
+	squeeze := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	source, err := os.ReadFile("manual_test.go")
+	succeed(t, err)
+	pages, err := filepath.Glob("../docs/clients/*.md")
+	succeed(t, err)
+	snippets := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		succeed(t, err)
+		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(text, -1) {
+			snippets++
+			snippet := strings.ReplaceAll(string(block[1]), `"localhost:9092"`, "address")
+			if !strings.Contains(squeeze(string(source)), squeeze(snippet)) {
+				t.Errorf("%s has a snippet that manual_test.go lacks:\n%s", page, snippet)
+			}
+		}
+	}
+	if snippets == 0 {
+		t.Error("found no snippets")
+	}
+}
+
+func succeed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestManualProduceAndConsume(t *testing.T) {
+	address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	id, order := []byte("ann"), []byte("apples")
+	succeed(t, func() error {
+		producer, err := client.NewProducer(client.Properties{"bootstrap.servers": address})
+		if err != nil {
+			return err
+		}
+		defer producer.Close()
+
+		producer.Send(ctx, client.ProducerRecord{Topic: "orders", Key: id, Value: order}, nil)
+		return producer.Flush(ctx)
+	}())
+
+	var got string
+	process := func(r *client.Record) { got = string(r.Key) + ":" + string(r.Value); stop() }
+	err := func() error {
+		consumer, err := client.NewConsumer(client.Properties{
+			"bootstrap.servers": address, "group.id": "billing", "auto.offset.reset": "earliest",
+		})
+		if err != nil {
+			return err
+		}
+		defer consumer.Close()
+		if err := consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}); err != nil {
+			return err
+		}
+		for {
+			records, err := consumer.Poll(ctx)
+			if err != nil {
+				return err
+			}
+			for record := range records.All() {
+				process(record)
+			}
+		}
+	}()
+	if !errors.Is(err, context.Canceled) || got != "ann:apples" {
+		t.Errorf("read %q and ended with %v", got, err)
+	}
+}
+
+func TestManualPartitioner(t *testing.T) {
+	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 8)).Addr()}
+	producer, err := client.NewProducer(properties, client.Partitioner(func(topic string, key, value []byte, partitions int) int32 {
+		if bytes.HasPrefix(key, []byte("priority/")) {
+			return 0
+		}
+		return -1
+	}))
+	succeed(t, err)
+	defer producer.Close()
+	for prefix, wantSpread := range map[string]bool{"priority/": false, "other/": true} {
+		spread := false
+		for i := range 4 {
+			sent, err := producer.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Key: fmt.Append(nil, prefix, i)})
+			succeed(t, err)
+			spread = spread || sent.Partition != 0
+		}
+		if spread != wantSpread {
+			t.Errorf("keys %s* outside partition 0: %v", prefix, spread)
+		}
+	}
+}
+
+func TestManualMetrics(t *testing.T) {
+	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()}
+	latency := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "latency_seconds"}, []string{"api"})
+	producer, err := client.NewProducer(properties, client.Metrics(client.MetricsHooks{
+		Request: func(m client.RequestMetrics) {
+			latency.WithLabelValues(m.API).Observe(m.Latency.Seconds())
+		},
+	}))
+	succeed(t, err)
+	producer.Send(t.Context(), client.ProducerRecord{Topic: "orders"}, nil)
+	succeed(t, producer.Close())
+	if !latency.DeleteLabelValues("Produce") {
+		t.Error("no Produce request was observed")
+	}
+}
+
+func TestManualAssignor(t *testing.T) {
+	properties := client.Properties{
+		"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 3)).Addr(), "auto.offset.reset": "earliest",
+	}
+	fill(t.Context(), client.Properties{"bootstrap.servers": properties["bootstrap.servers"]}, "orders", "apples")
+	properties["group.id"] = "billing"
+	failover := client.Assignor{
+		Name: "failover",
+		Assign: func(topics map[string][]client.PartitionInfo, members []client.MemberSubscription) (map[string]client.MemberAssignment, error) {
+			var all client.MemberAssignment
+			for _, topic := range members[0].Topics {
+				for _, p := range topics[topic] {
+					all.Partitions = append(all.Partitions, p.TopicPartition)
+				}
+			}
+			return map[string]client.MemberAssignment{members[0].MemberID: all}, nil
+		},
+	}
+	consumer, err := client.NewConsumer(properties, client.Assignors(failover))
+	succeed(t, err)
+	defer consumer.Close()
+	succeed(t, consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}))
+	_, err = consumer.Poll(t.Context())
+	succeed(t, err)
+	if got := consumer.Assignment(); len(got) != 3 {
+		t.Errorf("assigned %v", got)
+	}
+}
+
+// The first transaction has a record that cannot be sent, so it aborts and is repeated.
+func TestManualTransactions(t *testing.T) {
+	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("bills", 1)).Addr()}
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	fill(ctx, properties, "orders", "apples", "pears")
+	consumer, err := client.NewConsumer(and(properties, "group.id", "billing", "auto.offset.reset", "earliest",
+		"enable.auto.commit", "false", "isolation.level", "read_committed"))
+	succeed(t, err)
+	defer consumer.Close()
+	succeed(t, consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}))
+	producer, err := client.NewProducer(and(properties, "transactional.id", "billing-1"))
+	succeed(t, err)
+	defer producer.Close()
+	calls := 0
+	process := func(r *client.Record) client.ProducerRecord {
+		if calls++; calls == 2 {
+			return client.ProducerRecord{Topic: "bills", Value: make([]byte, 2<<20)}
+		}
+		return client.ProducerRecord{Topic: "bills", Value: r.Value}
+	}
+	loop := func() error {
+		if err := producer.InitTransactions(ctx); err != nil {
+			return err
+		}
+		for {
+			records, err := consumer.Poll(ctx)
+			if err != nil {
+				return err
+			}
+			err = producer.InTransaction(ctx, func() error {
+				for record := range records.All() {
+					producer.Send(ctx, process(record), nil)
+				}
+				return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
+			})
+			if client.IsFatal(err) {
+				return err
+			}
+			if err != nil { // aborted: read the same records again
+				if err := consumer.Rewind(ctx); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	ended := make(chan error)
+	go func() { ended <- loop() }()
+	got := read(ctx, properties, "bills", 2)
+	stop()
+	if err := <-ended; !slices.Equal(got, []string{"apples", "pears"}) || calls < 3 {
+		t.Errorf("read %q after %d calls; the loop ended with %v", got, calls, err)
+	}
+}
+
+func TestManualAdmin(t *testing.T) {
+	address, ctx := kafkatest.StartCluster(t, 3).Addrs()[0], t.Context()
+	for range 2 {
+		succeed(t, func() error {
+			admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address})
+			if err != nil {
+				return err
+			}
+			defer admin.Close()
+
+			err = admin.CreateTopics(ctx, client.NewTopic{Name: "orders", Partitions: 6})
+			if err != nil && !errors.Is(err, client.ErrTopicExists) {
+				return err
+			}
+			return nil
+		}())
+	}
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address})
+	succeed(t, err)
+	defer admin.Close()
+
+	partitions := []client.TopicPartition{{Topic: "orders", Partition: 0}, {Topic: "orders", Partition: 6}}
+	ends, err := admin.ListOffsets(ctx, client.LatestOffset, partitions...)
+	var failed *client.ResourceError
+	if errors.As(err, &failed) {
+		log.Printf("%s: %v", failed.Resource, failed.Err) // the first failure, such as "partition orders-3"
+	}
+	for partition, offset := range ends { // the other partitions
+		fmt.Println(partition, offset)
+	}
+	if len(ends) != 1 || failed == nil || failed.Resource != "partition orders-6" {
+		t.Errorf("ListOffsets returned %v, %v", ends, err)
+	}
+
+	err = admin.ValidateOnly().AlterConfigsOf(ctx, map[client.ConfigResource][]client.ConfigChange{
+		client.TopicConfigs("orders"): {client.Set("retention.ms", "86400000"), client.Unset("segment.ms")},
+		client.BrokerConfigs("1"):     {client.Set("log.cleaner.threads", "2")},
+	})
+	succeed(t, err)
+
+	target := map[client.TopicPartition][]int32{{Topic: "orders", Partition: 0}: {3, 1, 2}}
+	err = admin.AlterPartitionReassignments(ctx, target, client.ReassignmentOptions{KeepReplicationFactor: true})
+	succeed(t, err)
+}
+
+func TestOrders(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("orders", 3))
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": node.Addr()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	if _, err := producer.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Value: []byte("1")}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestManualCluster(t *testing.T) {
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 3))
+	properties := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")}
+	// Start the clients under test, then:
+	if err := cluster.Node(cluster.Leader("orders", 0)).Crash(); err != nil {
+		t.Fatal(err)
+	}
+	producer, err := client.NewProducer(properties)
+	succeed(t, err)
+	defer producer.Close()
+	_, err = producer.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Partition: new(int32(0))})
+	succeed(t, err)
+}
