@@ -92,10 +92,10 @@ func TestPages(t *testing.T) {
 	f.want("GET", "/metrics", "", 200, "numbers\n")
 	f.want("GET", "/livez", "", 200, "ok\n")
 	f.want("GET", "/topics/why?topic=a", "", 200, `{"topic":"a"}`+"\n")
-	f.want("GET", "/topics/why", "", 400, "which topic? /topics/why?topic=NAME\n")
+	f.want("GET", "/topics/why", "", 400, "no topic is named; use /topics/why?topic=NAME\n")
 	f.want("GET", "/groups/why?group=b", "", 404, "no b\n")
 	f.want("GET", "/groups/why?group=c", "", 503, "busy\n")
-	f.want("GET", "/groups/why", "", 400, "which group? /groups/why?group=NAME\n")
+	f.want("GET", "/groups/why", "", 400, "no group is named; use /groups/why?group=NAME\n")
 	f.want("GET", "/nothing", "", 404, "404 page not found\n")
 	f.want("GET", "/readyz", "", 503, `{"ready":false,"state":"","recovery":{"logs":{"done":0,"total":0},"segments":{"done":0,"total":0},"bytes":{"done":0,"total":0}},"groups":{"partitions":{"done":0,"total":0},"loading":{"done":0,"total":0}}}`+"\n")
 	f.set(nil, Readiness{Ready: true, State: "serving", Recovery: Recovery{Logs: Progress{2, 3}, Bytes: Progress{5, 10}}, OfflineDirectories: []string{"/d"}})
@@ -144,7 +144,7 @@ func TestLogLevelChanges(t *testing.T) {
 	if f.level.Level() != slog.LevelDebug {
 		t.Errorf("level %v", f.level.Level())
 	}
-	f.want("PUT", "/loglevel", "loud", 400, `slog: level string "loud": unknown name; it is debug, info, warn or error`+"\n")
+	f.want("PUT", "/loglevel", "loud", 400, `slog: level string "loud": unknown name; the levels are debug, info, warn and error`+"\n")
 	f.want("PUT", "/loglevel", "ERROR", 200, "error\n")
 	f.want("GET", "/loglevel", "", 200, "error\n")
 	if err := f.server.Close(); err != nil {

@@ -52,12 +52,12 @@ type Progress struct {
 }
 
 // index is what "/" answers.
-const index = `/metrics        numbers for Prometheus
-/livez          is the process worth keeping
-/readyz         are clients served, is everything recovered
-/groups/why     ?group=NAME: the last rebalances of a group, and where it stands
-/loglevel       level of the log: GET says it, PUT sets it (debug, info, warn, error)
-/topics/why     why old records of ?topic=NAME are still there
+const index = `/metrics        metrics in Prometheus's text format
+/livez          liveness: 200 unless the process cannot continue
+/readyz         readiness: 200 when clients are served and all logs are open
+/groups/why     ?group=NAME: the group's recent rebalances and its lag
+/loglevel       GET returns the log level, PUT sets it (debug, info, warn, error)
+/topics/why     ?topic=NAME: when the topic's old records are deleted, and why
 /debug/pprof/   profiles of the Go runtime
 `
 
@@ -114,7 +114,7 @@ func (s *Server) why(what string, ask func(name string) (any, error)) http.Handl
 		w.Header().Set("Barnabas-Node-Id", strconv.Itoa(int(s.options.NodeID)))
 		name := r.FormValue(what)
 		if name == "" {
-			s.text(w, http.StatusBadRequest, fmt.Sprintf("which %s? %s?%s=NAME\n", what, r.URL.Path, what))
+			s.text(w, http.StatusBadRequest, fmt.Sprintf("no %s is named; use %s?%s=NAME\n", what, r.URL.Path, what))
 			return
 		}
 		answer, err := ask(name)
@@ -145,7 +145,7 @@ func (s *Server) setLevel(w http.ResponseWriter, r *http.Request) {
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(strings.TrimSpace(string(body)))); err != nil {
-		s.text(w, http.StatusBadRequest, fmt.Sprintf("%v; it is debug, info, warn or error\n", err))
+		s.text(w, http.StatusBadRequest, fmt.Sprintf("%v; the levels are debug, info, warn and error\n", err))
 		return
 	}
 	before := s.options.Level.Level()
@@ -173,6 +173,6 @@ func (s *Server) write(w http.ResponseWriter, contentType string, status int, te
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	if _, err := io.WriteString(w, text); err != nil {
-		s.options.Log.Debug("an answer of the admin listener was not taken", "error", err)
+		s.options.Log.Debug("the admin listener could not send a response", "error", err)
 	}
 }

@@ -95,7 +95,7 @@ func (s *Server) Start() {
 	s.started = true
 	s.running.Go(func() {
 		if err := s.http.Serve(s.socket); !errors.Is(err, http.ErrServerClosed) {
-			s.options.Log.Error("the admin listener has ended", "error", err)
+			s.options.Log.Error("the admin listener has stopped", "error", err)
 		}
 	})
 }
@@ -125,7 +125,7 @@ func (s *Server) ownHost(h http.Handler) http.Handler {
 			host = strings.Trim(r.Host, "[]")
 		}
 		if _, err := netip.ParseAddr(host); err != nil && !strings.EqualFold(host, "localhost") {
-			s.text(w, http.StatusForbidden, fmt.Sprintf("the name %q is not of this host: ask by its address or as localhost\n", host))
+			s.text(w, http.StatusForbidden, fmt.Sprintf("the host name %q is not accepted: use an IP address or localhost\n", host))
 			return
 		}
 		h.ServeHTTP(w, r)

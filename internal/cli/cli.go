@@ -174,7 +174,7 @@ func Main(ctx context.Context, argv []string, s Streams) int {
 			return c.run(ctx, args, s)
 		}
 	}
-	fmt.Fprintf(s.Stderr, "barnabas: there is no command %q\n\n", name)
+	fmt.Fprintf(s.Stderr, "barnabas: unknown command %q\n\n", name)
 	return usage(s.Stderr, 1)
 }
 

@@ -28,7 +28,7 @@ func TestEveryDoorLeadsToItsTool(t *testing.T) {
 
 func TestUnknownCommandIsAnError(t *testing.T) {
 	stdout, stderr, exit := call("barnabas", "nosuch")
-	if exit != 1 || stdout != "" || !strings.HasPrefix(stderr, "barnabas: there is no command \"nosuch\"\n") {
+	if exit != 1 || stdout != "" || !strings.HasPrefix(stderr, "barnabas: unknown command \"nosuch\"\n") {
 		t.Errorf("exit %d, %q, %q", exit, stdout, stderr)
 	}
 	if stdout, _, exit := call("barnabas", "--help"); exit != 0 || !strings.Contains(stdout, "console-producer") {

@@ -36,7 +36,7 @@ func TestHelpOfEveryCommand(t *testing.T) {
 	if stdout, _, _ := call("barnabas", "help", "storage", "format"); !strings.Contains(stdout, "--cluster-id") {
 		t.Errorf("help of a subcommand:\n%s", stdout)
 	}
-	if _, stderr, exit := call("barnabas", "help", "nosuch"); exit != 1 || !strings.Contains(stderr, `no command "nosuch"`) {
+	if _, stderr, exit := call("barnabas", "help", "nosuch"); exit != 1 || !strings.Contains(stderr, `unknown command "nosuch"`) {
 		t.Errorf("exit %d, %s", exit, stderr)
 	}
 }

@@ -78,7 +78,7 @@ func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.Broker
 		heartbeat.Facts{Registered: a.registered[id], Departing: b.InControlledShutdown, Leads: func() bool { return a.leads(id) }})
 	var records []metarec.Message
 	if current != next {
-		a.o.Logger.Info("state of a broker in the cluster", "broker", id, "epoch", b.Epoch, "from", current.String(), "to", next.String())
+		a.o.Logger.Info("broker registration changed state", "broker", id, "epoch", b.Epoch, "from", current.String(), "to", next.String())
 		records = a.transition(b, next)
 	}
 	if offline := uuids(req.OfflineLogDirs); slices.ContainsFunc(offline, b.HasDirectory) {

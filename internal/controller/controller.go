@@ -221,7 +221,7 @@ func (c *Controller) resign() {
 	if c.active == nil {
 		return
 	}
-	c.o.Logger.Info("controller is not active any more", "epoch", c.active.epoch)
+	c.o.Logger.Info("controller is no longer active", "epoch", c.active.epoch)
 	c.active = nil
 	c.mu.Lock()
 	c.sessions = nil

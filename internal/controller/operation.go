@@ -147,10 +147,10 @@ func (c *Controller) appendFailed(err error) *refusal {
 		return &noSpace
 	}
 	if code != kafka.ErrNone {
-		c.o.Logger.Warn("metadata records were not taken by the log", "error", err)
+		c.o.Logger.Warn("metadata records could not be appended", "error", err)
 		return &refusal{code: code}
 	}
-	c.o.Logger.Info("metadata records were not taken by the log", "error", err)
+	c.o.Logger.Info("metadata records could not be appended", "error", err)
 	return &refusal{code: kafka.ErrNotController}
 }
 

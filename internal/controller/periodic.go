@@ -70,7 +70,7 @@ func (c *Controller) setTimer() {
 	c.stopTimer = c.o.Clock.AfterFunc(max(at.Sub(c.o.Clock.Now()), 0), func() {
 		// The reserve holds more than one timer can ask for.
 		if err := c.exec.Timer(c.runTasks); err != nil && err != errClosed {
-			c.o.Logger.Error("the controller's periodic tasks stand still", "error", err)
+			c.o.Logger.Error("the controller's periodic tasks cannot run", "error", err)
 		}
 	})
 }
@@ -98,7 +98,7 @@ func (c *Controller) do(a *active, d decision) bool {
 		if refused.code == kafka.ErrKafkaStorageError || refused.code == kafka.ErrNotController {
 			return false // both are logged already
 		}
-		c.o.Logger.Warn("a periodic task of the controller failed; it comes again", "error", refused.code)
+		c.o.Logger.Warn("a periodic task of the controller failed and is retried", "error", refused.code)
 		return false
 	}
 	return true

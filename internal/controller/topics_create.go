@@ -182,7 +182,7 @@ const maxFolderName = 255
 func checkFolders(topic string, partitions int) *refusal {
 	last := kafka.TopicPartition{Topic: topic, Partition: int32(partitions - 1)}
 	if n := len(last.String()); n > maxFolderName {
-		return refuse(kafka.ErrInvalidPartitions, "Partition %d would need a folder with a name of %d bytes; %d are possible.", last.Partition, n, maxFolderName)
+		return refuse(kafka.ErrInvalidPartitions, "Partition %d would need a directory name of %d bytes; the limit is %d.", last.Partition, n, maxFolderName)
 	}
 	return nil
 }

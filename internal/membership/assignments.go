@@ -185,7 +185,7 @@ func (a *Assignments) answered(r *kmsg.AssignReplicasToDirsResponse, err error) 
 	}
 	a.mu.Unlock()
 	if err != nil {
-		a.o.Log.Warn("directories of replicas not told", "replicas", len(sent), "error", err)
+		a.o.Log.Warn("cannot report the log directories of replicas to the controller", "replicas", len(sent), "error", err)
 	}
 	for _, done := range confirmed {
 		done()

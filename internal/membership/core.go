@@ -135,7 +135,7 @@ func (c *core) checkDeadlines(now time.Time) {
 	}
 	for _, deadline := range c.dirDeadlines {
 		if c.state != Stopped && !now.Before(deadline) {
-			c.fail("unable to tell the controller of an offline log directory within log.dir.failure.timeout.ms")
+			c.fail("unable to report an offline log directory to the controller within log.dir.failure.timeout.ms")
 		}
 	}
 }
@@ -192,7 +192,7 @@ func (c *core) maySendCordoned() bool {
 func (c *core) onRegistered(now time.Time, code kafka.ErrorCode, epoch kafka.BrokerEpoch) {
 	c.inFlight = false
 	if code == kafka.ErrInconsistentClusterID {
-		c.fail("the controller belongs to another cluster than this broker's log directories, which are formatted for " + c.o.ClusterID)
+		c.fail("the controller belongs to another cluster; this broker's log directories are formatted for " + c.o.ClusterID)
 		return
 	}
 	if code != kafka.ErrNone {

@@ -258,7 +258,7 @@ func (m *Member) publish() {
 	if before == c.state {
 		return
 	}
-	m.o.Log.Info("state of this broker", "from", before.String(), "to", c.state.String())
+	m.o.Log.Info("this broker changed state", "from", before.String(), "to", c.state.String())
 	if c.failure != "" {
 		m.failure.Store(&c.failure)
 	}

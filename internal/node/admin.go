@@ -49,7 +49,7 @@ func notABroker(string) (any, error) {
 func (n *broker) topicsWhy(topic string) (answer any, err error) {
 	partitions := n.replicas.Why(topic)
 	if len(partitions) == 0 {
-		return nil, admin.Absent(fmt.Sprintf("no partition of topic %q lies on this node", topic))
+		return nil, admin.Absent(fmt.Sprintf("this node has no replica of topic %q", topic))
 	}
 	n.explainHoldups(topic, partitions)
 	return map[string]any{"topic": topic, "partitions": partitions}, nil

@@ -219,7 +219,7 @@ type partitionReport struct {
 func (n *broker) groupsWhy(id string) (answer any, err error) {
 	partitions := int32(n.offsetsPartitions())
 	if partitions == 0 {
-		return nil, admin.Absent("no group has ever been here")
+		return nil, admin.Absent("the cluster has never had a group")
 	}
 	partition := kafka.CoordinatorPartition(id, partitions)
 	if leader, _ := n.cluster.Leader(kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: partition}); leader.Remote {

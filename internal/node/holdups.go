@@ -65,13 +65,13 @@ func (n *broker) tellOf(told holdup.Notices) {
 		log.Warn(holdupText[t.Knowledge], attributes...)
 	}
 	if told.Left > 0 {
-		log.Warn("more transactions hold up consumers of committed records", "count", told.Left, "command", holdup.FindHanging(n.bootstrap(), n.config.Node.ID))
+		log.Warn("more transactions block read_committed consumers", "count", told.Left, "command", holdup.FindHanging(n.bootstrap(), n.config.Node.ID))
 	}
 }
 
 var holdupText = map[holdup.Knowledge]string{
-	holdup.UnderWay: "an open transaction holds up consumers of committed records",
-	holdup.Unknown:  "a hanging transaction holds up consumers of committed records: no coordinator knows it, so nobody ends it",
+	holdup.UnderWay: "an open transaction blocks read_committed consumers",
+	holdup.Unknown:  "a hanging transaction blocks read_committed consumers: no coordinator knows it, so it stays open until it is aborted",
 }
 
 // bootstrap is an address at which tools reach this node.
@@ -91,17 +91,17 @@ func (n *broker) explainHoldups(topic string, partitions []replica.PartitionReas
 		if !ok || r.Start != p.Facts.LastStableOffset {
 			continue
 		}
-		text := fmt.Sprintf("the transaction is that of producer %d with epoch %d", r.ProducerID, r.ProducerEpoch)
+		text := fmt.Sprintf("the transaction belongs to producer %d with epoch %d", r.ProducerID, r.ProducerEpoch)
 		switch r.Knowledge {
 		case holdup.UnderWay:
 			text += fmt.Sprintf(", transactional id %q: %s since %s, with a timeout of %v", r.Transaction.ID, r.Transaction.State, r.Since.UTC().Format(time.RFC3339), r.Transaction.Timeout)
 		case holdup.Unknown:
-			text += ", and no coordinator knows it: it hangs"
+			text += ", and it is hanging: no coordinator knows it"
 		case holdup.Unsure:
-			text += "; not every transaction coordinator has responded, so it may well be in progress"
+			text += "; not every transaction coordinator has responded, so it may still be in progress"
 		}
 		if r.Endable() {
-			text += ". This ends it: " + r.Command(n.bootstrap())
+			text += ". To end it, run: " + r.Command(n.bootstrap())
 		}
 		p.Reasons = append(p.Reasons, why.Reason{Rule: "transaction", Text: text})
 	}

@@ -34,7 +34,7 @@ func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
 	p.write("hanging") // which the coordinator is not told of
 	began := time.Now()
 	f.broker.observeTransactions(began)
-	if strings.Contains(f.log.String(), "holds up") {
+	if strings.Contains(f.log.String(), "blocks read_committed") {
 		t.Error("told of at once")
 	}
 	f.broker.observeTransactions(began.Add(holdup.Patience + time.Second))

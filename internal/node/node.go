@@ -325,7 +325,7 @@ func (n *Node) ActiveController() kafka.BrokerID {
 func (n *shared) fatal(err error) {
 	n.failOnce.Do(func() {
 		n.failure = err
-		n.log.Error("the node cannot go on", "error", err)
+		n.log.Error("the node cannot continue", "error", err)
 		close(n.failed)
 	})
 }

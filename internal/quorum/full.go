@@ -58,7 +58,7 @@ func (q *Quorum) setSpace(now space, cause any) {
 	q.mu.Unlock()
 	switch {
 	case before == enough && now != enough:
-		q.opts.Logger.Error("the disk of the metadata log is full: the cluster does not grow until there is space", "dir", q.dir, "error", cause)
+		q.opts.Logger.Error("the disk of the metadata log is full: new topics, partitions and producer ids are refused until there is space", "dir", q.dir, "error", cause)
 		if !q.machine.SoleVoter() {
 			q.machine.Resign(q.opts.Now())
 		}

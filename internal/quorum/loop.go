@@ -241,7 +241,7 @@ func (q *Quorum) end() error {
 	}
 	q.discardDownload()
 	if q.closeErr = q.log.Close(); vfs.IsFull(q.closeErr) {
-		q.opts.Logger.Warn("no space to close the metadata log: the next start recovers it, as it always does", "dir", q.dir, "error", q.closeErr)
+		q.opts.Logger.Warn("no space to close the metadata log; the next start recovers it", "dir", q.dir, "error", q.closeErr)
 		q.closeErr = nil
 	}
 	return nil

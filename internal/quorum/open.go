@@ -109,7 +109,7 @@ func (q *Quorum) tell(report commitlog.OpenReport) {
 		q.opts.Logger.Error("records of the metadata log cannot be read", "segment", d.Segment, "first_lost", d.FirstLost, "last_lost", d.LastLost, "reason", d.Reason)
 	}
 	if report.BadEpochs != nil {
-		q.opts.Logger.Warn("leader-epoch-checkpoint of the metadata log was made anew from the batches", "reason", report.BadEpochs)
+		q.opts.Logger.Warn("leader-epoch-checkpoint of the metadata log was rebuilt from the batches", "reason", report.BadEpochs)
 	}
 }
 
@@ -154,7 +154,7 @@ func (q *Quorum) matchSnapshots() error {
 	}
 	start := q.log.LogStart()
 	if start > 0 && (!ok || latest.EndOffset < start) {
-		return fmt.Errorf("it starts at offset %d, but no snapshot reaches that far: what lies below is lost", start)
+		return fmt.Errorf("it starts at offset %d, but no snapshot reaches that far: the earlier records are lost", start)
 	}
 	return q.snapshots.remove(q.snapshots.dropBelow(start))
 }

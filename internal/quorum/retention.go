@@ -33,7 +33,7 @@ func (q *Quorum) clean() error {
 	if err != nil {
 		return err
 	}
-	q.opts.Logger.Info("metadata log and snapshots cut to what is to be kept", "start", oldest, "snapshots", n, "files", len(garbage.Files))
+	q.opts.Logger.Info("deleted old segments and snapshots of the metadata log", "start", oldest, "snapshots", n, "files", len(garbage.Files))
 	return errors.Join(q.discard(garbage), q.forget(oldest))
 }
 

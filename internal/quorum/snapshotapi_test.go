@@ -185,7 +185,7 @@ func TestRetentionMovesTheStartOfTheLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "is lost") {
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "are lost") {
 		t.Errorf("opened a log without its beginning: %v", err)
 	}
 }

@@ -207,7 +207,7 @@ func (s *alterSender) note(code kafka.ErrorCode, err error) {
 	s.failing = code != kafka.ErrNone
 	s.mu.Unlock()
 	if begins {
-		s.env.log.Warn("the controller does not take changes of in-sync replicas; asking again", "error", code.String(), "cause", err)
+		s.env.log.Warn("the controller did not accept an ISR change; retrying", "error", code.String(), "cause", err)
 	}
 }
 

@@ -159,7 +159,7 @@ func (m *Manager) settingsFor(c *config.Broker, img *image.Image, topic string, 
 	}
 	overrides := maps.Collect(set.All())
 	for _, w := range m.told.New(config.TopicWithoutEffect(overrides)) {
-		m.env.log.Warn("a setting of topics has no effect in this release", "key", w.Key, "reason", w.Text, "first_topic", topic)
+		m.env.log.Warn("a topic setting has no effect in this release", "key", w.Key, "reason", w.Text, "first_topic", topic)
 	}
 	return m.newSettings(c, topic, overrides)
 }
@@ -167,7 +167,7 @@ func (m *Manager) settingsFor(c *config.Broker, img *image.Image, topic string, 
 func (m *Manager) newSettings(c *config.Broker, topic string, overrides map[string]string) *settings {
 	t, err := c.Topic(overrides)
 	if err != nil {
-		m.env.log.Error("part of a topic's configuration makes no sense and is not used", "topic", topic, "error", err)
+		m.env.log.Error("part of a topic's configuration is invalid and is ignored", "topic", topic, "error", err)
 	}
 	s := newSettings(t, &c.Producers)
 	if _, timed := s.flushInterval(); timed {

@@ -152,7 +152,7 @@ func TestDamagedPartitionIsSetAside(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	n.close()
-	if got := strings.Count(n.logs.String(), "is set aside until the next start"); got != 1 {
+	if got := strings.Count(n.logs.String(), "is marked uncleanable until the next start"); got != 1 {
 		t.Errorf("said %d times\n%s", got, n.logs)
 	}
 }
@@ -195,7 +195,7 @@ func TestCleaningOnAFullDisk(t *testing.T) {
 		t.Error("the directory is offline")
 	}
 	n.close()
-	if got := strings.Count(n.logs.String(), "cannot clean a log: the disk is full"); got != 1 {
+	if got := strings.Count(n.logs.String(), "cannot compact a log because the disk is full"); got != 1 {
 		t.Errorf("said %d times\n%s", got, n.logs)
 	}
 }
@@ -242,7 +242,7 @@ func TestTooLittleMemoryForABatch(t *testing.T) {
 			t.Fatal(p.code(0))
 		}
 	}
-	n.eventually("set aside", func() bool {
+	n.eventually("marked uncleanable", func() bool {
 		s, _ := n.m.Cleaning("c", 0)
 		return strings.Contains(s.Aside, "log.cleaner.dedupe.buffer.size")
 	})

@@ -101,7 +101,7 @@ func (m *Manager) ReadFailed(err *fs.PathError) {
 // that of the metadata log.
 func (m *Manager) directoryFailed(d *Dir, err error) {
 	if d.metadata {
-		m.opts.Fatal(fmt.Errorf("log directory %s, in which the metadata log lies, has failed: %w", d.Path(), err))
+		m.opts.Fatal(fmt.Errorf("log directory %s, which holds the metadata log, has failed: %w", d.Path(), err))
 		return
 	}
 	if m.anyOnline() {

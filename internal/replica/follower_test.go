@@ -355,7 +355,7 @@ func TestGapsOfCompactionSurviveAKill(t *testing.T) {
 		c.must(c.member(1).disk.Remove("/data/" + string(logdir.CleanerOffsets)))
 		for _, b := range c.members {
 			c.start(b.id)
-			c.expectLogged(b.id, 0, "recovery cut")
+			c.expectLogged(b.id, 0, "recovery truncated")
 		}
 		c.publish()
 		c.run(time.Second)

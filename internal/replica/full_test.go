@@ -141,7 +141,7 @@ func TestStoppingOnAFullDisk(t *testing.T) {
 		}
 		disk.SetCapacity(disk.Used() + 10)
 		n.close()
-		if logs := n.logs.String(); strings.Contains(logs, "level=ERROR") || strings.Count(logs, "level=WARN") != 1 || !strings.Contains(logs, "a log directory is full and cannot be left as a clean stop does") {
+		if logs := n.logs.String(); strings.Contains(logs, "level=ERROR") || strings.Count(logs, "level=WARN") != 1 || !strings.Contains(logs, "a log directory is full and cannot be marked as cleanly shut down") {
 			t.Errorf("logged:\n%s", logs)
 		}
 		if n.fatal != nil {

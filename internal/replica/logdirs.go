@@ -56,7 +56,7 @@ func (m *Manager) LogDirs(wanted func(kafka.TopicPartition) bool) []LogDir {
 		}
 		var err error
 		if x.Total, x.Usable, err = d.FS().Space(d.Path()); err != nil {
-			m.env.log.Warn("cannot find out how large a volume is", "dir", d.Path(), "error", err)
+			m.env.log.Warn("cannot read the size of a volume", "dir", d.Path(), "error", err)
 		}
 		x.Replicas = replicas[d]
 		out = append(out, x)

@@ -88,7 +88,7 @@ func (m *Manager) openFound(img *image.Image) {
 		opened.Wait()
 		close(m.recovered)
 		if p := m.Progress(); p.Logs > 0 && !m.stopping() {
-			m.env.log.Info("the logs of the start are open", "logs", p.Logs, "bytes_scanned", p.BytesDone, "took", m.env.now().Sub(begun))
+			m.env.log.Info("opened the logs found at startup", "logs", p.Logs, "bytes_scanned", p.BytesDone, "took", m.env.now().Sub(begun))
 		}
 	})
 }
@@ -103,7 +103,7 @@ func (d *Dir) sort(img *image.Image) (work []*Partition) {
 		case logdir.Live:
 			p, err := d.claim(f.TopicPartition, img)
 			if err != nil {
-				d.fail("look at folders", f.TopicPartition, err)
+				d.fail("scan directories", f.TopicPartition, err)
 				return nil
 			}
 			if p != nil {
@@ -131,7 +131,7 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 	}
 	if ok && (p == nil || p.id.ID != id) {
 		if other := img.Topics.Partition(id, tp.Partition); other != nil && slices.Contains(other.Replicas, d.m.env.self) {
-			d.m.env.log.Warn("left alone: a folder that names a topic of this node but not by its name", "dir", d.Path(), "folder", logdir.Name(tp), "topic_id", id.String())
+			d.m.env.log.Warn("skipped a directory whose topic id belongs to a topic with another name", "dir", d.Path(), "folder", logdir.Name(tp), "topic_id", id.String())
 			return nil, nil
 		}
 	}
@@ -144,20 +144,20 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 		}
 		name, err := d.Retire(tp, logdir.Stray)
 		if err == nil {
-			d.m.env.log.Warn("set aside: a replica that the metadata does not have on this node", "dir", d.Path(), "folder", name)
+			d.m.env.log.Warn("marked a replica as stray: the metadata does not assign it to this node", "dir", d.Path(), "folder", name)
 		}
 		return nil, err
 	}
 	if other := d.assignedCopy(p, img); other != nil {
 		name, err := d.Retire(tp, logdir.Stray)
 		if err == nil {
-			d.m.env.log.Warn("set aside: a second copy of a replica that the metadata has in another log directory", "dir", d.Path(), "folder", name, "replica_in", other.Path())
+			d.m.env.log.Warn("marked a second copy of a replica as stray: the metadata assigns it to another log directory", "dir", d.Path(), "folder", name, "replica_in", other.Path())
 		}
 		return nil, err
 	}
 	if r := p.role.Load(); r.dir != nil {
 		// Which one is right only an operator can say.
-		d.m.opts.Fatal(fmt.Errorf("replica %s lies in two log directories, %s and %s", tp, r.dir.Path(), d.Path()))
+		d.m.opts.Fatal(fmt.Errorf("replica %s is in two log directories, %s and %s", tp, r.dir.Path(), d.Path()))
 		return nil, nil
 	}
 	d.adopt(p)
@@ -175,7 +175,7 @@ func (d *Dir) assignedCopy(p *Partition, img *image.Image) *Dir {
 		}
 		id, ok, err := commitlog.ReadPartitionMetadata(other.FS(), other.Folder(p.id.TopicPartition()))
 		if err != nil {
-			other.fail("look at folders", p.id.TopicPartition(), err)
+			other.fail("scan directories", p.id.TopicPartition(), err)
 		} else if ok && id == p.id.ID {
 			return other
 		}
@@ -308,7 +308,7 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 		}
 	}
 	if lost > 0 {
-		m.env.log.Warn("replicas are offline: they may lie in a log directory that is", "replicas", lost, "first", first)
+		m.env.log.Warn("replicas are offline because they may be in an offline log directory", "replicas", lost, "first", first)
 	}
 	for _, d := range m.dirs {
 		d.forgetEarlier(replicas)
@@ -348,7 +348,7 @@ func (m *Manager) choose(n *newReplica) bool {
 	// out of the log directory ("../…").
 	if err := kafka.CheckTopicName(n.part.id.Topic); err != nil {
 		n.part.leave(offline)
-		m.env.log.Error("a replica is offline: its topic's name cannot be that of a folder", "partition", n.part.id.TopicPartition().String(), "error", err)
+		m.env.log.Error("a replica is offline: its topic's name is not a valid directory name", "partition", n.part.id.TopicPartition().String(), "error", err)
 		return true
 	}
 	d := m.place(m.assignedDirectory(n.reg), m.moves.takePreferred(n.part.id.TopicPartition()))

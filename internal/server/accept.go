@@ -88,7 +88,7 @@ func (l *listener) admit(conn *net.TCPConn) error {
 			break
 		}
 		if s.quota.outOfSockets() {
-			s.clients.say("connections wait for others to end: the process may not open more files (ulimit -n)", "listener", l.options.Name, "client", t.remote(), "connections", s.options.Sockets)
+			s.clients.say("new connections are waiting: the process has reached its limit of open files (ulimit -n)", "listener", l.options.Name, "client", t.remote(), "connections", s.options.Sockets)
 		}
 		select {
 		case <-freed:

@@ -190,7 +190,7 @@ func readRange(p *Piece, b []byte) error {
 	case err == nil || errors.Is(err, io.EOF):
 		return endOfFile(p)
 	}
-	return fmt.Errorf("reading %d bytes at %d for an answer: %w", p.N, p.Off, err)
+	return fmt.Errorf("reading %d bytes at %d for a response: %w", p.N, p.Off, err)
 }
 
 func endOfFile(p *Piece) error {

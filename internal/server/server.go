@@ -263,7 +263,7 @@ func (c *Conn) inspect(at time.Time) {
 	c.mu.Unlock()
 	switch {
 	case stalls:
-		c.setReason(fmt.Errorf("no byte of a request came for %v while others wait for memory", o.StallTimeout))
+		c.setReason(fmt.Errorf("no byte of a request arrived for %v while others wait for memory", o.StallTimeout))
 		c.close()
 	case idles:
 		c.close()
@@ -319,10 +319,10 @@ func (c *Conn) inspectMemory(at time.Time, since time.Duration) {
 	if at.Sub(c.slow) <= limit || c.listener.options.Budget.Waiting() == 0 {
 		return
 	}
-	what := "the rest of a request has not come"
+	what := "the rest of a request has not arrived"
 	switch {
 	case unread:
-		what = "answers were not read"
+		what = "responses were not read"
 	case hungry:
 		what = "there was no memory for the rest of a request"
 	}

@@ -11,7 +11,7 @@ import (
 const unreadShare = 2
 
 // errUnread is why a connection ends that was the slowest of those that read too little.
-var errUnread = errors.New("answers were not read, and all that wait for their readers take too much memory")
+var errUnread = errors.New("responses were not read, and unread responses have reached their memory limit")
 
 // backlog is what full sockets keep back, of all connections that share a budget:
 // what each holds, in the order in which the sockets last took something.

@@ -32,6 +32,9 @@ type Option struct {
 
 // Set holds the options of a tool and, after Parse, what was given.
 type Set struct {
+	// About is a paragraph that --help prints before the options. It may be empty.
+	About string
+
 	options []Option
 	given   map[string][]string
 	rest    []string
@@ -40,7 +43,7 @@ type Set struct {
 // New returns a set of options. "help" and "version" are added to each.
 func New(options ...Option) *Set {
 	options = append(options, Option{Name: "help", Help: "Print usage information."},
-		Option{Name: "version", Help: "Display Kafka version."})
+		Option{Name: "version", Help: "Print the Apache Kafka version that this command matches."})
 	return &Set{options: options, given: map[string][]string{}}
 }
 

@@ -27,7 +27,7 @@ func limitMemory(flag string, environ []string, cgroup int64, log *slog.Logger) 
 			return 0, fmt.Errorf("--memory %s: %w", flag, err)
 		}
 		if size < minMemory {
-			return 0, fmt.Errorf("--memory %s: must be 64M at least", flag)
+			return 0, fmt.Errorf("--memory %s: must be at least 64M", flag)
 		}
 		debug.SetMemoryLimit(size)
 	case lookup(environ, "GOMEMLIMIT") == "" && cgroup > 0:

@@ -86,7 +86,7 @@ func TestWhatCannotStartSaysWhy(t *testing.T) {
 	}{
 		{[]string{"nofile.properties"}, "nofile.properties"},
 		{[]string{file}, "is not formatted"},
-		{[]string{file, "--memory", "12"}, "--memory 12: must be 64M at least"},
+		{[]string{file, "--memory", "12"}, "--memory 12: must be at least 64M"},
 		{[]string{file, "--memory", "lots"}, "--memory lots: must be a number of bytes"},
 		{[]string{file, "--override", "node.id=one"}, "node.id"},
 		{[]string{file, "--auto-format", "--override", "barnabas.admin.listener=" + taken.Addr().String()}, "barnabas.admin.listener: listen tcp " + taken.Addr().String()},
@@ -121,7 +121,7 @@ func TestServerRunsUntilItIsToldToStop(t *testing.T) {
 	}
 	go io.Copy(io.Discard, read)
 	said := string(text[:n])
-	for _, want := range []string{"Barnabas is ready after ", "  clients      127.0.0.1:", "  operators    http://127.0.0.1:", "  data         " + dir} {
+	for _, want := range []string{"Barnabas is ready after ", "  clients      127.0.0.1:", "  admin        http://127.0.0.1:", "  data         " + dir} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
 		}

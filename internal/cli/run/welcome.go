@@ -72,9 +72,9 @@ func (g greeting) String() string {
 		}
 	}
 	if g.admin.IsValid() {
-		line("operators", "http://%s (/metrics, /readyz, /livez, /loglevel, /debug/pprof/)", g.admin)
+		line("admin", "http://%s (/metrics, /readyz, /livez, /loglevel, /debug/pprof/)", g.admin)
 	} else {
-		line("operators", "the admin listener is off: no metrics or health checks")
+		line("admin", "off: no metrics or health checks")
 	}
 	line("data", "%s", strings.Join(g.dirs, ", "))
 	if g.logsOpen < g.logs {

@@ -35,6 +35,9 @@ func Parse(set *options.Set, args []string, o IO, before string) (done bool, exi
 	case err != nil:
 		return true, UsageExit(set, o, fmt.Errorf("%s%w", before, err))
 	case set.Has("help"):
+		if set.About != "" {
+			fmt.Fprintf(o.Stdout, "%s\n\n", set.About)
+		}
 		set.Usage(o.Stdout)
 		return true, 0
 	case set.Has("version"):

@@ -12,7 +12,7 @@ import (
 
 // OutputOption is -o json of tools on joptsimple: output for programs. Kafka's
 // tools have no such option.
-var OutputOption = options.Option{Name: "o", Argument: options.Required, Value: "format", Help: "json prints one JSON document in the place of lines for people."}
+var OutputOption = options.Option{Name: "o", Argument: options.Required, Value: "format", Help: "The output format: json prints one JSON document instead of text."}
 
 // OutputArgument is the same for tools on argparse4j.
 var OutputArgument = argparse.Option{Long: "--output", Short: "-o"}

@@ -262,7 +262,7 @@ func (h *consumerOp) subscribe(old, next *consumergroup.Member) (changed bool, r
 	}
 	before := h.preferred()
 	if held, _ := h.c.consumerBytes.Get(struct{}{}); next.Bytes() > old.Bytes() && held+next.Bytes() > maxHeldBytes {
-		return false, refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has no room for more subscriptions.")
+		return false, refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has reached its limit on the size of subscriptions.")
 	}
 	known := h.draft.Member(next.ID)
 	if known == nil || !next.Same(old) {

@@ -222,7 +222,7 @@ func (s *shard[M]) flush() kafka.ErrorCode {
 	s.r.count.records.Add(int64(s.batch.records))
 	s.r.count.bytes.Add(int64(len(built)))
 	if at.End != s.next {
-		s.reload(fmt.Sprintf("a batch that was to end at offset %d ends at %d: somebody else writes to the partition", s.next, at.End))
+		s.reload(fmt.Sprintf("a batch that was to end at offset %d ends at %d: the partition has another writer", s.next, at.End))
 		return kafka.ErrNotCoordinator
 	}
 	s.registry.Mark(int64(at.End))

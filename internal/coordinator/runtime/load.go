@@ -153,7 +153,7 @@ func (l *load[M]) entries(data []byte) error {
 			err = l.entry(rest[:h.Size], &h)
 		}
 		if err != nil {
-			return fmt.Errorf("entry at or behind offset %d: %w", l.next, err)
+			return fmt.Errorf("entry at or after offset %d: %w", l.next, err)
 		}
 		l.bytes.Add(int64(h.Size))
 		l.next = max(l.next, h.NextOffset())

@@ -42,7 +42,7 @@ func (s *shard[M]) mark(m kafka.Marker, done func(kafka.ErrorCode)) {
 		}
 		done(code)
 	case at.End != s.next+1:
-		s.reload(fmt.Sprintf("a marker at offset %d ends at %d: somebody else writes to the partition", s.next, at.End))
+		s.reload(fmt.Sprintf("a marker at offset %d ends at %d: the partition has another writer", s.next, at.End))
 		done(kafka.ErrNotCoordinator)
 	default:
 		s.core.Ended(m.ProducerID, m.ProducerEpoch, m.Commit)

@@ -167,7 +167,7 @@ func (s *shard[M]) adopt(wanted *Leadership) {
 
 // reload throws the state away and loads it anew.
 func (s *shard[M]) reload(why string) {
-	s.r.o.Log.Error("the coordinator's state is loaded anew", "partition", s.name(), "reason", why)
+	s.r.o.Log.Error("reloading the coordinator's state", "partition", s.name(), "reason", why)
 	s.unload(gone)
 	s.startLoad()
 }
@@ -230,7 +230,7 @@ func (s *shard[M]) loaded(l *load[M]) {
 	if l.err != nil {
 		s.setPhase(failed)
 		if code := kafka.ErrorCode(0); errors.As(l.err, &code) && code == kafka.ErrNotLeaderOrFollower {
-			s.r.o.Log.Info("not loaded: this node leads the partition no longer", "partition", s.name(), "leader_epoch", l.led.Epoch)
+			s.r.o.Log.Info("not loaded: this node no longer leads the partition", "partition", s.name(), "leader_epoch", l.led.Epoch)
 			return
 		}
 		s.r.o.Log.Error("a coordinator's partition cannot be loaded; requests for its keys are refused with NOT_COORDINATOR",

@@ -71,7 +71,7 @@ func (l *Loader) WriteSnapshot() bool {
 		log.Error("metadata snapshot failed; it is tried again when the next one is due", "error", err)
 	case made && l.failing:
 		l.failing = false
-		log.Info("metadata snapshot made, after some had failed")
+		log.Info("metadata snapshots are written again")
 	case made:
 		log.Debug("metadata snapshot made")
 	default:

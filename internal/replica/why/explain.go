@@ -28,11 +28,11 @@ type explanation struct {
 func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 	x := explanation{f: f, now: now}
 	if f.State != "online" {
-		x.add("offline", 0, "the replica is %s: nothing of it is deleted", f.State)
+		x.add("offline", 0, "the replica is %s, so nothing is deleted", f.State)
 		return x.out
 	}
 	if f.Failure != "" {
-		x.add("failure", 0, "retention could not look at the log at %s: %s", when(f.FailureAt), f.Failure)
+		x.add("failure", 0, "the retention check at %s failed: %s", when(f.FailureAt), f.Failure)
 	}
 	if f.Bytes == 0 {
 		x.add("empty", 0, "there are no records")
@@ -44,7 +44,7 @@ func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 		x.compaction()
 	}
 	if f.WaitingFiles > 0 {
-		x.add("file-delete-delay", f.WaitingUntil, "%s of deleted segments, of the log no more, leave the disk by %s (file.delete.delay.ms)",
+		x.add("file-delete-delay", f.WaitingUntil, "%s of deleted segments will be removed from the disk by %s (file.delete.delay.ms)",
 			count(int64(f.WaitingFiles), "file"), when(f.WaitingUntil))
 	}
 	return x.out
@@ -60,14 +60,14 @@ func (x *explanation) policy() {
 	switch {
 	case f.Delete:
 		if f.Oldest.End > f.HighWatermark {
-			x.add("uncommitted", 0, "the oldest segment reaches over the high watermark %d: only what is committed is deleted", f.HighWatermark)
+			x.add("uncommitted", 0, "the oldest segment extends beyond the high watermark %d, and only committed records are deleted", f.HighWatermark)
 		}
 		x.byTime()
 		x.bySize()
 	case f.Compact:
-		x.add("cleanup-policy", 0, "cleanup.policy is compact: neither age nor size deletes anything, a record goes when a newer one has its key")
+		x.add("cleanup-policy", 0, "cleanup.policy is compact: age and size delete nothing, and a record is removed only after a newer one with the same key")
 	default:
-		x.add("cleanup-policy", 0, "cleanup.policy is empty: nothing is deleted but below the log start")
+		x.add("cleanup-policy", 0, "cleanup.policy is empty: only segments below the log start offset are deleted")
 	}
 }
 
@@ -83,42 +83,42 @@ func (x *explanation) check(at kafka.TimestampMs) kafka.TimestampMs {
 func (x *explanation) byTime() {
 	f, oldest := x.f, x.f.Oldest
 	if f.RetentionMs < 0 {
-		x.add("retention-ms", 0, "retention.ms is -1: age deletes nothing")
+		x.add("retention-ms", 0, "retention.ms is -1: there is no time limit")
 		return
 	}
 	due := oldest.LargestTimestamp + f.RetentionMs
 	if due < oldest.LargestTimestamp || due > latest {
-		x.add("future-timestamp", 0, "the oldest segment has a record of %s: no clock will ever be retention.ms=%d (%s) behind that",
+		x.add("future-timestamp", 0, "the oldest segment has a record from %s, so it never expires under retention.ms=%d (%s)",
 			when(oldest.LargestTimestamp), f.RetentionMs, span(f.RetentionMs))
 		return
 	}
 	gone := x.check(due + 1)
 	if oldest.LargestTimestamp > x.now {
-		x.add("future-timestamp", gone, "the oldest segment has a record of %s, which is %s in the future: by retention.ms=%d (%s) it stays until %s",
+		x.add("future-timestamp", gone, "the oldest segment has a record dated %s, which is %s in the future; retention.ms=%d (%s) keeps it until %s",
 			when(oldest.LargestTimestamp), span(oldest.LargestTimestamp-x.now), f.RetentionMs, span(f.RetentionMs), when(due))
 		return
 	}
 	if due < x.now {
-		x.add("retention-ms", gone, "the newest record of the oldest segment is of %s, older than retention.ms=%d (%s): it goes at the next check, at %s",
+		x.add("retention-ms", gone, "the oldest segment has expired: its newest record, dated %s, is older than retention.ms=%d (%s). The next retention check deletes it at %s",
 			when(oldest.LargestTimestamp), f.RetentionMs, span(f.RetentionMs), when(gone))
 		return
 	}
-	x.add("retention-ms", gone, "a segment goes as a whole when its newest record is older than retention.ms=%d (%s): the oldest one's is of %s, so it stays until %s, and goes at the check at %s",
+	x.add("retention-ms", gone, "retention.ms=%d (%s) counts from a segment's newest record, which in the oldest segment is dated %s. That segment expires at %s and is deleted at the retention check at %s",
 		f.RetentionMs, span(f.RetentionMs), when(oldest.LargestTimestamp), when(due), when(gone))
 }
 
 func (x *explanation) bySize() {
 	f := x.f
 	if f.RetentionBytes < 0 {
-		x.add("retention-bytes", 0, "retention.bytes is -1: size deletes nothing")
+		x.add("retention-bytes", 0, "retention.bytes is -1: there is no size limit")
 		return
 	}
 	if missing := f.RetentionBytes + f.Oldest.Bytes - f.Bytes; missing > 0 {
-		x.add("retention-bytes", 0, "the log has %s, retention.bytes is %s: the oldest segment of %s goes when %s more have come, so that the limit stays filled without it",
+		x.add("retention-bytes", 0, "the log has %s and retention.bytes is %s. The oldest segment (%s) is deleted once the other segments reach that limit, after %s more",
 			size(f.Bytes), size(f.RetentionBytes), size(f.Oldest.Bytes), size(missing))
 		return
 	}
-	x.add("retention-bytes", f.NextCheck, "the log has %s, retention.bytes is %s: the oldest segment of %s goes at the next check, at %s",
+	x.add("retention-bytes", f.NextCheck, "the log has %s and retention.bytes is %s. The next retention check deletes the oldest segment (%s) at %s",
 		size(f.Bytes), size(f.RetentionBytes), size(f.Oldest.Bytes), when(f.NextCheck))
 }
 
@@ -126,9 +126,9 @@ func (x *explanation) logStart() {
 	f := x.f
 	switch {
 	case f.Segments > 1 && f.Oldest.End <= f.LogStart:
-		x.add("log-start", f.NextCheck, "the oldest segment lies below the log start %d: it goes at the next check, at %s", f.LogStart, when(f.NextCheck))
+		x.add("log-start", f.NextCheck, "the oldest segment is below the log start offset %d. The next retention check deletes it at %s", f.LogStart, when(f.NextCheck))
 	case f.LogStart > f.Oldest.Base:
-		x.add("log-start", 0, "records %d to %d lie below the log start and are not served; their bytes go with the segment, which ends at %d",
+		x.add("log-start", 0, "offsets %d to %d are below the log start offset and cannot be read. Their space is freed with the segment, which ends at offset %d",
 			f.Oldest.Base, f.LogStart-1, f.Oldest.End-1)
 	}
 }
@@ -144,14 +144,14 @@ func (x *explanation) segment() {
 	if f.Segments == 1 {
 		which = "all records are in the active segment, which"
 	}
-	x.add("segment", f.RollsAt, "%s has %s: it is written to until it has %s (segment.bytes) or until the first record of %s or later comes (segment.ms)",
+	x.add("segment", f.RollsAt, "%s has %s. It rolls at %s (segment.bytes), or at the first record dated %s or later (segment.ms)",
 		which, size(f.Active.Bytes), size(f.SegmentBytes), when(f.RollsAt))
 }
 
 func (x *explanation) transaction() {
 	f := x.f
 	if f.LastStableOffset < f.HighWatermark {
-		x.add("transaction", 0, "a transaction is open since offset %d: compaction stops there, and so do consumers that read committed records (deletion does not)", f.LastStableOffset)
+		x.add("transaction", 0, "an open transaction begins at offset %d. Compaction and read_committed consumers stop there, but retention does not", f.LastStableOffset)
 	}
 }
 
@@ -161,26 +161,26 @@ func (x *explanation) compaction() {
 		return
 	}
 	if c.LastEnd > 0 {
-		x.add("compaction", 0, "compaction was last done at %s; offsets below %d are clean", when(c.LastEnd), c.FirstDirty)
+		x.add("compaction", 0, "the last compaction ended at %s; offsets below %d are compacted", when(c.LastEnd), c.FirstDirty)
 	}
 	switch {
 	case c.Disabled:
-		x.add("compaction", 0, "the cleaner is switched off (log.cleaner.enable, log.cleaner.threads): nothing is compacted")
+		x.add("compaction", 0, "the log cleaner is disabled (log.cleaner.enable, log.cleaner.threads), so nothing is compacted")
 	case c.Aside != "":
-		x.add("compaction", 0, "the partition is set aside and not compacted any more: %s", c.Aside)
+		x.add("compaction", 0, "the partition is marked uncleanable and is no longer compacted: %s", c.Aside)
 	case c.Busy:
-		x.add("compaction", 0, "it is being compacted now")
+		x.add("compaction", 0, "the partition is being compacted now")
 	case c.Due:
-		x.add("compaction", 0, "it is compacted as soon as a cleaner thread is free: %s", x.ratio(c))
+		x.add("compaction", 0, "compaction starts as soon as a cleaner thread is free: %s", x.ratio(c))
 	case c.FirstDirty >= c.FirstUncleanable:
-		x.add("compaction", 0, "nothing can be compacted now: from offset %d on lies the active segment, or an open transaction, or what is not synced, or records younger than min.compaction.lag.ms=%d (%s)",
+		x.add("compaction", 0, "nothing can be compacted now: the records from offset %d on are in the active segment, blocked by an open transaction, not synced, or younger than min.compaction.lag.ms=%d (%s)",
 			c.FirstUncleanable, c.MinLagMs, span(c.MinLagMs))
 	default:
-		x.add("compaction", 0, "it is not dirty enough to be compacted: %s", x.ratio(c))
+		x.add("compaction", 0, "compaction is not due: %s", x.ratio(c))
 	}
 }
 
 func (x *explanation) ratio(c *Cleaning) string {
-	return fmt.Sprintf("offsets %d to %d were not compacted yet, %.2f of what can be, and min.cleanable.dirty.ratio is %.2f",
+	return fmt.Sprintf("offsets %d to %d are not compacted yet, the dirty ratio is %.2f, and min.cleanable.dirty.ratio is %.2f",
 		c.FirstDirty, c.FirstUncleanable-1, c.DirtyRatio, c.MinRatio)
 }

@@ -59,7 +59,7 @@ func Measure(s *commitlog.Snapshot, checkpoint, recoveryPoint kafka.Offset, rule
 	case checkpoint < s.LogStart():
 		r.FirstDirty, r.BelowStart = s.LogStart(), true
 	case checkpoint > s.LogEnd():
-		r.FirstDirty, r.Reset = s.LogStart(), "it is behind the log's end"
+		r.FirstDirty, r.Reset = s.LogStart(), "it is beyond the log end"
 	}
 	limit := min(s.LastStableOffset(), recoveryPoint)
 	end, err := firstUncleanable(s, r.FirstDirty, limit, rules, now)

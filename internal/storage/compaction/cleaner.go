@@ -283,7 +283,7 @@ func (c *Scheduler) measure(x candidate, now kafka.TimestampMs) (cleaner.Range, 
 		return bounds, err
 	}
 	if bounds.Reset != "" {
-		c.opts.Log.Warn("the offset up to which a log was cleaned makes no sense; all of it is taken for dirty",
+		c.opts.Log.Warn("the cleaner offset of a log is invalid; the whole log is treated as dirty",
 			"partition", p.TopicPartition().String(), "offset", checkpoint, "reason", bounds.Reset)
 	}
 	if bounds.Reset != "" || bounds.BelowStart {
@@ -373,7 +373,7 @@ func (c *Scheduler) failed(x candidate, err error) bool {
 		h.warned = true
 		c.mu.Unlock()
 		if first {
-			c.opts.Log.Warn("cannot clean a log: the disk is full; it is tried again", "partition", tp.String(), "dir", x.dir.Path(), "error", err)
+			c.opts.Log.Warn("cannot compact a log because the disk is full; retrying", "partition", tp.String(), "dir", x.dir.Path(), "error", err)
 		}
 		return false
 	case isSystem(err):
@@ -389,7 +389,7 @@ func (c *Scheduler) failed(x candidate, err error) bool {
 	h := c.history(x.part)
 	h.aside, h.small = err.Error(), small
 	c.mu.Unlock()
-	c.opts.Log.Error("a log cannot be cleaned and is set aside until the next start; the others go on", "partition", tp.String(), "dir", x.dir.Path(), "reason", err)
+	c.opts.Log.Error("a log cannot be compacted and is marked uncleanable until the next start", "partition", tp.String(), "dir", x.dir.Path(), "reason", err)
 	return true
 }
 

@@ -18,7 +18,7 @@ func (d *Dir) keep(doing string, do func() error) {
 	err := do()
 	if vfs.IsFull(err) {
 		if !d.unkept.Swap(true) {
-			d.log.Warn("a log directory is full and cannot be left as a clean stop does: the next start recovers it", "dir", d.path, "while", doing, "error", err)
+			d.log.Warn("a log directory is full and cannot be marked as cleanly shut down; the next start recovers it", "dir", d.path, "while", doing, "error", err)
 		}
 	} else if err != nil {
 		d.Fail(doing, kafka.TopicPartition{}, err)

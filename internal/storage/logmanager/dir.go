@@ -197,7 +197,7 @@ func (d *Dir) Read() (err error) {
 func (d *Dir) readCheckpoint(c logdir.Checkpoint) (map[kafka.TopicPartition]kafka.Offset, error) {
 	offsets, err := logdir.ReadCheckpoint(d.fs, d.path, c)
 	if errors.As(err, new(*logdir.CheckpointError)) {
-		d.log.Warn("a checkpoint makes no sense; going on as if it were empty", "dir", d.path, "file", string(c), "error", err)
+		d.log.Warn("a checkpoint file is invalid and is treated as empty", "dir", d.path, "file", string(c), "error", err)
 		return nil, nil
 	}
 	return offsets, err
@@ -369,6 +369,6 @@ func (d *Dir) removeNow(x deletion) error {
 	if err := logdir.RemoveReplica(d.fs, filepath.Join(d.path, x.folder)); err != nil {
 		return fmt.Errorf("remove %s: %w", x.folder, err)
 	}
-	d.log.Info("deleted a replica's folder", "dir", d.path, "folder", x.folder)
+	d.log.Info("deleted a replica's directory", "dir", d.path, "folder", x.folder)
 	return nil
 }

@@ -138,10 +138,10 @@ func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
 	log := d.log.With("partition", tp.String(), "dir", d.path)
 	for _, c := range r.Cuts {
 		if len(c.Kept) > 0 {
-			log.Error("recovery cut a log where whole batches lie behind bad bytes; the bytes are kept",
+			log.Error("recovery truncated a log that has valid batches after the damage; the removed bytes are kept",
 				"offset", c.Offset, "first_lost", c.FirstLost, "last_lost", c.LastLost, "bytes", c.Bytes, "reason", c.Reason, "kept", c.Kept)
 		} else {
-			log.Warn("recovery cut a torn tail", "offset", c.Offset, "bytes", c.Bytes, "reason", c.Reason)
+			log.Warn("recovery truncated a torn tail", "offset", c.Offset, "bytes", c.Bytes, "reason", c.Reason)
 		}
 	}
 	for _, x := range r.Damages {
@@ -151,10 +151,10 @@ func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
 		log.Warn("a log ended below its checkpointed start and was emptied", "offset", *r.ResetTo)
 	}
 	if r.BadEpochs != nil {
-		log.Warn("leader-epoch-checkpoint was made anew from the batches", "reason", r.BadEpochs)
+		log.Warn("leader-epoch-checkpoint was rebuilt from the batches", "reason", r.BadEpochs)
 	}
 	if len(r.BadSnapshots) > 0 {
-		log.Warn("snapshots of producers could not be read; what they said was read from the batches", "files", r.BadSnapshots)
+		log.Warn("producer snapshots could not be read; the state was rebuilt from the batches", "files", r.BadSnapshots)
 	}
 	if r.SegmentsRecovered+len(r.IndexesRebuilt)+len(r.SwapsFinished) > 0 {
 		log.Debug("recovered a log", "segments", r.SegmentsRecovered, "bytes", r.BytesScanned,

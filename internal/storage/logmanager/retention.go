@@ -98,7 +98,7 @@ func (d *Dir) retentionFailed(p Replica, log *commitlog.Log, err error, now time
 		return
 	}
 	if d.state(p).retentionFailure == nil {
-		d.log.Error("retention cannot look at a log; nothing of it is deleted", "partition", p.TopicPartition().String(), "error", err)
+		d.log.Error("the retention check of a log failed; nothing is deleted from it", "partition", p.TopicPartition().String(), "error", err)
 	}
 	d.update(p, func(s *replicaState) { s.retentionFailure = &failure{err.Error(), now} })
 }

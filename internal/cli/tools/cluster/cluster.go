@@ -19,19 +19,19 @@ func ClusterTool() *argparse.Tool {
 		{Long: "--config"}, {Long: "--command-config", Short: "-c"}, tool.OutputArgument,
 	}
 	id := argparse.Option{Long: "--id", Short: "-i", Required: true, Number: "Integer"}
-	command := func(name, usage, about string, more ...argparse.Option) argparse.Command {
+	command := func(name, usage, about, help string, more ...argparse.Option) argparse.Command {
 		usage = "usage: kafka-cluster " + name + " [-h] [--config CONFIG]\n                     [--command-config COMMAND_CONFIG]" + usage + usageBootstrap
-		return argparse.Command{Name: name, Usage: usage, Help: usage + "\n\n" + about + "\n\n" + helpCluster, Options: append(more, shared...)}
+		return argparse.Command{Name: name, Usage: usage, Help: usage + "\n\n" + about + "\n\n" + helpCluster + help, Options: append(more, shared...)}
 	}
 	return &argparse.Tool{
-		Name: "kafka-cluster", Usage: usageCluster, Help: usageCluster + "\n\nDescribes a cluster and unregisters nodes.\n",
+		Name: "kafka-cluster", Usage: usageCluster, Help: usageCluster + helpClusterCommands,
 		Commands: []argparse.Command{
-			command("cluster-id", "", "Prints the id of the cluster."),
-			command("unregister", " --id ID", "Unregisters a broker that has been removed permanently.", id),
-			command("unregister-controller", " --id ID", "Unregisters a controller that has been removed permanently.", id),
-			command("list-endpoints", "\n                     [--include-fenced-brokers]", "Lists the nodes and where they listen.",
+			command("cluster-id", "", "Prints the id of the cluster.", helpOutput),
+			command("unregister", " --id ID", "Unregisters a broker that has been removed permanently.", helpID, id),
+			command("unregister-controller", " --id ID", "Unregisters a controller that has been removed permanently.", helpID, id),
+			command("list-endpoints", "\n                     [--include-fenced-brokers]", "Lists the nodes and their endpoints.", helpOutput+helpFenced,
 				argparse.Option{Long: "--include-fenced-brokers", Flag: true}),
-			command("api-versions", "", "Lists the requests that each node serves."),
+			command("api-versions", "", "Lists the API versions that each node supports.", helpOutput),
 		},
 	}
 }
@@ -52,8 +52,21 @@ const (
   --command-config COMMAND_CONFIG, -c COMMAND_CONFIG
                         a file of properties for the client
   --config CONFIG       the same, deprecated
-  --output json, -o json
-                        print a JSON document
+`
+	helpOutput          = "  --output json, -o json\n                        print a JSON document\n"
+	helpID              = "  --id ID, -i ID        the id of the node\n"
+	helpFenced          = "  --include-fenced-brokers\n                        also list fenced brokers; needs --bootstrap-server\n"
+	helpClusterCommands = `
+
+Describes a cluster and unregisters nodes.
+
+commands:
+  cluster-id            print the id of the cluster
+  unregister            unregister a broker that has been removed
+  unregister-controller
+                        unregister a controller that has been removed
+  list-endpoints        list the nodes and their endpoints
+  api-versions          list the API versions that each node supports
 `
 )
 

@@ -117,7 +117,7 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 		}
 	}
 	if e.kind.resource == 0 {
-		return tool.Plain("Entity type %s is not supported by this release: quotas and SCRAM credentials are not served by it.", e.kind.plural)
+		return tool.Plain("Entity type %s is not supported: this release has no quotas or SCRAM credentials.", e.kind.plural)
 	}
 	target := tool.TargetOf(set)
 	target.Controllers = set.Get("bootstrap-controller")

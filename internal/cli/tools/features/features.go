@@ -35,13 +35,14 @@ func FeaturesTool() *argparse.Tool {
 			{Long: "--command-config"}, tool.OutputArgument,
 		},
 		Commands: []argparse.Command{
-			command("describe", " [-h] [--node-id NODE_ID] [--output json]\n\nPrints the levels that are supported and finalized, with --output json (-o json) as a document.\n",
+			command("describe", " [-h] [--node-id NODE_ID] [--output json]\n\nPrints the supported and finalized feature levels.\n"+helpDescribe,
 				argparse.Option{Long: "--node-id", Number: "Integer"}, tool.OutputArgument),
-			command("upgrade", " [-h] [--metadata METADATA] [--feature FEATURE] [--release-version RELEASE_VERSION] [--dry-run]\n\nRaises levels.\n",
+			command("upgrade", " [-h] [--metadata METADATA] [--feature FEATURE] [--release-version RELEASE_VERSION] [--dry-run]\n\nRaises feature levels.\n"+helpOptions+helpLevels+helpDryRun,
 				metadata, feature, release, dryRun),
-			command("downgrade", " [-h] [--metadata METADATA] [--feature FEATURE] [--release-version RELEASE_VERSION] [--unsafe] [--dry-run]\n\nLowers levels.\n",
+			command("downgrade", " [-h] [--metadata METADATA] [--feature FEATURE] [--release-version RELEASE_VERSION] [--unsafe] [--dry-run]\n\nLowers feature levels.\n"+helpOptions+helpLevels+helpUnsafe+helpDryRun,
 				metadata, feature, release, unsafe, dryRun),
-			command("disable", " [-h] [--feature FEATURE] [--unsafe] [--dry-run]\n\nLowers levels to 0.\n", feature, unsafe, dryRun),
+			command("disable", " [-h] [--feature FEATURE] [--unsafe] [--dry-run]\n\nLowers feature levels to 0.\n"+helpOptions+helpDisable+helpUnsafe+helpDryRun,
+				feature, unsafe, dryRun),
 			command("version-mapping", " [-h] [--release-version RELEASE_VERSION]\n\nPrints the levels of a release of Apache Kafka.\n", release),
 			command("feature-dependencies", " [-h] --feature FEATURE\n\nPrints the levels that a feature level requires.\n", required),
 		},
@@ -59,12 +60,12 @@ const (
 Describes and changes the feature levels of a cluster.
 
 commands:
-  describe              the levels that are supported and finalized
+  describe              print the levels that are supported and finalized
   upgrade               raise levels, such as --feature group.version=1
   downgrade             lower levels
   disable               lower levels to 0
-  version-mapping       the levels that belong to a release
-  feature-dependencies  the levels that a feature level requires
+  version-mapping       print the levels that belong to a release
+  feature-dependencies  print the levels that a feature level requires
 
 options:
   -h, --help            show this text
@@ -77,6 +78,20 @@ options:
   --output json, -o json
                         print a JSON document (describe)
 `
+	helpOptions  = "\noptions:\n  -h, --help            show this text\n"
+	helpDescribe = helpOptions + `  --node-id NODE_ID     ask this node instead of any
+  --output json, -o json
+                        print a JSON document
+`
+	helpLevels = `  --feature FEATURE     a feature and its new level, as in group.version=1; may be
+                        repeated
+  --release-version RELEASE_VERSION
+                        set all features to the levels of a release, such as 4.1
+  --metadata METADATA   deprecated: the new metadata.version, such as 4.1-IV1
+`
+	helpDisable = "  --feature FEATURE     the name of a feature; may be repeated\n"
+	helpUnsafe  = "  --unsafe              request a downgrade that may lose metadata\n"
+	helpDryRun  = "  --dry-run             validate the change without making it\n"
 )
 
 // Features is kafka-features.

@@ -28,8 +28,8 @@ func MetadataQuorumTool() *argparse.Tool {
 			{Name: "describe", Usage: usageQuorumDescribe, Help: usageQuorumDescribe + helpQuorumDescribe, Options: []argparse.Option{
 				{Long: "--status", Flag: true}, {Long: "--replication", Flag: true}, {Long: "--human-readable", Flag: true}, tool.OutputArgument,
 			}},
-			{Name: "add-controller", Usage: usageQuorumAdd, Help: usageQuorumAdd + "\n", Options: []argparse.Option{{Long: "--dry-run", Flag: true}}},
-			{Name: "remove-controller", Usage: usageQuorumRemove, Help: usageQuorumRemove + "\n", Options: []argparse.Option{
+			{Name: "add-controller", Usage: usageQuorumAdd, Help: usageQuorumAdd + helpQuorumAdd, Options: []argparse.Option{{Long: "--dry-run", Flag: true}}},
+			{Name: "remove-controller", Usage: usageQuorumRemove, Help: usageQuorumRemove + helpQuorumRemove, Options: []argparse.Option{
 				{Long: "--controller-id", Short: "-i", Required: true, Number: "Integer"},
 				{Long: "--controller-directory-id", Short: "-d", Required: true},
 				{Long: "--dry-run", Flag: true}, {Long: "--unregister", Flag: true},
@@ -75,13 +75,35 @@ options:
   --output json, -o json
                         print a JSON document
 `
+	helpQuorumAdd = `
+
+Makes a running controller a voter. Run it on that node, with the node's
+configuration file as --command-config before the word add-controller.
+
+options:
+  -h, --help            show this text
+  --dry-run             print the change without making it
+`
+	helpQuorumRemove = `
+
+Removes a voter from the quorum.
+
+options:
+  -h, --help            show this text
+  --controller-id CONTROLLER_ID, -i CONTROLLER_ID
+                        the voter's node id
+  --controller-directory-id CONTROLLER_DIRECTORY_ID, -d CONTROLLER_DIRECTORY_ID
+                        its directory id, which describe --replication prints
+  --dry-run             print the change without making it
+  --unregister          also remove the controller's registration
+`
 	helpQuorumDescribe = `
 
 options:
   -h, --help            show this text
   --status              print a summary of the quorum
-  --replication         a line for each controller and broker
-  --human-readable      with --replication: times as "ms ago"
+  --replication         print a line for each controller and broker
+  --human-readable      with --replication: print times as "ms ago"
   --output json, -o json
                         print a JSON document
 `

@@ -53,6 +53,7 @@ func Topics(args []string, o tool.IO) int {
 		return why.Run(&why.TopicReport{}, rest, o)
 	}
 	set := TopicsOptions()
+	set.About = "Creates, lists, describes, alters and deletes topics.\nbarnabas topics why TOPIC explains when a topic's old records are deleted."
 	if done, exit := tool.Parse(set, args, o, ""); done {
 		return exit
 	}

@@ -65,7 +65,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 	if len(w.Rebalances) == 0 {
 		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
-		fmt.Fprint(out, "\nLast rebalances, the newest first:\n")
+		fmt.Fprint(out, "\nRecent rebalances, newest first:\n")
 	}
 	for _, r := range w.Rebalances {
 		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, counted(r.Members, "member"))
@@ -92,7 +92,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 		if stuck++; stuck == 1 {
 			fmt.Fprint(out, "\nStuck partitions (the group has members and lag, but commits nothing):\n")
 		}
-		fmt.Fprintf(out, "  %s-%d at %d for %s, behind by %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), counted(p.Lag, "record"))
+		fmt.Fprintf(out, "  %s-%d has been at offset %d for %s, with a lag of %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), counted(p.Lag, "record"))
 	}
 	if stuck == 0 {
 		fmt.Fprint(out, "\nNo partition is stuck.\n")
@@ -103,9 +103,9 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			continue
 		}
 		if behind++; behind == 1 {
-			fmt.Fprint(out, "\nBehind:\n")
+			fmt.Fprint(out, "\nPartitions with lag:\n")
 		}
-		fmt.Fprintf(out, "  %s-%d by %s, for %s\n", p.Topic, p.Partition, counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
+		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
 	}
 }
 

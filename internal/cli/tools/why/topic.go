@@ -115,7 +115,7 @@ func askForPartitions(c *whyCluster, node int32, topic string, wanted []int32) (
 		}
 	}
 	if missing := slices.DeleteFunc(slices.Clone(wanted), func(p int32) bool { return found[p] != nil }); len(missing) > 0 {
-		return found, fmt.Errorf("partitions %v: node %d has no replica of them at the moment", missing, node)
+		return found, fmt.Errorf("partitions %v: node %d currently has no replica of them", missing, node)
 	}
 	return found, nil
 }

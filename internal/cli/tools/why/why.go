@@ -65,11 +65,13 @@ func Run(report whyReport, args []string, o tool.IO) int {
 
 func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDefaults) int {
 	set, what := Options(), report.subject()
+	usage := fmt.Sprintf("barnabas %ss why %s [--bootstrap-server HOST:PORT] [--admin HOST:PORT] [-o json]", what, strings.ToUpper(what))
+	set.About = "Usage: " + usage
 	if done, exit := tool.Parse(set, args, o, ""); done {
 		return exit
 	}
 	if len(set.Rest()) != 1 {
-		return tool.UsageExit(set, o, fmt.Errorf("Usage: barnabas %ss why %s [--bootstrap-server HOST:PORT] [--admin HOST:PORT] [-o json]", what, strings.ToUpper(what)))
+		return tool.UsageExit(set, o, fmt.Errorf("Usage: %s", usage))
 	}
 	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
 	var page []byte

@@ -138,7 +138,7 @@ func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 		}
 		commitOffset(t, cluster.Addrs()[0], "readers", "t", p)
 		wantTopic = append(wantTopic, fmt.Sprintf("t-%d on node %d: offsets 0 to 1", p, cluster.Leader("t", int(p))), `transactional id "open": Ongoing`)
-		wantGroup = append(wantGroup, fmt.Sprintf("t-%d by 1 record", p))
+		wantGroup = append(wantGroup, fmt.Sprintf("t-%d has a lag of 1 record", p))
 	}
 	await := func(run func([]string, tool.IO) int, name string, want []string) {
 		t.Helper()
@@ -148,7 +148,7 @@ func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 		inOrder := regexp.MustCompile("(?s)" + strings.Join(want, ".*"))
 		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
 			stdout, stderr, exit := tooltest.Call(run, "--bootstrap-server", cluster.Addrs()[2], "why", name)
-			if strings.Contains(stdout, "it hangs") || time.Now().After(deadline) {
+			if strings.Contains(stdout, "it is hanging") || time.Now().After(deadline) {
 				t.Fatalf("why %s: exit %d\n%s\n%s", name, exit, stdout, stderr)
 			}
 			if exit == 0 && inOrder.MatchString(stdout) {

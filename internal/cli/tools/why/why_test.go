@@ -86,15 +86,15 @@ func TestGroupsWhy(t *testing.T) {
 	stdout, stderr, exit := tooltest.Call(Groups, "why", "a b&c", "--admin", address)
 	want := `Group a b&c is Stable with 1 member.
 
-Last rebalances, the newest first:
+Recent rebalances, newest first:
   1h0m0s ago  session-timeout        took 3.25s, stable: generation 4, 2 members; by m-1 (c): late; did not rejoin in time: m-2
   1h0m0s ago  member-left            took 0s, empty: generation 3, 1 member
 
 Stuck partitions (the group has members and lag, but commits nothing):
-  t-0 at 4 for 1m15s, behind by 6 records
+  t-0 has been at offset 4 for 1m15s, with a lag of 6 records
 
-Behind:
-  t-1 by 1 record, for 2.5s
+Partitions with lag:
+  t-1 has a lag of 1 record, waiting for 2.5s
 `
 	if stdout != want || stderr != "" || exit != 0 {
 		t.Errorf("exit %d, %s\n%s", exit, stderr, stdout)
