@@ -108,6 +108,7 @@
 //	producer_send.go         Send and callbacks
 //	producer_topic.go        metadata, size limit and recreation of a topic
 //	producer_queue.go        partition queues; batches within max.message.bytes
+//	producer_retries.go      counts rejections against retries
 //	producer_partitioner.go  the choice of partitions
 //	producer_linger.go       sending before linger.ms has passed
 //	producer_transactions.go the calls of transactions

@@ -24,6 +24,7 @@ type Producer struct {
 	rack            string // client.rack, if partitioner.rack.aware is set
 	unacknowledged  bool   // acks=0
 	resendsExactly  bool   // idempotent and not transactional
+	retries         int64  // the limit that the producer applies itself, or 0
 	partitioning    partitioning
 	countsHeap      bool // see clientopt.Settings
 

@@ -37,14 +37,17 @@ func (p *Producer) openEngine(ofProperties []kgo.Opt, v values, s settings) (err
 		ofRequest := p.engine.OptValue(kgo.BrokerMaxWriteBytes).(int32)
 		p.batchLimit = func(topic string) int64 { return int64(min(ofTopic(topic), ofRequest)) }
 	}
-	if p.takeOverBufferLimits() {
+	_, ownPartitioner := p.engine.OptValue(kgo.RecordPartitioner).(chosenPartitions)
+	p.enginePlaces = !ownPartitioner || p.engine.OptValue(kgo.DefaultProduceTopicAlways).(bool)
+	if retries := p.countableRetries(); p.takeOverBufferLimits() || retries > 0 {
 		p.engine.Close()
+		if p.retries = retries; retries > 0 {
+			options = append(options, kgo.RecordRetries(math.MaxInt32))
+		}
 		if p.engine, err = kgo.NewClient(append(options, kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0))...); err != nil {
 			return err
 		}
 	}
-	_, ownPartitioner := p.engine.OptValue(kgo.RecordPartitioner).(chosenPartitions)
-	p.enginePlaces = !ownPartitioner || p.engine.OptValue(kgo.DefaultProduceTopicAlways).(bool)
 	p.resendsExactly = p.resendsExactly && !p.engine.OptValue(kgo.DisableIdempotentWrite).(bool)
 	p.unacknowledged = p.engine.OptValue(kgo.RequiredAcks) == kgo.NoAck()
 	p.flushesEngine.Store(p.engine.OptValue(kgo.ManualFlushing).(bool))

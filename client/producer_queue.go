@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"math"
 	"sync/atomic"
@@ -43,6 +44,9 @@ type partitionQueue struct {
 	// rejected is set from the moment a broker rejects a batch that will be resent until
 	// franz-go has returned all records of the partition.
 	rejected atomic.Bool
+	// Only with a finite value of retries; see producer_retries.go.
+	budget    atomic.Pointer[retryBudget]
+	exhausted atomic.Pointer[error] // the rejection that ended the last budget
 
 	// Successful records complete without the lock, unless records are held.
 	_        cacheLine
@@ -104,7 +108,11 @@ func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
 	if s.record.Context = s.cohort; !t.producer.enginePlaces {
 		s.record.Partition = q.partition
 	}
-	t.producer.engine.Produce(s.cohort, &s.record, s.promise)
+	ctx := s.record.Context
+	if t.producer.retries > 0 {
+		ctx = q.retryContext()
+	}
+	t.producer.engine.Produce(ctx, &s.record, s.promise)
 }
 
 // refillLocked moves waiting records to franz-go, as far as the window allows.
@@ -131,6 +139,9 @@ func (s *sending) completed(_ *kgo.Record, err error) {
 	t, q := s.topic, s.queue
 	s.err = err
 	if err != nil {
+		if cause := q.exhausted.Load(); cause != nil && errors.Is(err, context.Canceled) && s.record.Context.Err() == nil {
+			s.err = *cause
+		}
 		t.mu.Lock()
 		q.finished.Add(s.wireSize)
 	} else if q.finished.Add(s.wireSize); q.holding.Load() {
@@ -252,9 +263,15 @@ type rejectionWatch struct {
 	kgo.Logger
 	producer *Producer
 	seen     atomic.Bool // spares producers without rejections the lookup per record
+	counting atomic.Bool // a batch was retried, so responses are worth parsing
 }
 
-func (w *rejectionWatch) Level() kgo.LogLevel { return max(w.Logger.Level(), kgo.LogLevelInfo) }
+func (w *rejectionWatch) Level() kgo.LogLevel {
+	if w.producer.retries > 0 {
+		return kgo.LogLevelDebug
+	}
+	return max(w.Logger.Level(), kgo.LogLevelInfo)
+}
 
 func (w *rejectionWatch) Log(level kgo.LogLevel, text string, pairs ...any) {
 	if text == "batch in a produce request failed" {
@@ -263,6 +280,9 @@ func (w *rejectionWatch) Log(level kgo.LogLevel, text string, pairs ...any) {
 			w.seen.Store(true)
 			q.rejected.Store(true)
 		}
+	}
+	if text == "produced" && w.producer.retries > 0 {
+		w.countRejections(logValue[string](pairs, "to"))
 	}
 	if level <= w.Logger.Level() {
 		w.Logger.Log(level, text, pairs...)
