@@ -170,8 +170,14 @@ func (t *transaction) failLocked(err error) error {
 	}
 	e := &transactionError{fatal: endsProducer(err), err: err}
 	t.state, t.err = failed, e
-	if e.fatal {
+	switch {
+	case e.fatal:
 		t.state = fatal
+	case errors.Is(err, ErrTimeout):
+		// From a commit, ErrTimeout means that the outcome is unknown and the call can be repeated.
+		t.err = &transactionError{err: fmt.Errorf("%w (%v)", ErrTransactionAbortable, err)}
+	case IsRetriable(err):
+		t.err = &transactionError{err: fmt.Errorf("%w (%w)", ErrTransactionAbortable, err)}
 	}
 	return e
 }
