@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -65,9 +66,19 @@ func (l engineLog) Level() kgo.LogLevel {
 }
 
 func (l engineLog) Log(level kgo.LogLevel, text string, pairs ...any) {
-	if level <= kgo.LogLevelWarn {
+	switch {
+	case level > kgo.LogLevelWarn:
+		l.log.Debug(text, pairs...)
+	// These warnings guess a cause, or describe a state that the client leaves by itself.
+	case strings.HasPrefix(text, "metadata has a new ID for a topic"):
+		l.log.Warn("the topic was deleted and created again", "topic", logValue[any](pairs, "topic"))
+	case strings.HasSuffix(text, "(is SASL missing?)"):
+		l.log.Warn("a broker closed a new connection without a response: it is stopping, or requires SASL", pairs...)
+	case strings.HasPrefix(text, "produce partition load error"):
+		l.log.Warn("cannot write to a partition", "topic", logValue[any](pairs, "topic"), "partition", logValue[any](pairs, "partition"), "err", logValue[any](pairs, "err"))
+	case strings.HasPrefix(text, "random error while producing"):
+		l.log.Debug(text, pairs...)
+	default:
 		l.log.Warn(text, pairs...)
-		return
 	}
-	l.log.Debug(text, pairs...)
 }
