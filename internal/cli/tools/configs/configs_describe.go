@@ -7,16 +7,23 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/kafka"
 )
 
 // describeEntities prints the configuration of one entity, or of all of its kind. With all it
 // includes the values that are not set on the entity itself.
 func describeEntities(a *tool.Admin, e entity, all, asJSON bool) error {
-	names, err := selectedNames(a, e)
+	names, err := selectedNames(a, e, all)
 	if err != nil {
 		return err
 	}
 	described, err := describe(a, e.kind, names)
+	if e.named && all && len(described) == 0 {
+		if !asJSON {
+			printEntity(a.IO, e.kind, e.name, nil, all)
+		}
+		return tool.FirstError(err, tool.CodeFailure(kafka.ErrUnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", e.name)))
+	}
 	out := []entityJSON{}
 	for _, name := range names {
 		rows, ok := described[name]
@@ -45,9 +52,14 @@ func describeEntities(a *tool.Admin, e entity, all, asJSON bool) error {
 	return nil
 }
 
-func selectedNames(a *tool.Admin, e entity) ([]string, error) {
+// selectedNames returns no name for an entity that does not exist, except with all: then a
+// missing topic or a broker that is down is an error, and a group shows its defaults.
+func selectedNames(a *tool.Admin, e entity, all bool) ([]string, error) {
 	if !e.named {
 		return entityNames(a, e.kind)
+	}
+	if all {
+		return []string{e.name}, checkNode(a, e)
 	}
 	if found, err := exists(a, e); err != nil || !found {
 		return nil, err
