@@ -17,7 +17,7 @@ type describedTopic struct {
 	name       string
 	id         kafka.UUID
 	partitions []describedPartition
-	configs    []client.ConfigDescription // those that are not defaults, in the broker's order
+	configs    []client.ConfigDescription // those that are not defaults, in Apache Kafka's order
 	minISR     int
 }
 
@@ -115,7 +115,8 @@ func newDescribedTopic(topic client.TopicDescription, configs []client.ConfigDes
 		d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.Leader, replicas: p.Replicas,
 			isr: p.InSync, elr: eligible.Replicas, lastKnownELR: eligible.LastKnown, knowsELR: known})
 	}
-	for _, c := range configs {
+	nameHash := func(c client.ConfigDescription) int32 { return tool.StringHash(c.Name) }
+	for _, c := range tool.AsInHashMap(configs, nameHash, tool.SmallestTable) {
 		if !c.Default {
 			d.configs = append(d.configs, c)
 		}
