@@ -63,6 +63,9 @@ func payloadOf(parser *argparse.Tool, args *argparse.Args, o tool.IO) (*payloadM
 	return m, nil
 }
 
+// defaultPayloadDelimiter also takes CRLF, of which Apache Kafka's tool sends the CR.
+const defaultPayloadDelimiter = `\r?\n`
+
 // readPayloads splits a file at a Java regular expression. A file that begins with a
 // byte-order mark is converted to UTF-8; any other is taken byte for byte.
 func readPayloads(path, delimiter string) ([][]byte, error) {

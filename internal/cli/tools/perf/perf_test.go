@@ -76,6 +76,7 @@ func TestPayloadFiles(t *testing.T) {
 	for _, c := range []struct{ text, delimiter, want string }{
 		{"a;b;", ";", `["a" "b"]`},
 		{"\na\n\nb\n", `\n`, `["a" "" "b"]`},
+		{"a\r\nb\nc\rd\r\n", defaultPayloadDelimiter, `["a" "b" "c\rd"]`},
 		{"a | b|c", ` ?\| ?`, `["a" "b" "c"]`},
 		{"\ufeffa\r\nb", `\R`, `["a" "b"]`},
 		{string(tooltest.EncodeUTF16("\ufeffé\nb", binary.LittleEndian)), `\n`, `["é" "b"]`},

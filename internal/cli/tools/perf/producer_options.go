@@ -15,7 +15,7 @@ func ProducerTool() *argparse.Tool {
 			{Long: "--bootstrap-server"},
 			{Long: "--topic", Required: true},
 			{Long: "--num-records", Required: true, Number: "Long"},
-			{Long: "--payload-delimiter", Default: `\n`},
+			{Long: "--payload-delimiter", Default: defaultPayloadDelimiter},
 			{Long: "--throughput", Required: true, Number: "Double"},
 			{Long: "--producer-props", Plural: true, Many: true}, {Long: "--command-property", Plural: true, Many: true},
 			{Long: "--producer.config"}, {Long: "--command-config"},
@@ -67,7 +67,7 @@ options:
   --payload-file PAYLOAD-FILE
                         a text file; each value is a random part of it
   --payload-delimiter PAYLOAD-DELIMITER
-                        a regular expression between the parts (default: \n)
+                        a regular expression between the parts (default: \r?\n)
   --payload-monotonic   the values are 0, 1, 2 and so on
   --record-key-range KEY-RANGE, --key-distribution {none,range,random}
                         keys from 0 to below KEY-RANGE, in turn or at random
