@@ -181,6 +181,7 @@ func (t *thread) commit() error {
 		if err != nil {
 			return err
 		}
+		t.committed = true
 		t.metrics.commits.Add(1)
 		t.metrics.commitNanos.Add(int64(time.Since(started)))
 	}

@@ -28,9 +28,10 @@ const (
 // coordinator turns the group's events into plans.
 type coordinator struct {
 	*membership
-	member *groupmember.Member
-	grants uint64 // the number of the last grant
-	join   string // of the last subscription
+	member  *groupmember.Member
+	grants  uint64 // the number of the last grant
+	join    string // of the last subscription
+	retrier retrier
 
 	// pending is a request to join that waits for the threads to commit.
 	pending *groupmember.Rebalance
@@ -38,7 +39,7 @@ type coordinator struct {
 
 // coordinate keeps the instance in its group until the membership stops and threads are done.
 func (m *membership) coordinate(threads *sync.WaitGroup) error {
-	c := &coordinator{membership: m}
+	c := &coordinator{membership: m, retrier: m.newRetrier()}
 	properties := m.properties(m.config.Consumer, "member")
 	// Static membership lets a restart after a crash replace its predecessor at once. Unless the
 	// user has asked for it, a clean stop still leaves the group.
@@ -46,7 +47,6 @@ func (m *membership) coordinate(threads *sync.WaitGroup) error {
 	if properties["group.instance.id"] == "" {
 		properties["group.instance.id"], departure = m.config.ApplicationID+"-"+m.processID, groupmember.Leave
 	}
-	retrier := m.newRetrier()
 	for {
 		var err error
 		c.member, err = groupmember.Start(groupmember.Config{Properties: properties, ProtocolType: protocolType, Assign: m.assign, Log: m.config.Log})
@@ -55,7 +55,7 @@ func (m *membership) coordinate(threads *sync.WaitGroup) error {
 		}
 		if err = c.handleEvents(); err != nil {
 			c.lose(err)
-			err = retrier.again(m.running, explain(err))
+			err = c.retrier.again(m.running, explain(err))
 		}
 		m.fail(m.unlessStopped(err))
 		if m.running.Err() != nil {
@@ -103,6 +103,7 @@ func (c *coordinator) handleEvents() error {
 				next.rebalancing, c.pending = true, &e
 				c.publish(&next)
 			case groupmember.Assigned:
+				c.retrier.succeeded()
 				err = c.adopt(e)
 			case groupmember.Lost:
 				c.lose(e.Err)

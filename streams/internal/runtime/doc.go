@@ -39,7 +39,7 @@
 //	delay.go         max.task.idle.ms
 //	commit.go        a thread's producer and commits
 //	global.go        global tables
-//	maintenance.go   purging repartition topics, flushing, watching partition counts
+//	maintenance.go   purging repartition topics, flushing, watching the topics
 //	registry.go      interactive queries
 //	metrics.go       Prometheus metrics
 //	errors.go        which errors are final

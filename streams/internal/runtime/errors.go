@@ -79,6 +79,9 @@ func (r *retrier) again(ctx context.Context, err error) error {
 	}
 }
 
+// failing reports whether a series has begun.
+func (r *retrier) failing() bool { return !r.since.IsZero() }
+
 // succeeded ends the series.
 func (r *retrier) succeeded() { r.since, r.backoff = time.Time{}, 0 }
 

@@ -48,8 +48,8 @@ func New(c *config.Config, topology *graph.Topology) *Instance {
 // TopicName returns a topic's name in the cluster.
 func (in *Instance) TopicName(topic task.Topic) string { return topic.Resolve(in.config.ApplicationID) }
 
-// errPartitionsChanged ends a membership so that the next one starts from the new sizes.
-var errPartitionsChanged = errors.New("the number of partitions of a source topic has changed")
+// errSourcesChanged ends a membership so that the next one starts from the new topics.
+var errSourcesChanged = errors.New("a source topic has more partitions or was deleted")
 
 // Run processes records until ctx ends or an error is final. It may be called once.
 func (in *Instance) Run(ctx context.Context) (err error) {
@@ -80,7 +80,7 @@ func (in *Instance) Run(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		if err = in.runMembership(ctx, t); !errors.Is(err, errPartitionsChanged) {
+		if err = in.runMembership(ctx, t); !errors.Is(err, errSourcesChanged) {
 			return err
 		}
 		in.config.Log.Info("restarting all tasks", "reason", err)
@@ -204,7 +204,7 @@ func (m *membership) fail(err error) {
 		return
 	}
 	m.mu.Lock()
-	if m.err == nil || errors.Is(m.err, errPartitionsChanged) {
+	if m.err == nil || errors.Is(m.err, errSourcesChanged) {
 		m.err = err
 	}
 	m.mu.Unlock()

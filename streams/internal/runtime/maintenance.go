@@ -2,15 +2,21 @@ package runtime
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/client"
+	"barnabas/streams/internal/task"
 )
 
 const (
-	// flushInterval is how often memtables are written. A crash restores at most this much.
-	flushInterval = time.Minute
-	// topicCheckInterval is the longest time between two checks of the source topics' sizes.
+	// flushInterval is how often memtables are written. A crash restores at most this much. The
+	// interval starts at firstFlush and doubles, so that a process that crashes soon after each
+	// start keeps its progress too.
+	flushInterval = 15 * time.Second
+	firstFlush    = time.Second
+	// topicCheckInterval is the longest time between two checks of the topics.
 	topicCheckInterval = 30 * time.Second
 	// purgeTimeout bounds one purge. The next one makes up for a failure.
 	purgeTimeout = 2 * time.Second
@@ -19,7 +25,8 @@ const (
 // maintain does the periodic work.
 func (m *membership) maintain() error {
 	maxAge := time.Duration(min(numberOr(m.config.Consumer["metadata.max.age.ms"], 1<<31), 1<<31)) * time.Millisecond
-	flush, purge := time.NewTicker(flushInterval), time.NewTicker(max(m.config.PurgeInterval, 100*time.Millisecond))
+	untilFlush := firstFlush
+	flush, purge := time.NewTicker(untilFlush), time.NewTicker(max(m.config.PurgeInterval, 100*time.Millisecond))
 	check := time.NewTicker(min(max(maxAge, 100*time.Millisecond), topicCheckInterval))
 	defer flush.Stop()
 	defer purge.Stop()
@@ -30,13 +37,15 @@ func (m *membership) maintain() error {
 		case <-m.running.Done():
 			return nil
 		case <-flush.C:
+			untilFlush = min(2*untilFlush, flushInterval)
+			flush.Reset(untilFlush)
 			err = m.db.Flush()
 		case <-purge.C:
 			m.purge(m.running)
 		case <-check.C:
-			err = m.compareSizes()
+			err = m.compareTopics()
 		case <-m.checkTopics:
-			err = m.compareSizes()
+			err = m.compareTopics()
 		}
 		if err != nil {
 			return err
@@ -51,22 +60,27 @@ func (m *membership) requestTopicCheck() {
 	}
 }
 
-// compareSizes returns errPartitionsChanged if a source topic has grown, or is gone.
-func (m *membership) compareSizes() error {
+// compareTopics returns errSourcesChanged if a source topic has grown, is gone or was created again,
+// and a final error if an internal topic has been deleted.
+func (m *membership) compareTopics() error {
 	m.facts.mu.Lock()
 	clear(m.facts.configs)
 	m.facts.mu.Unlock()
-	sizes, missing, err := m.describeSources(m.running)
+	names := slices.Concat(slices.Sorted(maps.Keys(m.topics.internalIDs)), m.sourceTopics())
+	described, _, err := m.awaitTopics(m.running, names)
 	if err != nil {
-		m.config.Log.Debug("could not check the source topics", "error", err)
+		m.config.Log.Debug("could not check the topics", "error", err)
 		return nil
 	}
-	changed := len(missing) > 0
-	for topic, n := range sizes {
-		changed = changed || n != m.topics.sizes[topic]
-	}
-	if changed {
-		return errPartitionsChanged
+	for _, name := range names {
+		d, exists := described[name]
+		if id, internal := m.topics.internalIDs[name]; internal {
+			if !exists || d.ID != id {
+				return internalTopicGone(name)
+			}
+		} else if d.ID != m.topics.sourceIDs[name] || len(d.Partitions) != int(m.topics.sizes[task.Topic{Name: name}]) {
+			return errSourcesChanged
+		}
 	}
 	return nil
 }

@@ -41,6 +41,8 @@ type logBounds struct {
 	topicID           [16]byte
 	start, end        int64
 	deleteRetentionMs int64
+	// transactional is true if each record is followed by a transaction marker.
+	transactional bool
 }
 
 // unusable returns why a store at c cannot be brought up to date from the log, or "".
@@ -50,6 +52,8 @@ func (c checkpoint) unusable(log logBounds, now time.Time) string {
 		return ""
 	case c.topicID != log.topicID:
 		return "the topic was deleted and created again"
+	case log.transactional && c.offset == log.end-1:
+		return "" // it lacks only the marker of its own last transaction, or an uncommitted record
 	case c.offset > log.end || c.offset < log.start:
 		return "the topic no longer has the store's offset"
 	case c.offset < log.end && now.UnixMilli()-c.currentAt > log.deleteRetentionMs:

@@ -52,7 +52,7 @@ func (c *changelogReader) report(m *membership, last bool) {
 	if !last && done == total {
 		return
 	}
-	m.config.Log.Info("restoring", "store", c.spec.Name, "partition", c.changelog.Partition, "done", done, "total", total)
+	m.config.Log.Info("restoring", "store", c.spec.Name, "partition", c.changelog.Partition, "from", c.from, "done", done, "total", total)
 	if m.config.Restored != nil {
 		m.config.Restored(c.spec.Name, c.changelog.Partition, done, total)
 	}
@@ -143,7 +143,12 @@ func (m *membership) boundsOf(ctx context.Context, partitions []client.TopicPart
 	}
 	logs := make([]logBounds, len(partitions))
 	for i, p := range partitions {
-		logs[i] = logBounds{described[p.Topic].ID, starts[p], ends[p], numberOr(m.topicConfig(ctx, p.Topic)["delete.retention.ms"], defaultDeleteRetentionMs)}
+		id, internal := m.topics.internalIDs[p.Topic]
+		if internal && id != described[p.Topic].ID {
+			return nil, internalTopicGone(p.Topic)
+		}
+		logs[i] = logBounds{topicID: described[p.Topic].ID, start: starts[p], end: ends[p], transactional: internal && m.config.ExactlyOnce,
+			deleteRetentionMs: numberOr(m.topicConfig(ctx, p.Topic)["delete.retention.ms"], defaultDeleteRetentionMs)}
 	}
 	return logs, nil
 }
@@ -164,6 +169,7 @@ func (r *restorer) startReading(s *slot) error {
 		if reason != "" || store.checkpoint.offset == 0 {
 			store.checkpoint = checkpoint{topicID: log.topicID, offset: log.start, currentAt: now.UnixMilli()}
 		}
+		store.checkpoint.offset = max(store.checkpoint.offset, log.start)
 		if s.role != standbyRole && store.checkpoint.offset >= log.end {
 			continue
 		}

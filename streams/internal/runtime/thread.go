@@ -41,6 +41,7 @@ type thread struct {
 	inputs     map[client.TopicPartition]*input
 	lastCommit time.Time
 	busy       bool // whether the last round processed a record
+	committed  bool // whether it committed offsets
 	// alone has the tasks that take turns, and merged the groups whose records are merged by time.
 	alone  []*activeTask
 	merged []*mergeGroup
@@ -85,9 +86,9 @@ func (t *thread) run() (err error) {
 	defer t.delay.close()
 	retrier := t.newRetrier()
 	for t.running.Err() == nil {
-		before := t.lastCommit
+		t.committed = false
 		if err = t.step(); err == nil {
-			if t.lastCommit != before {
+			if retrier.failing() && (t.committed || t.idle()) {
 				retrier.succeeded()
 			}
 			continue
@@ -99,11 +100,24 @@ func (t *thread) run() (err error) {
 			return dropErr
 		}
 		t.metrics.restarts.Add(1)
+		t.requestTopicCheck()
 		if err = retrier.again(t.running, err); err != nil {
 			return t.unlessStopped(err)
 		}
 	}
 	return join(t.finish(), t.dropAll())
+}
+
+// idle reports whether the thread runs all of its tasks and they have nothing left to do.
+func (t *thread) idle() bool {
+	granted := 0
+	for _, g := range t.current.active {
+		if g.thread == t.index {
+			granted++
+		}
+	}
+	return !t.current.rebalancing && len(t.tasks) == granted && !t.needsCommit() &&
+		!slices.ContainsFunc(t.tasks, func(a *activeTask) bool { return !a.Drained() })
 }
 
 // finish makes the last commit. During a rebalance there is no generation to commit under: under

@@ -25,19 +25,46 @@ type topics struct {
 	sizes graph.Sizes
 	// fingerprint is equal on instances that mean the same partitions by each task id.
 	fingerprint string
+	// sourceIDs and internalIDs have the topic ids by name. A topic that is created again has a new one.
+	sourceIDs, internalIDs topicIDs
+}
+
+type topicIDs map[string][16]byte
+
+func idsOf(described map[string]client.TopicDescription) topicIDs {
+	ids := topicIDs{}
+	for name, d := range described {
+		ids[name] = d.ID
+	}
+	return ids
+}
+
+// internalTopicGone stops an application, which would otherwise go on with its input offsets but
+// without the state or the records that belong to them.
+func internalTopicGone(name string) error {
+	return fmt.Errorf("internal topic %s was deleted while the application was running; "+
+		"to rebuild its contents from the input, reset the application with streams-application-reset", name)
 }
 
 // prepareTopics checks the source topics and creates the internal ones.
 func (in *Instance) prepareTopics(ctx context.Context) (*topics, error) {
-	sources, err := in.awaitSources(ctx)
+	described, missing, err := in.awaitTopics(ctx, in.sourceTopics())
 	if err != nil {
 		return nil, err
+	}
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("these source topics do not exist: %v; create them first", missing)
+	}
+	sources := graph.Sizes{}
+	for name, d := range described {
+		sources[task.Topic{Name: name}] = int32(len(d.Partitions))
 	}
 	sizes, err := in.topology.Partitions(sources)
 	if err != nil {
 		return nil, err
 	}
-	if err := in.createInternalTopics(ctx, sizes); err != nil {
+	internalIDs, err := in.createInternalTopics(ctx, sizes)
+	if err != nil {
 		return nil, err
 	}
 	h := fnv.New64a()
@@ -48,29 +75,28 @@ func (in *Instance) prepareTopics(ctx context.Context) (*topics, error) {
 			}
 		}
 	}
-	return &topics{sizes, strconv.FormatUint(h.Sum64(), 16)}, nil
+	return &topics{sizes, strconv.FormatUint(h.Sum64(), 16), idsOf(described), internalIDs}, nil
 }
 
-func (in *Instance) awaitSources(ctx context.Context) (graph.Sizes, error) {
+// awaitTopics describes topics. It gives those that are missing time to appear, since one broker's
+// metadata can be behind.
+func (in *Instance) awaitTopics(ctx context.Context, names []string) (described map[string]client.TopicDescription, missing []string, err error) {
 	for deadline := time.Now().Add(missingTopicWait); ; {
-		sizes, missing, err := in.describeSources(ctx)
-		if err != nil || len(missing) == 0 {
-			return sizes, err
-		}
-		if time.Now().After(deadline) {
-			return nil, fmt.Errorf("these source topics do not exist: %v; create them first", missing)
+		described, err = in.describe(ctx, names)
+		missing = slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, exists := described[name]; return exists })
+		if err != nil || len(missing) == 0 || time.Now().After(deadline) {
+			return described, missing, err
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		}
 	}
 }
 
-// describeSources returns the sizes of the user's source topics.
-func (in *Instance) describeSources(ctx context.Context) (sizes graph.Sizes, missing []string, err error) {
-	var names []string
+// sourceTopics returns the names of the user's source topics.
+func (in *Instance) sourceTopics() (names []string) {
 	for _, sub := range in.topology.Subtopologies {
 		for _, source := range sub.Sources {
 			if !source.Topic.Internal {
@@ -78,16 +104,7 @@ func (in *Instance) describeSources(ctx context.Context) (sizes graph.Sizes, mis
 			}
 		}
 	}
-	described, err := in.describe(ctx, names)
-	sizes = graph.Sizes{}
-	for _, name := range names {
-		if d, exists := described[name]; exists {
-			sizes[task.Topic{Name: name}] = int32(len(d.Partitions))
-		} else {
-			missing = append(missing, name)
-		}
-	}
-	return sizes, missing, err
+	return names
 }
 
 // describe returns the metadata of those topics that exist.
@@ -146,13 +163,13 @@ func (in *Instance) internalTopics(sizes graph.Sizes) map[string]client.NewTopic
 }
 
 // createInternalTopics returns when the cluster's metadata has every internal topic.
-func (in *Instance) createInternalTopics(ctx context.Context, sizes graph.Sizes) error {
+func (in *Instance) createInternalTopics(ctx context.Context, sizes graph.Sizes) (topicIDs, error) {
 	wanted := in.internalTopics(sizes)
 	names := slices.Sorted(maps.Keys(wanted))
 	for attempt := range 8 {
 		described, err := in.describe(ctx, names)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		var missing []client.NewTopic
 		for _, name := range names {
@@ -160,22 +177,22 @@ func (in *Instance) createInternalTopics(ctx context.Context, sizes graph.Sizes)
 			if !exists {
 				missing = append(missing, wanted[name])
 			} else if n := wanted[name].Partitions; len(d.Partitions) != int(n) {
-				return fmt.Errorf("internal topic %s has %d partitions, but the source topics now need %d; "+
+				return nil, fmt.Errorf("internal topic %s has %d partitions, but the source topics now need %d; "+
 					"state cannot follow such a change: reset the application with streams-application-reset", name, len(d.Partitions), n)
 			}
 		}
 		if len(missing) == 0 {
-			return nil
+			return idsOf(described), nil
 		}
 		if err := except(in.admin.CreateTopics(ctx, missing...), client.ErrTopicExists); err != nil {
-			return fromCluster("create internal topics", err)
+			return nil, fromCluster("create internal topics", err)
 		}
 		select {
 		case <-time.After(time.Duration(attempt*attempt) * 10 * time.Millisecond):
 		case <-ctx.Done():
 		}
 	}
-	return fromCluster("create internal topics", errors.New("the metadata does not list them yet"))
+	return nil, fromCluster("create internal topics", errors.New("the metadata does not list them yet"))
 }
 
 // topicFacts caches what tasks need to know about the topics that they write.
