@@ -46,9 +46,6 @@ func StreamsReset(args []string, o tool.IO) int {
 	if err := checkStreamsResetOptions(set); err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	if set.Has("intermediate-topics") {
-		o.Printf("WARN: `--intermediate-topics` is deprecated and will be removed in a future release\n")
-	}
 	tool.WarnDeprecated(set, o, "Option --%s has been deprecated and will be removed in a future version. Use --%s instead.\n", "config-file", "command-config")
 	target := tool.TargetOf(set)
 	if set.Has("config-file") {

@@ -13,6 +13,9 @@ import (
 // resetUserTopics resets the offsets of the input and intermediate topics, and returns those that
 // do not exist.
 func (r *streamsReset) resetUserTopics() (missing []string, err error) {
+	if r.set.Has("intermediate-topics") {
+		r.o.Printf("WARN: `--intermediate-topics` is deprecated and will be removed in a future release\n")
+	}
 	if len(r.inputs)+len(r.intermediates) == 0 {
 		r.o.Printf("No input or intermediate topics specified. Skipping seek.\n")
 		return nil, nil
