@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -88,7 +89,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func startCluster(t *testing.T) *kit.Cluster {
+func startCluster(t *testing.T, properties ...string) *kit.Cluster {
 	dir := t.TempDir()
 	if *keepDir != "" {
 		var err error
@@ -96,7 +97,7 @@ func startCluster(t *testing.T) *kit.Cluster {
 		check(t, err)
 		t.Logf("the nodes are in %s", dir)
 	}
-	c, err := kit.NewCluster(chosenServer(t), dir, kit.ClusterOptions{Combined: 3, Properties: clusterProperties})
+	c, err := kit.NewCluster(chosenServer(t), dir, kit.ClusterOptions{Combined: 3, Properties: slices.Concat(clusterProperties, properties)})
 	check(t, err)
 	c.EndWith(t)
 	check(t, c.Start())

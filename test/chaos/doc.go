@@ -5,6 +5,7 @@
 //	go test . -apache                             the same on Apache Kafka: a check of the checks
 //	go test . -kills 100 -transactions 100000 -java-transactions 50000 -timeout 5h
 //	go test . -v -run TestCluster -faults 100 -seed 7 -keep DIR -timeout 1h
+//	go test . -v -run TestExamplesAreExact -kills 30 -seed 7 -timeout 30m
 //
 // franz-go (transform_test.go) and Apache's Java clients (java/Transform.java, with both
 // protocols of groups and both versions of transactions) consume, process and produce.
@@ -18,5 +19,8 @@
 //	connect_test.go    Kafka Connect
 //	program_test.go    Java and Python programs as processes
 //	cluster_test.go    three nodes; Java, librdkafka (python/transform.py) and franz-go
+//	examples_test.go         the programs in examples as processes; one node; taking over from Java
+//	examples_faults_test.go  three instances of each on three nodes, killed and frozen
+//	examples_load_test.go    their input, and the output that must follow from it
 //	nemesis_test.go    seeded kills and freezes of leaders, the controller and coordinators
 package chaos
