@@ -104,6 +104,8 @@ func (a *Apache) Program(heap string, args ...string) *exec.Cmd {
 }
 
 var toolClasses = map[string]string{
+	"streams-application-reset": "org.apache.kafka.tools.StreamsResetter",
+
 	"topics":               "org.apache.kafka.tools.TopicCommand",
 	"client-metrics":       "org.apache.kafka.tools.ClientMetricsCommand",
 	"configs":              "org.apache.kafka.tools.ConfigCommand",
