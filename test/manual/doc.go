@@ -1,4 +1,4 @@
-// Package manual runs the commands of the README and the quick start against the built
+// Package manual runs the commands of the README and the quick starts against the built
 // binary, in a temporary directory and on free ports.
 //
 // Every fenced block of those pages has one of these kinds:
@@ -9,5 +9,6 @@
 //
 // In the output, "..." matches any text and white space is not compared. A block that ends
 // with "barnabas dev" or "barnabas server" runs until the next such block or the end of the
-// page. PID stands for the process id of node 1 of "barnabas dev".
+// page. PID stands for the process id of node 1 of "barnabas dev". A block that begins with
+// sleep runs only with the flag -sleep.
 package manual

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,7 +18,12 @@ import (
 )
 
 // patience bounds each block.
-const patience = 90 * time.Second
+const patience = 3 * time.Minute
+
+var sleep = flag.Bool("sleep", false, "also run the blocks that begin with sleep")
+
+// buildExamples is the command that builds the Streams examples. It runs in the source tree.
+const buildExamples = "go build -o . ./examples/wordcount ./examples/orders\n"
 
 // elsewhere removes the two commands that need the source tree. kit.BuildBarnabas runs
 // the first, and the gate's unit stage runs the second.
@@ -34,8 +40,8 @@ func TestCommandsOfPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []string{"README.md", "docs/start/quickstart.md"} {
-		t.Run(filepath.Base(page), func(t *testing.T) {
+	for _, page := range []string{"README.md", "docs/start/quickstart.md", "docs/streams/quickstart.md"} {
+		t.Run(page, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("..", "..", page))
 			if err != nil {
 				t.Fatal(err)
@@ -51,6 +57,13 @@ func TestCommandsOfPages(t *testing.T) {
 			defer func() { r.stopServer() }()
 			for _, b := range blocks {
 				b.script = elsewhere.Replace(b.script)
+				if rest, builds := strings.CutPrefix(b.script, buildExamples); builds {
+					b.script = rest
+					r.buildExamples()
+				}
+				if strings.HasPrefix(b.script, "sleep ") && !*sleep {
+					continue
+				}
 				if at := serverCommand.FindStringIndex(b.script); at != nil {
 					r.startServer(b, at[0])
 				} else {
@@ -68,6 +81,16 @@ type reader struct {
 	ports      map[string]string // from ":9092" to the port that replaces it
 	pid        string            // of node 1 of barnabas dev
 	stopServer func()
+}
+
+func (r *reader) buildExamples() {
+	args := strings.Fields(buildExamples)
+	args[3] = r.dir
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = filepath.Join("..", "..")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		r.t.Fatalf("%v\n%s", err, out)
+	}
 }
 
 // localize replaces the ports and the process id of a page by those of this run.
@@ -99,6 +122,9 @@ func (r *reader) run(b block) {
 		cmd := r.shell(ctx, r.localize(b.script))
 		cmd.Stdout, cmd.Stderr = &stdout, &stderr
 		err := cmd.Run()
+		if cmd.Process != nil && strings.Contains(b.script, " &\n") {
+			r.t.Cleanup(func() { _ = cmd.Cancel() }) // fails if the page has stopped its programs
+		}
 		if err == nil && matches(shown, stdout.String()) {
 			r.t.Logf("line %d:\n%s%s%s", b.line, b.script, &stdout, &stderr)
 			return
