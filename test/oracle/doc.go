@@ -51,5 +51,6 @@
 //	samples_test.go         scenes: nodes on which samples are played
 //	samples_*_test.go       what single scenes need
 //
-// streams_test.go checks the recordings of Kafka Streams that package streams replays.
+// streams_test.go checks the recordings of Kafka Streams that package streams replays,
+// and avro_test.go the verdicts of Apache Avro that package schemas replays.
 package oracle

@@ -149,7 +149,10 @@ func (c *compiler) compile(path, text string) (linker.File, error) {
 // withMetaImport adds the import for the options (confluent.*_meta), which
 // Confluent's tools use without one.
 func withMetaImport(text string) string {
-	for rest := text; !strings.Contains(text, metaPath) && rest != ""; rest = rest[tokenLength(rest):] {
+	if strings.Contains(text, metaPath) || !strings.Contains(text, "(confluent.") {
+		return text
+	}
+	for rest := text; rest != ""; rest = rest[tokenLength(rest):] {
 		if option, ok := strings.CutPrefix(rest, "(confluent."); ok && option != "" && strings.HasSuffix(option[:tokenLength(option)], "_meta") {
 			return text + "\nimport \"" + metaPath + "\";"
 		}

@@ -301,7 +301,7 @@ func numberBits(f *field, v jsontree.Value) (uint64, error) {
 	if err != nil && jsontree.IsNumber(text) { // an integer may be written as 1.0 or 1e3
 		bits, err = parseNumber(f.kind, jsontree.ParseDecimal(text).String())
 	}
-	if err != nil || f.enum != nil && f.enum.closed && f.enum.names[int32(bits)] == "" {
+	if err != nil {
 		return 0, fmt.Errorf("%s is not a valid %s", limits.Shorten(text, 40), f.kind)
 	}
 	return bits, nil
