@@ -267,15 +267,15 @@ func (j *foreignJoin[K, L, F, R]) resolver(t *task.Task, emit func(Record[K, Pai
 		left, _, exists := get(r.Key)
 		hash, joined := s.hash(left, exists), r.Value.value != nil
 		if hash != r.Value.hash {
+			if s.hash(left, exists) != hash {
+				t.Fatal(fmt.Errorf("%s: the serde of the left values encodes one value in different ways", site.Topic))
+			}
 			if joined || j.how == Left {
 				return // the row's current value gets a response of its own
 			}
 			// An inner join's newer subscription gets no response without a right row, so
 			// dropping this one could leave an earlier result in the table for ever.
 			if target := s.target(s.newKeys, r.Key, left, exists); target != nil {
-				if s.hash(left, exists) != hash {
-					t.Fatal(fmt.Errorf("%s: the serde of the left values encodes one value in different ways", site.Topic))
-				}
 				s.send(target, subscribeAndRespond, r.Key, hash, r.Time, r.Headers)
 				return
 			}

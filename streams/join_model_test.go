@@ -227,6 +227,10 @@ func (s *simulation) send(r client.ProducerRecord) {
 	}
 }
 
+func (s *simulation) reader(p client.TopicPartition) simulatedReader {
+	return s.readers[slices.IndexFunc(s.readers, func(r simulatedReader) bool { return r.TopicPartition == p })]
+}
+
 // drain processes the pending records of a partition, and reports whether there were any.
 func (s *simulation) drain(r simulatedReader, limit int) bool {
 	records := s.pending[r.TopicPartition]
@@ -299,13 +303,30 @@ func TestForeignJoinCorrectsAResponseThatWasOvertaken(t *testing.T) {
 		put("in", "row", value)
 	}
 	// The slow task handles the first subscription and its end, and then loses the right row.
-	s.drain(s.readers[slices.IndexFunc(s.readers, func(r simulatedReader) bool { return r.TopicPartition == slow })], 2)
+	s.drain(s.reader(slow), 2)
 	put("other", "a", nil)
 	if s.out["row"] != "a+right" {
 		t.Fatalf("the old response gave %v", s.out)
 	}
 	if s.settle(); len(s.out) != 0 {
 		t.Errorf("the result keeps %v", s.out)
+	}
+}
+
+func TestForeignJoinIgnoresARightRowThatNeverLeavesTheCache(t *testing.T) {
+	b := new(streams.Builder)
+	writeTable(pairTable(streams.JoinForeign("join", leftTable(b), rightTable(b), streams.Left, referenceOf)), serde.String())
+	s := newSimulation(t, b, map[string]int32{"in": 1, "other": 1}, true)
+	subscriptions := client.TopicPartition{Topic: "app-join-subscription-registration-topic"}
+	s.send(client.ProducerRecord{Topic: "in", Key: []byte("row"), Value: []byte("a"), Timestamp: time.UnixMilli(1)})
+	s.settle(subscriptions)
+	for _, value := range [][]byte{[]byte("right"), nil} {
+		s.send(client.ProducerRecord{Topic: "other", Key: []byte("a"), Value: value, Timestamp: time.UnixMilli(1)})
+		s.drain(s.reader(client.TopicPartition{Topic: "other"}), 1)
+		s.drain(s.reader(subscriptions), 1)
+	}
+	if s.settle(); s.out["row"] != "a+null" {
+		t.Errorf("the result is %v", s.out)
 	}
 }
 

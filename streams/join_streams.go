@@ -141,6 +141,9 @@ func (j *streamJoin[K, L, R]) open(t *task.Task) *streamJoiner[K, L, R] {
 		}
 		op.waiting = &unmatchedStore{task: t, store: t.Store(j.unmatched), clock: t.Clock(j.name + "/released"),
 			waitMs: [2]int64{j.aheadMs[0] + j.graceMs, j.aheadMs[1] + j.graceMs}, emit: op.emitUnmatched}
+		if !j.outer[rightSide] {
+			op.waiting.oldest[rightSide] = math.MaxInt64
+		}
 		t.AddBacklog(op.waiting)
 		if j.idle > 0 {
 			t.OnIdle(j.idle, func(elapsed time.Duration) {

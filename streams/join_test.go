@@ -231,6 +231,29 @@ func TestForeignJoinKeepsItsResultOnlyOnDemand(t *testing.T) {
 	}
 }
 
+// saltedText encodes a string differently each time.
+type saltedText struct{ salt *byte }
+
+func (s saltedText) Append(_ *serde.Site, dst []byte, v string) ([]byte, error) {
+	*s.salt++
+	return append(append(dst, *s.salt), v...), nil
+}
+
+func (saltedText) Decode(_ *serde.Site, b []byte) (string, error) { return string(b[1:]), nil }
+
+func TestForeignJoinReportsASerdeThatIsNotDeterministic(t *testing.T) {
+	for _, how := range []streams.JoinKind{streams.Inner, streams.Left} {
+		b := new(streams.Builder)
+		streams.JoinForeign("join", leftTable(b).Materialize("salted", saltedText{new(byte)}), rightTable(b), how, referenceOf)
+		d := streamstest.New(t, b, nil)
+		joinSend(d, "other", "a", "right", 1)
+		err := d.SendRaw(client.ProducerRecord{Topic: "in", Key: []byte("k"), Value: []byte("a")})
+		if err == nil || !strings.Contains(err.Error(), "in different ways") {
+			t.Errorf("the error is %v", err)
+		}
+	}
+}
+
 func TestJoinOfATableWithItselfUpdatesOnce(t *testing.T) {
 	b := new(streams.Builder)
 	tb := leftTable(b)
