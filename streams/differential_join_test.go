@@ -1,12 +1,14 @@
 package streams_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/serde"
 	"barnabas/streams"
+	"barnabas/streams/streamstest"
 )
 
 // These are the topologies of testdata/differential/JoinCases.java.
@@ -164,4 +166,44 @@ func foreignJoinCases(how streams.JoinKind, add func(string, func(*streams.Build
 		})
 		join(padded.Materialize("long", text), earlyRows(nonEmpty(b)))
 	})
+}
+
+// With its throttle, Java emits the same pairs at the same steps. It emits a record without a
+// partner at the same step or later, or never if a late partner arrives meanwhile.
+func TestJavasThrottleOnlyDelaysUnmatchedRecords(t *testing.T) {
+	delayed := 0
+	for _, run := range readRecording(t, "testdata/differential/throttled/left.gz") {
+		d := streamstest.New(t, streamJoinOf(streams.Left, joinSeconds(3, 3, 2)), nil)
+		ahead := map[string]int{} // unmatched records that Java has yet to emit, without headers
+		for i, step := range run.steps {
+			if err := applyStep(d, strings.Fields(step.input)); err != nil {
+				t.Fatal(err)
+			}
+			var ours []string
+			for _, r := range d.ReadRaw("out") {
+				ours = append(ours, recordLine(r))
+			}
+			pairs := func(lines []string, add int) (pairs []string) {
+				for _, line := range lines {
+					if fields := strings.Fields(line); fields[1] == "out" && !strings.HasSuffix(fields[4], "+null") {
+						pairs = append(pairs, line)
+					} else if id := strings.Join(fields[:5], " "); fields[1] == "out" {
+						if ahead[id] += add; ahead[id] < 0 {
+							t.Fatalf("%s, step %d: Java is first to emit %s", run.title, i, line)
+						}
+						if add < 0 && !slices.Contains(ours, line) {
+							delayed++
+						}
+					}
+				}
+				return pairs
+			}
+			if got, want := pairs(ours, 1), pairs(step.output, -1); !slices.Equal(got, want) {
+				t.Fatalf("%s, step %d: the pairs are %q, Java's %q", run.title, i, got, want)
+			}
+		}
+	}
+	if delayed == 0 {
+		t.Error("Java delays nothing, so JoinCases.unthrottled is not needed")
+	}
 }
