@@ -156,7 +156,7 @@ func (c *comparison) runWorkload(w workload) error {
 	if !listed(*phases, "keys") || !listed(*sideNames, "go") {
 		return nil
 	}
-	w.records /= 4
+	w.records /= 8
 	return c.withInput(w, 10*keyCount, func(in *input) error {
 		r, err := c.sides[0].run(in, in.newOutput("keys"), in.total)
 		if err != nil {

@@ -21,8 +21,8 @@ type workload struct {
 }
 
 var workloads = []workload{
-	{name: "wordcount", store: "counts", records: 5_000_000, write: writeLines},
-	{name: "windows", store: "sums", records: 4_000_000, write: writeAmounts},
+	{name: "wordcount", store: "counts", records: 3_000_000, write: writeLines},
+	{name: "windows", store: "sums", records: 2_500_000, write: writeAmounts},
 	{name: "join", store: "customers", records: 3_000_000, write: joinOf(textCustomer, textOrder), appends: true},
 	{name: "join-json", store: "customers", records: 2_000_000, write: joinOf(jsonCustomer, jsonOrder), appends: true},
 }
