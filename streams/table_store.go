@@ -279,6 +279,9 @@ func (s *tableStore[K, V]) updated(e *entry[V], headers []client.Header) {
 		s.store.Changelog.Accepts(len(e.key)+len(s.value.encodeOrNull(e.value, !e.present)), e.timestamp)
 	}
 	if e.update == 0 {
+		if len(s.dirty) == cap(s.dirty) {
+			s.dirty = slices.Grow(s.dirty, len(s.dirty)) // append would copy a long list four times as often
+		}
 		s.dirty = append(s.dirty, update[V]{entry: e})
 		s.setUpdate(e, int32(len(s.dirty)))
 		s.addCharge(e, updateBytes)

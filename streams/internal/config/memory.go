@@ -27,7 +27,7 @@ func readMemory(r *reader, threads int) Memory {
 	budget := r.number("memory.budget.bytes", max(defaultBudget, n*threadBudget), n*minBudget, maxNumber)
 	// With GOGC=100 the heap grows to twice the live data. The rest of the budget is for code,
 	// stacks, connections, compactions and fragmentation.
-	live := budget / 3
+	live := budget / 16 * 5
 	cache := r.number("cache.max.bytes.buffering", budget/8, 0, maxNumber)
 	cache = r.number("statestore.cache.max.bytes", cache, 0, maxNumber)
 	if cache > budget/4 {

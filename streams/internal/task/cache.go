@@ -22,6 +22,8 @@ type Cache struct {
 	used     int64
 	dirty    int64
 	handles  []*cacheHandle
+	// slab is the block that Task.Keep fills. One for each task would add up with many partitions.
+	slab []byte
 }
 
 type cacheHandle struct {

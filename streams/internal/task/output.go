@@ -18,17 +18,18 @@ const (
 // Keep returns a copy of b that stays valid, without an allocation for each record. Only a nil
 // b gives nil.
 func (t *Task) Keep(b []byte) []byte {
+	c := t.config.Cache
 	switch {
 	case b == nil:
 		return nil
 	case len(b) > slabBytes/8:
 		return append(make([]byte, 0, len(b)), b...)
-	case t.slab == nil || len(b) > cap(t.slab)-len(t.slab):
-		t.slab = make([]byte, 0, slabBytes)
+	case c.slab == nil || len(b) > cap(c.slab)-len(c.slab):
+		c.slab = make([]byte, 0, slabBytes)
 	}
-	start := len(t.slab)
-	t.slab = append(t.slab, b...)
-	return t.slab[start:len(t.slab):len(t.slab)]
+	start := len(c.slab)
+	c.slab = append(c.slab, b...)
+	return c.slab[start:len(c.slab):len(c.slab)]
 }
 
 // Limits are the conditions that a topic puts on a record.

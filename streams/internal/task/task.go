@@ -35,8 +35,7 @@ type Task struct {
 
 	unit    unit
 	undo    *state.Undo // nil without a handler
-	slab    []byte
-	changed bool // whether there is anything to commit
+	changed bool        // whether there is anything to commit
 }
 
 // New creates a task whose stores are restored. start has an entry for each source topic that
