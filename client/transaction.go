@@ -37,8 +37,8 @@ const (
 )
 
 var stateNames = [...]string{"the producer has no transactional.id", "InitTransactions was not called", "no transaction is open",
-	"a transaction is open", "the transaction must be aborted", "whether the transaction is committed isn't known: CommitTransaction has to come again",
-	"whether the transaction is aborted isn't known: AbortTransaction has to come again", "the producer can't go on"}
+	"a transaction is open", "the transaction must be aborted", "the outcome of the commit is unknown; call CommitTransaction again",
+	"the outcome of the abort is unknown; call AbortTransaction again", "the producer must be closed"}
 
 func (t *transaction) init(transactional bool) {
 	if transactional {
