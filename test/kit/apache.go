@@ -103,29 +103,36 @@ func (a *Apache) Program(heap string, args ...string) *exec.Cmd {
 	return a.java(heap, "WARN", fastStart, args...)
 }
 
-var toolClasses = map[string]string{
-	"streams-application-reset": "org.apache.kafka.tools.StreamsResetter",
+// ToolClass returns the main class of a tool, or "" if the kit does not know it.
+func ToolClass(name string) string { return toolClasses[name] }
 
-	"topics":               "org.apache.kafka.tools.TopicCommand",
-	"client-metrics":       "org.apache.kafka.tools.ClientMetricsCommand",
-	"configs":              "org.apache.kafka.tools.ConfigCommand",
-	"console-producer":     "org.apache.kafka.tools.ConsoleProducer",
-	"console-consumer":     "org.apache.kafka.tools.consumer.ConsoleConsumer",
-	"get-offsets":          "org.apache.kafka.tools.GetOffsetShell",
-	"log-dirs":             "org.apache.kafka.tools.LogDirsCommand",
-	"dump-log":             "org.apache.kafka.tools.DumpLogSegments",
-	"storage":              "kafka.tools.StorageTool",
-	"cluster":              "org.apache.kafka.tools.ClusterTool",
-	"producer-perf-test":   "org.apache.kafka.tools.ProducerPerformance",
-	"consumer-perf-test":   "org.apache.kafka.tools.ConsumerPerformance",
-	"broker-api-versions":  "org.apache.kafka.tools.BrokerApiVersionsCommand",
-	"features":             "org.apache.kafka.tools.FeatureCommand",
-	"metadata-quorum":      "org.apache.kafka.tools.MetadataQuorumCommand",
-	"consumer-groups":      "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-	"transactions":         "org.apache.kafka.tools.TransactionsCommand",
-	"reassign-partitions":  "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
-	"leader-election":      "org.apache.kafka.tools.LeaderElectionCommand",
-	"replica-verification": "org.apache.kafka.tools.ReplicaVerificationTool",
+var toolClasses = map[string]string{
+	"delete-records":            "org.apache.kafka.tools.DeleteRecordsCommand",
+	"groups":                    "org.apache.kafka.tools.GroupsCommand",
+	"streams-application-reset": "org.apache.kafka.tools.StreamsResetter",
+	"e2e-latency":               "org.apache.kafka.tools.EndToEndLatency",
+	"verifiable-producer":       "org.apache.kafka.tools.VerifiableProducer",
+	"verifiable-consumer":       "org.apache.kafka.tools.VerifiableConsumer",
+	"topics":                    "org.apache.kafka.tools.TopicCommand",
+	"client-metrics":            "org.apache.kafka.tools.ClientMetricsCommand",
+	"configs":                   "org.apache.kafka.tools.ConfigCommand",
+	"console-producer":          "org.apache.kafka.tools.ConsoleProducer",
+	"console-consumer":          "org.apache.kafka.tools.consumer.ConsoleConsumer",
+	"get-offsets":               "org.apache.kafka.tools.GetOffsetShell",
+	"log-dirs":                  "org.apache.kafka.tools.LogDirsCommand",
+	"dump-log":                  "org.apache.kafka.tools.DumpLogSegments",
+	"storage":                   "kafka.tools.StorageTool",
+	"cluster":                   "org.apache.kafka.tools.ClusterTool",
+	"producer-perf-test":        "org.apache.kafka.tools.ProducerPerformance",
+	"consumer-perf-test":        "org.apache.kafka.tools.ConsumerPerformance",
+	"broker-api-versions":       "org.apache.kafka.tools.BrokerApiVersionsCommand",
+	"features":                  "org.apache.kafka.tools.FeatureCommand",
+	"metadata-quorum":           "org.apache.kafka.tools.MetadataQuorumCommand",
+	"consumer-groups":           "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"transactions":              "org.apache.kafka.tools.TransactionsCommand",
+	"reassign-partitions":       "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+	"leader-election":           "org.apache.kafka.tools.LeaderElectionCommand",
+	"replica-verification":      "org.apache.kafka.tools.ReplicaVerificationTool",
 }
 
 func (a *Apache) flavor() flavor { return a }
