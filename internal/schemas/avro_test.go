@@ -66,3 +66,71 @@ func wantPayload(t *testing.T, s schemas.Schema, json, payload string) {
 		t.Errorf("%s gives %s, %v; want %s", payload, back, err, json)
 	}
 }
+
+func avroRecord(name, fields string) string {
+	return js(`{'type':'record','name':'` + name + `','fields':[` + fields + `]}`)
+}
+
+func TestAvroNormalized(t *testing.T) {
+	s := mustParse(t, schemas.Avro, js(`{'type':'record','z':1,'a':{'y':1,'x':2},'name':'R','namespace':'n','aliases':['Q','P'],
+		'fields':[{'name':'f','type':{'type':'enum','name':'E','namespace':'','symbols':['A']}}]}`))
+	want := js(`{'name':'n.R','type':'record','fields':[{'name':'f','type':{'name':'E','type':'enum','namespace':'','symbols':['A']},` +
+		`'order':'ASCENDING'}],'aliases':['n.P','n.Q'],'a':{'x':2,'y':1},'z':1}`)
+	if s.Normalized() != want || mustParse(t, schemas.Avro, want).Normalized() != want {
+		t.Errorf("got %s", s.Normalized())
+	}
+}
+
+func TestAvroReferences(t *testing.T) {
+	address := func(zip string) []schemas.Source {
+		source := schemas.Source{Name: "geo.Address", Text: avroRecord("geo.Address", `{'name':'zip','type':'`+zip+`'}`)}
+		return []schemas.Source{source, source} // as two references that share it would bring
+	}
+	text := avroRecord("User", `{'name':'home','type':'geo.Address'}`)
+	narrow, wide := mustParse(t, schemas.Avro, text, address("int")...), mustParse(t, schemas.Avro, text, address("long")...)
+	resolved, err := narrow.Formatted("resolved")
+	if err != nil || narrow.Text() != text {
+		t.Fatalf("text %s, %v", narrow.Text(), err)
+	}
+	wantVerdict(t, wide, mustParse(t, schemas.Avro, resolved), "")
+	wantVerdict(t, narrow, wide, `field "home.zip": the reader's int cannot read the writer's long`)
+	_, err = schemas.Parse(schemas.Avro, resolved, address("long"))
+	wantError(t, err, "differs from its declaration in a reference")
+}
+
+func TestAvroReasonsNameTheField(t *testing.T) {
+	enum := func(symbols string) string {
+		return `{'name':'e','type':{'type':'enum','name':'E','symbols':[` + symbols + `]}}`
+	}
+	for _, c := range [][3]string{
+		{`{'name':'age','type':'int'}`, ``, `field "age": the writer lacks this field`},
+		{enum(`'A'`), enum(`'A','B'`), `field "e": the reader's enum "E" lacks the writer's symbol "B"`},
+		{`{'name':'u','type':['null','int']}`, `{'name':'u','type':['int','string']}`, `field "u": no branch`},
+		{`{'name':'a','aliases':['b'],'type':'int'}`, `{'name':'a','type':'int'},{'name':'b','type':'int'}`, `field "a": its name and aliases match 2`},
+	} {
+		wantVerdict(t, mustParse(t, schemas.Avro, avroRecord("R", c[0])), mustParse(t, schemas.Avro, avroRecord("R", c[1])), c[2])
+	}
+	wantVerdict(t, mustParse(t, schemas.Avro, `"int"`), mustParse(t, schemas.JSON, `{}`), "the writer's is JSON")
+}
+
+func TestStoredAvroSchemaMayHaveABadDefault(t *testing.T) {
+	text := avroRecord("my-record", `{'name':'a','type':'string','default':null}`)
+	s, err := schemas.ParseStored(schemas.Avro, text, nil)
+	if err != nil || s.Text() != text {
+		t.Fatal(s, err)
+	}
+	wantPayload(t, s, `{"a":"x"}`, "0278")
+	_, err = s.AppendFromJSON(nil, []byte(`{}`))
+	wantError(t, err, `field "a": the default does not match`)
+}
+
+func TestAvroPayloads(t *testing.T) {
+	wantPayload(t, mustParse(t, schemas.Avro, `"bytes"`), `"\u0000ÿ"`, "00ff")
+	wantPayload(t, mustParse(t, schemas.Avro, `"float"`), `"-Infinity"`, "000080ff")
+	wantPayload(t, mustParse(t, schemas.Avro, `"string"`), `"😀"`, "08f09f9880")
+	// Blocks with a negative count are followed by their size.
+	got, err := mustParse(t, schemas.Avro, js(`{'type':'array','items':'int'}`)).AppendJSON(nil, []byte{3, 4, 2, 4, 2, 6, 0})
+	if err != nil || string(got) != "[1,2,3]" {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

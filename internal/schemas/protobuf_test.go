@@ -223,3 +223,56 @@ func TestProtobufBuiltInImports(t *testing.T) {
 	wantPayload(t, s, `{"date":{"year":1,"month":2,"day":3},"month":"MAY","d":{"value":"AQ==","precision":0,"scale":2}}`,
 		"00"+"0a06080110021803"+"1005"+"1a050a01011802")
 }
+
+func TestProtobufMessageIndexes(t *testing.T) {
+	s := mustParse(t, schemas.Protobuf, `syntax = "proto3"; message A { int32 a = 1; }
+		message B { map<int32, int32> m = 1; message C { int32 c = 1; } }`)
+	for payload, want := range map[string]string{"\x00\x08\x01": `{"a":1}`, "\x02\x02": `{"m":{}}`, "\x04\x02\x02\x08\x07": `{"c":7}`} {
+		if got, err := s.AppendJSON(nil, []byte(payload)); err != nil || string(got) != want {
+			t.Errorf("%x gives %s, %v", payload, got, err)
+		}
+	}
+	wantPayload(t, mustParse(t, schemas.Protobuf, proto2File), `{"id":0,"item":[{}],"packed":[],"[label]":"x"}`, "00"+"0800"+"2324"+"a2060178")
+}
+
+func TestProtobufEvolutions(t *testing.T) {
+	parse := func(body string) schemas.Schema {
+		return mustParse(t, schemas.Protobuf, `syntax = "proto2"; enum E { Z = 0; } message N {} message O {} message M {`+body+`}`)
+	}
+	for _, c := range []struct{ reader, writer, reason string }{
+		{`optional int32 b = 1; optional string c = 3;`, `optional int32 a = 1; optional float d = 2;`, ""},
+		{`optional E a = 1; repeated bytes b = 2; optional sfixed32 c = 3;`, `optional uint64 a = 1; optional string b = 2; optional fixed32 c = 3;`, ""},
+		{`optional sint32 a = 1;`, `optional int32 a = 1;`, `field "M.a" (number 1): the reader's sint32 cannot read the writer's int32`},
+		{`optional int32 a = 1;`, `repeated int32 a = 1;`, "packed list"},
+		{`optional N a = 1;`, `optional O a = 1;`, "message N cannot read the writer's message O"},
+		{`map<string, int64> a = 1;`, `map<string, bool> a = 1;`, ""},
+		{`map<string, float> a = 1;`, `map<string, bool> a = 1;`, "map<string, float>"},
+		{`required int32 a = 1;`, ``, "the reader requires it"},
+		{``, `required int32 a = 1;`, "the writer requires it"},
+		{`required E a = 1;`, `required int32 a = 1;`, "lacks values"},
+		{``, `message Inner {}`, `message "M.Inner"`},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `optional int32 a = 1;`, ""},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `optional int32 a = 1; optional int32 b = 2;`, `together with "a"`},
+		{`oneof o { int32 a = 1; }`, `oneof o { int32 a = 1; int32 b = 2; }`, `field "M.b" (number 2): the reader lacks this member`},
+		{`optional int32 a = 1; optional int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, ""},
+	} {
+		wantVerdict(t, parse(c.reader), parse(c.writer), c.reason)
+	}
+	wantVerdict(t, mustParse(t, schemas.Protobuf, `package a;`), mustParse(t, schemas.Protobuf, `package b;`), "package")
+}
+
+func TestProtobufReferences(t *testing.T) {
+	parse := func(reference string) schemas.Schema {
+		return mustParse(t, schemas.Protobuf, `syntax = "proto3"; package app; import "geo/place.proto"; message User { geo.Place home = 1; }`,
+			schemas.Source{Name: "geo/place.proto", Text: reference})
+	}
+	place := func(typ string) string {
+		return `syntax = "proto3"; package geo; message Place { ` + typ + ` zip = 1; }`
+	}
+	s := parse(serialized(t, mustParse(t, schemas.Protobuf, place("int32"))))
+	if wantPayload(t, s, `{"home":{"zip":5}}`, "000a020805"); s.Name() != "app.User" {
+		t.Errorf("name %q", s.Name())
+	}
+	wantVerdict(t, parse(place("int64")), s, "")
+	wantVerdict(t, parse(place("string")), s, `field "geo.Place.zip"`)
+}

@@ -13,17 +13,17 @@ import (
 
 // Parser parses records and reuses its memory. The zero value is ready.
 type Parser struct {
-	text     string
-	pos      int
-	values   int
-	nodes    Value
-	comments bool
+	text   string
+	pos    int
+	values int
+	nodes  Value
+	schema bool // the text is a schema, and may hold comments
 }
 
 // ParseSchema parses the text of a schema. As in Java's schema parsers,
 // comments are skipped and the last of several members of one name counts.
 func ParseSchema(text string) (Value, error) {
-	p := Parser{comments: true}
+	p := Parser{schema: true}
 	v, err := p.parse(text)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (p *Parser) peek() byte {
 		switch c := p.text[p.pos]; {
 		case c == ' ' || c == '\n' || c == '\t' || c == '\r':
 			p.pos++
-		case c != '/' || !p.comments || !p.skipComment():
+		case c != '/' || !p.schema || !p.skipComment():
 			return c
 		}
 	}
@@ -99,6 +99,9 @@ func (p *Parser) skipComment() bool {
 func (p *Parser) value(depth int) error {
 	if p.values++; p.values > limits.Values {
 		return limits.TooManyValues()
+	}
+	if p.schema && p.values > limits.SchemaValues {
+		return fmt.Errorf("the schema has more than %d values", limits.SchemaValues)
 	}
 	switch p.peek() {
 	case '{':

@@ -15,13 +15,15 @@ import (
 const (
 	// SchemaBytes bounds a schema's text together with all its references.
 	SchemaBytes = 4 << 20
+	// SchemaValues bounds the values in the JSON text of one schema.
+	SchemaValues = 250_000
 	// References bounds the direct and transitive references of a schema.
 	References = 1000
 	// Depth bounds the nesting of a schema's text and of a record.
 	Depth = 200
 	// DataBytes bounds one record, before and after its conversion.
 	DataBytes = 32 << 20
-	// Values bounds the values in one JSON document or record.
+	// Values bounds the values in one record.
 	Values = 1 << 20
 	// CompareSteps bounds the work of one compatibility check.
 	CompareSteps = 1_000_000
