@@ -45,9 +45,15 @@ func hash(b []byte) uint64 {
 	return h
 }
 
-func newInput(node *kit.Node, w workload, keys int) (in *input, err error) {
-	in = &input{workload: w, node: node, keys: keys, size: w.records + keys, random: rand.New(rand.NewPCG(1, 2)),
+// newModel returns an input that has no records and no broker yet.
+func newModel(w workload, keys int) *input {
+	return &input{workload: w, keys: keys, size: w.records + keys, random: rand.New(rand.NewPCG(1, 2)),
 		start: time.Now().Add(-12 * time.Hour).Truncate(windowSize), versions: make([]int, keys), expected: map[uint64]uint64{}}
+}
+
+func newInput(node *kit.Node, w workload, keys int) (in *input, err error) {
+	in = newModel(w, keys)
+	in.node = node
 	if err := errors.Join(in.createTopics(inputTopic, tableTopic), in.startCoordinators()); err != nil {
 		return nil, err
 	}
