@@ -1,0 +1,94 @@
+package registryclient
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+)
+
+const (
+	contentType = "application/vnd.schemaregistry.v1+json"
+	// requestTimeout bounds one request, and maxResponseBytes its response.
+	requestTimeout   = 30 * time.Second
+	maxResponseBytes = 16 << 20
+	// rounds is how often each URL is tried, with a pause that starts at firstPause and doubles.
+	rounds     = 3
+	firstPause = 100 * time.Millisecond
+)
+
+// Error is a refusal by the registry.
+type Error struct {
+	Status  int    `json:"-"`
+	Code    int    `json:"error_code"`
+	Message string `json:"message"`
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("schema registry error %d: %s", e.Code, e.Message) }
+
+// ErrUnavailable is wrapped by an error that a later attempt may not have.
+var ErrUnavailable = errors.New("the schema registry is unavailable")
+
+// call sends a request to the instance that last responded, and to the others if it fails. Every
+// request of this package can be repeated safely.
+func (c *Client) call(ctx context.Context, method, path string, body, response any) (err error) {
+	var encoded []byte
+	if body != nil {
+		if encoded, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	first, n := int(c.preferred.Load()), len(c.config.URLs)
+	for attempt := 0; attempt < rounds*n && ctx.Err() == nil; attempt++ {
+		if attempt > 0 && attempt%n == 0 {
+			select {
+			case <-time.After(firstPause << (attempt/n - 1)):
+			case <-ctx.Done():
+			}
+		}
+		at := (first + attempt) % n
+		err = c.callOne(ctx, method, c.config.URLs[at]+path, encoded, response)
+		if refusal, ok := errors.AsType[*Error](err); err == nil || ok && refusal.Status < 500 && refusal.Status != 408 && refusal.Status != 429 {
+			c.preferred.Store(int32(at))
+			return err
+		}
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+	}
+	return fmt.Errorf("%w: %s", ErrUnavailable, err.Error())
+}
+
+func (c *Client) callOne(ctx context.Context, method, url string, body []byte, response any) error {
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Accept", contentType)
+	if body != nil {
+		request.Header.Set("Content-Type", contentType)
+	}
+	if c.config.Authorization != "" {
+		request.Header.Set("Authorization", c.config.Authorization)
+	}
+	r, err := c.http.Do(request)
+	if err != nil {
+		return err
+	}
+	data, err := io.ReadAll(io.LimitReader(r.Body, maxResponseBytes))
+	if err = errors.Join(err, r.Body.Close()); err != nil {
+		return err
+	}
+	if r.StatusCode == http.StatusOK {
+		return json.Unmarshal(data, response)
+	}
+	refusal := &Error{Status: r.StatusCode}
+	if json.Unmarshal(data, refusal) != nil || refusal.Code == 0 {
+		refusal.Code, refusal.Message = r.StatusCode, http.StatusText(r.StatusCode)
+	}
+	return refusal
+}
