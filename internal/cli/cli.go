@@ -58,6 +58,7 @@ func commands() []command {
 		}},
 		{"Run a node", "storage", "kafka-storage", "format and inspect log directories", offline(storage.Run)},
 		{"Run a service", "schema-registry", "schema-registry-start", "run a schema registry", schemaRegistry},
+		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},
 		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: explain its retention", waits("topics", topics.Topics)},
 		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},
 		{"Topics and records", "console-producer", "kafka-console-producer", "write each line of standard input to a topic", direct(console.Producer)},

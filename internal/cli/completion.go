@@ -34,6 +34,7 @@ func completions() []completion.Command {
 	tables["dump-log"] = completion.OfSet(dumplog.Options())
 	tables["server"] = run.Completion()
 	tables["schema-registry"] = completion.OfSet(run.ServiceOptions())
+	tables["rest-proxy"] = completion.OfSet(run.ServiceOptions())
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/run"
 	"barnabas/internal/registry"
+	"barnabas/internal/restproxy"
 )
 
 // schemaRegistry is the command schema-registry.
@@ -15,6 +16,14 @@ func schemaRegistry(ctx context.Context, args []string, s Streams) int {
 		About: "Runs a schema registry for Avro, Protobuf and JSON Schema, with the HTTP interface and the\n" +
 			"keys of Confluent's. It needs kafkastore.bootstrap.servers, and listens on\n" +
 			"http://127.0.0.1:8081 unless listeners is set."})
+}
+
+// restProxy is the command rest-proxy.
+func restProxy(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, args, s, run.Service{Name: "rest-proxy", Run: restproxy.Run,
+		About: "Runs a REST proxy with the HTTP interfaces (v2 and v3) and the keys of Confluent's. It needs\n" +
+			"bootstrap.servers, and schema.registry.url for the formats with schemas. It listens on\n" +
+			"http://127.0.0.1:8082 unless listeners is set."})
 }
 
 func runService(ctx context.Context, args []string, s Streams, service run.Service) int {

@@ -1,0 +1,127 @@
+package apiv3
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"barnabas/client"
+)
+
+// partitionKey is embedded in what belongs to a partition.
+type partitionKey struct {
+	Topic     string `json:"topic_name"`
+	Partition int32  `json:"partition_id"`
+}
+
+type partitionData struct {
+	resource
+	partitionKey
+	Leader       *link `json:"leader,omitempty"`
+	Replicas     link  `json:"replicas"`
+	Reassignment link  `json:"reassignment"`
+}
+
+type offsetsData struct {
+	resource
+	partitionKey
+	Earliest int64 `json:"earliest_offset"`
+	Latest   int64 `json:"latest_offset"`
+}
+
+type replicaData struct {
+	resource
+	partitionKey
+	BrokerID int32 `json:"broker_id"`
+	Leader   bool  `json:"is_leader"`
+	InSync   bool  `json:"is_in_sync"`
+	Broker   link  `json:"broker"`
+}
+
+type reassignmentData struct {
+	resource
+	partitionKey
+	Adding   []int32 `json:"adding_replicas"`
+	Removing []int32 `json:"removing_replicas"`
+	Replicas link    `json:"replicas"`
+}
+
+// pathPartitions returns the partitions of the path's topic, or the one that the path names.
+func (c call) pathPartitions() ([]client.PartitionInfo, error) {
+	t, err := c.pathTopic()
+	partitions := slices.DeleteFunc(t.Partitions, func(p client.PartitionInfo) bool { return !c.selects("partition_id", p.Partition) })
+	if err == nil && len(partitions) == 0 {
+		err = notFound("Partition", c.PathValue("partition_id"))
+	}
+	return partitions, err
+}
+
+func (c call) partitions() (found []partitionData, err error) {
+	partitions, err := c.pathPartitions()
+	for _, info := range partitions {
+		p := c.partitionPlace(info.Topic, info.Partition)
+		found = append(found, partitionData{c.resource("KafkaPartition", p), partitionKey(info.TopicPartition), c.brokerLink(info.Leader),
+			p.part("replicas").link(), p.part("reassignment").link()})
+	}
+	return found, err
+}
+
+func (c call) getOffsets() (any, error) {
+	partitions, err := c.pathPartitions()
+	if err != nil {
+		return nil, err
+	}
+	p := partitions[0].TopicPartition
+	first, next, err := c.Bounds(c.Context(), p)
+	return offsetsData{c.resource("KafkaPartitionWithOffsets", c.partitionPlace(p.Topic, p.Partition).part("offset")), partitionKey(p), first, next}, err
+}
+
+func (c call) appendReplicas(found []replicaData, partitions []client.PartitionInfo) []replicaData {
+	for _, info := range partitions {
+		for _, id := range info.Replicas {
+			if p := c.partitionPlace(info.Topic, info.Partition).child("replicas", "replica", id); c.selects("broker_id", id) {
+				found = append(found, replicaData{c.resource("KafkaReplica", p), partitionKey(info.TopicPartition), id,
+					id == info.Leader, slices.Contains(info.InSync, id), c.brokerPlace(id).link()})
+			}
+		}
+	}
+	return found
+}
+
+func (c call) replicasOfPartition() ([]replicaData, error) {
+	partitions, err := c.pathPartitions()
+	return c.appendReplicas(nil, partitions), err
+}
+
+func (c call) replicasOfBroker() (found []replicaData, err error) {
+	if _, err := c.brokers(); err != nil {
+		return nil, err
+	}
+	topics, err := c.allTopics()
+	for _, t := range topics {
+		found = c.appendReplicas(found, t.Partitions)
+	}
+	return found, err
+}
+
+// selected returns, in order, the partitions among the keys of m that the path selects.
+func selected[V any](c call, m map[client.TopicPartition]V) []client.TopicPartition {
+	partitions := slices.SortedFunc(maps.Keys(m), func(a, b client.TopicPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return slices.DeleteFunc(partitions, func(p client.TopicPartition) bool { return !c.selectsPartition(p) })
+}
+
+func (c call) selectsPartition(p client.TopicPartition) bool {
+	return c.selects("topic_name", p.Topic) && c.selects("partition_id", p.Partition)
+}
+
+func (c call) reassignments() (found []reassignmentData, err error) {
+	running, err := c.Admin.ListPartitionReassignments(c.Context())
+	for _, id := range selected(c, running) {
+		p := c.partitionPlace(id.Topic, id.Partition)
+		found = append(found, reassignmentData{c.resource("KafkaReassignment", p.part("reassignment")), partitionKey(id),
+			append([]int32{}, running[id].Adding...), append([]int32{}, running[id].Removing...), p.part("replicas").link()})
+	}
+	return found, err
+}

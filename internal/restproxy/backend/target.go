@@ -1,0 +1,95 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/httpd"
+)
+
+const (
+	// targetTTL is how long a Target is cached, and maxTargets bounds that cache.
+	targetTTL  = 2 * time.Second
+	maxTargets = 10_000
+	// autoCreateWait is how long a topic that the broker creates on first use may take to appear.
+	autoCreateWait = 2 * time.Second
+)
+
+// Target is what a topic accepts. A broker refuses a whole batch for one invalid record, and a
+// batch holds records of several requests, so the proxy finds such records before it sends them.
+type Target struct {
+	Partitions int32
+
+	compacted               bool
+	maxBeforeMs, maxAfterMs int64
+	expires                 time.Time
+}
+
+// Check returns why the broker would refuse a record's key or timestamp, or nil.
+func (t *Target) Check(r *client.ProducerRecord) error {
+	if r.Key == nil && t.compacted {
+		return httpd.Errorf(CodeKafkaRefused, "Topic %s is compacted, so a record needs a key.", r.Topic)
+	}
+	if r.Timestamp.IsZero() {
+		return nil
+	}
+	if ahead := r.Timestamp.UnixMilli() - time.Now().UnixMilli(); ahead > t.maxAfterMs || -ahead > t.maxBeforeMs {
+		return httpd.Errorf(CodeKafkaRefused, "The timestamp is outside message.timestamp.before.max.ms or message.timestamp.after.max.ms of topic %s.", r.Topic)
+	}
+	return nil
+}
+
+// Target describes a topic, which the broker may create now. A cached description is used if it
+// has the given partition.
+func (b *Backend) Target(ctx context.Context, topic string, partition int32) (*Target, error) {
+	b.mu.Lock()
+	t := b.targets[topic]
+	b.mu.Unlock()
+	if t != nil && t.Partitions > partition && time.Now().Before(t.expires) {
+		return t, nil
+	}
+	described, err := b.Topic(ctx, topic)
+	partitions := described.Partitions
+	if errors.Is(err, client.ErrUnknownTopic) && IsTopicName(topic) {
+		limited, cancel := context.WithTimeout(ctx, autoCreateWait)
+		defer cancel()
+		if created, createErr := b.Producer.PartitionsFor(limited, topic); createErr == nil {
+			partitions, err = created, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	t = b.readRules(ctx, topic)
+	t.Partitions, t.expires = int32(len(partitions)), time.Now().Add(targetTTL)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.targets) >= maxTargets {
+		clear(b.targets)
+	}
+	b.targets[topic] = t
+	return t, nil
+}
+
+// readRules reads a topic's configuration. If that fails, the broker has the last word.
+func (b *Backend) readRules(ctx context.Context, topic string) *Target {
+	entries, _ := b.Admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	configs := map[string]string{}
+	for _, e := range entries {
+		configs[e.Name] = e.Value
+	}
+	limit := func(name string) int64 {
+		ms, err := strconv.ParseInt(configs[name], 10, 64)
+		if err != nil || configs["message.timestamp.type"] != "CreateTime" {
+			return math.MaxInt64
+		}
+		return ms
+	}
+	return &Target{compacted: strings.Contains(configs["cleanup.policy"], "compact"),
+		maxBeforeMs: limit("message.timestamp.before.max.ms"), maxAfterMs: limit("message.timestamp.after.max.ms")}
+}
