@@ -79,6 +79,8 @@ func TestBadSchemasAreRefused(t *testing.T) {
 		{schemas.Protobuf, p3 + "option (a) = " + strings.Repeat("{a:", 100_000), "nested more than"},
 		{schemas.Protobuf, p3 + "option a" + strings.Repeat(" .a", 10_000) + "= 1;", "a name has more than"},
 		{schemas.Protobuf, strings.Repeat(";", 1<<20) + `"(confluent."`, "tokens"},
+		{schemas.Protobuf, p3 + "message M {" + series(3000, " ", "optional int32 f$i = $j;") + "}", "oneofs"},
+		{schemas.Protobuf, p3 + "message M {" + series(5000, " ", "reserved $j;") + "}", "reserved statements"},
 		{schemas.Protobuf, descriptor([]byte(strings.Repeat("\x22\x00", 1<<20))), "tokens"},
 		{schemas.Protobuf, descriptor(protowire.AppendBytes([]byte{0x22}, nestedField(3, 2000))), "recursion"},
 		{schemas.Protobuf, descriptor([]byte("\x22\xff\xff\xff\xff\x0f")), "neither .proto text nor"},

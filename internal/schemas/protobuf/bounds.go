@@ -14,6 +14,8 @@ const (
 	maxNesting   = 64         // of brackets in a text, and of messages in a descriptor
 	maxNameBytes = 500        // of a full name
 	maxNameParts = 40         // of a dotted name
+	maxOneofs    = 2000       // in a message, optional fields of proto3 included; linking them takes quadratic time
+	maxReserved  = 4000       // reserved statements in a text, for the same reason
 	maxLookups   = 20_000_000 // tokens, times the files and scopes that a name is searched in
 )
 
@@ -50,7 +52,7 @@ func tokenLength(text string) int {
 
 // measureText returns the number of tokens, or an error for a text beyond the limits.
 func measureText(text string) (tokens int, err error) {
-	depth, dots := 0, 0
+	depth, dots, reserved := 0, 0, 0
 	for {
 		if text = strings.TrimLeft(text, " \t\r\n"); text == "" {
 			return tokens, nil
@@ -66,7 +68,12 @@ func measureText(text string) (tokens int, err error) {
 		case '.':
 			dots++
 		}
+		if text[:n] == "reserved" {
+			reserved++
+		}
 		switch tokens++; {
+		case reserved > maxReserved:
+			return 0, fmt.Errorf("more than %d reserved statements", maxReserved)
 		case tokens > maxTokens:
 			return 0, tooManyTokens()
 		case depth > maxNesting:
@@ -105,13 +112,15 @@ func countFields(data []byte, depth int) (n int) {
 	return n
 }
 
-// measureNames returns the most parts in the name of a scope of file.
-func measureNames(file *descriptorpb.FileDescriptorProto) (int, error) {
-	deepest, longest := 0, 0
+// measureFile returns the most parts in the name of a scope of file, or an error
+// for a file beyond the limits.
+func measureFile(file *descriptorpb.FileDescriptorProto) (int, error) {
+	deepest, longest, oneofs := 0, 0, 0
 	var visit func(messages []*descriptorpb.DescriptorProto, parts, size int)
 	visit = func(messages []*descriptorpb.DescriptorProto, parts, size int) {
 		deepest, longest = max(deepest, parts), max(longest, size)
 		for _, m := range messages {
+			oneofs = max(oneofs, len(m.OneofDecl))
 			visit(m.NestedType, parts+1, size+1+len(m.GetName()))
 			for _, e := range m.EnumType {
 				longest = max(longest, size+len(m.GetName())+len(e.GetName()))
@@ -127,6 +136,9 @@ func measureNames(file *descriptorpb.FileDescriptorProto) (int, error) {
 	}
 	if deepest > maxNameParts || longest > maxNameBytes {
 		return 0, nameTooLong()
+	}
+	if oneofs > maxOneofs {
+		return 0, fmt.Errorf("a message has more than %d oneofs and optional fields", maxOneofs)
 	}
 	return deepest, nil
 }

@@ -15,12 +15,13 @@ type pair struct{ reader, writer *message }
 type checker struct {
 	queue    []pair
 	queued   map[pair]bool
+	covered  map[[2]*enum]bool
 	messages []string
 }
 
 // Incompatibilities returns the reasons why s cannot read data written with writer.
 func (s *Schema) Incompatibilities(writer *Schema) []string {
-	c := checker{queued: map[pair]bool{}}
+	c := checker{queued: map[pair]bool{}, covered: map[[2]*enum]bool{}}
 	if r, w := s.file.Package(), writer.file.Package(); r != w {
 		c.report("the reader's package is %q and the writer's is %q", r, w)
 	}
@@ -109,9 +110,18 @@ func (c *checker) compareFields(r, w *field) {
 		c.reportField(r, "the reader's %s cannot read the writer's %s", r.describe(), w.describe())
 	case w.list && !r.list && w.numeric():
 		c.reportField(r, "the writer repeats it, and the reader's single %s cannot read a packed list", r.describe())
-	case r.required && r.enum != nil && r.enum.closed && !r.enum.covers(w.enum):
+	case r.required && r.enum != nil && r.enum.closed && !c.covers(r.enum, w.enum):
 		c.reportField(r, "it is required, and the reader's %s lacks values that the writer may send", r.describe())
 	}
+}
+
+// covers compares each pair of enums once.
+func (c *checker) covers(r, w *enum) bool {
+	key := [2]*enum{r, w}
+	if _, ok := c.covered[key]; !ok {
+		c.covered[key] = r.covers(w)
+	}
+	return c.covered[key]
 }
 
 // covers reports whether e has every number of the closed enum other.

@@ -94,7 +94,7 @@ func (c *compiler) wrapStandard(file protoreflect.FileDescriptor) (linker.File, 
 
 // imports loads the imports of file, and charges the work of linking it.
 func (c *compiler) imports(file *descriptorpb.FileDescriptorProto, tokens int) (linker.Files, error) {
-	scopes, err := measureNames(file)
+	scopes, err := measureFile(file)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -25,10 +24,10 @@ const (
 // printer writes a linked file as text. The text depends on the descriptor
 // alone, and compiles to the same messages at the same indexes.
 type printer struct {
-	form     form
-	file     protoreflect.FileDescriptor
-	resolver linker.Resolver
-	taken    map[protoreflect.FullName]bool // packages and declarations that can hide a name
+	form       form
+	file       protoreflect.FileDescriptor
+	extensions extensionTypes
+	taken      map[protoreflect.FullName]bool // packages and declarations that can hide a name
 
 	out    []byte
 	indent int
@@ -36,8 +35,8 @@ type printer struct {
 	err    error
 }
 
-func (c *compiler) print(file linker.File, f form) (string, error) {
-	p := printer{form: f, file: file, resolver: linker.ResolverFromFile(file), taken: map[protoreflect.FullName]bool{}}
+func (c *compiler) print(file protoreflect.FileDescriptor, f form) (string, error) {
+	p := printer{form: f, file: file, extensions: extensionTypes{}, taken: map[protoreflect.FullName]bool{}}
 	for _, other := range append(slices.Clip(c.imported), file) {
 		p.take(other)
 	}
@@ -65,6 +64,7 @@ func (p *printer) take(file protoreflect.FileDescriptor) {
 		p.taken[s.FullName()] = true
 		for _, x := range items(s.Extensions()) {
 			p.taken[x.FullName()] = true
+			p.extensions[extensionKey{x.ContainingMessage().FullName(), x.Number()}] = x
 		}
 		for _, e := range items(s.Enums()) {
 			p.taken[e.FullName()] = true

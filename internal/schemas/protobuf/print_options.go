@@ -11,9 +11,36 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"barnabas/internal/schemas/limits"
 )
+
+type extensionKey struct {
+	message protoreflect.FullName
+	number  protoreflect.FieldNumber
+}
+
+// extensionTypes resolves custom options in constant time; the linker's resolver
+// searches all messages for each one.
+type extensionTypes map[extensionKey]protoreflect.ExtensionDescriptor
+
+func (e extensionTypes) FindExtensionByNumber(message protoreflect.FullName, number protoreflect.FieldNumber) (protoreflect.ExtensionType, error) {
+	if x := e[extensionKey{message, number}]; x != nil {
+		return dynamicpb.NewExtensionType(x), nil
+	}
+	return nil, protoregistry.NotFound
+}
+
+func (e extensionTypes) FindExtensionByName(name protoreflect.FullName) (protoreflect.ExtensionType, error) {
+	for _, x := range e {
+		if x.FullName() == name {
+			return dynamicpb.NewExtensionType(x), nil
+		}
+	}
+	return nil, protoregistry.NotFound
+}
 
 func (p *printer) optionLines(d protoreflect.Descriptor) {
 	for _, option := range p.options(d.Options(), d) {
@@ -38,7 +65,7 @@ func (p *printer) options(options proto.Message, owner protoreflect.Descriptor) 
 	resolved := options.ProtoReflect().New()
 	data, err := proto.MarshalOptions{AllowPartial: true}.Marshal(options)
 	if err == nil {
-		err = proto.UnmarshalOptions{AllowPartial: true, Resolver: p.resolver, RecursionLimit: maxNesting}.Unmarshal(data, resolved.Interface())
+		err = proto.UnmarshalOptions{AllowPartial: true, Resolver: p.extensions, RecursionLimit: maxNesting}.Unmarshal(data, resolved.Interface())
 	}
 	if err != nil {
 		p.err = fmt.Errorf("the options of %s: %w", limits.Quote(string(owner.FullName())), plain(err))
