@@ -1,0 +1,50 @@
+package oracle
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"barnabas/test/kit"
+)
+
+var recordAvro = flag.Bool("record-avro", false, "record the verdicts of Apache Avro that package schemas is compared with")
+
+const avroVersion = "1.12.1"
+
+// TestAvroVerdicts checks that the verdicts which package schemas replays are those of Apache Avro's
+// Java library. After a change to the generator of the pairs, run it with -record-avro.
+func TestAvroVerdicts(t *testing.T) {
+	apache, err := kit.InstallApache() // for Jackson and SLF4J, which Avro needs
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, schemas := t.TempDir(), filepath.Join("..", "..", "internal", "schemas")
+	pairs, fresh := filepath.Join(dir, "pairs"), filepath.Join(dir, "verdicts")
+	recorded := filepath.Join(schemas, "testdata", "avro_verdicts.txt")
+	if *recordAvro {
+		fresh = recorded
+	}
+	generate := exec.Command("go", "test", "-vet=off", "-run", "^TestAvroAgreesWithJava$", ".", "-write-avro-pairs", pairs)
+	generate.Dir = schemas
+	classPath := filepath.Join(dir, "avro-"+avroVersion+".jar") + string(os.PathListSeparator) + apache.ClassPath()
+	for _, cmd := range []*exec.Cmd{
+		generate,
+		exec.Command("mvn", "-q", "-B", "dependency:copy", "-Dartifact=org.apache.avro:avro:"+avroVersion, "-DoutputDirectory="+dir),
+		exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classPath, filepath.Join("testdata", "AvroVerdicts.java"), pairs, fresh),
+	} {
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", cmd.Args[0], err, out)
+		}
+	}
+	want, err := os.ReadFile(fresh)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(recorded); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s is not what Java says (%v); record it with -record-avro", recorded, err)
+	}
+}
