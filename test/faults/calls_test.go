@@ -112,7 +112,8 @@ func groupTools() []call {
 		// A list covers the groups that each broker coordinates when it responds, so these
 		// rows compare only the heading.
 		{name: "groups list", line: "groups {common} --list", at: keys{kmsg.ListGroups}, keep: "^GROUP"},
-		{name: "transactions list", line: transactions + "list", at: keys{kmsg.ListTransactions}, keep: "^TransactionalId", except: "crash"},
+		// Java's listTransactions sometimes fails with an internal error when a connection closes.
+		{name: "transactions list", line: transactions + "list", at: keys{kmsg.ListTransactions}, keep: "^TransactionalId", except: "crash restart"},
 		{name: "transactions describe", line: transactions + "describe --transactional-id {id}", at: keys{kmsg.DescribeTransactions}, needs: openTransaction, mask: numbers},
 		{name: "transactions describe-producers", line: transactions + "describe-producers --topic {id} --partition 0", at: keys{kmsg.DescribeProducers},
 			needs: openTransaction, mask: numbers, asSet: true},
