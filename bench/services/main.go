@@ -1,0 +1,198 @@
+// Command services measures the schema registry and the REST proxy: their rates beside a peer in
+// the same run, and their start time and idle memory beside those of the server.
+//
+// The proxy's peer is package client, which writes the same records to the same broker in the same
+// pattern: each of a few workers sends 100 and waits for them. The registry's peer is a bare
+// net/http handler in a process of its own that returns the same bytes.
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/client"
+	"barnabas/test/kit"
+)
+
+const batchRecords = 100
+
+var (
+	rounds  = flag.Int("rounds", 5, "measurements of each figure; the table shows medians")
+	span    = flag.Duration("span", 3*time.Second, "length of one measurement of a rate")
+	workers = flag.Int("workers", 4, "concurrent requests")
+	binary  = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
+	bare    = flag.String("bare", "", "internal: be the bare handler on this address")
+)
+
+const (
+	schema   = `{"schema":"{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"},{\"name\":\"item\",\"type\":\"string\"}]}"}`
+	jsonType = "application/vnd.kafka.json.v2+json"
+)
+
+func main() {
+	flag.Parse()
+	var err error
+	if *bare != "" {
+		err = http.ListenAndServe(*bare, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, schema) // the client reports a failure
+		}))
+	} else {
+		err = run()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "services:", err)
+		os.Exit(1)
+	}
+}
+
+func run() (err error) {
+	dir, err := os.MkdirTemp("", "barnabas-services-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	if *binary == "" {
+		built, err := kit.BuildBarnabas(dir)
+		if err != nil {
+			return err
+		}
+		*binary = built.Binary
+	}
+	http.DefaultTransport.(*http.Transport).MaxIdleConnsPerHost = *workers
+	p, err := startPlatform(dir)
+	defer p.stop()
+	if err != nil {
+		return err
+	}
+	fmt.Println("\n| Workload | Barnabas | Peer | Ratio |\n|---|---|---|---|")
+	if err := compareProducing(p); err != nil {
+		return err
+	}
+	if _, err := request(p.registry+"/subjects/orders/versions", "application/json", []byte(schema)); err != nil {
+		return err
+	}
+	get := func(url string) func() error {
+		return func() error {
+			body, err := request(url+"/schemas/ids/1", "", nil)
+			if err == nil && string(body) != schema {
+				err = fmt.Errorf("%s returned %s", url, body)
+			}
+			return err
+		}
+	}
+	return compare("Schema by id, requests/s; bare net/http", 1, get(p.registry), get(p.bare))
+}
+
+// request sends a POST if there is a body and a GET otherwise, and returns the body of a 200.
+func request(url, contentType string, body []byte) ([]byte, error) {
+	var r *http.Response
+	var err error
+	if body == nil {
+		r, err = http.Get(url)
+	} else {
+		r, err = http.Post(url, contentType, bytes.NewReader(body))
+	}
+	if err != nil {
+		return nil, err
+	}
+	response := bytes.NewBuffer(make([]byte, 0, max(r.ContentLength, 0)+bytes.MinRead))
+	_, err = response.ReadFrom(r.Body)
+	if err = errors.Join(err, r.Body.Close()); err == nil && r.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s %s", url, r.Status, response)
+	}
+	return response.Bytes(), err
+}
+
+func compareProducing(p *platform) (err error) {
+	var records []client.ProducerRecord
+	var entries []string
+	for i := range batchRecords {
+		key := fmt.Sprintf(`"customer-%d"`, i)
+		value := fmt.Sprintf(`{"id":%d,"item":"article-%05d","quantity":%d,"price":19.99,"region":"north","express":false}`, 1_000_000+i, i*37, i%9)
+		records = append(records, client.ProducerRecord{Topic: "orders", Key: []byte(key), Value: []byte(value)})
+		entries = append(entries, `{"key":`+key+`,"value":`+value+`}`)
+	}
+	body := []byte(`{"records":[` + strings.Join(entries, ",") + `]}`)
+	viaProxy := func() error {
+		response, err := request(p.proxy+"/topics/orders", jsonType, body)
+		if err == nil && bytes.Count(response, []byte(`"error_code":null`)) != batchRecords {
+			err = fmt.Errorf("the proxy returned %s", response)
+		}
+		return err
+	}
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": p.broker, "linger.ms": "0"})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, producer.Close()) }()
+	direct := func() error {
+		var delivered sync.WaitGroup
+		var failure atomic.Pointer[error]
+		done := func(_ client.RecordMetadata, err error) {
+			if err != nil {
+				failure.Store(new(err))
+			}
+			delivered.Done()
+		}
+		delivered.Add(batchRecords)
+		for _, r := range records {
+			producer.Send(context.Background(), r, done)
+		}
+		if delivered.Wait(); failure.Load() != nil {
+			return *failure.Load()
+		}
+		return nil
+	}
+	return compare("Batches of 100 JSON records, records/s; client", batchRecords, viaProxy, direct)
+}
+
+// compare measures the two in turns and prints a row. Each call does so many units of work.
+func compare(name string, units float64, ours, peer func() error) error {
+	var rates [2][]float64
+	var ratios []float64
+	for round := range *rounds {
+		for i, call := range []func() error{ours, peer} {
+			perSecond, err := rate(call)
+			if err != nil {
+				return err
+			}
+			rates[i] = append(rates[i], perSecond*units)
+		}
+		ratios = append(ratios, rates[0][round]/rates[1][round])
+	}
+	fmt.Printf("| %s | %.0f | %.0f | %.2f (%.2f to %.2f) |\n", name, median(rates[0]), median(rates[1]), median(ratios), slices.Min(ratios), slices.Max(ratios))
+	return nil
+}
+
+// rate returns the calls per second of all workers together.
+func rate(call func() error) (float64, error) {
+	if err := call(); err != nil {
+		return 0, err
+	}
+	var calls atomic.Int64
+	var group sync.WaitGroup
+	errs, started := make([]error, *workers), time.Now()
+	for w := range errs {
+		group.Go(func() {
+			for ; errs[w] == nil && time.Since(started) < *span; calls.Add(1) {
+				errs[w] = call()
+			}
+		})
+	}
+	group.Wait()
+	return float64(calls.Load()) / time.Since(started).Seconds(), errors.Join(errs...)
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"barnabas/bench/proc"
+	"barnabas/test/kit"
+)
+
+// settle is how long a process idles before its memory is read.
+const settle = 2 * time.Second
+
+// platform is the processes under test, by their addresses.
+type platform struct {
+	dir                           string
+	broker, registry, proxy, bare string
+	running                       []*exec.Cmd
+}
+
+// startPlatform starts the processes, and prints how long each takes and how much memory it idles in.
+func startPlatform(dir string) (*platform, error) {
+	p := &platform{dir: dir}
+	ports, err := kit.FreePorts(6)
+	if err != nil {
+		return p, err
+	}
+	address := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
+	p.broker, p.registry, p.proxy, p.bare = address(0), "http://"+address(3), "http://"+address(4), "http://"+address(5)
+	fmt.Println("| Process | Ready, ms | Idle RSS, MB |\n|---|---|---|")
+	err = p.measure("server", "", "listeners=PLAINTEXT://"+address(0)+",CONTROLLER://"+address(1), "advertised.listeners=PLAINTEXT://"+address(0)+",CONTROLLER://"+address(1),
+		"barnabas.admin.listener="+address(2), "log.dirs="+filepath.Join(dir, "data"), "num.partitions=6")
+	if err == nil {
+		err = p.measure("schema-registry", p.registry+"/subjects", "listeners="+p.registry, "kafkastore.bootstrap.servers="+p.broker)
+	}
+	if err == nil {
+		err = p.measure("rest-proxy", p.proxy+"/topics", "listeners="+p.proxy, "bootstrap.servers="+p.broker, "schema.registry.url="+p.registry)
+	}
+	if err != nil {
+		return p, err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return p, err
+	}
+	peer := exec.Command(self, "-bare", address(5))
+	if err := peer.Start(); err != nil {
+		return p, err
+	}
+	p.running = append(p.running, peer)
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		if _, err := request(p.bare, "", nil); err == nil || time.Now().After(deadline) {
+			return p, err
+		}
+	}
+}
+
+// measure starts a command several times and leaves it running. It is ready when it has printed its
+// first line and, if there is a URL, responded to a request that needs Kafka.
+func (p *platform) measure(command, url string, settings ...string) error {
+	args := []string{command}
+	for _, setting := range settings {
+		args = append(args, "--override", setting)
+	}
+	var millis []float64
+	for round := range *rounds {
+		if round > 0 {
+			p.stopLast()
+		}
+		started := time.Now()
+		err := p.start(args)
+		if err == nil && url != "" {
+			_, err = request(url, "", nil)
+		}
+		if err != nil {
+			return err
+		}
+		millis = append(millis, time.Since(started).Seconds()*1000)
+	}
+	time.Sleep(settle)
+	memory, err := proc.ReadMemory(p.running[len(p.running)-1].Process.Pid)
+	fmt.Printf("| %s | %.0f (first start %.0f, longest %.0f) | %.1f |\n", command, median(millis), millis[0], slices.Max(millis), float64(memory.RSS)/1e6)
+	return err
+}
+
+func (p *platform) start(args []string) (err error) {
+	log, err := os.Create(filepath.Join(p.dir, args[0]+".log"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	cmd := exec.Command(*binary, args...)
+	cmd.Stderr = log
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	p.running = append(p.running, cmd)
+	if !bufio.NewScanner(out).Scan() {
+		text, _ := os.ReadFile(log.Name()) // the error below says enough without it
+		return fmt.Errorf("%s did not start: %s", args[0], text)
+	}
+	return nil
+}
+
+// stopLast stops the process that was started last. Its exit status says nothing about the figures.
+func (p *platform) stopLast() {
+	last := p.running[len(p.running)-1]
+	p.running = p.running[:len(p.running)-1]
+	_ = last.Process.Signal(syscall.SIGTERM)
+	_ = last.Wait()
+}
+
+func (p *platform) stop() {
+	for len(p.running) > 0 {
+		p.stopLast()
+	}
+}
