@@ -31,7 +31,8 @@ var elsewhere = strings.NewReplacer("go build -o barnabas ./cmd/barnabas\n", "",
 
 var (
 	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
-	pagePort      = regexp.MustCompile(`:9\d\d\d\b`)
+	pagePort      = regexp.MustCompile(`:(9\d\d\d|808\d)\b`)
+	devService    = regexp.MustCompile(`(?m)^ +(schema-registry|rest-proxy) +http://[\d.]+(:\d+)$`)
 	devNode       = regexp.MustCompile(`(?m)^ +(\d) +(\d+) +[\d.]+(:\d+) +[\d.]+(:\d+) +http://[\d.]+(:\d+)$`)
 )
 
@@ -179,7 +180,11 @@ func (r *reader) startServer(b block, last int) {
 		if len(nodes) > 0 {
 			r.pid = nodes[0][2]
 		}
-		if strings.Contains(out, " is ready") && (!dev || len(nodes) == 3) && matches(r.localize(b.output), out) {
+		services := devService.FindAllStringSubmatch(out, -1)
+		for i, m := range services {
+			r.ports[fmt.Sprint(":", 8081+i)] = m[2]
+		}
+		if strings.Contains(out, " is ready") && (!dev || len(nodes) == 3 && len(services) == 2) && matches(r.localize(b.output), out) {
 			return
 		}
 		if !pause(ctx) {

@@ -27,7 +27,8 @@ const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--over
 
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
-already holds a cluster, that cluster is resumed.
+already holds a cluster, that cluster is resumed. A schema registry (port 8081) and a REST
+proxy (8082) run beside the nodes; with another --port they use that port + 4 and + 5.
 KAFKA_* and BARNABAS_* settings in the environment do not apply.
 
 `
@@ -43,6 +44,7 @@ func Options() *options.Set {
 			Help: "The client port of node 1 of a new cluster; 0 picks free ports. A node also uses its port + 1 (controller) and + 3 (admin). Each further node adds 100."},
 		options.Option{Name: "log-dirs", Argument: options.Required, Value: "count", Default: "1",
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
+		options.Option{Name: "kafka-only", Help: "Do not run the schema registry and the REST proxy."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
 	)
@@ -158,7 +160,11 @@ func run(ctx context.Context, a arguments, stdout io.Writer) (err error) {
 	if err := c.prepare(l, a.overrides); err != nil {
 		return err
 	}
-	return newSupervisor(c, l.start, stdout).run(ctx)
+	s := newSupervisor(c, l.start, stdout)
+	if !slices.Contains(a.given, "kafka-only") {
+		s.startServices = func() []service { return startServices(ctx, c) }
+	}
+	return s.run(ctx)
 }
 
 // nodeEnvironment removes the variables that would configure a node or address the

@@ -1,6 +1,7 @@
 // Package dev implements barnabas dev: a cluster on the loopback interface whose nodes
 // are barnabas server child processes. It knows a node only as an operator does, by its
-// command line, its output and its exit status.
+// command line, its output and its exit status. A schema registry and a REST proxy run inside
+// its own process.
 //
 // The cluster's directory holds:
 //
@@ -8,6 +9,7 @@
 //	node-N/server.properties   rewritten at every start
 //	node-N/server.log          the node's log; server.log.1 is that of the previous run
 //	node-N/data-M/             the node's log directories
+//	NAME.log                   the log of schema-registry and of rest-proxy
 //
 // Invariants:
 //

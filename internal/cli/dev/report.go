@@ -19,6 +19,15 @@ func (s *supervisor) reportReady() {
 		printf(s.out, row, n.id, n.process.pid, address(c.clientPort(n.id)), address(c.controllerPort(n.id)), "http://"+address(c.adminPort(n.id)))
 	}
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
+	for i, service := range s.services {
+		if i == 0 {
+			printf(s.out, "\n")
+		}
+		if service.url == "" {
+			service.url = fmt.Sprintf("not running: %v", service.err)
+		}
+		printf(s.out, "  %-15s  %s\n", service.name, service.url)
+	}
 	printf(s.out, "\n  bootstrap  %s\n", servers)
 	printf(s.out, "  data       %s (logs in node-N/server.log)\n", c.dir)
 	printf(s.out, "  try        barnabas topics --bootstrap-server %s --create --topic hello\n", address(c.clientPort(1)))

@@ -55,6 +55,9 @@ type supervisor struct {
 	events    chan event
 	started   time.Time
 	announced bool // the cluster has been ready
+	// startServices, if set, is called when the cluster is first ready.
+	startServices func() []service
+	services      []service
 }
 
 func newSupervisor(c *cluster, launch startFunc, out io.Writer) *supervisor {
@@ -101,6 +104,9 @@ func (s *supervisor) handle(e event) error {
 	default:
 		n.ready = true
 		if s.announced = !slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.ready }); s.announced {
+			if s.startServices != nil {
+				s.services = s.startServices()
+			}
 			s.reportReady()
 		}
 	}
@@ -155,6 +161,7 @@ func (s *supervisor) retry(n *node, what string, failedStarts int) error {
 // stop ends all nodes and waits for them. They are signalled together, so that each
 // begins its controlled shutdown while the quorum is still complete.
 func (s *supervisor) stop() {
+	s.stopServices()
 	for _, n := range s.nodes {
 		if n.restart != nil {
 			n.restart.Stop()

@@ -1,0 +1,101 @@
+package dev
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"barnabas/internal/httpd"
+	"barnabas/internal/registry"
+	"barnabas/internal/restproxy"
+)
+
+const (
+	// defaultPort is the default of --port. Only with it do the services have their usual ports.
+	defaultPort = 9092
+	// serviceStartTimeout bounds the wait for a service, during which no node is restarted.
+	serviceStartTimeout = 30 * time.Second
+)
+
+// service is an HTTP service that runs inside the barnabas dev process.
+type service struct {
+	name string
+	// url is empty if err says why the service did not start.
+	url string
+	err error
+	// stop returns when the service has ended.
+	stop func() error
+}
+
+// startServices starts the schema registry and the REST proxy. The cluster stays useful without
+// them, so a failure is only reported.
+func startServices(ctx context.Context, c *cluster) []service {
+	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
+	schemas := c.startService(ctx, "schema-registry", registry.Run, map[string]string{
+		"listeners": c.serviceListener(registry.DefaultPort, 4), "kafkastore.bootstrap.servers": servers,
+		"kafkastore.topic.replication.factor": fmt.Sprint(min(c.nodes, 3))})
+	proxy := c.startService(ctx, "rest-proxy", restproxy.Run, map[string]string{
+		"listeners": c.serviceListener(restproxy.DefaultPort, 5), "bootstrap.servers": servers, "schema.registry.url": schemas.url})
+	return []service{schemas, proxy}
+}
+
+// serviceListener returns a service's usual address, or one at an offset from a chosen --port. If
+// that is taken, any free port serves.
+func (c *cluster) serviceListener(usual, offset int) string {
+	port := c.port + offset
+	if c.port == defaultPort {
+		port = usual
+	}
+	if l, err := net.Listen("tcp", address(port)); err != nil || l.Close() != nil {
+		port = 0
+	}
+	return "http://" + address(port)
+}
+
+func (c *cluster) startService(ctx context.Context, name string,
+	run func(context.Context, map[string]string, httpd.Environment) error, properties map[string]string) service {
+	s := service{name: name, stop: func() error { return nil }}
+	log, err := os.Create(filepath.Join(c.dir, name+".log"))
+	if err != nil {
+		s.err = err
+		return s
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ready, done := make(chan string, 1), make(chan error, 1)
+	go func() {
+		logger := slog.New(slog.NewTextHandler(log, nil))
+		err := run(ctx, properties, httpd.Environment{Log: logger, Version: "dev", Ready: func(urls []string) { ready <- urls[0] }})
+		if err != nil {
+			logger.Error("the service has failed", "error", err)
+		}
+		done <- errors.Join(err, log.Close())
+	}()
+	s.stop = func() error {
+		cancel()
+		return <-done
+	}
+	select {
+	case s.url = <-ready:
+	case err := <-done:
+		done <- nil
+		s.err = errors.Join(err, ctx.Err())
+	case <-time.After(serviceStartTimeout):
+		s.err = fmt.Errorf("see %s", log.Name())
+	}
+	return s
+}
+
+// stopServices stops the services while the nodes still run, so that consumers can commit.
+func (s *supervisor) stopServices() {
+	for _, service := range slices.Backward(s.services) {
+		if err := service.stop(); err != nil {
+			s.reportf("%s: %v", service.name, err)
+		}
+	}
+}
