@@ -82,6 +82,29 @@ func TestMaxTaskIdleMergesEveryRecordWithThoseWrittenBeforeIt(t *testing.T) {
 	}
 }
 
+func TestSteadyTrafficDoesNotStarveARecordThatIsAhead(t *testing.T) {
+	t.Parallel()
+	addr := startVisitsNode(t)
+	start(t, addr, visitsByRegion(), client.Properties{"max.task.idle.ms": "200"})
+	admin := newAdmin(t, addr)
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": addr})
+	check(t, err)
+	defer func() { check(t, producer.Close()) }()
+	visit := func(partition int32, at time.Time) {
+		producer.Send(t.Context(), client.ProducerRecord{Topic: "visits", Partition: &partition, Key: []byte("k"), Value: []byte("v"), Timestamp: at}, nil)
+	}
+	awaitCommit := func(partition int32) {
+		eventually(t, fmt.Sprint("partition ", partition, " is processed"), func() bool {
+			visit(1, time.Now().Add(-time.Hour))
+			offsets, _ := admin.ListConsumerGroupOffsets(t.Context(), "app")
+			return offsets[client.TopicPartition{Topic: "visits", Partition: partition}].Offset > 0
+		})
+	}
+	awaitCommit(1)
+	visit(0, time.Now())
+	awaitCommit(0)
+}
+
 func newAdmin(t *testing.T, bootstrap string) *client.Admin {
 	t.Helper()
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": bootstrap})

@@ -25,11 +25,16 @@ const (
 //
 // Holding a backlog would limit the throughput to one buffer per delay. So while a buffer is full,
 // only the first records after a quiet time wait.
+//
+// Under steady traffic some records are always held, so a record with a far later timestamp would
+// never be the oldest. Once it is overdue, it passes held records that were written after its release.
 type delay struct {
 	// busySince is when records arrived after all delayed inputs were used up.
 	busySince time.Time
-	probe     *probe // in progress, or done and not yet applied
-	probes    sync.WaitGroup
+	// markedAt is when the inputs' overdue and newFrom were set, or zero.
+	markedAt time.Time
+	probe    *probe // in progress, or done and not yet applied
+	probes   sync.WaitGroup
 }
 
 // arrival is the records of one fetch.
@@ -53,12 +58,12 @@ func (d *delay) close() {
 }
 
 // hold holds the records that an input has just received.
-func (t *thread) hold(in *input, p client.TopicPartition, firstOffset int64) {
+func (t *thread) hold(in *input, p client.TopicPartition, batch []*client.Record) {
 	now := time.Now()
 	if t.delay.busySince.IsZero() {
 		t.delay.busySince = now
 	}
-	in.held = append(in.held, arrival{firstOffset, now})
+	in.held, in.fetched = append(in.held, arrival{batch[0].Offset, now}), batch[len(batch)-1].Offset+1
 	in.task.Hold(p.Topic, in.held[0].firstOffset)
 }
 
@@ -123,6 +128,37 @@ func (t *thread) applyProbe(cutoff time.Time, ends map[client.TopicPartition]int
 		} else {
 			in.task.Hold(p.Topic, math.MaxInt64)
 		}
+	}
+	if t.delay.markedAt.IsZero() {
+		t.delay.markedAt = time.Now()
+		for p, in := range t.inputs {
+			if in.overdue, in.newFrom = in.fetched, ends[p]; len(in.held) > 0 {
+				in.overdue = in.held[0].firstOffset
+			}
+		}
+	}
+}
+
+// passNewRecords lets records go on that are still there two delays after their release. They do
+// not pass an input that has a backlog.
+func (t *thread) passNewRecords() {
+	d := &t.delay
+	if d.markedAt.IsZero() || time.Since(d.markedAt)/2 < t.config.MaxTaskIdle+releaseSlack {
+		return
+	}
+	overdue := false
+	for p, in := range t.inputs {
+		overdue = overdue || in.task.HasBefore(p.Topic, in.overdue)
+	}
+	for p, in := range t.inputs {
+		if overdue && in.caughtUp && !in.paused && len(in.held) > 0 {
+			in.task.Pass(p.Topic, max(in.newFrom, in.held[0].firstOffset, 1))
+		} else {
+			in.task.Pass(p.Topic, 0)
+		}
+	}
+	if !overdue {
+		d.markedAt = time.Time{}
 	}
 }
 

@@ -63,6 +63,9 @@ type input struct {
 	delayed bool
 	held    []arrival
 	end     int64
+	// fetched is the offset after the last fetched record. As of delay.markedAt, overdue is the
+	// offset after the released records, and newFrom is the end of the partition.
+	fetched, overdue, newFrom int64
 }
 
 func newThread(m *membership, index int) *thread {
@@ -332,7 +335,7 @@ func (t *thread) fetch() error {
 	for p, batch := range records.Partitions() {
 		in := t.inputs[p]
 		if in.task.Add(p.Topic, batch...); in.delayed {
-			t.hold(in, p, batch[0].Offset)
+			t.hold(in, p, batch)
 		}
 	}
 	t.release()
@@ -356,6 +359,7 @@ func (t *thread) fetch() error {
 			return err
 		}
 	}
+	t.passNewRecords()
 	return nil
 }
 

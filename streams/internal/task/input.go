@@ -3,6 +3,7 @@ package task
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"barnabas/client"
 )
@@ -27,6 +28,7 @@ type queue struct {
 
 	caughtUp bool
 	heldFrom int64 // the first offset that may not be processed yet
+	passFrom int64 // the first offset that others do not wait for, or 0 for none
 }
 
 func sizeOf(r *client.Record) int { return len(r.Key) + len(r.Value) + recordOverhead }
@@ -76,6 +78,19 @@ func (t *Task) SetCaughtUp(topic string, caughtUp bool) { t.queue(topic).caughtU
 // the task, from being processed. It replaces the previous hold; math.MaxInt64 holds none.
 func (t *Task) Hold(topic string, from int64) { t.queue(topic).heldFrom = from }
 
+// Pass lets the other inputs go on as if a source topic had no records from a held offset on. 0 ends that.
+func (t *Task) Pass(topic string, from int64) { t.queue(topic).passFrom = from }
+
+func (q *queue) passed() bool {
+	return q.passFrom > 0 && len(q.records) > 0 && q.records[0].Offset >= q.passFrom
+}
+
+// HasBefore reports whether a record of a source topic with a lower offset is buffered.
+func (t *Task) HasBefore(topic string, offset int64) bool {
+	q := t.queue(topic)
+	return len(q.records) > 0 && q.records[0].Offset < offset
+}
+
 // Buffered returns the memory that the buffered records of a source topic take, in bytes.
 func (t *Task) Buffered(topic string) int { return t.queue(topic).bytes }
 
@@ -117,7 +132,7 @@ func (t *Task) NextTime() (timeMs int64, known bool) {
 	if q := t.next(); q != nil {
 		return q.headTime, q.decoded
 	}
-	return math.MaxInt64, t.Drained()
+	return math.MaxInt64, !slices.ContainsFunc(t.queues, func(q *queue) bool { return !q.passed() && (len(q.records) > 0 || !q.caughtUp) })
 }
 
 // Drained reports whether all inputs are caught up and all their records are processed.
@@ -139,6 +154,7 @@ func (t *Task) next() *queue {
 		switch {
 		case len(q.records) == 0:
 			wait = wait || !q.caughtUp && !t.config.IgnoreLag // KIP-695
+		case q.passed():
 		case !q.decoded:
 			return q
 		case oldest == nil || q.headTime < oldest.headTime,
