@@ -17,7 +17,9 @@ const (
 type cacheKind int
 
 const (
-	byID cacheKind = iota
+	byID    cacheKind = iota
+	byKeyID           // the subject is a topic, as for byValueID
+	byValueID
 	byGUID
 	byVersion
 	registered

@@ -6,6 +6,7 @@
 //	client.go     Client: schemas by id, GUID, version and text
 //	cache.go      the bounded cache
 //	config.go     URLs, credentials and TLS
+//	selection.go  how a producer chooses its schema id
 //	transport.go  requests, retries and errors
 //	wire.go       the header of a record; subject name strategies
 package registryclient
@@ -101,12 +102,16 @@ func subjectPath(subject string) string {
 // ByID returns the schema of an id. subject, which may be empty, selects the context.
 func (c *Client) ByID(ctx context.Context, id int32, subject string) (*Schema, error) {
 	return c.cache.get(cacheKey{kind: byID, subject: subject, number: id}, 0, func() (*Schema, error) {
-		path := "/schemas/ids/" + strconv.Itoa(int(id))
-		if subject != "" {
-			path += "?subject=" + url.QueryEscape(subject)
-		}
-		return c.fetch(ctx, path, stored{ID: id, Subject: subject})
+		return c.fetchID(ctx, id, subject)
 	})
+}
+
+func (c *Client) fetchID(ctx context.Context, id int32, subject string) (*Schema, error) {
+	path := "/schemas/ids/" + strconv.Itoa(int(id))
+	if subject != "" {
+		path += "?subject=" + url.QueryEscape(subject)
+	}
+	return c.fetch(ctx, path, stored{ID: id, Subject: subject})
 }
 
 // ByGUID returns the schema of a GUID.

@@ -33,6 +33,16 @@ func (e *Error) Error() string { return fmt.Sprintf("schema registry error %d: %
 // ErrUnavailable is wrapped by an error that a later attempt may not have.
 var ErrUnavailable = errors.New("the schema registry is unavailable")
 
+// IsRegistryFault reports whether an error of reading a schema says nothing about the record that
+// named it: the registry is unavailable, refuses the credentials, or is not at that URL.
+func IsRegistryFault(err error) bool {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal.Status < 400 || refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden ||
+			refusal.Code == http.StatusNotFound // a missing schema has a longer code
+	}
+	return errors.Is(err, ErrUnavailable)
+}
+
 // call sends a request to the instance that last responded, and to the others if it fails. Every
 // request of this package can be repeated safely.
 func (c *Client) call(ctx context.Context, method, path string, body, response any) (err error) {

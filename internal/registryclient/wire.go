@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -47,12 +48,15 @@ func (c *Client) Split(ctx context.Context, at Place, data []byte) (schema *Sche
 		}
 	}
 	switch {
-	case len(prefix) >= 5 && prefix[0] == magicID:
-		schema, err = c.ByID(ctx, int32(binary.BigEndian.Uint32(prefix[1:])), at.Topic+"-"+at.part())
+	case len(prefix) >= 5 && prefix[0] == magicID && prefix[1] < 0x80: // ids are not negative
+		schema, err = c.byPlace(ctx, int32(binary.BigEndian.Uint32(prefix[1:])), at)
 		payload = prefix[5:]
 	case len(prefix) >= 17 && prefix[0] == magicGUID:
 		schema, err = c.ByGUID(ctx, [16]byte(prefix[1:]))
 		payload = prefix[17:]
+		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == http.StatusNotFound {
+			err = errors.New("the record names its schema by a GUID, and the registry has no GUIDs")
+		}
 	default:
 		return nil, nil, fmt.Errorf("the %s does not begin with a schema id, so it was not written through a schema registry", at.part())
 	}
@@ -63,6 +67,15 @@ func (c *Client) Split(ctx context.Context, at Place, data []byte) (schema *Sche
 		return schema, data, nil
 	}
 	return schema, slices.Concat(payload, data), nil // the message indexes are in the header too
+}
+
+// byPlace is ByID for the subject of a place, whose name it builds only for a request.
+func (c *Client) byPlace(ctx context.Context, id int32, at Place) (*Schema, error) {
+	key := cacheKey{kind: byValueID, subject: at.Topic, number: id}
+	if at.Key {
+		key.kind = byKeyID
+	}
+	return c.cache.get(key, 0, func() (*Schema, error) { return c.fetchID(ctx, id, at.Topic+"-"+at.part()) })
 }
 
 // Strategy derives a subject from a topic and a schema.
