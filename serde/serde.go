@@ -7,9 +7,15 @@ package serde
 
 import (
 	"context"
+	"errors"
 
 	"barnabas/client"
 )
+
+// ErrUnavailable is wrapped by an error that is not the fault of the record: the Serde could not
+// get something that it needs, such as a schema from a registry. The record must not be skipped as
+// invalid, and package streams does not offer it to the error handler.
+var ErrUnavailable = errors.New("a resource that the serde needs is unavailable")
 
 // Serde encodes and decodes values of one type. It is safe for concurrent use.
 type Serde[T any] interface {

@@ -1,12 +1,14 @@
 package task
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
 	"strconv"
 
 	"barnabas/client"
+	"barnabas/serde"
 )
 
 // Stage is the step at which a unit of work failed.
@@ -168,8 +170,8 @@ func (t *Task) recovering(stage Stage, work func()) {
 }
 
 func (t *Task) handle(f *Failure) error {
-	// An error that the end of the context caused is not the record's fault.
-	if f.final || t.config.Handle == nil || t.config.Context.Err() != nil {
+	// An error that the end of the context or a serde's resource caused is not the record's fault.
+	if f.final || t.config.Handle == nil || t.config.Context.Err() != nil || errors.Is(f.Err, serde.ErrUnavailable) {
 		return f
 	}
 	verdict, err := t.askHandler(f)
