@@ -1,0 +1,85 @@
+package registry
+
+import (
+	"context"
+	"sync"
+
+	"barnabas/internal/registryclient"
+	"barnabas/internal/schemas"
+	"barnabas/serde"
+)
+
+// maxCached bounds both the destinations and the writers' schemas that one serde remembers.
+const maxCached = 1000
+
+// cache is a bounded map that is safe for concurrent use. The zero value is empty.
+type cache[K comparable, V any] struct {
+	mu      sync.RWMutex
+	entries map[K]V
+}
+
+// get returns the value of key, which it loads if needed. Errors are not cached.
+func (c *cache[K, V]) get(key K, load func() (V, error)) (V, error) {
+	c.mu.RLock()
+	value, found := c.entries[key]
+	c.mu.RUnlock()
+	if found {
+		return value, nil
+	}
+	value, err := load()
+	if err != nil {
+		return value, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries == nil {
+		c.entries = map[K]V{}
+	}
+	for other := range c.entries {
+		if len(c.entries) < maxCached {
+			break
+		}
+		delete(c.entries, other)
+	}
+	c.entries[key] = value
+	return value, nil
+}
+
+// destination is the keys or the values of a topic.
+type destination struct {
+	topic string
+	key   bool
+}
+
+// writerFor returns what a serde needs to write to a site, and calls load if that is not cached.
+// load does not see the record, so none of its errors is the record's fault.
+func writerFor[W any](c *Client, writers *cache[destination, W], at *serde.Site, load func(context.Context, registryclient.Place) (W, error)) (W, error) {
+	ctx, place := placeOf(at)
+	return writers.get(destination{place.Topic, place.Key}, func() (w W, err error) {
+		err = c.retry(ctx, func() (err error) {
+			w, err = load(ctx, place)
+			return err
+		})
+		if err != nil {
+			return w, unavailableError{err}
+		}
+		return w, nil
+	})
+}
+
+// maxScratch bounds a buffer that a validator keeps.
+const maxScratch = 1 << 20
+
+// validator checks payloads by converting them into a reused buffer.
+type validator struct{ buffers sync.Pool }
+
+func (v *validator) check(s schemas.Schema, convert func(s schemas.Schema, dst, payload []byte) ([]byte, error), payload []byte) (err error) {
+	buffer, ok := v.buffers.Get().(*[]byte)
+	if !ok {
+		buffer = new([]byte)
+	}
+	if *buffer, err = convert(s, (*buffer)[:0], payload); cap(*buffer) <= maxScratch {
+		v.buffers.Put(buffer)
+	}
+	return err
+}

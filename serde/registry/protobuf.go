@@ -1,0 +1,226 @@
+package registry
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"barnabas/internal/registryclient"
+	"barnabas/internal/schemas"
+	"barnabas/internal/schemas/limits"
+	"barnabas/serde"
+)
+
+// Protobuf returns a serde for messages of the type of prototype, which is a generated message or
+// a *dynamicpb.Message. The schema is the file that declares the type. Each file that it imports is
+// a reference, whose subject is the import path.
+//
+// A record that holds a message of another name is an error.
+func Protobuf[T proto.Message](c *Client, prototype T) serde.Serde[T] {
+	return &protobufSerde[T]{client: c, message: prototype.ProtoReflect().Type()}
+}
+
+type protobufSerde[T proto.Message] struct {
+	client  *Client
+	message protoreflect.MessageType
+	// writers has the bytes that precede a message: the schema id and the message indexes.
+	writers cache[destination, []byte]
+	// readers has the indexes of the message in each writer's schema.
+	readers cache[*registryclient.Schema, []int64]
+}
+
+func (s *protobufSerde[T]) name() protoreflect.FullName { return s.message.Descriptor().FullName() }
+
+func (s *protobufSerde[T]) Append(at *serde.Site, dst []byte, v T) ([]byte, error) {
+	if proto.MessageName(v) != s.name() {
+		return dst, fmt.Errorf("the message has the type %q, not %s", proto.MessageName(v), s.name())
+	}
+	prefix, err := writerFor(s.client, &s.writers, at, s.loadWriter)
+	if err != nil {
+		return dst, err
+	}
+	// Equal keys must have equal bytes, also if they contain maps.
+	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, prefix...), v)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}
+
+func (s *protobufSerde[T]) loadWriter(ctx context.Context, at registryclient.Place) ([]byte, error) {
+	files := &importer{client: s.client, versions: map[string]int32{}}
+	own, err := files.describe(ctx, s.message.Descriptor().ParentFile())
+	if err != nil {
+		return nil, err
+	}
+	own.RecordName = string(s.name())
+	selected, err := s.client.registry.Select(ctx, s.client.selection, at, own)
+	if err != nil {
+		return nil, err
+	}
+	// Readers count messages in the registry's form of the file, which can differ from ours.
+	subject, _ := registryclient.TopicName.Subject(at, "") // this strategy cannot fail
+	if selected, err = s.client.registry.ByID(ctx, selected.ID, subject); err != nil {
+		return nil, err
+	}
+	indexes, err := messageIndexes(selected, s.name())
+	if err != nil {
+		return nil, err
+	}
+	if len(indexes) == 1 && indexes[0] == 0 {
+		indexes = nil // the short form for the first message
+	}
+	prefix := binary.AppendVarint(registryclient.AppendHeader(nil, selected.ID), int64(len(indexes)))
+	for _, i := range indexes {
+		prefix = binary.AppendVarint(prefix, i)
+	}
+	return prefix, nil
+}
+
+func (s *protobufSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) {
+	writer, payload, err := s.client.split(at, schemas.Protobuf, b)
+	if err != nil {
+		return zero, err
+	}
+	indexes, err := s.readers.get(writer, func() ([]int64, error) { return messageIndexes(writer, s.name()) })
+	if err != nil {
+		return zero, err
+	}
+	payload, ok := cutIndexes(payload, indexes)
+	if !ok {
+		return zero, fmt.Errorf("the record's message indexes are not those of %s", s.name())
+	}
+	v, ok := s.message.New().Interface().(T)
+	if !ok {
+		return zero, fmt.Errorf("a new %s is not a %T", s.name(), zero)
+	}
+	if err := (proto.UnmarshalOptions{RecursionLimit: limits.Depth}).Unmarshal(payload, v); err != nil {
+		return zero, err
+	}
+	return v, nil
+}
+
+// cutIndexes removes the message indexes from a payload, and reports whether they are those wanted.
+func cutIndexes(payload []byte, want []int64) ([]byte, bool) {
+	count, n := binary.Varint(payload)
+	if n <= 0 {
+		return nil, false
+	}
+	if payload = payload[n:]; count == 0 {
+		return payload, len(want) == 1 && want[0] == 0
+	}
+	for _, index := range want {
+		got, n := binary.Varint(payload)
+		if n <= 0 || got != index {
+			return nil, false
+		}
+		payload = payload[n:]
+	}
+	return payload, count == int64(len(want))
+}
+
+// messageIndexes returns the path to a message in a schema.
+func messageIndexes(s schemas.Schema, name protoreflect.FullName) ([]int64, error) {
+	text, err := s.Formatted("serialized")
+	if err != nil {
+		return nil, err
+	}
+	var file descriptorpb.FileDescriptorProto
+	data, err := base64.StdEncoding.DecodeString(text)
+	if err = errors.Join(err, proto.UnmarshalOptions{AllowPartial: true}.Unmarshal(data, &file)); err != nil {
+		return nil, err
+	}
+	indexes := findMessage(file.GetMessageType(), protoreflect.FullName(file.GetPackage()), name)
+	if indexes == nil {
+		return nil, fmt.Errorf("the registered schema has no message %s", name)
+	}
+	return indexes, nil
+}
+
+func findMessage(messages []*descriptorpb.DescriptorProto, scope, want protoreflect.FullName) []int64 {
+	for i, m := range messages {
+		name := scope.Append(protoreflect.Name(m.GetName()))
+		if name == want {
+			return []int64{int64(i)}
+		}
+		if inner := findMessage(m.GetNestedType(), name, want); inner != nil {
+			return append([]int64{int64(i)}, inner...)
+		}
+	}
+	return nil
+}
+
+// importer turns a file and its imports into schemas.
+type importer struct {
+	client   *Client
+	versions map[string]int32 // by import path
+	sources  []schemas.Source // dependencies first
+}
+
+// isBuiltIn reports whether registries know a file without a reference.
+func isBuiltIn(path string) bool {
+	return strings.HasPrefix(path, "google/protobuf/") || strings.HasPrefix(path, "google/type/") ||
+		path == "confluent/meta.proto" || path == "confluent/type/decimal.proto"
+}
+
+// describe returns the schema of a file, after it has registered or looked up the imports.
+func (im *importer) describe(ctx context.Context, file protoreflect.FileDescriptor) (own registryclient.Local, err error) {
+	own.Type = schemas.Protobuf
+	for i := range file.Imports().Len() {
+		imported := file.Imports().Get(i)
+		if isBuiltIn(imported.Path()) {
+			continue
+		}
+		version, err := im.versionOf(ctx, imported.FileDescriptor)
+		if err != nil {
+			return own, fmt.Errorf("import %s: %w", imported.Path(), err)
+		}
+		own.References = append(own.References, registryclient.Reference{Name: imported.Path(), Subject: imported.Path(), Version: version})
+	}
+	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(protodesc.ToFileDescriptorProto(file))
+	if err != nil {
+		return own, err
+	}
+	if own.Parsed, err = schemas.Parse(schemas.Protobuf, base64.StdEncoding.EncodeToString(data), im.sources); err != nil {
+		return own, fmt.Errorf("invalid schema: %w", err)
+	}
+	own.Text = own.Parsed.Text()
+	return own, nil
+}
+
+// versionOf returns the version of an imported file. It is 0 if the producer's own schema is not
+// sent to the registry.
+func (im *importer) versionOf(ctx context.Context, file protoreflect.FileDescriptor) (int32, error) {
+	path, registry, selection := file.Path(), im.client.registry, im.client.selection
+	if version, ok := im.versions[path]; ok {
+		return version, nil
+	}
+	own, err := im.describe(ctx, file)
+	if err != nil {
+		return 0, err
+	}
+	im.versions[path], im.sources = 0, append(im.sources, schemas.Source{Name: path, Text: own.Text})
+	if selection.Latest || selection.ID != 0 {
+		return 0, nil
+	}
+	if selection.Register {
+		if _, err := registry.Register(ctx, path, own.Definition, selection.Normalize); err != nil {
+			return 0, err
+		}
+	}
+	// Not every registry returns the version of a registration.
+	found, err := registry.Lookup(ctx, path, own.Definition, selection.Normalize)
+	if err != nil {
+		return 0, err
+	}
+	im.versions[path] = found.Version
+	return found.Version, nil
+}

@@ -1,0 +1,149 @@
+// Package registry has serdes for Avro, Protobuf and JSON Schema that keep their schemas in a
+// schema registry: that of Barnabas, or any other with Confluent's interface. They read and write
+// the wire format of Confluent's serializers.
+//
+// A serde contacts the registry for the first record that it writes to a topic, and for the first
+// that it reads with each schema id. An error that is not the fault of the record wraps
+// [serde.ErrUnavailable].
+//
+// docs/registry/serializers.md lists the properties and limits.
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/registryclient"
+	"barnabas/internal/schemas"
+	"barnabas/serde"
+)
+
+// Client is a connection to a registry, and the settings of the serdes that use it. It is safe for
+// concurrent use.
+type Client struct {
+	registry           *registryclient.Client
+	selection          registryclient.Selection
+	retries            int
+	firstWait, maxWait time.Duration
+}
+
+// Reference names a registered schema that another one imports.
+type Reference struct {
+	// Name is the full name of an Avro type, or the target of a JSON Schema's $ref.
+	Name    string
+	Subject string
+	Version int32
+}
+
+// NewClient returns a Client for the properties of Confluent's serializers, of which
+// schema.registry.url is required. It refuses properties that would have no effect, and opens no
+// connection yet.
+func NewClient(properties client.Properties) (*Client, error) {
+	unused := maps.Clone(properties)
+	property := func(name string) string {
+		delete(unused, name)
+		return properties[name]
+	}
+	config, configErr := registryclient.ReadConfig(property)
+	selection, err := registryclient.ReadSelection(property)
+	number := func(name, otherwise string) int {
+		n, bad := strconv.ParseUint(cmp.Or(property(name), otherwise), 10, 31)
+		if bad != nil {
+			err = errors.Join(err, fmt.Errorf("%s must be a number from 0 to 2147483647", name))
+		}
+		return int(n)
+	}
+	c := &Client{selection: selection, retries: number("max.retries", "3"),
+		firstWait: time.Duration(number("retries.wait.ms", "1000")) * time.Millisecond,
+		maxWait:   time.Duration(number("retries.max.wait.ms", "20000")) * time.Millisecond}
+	if err = errors.Join(configErr, err); err != nil {
+		return nil, err
+	}
+	if len(unused) > 0 {
+		return nil, fmt.Errorf("these schema registry properties are not supported or have no effect: %s", strings.Join(slices.Sorted(maps.Keys(unused)), ", "))
+	}
+	c.registry = registryclient.New(config)
+	return c, nil
+}
+
+// Close closes the idle connections to the registry.
+func (c *Client) Close() { c.registry.Close() }
+
+// retry repeats attempt while the registry is unavailable, until max.retries or the end of ctx.
+func (c *Client) retry(ctx context.Context, attempt func() error) error {
+	wait := min(c.firstWait, c.maxWait)
+	for retries := 0; ; retries++ {
+		err := attempt()
+		if retries == c.retries || !errors.Is(err, registryclient.ErrUnavailable) {
+			return err
+		}
+		select {
+		case <-time.After(wait):
+			wait = min(2*wait, c.maxWait)
+		case <-ctx.Done():
+			return errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// unavailableError marks an error as serde.ErrUnavailable and keeps its text.
+type unavailableError struct{ error }
+
+func (e unavailableError) Unwrap() []error { return []error{e.error, serde.ErrUnavailable} }
+
+func placeOf(at *serde.Site) (context.Context, registryclient.Place) {
+	if at == nil {
+		return context.Background(), registryclient.Place{}
+	}
+	place := registryclient.Place{Topic: at.Topic, Key: at.Key, Headers: at.Headers}
+	if at.Context == nil {
+		return context.Background(), place
+	}
+	return at.Context, place
+}
+
+// parse parses a serde's own schema, which may be empty.
+func (c *Client) parse(ctx context.Context, t schemas.Type, text string, references []Reference) (own registryclient.Local, err error) {
+	own.Type, own.Text = t, text
+	for _, r := range references {
+		own.References = append(own.References, registryclient.Reference(r))
+	}
+	if text == "" && len(references) == 0 {
+		return own, nil
+	}
+	err = c.retry(ctx, func() error {
+		parsed, err := c.registry.Parse(ctx, own.Definition)
+		if err == nil {
+			own.Parsed, own.RecordName = parsed.Schema, parsed.Name()
+		}
+		return err
+	})
+	if registryclient.IsRegistryFault(err) {
+		err = unavailableError{err}
+	}
+	return own, err
+}
+
+// split returns the writer's schema and the payload of a key or value.
+func (c *Client) split(at *serde.Site, t schemas.Type, data []byte) (writer *registryclient.Schema, payload []byte, err error) {
+	ctx, place := placeOf(at)
+	err = c.retry(ctx, func() (err error) {
+		writer, payload, err = c.registry.Split(ctx, place, data)
+		return err
+	})
+	switch {
+	case err == nil && writer.Type() != t:
+		err = fmt.Errorf("the record's schema has the type %s, not %s", writer.Type(), t)
+	case err != nil && registryclient.IsRegistryFault(err):
+		err = unavailableError{err}
+	}
+	return writer, payload, err
+}
