@@ -158,6 +158,9 @@ func Main(ctx context.Context, argv []string, s Streams) int {
 			return c.run(ctx, argv[1:], s)
 		}
 	}
+	if script := console.RegistryScript(called); script != nil {
+		return direct(script)(ctx, argv[1:], s)
+	}
 	if len(argv) < 2 {
 		return usage(s.Stderr, 1)
 	}

@@ -14,6 +14,7 @@ import (
 const (
 	formatterPackage      = "org.apache.kafka.tools.consumer."
 	defaultFormatterClass = formatterPackage + "DefaultMessageFormatter"
+	loggingFormatterClass = formatterPackage + "LoggingMessageFormatter"
 )
 
 // formatterOf returns the formatter that the command line asks for.
@@ -27,9 +28,16 @@ func formatterOf(set *options.Set, o tool.IO) (formatter, error) {
 			props[name] = class
 		}
 	}
-	f, err := newFormatter(set.Get("formatter"), props)
+	columns, class, err := registryColumns(o.Context, set.Get("formatter"), props)
 	if err != nil {
 		return nil, err
+	}
+	f, err := newFormatter(class, props)
+	if err != nil {
+		return nil, err
+	}
+	if lines, ok := f.(*lineFormatter); ok {
+		lines.registryKeys, lines.registryValues = columns[0], columns[1]
 	}
 	formatProperties(props).warnUnused(o, "formatter")
 	return f, nil
@@ -37,7 +45,7 @@ func formatterOf(set *options.Set, o tool.IO) (formatter, error) {
 
 func newFormatter(class string, props formatProperties) (formatter, error) {
 	switch class {
-	case defaultFormatterClass, formatterPackage + "LoggingMessageFormatter":
+	case defaultFormatterClass, loggingFormatterClass:
 		return newLineFormatter(props)
 	case formatterPackage + "NoOpMessageFormatter":
 		return noOpFormatter{}, nil
@@ -62,6 +70,8 @@ type lineFormatter struct {
 	keySeparator, lineSeparator, headersSeparator string
 	nullLiteral                                   string
 	keys, values, headerValues                    decoder
+	// These replace keys and values if they are not nil.
+	registryKeys, registryValues *registryColumn
 }
 
 // column appends one field of a line.
@@ -91,10 +101,8 @@ func newLineFormatter(props formatProperties) (*lineFormatter, error) {
 		{"delivery", constantColumn("Delivery:NOT_PRESENT")},
 		{"epoch", constantColumn("Epoch:NOT_PRESENT")},
 		{"headers", f.appendHeaders},
-		{"key", func(dst []byte, r *client.Record) ([]byte, error) { return f.appendField(dst, f.keys, r.Topic, r.Key) }},
-		{"value", func(dst []byte, r *client.Record) ([]byte, error) {
-			return f.appendField(dst, f.values, r.Topic, r.Value)
-		}},
+		{"key", f.appendKey},
+		{"value", f.appendValue},
 	} {
 		if props.flag("print."+c.name, c.name == "value") {
 			f.columns = append(f.columns, c.column)
@@ -115,6 +123,20 @@ func (f *lineFormatter) appendRecord(dst []byte, r *client.Record) (_ []byte, er
 		}
 	}
 	return dst, nil
+}
+
+func (f *lineFormatter) appendKey(dst []byte, r *client.Record) ([]byte, error) {
+	if f.registryKeys != nil {
+		return f.registryKeys.appendField(dst, r, r.Key, f.nullLiteral)
+	}
+	return f.appendField(dst, f.keys, r.Topic, r.Key)
+}
+
+func (f *lineFormatter) appendValue(dst []byte, r *client.Record) ([]byte, error) {
+	if f.registryValues != nil {
+		return f.registryValues.appendField(dst, r, r.Value, f.nullLiteral)
+	}
+	return f.appendField(dst, f.values, r.Topic, r.Value)
 }
 
 func constantColumn(text string) column {

@@ -112,13 +112,16 @@ func (r *lineReader) isNull(text []byte) bool {
 	return text == nil || r.nullMarker != nil && bytes.Equal(text, r.nullMarker)
 }
 
+// encodingError is the failure of one line, after which the next can be read.
+type encodingError struct{ error }
+
 func (r *lineReader) encode(encode encoder, text []byte) ([]byte, error) {
 	if r.isNull(text) {
 		return nil, nil
 	}
 	data, err := encode(text)
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", r.lines.number, err)
+		return nil, encodingError{err}
 	}
 	return data, nil
 }

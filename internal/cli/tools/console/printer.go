@@ -7,6 +7,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/registryclient"
 )
 
 // flushSize is how much output is buffered within one poll.
@@ -34,6 +35,9 @@ func (p *printer) print(records client.Records, limit int64) error {
 		switch {
 		case err == nil:
 			p.buffer = text
+		case registryclient.IsRegistryFault(err):
+			return errors.Join(p.flush(), tool.WithHint(fmt.Errorf("cannot print offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err),
+				"Check schema.registry.url and its credentials. The record was not skipped."))
 		case p.skipErrors:
 			p.o.Warnf("Skipping offset %d of %s-%d: %s", r.Offset, r.Topic, r.Partition, err)
 		default:

@@ -27,10 +27,15 @@ func Producer(args []string, o tool.IO) int {
 	if err != nil {
 		return tool.Exit(o, err)
 	}
+	keys, values, err := registryEncoders(o.Context, set.Get("line-reader"), set.Get("topic"), props)
+	if err != nil {
+		return tool.Exit(o, err)
+	}
 	reader, err := newLineReader(o, set.Get("topic"), props)
 	if err != nil {
 		return tool.Exit(o, err)
 	}
+	reader.keys, reader.values = keys, values
 	return tool.Exit(o, produce(set, o, reader))
 }
 
@@ -69,22 +74,31 @@ func (s *sender) run(reader recordReader) error {
 			s.o.Printf(">")
 		}
 		record, err := reader.next()
+		_, rejected := errors.AsType[encodingError](err)
 		switch {
 		case errors.Is(err, io.EOF), errors.Is(err, context.Canceled):
 			return nil
-		case err != nil:
+		case err != nil && !rejected:
 			return err
 		}
 		s.lines++
 		line := s.lines
-		if !s.sync {
+		switch {
+		case rejected:
+		case s.sync:
+			_, err = s.producer.SendSync(ctx, record)
+		default:
 			s.producer.Send(ctx, record, func(_ client.RecordMetadata, err error) {
 				if err != nil {
 					s.failed.Add(s.o, "line", line, err)
 				}
 			})
-		} else if _, err := s.producer.SendSync(ctx, record); err != nil {
-			s.failed.Add(s.o, "line", line, err)
+		}
+		if err == nil {
+			continue
+		}
+		s.failed.Add(s.o, "line", line, err)
+		if s.sync {
 			return tool.Plain("Stopped at line %d because of --sync; the rest of the input was not sent.", line)
 		}
 	}

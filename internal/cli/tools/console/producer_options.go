@@ -25,9 +25,9 @@ func ProducerOptions() *options.Set {
 		options.Option{Name: "max-block-ms", Argument: options.Required, Value: "max block on send", Help: "How long a record may wait for metadata or memory (max.block.ms).", Default: "60000"},
 		options.Option{Name: "max-memory-bytes", Argument: options.Required, Value: "total memory in bytes", Help: "Memory for unsent records (buffer.memory).", Default: "33554432"},
 		options.Option{Name: "socket-buffer-size", Argument: options.Required, Value: "size", Help: "Size of the TCP send buffer (send.buffer.bytes).", Default: "102400"},
-		options.Option{Name: "line-reader", Argument: options.Required, Value: "reader_class", Help: "Only the built-in line reader is supported.", Default: lineReaderClass},
+		options.Option{Name: "line-reader", Argument: options.Required, Value: "reader_class", Help: "The built-in line reader, or for a schema registry one of io.confluent.kafka.formatter: AvroMessageReader, protobuf.ProtobufMessageReader, json.JsonSchemaMessageReader.", Default: lineReaderClass},
 		options.Option{Name: "property", Argument: options.Required, Many: true, Value: "prop", Help: "See reader-property.", Deprecated: true},
-		options.Option{Name: "reader-property", Argument: options.Required, Many: true, Value: "prop", Help: "A reader property, as name=value: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator (a regular expression), headers.key.separator, ignore.error, null.marker."},
+		options.Option{Name: "reader-property", Argument: options.Required, Many: true, Value: "prop", Help: "A reader property, as name=value: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator (a regular expression), headers.key.separator, ignore.error, null.marker. With a schema registry: schema.registry.url, value.schema, value.schema.file, value.schema.id, value.refs, their key.* forms, key.serializer, auto.register.schemas, use.latest.version."},
 		options.Option{Name: "reader-config", Argument: options.Required, Value: "config file", Help: "A file of reader properties."},
 		options.Option{Name: "producer-property", Argument: options.Required, Many: true, Value: "producer_prop", Help: "See command-property.", Deprecated: true},
 		options.Option{Name: "command-property", Argument: options.Required, Many: true, Value: "producer_prop", Help: "A producer property, as name=value."},
@@ -39,6 +39,7 @@ func ProducerOptions() *options.Set {
 const lineReaderClass = "org.apache.kafka.tools.LineMessageReader"
 
 func checkProducerOptions(set *options.Set) error {
+	_, withRegistry := registryReader(set.Get("line-reader"))
 	switch {
 	case !set.Has("bootstrap-server"):
 		return tool.MissingArgument(set, "bootstrap-server")
@@ -50,8 +51,8 @@ func checkProducerOptions(set *options.Set) error {
 		return tool.Plain("Options [producer-property] and [command-property] cannot be specified together")
 	case set.Has("producer.config") && set.Has("command-config"):
 		return tool.Plain("Options [producer.config] and [command-config] cannot be specified together")
-	case set.Get("line-reader") != lineReaderClass:
-		return tool.Plain("line-reader %s is not supported: Barnabas cannot load Java classes and has only the built-in line reader", set.Get("line-reader"))
+	case set.Get("line-reader") != lineReaderClass && !withRegistry:
+		return tool.Plain("line-reader %s is not supported: Barnabas cannot load Java classes and has only the built-in line reader and those for a schema registry", set.Get("line-reader"))
 	}
 	return nil
 }
