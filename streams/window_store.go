@@ -66,7 +66,7 @@ func WindowStoreOf[K, V any](tb Table[Windowed[K], V]) WindowStore[K, V] {
 		s.err = fmt.Errorf("the table of %s has no window store", tb.flow.node.Name())
 		return s
 	}
-	s.windows, s.key = tb.windows.Windows, tb.key.(interface{ recordKey() serde.Serde[K] }).recordKey()
+	s.windows, s.key = tb.windows.Windows, tb.key.(keyWrapper).recordKey().(serde.Serde[K])
 	return s
 }
 
@@ -155,3 +155,6 @@ func (s *WindowState[K, V]) scan(recordKey []byte, from, to time.Time) iter.Seq2
 		}))
 	}
 }
+
+// keyWrapper is the serde of a windowed key. recordKey returns the serde of the key inside.
+type keyWrapper interface{ recordKey() any }

@@ -143,7 +143,7 @@ func (s windowedSerde[K]) partitionKey(encoded []byte) []byte {
 	return encoded[:len(encoded)-8-s.padding]
 }
 
-func (s windowedSerde[K]) recordKey() serde.Serde[K] { return s.key }
+func (s windowedSerde[K]) recordKey() any { return s.key }
 
 // SessionSerde encodes the keys of session windows as Java's SessionWindowedSerde does: the key,
 // the end and the start. Records with such keys are partitioned by the key without the window.
@@ -171,4 +171,4 @@ func (s sessionSerde[K]) partitionKey(encoded []byte) []byte {
 	return encoded[:len(encoded)-state.SessionSuffix]
 }
 
-func (s sessionSerde[K]) recordKey() serde.Serde[K] { return s.key }
+func (s sessionSerde[K]) recordKey() any { return s.key }

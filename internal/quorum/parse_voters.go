@@ -30,7 +30,7 @@ func ParseVoters(text, listener string) (raft.VoterSet, error) {
 		set = append(set, v)
 	}
 	if len(set) == 0 {
-		return nil, fmt.Errorf("No voters given.")
+		return nil, fmt.Errorf("No voters given.") //nolint:staticcheck // Apache Kafka's wording
 	}
 	slices.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
 	return set, nil
