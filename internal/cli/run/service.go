@@ -73,6 +73,7 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 	if _, err := limitMemory("", os.Environ(), cgroupMemoryLimit(os.DirFS("/")), log); err != nil {
 		return err
 	}
+	defer keepMemory(os.Environ()).close()
 	settings := map[string]string{}
 	for _, file := range set.Rest() {
 		list, err := properties.Read(file)
