@@ -18,7 +18,7 @@ type Properties = map[string]string
 // Option is what has no property.
 type Option func(*settings)
 
-type settings = clientopt.Settings
+type settings clientopt.Settings
 
 // Logger receives what is worth a line: properties without effect, and what the engine
 // has to say. The default is slog.Default, at WARN and above.
@@ -27,7 +27,13 @@ func Logger(log *slog.Logger) Option { return func(s *settings) { s.Log = log } 
 // EngineOption hands options to the engine, franz-go. They win over properties. What
 // the engine then does that this page doesn't promise is between the two of you.
 func EngineOption(options ...kgo.Opt) Option {
-	return func(s *settings) { s.Engine = append(s.Engine, options...) }
+	return func(s *settings) {
+		for _, option := range options {
+			if !clientopt.Apply(option, (*clientopt.Settings)(s)) {
+				s.Engine = append(s.Engine, option)
+			}
+		}
+	}
 }
 
 // translated are the engine's options for properties; ours come after them, and the

@@ -1,7 +1,7 @@
 // Package clientopt holds the settings behind client.Option. Packages of this module
 // use it to build options that are not part of the public API:
 //
-//	client.Option(func(s *clientopt.Settings) { ... })
+//	client.EngineOption(clientopt.With(func(s *clientopt.Settings) { ... }))
 package clientopt
 
 import (
@@ -33,4 +33,23 @@ type Settings struct {
 	CountHeap bool
 	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.
 	Assignors any
+}
+
+// carrier passes a change of the settings through client.EngineOption, so that the type
+// client.Option need not name this package. It never reaches franz-go.
+type carrier struct {
+	kgo.Opt
+	change func(*Settings)
+}
+
+// With returns the argument of client.EngineOption that changes the settings.
+func With(change func(*Settings)) kgo.Opt { return carrier{change: change} }
+
+// Apply applies an option that With returned, and reports whether it was one.
+func Apply(option kgo.Opt, s *Settings) bool {
+	c, ok := option.(carrier)
+	if ok {
+		c.change(s)
+	}
+	return ok
 }

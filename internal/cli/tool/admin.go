@@ -78,7 +78,7 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	a.Admin, err = client.NewAdmin(props,
 		logger,
 		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
-		func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })
+		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })))
 	if err != nil {
 		return nil, AsConfigError(err)
 	}

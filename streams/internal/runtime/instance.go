@@ -109,7 +109,7 @@ func (in *Instance) newConsumer(base client.Properties, role string) (*client.Co
 	p := in.properties(base, role)
 	delete(p, "group.instance.id")
 	return client.NewConsumer(p, client.Logger(in.config.Log), client.ReportProgress(),
-		func(s *clientopt.Settings) { s.FetchMemory = in.config.Memory.Input / 2 })
+		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.FetchMemory = in.config.Memory.Input / 2 })))
 }
 
 // openStore returns one partition of a store.
