@@ -65,7 +65,8 @@ func (in *instance) start() {
 	log, err := os.OpenFile(in.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	check(in.t, err)
 	cmd := exec.Command(in.args[0], in.args[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// In the caller's session, a frozen process gets SIGHUP if its process group is orphaned.
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: true}
 	check(in.t, cmd.Start())
 	in.cmd = cmd
 	check(in.t, log.Close())
