@@ -10,17 +10,30 @@ import (
 	"slices"
 )
 
-// MaxDepth bounds the nesting of JSON in a request.
-const MaxDepth = 256
+const (
+	// maxDepth bounds the nesting of JSON that is decoded, and maxValues its values.
+	maxDepth  = 256
+	maxValues = 100_000
+	// valueBytes is about the memory of a decoded value, which can have two bytes of text.
+	valueBytes = 128
+)
 
 // firstRead is the most that is allocated for a body before any of it has arrived.
 const firstRead = 32 << 10
 
 // Reserve charges memory to the budget of all requests until this one ends. A negative count
-// returns memory early. The error is a 429.
+// returns memory early. The error is a 429, or a 413 if the request alone exceeds the budget.
 func (r *Request) Reserve(bytes int64) error {
 	s := r.server
-	if total := s.buffered.Add(bytes); bytes > 0 && total > s.config.MaxBufferedBytes {
+	limit := s.config.MaxBufferedBytes
+	if r.charged+bytes > limit {
+		return Errorf(413, "The request needs more than %d bytes of memory (max.buffered.request.bytes); split it.", limit)
+	}
+	// A few large requests, which may be slow, must not shut the small ones out.
+	if r.charged+bytes < firstRead {
+		limit += limit / 8
+	}
+	if total := s.buffered.Add(bytes); bytes > 0 && total > limit {
 		s.buffered.Add(-bytes)
 		r.writer.Header().Set("Retry-After", "1")
 		return Errorf(429, "The server holds too many request bytes (max.buffered.request.bytes); try again.")
@@ -73,19 +86,24 @@ func (r *Request) ReadJSON(v any) error {
 	if err != nil {
 		return err
 	}
-	return DecodeJSON(body, v)
+	return r.DecodeJSON(body, v)
 }
 
 // DecodeJSON is ReadJSON for bytes that have been read. Unknown fields are ignored.
-func DecodeJSON(data []byte, v any) error {
+func (r *Request) DecodeJSON(data []byte, v any) error {
 	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
 	if len(data) == 0 || string(data) == "null" {
 		return Errorf(422, "The request needs a JSON body.")
 	}
-	if err := CheckDepth(data); err != nil {
+	values, err := countValues(data)
+	if err == nil {
+		// The smallest budget is one body, and that body must still be accepted.
+		err = r.Reserve(min(int64(len(data)+values*valueBytes), r.server.config.MaxBufferedBytes-r.charged))
+	}
+	if err != nil {
 		return err
 	}
-	err := json.Unmarshal(data, v)
+	err = json.Unmarshal(data, v)
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		field := mismatch.Field
 		if field == "" {
@@ -99,8 +117,8 @@ func DecodeJSON(data []byte, v any) error {
 	return nil
 }
 
-// CheckDepth returns a 400 if JSON text is nested deeper than MaxDepth.
-func CheckDepth(data []byte) error {
+// countValues returns about the number of values in JSON text, or an error if it exceeds a limit.
+func countValues(data []byte) (values int, err error) {
 	depth := 0
 	for i := 0; i < len(data); i++ {
 		switch data[i] {
@@ -111,14 +129,18 @@ func CheckDepth(data []byte) error {
 				}
 			}
 		case '{', '[':
-			if depth++; depth > MaxDepth {
-				return Errorf(400, "The JSON is nested more than %d levels deep.", MaxDepth)
+			if depth++; depth > maxDepth {
+				return 0, Errorf(400, "The JSON is nested more than %d levels deep.", maxDepth)
+			}
+		case ',':
+			if values++; values >= maxValues {
+				return 0, Errorf(413, "The JSON has more than %d values.", maxValues)
 			}
 		case '}', ']':
 			depth--
 		}
 	}
-	return nil
+	return values, nil
 }
 
 // jsonType returns the JSON Schema type that encoding/json uses for t, or "" if it can be any.

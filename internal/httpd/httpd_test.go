@@ -184,6 +184,21 @@ func TestIdleConnectionsMakeRoomAndBodiesShareABudget(t *testing.T) {
 	}
 }
 
+func TestLargeRequestsLeaveMemoryForSmallOnes(t *testing.T) {
+	s, entered := start(t, "max.request.body.bytes=400000", "max.buffered.request.bytes=400000")
+	if status, text, _ := call(s, "POST /echo/1", strings.NewReader(`{"x":[`+strings.Repeat("0,", maxValues)+`0]}`)); status != 413 || !strings.Contains(text, "values") {
+		t.Errorf("too many values got %d %s", status, text)
+	}
+	if err := (&Request{server: s}).Reserve(400001); err == nil || !strings.Contains(err.Error(), "split it") {
+		t.Errorf("a request that can never fit got %v", err)
+	}
+	dial(t, s, "POST /wait HTTP/1.1\r\nHost: localhost\r\nContent-Length: 400000\r\n\r\n"+strings.Repeat("x", 400000))
+	<-entered
+	if status, text, _ := call(s, "POST /echo/1", strings.NewReader(`{"name":"small"}`)); status != 200 {
+		t.Errorf("a small request got %d %s", status, text)
+	}
+}
+
 func TestAStreamRespondsWhileTheRequestIsOpen(t *testing.T) {
 	s, _ := start(t)
 	conn := dial(t, s, "POST /stream HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n")

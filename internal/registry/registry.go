@@ -142,6 +142,11 @@ func filterOf(r *httpd.Request) catalog.Filter {
 
 // page applies the query parameters offset and limit to a list, and converts what remains.
 func page[T, U any](r *httpd.Request, list []T, convert func(T) U) (any, error) {
+	list, err := window(r, list)
+	return convertAll(list, convert), err
+}
+
+func window[T any](r *httpd.Request, list []T) ([]T, error) {
 	offset, offsetErr := r.QueryInt("offset", 0)
 	limit, limitErr := r.QueryInt("limit", -1)
 	if err := errors.Join(offsetErr, limitErr); err != nil {
@@ -150,11 +155,15 @@ func page[T, U any](r *httpd.Request, list []T, convert func(T) U) (any, error) 
 	if list = list[min(max(offset, 0), int64(len(list))):]; limit > 0 && limit < int64(len(list)) {
 		list = list[:limit]
 	}
+	return list, nil
+}
+
+func convertAll[T, U any](list []T, convert func(T) U) []U {
 	converted := make([]U, len(list))
 	for i, item := range list {
 		converted[i] = convert(item)
 	}
-	return converted, nil
+	return converted
 }
 
 func same[T any](item T) T { return item }

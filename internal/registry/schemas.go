@@ -40,7 +40,27 @@ func (g *registry) listSchemas(r *httpd.Request) (any, error) {
 		versions = slices.CompactFunc(versions, func(a, b *catalog.Version) bool { return a.Subject == b.Subject })
 		slices.Reverse(versions)
 	}
-	return page(r, versions, responseOf)
+	versions, err := window(r, versions)
+	size := 0
+	for _, v := range versions {
+		size += len(v.Schema) + versionBytes
+	}
+	if err = cmp.Or(err, reserveResponse(r, size)); err != nil {
+		return nil, err
+	}
+	return convertAll(versions, responseOf), nil
+}
+
+// versionBytes is about the JSON of a version beside its schema.
+const versionBytes = 200
+
+// reserveResponse charges a response with so much text to the request, since a client can be slow
+// to read it. No response is refused for its size alone.
+func reserveResponse(r *httpd.Request, size int) error {
+	if r.ContentLength != 0 {
+		return nil // the response repeats the body, which has been charged
+	}
+	return r.Reserve(min(2*int64(size), r.MaxBodyBytes()))
 }
 
 // findByID returns a version with the id in the path. An id never changes its schema, so only a

@@ -63,7 +63,7 @@ func formatted(r *httpd.Request, s *catalog.Snapshot, v *catalog.Version, err er
 	}
 	response = responseOf(v)
 	response.Schema, err = s.Formatted(v, r.Query("format"))
-	return response, err
+	return response, cmp.Or(err, reserveResponse(r, len(response.Schema)))
 }
 
 func subjectsOf(versions []*catalog.Version) []string {

@@ -74,6 +74,7 @@ func (s *Snapshot) Check(subject string, r Request, number int32) ([]string, err
 	} else if number != Latest {
 		return nil, httpd.Errorf(CodeVersionNotFound, "Version %d not found.", number)
 	}
+	defer s.parsed.enter()()
 	c, err := s.prepare(subject, r, false)
 	if err != nil {
 		return nil, err

@@ -114,6 +114,7 @@ func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, e
 	if err != nil {
 		return nil, err
 	}
+	defer s.parsed.enter()()
 	c, err := s.prepare(subject, r, true)
 	if err != nil {
 		return nil, err

@@ -8,25 +8,37 @@ import (
 	"sync"
 
 	"barnabas/internal/schemas"
+	"barnabas/internal/schemas/limits"
 )
 
 const (
 	// MaxSchemaBytes bounds the text of a schema, as the topic's default message size does.
 	MaxSchemaBytes = 1 << 20
 	// maxReferences and maxReferencedBytes bound all that a schema refers to, also indirectly.
-	maxReferences      = 1000
-	maxReferencedBytes = 16 << 20
+	maxReferences      = limits.References
+	maxReferencedBytes = limits.SchemaBytes
 	// maxCachedBytes bounds the text of the schemas that are kept parsed, and each counts as at
 	// least minCachedBytes.
 	maxCachedBytes = 2 << 20
 	minCachedBytes = 1 << 10
+	// maxParsing bounds the operations that hold parsed schemas at a time. A parsed schema can take
+	// a hundred times the memory of its text.
+	maxParsing = 2
 )
 
 // parseCache keeps parsed schemas by a hash of all their text.
 type parseCache struct {
+	turns chan struct{} // has maxParsing slots
+
 	mu      sync.Mutex
 	entries map[string]cached
 	bytes   int
+}
+
+// enter waits until fewer than maxParsing operations are running. Calls must not be nested.
+func (c *parseCache) enter() (leave func()) {
+	c.turns <- struct{}{}
+	return func() { <-c.turns }
 }
 
 type cached struct {
@@ -132,6 +144,7 @@ func (s *Snapshot) Formatted(v *Version, format string) (string, error) {
 	if format == "" {
 		return v.Schema, nil
 	}
+	defer s.parsed.enter()()
 	schema, err := s.parseVersion(v)
 	if err != nil {
 		return "", err

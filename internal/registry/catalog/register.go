@@ -28,6 +28,7 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 		last := live[len(live)-1]
 		r.Schema, r.Type, r.References = last.Schema, last.Type, last.References
 	}
+	defer s.parsed.enter()()
 	c, err := s.prepare(subject, r, true)
 	if err != nil {
 		return nil, nil, err

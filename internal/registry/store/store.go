@@ -156,14 +156,15 @@ func (s *Store) Snapshot() *catalog.Snapshot {
 // Latest returns a state with every change that any instance has acknowledged. While the cluster
 // does not respond it returns what this instance has, and false.
 func (s *Store) Latest(ctx context.Context) (snapshot *catalog.Snapshot, current bool) {
-	if time.Now().UnixNano() < s.staleUntil.Load() {
+	until := s.staleUntil.Load()
+	if time.Now().UnixNano() < until {
 		return s.Snapshot(), false
 	}
 	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	err := s.table.ReadToEnd(limited)
-	if err != nil && ctx.Err() == nil {
-		s.staleUntil.Store(time.Now().Add(staleInterval).UnixNano())
+	// Of the reads that time out together, one reports it.
+	if err != nil && ctx.Err() == nil && s.staleUntil.CompareAndSwap(until, time.Now().Add(staleInterval).UnixNano()) {
 		s.config.Log.Warn("cannot read the schemas topic to its end; serving what has been read", "error", err)
 	}
 	return s.Snapshot(), err == nil

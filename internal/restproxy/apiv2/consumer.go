@@ -133,11 +133,13 @@ func (in *instance) subscribe(r *httpd.Request) (any, error) {
 		return nil, httpd.Errorf(422, "The request has neither topics nor a topic_pattern.")
 	case len(body.Topics) > maxListed || slices.ContainsFunc(body.Topics, func(name string) bool { return !backend.IsTopicName(name) }):
 		return nil, httpd.Errorf(422, "The request has an invalid topic name, or more than %d.", maxListed)
+	case len(body.Pattern) > maxNameBytes:
+		return nil, httpd.Errorf(422, "The topic_pattern is longer than %d bytes.", maxNameBytes)
 	case body.Pattern == "":
 		return nil, in.consumer.Subscribe(body.Topics, in.listener())
 	}
-	if _, err := javaregex.Compile(body.Pattern); err != nil || len(body.Pattern) > maxNameBytes {
-		return nil, httpd.Errorf(422, "The topic_pattern is not a regular expression of at most %d bytes.", maxNameBytes)
+	if _, err := javaregex.Compile(body.Pattern); err != nil {
+		return nil, httpd.Errorf(422, "The topic_pattern is not a regular expression.")
 	}
 	return nil, in.consumer.SubscribePattern(body.Pattern, in.listener())
 }

@@ -170,7 +170,7 @@ func readOptional(r *httpd.Request, v any) (present bool, err error) {
 	if body = bytes.TrimSpace(body); err != nil || len(body) == 0 || string(body) == "null" {
 		return false, err
 	}
-	return true, httpd.DecodeJSON(body, v)
+	return true, r.DecodeJSON(body, v)
 }
 
 // with returns a handler that runs f on the instance in the path, when no other request uses it.
