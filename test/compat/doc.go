@@ -40,6 +40,11 @@
 // TestClientFace plays scenarios of package client on Apache Kafka, which tells whether
 // the client is right, and on this project's server.
 //
+// # Schema registry and REST proxy
+//
+// registry_test.go has third-party serializers and the proxy read each other's records,
+// openapi_test.go runs schemathesis, and http_limits_test.go sends bad input and measures memory.
+//
 // # franz-go
 //
 // TestFranzGoOwnTests runs the tests of that client's package kgo against the node; all

@@ -12,7 +12,21 @@ import (
 // InstallPython makes a virtual environment with the newest clients, once
 // per user and list of versions, and returns its interpreter.
 func InstallPython() (string, error) {
-	packages := []string{"confluent-kafka==2.16.2", "kafka-python==3.0.13"}
+	return installPython("confluent-kafka==2.16.2", "kafka-python==3.0.13")
+}
+
+// InstallPythonSerializers is InstallPython for confluent-kafka with its schema registry client.
+func InstallPythonSerializers() (string, error) {
+	return installPython("confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.1")
+}
+
+// InstallSchemathesis is InstallPython for schemathesis. Hypothesis is pinned too, because its
+// version decides which inputs a seed gives.
+func InstallSchemathesis() (string, error) {
+	return installPython("schemathesis==4.32.5", "hypothesis==6.177.3")
+}
+
+func installPython(packages ...string) (string, error) {
 	return installed(packages, func(dir string) error {
 		return commands(dir,
 			[]string{"python3", "-m", "venv", "."},
@@ -22,9 +36,17 @@ func InstallPython() (string, error) {
 
 // InstallKafkaJS installs kafkajs, once per user and version, and returns the folder.
 func InstallKafkaJS() (string, error) {
-	packages := []string{"kafkajs@2.2.4"}
+	return installNode("kafkajs@2.2.4")
+}
+
+// InstallNodeSerializers is InstallKafkaJS with Confluent's schema registry client.
+func InstallNodeSerializers() (string, error) {
+	return installNode("@confluentinc/schemaregistry@1.10.1", "kafkajs@2.2.4")
+}
+
+func installNode(packages ...string) (string, error) {
 	return installed(packages, func(dir string) error {
-		return commands(dir, append([]string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", "."}, packages...))
+		return commands(dir, append([]string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", "."}, packages...))
 	}, "node_modules")
 }
 
@@ -33,7 +55,7 @@ func installed(packages []string, install func(dir string) error, result string)
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "barnabas-test", "compat-"+strings.NewReplacer("==", "-", "@", "-").Replace(strings.Join(packages, "-")))
+	dir := filepath.Join(cache, "barnabas-test", "compat-"+strings.NewReplacer("==", "-", "@", "-", "/", "-", "[", "-", "]", "", ",", "-").Replace(strings.Join(packages, "-")))
 	mark := filepath.Join(dir, "complete")
 	if _, err := os.Stat(mark); err == nil {
 		return filepath.Join(dir, result), nil

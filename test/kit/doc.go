@@ -13,6 +13,7 @@
 //	apache.go   Apache Kafka: install, format, start, tools, Java programs
 //	barnabas.go our binary: build, start
 //	clients.go  third-party clients in Python and JavaScript: install
+//	service.go  a schema registry or a REST proxy as a process
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR
