@@ -42,8 +42,9 @@
 //
 // # Schema registry and REST proxy
 //
-// registry_test.go has third-party serializers and the proxy read each other's records,
-// openapi_test.go runs schemathesis, and http_limits_test.go sends bad input and measures memory.
+// TestSerializersReadEachOther has third-party serializers and the proxy read each other's
+// records, TestGeneratedRequestsGetNoServerError runs schemathesis, and
+// TestBadInputIsRefusedWithinTheMemoryCap sends bad input and measures memory.
 //
 // # franz-go
 //
