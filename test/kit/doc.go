@@ -14,6 +14,7 @@
 //	barnabas.go our binary: build, start
 //	clients.go  third-party clients in Python and JavaScript: install
 //	service.go  a schema registry or a REST proxy as a process
+//	database.go a database server as a process; postgres.go and mysql.go start one
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR

@@ -1,0 +1,246 @@
+package kit
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Database is a PostgreSQL, MariaDB or MySQL server as a process on loopback. It keeps its port
+// and its data across restarts. Only the fields, URL and SQL may be used by several goroutines at a time.
+type Database struct {
+	Kind     string // "postgresql", "mariadb" or "mysql", as in a jdbc: URL
+	Host     string
+	Port     int
+	User     string // has every privilege
+	Password string
+	Name     string // an empty database
+	// Settings ("name=value") apply at the next Start, after the kit's own.
+	Settings []string
+
+	dir     string // holds data/ and the log
+	command func() []string
+	proc    *Process
+}
+
+const databaseUser, databasePassword, databaseName = "connect", "kit-s3cret", "test"
+
+// startDatabase copies the data directory that initialize made, once per user and key, and starts the server.
+func startDatabase(t Test, d *Database, key string, initialize func(dir string) error) (*Database, error) {
+	ports, err := FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	d.Host, d.Port, d.User, d.Password, d.Name = "127.0.0.1", ports[0], databaseUser, databasePassword, databaseName
+	if d.dir, err = os.MkdirTemp("", "kit-"+d.Kind+"-"); err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(d.dir, 0o755); err != nil { // PostgreSQL may run as another user
+		return nil, err
+	}
+	template, err := cached(key, func(template string) error {
+		if err := initialize(d.dir); err != nil {
+			return err
+		}
+		return commands(d.dir, []string{"cp", "-a", "data", template}, []string{"rm", "-r", "data"})
+	})
+	if err == nil {
+		err = commands(d.dir, []string{"cp", "-a", "--sparse=always", filepath.Join(template, "data"), "."})
+	}
+	if err == nil {
+		err = d.Start()
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	if t != nil {
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Logf("log of %s at %s:\n%s", d.Kind, d.Addr(), d.Log())
+			}
+			if err := d.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	return d, nil
+}
+
+// cached returns a directory of the user's cache that fill has filled. Other processes wait meanwhile.
+func cached(name string, fill func(dir string) error) (dir string, err error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir = filepath.Join(cache, "barnabas-test", name)
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return "", err
+	}
+	lock, err := os.Create(dir + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", err
+	}
+	mark := filepath.Join(dir, "complete")
+	if _, err := os.Stat(mark); err == nil {
+		return dir, nil
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
+		return "", err
+	}
+	if err := fill(dir); err != nil {
+		return "", fmt.Errorf("prepare %s: %w", name, err)
+	}
+	return dir, os.WriteFile(mark, nil, 0o644)
+}
+
+// installDebian installs packages unless all files exist. It starts no service.
+func installDebian(files []string, packages ...string) error {
+	for _, file := range files {
+		if _, err := os.Stat(file); err == nil {
+			continue
+		}
+		if os.Geteuid() != 0 {
+			return fmt.Errorf("%s is missing: install the Debian packages %s", file, strings.Join(packages, " "))
+		}
+		apt := []string{"env", "DEBIAN_FRONTEND=noninteractive", "RUNLEVEL=1", "apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300"}
+		return commands("/", append(apt[:len(apt):len(apt)], "update"),
+			append(append(apt, "install", "-y", "--no-install-recommends"), packages...))
+	}
+	return nil
+}
+
+// Addr is the server's host and port.
+func (d *Database) Addr() string { return fmt.Sprint(d.Host, ":", d.Port) }
+
+// URL is the jdbc: URL of a database of this server, without credentials.
+func (d *Database) URL(database string) string {
+	return "jdbc:" + d.Kind + "://" + d.Addr() + "/" + database
+}
+
+// Log returns the end of the server's log.
+func (d *Database) Log() string { return tail(filepath.Join(d.dir, "log")) }
+
+// SQL runs statements with the server's command-line client and stops at the first error. Each
+// row of a result is a line, with tabs between the values and NULL for null.
+func (d *Database) SQL(database, statements string) (string, error) {
+	cmd := d.mysqlClient(database)
+	if d.Kind == "postgresql" {
+		cmd = d.postgresClient(database)
+	}
+	cmd.Stdin = strings.NewReader(statements)
+	out, err := Run(cmd)
+	if err == nil && out.Exit != 0 {
+		err = fmt.Errorf("%s: %s", d.Kind, strings.TrimSpace(out.Stderr))
+	}
+	return strings.TrimSuffix(out.Stdout, "\n"), err
+}
+
+// Start starts the server, if it is not running, and waits until it runs queries.
+func (d *Database) Start() (err error) {
+	if d.proc != nil {
+		return nil
+	}
+	line := d.command()
+	for _, setting := range d.Settings {
+		line = append(line, "--"+setting)
+	}
+	if d.proc, err = startProcess(filepath.Join(d.dir, "log"), line[0], nil, line[1:]...); err != nil {
+		return err
+	}
+	if err := d.proc.waitPort(d.Addr()); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		if _, err = d.SQL(d.Name, "SELECT 1"); err == nil {
+			return nil
+		}
+		select {
+		case <-d.proc.Ended():
+			return fmt.Errorf("%s has ended by itself:\n%s", d.Kind, d.Log())
+		default:
+		}
+	}
+	return fmt.Errorf("%s is not ready after %v: %w", d.Kind, Patience, err)
+}
+
+// Kill sends SIGKILL to the server and to its child processes. It needs Linux.
+func (d *Database) Kill() error {
+	if d.proc == nil {
+		return nil
+	}
+	// A stopped server neither starts new children nor reaps the dead, so their ids stay theirs.
+	if d.proc.cmd.Process.Signal(syscall.SIGSTOP) == nil {
+		pid := d.proc.PID()
+		waitForState(pid, "TZ")
+		children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
+		for field := range strings.FieldsSeq(string(children)) {
+			if child, err := strconv.Atoi(field); err == nil && syscall.Kill(child, syscall.SIGKILL) == nil {
+				waitForState(child, "Z")
+			}
+		}
+	}
+	return d.signal(syscall.SIGKILL)
+}
+
+// waitForState returns when the process is in one of the states of proc(5), or is gone.
+func waitForState(pid int, states string) {
+	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		if _, state, ok := strings.Cut(string(stat), ") "); err != nil || !ok || strings.Contains(states, state[:1]) {
+			return
+		}
+	}
+}
+
+// Stop shuts the server down cleanly, without waiting for its clients.
+func (d *Database) Stop() error {
+	if d.Kind == "postgresql" {
+		return d.signal(syscall.SIGINT)
+	}
+	return d.signal(syscall.SIGTERM)
+}
+
+// Restart is Kill and Start: the server recovers from its log.
+func (d *Database) Restart() error {
+	if err := d.Kill(); err != nil {
+		return err
+	}
+	return d.Start()
+}
+
+// Close ends the server and removes its data.
+func (d *Database) Close() error {
+	sig := syscall.SIGKILL
+	if d.Kind == "postgresql" {
+		sig = syscall.SIGQUIT // ends the children too, and frees the shared memory
+	}
+	return errors.Join(d.signal(sig), os.RemoveAll(d.dir))
+}
+
+func (d *Database) signal(sig syscall.Signal) error {
+	proc := d.proc
+	if d.proc = nil; proc == nil {
+		return nil
+	}
+	return proc.Signal(sig)
+}
+
+// withInput runs a command line in dir with text on standard input.
+func withInput(dir, input string, line ...string) error {
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Dir, cmd.Stdin = dir, strings.NewReader(input)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", strings.Join(line, " "), err, out)
+	}
+	return nil
+}
