@@ -13,6 +13,7 @@
 //	apache.go   Apache Kafka: install, format, start, tools, Java programs
 //	barnabas.go our binary: build, start
 //	clients.go  third-party clients in Python and JavaScript: install
+//	debezium.go Debezium's connectors: install
 //	service.go  a schema registry or a REST proxy as a process
 //	database.go a database server as a process; postgres.go and mysql.go start one
 //	node.go     what both have in common
