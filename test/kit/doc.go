@@ -16,6 +16,8 @@
 //	debezium.go Debezium's connectors: install
 //	service.go  a schema registry or a REST proxy as a process
 //	database.go a database server as a process; postgres.go and mysql.go start one
+//	connect.go  a Connect worker of either kind as a process
+//	connect_client.go  a client of its REST API
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR
