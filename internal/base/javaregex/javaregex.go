@@ -58,7 +58,7 @@ func compile(expr string) (engine, error) {
 	if e, ok := errors.AsType[*syntax.Error](err); ok && e.Code == syntax.ErrInvalidEscape && !isBacktrackingEscape(e.Expr) {
 		return engine{}, err // the other engine would take it as a literal
 	}
-	backtracking, err := regexp2.Compile(expr, regexp2.RE2)
+	backtracking, err := regexp2.Compile(expr, regexp2.RE2, regexp2.OptionMaintainCaptureOrder())
 	if err != nil {
 		return engine{}, err
 	}

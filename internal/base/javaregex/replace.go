@@ -1,0 +1,126 @@
+package javaregex
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Replacer is an expression with a replacement in the syntax of Java's Matcher: $1 and
+// ${name} stand for groups, and a backslash makes the next character a literal.
+// It is safe for concurrent use.
+type Replacer struct {
+	*Regexp
+	parts []replacementPart
+}
+
+// replacementPart is a literal followed by a group, or by nothing if group is negative.
+type replacementPart struct {
+	literal string
+	group   int
+}
+
+// Replacer parses a replacement. It fails if the replacement names a group that the
+// expression lacks.
+func (re *Regexp) Replacer(replacement string) (*Replacer, error) {
+	r, names := &Replacer{Regexp: re}, re.anywhere.groupNames()
+	var literal []byte
+	for rest := replacement; rest != ""; {
+		switch c := rest[0]; {
+		case c == '$':
+			group, after, err := cutGroup(rest[1:], names)
+			if err != nil {
+				return nil, err
+			}
+			r.parts = append(r.parts, replacementPart{string(literal), group})
+			literal, rest = literal[:0], after
+		case c != '\\':
+			literal, rest = append(literal, c), rest[1:]
+		case len(rest) == 1:
+			return nil, errors.New(`the replacement ends with a backslash; write \\ for a literal one`)
+		default:
+			literal, rest = append(literal, rest[1]), rest[2:]
+		}
+	}
+	r.parts = append(r.parts, replacementPart{string(literal), -1})
+	return r, nil
+}
+
+// cutGroup reads the group reference that follows a dollar sign.
+func cutGroup(text string, names []string) (group int, rest string, err error) {
+	if braced, ok := strings.CutPrefix(text, "{"); ok {
+		name, rest, closed := strings.Cut(braced, "}")
+		if !closed {
+			return 0, "", errors.New("the replacement has ${ without }")
+		}
+		if group = slices.Index(names, name); group < 0 || name == "" || isDigit(name[0]) {
+			return 0, "", fmt.Errorf("the regular expression has no group named %q", name)
+		}
+		return group, rest, nil
+	}
+	if text == "" || !isDigit(text[0]) {
+		return 0, "", errors.New(`$ must be followed by a group number or {name}; write \$ for a literal one`)
+	}
+	if group, rest = int(text[0]-'0'), text[1:]; group >= len(names) {
+		return 0, "", fmt.Errorf("the regular expression has no group %d", group)
+	}
+	// A further digit belongs to the number only if that group exists.
+	for rest != "" && isDigit(rest[0]) && group*10+int(rest[0]-'0') < len(names) {
+		group, rest = group*10+int(rest[0]-'0'), rest[1:]
+	}
+	return group, rest, nil
+}
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// ReplaceFirst replaces the first match in text, as Matcher.replaceFirst does.
+// The only error is ErrTooSlow.
+func (r *Replacer) ReplaceFirst(text string) (string, error) {
+	spans, err := r.anywhere.find(text)
+	if err != nil || spans == nil {
+		return text, err
+	}
+	var out strings.Builder
+	out.WriteString(text[:spans[0]])
+	for _, part := range r.parts {
+		out.WriteString(part.literal)
+		if i := 2 * part.group; i >= 0 && spans[i] >= 0 {
+			out.WriteString(text[spans[i]:spans[i+1]])
+		}
+	}
+	out.WriteString(text[spans[1]:])
+	return out.String(), nil
+}
+
+// groupNames returns the names of the groups, by number.
+func (e engine) groupNames() []string {
+	if e.linear != nil {
+		return e.linear.SubexpNames()
+	}
+	return e.backtracking.GetGroupNames()
+}
+
+// find returns the start and end of each group in the first match, or nil. Both are -1
+// for a group that did not take part.
+func (e engine) find(text string) ([]int, error) {
+	if e.linear != nil {
+		return e.linear.FindStringSubmatchIndex(text), nil
+	}
+	match, err := e.backtracking.FindStringMatch(text)
+	if err != nil {
+		return nil, ErrTooSlow
+	}
+	if match == nil {
+		return nil, nil
+	}
+	var spans []int
+	for _, group := range match.Groups() {
+		start, length := -1, 0
+		if len(group.Captures) > 0 {
+			start, length = group.ByteRange()
+		}
+		spans = append(spans, start, start+length)
+	}
+	return spans, nil
+}
