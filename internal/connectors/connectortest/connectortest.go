@@ -1,0 +1,147 @@
+// Package connectortest runs Connect plugins in tests, without a worker or a broker.
+package connectortest
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"barnabas/connect"
+)
+
+// New returns a configured instance of the plugin whose class name ends in name. It fails the
+// test on a mistake or an unknown key.
+func New[T any](t testing.TB, plugins []connect.Plugin, name string, properties map[string]string) T {
+	t.Helper()
+	instance, c := Configure(t, plugins, name, properties)
+	if err := c.Err(); err != nil || len(c.Unknown) > 0 {
+		t.Fatalf("configuring %s: %v; unknown keys: %v", name, err, c.Unknown)
+	}
+	typed, ok := instance.(T)
+	if !ok {
+		t.Fatalf("%s is a %T", name, instance)
+	}
+	return typed
+}
+
+// Configure is New for tests of mistakes.
+func Configure(t testing.TB, plugins []connect.Plugin, name string, properties map[string]string) (connect.Configurable, connect.Configuration) {
+	t.Helper()
+	for _, p := range plugins {
+		if p.Name == name || strings.HasSuffix(p.Name, "."+name) {
+			instance := p.New()
+			return instance, connect.Configure(instance, properties)
+		}
+	}
+	t.Fatalf("no plugin is named %s", name)
+	return nil, connect.Configuration{}
+}
+
+// Rejection is a call of Task.Reject.
+type Rejection struct {
+	Record *connect.Record
+	Cause  error
+}
+
+// Common is the part of a fake task that sources and sinks share.
+type Common struct {
+	Name         string // the default is "test"
+	Index, Count int
+	Logger       *slog.Logger
+	// Tolerate is errors.tolerance=all.
+	Tolerate bool
+	Rejected []Rejection
+
+	mu     sync.Mutex
+	gauges map[string]float64
+}
+
+// Connector implements connect.Task.
+func (c *Common) Connector() string {
+	if c.Name == "" {
+		return "test"
+	}
+	return c.Name
+}
+
+// ID implements connect.Task.
+func (c *Common) ID() (id, count int) { return c.Index, max(c.Count, 1) }
+
+// Log implements connect.Task.
+func (c *Common) Log() *slog.Logger {
+	if c.Logger == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return c.Logger
+}
+
+// Reject implements connect.Task.
+func (c *Common) Reject(_ context.Context, record *connect.Record, cause error) error {
+	if !c.Tolerate {
+		return connect.Fatal(cause)
+	}
+	if record != nil {
+		record = clone(record)
+	}
+	c.Rejected = append(c.Rejected, Rejection{record, cause})
+	return nil
+}
+
+// Gauge implements connect.Task.
+func (c *Common) Gauge(name string, value float64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.gauges == nil {
+		c.gauges = map[string]float64{}
+	}
+	c.gauges[name] = value
+}
+
+// GaugeValue returns what Gauge has set.
+func (c *Common) GaugeValue(name string) float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.gauges[name]
+}
+
+func clone(r *connect.Record) *connect.Record {
+	out := *r
+	out.Topic, out.Key, out.Value, out.Headers = strings.Clone(r.Topic), r.Key.Clone(), r.Value.Clone(), nil
+	if r.Partition != nil {
+		out.Partition = new(*r.Partition)
+	}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, connect.Header{Key: strings.Clone(h.Key), Value: h.Value.Clone()})
+	}
+	return &out
+}
+
+func encode(p connect.Position) string {
+	text, err := json.Marshal(p)
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
+
+// decode returns a Position with the types that the worker reads from the offsets topic.
+func decode(text string) (p connect.Position) {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&p); err != nil {
+		panic(err)
+	}
+	for key, value := range p {
+		if number, ok := value.(json.Number); ok {
+			if n, err := number.Int64(); err == nil {
+				p[key] = n
+			} else {
+				p[key], _ = number.Float64()
+			}
+		}
+	}
+	return p
+}

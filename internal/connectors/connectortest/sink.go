@@ -1,0 +1,120 @@
+package connectortest
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+// Sink stands for the worker and the consumer group around a sink task. It outlives the tasks
+// that it opens. Two of them may share Offsets, as a zombie and its successor do.
+type Sink struct {
+	Common
+	Assigned []client.TopicPartition
+	// TopicIDs overrides the default id of a topic, which is its name.
+	TopicIDs map[string]string
+	// Offsets are the group's committed offsets.
+	Offsets client.Offsets
+	// Seeks holds the calls of Seek since Open.
+	Seeks map[client.TopicPartition]int64
+	// CommitError, if set, fails commits.
+	CommitError error
+
+	atOpen, read            client.Offsets
+	flushRequested, closing bool
+}
+
+type sinkTask struct {
+	sealedTask
+	*Sink
+}
+
+// Record returns a record as a sink receives it.
+func Record(topic string, partition int32, offset int64, key, value connect.Value) connect.Record {
+	origin := &client.Record{Topic: topic, Partition: partition, Offset: offset, Timestamp: time.UnixMilli(1_700_000_000_000 + offset)}
+	return connect.Record{Topic: topic, Partition: &origin.Partition, Key: key, Value: value, Timestamp: origin.Timestamp, Origin: origin}
+}
+
+// Open opens a task of the connector for the Assigned partitions.
+func (s *Sink) Open(ctx context.Context, connector connect.SinkConnector) (connect.Sink, error) {
+	if s.Offsets == nil {
+		s.Offsets = client.Offsets{}
+	}
+	s.atOpen, s.read, s.Seeks = maps.Clone(s.Offsets), client.Offsets{}, map[client.TopicPartition]int64{}
+	s.flushRequested, s.closing = false, false
+	return connector.OpenSink(ctx, sinkTask{Sink: s})
+}
+
+// Start returns the offset from which the worker would read a partition after Open.
+func (s *Sink) Start(partition client.TopicPartition) int64 {
+	if offset, found := s.Seeks[partition]; found {
+		return offset
+	}
+	return s.atOpen[partition].Offset
+}
+
+// Put calls Put, and then Flush if the sink has asked for it.
+func (s *Sink) Put(ctx context.Context, sink connect.Sink, records ...connect.Record) error {
+	for _, r := range records {
+		s.read[client.TopicPartition{Topic: r.Origin.Topic, Partition: r.Origin.Partition}] = client.At(r.Origin.Offset + 1)
+	}
+	if err := sink.Put(ctx, records); err != nil || !s.flushRequested {
+		return err
+	}
+	return s.Flush(ctx, sink)
+}
+
+// Flush calls Flush and commits its result.
+func (s *Sink) Flush(ctx context.Context, sink connect.Sink) error {
+	s.flushRequested = false
+	durable, err := sink.Flush(ctx, maps.Clone(s.read))
+	if err != nil {
+		return err
+	}
+	return s.Commit(ctx, durable)
+}
+
+// Stop flushes and closes the sink in the orderly way.
+func (s *Sink) Stop(ctx context.Context, sink connect.Sink) error {
+	s.closing = true
+	err := s.Flush(ctx, sink)
+	if closeErr := sink.Close(); err == nil {
+		err = closeErr
+	}
+	return err
+}
+
+// Partitions implements connect.SinkTask.
+func (s *Sink) Partitions() []client.TopicPartition { return s.Assigned }
+
+// TopicID implements connect.SinkTask.
+func (s *Sink) TopicID(topic string) string {
+	if id, found := s.TopicIDs[topic]; found {
+		return id
+	}
+	return topic
+}
+
+// Committed implements connect.SinkTask.
+func (s *Sink) Committed() client.Offsets { return s.atOpen }
+
+// Seek implements connect.SinkTask.
+func (s *Sink) Seek(partition client.TopicPartition, offset int64) { s.Seeks[partition] = offset }
+
+// Commit implements connect.SinkTask.
+func (s *Sink) Commit(_ context.Context, offsets client.Offsets) error {
+	if s.CommitError != nil {
+		return s.CommitError
+	}
+	maps.Copy(s.Offsets, offsets)
+	return nil
+}
+
+// RequestFlush implements connect.SinkTask.
+func (s *Sink) RequestFlush() { s.flushRequested = true }
+
+// Closing implements connect.SinkTask.
+func (s *Sink) Closing() bool { return s.closing }
