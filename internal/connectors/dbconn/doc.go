@@ -1,0 +1,11 @@
+// Package dbconn connects the database connectors to PostgreSQL, MySQL and MariaDB, and explains their errors.
+//
+// A connection depends on its Config alone: PG* environment variables, ~/.pgpass and option files
+// supply nothing, so a connector cannot use the credentials of the worker's account.
+//
+//	config.go   settings, dialects and quoting
+//	url.go      jdbc: URLs
+//	tls.go      TLS modes, certificates and keys
+//	connect.go  dialing and logging in
+//	errors.go   classes of errors, and messages without the password
+package dbconn
