@@ -1,8 +1,12 @@
 package herder
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"barnabas/client"
@@ -64,4 +68,40 @@ type Topic struct {
 	ReplicationFactor int16
 	// Configs holds the other keys with the topic's prefix, such as config.storage.
 	Configs map[string]string
+}
+
+// withDefaults fills in the defaults and checks the settings.
+func (g Group) withDefaults() (*Group, error) {
+	g.Protocol, g.ExactlyOnce = cmp.Or(g.Protocol, "sessioned"), cmp.Or(g.ExactlyOnce, "disabled")
+	g.SessionTimeout, g.HeartbeatInterval = cmp.Or(g.SessionTimeout, 10*time.Second), cmp.Or(g.HeartbeatInterval, 3*time.Second)
+	g.RebalanceTimeout, g.SyncTimeout = cmp.Or(g.RebalanceTimeout, time.Minute), cmp.Or(g.SyncTimeout, 3*time.Second)
+	g.KeyAlgorithm, g.SignatureAlgorithm = cmp.Or(g.KeyAlgorithm, defaultAlgorithm), cmp.Or(g.SignatureAlgorithm, defaultAlgorithm)
+	if len(g.VerificationAlgorithms) == 0 {
+		g.VerificationAlgorithms = []string{defaultAlgorithm}
+	}
+	g.ConfigTopic.Partitions = 1
+	for _, algorithm := range append([]string{g.KeyAlgorithm, g.SignatureAlgorithm}, g.VerificationAlgorithms...) {
+		if hashOf(algorithm) == nil {
+			return nil, fmt.Errorf("the inter.worker algorithm %s is not supported; use HmacSHA1, HmacSHA224, HmacSHA256, HmacSHA384 or HmacSHA512", algorithm)
+		}
+	}
+	g.KeyBits = cmp.Or(g.KeyBits, 8*hashOf(g.KeyAlgorithm)().Size())
+	config, status, offset := g.ConfigTopic.Name, g.StatusTopic.Name, g.OffsetTopic.Name
+	switch {
+	case g.ID == "" || config == "" || status == "" || offset == "":
+		return nil, errors.New("group.id, config.storage.topic, status.storage.topic and offset.storage.topic are required")
+	case config == status || config == offset || status == offset:
+		return nil, errors.New("config.storage.topic, status.storage.topic and offset.storage.topic must be three different topics")
+	case !slices.Contains(protocols(), g.Protocol):
+		return nil, fmt.Errorf("connect.protocol=%s is not eager, compatible or sessioned", g.Protocol)
+	case !slices.Contains([]string{"disabled", "preparing", "enabled"}, g.ExactlyOnce):
+		return nil, fmt.Errorf("exactly.once.source.support=%s is not disabled, preparing or enabled", g.ExactlyOnce)
+	case g.HeartbeatInterval >= g.SessionTimeout:
+		return nil, errors.New("heartbeat.interval.ms must be lower than session.timeout.ms")
+	case g.KeyBits < 40 || g.KeyBits > 8192:
+		return nil, errors.New("inter.worker.key.size must be from 40 to 8192 bits")
+	case !slices.Contains(g.VerificationAlgorithms, g.SignatureAlgorithm):
+		return nil, fmt.Errorf("inter.worker.verification.algorithms must include the signature algorithm %s", g.SignatureAlgorithm)
+	}
+	return &g, nil
 }

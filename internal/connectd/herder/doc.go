@@ -1,3 +1,38 @@
 // Package herder decides which connectors and tasks run on a Connect worker, and serves the
-// operations of the REST API.
+// operations of the REST API. A Runner runs the code of connectors. A standalone worker is a
+// group of one whose topics are in memory. docs/design/connect.md describes the design.
+//
+// One goroutine, the loop, owns the membership and the set of jobs. After every event it compares
+// what runs with what should run, and it never waits for Kafka or a connector. Each job has its
+// own goroutine. Requests run on their callers' goroutines.
+//
+// Invariants:
+//
+//  1. The worker joins only when no job is stopping, so it reports every job that still runs.
+//  2. A task starts only under an assignment that was computed after its commit record. The
+//     members have by then stopped the previous generation of the connector's tasks.
+//  3. A job starts only when its predecessor on this worker has ended.
+//  4. A worker that has lost its membership stops all jobs and is not the leader.
+//  5. Only the leader writes to the config topic, one decision at a time, each based on the whole
+//     topic. With exactly-once support it fences earlier leaders before it reads.
+//  6. With exactly-once support a task creates its producer only after a fencing record that
+//     follows its commit record (KIP-618).
+//
+// Files:
+//
+//	api.go        Herder and its results
+//	config.go     settings and their defaults
+//	errors.go     errors of requests
+//	runner.go     what the herder needs from the task runtime
+//	worker.go     start, stop and the state that requests share with the loop
+//	topics.go     creating and checking the internal topics
+//	loop.go       starting and stopping jobs
+//	group.go      joining the group and applying assignments
+//	assignor.go   the leader's side of a rebalance
+//	job.go        a running connector or task
+//	leader.go     writes to the config topic, and the leader's background work
+//	fencing.go    rounds of zombie fencing
+//	peer.go       signed requests between workers
+//	queries.go    requests that read
+//	changes.go    requests that change connectors
 package herder

@@ -31,3 +31,15 @@ func badRequest(format string, args ...any) error {
 func conflict(format string, args ...any) error {
 	return httpd.Errorf(http.StatusConflict, format, args...)
 }
+
+func unknownConnector(name string) error { return notFound("Connector %s not found", name) }
+
+// serverError turns a failure of Kafka or of a connector into a response that names it.
+func serverError(err error) error {
+	_, isResponse := errors.AsType[*httpd.Error](err)
+	_, isRedirect := errors.AsType[*Redirect](err)
+	if err == nil || isResponse || isRedirect {
+		return err
+	}
+	return httpd.Errorf(http.StatusInternalServerError, "%v", err)
+}

@@ -1,0 +1,91 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"barnabas/client"
+)
+
+// attemptTimeout bounds one attempt to reach the cluster, so that the log says why the worker
+// has not started.
+const attemptTimeout = 10 * time.Second
+
+// prepareTopics creates or checks the internal topics. It retries while the cluster is unavailable.
+func (w *worker) prepareTopics(ctx context.Context) (err error) {
+	admin, err := client.NewAdmin(w.Connection, client.Logger(w.Log))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, admin.Close()) }()
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := w.checkTopics(attempt, admin)
+		cancel()
+		switch {
+		case errors.Is(err, client.ErrUnknownTopic), errors.Is(err, client.ErrTopicExists):
+			// Another worker has just created a topic.
+		case errors.Is(err, context.DeadlineExceeded), client.IsRetriable(err):
+			w.Log.Warn("waiting for the Kafka cluster", "bootstrap", w.Connection["bootstrap.servers"], "err", err)
+		default:
+			return err
+		}
+		if !sleep(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+}
+
+func (w *worker) checkTopics(ctx context.Context, admin *client.Admin) error {
+	cluster, err := admin.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	w.update(func(v *view) { v.clusterID = cluster.ID })
+	var missing []client.NewTopic
+	for i, topic := range []Topic{w.Group.ConfigTopic, w.Group.StatusTopic, w.Group.OffsetTopic} {
+		prefix := [...]string{"config", "status", "offset"}[i] + ".storage."
+		described, err := admin.DescribeTopics(ctx, topic.Name)
+		switch partitions := len(described[topic.Name].Partitions); {
+		case err == nil && topic.Name == w.Group.ConfigTopic.Name && partitions != 1:
+			return fmt.Errorf("topic %s (%stopic) must have one partition to keep its records in order, but has %d", topic.Name, prefix, partitions)
+		case err == nil:
+			if err := w.checkCompaction(ctx, admin, topic.Name, prefix); err != nil {
+				return err
+			}
+		case !errors.Is(err, client.ErrUnknownTopic):
+			return err
+		case w.Group.NoTopicCreation:
+			return fmt.Errorf("topic %s (%stopic) does not exist, and internal.topics.automatic.creation.enable is false", topic.Name, prefix)
+		default:
+			configs := map[string]string{}
+			maps.Copy(configs, topic.Configs)
+			configs["cleanup.policy"] = "compact"
+			missing = append(missing, client.NewTopic{Name: topic.Name, Partitions: max(topic.Partitions, 0), ReplicationFactor: max(topic.ReplicationFactor, 0), Configs: configs})
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	if err := admin.CreateTopics(ctx, missing...); err != nil {
+		return fmt.Errorf("creating the internal topics on %d brokers (see the replication.factor keys of config.storage, status.storage and offset.storage): %w", len(cluster.Nodes), err)
+	}
+	return nil
+}
+
+func (w *worker) checkCompaction(ctx context.Context, admin *client.Admin, topic, prefix string) error {
+	entries, err := admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	if errors.Is(err, client.ErrTopicAuthorization) || errors.Is(err, client.ErrClusterAuthorization) {
+		w.Log.Warn("not authorized to check that an internal topic is compacted", "topic", topic)
+		return nil
+	}
+	for _, entry := range entries {
+		if entry.Name == "cleanup.policy" && entry.Value != "compact" {
+			return fmt.Errorf("topic %s (%stopic) has cleanup.policy=%s, so retention would delete the state of connectors; set it to compact", topic, prefix, entry.Value)
+		}
+	}
+	return err
+}
