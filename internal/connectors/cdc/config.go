@@ -1,0 +1,221 @@
+package cdc
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+// Dialect holds the differences between databases that affect the common keys.
+type Dialect struct {
+	Port int
+	// Namespace is what contains tables: "schema" or "database".
+	Namespace string
+	// TimeMode is the default of time.precision.mode.
+	TimeMode string
+}
+
+// Config holds the keys that all of Debezium's relational connectors have.
+type Config struct {
+	TopicPrefix              string
+	Hostname, User, Password string
+	Port                     int
+	QueryTimeout             time.Duration
+
+	DecimalMode, TimeMode, BinaryMode string
+	// Placeholder stands for a value that the log does not contain.
+	Placeholder string
+	// Comments is include.schema.comments.
+	Comments bool
+	// IgnoreBuiltin is table.ignore.builtin. The connector knows which tables those are.
+	IgnoreBuiltin  bool
+	LockTimeout    time.Duration
+	HeartbeatQuery string
+
+	namespaces, tables, columns selection
+	snapshotTables              patterns
+	overridden                  []string
+	overrides                   map[string]string
+	keys                        []keyRule
+	masks                       []maskRule
+	typeOfColumns, typeOfTypes  patterns
+
+	delimiter, transactionTopic     string
+	heartbeatPrefix, heartbeatTopic string
+	heartbeatInterval               time.Duration
+	schemaNames, fieldNames         string
+	skipped                         []string
+	tombstones, skipUnchanged       bool
+	transactions, headers           bool
+	onBadValue, onBadEvent          string
+
+	signalTable, signalTopic   string
+	signalServers, signalGroup string
+	signalChannels             []string
+	signalConsumer             map[string]string
+	chunkSize                  int
+}
+
+// Define declares the keys.
+func (c *Config) Define(k *connect.Keys, d Dialect) {
+	k.Group("Connection")
+	k.String(&c.TopicPrefix, "topic.prefix", "", "First part of all topic names. It also identifies the connector's offset.").Required().Check(checkTopic)
+	k.String(&c.Hostname, "database.hostname", "", "Host of the database server.").Required()
+	k.Int(&c.Port, "database.port", d.Port, "Port of the database server.").Min(1).Max(65535)
+	k.String(&c.User, "database.user", "", "User that reads the tables and the log.").Required()
+	k.Password(&c.Password, "database.password", "Password of the user.")
+	k.Millis(&c.QueryTimeout, "database.query.timeout.ms", 10*time.Minute, "Time limit of a query, other than one of the initial snapshot; 0 means none.").Min(0)
+	c.defineSelection(k, d)
+	c.defineEvents(k, d)
+	c.defineSignals(k)
+	defineUnsupported(k)
+}
+
+func (c *Config) defineSelection(k *connect.Keys, d Dialect) {
+	k.Group("Tables and columns")
+	c.namespaces.define(k, d.Namespace, d.Namespace+" names")
+	c.tables.define(k, "table", d.Namespace+".table")
+	c.columns.define(k, "column", d.Namespace+".table.column")
+	k.Bool(&c.IgnoreBuiltin, "table.ignore.builtin", true, "Whether to leave out the system's own tables.")
+	var keys string
+	k.String(&keys, "message.key.columns", "", "Columns that replace the primary key, as table:column,column;table:column. The names are regular expressions.").
+		Check(func(text string) (err error) { c.keys, err = parseKeyRules(text); return err })
+	c.defineMasks(k)
+	c.typeOfColumns.define(k, "column.propagate.source.type", "Columns whose schemas state the type, length and scale in the database.")
+	c.typeOfTypes.define(k, "datatype.propagate.source.type", "The same for all columns whose "+d.Namespace+".table.type matches.")
+
+	k.Group("Snapshots")
+	c.snapshotTables.define(k, "snapshot.include.collection.list", "Captured tables that the initial snapshot reads; all by default.")
+	const overrides = "snapshot.select.statement.overrides"
+	k.List(&c.overridden, overrides, "", "Tables that the initial snapshot reads with a query of their own.")
+	k.Prefixed(&c.overrides, overrides+".", "The query for the table whose name follows.")
+	k.Millis(&c.LockTimeout, "snapshot.lock.timeout.ms", 10*time.Second, "How long a snapshot waits for a table lock.").Min(0)
+	k.Int(&c.chunkSize, "incremental.snapshot.chunk.size", 1024, "Rows that an incremental snapshot reads and holds in memory at a time.").Min(1).Max(1 << 20)
+	k.Validate(func() error {
+		for _, table := range c.overridden {
+			if c.overrides[table] == "" {
+				return connect.Invalid(overrides, "%s.%s is not set", overrides, table)
+			}
+		}
+		return nil
+	})
+}
+
+func (c *Config) defineEvents(k *connect.Keys, d Dialect) {
+	k.Group("Events")
+	k.String(&c.DecimalMode, "decimal.handling.mode", "precise", "How decimal numbers are represented.").OneOf("precise", "string", "double")
+	k.String(&c.TimeMode, "time.precision.mode", d.TimeMode, "How dates and times without a zone are represented.").
+		OneOf("adaptive", "adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds")
+	k.String(&c.BinaryMode, "binary.handling.mode", "bytes", "How binary values are represented.").OneOf("bytes", "base64", "base64-url-safe", "hex")
+	k.String(&c.Placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value", "Stands for an unchanged value that the log does not contain. After hex: it is hexadecimal.")
+	k.Bool(&c.Comments, "include.schema.comments", false, "Whether the comment of a column becomes the description of its field.")
+	k.Bool(&c.tombstones, "tombstones.on.delete", true, "Whether a tombstone follows each delete event.")
+	k.List(&c.skipped, "skipped.operations", "t", "Operations that produce no event: c (insert), u (update), d (delete), t (truncate).").OneOf("c", "u", "d", "t", "none")
+	k.Bool(&c.skipUnchanged, "skip.messages.without.change", false, "Whether to drop updates that change no captured column. The log must contain the old row.")
+	k.Bool(&c.transactions, "provide.transaction.metadata", false, "Whether to number the events of each transaction and to write BEGIN and END events.")
+	k.Bool(&c.headers, "extended.headers.enabled", true, "Whether change events have the __debezium.context headers.")
+	k.String(&c.schemaNames, "schema.name.adjustment.mode", "none", "How to replace characters that Avro forbids in schema names.").OneOf("none", "avro", "avro_unicode")
+	k.String(&c.fieldNames, "field.name.adjustment.mode", "none", "How to replace characters that Avro forbids in field names.").OneOf("none", "avro", "avro_unicode")
+	k.String(&c.onBadValue, "event.converting.failure.handling.mode", "warn", "For a value that its optional field cannot hold: fail, or write null with (warn) or without (skip) a log line.").OneOf("fail", "warn", "skip")
+	k.String(&c.onBadEvent, "event.processing.failure.handling.mode", "fail", "For a change that cannot be converted: fail, or drop it with (warn) or without (skip) a log line.").OneOf("fail", "warn", "skip", "ignore")
+
+	k.Group("Topics and heartbeats")
+	k.String(&c.delimiter, "topic.delimiter", ".", "Separates the parts of topic names.").Check(checkTopic)
+	k.String(&c.transactionTopic, "topic.transaction", "transaction", "Last part of the name of the topic for transaction metadata.").Check(checkTopic)
+	k.Millis(&c.heartbeatInterval, "heartbeat.interval.ms", 0, "Time between heartbeat records; 0 means none.").Min(0)
+	k.String(&c.heartbeatPrefix, "topic.heartbeat.prefix", "__debezium-heartbeat", "First part of the heartbeat topic's name; topic.prefix follows.").Alias("heartbeat.topics.prefix").Check(checkTopic)
+	k.String(&c.heartbeatTopic, "topic.heartbeat.name", "", "Whole name of the heartbeat topic.").Check(checkTopic)
+	k.String(&c.HeartbeatQuery, "heartbeat.action.query", "", "A statement to run with each heartbeat.")
+}
+
+func (c *Config) defineSignals(k *connect.Keys) {
+	k.Group("Signals")
+	k.List(&c.signalChannels, "signal.enabled.channels", "source", "Where signals come from: a table (source) or a topic (kafka).").OneOf("source", "kafka")
+	k.String(&c.signalTable, "signal.data.collection", "", "Qualified name of the signal table, whose three columns are id, type and data.")
+	k.String(&c.signalTopic, "signal.kafka.topic", "", "The signal topic, of which partition 0 is read; the default is topic.prefix followed by -signal.").Check(checkTopic)
+	k.String(&c.signalServers, "signal.kafka.bootstrap.servers", "", "Brokers that have the signal topic.")
+	k.String(&c.signalGroup, "signal.kafka.groupId", "kafka-signal", "Group from whose offset the signal topic is first read.")
+	k.Prefixed(&c.signalConsumer, "signal.consumer.", "Properties of the consumer of the signal topic.").Type("PASSWORD")
+	k.Validate(func() error {
+		if slices.Contains(c.signalChannels, "kafka") && c.signalServers == "" {
+			return connect.Invalid("signal.kafka.bootstrap.servers", "signal.enabled.channels=kafka needs it")
+		}
+		return nil
+	})
+}
+
+func defineUnsupported(k *connect.Keys) {
+	k.NoEffect("events go to the producer without a queue", "max.batch.size", "max.queue.size", "max.queue.size.in.bytes",
+		"poll.interval.ms", "poll.dispatch.interval.ms", "queue.provider.type", "topic.cache.size", "executor.shutdown.timeout.ms", "memory.management.")
+	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of their names", "snapshot.fetch.size", "query.fetch.size",
+		"snapshot.max.threads", "snapshot.max.threads.multiplier", "legacy.snapshot.max.threads", "snapshot.delay.ms", "streaming.delay.ms", "snapshot.tables.order.by.row.count")
+	k.NoEffect("the worker restarts a task with back-off", "retriable.restart.connector.wait.ms", "errors.max.retries", "connection.validation.timeout.ms")
+	k.NoEffect("incremental snapshots use log positions as watermarks and follow schema changes", "incremental.snapshot.watermarking.strategy",
+		"incremental.snapshot.allow.schema.changes", "signal.emit.failure.max.retries", "signal.emit.failure.backoff.ms")
+	k.NoEffect("signals are handled as they arrive", "signal.poll.interval.ms", "signal.kafka.poll.timeout.ms")
+	k.NoEffect("there are no JMX metrics or lineage events", "custom.metric.tags", "statistics.metrics.enabled", "openlineage.", "custom.sanitize.pattern")
+	k.NoEffect("the number of tables is not limited", "guardrail.collections.max", "guardrail.collections.limit.action")
+	const java = "Java classes cannot be loaded"
+	k.Refuse("converters", java)
+	k.Refuse("post.processors", java)
+	k.Refuse("sourceinfo.struct.maker", java)
+	k.Refuse("snapshot.mode.custom.name", java)
+	k.Refuse("snapshot.locking.mode.custom.name", java)
+	k.Refuse("snapshot.query.mode.custom.name", java)
+	k.Refuse("snapshot.query.mode", java, "select_all")
+	k.Refuse("transaction.metadata.factory", java, "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory")
+	k.Refuse("topic.naming.strategy", "rename topics with the transform RegexRouter",
+		"io.debezium.schema.SchemaTopicNamingStrategy", "io.debezium.schema.DefaultTopicNamingStrategy")
+	k.Refuse("snapshot.mode.configuration.based.", "choose one of the named snapshot modes", "false")
+	k.Refuse("notification.enabled.channels", "the progress of snapshots is in the log and in the connector's offset", "log")
+}
+
+func checkTopic(text string) error {
+	if strings.ContainsFunc(text, func(r rune) bool { return !validInTopic(r) }) {
+		return errors.New("only letters, digits, '.', '_' and '-' are allowed")
+	}
+	return nil
+}
+
+// Captures reports whether the lists of schemas or databases and of tables select a table. The
+// signal table is always captured.
+func (c *Config) Captures(id TableID) (bool, error) {
+	if c.isSignalTable(id) {
+		return true, nil
+	}
+	if selected, err := c.namespaces.selects(id.Namespace); !selected {
+		return false, err
+	}
+	return c.tables.selects(id.String())
+}
+
+// Snapshots reports whether the initial snapshot reads a table.
+func (c *Config) Snapshots(id TableID) (bool, error) {
+	if captured, err := c.Captures(id); !captured || len(c.snapshotTables) == 0 {
+		return captured, err
+	}
+	return c.snapshotTables.match(id.String())
+}
+
+// SelectOverride returns the user's query for the snapshot of a table, or "".
+func (c *Config) SelectOverride(id TableID) string {
+	for _, name := range c.overridden {
+		if strings.ReplaceAll(name, `"`, "") == id.String() {
+			return c.overrides[name]
+		}
+	}
+	return ""
+}
+
+// Skips reports whether skipped.operations lists an operation.
+func (c *Config) Skips(op string) bool { return slices.Contains(c.skipped, op) }
+
+func (c *Config) isSignalTable(id TableID) bool {
+	return slices.Contains(c.signalChannels, "source") && strings.EqualFold(strings.ReplaceAll(c.signalTable, `"`, ""), id.String())
+}
+
+// Partition returns the connector's only source partition.
+func (c *Config) Partition() connect.Position { return connect.Position{"server": c.TopicPrefix} }

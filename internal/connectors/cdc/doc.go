@@ -1,0 +1,23 @@
+// Package cdc is what the change data capture connectors share: Debezium's configuration keys,
+// event format and type mapping, signals, and incremental snapshots.
+//
+// It has no database connection and no log position. A connector decodes rows, hands them to an
+// Emitter, and marks offsets. A row is a []connect.Value with one value for each column of its
+// Table, and must be valid only during the call that receives it, unless stated otherwise. All
+// types belong to the task's goroutine.
+//
+//	config.go       the common keys
+//	patterns.go     lists of regular expressions
+//	names.go        names of topics, schemas and fields
+//	table.go        the schemas of a table's events
+//	mask.go         masked and truncated columns
+//	emitter.go      change events, tombstones and heartbeats
+//	transaction.go  transaction metadata
+//	snapshot.go     the events of an initial snapshot
+//	incremental.go  incremental snapshots
+//	signal.go       signals from a table or a topic
+//	scratch.go      reusable memory for a row
+//	types.go        semantic types and binary values
+//	decimal.go      decimal values
+//	temporal.go     dates and times
+package cdc

@@ -1,0 +1,281 @@
+package cdc
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"barnabas/connect"
+)
+
+// Version is the release of Debezium whose event format the connectors write. It is the value of source.version.
+const Version = "3.7.1.Final"
+
+// maxWarnings bounds the warnings that a task logs about columns, and so its memory of them.
+const maxWarnings = 1000
+
+// Connector describes the source block of a connector's events.
+type Connector struct {
+	// Name is the value of source.connector.
+	Name string
+	// SourceSchema is the name of the block's schema, and SourceFields follow the common fields.
+	SourceSchema string
+	SourceFields []connect.Field
+}
+
+// Source is the origin of an event.
+type Source struct {
+	Time     time.Time
+	Database string
+	// Sequence is null if it is empty.
+	Sequence string
+	// Fields has a value for each of Connector.SourceFields.
+	Fields []connect.Value
+}
+
+// Emitter turns changes of rows into records.
+type Emitter struct {
+	// Source is set by the connector before each event.
+	Source Source
+	// Replaying is set while the connector reads the part of a transaction that lies before its
+	// offset. Those changes are counted for the transaction metadata and have no other effect.
+	Replaying bool
+
+	config       *Config
+	name         string
+	log          *slog.Logger
+	sourceSchema *connect.Schema
+	// headers is room for a key header, followed by the context headers.
+	headers     []connect.Header
+	transaction transaction
+	incremental *Incremental
+
+	heartbeatKey, heartbeatValue *connect.Schema
+	lastHeartbeat                time.Time
+
+	warned  map[string]bool
+	scratch Scratch
+	record  connect.Record
+}
+
+// NewEmitter returns the emitter of a task.
+func NewEmitter(config *Config, connector Connector, log *slog.Logger) *Emitter {
+	e := &Emitter{config: config, name: connector.Name, log: log, warned: map[string]bool{}, headers: make([]connect.Header, 1)}
+	e.Source.Fields = make([]connect.Value, len(connector.SourceFields))
+	marker := Semantic("data.Enum", connect.String, "allowed", "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental")
+	marker.Optional, marker.Default = true, connect.StringValue("false")
+	e.sourceSchema = NamedStruct(connector.SourceSchema, append([]connect.Field{
+		Required("version", connect.String), Required("connector", connect.String), Required("name", connect.String), Required("ts_ms", connect.Int64),
+		{Name: "snapshot", Schema: connect.MustSchema(marker)}, Required("db", connect.String), Optional("sequence", connect.String),
+		Optional("ts_us", connect.Int64), Optional("ts_ns", connect.Int64),
+	}, connector.SourceFields...)...)
+	e.heartbeatKey = NamedStruct("io.debezium.connector.common.ServerNameKey", Required("serverName", connect.String))
+	e.heartbeatValue = NamedStruct("io.debezium.connector.common.Heartbeat", Required("ts_ms", connect.Int64))
+	e.transaction.init(config)
+	if config.headers {
+		for _, h := range [][2]string{{"connectorLogicalName", config.TopicPrefix}, {"taskId", "0"}, {"connectorName", connector.Name}, {"runId", newRunID()}} {
+			e.headers = append(e.headers, connect.Header{Key: "__debezium.context." + h[0], Value: connect.StringValue(h[1]).As(connect.Primitive(connect.String, false))})
+		}
+	}
+	return e
+}
+
+// NamedStruct returns the schema of a required struct of version 1.
+func NamedStruct(name string, fields ...connect.Field) *connect.Schema {
+	return connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: name, Version: 1, Fields: fields})
+}
+
+func newRunID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// SourceSchema returns the schema of the source block.
+func (e *Emitter) SourceSchema() *connect.Schema { return e.sourceSchema }
+
+// SourceValue returns e.Source as a source block. The marker is the value of source.snapshot, or "".
+func (e *Emitter) SourceValue(s *Scratch, marker string) connect.Value {
+	return e.sourceValue(s, &e.Source, marker)
+}
+
+func (e *Emitter) sourceValue(s *Scratch, from *Source, marker string) connect.Value {
+	v := s.Values(9 + len(from.Fields))
+	v[0], v[1], v[2] = connect.StringValue(Version), connect.StringValue(e.name), connect.StringValue(e.config.TopicPrefix)
+	v[3], v[5] = connect.Int64Value(from.Time.UnixMilli()), connect.StringValue(from.Database)
+	if marker != "" {
+		v[4] = connect.StringValue(marker)
+	}
+	if from.Sequence != "" {
+		v[6] = connect.StringValue(from.Sequence)
+	}
+	v[7], v[8] = connect.Int64Value(from.Time.UnixMicro()), connect.Int64Value(from.Time.UnixNano())
+	copy(v[9:], from.Fields)
+	return connect.StructValue(e.sourceSchema, v)
+}
+
+// ContextHeaders returns the __debezium.context headers, for records of the connector's own. They are read-only.
+func (e *Emitter) ContextHeaders() []connect.Header {
+	return e.headers[1:len(e.headers):len(e.headers)]
+}
+
+// Add adds a record, unless the emitter is replaying.
+func (e *Emitter) Add(b connect.Batch, record connect.Record) error {
+	if e.Replaying {
+		return nil
+	}
+	e.record = record
+	return b.Add(&e.record)
+}
+
+// event is a change event before it gets its envelope.
+type event struct {
+	op                 string
+	key, before, after connect.Value
+	headers            []connect.Header
+	source             *Source
+	marker             string
+}
+
+func (e *Emitter) emit(b connect.Batch, t *Table, ev *event) error {
+	v, now := e.scratch.Values(8), time.Now().UnixNano()
+	v[0], v[1], v[2] = ev.before, ev.after, e.sourceValue(&e.scratch, cmp.Or(ev.source, &e.Source), ev.marker)
+	if ev.op != "r" {
+		v[3] = e.TransactionBlock(&e.scratch, t.name)
+	}
+	v[4], v[5], v[6], v[7] = connect.StringValue(ev.op), connect.Int64Value(now/1e6), connect.Int64Value(now/1e3), connect.Int64Value(now)
+	if ev.headers == nil {
+		ev.headers = e.ContextHeaders()
+	}
+	err := e.Add(b, connect.Record{Topic: t.topic, Key: ev.key, Value: connect.StructValue(t.envelope, v), Headers: ev.headers})
+	if err == nil && ev.op == "d" && e.config.tombstones {
+		err = e.Add(b, connect.Record{Topic: t.topic, Key: ev.key, Headers: ev.headers})
+	}
+	return err
+}
+
+func (e *Emitter) read(b connect.Batch, t *Table, row []connect.Value, source *Source, marker string) error {
+	e.scratch.Reset()
+	return e.emit(b, t, &event{op: "r", key: t.keyOf(&e.scratch, row), after: t.valueOf(&e.scratch, row), source: source, marker: marker})
+}
+
+// Create emits an insert. One into the signal table is also a signal.
+func (e *Emitter) Create(b connect.Batch, t *Table, row []connect.Value) error {
+	if t.signal && e.incremental != nil && !e.Replaying {
+		e.incremental.receive(row[0].Text(), row[1].Text(), row[2].Text())
+	}
+	e.scratch.Reset()
+	return e.create(b, t, row, nil, nil)
+}
+
+func (e *Emitter) create(b connect.Batch, t *Table, row []connect.Value, unavailable []bool, headers []connect.Header) error {
+	if e.config.Skips("c") {
+		return nil
+	}
+	e.incremental.changed(t, row, unavailable)
+	return e.emit(b, t, &event{op: "c", key: t.keyOf(&e.scratch, row), after: t.valueOf(&e.scratch, row), headers: headers})
+}
+
+// Delete emits a delete and its tombstone.
+func (e *Emitter) Delete(b connect.Batch, t *Table, before []connect.Value) error {
+	e.scratch.Reset()
+	return e.delete(b, t, before, nil)
+}
+
+func (e *Emitter) delete(b connect.Batch, t *Table, before []connect.Value, headers []connect.Header) error {
+	if e.config.Skips("d") {
+		return nil
+	}
+	e.incremental.changed(t, before, nil)
+	return e.emit(b, t, &event{op: "d", key: t.keyOf(&e.scratch, before), before: t.valueOf(&e.scratch, before), headers: headers})
+}
+
+// Update emits an update; before is nil if the log does not have it. An update that changes the
+// key becomes a delete, a tombstone and a create.
+func (e *Emitter) Update(b connect.Batch, t *Table, before, after []connect.Value) error {
+	return e.UpdatePartial(b, t, before, after, nil)
+}
+
+// UpdatePartial is Update for a row with placeholders, whose columns are true in unavailable.
+func (e *Emitter) UpdatePartial(b connect.Batch, t *Table, before, after []connect.Value, unavailable []bool) error {
+	s := &e.scratch
+	s.Reset()
+	oldKey, key := t.keyOf(s, before), t.keyOf(s, after)
+	if !oldKey.IsNull() && !oldKey.Equal(key) {
+		e.headers[0] = connect.Header{Key: "__debezium.newkey", Value: key}
+		if err := e.delete(b, t, before, e.headers); err != nil {
+			return err
+		}
+		e.headers[0] = connect.Header{Key: "__debezium.oldkey", Value: oldKey}
+		return e.create(b, t, after, unavailable, e.headers)
+	}
+	ev := event{op: "u", key: key, before: t.valueOf(s, before), after: t.valueOf(s, after)}
+	if e.config.Skips("u") || e.config.skipUnchanged && ev.before.Equal(ev.after) {
+		return nil
+	}
+	// With message.key.columns, the primary key can change although the record key does not.
+	if before != nil && slices.ContainsFunc(t.primary, func(i int) bool { return !before[i].Equal(after[i]) }) {
+		e.incremental.changed(t, before, nil)
+	}
+	e.incremental.changed(t, after, unavailable)
+	return e.emit(b, t, &ev)
+}
+
+// Truncate emits the truncation of a table.
+func (e *Emitter) Truncate(b connect.Batch, t *Table) error {
+	e.incremental.truncated(t)
+	if e.config.Skips("t") {
+		return nil
+	}
+	e.scratch.Reset()
+	return e.emit(b, t, &event{op: "t"})
+}
+
+// HeartbeatDue reports whether heartbeat.interval.ms has passed since the last Heartbeat.
+func (e *Emitter) HeartbeatDue() bool {
+	return e.config.heartbeatInterval > 0 && !e.Replaying && time.Since(e.lastHeartbeat) >= e.config.heartbeatInterval
+}
+
+// Heartbeat emits a heartbeat. The connector runs heartbeat.action.query.
+func (e *Emitter) Heartbeat(b connect.Batch) error {
+	c, s := e.config, &e.scratch
+	s.Reset()
+	e.lastHeartbeat = time.Now()
+	return e.Add(b, connect.Record{Topic: cmp.Or(c.heartbeatTopic, c.heartbeatPrefix+c.delimiter+c.TopicPrefix),
+		Key: s.Struct(e.heartbeatKey, connect.StringValue(c.TopicPrefix)), Value: s.Struct(e.heartbeatValue, connect.Int64Value(e.lastHeartbeat.UnixMilli()))})
+}
+
+// ErrDropped is returned by Unconvertible if the configuration asks to drop the whole change.
+var ErrDropped = errors.New("the change is dropped")
+
+// Unconvertible applies the failure handling modes to a value that its column's schema cannot
+// hold. If it returns nil, the connector writes null instead. The cause must not quote the value.
+func (e *Emitter) Unconvertible(t *Table, column int, cause error) error {
+	c := t.Columns[column]
+	name := t.name + "." + c.Name
+	if c.Schema.Optional() && e.config.onBadValue != "fail" {
+		if e.config.onBadValue == "warn" {
+			e.warnOnce("values that cannot be converted are written as null", "column", name, "cause", cause.Error())
+		}
+		return nil
+	}
+	switch e.config.onBadEvent {
+	case "fail":
+		return connect.Fatal(fmt.Errorf("a value of the column %s (%s) cannot be converted: %w", name, c.TypeName, cause))
+	case "warn":
+		e.log.Warn("a change is dropped because a value cannot be converted", "column", name, "cause", cause.Error())
+	}
+	return ErrDropped
+}
+
+func (e *Emitter) warnOnce(message string, args ...any) {
+	if id := message + fmt.Sprint(args...); !e.warned[id] && len(e.warned) < maxWarnings {
+		e.warned[id] = true
+		e.log.Warn(message, args...)
+	}
+}

@@ -1,0 +1,231 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+// Limits of signals and of the tables that wait for a snapshot. Both are stored in the offset,
+// which must fit in a record.
+const (
+	maxSignalBytes    = 32 << 10
+	maxWaitingSignals = 8
+	maxQueueBytes     = 256 << 10
+)
+
+// signal is a request that has been received and not handled yet.
+type signal struct {
+	ID   string `json:"id"`
+	Type string `json:"type"`
+	Data string `json:"data"`
+}
+
+type signalData struct {
+	Tables     []string `json:"data-collections"`
+	Type       string   `json:"type"`
+	Conditions []struct {
+		Table  string `json:"data-collection"`
+		Filter string `json:"filter"`
+	} `json:"additional-conditions"`
+	OldCondition string `json:"additional-condition"`
+	SurrogateKey string `json:"surrogate-key"`
+	Message      string `json:"message"`
+}
+
+func (s signal) size() int { return len(s.ID) + len(s.Type) + len(s.Data) }
+
+// receive queues a signal. It is handled between transactions.
+func (n *Incremental) receive(id, kind, data string) {
+	if strings.HasPrefix(kind, "snapshot-window-") {
+		return // a watermark that Debezium has written
+	}
+	s := signal{strings.Clone(id), strings.Clone(kind), strings.Clone(data)}
+	waiting := s.size()
+	for _, other := range n.state.Signals {
+		waiting += other.size() + 32
+	}
+	if s.size() > maxSignalBytes || waiting > maxWaitingSignals*maxSignalBytes {
+		n.emitter.log.Error("a signal is ignored: the limits are 32 KiB for one signal and 256 KiB for those of one transaction", "id", id[:min(len(id), 100)])
+		return
+	}
+	n.state.Signals = append(n.state.Signals, s)
+	n.modified()
+}
+
+func (n *Incremental) handleSignals(ctx context.Context) error {
+	if err := n.pollTopic(); err != nil {
+		return err
+	}
+	for len(n.state.Signals) > 0 {
+		s := n.state.Signals[0]
+		if err := n.handle(ctx, s); connect.IsFatal(err) {
+			n.emitter.log.Error("a signal is ignored", "id", s.ID, "type", s.Type, "error", err)
+		} else if err != nil {
+			return err
+		}
+		n.state.Signals = n.state.Signals[1:]
+		n.modified()
+	}
+	return nil
+}
+
+// handle returns a fatal error for a mistake in the signal.
+func (n *Incremental) handle(ctx context.Context, s signal) error {
+	var data signalData
+	if err := json.Unmarshal([]byte(cmp.Or(s.Data, "{}")), &data); err != nil {
+		return connect.Fatal(fmt.Errorf("its data is not valid: %w", err))
+	}
+	if data.Type != "" && !strings.EqualFold(data.Type, "incremental") {
+		return connect.Fatal(fmt.Errorf("snapshots of the type %q are not supported; use incremental", data.Type))
+	}
+	switch s.Type {
+	case "execute-snapshot":
+		return n.execute(ctx, &data)
+	case "stop-snapshot":
+		return n.stop(data.Tables)
+	case "pause-snapshot":
+		n.state.Paused, n.window = len(n.state.Queue) > 0, nil
+	case "resume-snapshot":
+		n.state.Paused = false
+	case "log":
+		n.emitter.log.Info("signal", "id", s.ID, "message", data.Message)
+	default:
+		return connect.Fatal(errors.New("the types are execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot and log"))
+	}
+	return nil
+}
+
+// matchTable reports whether a table has one of the names, which may be quoted or be regular expressions.
+func matchTable(table string, names ...string) (bool, error) {
+	if slices.ContainsFunc(names, func(name string) bool { return strings.ReplaceAll(name, `"`, "") == table }) {
+		return true, nil
+	}
+	list, err := compilePatterns(names...)
+	if err != nil {
+		return false, connect.Fatal(err)
+	}
+	return list.match(table)
+}
+
+func (n *Incremental) execute(ctx context.Context, data *signalData) error {
+	if data.OldCondition != "" {
+		return connect.Fatal(errors.New("additional-condition has been replaced by additional-conditions"))
+	}
+	tables, err := n.reader.Tables(ctx)
+	if err != nil {
+		return err
+	}
+	queue := slices.Clone(n.state.Queue)
+	for _, id := range tables {
+		if matches, err := matchTable(id.String(), data.Tables...); err != nil {
+			return err
+		} else if !matches {
+			continue
+		}
+		entry := queuedTable{Name: id.String(), SurrogateKey: strings.Trim(data.SurrogateKey, `"`), id: &id}
+		for _, c := range data.Conditions {
+			if matches, err := matchTable(entry.Name, c.Table); err != nil {
+				return err
+			} else if matches && entry.Filter == "" {
+				entry.Filter = c.Filter
+			}
+		}
+		queue = append(queue, entry)
+	}
+	if len(queue) == len(n.state.Queue) {
+		return connect.Fatal(errors.New("data-collections matches no captured table"))
+	}
+	if text, err := json.Marshal(queue); err != nil || len(text) > maxQueueBytes {
+		return connect.Fatal(errors.New("too many tables are waiting for a snapshot; send the signal again later or name fewer tables"))
+	}
+	n.emitter.log.Info("an incremental snapshot is queued", "tables", len(queue)-len(n.state.Queue))
+	n.state.Queue = queue
+	return nil
+}
+
+// stop removes tables from the queue; without names, all of them.
+func (n *Incremental) stop(names []string) error {
+	var kept []queuedTable
+	headStopped := false
+	for i, entry := range n.state.Queue {
+		matches, err := matchTable(entry.Name, names...)
+		if err != nil {
+			return err
+		}
+		if !matches && len(names) > 0 {
+			kept = append(kept, entry)
+		} else if i == 0 {
+			headStopped = true
+		}
+	}
+	if headStopped {
+		n.nextTable()
+	}
+	n.state.Queue, n.state.Paused = kept, n.state.Paused && len(kept) > 0
+	return nil
+}
+
+// signalTopic reads signals from Kafka. Its position is stored in the connector's offset, so that
+// a signal takes effect once.
+type signalTopic struct{ consumer *client.Consumer }
+
+func (n *Incremental) openTopic() error {
+	c := n.emitter.config
+	properties := client.Properties{"bootstrap.servers": c.signalServers, "group.id": c.signalGroup,
+		"auto.offset.reset": "earliest", "isolation.level": "read_committed", "max.poll.records": fmt.Sprint(maxWaitingSignals - 1)}
+	maps.Copy(properties, c.signalConsumer)
+	properties["enable.auto.commit"] = "false"
+	consumer, err := client.NewConsumer(properties)
+	if err != nil {
+		return connect.Fatal(err)
+	}
+	n.topic = &signalTopic{consumer}
+	partition := client.TopicPartition{Topic: cmp.Or(c.signalTopic, c.TopicPrefix+"-signal")}
+	if err := consumer.Assign(partition); err != nil || n.state.NextSignal == 0 {
+		return err
+	}
+	return consumer.Seek(partition, n.state.NextSignal)
+}
+
+func (n *Incremental) pollTopic() error {
+	c := n.emitter.config
+	if !slices.Contains(c.signalChannels, "kafka") {
+		return nil
+	}
+	if n.topic == nil {
+		if err := n.openTopic(); err != nil {
+			return fmt.Errorf("open the signal topic: %w", err)
+		}
+	}
+	records, err := n.topic.consumer.TryPoll()
+	if err != nil {
+		// Capture goes on while the signal topic is unavailable.
+		n.emitter.warnOnce("the signal topic cannot be read", "error", err.Error())
+	}
+	for r := range records.All() {
+		n.state.NextSignal = r.Offset + 1
+		n.modified()
+		if string(r.Key) != c.TopicPrefix {
+			continue
+		}
+		var s struct {
+			ID, Type string
+			Data     json.RawMessage
+		}
+		if err := json.Unmarshal(r.Value, &s); err != nil {
+			n.emitter.log.Error("a signal is ignored because it is not valid JSON", "offset", r.Offset, "error", err)
+			continue
+		}
+		n.receive(s.ID, s.Type, string(s.Data))
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package cdc
+
+import "barnabas/connect"
+
+// Snapshot emits the rows of an initial snapshot. It holds back one row, because source.snapshot
+// marks the last row of each table and of the whole snapshot.
+type Snapshot struct {
+	// Resumed is set if an earlier task has emitted the first row.
+	Resumed bool
+
+	emitter *Emitter
+	table   *Table
+	row     []connect.Value
+	source  Source
+	marker  string
+}
+
+// NewSnapshot starts a snapshot.
+func (e *Emitter) NewSnapshot() *Snapshot { return &Snapshot{emitter: e} }
+
+// Add emits the previous row and keeps this one with the emitter's Source. The row must stay
+// valid until the next call of Add or Finish has returned.
+func (s *Snapshot) Add(b connect.Batch, t *Table, row []connect.Value) error {
+	marker := "true"
+	switch {
+	case s.table == nil && !s.Resumed:
+		marker = "first"
+	case s.table != nil && s.table != t:
+		marker = "first_in_data_collection"
+		if s.marker != "first" {
+			s.marker = "last_in_data_collection"
+		}
+	}
+	if err := s.flush(b); err != nil {
+		return err
+	}
+	fields := append(s.source.Fields[:0], s.emitter.Source.Fields...)
+	s.table, s.row, s.marker, s.source = t, row, marker, s.emitter.Source
+	s.source.Fields = fields
+	return nil
+}
+
+// Finish emits the last row.
+func (s *Snapshot) Finish(b connect.Batch) error {
+	s.marker = "last"
+	return s.flush(b)
+}
+
+func (s *Snapshot) flush(b connect.Batch) error {
+	row := s.row
+	if s.row = nil; row == nil {
+		return nil
+	}
+	return s.emitter.read(b, s.table, row, &s.source, s.marker)
+}

@@ -1,0 +1,208 @@
+package cdc
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/connect"
+)
+
+// TableID names a table. Namespace is a schema in PostgreSQL and a database in MySQL.
+type TableID struct{ Namespace, Name string }
+
+func (id TableID) String() string { return id.Namespace + "." + id.Name }
+
+// Column describes a column of a table.
+type Column struct {
+	Name string
+	// Schema includes optionality and the default. A column without one is left out of events.
+	Schema *connect.Schema
+	// TypeName, Length and Scale describe the type in the database. The numbers are -1 if unknown.
+	TypeName      string
+	Length, Scale int
+	// Text marks the character types, to which masks apply.
+	Text    bool
+	Comment string
+}
+
+// Table holds the schemas of a table's events. It is immutable: a schema change makes a new one.
+type Table struct {
+	ID      TableID
+	Columns []Column
+	// Key lists the columns of the record key.
+	Key []int
+
+	name, topic          string
+	primary              []int
+	fields               []field
+	needed               []bool
+	key, value, envelope *connect.Schema
+	signal               bool
+}
+
+// field is a field of before and after.
+type field struct {
+	column int
+	mask   func(*Scratch, connect.Value) connect.Value
+}
+
+// Needs reports whether events use a column. The others may be null in rows.
+func (t *Table) Needs(column int) bool { return t.needed[column] }
+
+func (t *Table) index(column string) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == column })
+}
+
+// NewTable derives the schemas of a table. Its errors are fatal.
+func (e *Emitter) NewTable(id TableID, columns []Column, primaryKey []string) (*Table, error) {
+	t := &Table{ID: id, Columns: columns, name: id.String(), topic: e.config.topic(id), needed: make([]bool, len(columns)), signal: e.config.isSignalTable(id)}
+	if err := errors.Join(e.planKey(t, primaryKey), e.planValue(t)); err != nil {
+		return nil, connect.Fatal(fmt.Errorf("table %s: %w", id, err))
+	}
+	if t.signal {
+		if len(columns) != 3 || slices.ContainsFunc(columns, func(c Column) bool { return c.Schema == nil || c.Schema.Type() != connect.String }) {
+			return nil, connect.Fatal(fmt.Errorf("the signal table %s must have three text columns: id, type and data", id))
+		}
+		t.needed = []bool{true, true, true}
+	}
+	t.envelope = connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: e.config.SchemaName(t.topic + ".Envelope"), Version: 2, Fields: []connect.Field{
+		{Name: "before", Schema: t.value}, {Name: "after", Schema: t.value}, {Name: "source", Schema: e.sourceSchema},
+		{Name: "transaction", Schema: e.transaction.block}, Required("op", connect.String),
+		Optional("ts_ms", connect.Int64), Optional("ts_us", connect.Int64), Optional("ts_ns", connect.Int64),
+	}})
+	return t, nil
+}
+
+func (e *Emitter) planKey(t *Table, primaryKey []string) (err error) {
+	for _, name := range primaryKey {
+		if i := t.index(name); i >= 0 {
+			t.primary, t.needed[i] = append(t.primary, i), t.Columns[i].Schema != nil
+		}
+	}
+	for _, rule := range e.config.keys {
+		for i, c := range t.Columns {
+			matches, err := rule.match(t.name + "." + c.Name)
+			if err != nil {
+				return err
+			}
+			if matches && !slices.Contains(t.Key, i) {
+				t.Key = append(t.Key, i)
+			}
+		}
+	}
+	if t.Key == nil {
+		t.Key = t.primary
+	}
+	if t.Key == nil {
+		return nil
+	}
+	spec := connect.SchemaSpec{Type: connect.Struct, Name: e.config.SchemaName(t.topic + ".Key")}
+	for _, i := range t.Key {
+		c := t.Columns[i]
+		if c.Schema == nil {
+			return fmt.Errorf("the key column %s has the unsupported type %s; choose other columns with message.key.columns", c.Name, c.TypeName)
+		}
+		t.needed[i] = true
+		spec.Fields = append(spec.Fields, connect.Field{Name: e.config.fieldName(c.Name), Schema: e.describe(c, nil)})
+	}
+	t.key, err = connect.NewSchema(spec)
+	return err
+}
+
+func (e *Emitter) planValue(t *Table) (err error) {
+	spec := connect.SchemaSpec{Type: connect.Struct, Optional: true, Name: e.config.SchemaName(t.topic + ".Value")}
+	for i, c := range t.Columns {
+		name := t.name + "." + c.Name
+		if selected, err := e.config.columns.selects(name); err != nil {
+			return err
+		} else if !selected {
+			continue
+		}
+		if c.Schema == nil {
+			e.warnOnce("a column is left out of events because its type is not supported", "column", name, "type", c.TypeName)
+			continue
+		}
+		mask, parameters, err := e.planMask(name, c)
+		byName, nameErr := e.config.typeOfColumns.match(name)
+		byType, typeErr := e.config.typeOfTypes.match(t.name + "." + c.TypeName)
+		if err = errors.Join(err, nameErr, typeErr); err != nil {
+			return err
+		}
+		if byName || byType {
+			parameters = append(parameters, e.typeParameters(c)...)
+		}
+		t.fields, t.needed[i] = append(t.fields, field{i, mask}), true
+		spec.Fields = append(spec.Fields, connect.Field{Name: e.config.fieldName(c.Name), Schema: e.describe(c, parameters)})
+	}
+	t.value, err = connect.NewSchema(spec)
+	return err
+}
+
+// describe returns the schema of a column with its comment and further parameters.
+func (e *Emitter) describe(c Column, parameters []connect.Parameter) *connect.Schema {
+	commented := e.config.Comments && c.Comment != ""
+	if !commented && len(parameters) == 0 {
+		return c.Schema
+	}
+	spec := c.Schema.Spec()
+	spec.Parameters = append(spec.Parameters, parameters...)
+	if commented {
+		spec.Doc = c.Comment
+	}
+	return connect.MustSchema(spec)
+}
+
+func (e *Emitter) typeParameters(c Column) (parameters []connect.Parameter) {
+	add := func(name, value string) {
+		parameters = append(parameters, connect.Parameter{Key: "__debezium.source.column." + name, Value: value})
+	}
+	add("type", strings.ToUpper(c.TypeName))
+	if c.Length >= 0 {
+		add("length", strconv.Itoa(c.Length))
+	}
+	if c.Scale >= 0 {
+		add("scale", strconv.Itoa(c.Scale))
+	}
+	if e.config.Comments && c.Comment != "" {
+		add("comment", c.Comment)
+	}
+	add("name", c.Name)
+	return parameters
+}
+
+func (t *Table) keyOf(s *Scratch, row []connect.Value) connect.Value {
+	if t.key == nil || row == nil {
+		return connect.Value{}
+	}
+	values := s.Values(len(t.Key))
+	for i, column := range t.Key {
+		values[i] = row[column]
+	}
+	return connect.StructValue(t.key, values)
+}
+
+func (t *Table) valueOf(s *Scratch, row []connect.Value) connect.Value {
+	if row == nil {
+		return connect.Value{}
+	}
+	values := s.Values(len(t.fields))
+	for i, f := range t.fields {
+		if values[i] = row[f.column]; f.mask != nil {
+			values[i] = f.mask(s, values[i])
+		}
+	}
+	return connect.StructValue(t.value, values)
+}
+
+// sameColumns reports whether the rows of one table are valid rows of the other.
+func (t *Table) sameColumns(other *Table) bool {
+	return t == other || slices.EqualFunc(t.Columns, other.Columns, func(a, b Column) bool {
+		if a.Schema == nil || b.Schema == nil {
+			return a.Name == b.Name && a.Schema == b.Schema
+		}
+		return a.Name == b.Name && a.Schema.Type() == b.Schema.Type() && a.Schema.Name() == b.Schema.Name() && a.Schema.Scale() == b.Schema.Scale()
+	})
+}
