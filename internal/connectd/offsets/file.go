@@ -1,0 +1,158 @@
+package offsets
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+)
+
+// File is the Store of a standalone worker. The file is a HashMap of byte arrays in Java's
+// serialization, so that either worker can continue from the other's.
+type File struct {
+	path  string
+	state memory
+
+	mu      sync.Mutex
+	records map[string][]byte // also those that state cannot parse
+}
+
+// OpenFile reads the file, if there is one.
+func OpenFile(path string) (*File, error) {
+	f := &File{path: path, records: map[string][]byte{}}
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(data) == 0 {
+		// Writing now reports a directory that is missing or read-only at the start.
+		return f, f.Write(context.Background(), nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	changes, err := decodeFile(data)
+	for i := 0; err == nil && i < len(changes); i++ {
+		if c := changes[i]; c.Value != nil {
+			f.records[string(c.Key)], err = c.Value, f.state.apply(c)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s is not an offsets file of Kafka Connect, or is damaged: %w", path, err)
+	}
+	return f, nil
+}
+
+// Load implements Store.
+func (f *File) Load(_ context.Context, connector string) (Set, error) {
+	return f.state.load(connector), nil
+}
+
+// Write implements Store. It replaces the file atomically.
+func (f *File) Write(_ context.Context, changes []Change) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	records := maps.Clone(f.records)
+	for _, c := range changes {
+		if records[string(c.Key)] = c.Value; c.Value == nil {
+			delete(records, string(c.Key))
+		}
+	}
+	if err := replaceFile(f.path, encodeFile(records)); err != nil {
+		return fmt.Errorf("writing offset.storage.file.filename: %w", err)
+	}
+	f.records = records
+	for _, c := range changes {
+		if err := f.state.apply(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close implements Store.
+func (f *File) Close() error { return nil }
+
+func replaceFile(path string, data []byte) error {
+	temporary, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = temporary.Write(data)
+	if err := errors.Join(err, temporary.Sync(), temporary.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary.Name(), path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// Parts of Java's serialization stream.
+const (
+	// fileHeader is the stream's magic and version, and the description of HashMap.
+	fileHeader = "\xac\xed\x00\x05sr\x00\x11java.util.HashMap\x05\x07\xda\xc1\xc3\x16\x60\xd1\x03\x00\x02F\x00\x0aloadFactorI\x00\x09thresholdxp"
+	// firstArray describes byte[], and laterArray refers to that description.
+	firstArray = "ur\x00\x02[B\xac\xf3\x17\xf8\x06\x08\x54\xe0\x02\x00\x00xp"
+	laterArray = "uq\x00\x7e\x00\x02"
+	javaNull   = "p"
+	fileEnd    = "x"
+)
+
+func encodeFile(records map[string][]byte) []byte {
+	capacity := uint32(16)
+	for uint32(len(records)) > capacity/4*3 {
+		capacity *= 2
+	}
+	b := append([]byte(fileHeader), "\x3f\x40\x00\x00"...) // a load factor of 0.75
+	b = append(binary.BigEndian.AppendUint32(b, capacity/4*3), "w\x08"...)
+	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, capacity), uint32(len(records)))
+	header := firstArray
+	for _, key := range slices.Sorted(maps.Keys(records)) {
+		for _, array := range [][]byte{[]byte(key), records[key]} {
+			b = append(binary.BigEndian.AppendUint32(append(b, header...), uint32(len(array))), array...)
+			header = laterArray
+		}
+	}
+	return append(b, fileEnd...)
+}
+
+func decodeFile(b []byte) (changes []Change, err error) {
+	take := func(prefix string) (found bool) {
+		b, found = bytes.CutPrefix(b, []byte(prefix))
+		return found
+	}
+	const fields = 18 // load factor, threshold, block header, capacity and size
+	if !take(fileHeader) || len(b) < fields {
+		return nil, errors.New("it does not begin with a Java HashMap")
+	}
+	count := binary.BigEndian.Uint32(b[fields-4:])
+	b = b[fields:]
+	for range count {
+		var pair [2][]byte
+		for i := range pair {
+			if take(javaNull) {
+				continue
+			}
+			isArray := take(firstArray) || take(laterArray)
+			if !isArray || len(b) < 4 || uint64(len(b)-4) < uint64(binary.BigEndian.Uint32(b)) {
+				return nil, fmt.Errorf("entry %d is not a pair of byte arrays", len(changes))
+			}
+			end := 4 + int(binary.BigEndian.Uint32(b))
+			pair[i], b = b[4:end], b[end:]
+		}
+		changes = append(changes, Change{pair[0], pair[1]})
+	}
+	if string(b) != fileEnd {
+		return nil, errors.New("it does not end after its last entry")
+	}
+	return changes, nil
+}
