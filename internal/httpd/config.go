@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -31,6 +32,8 @@ type Config struct {
 	// AllowedOrigins lists the web origins that may use the service; "*" is any.
 	AllowedOrigins                 []string
 	AllowedMethods, AllowedHeaders string
+	// Headers, if set, adds headers to every response.
+	Headers func(http.Header)
 }
 
 // Listener is an address to listen on.

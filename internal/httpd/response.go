@@ -56,6 +56,9 @@ func EncodeJSON(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
+// SetHeader sets a header of the response.
+func (r *Request) SetHeader(name, value string) { r.writer.Header().Set(name, value) }
+
 // statusClientGone is logged, as nginx does, when the client has left before the response.
 const statusClientGone = 499
 

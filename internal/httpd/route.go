@@ -129,6 +129,9 @@ func (s *Server) serve(w http.ResponseWriter, raw *http.Request) {
 	defer s.handlers.RUnlock()
 	r := &Request{Request: raw, server: s, writer: w, ContentType: s.service.ContentType}
 	defer s.finish(r, time.Now(), raw.URL.EscapedPath())
+	if s.config.Headers != nil {
+		s.config.Headers(w.Header())
+	}
 	if done := s.checkBrowser(r); done {
 		return
 	}

@@ -111,4 +111,6 @@ type Environment struct {
 	Version string
 	// Ready is called once, when the service can do its work, with the URLs of its listeners.
 	Ready func(urls []string)
+	// Listening, if set, may be called before Ready, when requests are accepted and wait for it.
+	Listening func(urls []string)
 }

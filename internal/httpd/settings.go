@@ -93,13 +93,25 @@ func (s *Settings) Bool(name string, fallback bool) bool {
 	return s.Choice(name, strconv.FormatBool(fallback), strconv.FormatBool(!fallback)) == "true"
 }
 
-// Prefixed returns the properties that begin with prefix, without it.
-func (s *Settings) Prefixed(prefix string) map[string]string {
+// Prefixed returns the properties that begin with prefix, without it. It leaves those unread whose
+// name after the prefix is one of except.
+func (s *Settings) Prefixed(prefix string, except ...string) map[string]string {
+	found := s.Peek(prefix)
+	for _, short := range except {
+		delete(found, short)
+	}
+	for short := range found {
+		delete(s.rest, prefix+short)
+	}
+	return found
+}
+
+// Peek is Prefixed, but leaves all properties unread.
+func (s *Settings) Peek(prefix string) map[string]string {
 	found := map[string]string{}
 	for name, value := range s.rest {
 		if short, ok := strings.CutPrefix(name, prefix); ok {
 			found[short] = value
-			delete(s.rest, name)
 		}
 	}
 	return found
