@@ -1,0 +1,11 @@
+// Package convert has the built-in converters of Kafka Connect. The packages below it convert
+// values to and from each format, and connectors use them too.
+//
+// Files:
+//
+//	plugins.go   the list of converters
+//	simple.go    bytes, booleans, numbers and header literals
+//	string.go    StringConverter and its character sets
+//	json.go      JsonConverter
+//	diagnose.go  what bytes that cannot be decoded look like
+package convert
