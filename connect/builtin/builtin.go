@@ -2,10 +2,14 @@
 // Importing it links their database drivers and file formats.
 package builtin
 
-import "barnabas/connect"
+import (
+	"barnabas/connect"
+	"barnabas/internal/connectors/convert"
+)
 
 // All returns the built-in plugins.
 func All() []connect.Plugin {
 	var all []connect.Plugin
+	all = append(all, convert.Plugins()...)
 	return all
 }
