@@ -5,11 +5,13 @@ package builtin
 import (
 	"barnabas/connect"
 	"barnabas/internal/connectors/convert"
+	"barnabas/internal/connectors/file"
 )
 
 // All returns the built-in plugins.
 func All() []connect.Plugin {
 	var all []connect.Plugin
 	all = append(all, convert.Plugins()...)
+	all = append(all, file.Plugins()...)
 	return all
 }

@@ -1,0 +1,3 @@
+// Package file has the connectors for local files: Apache Kafka's FileStream source and sink.
+// docs/connect/files.md describes their behavior.
+package file

@@ -1,0 +1,64 @@
+package file
+
+import (
+	"bytes"
+	"context"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	// readSize is the size of a read buffer until a longer line makes it grow.
+	readSize = 64 << 10
+	// lineLimit is the greatest value of max.line.bytes.
+	lineLimit = 256 << 20
+)
+
+// indexLineEnd returns the index of the first CR or LF, or -1. It searches in windows, so
+// that a file with only one of the two is not searched to its end for each line.
+func indexLineEnd(b []byte) int {
+	for start := 0; start < len(b); start += 1024 {
+		window := b[start:min(start+1024, len(b))]
+		lf := bytes.IndexByte(window, '\n')
+		if lf >= 0 {
+			window = window[:lf]
+		}
+		if cr := bytes.IndexByte(window, '\r'); cr >= 0 {
+			return start + cr
+		}
+		if lf >= 0 {
+			return start + lf
+		}
+	}
+	return -1
+}
+
+// afterLineEnd returns the index that follows the CR, LF or CRLF at b[end].
+func afterLineEnd(b []byte, end int) int {
+	if b[end] == '\r' && end+1 < len(b) && b[end+1] == '\n' {
+		return end + 2
+	}
+	return end + 1
+}
+
+// appendValidUTF8 appends b with U+FFFD for each broken sequence, as Java's decoder does.
+func appendValidUTF8(dst, b []byte) []byte {
+	for len(b) > 0 {
+		r, size := utf8.DecodeRune(b)
+		for r == utf8.RuneError && size < len(b) && !utf8.FullRune(b[:size+1]) {
+			size++
+		}
+		dst, b = utf8.AppendRune(dst, r), b[size:]
+	}
+	return dst
+}
+
+// sleep returns after d or when the context ends.
+func sleep(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,11 @@
+package file
+
+import "barnabas/connect"
+
+// Plugins returns the file connectors.
+func Plugins() []connect.Plugin {
+	return []connect.Plugin{
+		{Name: "org.apache.kafka.connect.file.FileStreamSourceConnector", New: func() connect.Configurable { return new(streamSourceConnector) }},
+		{Name: "org.apache.kafka.connect.file.FileStreamSinkConnector", New: func() connect.Configurable { return new(streamSinkConnector) }},
+	}
+}

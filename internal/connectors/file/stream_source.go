@@ -1,0 +1,265 @@
+package file
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"barnabas/connect"
+)
+
+// streamIdleWait is the time between two reads at the end of the file.
+const streamIdleWait = 100 * time.Millisecond
+
+type streamSourceConnector struct {
+	path, topic        string
+	batchSize, maxLine int
+}
+
+func (c *streamSourceConnector) Define(k *connect.Keys) {
+	k.String(&c.path, "file", "", "File to read and follow. Without one the task reads standard input and keeps no offset.").Importance("HIGH")
+	k.String(&c.topic, "topic", "", "Topic that receives one record for each line.").Required()
+	k.Int(&c.batchSize, "batch.size", 2000, "Greatest number of lines between two offsets that can be committed.").Min(1).Importance("LOW")
+	k.Int(&c.maxLine, "max.line.bytes", 16<<20, "Length of the longest line. A longer one is a bad record under errors.tolerance.").Min(1).Max(lineLimit).Importance("LOW")
+}
+
+func (c *streamSourceConnector) ExactlyOnce() bool { return c.path != "" }
+
+func (c *streamSourceConnector) OpenSource(ctx context.Context, task connect.SourceTask) (connect.Source, error) {
+	s := &streamSource{streamSourceConnector: c, task: task, buffer: make([]byte, readSize)}
+	if c.path == "" {
+		s.input = readInBackground(ctx, os.Stdin)
+		return s, nil
+	}
+	s.partition = connect.Position{"filename": c.path}
+	if stored := task.Committed(s.partition)["position"]; stored != nil {
+		var ok bool
+		if s.position, ok = stored.(int64); !ok || s.position < 0 {
+			return nil, connect.Fatal(fmt.Errorf("the offset of %s has the position %v, which is not a count of bytes; alter or reset the connector's offsets", c.path, stored))
+		}
+	}
+	return s, nil
+}
+
+// streamSource follows one file. Its offset is the number of bytes before the next line.
+type streamSource struct {
+	*streamSourceConnector
+	task      connect.SourceTask
+	partition connect.Position // nil for standard input
+
+	input    io.Reader // nil until the file exists
+	file     *os.File
+	position int64  // of the next line
+	skipped  int64  // bytes of a line over the limit that have been discarded
+	pending  []byte // read and not yet added; a part of buffer
+	buffer   []byte
+	repaired []byte
+	record   connect.Record
+	warned   bool
+}
+
+func (s *streamSource) Poll(ctx context.Context, batch connect.Batch) error {
+	if s.input == nil {
+		if err := s.open(); err != nil {
+			return err
+		}
+	}
+	lines, err := s.addLines(ctx, batch)
+	switch {
+	case err != nil:
+		return err
+	case s.partition == nil:
+		return nil
+	case lines > 0:
+		return batch.Mark(s.partition, connect.Position{"position": s.position})
+	}
+	if err := s.followRotation(batch); err != nil {
+		return err
+	}
+	sleep(ctx, streamIdleWait)
+	return nil
+}
+
+// addLines adds lines until the batch is full or the input has no complete one.
+func (s *streamSource) addLines(ctx context.Context, batch connect.Batch) (lines int, err error) {
+	now, schema := time.Now(), connect.Primitive(connect.String, false)
+	for s.input != nil && lines < s.batchSize && ctx.Err() == nil {
+		if more, err := s.fillLine(); err != nil || !more {
+			return lines, err
+		}
+		for ; lines < s.batchSize; lines++ {
+			end := s.lineEnd()
+			if end < 0 {
+				break
+			}
+			line, next := s.pending[:end], afterLineEnd(s.pending, end)
+			if s.skipped > 0 || end > s.maxLine {
+				err = s.task.Reject(ctx, nil, fmt.Errorf("%s: the line at byte %d is longer than max.line.bytes (%d)", s.name(), s.position, s.maxLine))
+			} else {
+				if !utf8.Valid(line) {
+					s.repaired = appendValidUTF8(s.repaired[:0], line)
+					line = s.repaired
+				}
+				s.record = connect.Record{Topic: s.topic, Value: connect.TextValue(line).As(schema), Timestamp: now}
+				err = batch.Add(&s.record)
+			}
+			if err != nil {
+				return lines, err
+			}
+			s.position, s.skipped, s.pending = s.position+s.skipped+int64(next), 0, s.pending[next:]
+		}
+		if s.partition == nil {
+			break // a slow pipe must not keep Poll from returning
+		}
+	}
+	return lines, nil
+}
+
+// lineEnd returns the length of the first pending line, or -1. A CR ends a line only when
+// the next byte is known, so that no offset lies within a CRLF.
+func (s *streamSource) lineEnd() int {
+	end := indexLineEnd(s.pending)
+	if end >= 0 && end == len(s.pending)-1 && s.pending[end] == '\r' {
+		return -1
+	}
+	return end
+}
+
+// fillLine reads until a complete line is pending, and returns false if the input ends before.
+func (s *streamSource) fillLine() (bool, error) {
+	for s.lineEnd() < 0 {
+		if n := len(s.pending) - 1; n > s.maxLine {
+			s.skipped, s.pending = s.skipped+int64(n), s.pending[n:]
+		}
+		if len(s.pending) > len(s.buffer)/2 {
+			s.buffer = make([]byte, 2*len(s.buffer))
+		}
+		kept := copy(s.buffer, s.pending)
+		n, err := s.input.Read(s.buffer[kept:])
+		s.pending = s.buffer[:kept+n]
+		if n == 0 && (err == nil || errors.Is(err, io.EOF)) {
+			return false, nil
+		}
+		if n == 0 {
+			return false, fmt.Errorf("reading %s: %w", s.name(), err)
+		}
+	}
+	return true, nil
+}
+
+func (s *streamSource) name() string {
+	if s.path == "" {
+		return "standard input"
+	}
+	return s.path
+}
+
+// open opens the file at the position, if it exists.
+func (s *streamSource) open() error {
+	file, info, err := openRegular(s.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if !s.warned {
+			s.task.Log().Warn("the file does not exist; waiting for it", "file", s.path)
+		}
+		s.warned = true
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	s.file, s.input, s.pending, s.skipped = file, file, nil, 0
+	if info.Size() < s.position {
+		s.task.Log().Warn("the file is shorter than its offset; reading it from the start", "file", s.path, "position", s.position)
+		s.position = 0
+	}
+	if err := s.alignPosition(); err != nil {
+		return fmt.Errorf("reading %s: %w", s.path, err)
+	}
+	_, err = file.Seek(s.position, io.SeekStart)
+	return err
+}
+
+// alignPosition repairs an offset of Apache Kafka's connector, which counts characters and
+// resumes by bytes. After text that is not ASCII such an offset is too small, and may point
+// into a line. Reading that line from its start avoids a fragment.
+func (s *streamSource) alignPosition() error {
+	if s.position == 0 {
+		return nil
+	}
+	if _, err := s.file.ReadAt(s.buffer[:1], s.position-1); err != nil || indexLineEnd(s.buffer[:1]) == 0 {
+		return err
+	}
+	lineStart, ascii := int64(0), true
+	for at := int64(0); at < s.position; at += int64(len(s.buffer)) {
+		b := s.buffer[:min(int64(len(s.buffer)), s.position-at)]
+		if _, err := s.file.ReadAt(b, at); err != nil {
+			return err
+		}
+		ascii = ascii && !slices.ContainsFunc(b, func(c byte) bool { return c >= utf8.RuneSelf })
+		if i := max(bytes.LastIndexByte(b, '\n'), bytes.LastIndexByte(b, '\r')); i >= 0 {
+			lineStart = at + int64(i) + 1
+		}
+	}
+	if !ascii {
+		s.task.Log().Warn("the offset points into a line, as Apache Kafka's do after text that is not ASCII; some lines may be sent again", "file", s.path)
+		s.position = lineStart
+	}
+	return nil
+}
+
+// followRotation runs at the end of the file. It starts over if the file was truncated, or
+// if another file has taken its name and does not continue it.
+func (s *streamSource) followRotation(batch connect.Batch) error {
+	if s.file == nil {
+		return nil
+	}
+	current, err := s.file.Stat()
+	if err != nil {
+		return err
+	}
+	read := s.position + s.skipped + int64(len(s.pending))
+	named, err := os.Stat(s.path)
+	// An empty successor is not followed yet, because the writer may still have the old file.
+	replaced := err == nil && !os.SameFile(current, named) && named.Size() > 0
+	if current.Size() > read || current.Size() == read && !replaced {
+		return nil
+	}
+	if current.Size() < read || !s.isContinued() {
+		s.task.Log().Warn("the file was truncated or replaced; reading it from the start", "file", s.path, "unterminated_bytes", read-s.position)
+		s.position = 0
+	}
+	if err := s.Close(); err != nil {
+		return err
+	}
+	return batch.Mark(s.partition, connect.Position{"position": s.position})
+}
+
+// isContinued reports whether the file at the path has the same bytes before the position
+// as the open one. An editor that saves appended lines makes such a file.
+func (s *streamSource) isContinued() bool {
+	next, _, err := openRegular(s.path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = next.Close() }() // nothing was written
+	n := min(s.position, 4096)
+	was, is := make([]byte, n), make([]byte, n)
+	_, errWas := s.file.ReadAt(was, s.position-n)
+	_, errIs := next.ReadAt(is, s.position-n)
+	return errWas == nil && errIs == nil && bytes.Equal(was, is)
+}
+
+func (s *streamSource) Close() error {
+	file := s.file
+	if s.file, s.input = nil, nil; file == nil {
+		return nil
+	}
+	return file.Close()
+}
