@@ -1,0 +1,123 @@
+package parquet
+
+import (
+	"encoding/binary"
+	"math"
+	"math/big"
+	"strconv"
+
+	"barnabas/connect"
+)
+
+// maxDigits bounds the text and the scale of a number, and so the time to convert it.
+const maxDigits = 20_000
+
+// decimalOf returns a Connect Decimal, or Debezium's decimal of variable scale.
+func decimalOf(v connect.Value) (unscaled *big.Int, scale int, ok bool) {
+	if v.Logical() == connect.Decimal {
+		unscaled, scale = v.Decimal()
+		return unscaled, scale, true
+	}
+	if v.Type() != connect.Struct || v.Schema().Name() != "io.debezium.data.VariableScaleDecimal" {
+		return nil, 0, false
+	}
+	digits, _ := v.Get("value")
+	places, _ := v.Get("scale")
+	if digits.Type() != connect.Bytes || places.Type() != connect.Int32 || max(places.Int(), -places.Int()) > maxDigits {
+		return nil, 0, false
+	}
+	return Unscaled(digits.Bytes()), int(places.Int()), true
+}
+
+// Unscaled returns the number whose big-endian two's complement is b.
+func Unscaled(b []byte) *big.Int {
+	n := new(big.Int).SetBytes(b)
+	if len(b) > 0 && b[0] >= 0x80 {
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
+	}
+	return n
+}
+
+func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+
+func scaled(unscaled *big.Int, scale int) *big.Rat {
+	if scale < 0 {
+		return new(big.Rat).SetInt(new(big.Int).Mul(unscaled, pow10(-scale)))
+	}
+	return new(big.Rat).SetFrac(unscaled, pow10(scale))
+}
+
+func toRational(v connect.Value) (*big.Rat, error) {
+	var text string
+	switch t := v.Type(); {
+	case isInt(t):
+		return new(big.Rat).SetInt64(v.Int()), nil
+	case t == connect.Float32:
+		text = strconv.FormatFloat(v.Float(), 'e', -1, 32)
+	case t == connect.Float64:
+		text = strconv.FormatFloat(v.Float(), 'e', -1, 64)
+	case t == connect.String:
+		text = v.Text()
+	default:
+		if unscaled, scale, ok := decimalOf(v); ok {
+			return scaled(unscaled, scale), nil
+		}
+		return nil, errType
+	}
+	// As a float first, so that a huge exponent is never expanded.
+	f, err := strconv.ParseFloat(text, 64)
+	if err == nil && f == 0 {
+		return new(big.Rat), nil
+	}
+	if err == nil && len(text) <= maxDigits {
+		if r, ok := new(big.Rat).SetString(text); ok {
+			return r, nil
+		}
+	}
+	return nil, errText
+}
+
+// toDecimal rounds half away from zero to the column's scale.
+func (e *Encoder) toDecimal(c *Cell, n *node, v connect.Value) error {
+	var buffer [8]byte
+	var b []byte
+	if s := v.Schema(); s != nil && s.Logical() == connect.Decimal && s.Scale() == n.Scale && len(v.Bytes()) <= 8 {
+		b = v.Bytes()
+	} else {
+		r, err := toRational(v)
+		if err != nil {
+			return err
+		}
+		twice := new(big.Int).Mul(r.Num(), pow10(n.Scale))
+		twice.Lsh(twice.Abs(twice), 1).Add(twice, r.Denom())
+		unscaled := twice.Quo(twice, new(big.Int).Lsh(r.Denom(), 1))
+		if unscaled.Cmp(pow10(n.Precision)) >= 0 {
+			return errRange
+		}
+		if r.Sign() < 0 {
+			unscaled.Neg(unscaled)
+		}
+		b = connect.AppendUnscaled(nil, unscaled)
+	}
+	if n.Precision > 18 {
+		c.Bytes = e.keep(SignExtend(e.row.scratch, b, n.width))
+		return nil
+	}
+	c.Word = binary.BigEndian.Uint64(SignExtend(buffer[:0], b, 8))
+	if i, limit := int64(c.Word), int64(math.Pow10(n.Precision)); i >= limit || i <= -limit {
+		return errRange
+	}
+	return nil
+}
+
+// SignExtend appends the two's complement b, padded to width bytes.
+func SignExtend(dst, b []byte, width int) []byte {
+	var fill byte
+	if len(b) > 0 && b[0] >= 0x80 {
+		fill = 0xff
+	}
+	for range width - len(b) {
+		dst = append(dst, fill)
+	}
+	return append(dst, b...)
+}

@@ -1,0 +1,98 @@
+package parquet
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+const day = 24 * time.Hour
+
+// toTemporal returns v in the unit of a date, time or timestamp column. A finer value is rounded down.
+func toTemporal(kind Kind, v connect.Value) (n int64, err error) {
+	var from time.Duration
+	if v.Type() == connect.String {
+		n, err = parseTemporal(kind, v.Text())
+		from = time.Microsecond
+	} else {
+		n, err = toInt(v)
+		from = unitOf(kind, v)
+	}
+	if err != nil {
+		return 0, err
+	}
+	to := time.Microsecond
+	switch kind {
+	case Date:
+		to = day
+	case TimeMillis, TimestampMillis:
+		to = time.Millisecond
+	}
+	if factor := int64(from / to); factor == 0 {
+		n = FloorDiv(n, int64(to/from))
+	} else if n > math.MaxInt64/factor || n < math.MinInt64/factor {
+		return 0, errRange
+	} else {
+		n *= factor
+	}
+	if kind == Date && n != int64(int32(n)) || (kind == TimeMillis || kind == TimeMicros) && (n < 0 || n >= int64(day/to)) {
+		return 0, errRange
+	}
+	return n, nil
+}
+
+// FloorDiv divides by a positive number and rounds down.
+func FloorDiv(n, by int64) int64 {
+	if n%by < 0 {
+		return n/by - 1
+	}
+	return n / by
+}
+
+// unitOf returns the unit of a number. A plain number counts days in a date and milliseconds otherwise.
+func unitOf(kind Kind, v connect.Value) time.Duration {
+	switch v.Logical() {
+	case connect.Date:
+		return day
+	case connect.Time, connect.Timestamp:
+		return time.Millisecond
+	}
+	if s := v.Schema(); s != nil {
+		switch s.Name() {
+		case "io.debezium.time.Date":
+			return day
+		case "io.debezium.time.Time", "io.debezium.time.Timestamp":
+			return time.Millisecond
+		case "io.debezium.time.MicroTime", "io.debezium.time.MicroTimestamp":
+			return time.Microsecond
+		case "io.debezium.time.NanoTime", "io.debezium.time.NanoTimestamp":
+			return time.Nanosecond
+		}
+	}
+	if kind == Date {
+		return day
+	}
+	return time.Millisecond
+}
+
+// parseTemporal reads ISO 8601 and returns microseconds. Text without an offset is in UTC, and a
+// column without a time zone ignores the offset.
+func parseTemporal(kind Kind, text string) (int64, error) {
+	if kind == TimeMillis || kind == TimeMicros {
+		text = "1970-01-01T" + text
+	} else if len(text) > 10 && text[10] == ' ' {
+		text = strings.Replace(text, " ", "T", 1)
+	}
+	for _, layout := range [...]string{time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, "2006-01-02T15:04:05Z0700",
+		"2006-01-02T15:04:05Z07", "2006-01-02T15:04", "2006-01-02T15:04Z07:00"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			if _, offset := t.Zone(); kind != TimestampMillis && kind != TimestampMicros {
+				t = t.Add(time.Duration(offset) * time.Second)
+			}
+			return t.UnixMicro(), nil
+		}
+	}
+	return 0, errText
+}
