@@ -34,6 +34,8 @@ type Config struct {
 	IgnoreBuiltin  bool
 	LockTimeout    time.Duration
 	HeartbeatQuery string
+	// BatchSize is the number of changes after which a Poll marks its offset and returns.
+	BatchSize int
 
 	namespaces, tables, columns selection
 	snapshotTables              patterns
@@ -112,6 +114,7 @@ func (c *Config) defineEvents(k *connect.Keys, d Dialect) {
 	k.String(&c.BinaryMode, "binary.handling.mode", "bytes", "How binary values are represented.").OneOf("bytes", "base64", "base64-url-safe", "hex")
 	k.String(&c.Placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value", "Stands for an unchanged value that the log does not contain. After hex: it is hexadecimal.")
 	k.Bool(&c.Comments, "include.schema.comments", false, "Whether the comment of a column becomes the description of its field.")
+	k.Int(&c.BatchSize, "max.batch.size", 2048, "Most changes between two offsets. With exactly-once and transaction.boundary=poll, it bounds a Kafka transaction.").Min(1)
 	k.Bool(&c.tombstones, "tombstones.on.delete", true, "Whether a tombstone follows each delete event.")
 	k.List(&c.skipped, "skipped.operations", "t", "Operations that produce no event: c (insert), u (update), d (delete), t (truncate).").OneOf("c", "u", "d", "t", "none")
 	k.Bool(&c.skipUnchanged, "skip.messages.without.change", false, "Whether to drop updates that change no captured column. The log must contain the old row.")
@@ -148,7 +151,7 @@ func (c *Config) defineSignals(k *connect.Keys) {
 }
 
 func defineUnsupported(k *connect.Keys) {
-	k.NoEffect("events go to the producer without a queue", "max.batch.size", "max.queue.size", "max.queue.size.in.bytes",
+	k.NoEffect("events go to the producer without a queue", "max.queue.size", "max.queue.size.in.bytes",
 		"poll.interval.ms", "poll.dispatch.interval.ms", "queue.provider.type", "topic.cache.size", "executor.shutdown.timeout.ms", "memory.management.")
 	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of their names", "snapshot.fetch.size", "query.fetch.size",
 		"snapshot.max.threads", "snapshot.max.threads.multiplier", "legacy.snapshot.max.threads", "snapshot.delay.ms", "streaming.delay.ms", "snapshot.tables.order.by.row.count")

@@ -33,6 +33,8 @@ type Source struct {
 	Database string
 	// Sequence is null if it is empty.
 	Sequence string
+	// Transaction, if it is not empty, replaces the id given to Begin in this event.
+	Transaction string
 	// Fields has a value for each of Connector.SourceFields.
 	Fields []connect.Value
 }

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -47,7 +48,7 @@ func (e *Emitter) TransactionBlock(s *Scratch, collection string) connect.Value 
 	}
 	x.total++
 	x.counts[collection]++
-	return s.Struct(x.block, connect.StringValue(x.id), connect.Int64Value(x.total), connect.Int64Value(x.counts[collection]))
+	return s.Struct(x.block, connect.StringValue(cmp.Or(e.Source.Transaction, x.id)), connect.Int64Value(x.total), connect.Int64Value(x.counts[collection]))
 }
 
 // Begin emits the BEGIN event of a transaction at e.Source.Time, if transaction metadata is on.
@@ -80,7 +81,7 @@ func (e *Emitter) End(b connect.Batch) error {
 
 func (e *Emitter) boundary(b connect.Batch, status string, count, collections connect.Value) error {
 	x, s := &e.transaction, &e.scratch
-	id := connect.StringValue(x.id)
+	id := connect.StringValue(cmp.Or(e.Source.Transaction, x.id))
 	return e.Add(b, connect.Record{Topic: x.topic, Key: s.Struct(x.key, id),
 		Value: s.Struct(x.value, connect.StringValue(status), id, count, collections, connect.Int64Value(e.Source.Time.UnixMilli()))})
 }
