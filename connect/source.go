@@ -18,8 +18,16 @@ type SourceConnector interface {
 // marks, and gives each source partition to one task. Only such a connector accepts
 // exactly.once.support=required.
 type ExactlyOnceConnector interface {
-	// ExactlyOnce reports whether this holds for the connector's configuration.
+	// ExactlyOnce reports whether this holds for the connector's configuration. If it does not,
+	// a transaction may also end after a Poll whose last record has no mark.
 	ExactlyOnce() bool
+}
+
+// TransactionDefiner is implemented by a source connector that calls Batch.Commit wherever a
+// transaction should end. Only such a connector accepts transaction.boundary=connector.
+type TransactionDefiner interface {
+	// DefinesTransactions reports whether this holds for the connector's configuration.
+	DefinesTransactions() bool
 }
 
 // Source is a running source task.

@@ -1,0 +1,201 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/connect"
+	"barnabas/serde"
+)
+
+// The stages at which a record can fail, as dead letters name them.
+const (
+	stageTransform = "TRANSFORMATION"
+	stageKey       = "KEY_CONVERTER"
+	stageValue     = "VALUE_CONVERTER"
+	stageHeader    = "HEADER_CONVERTER"
+	stagePoll      = "TASK_POLL"
+	stagePut       = "TASK_PUT"
+	stageProduce   = "KAFKA_PRODUCE"
+)
+
+// maxTopics bounds the topics that an attempt remembers. It forgets all when it has more.
+const maxTopics = 10_000
+
+// attempt is one run of a task. It implements connect.Task.
+type attempt struct {
+	sealed
+	owner *Task
+	connector
+	site        serde.Site
+	before      connect.Record // the input of a transform that may be repeated
+	topics      map[string]*topic
+	lastTopic   *topic
+	now         time.Time    // as of the last poll or mark
+	deadLetters *deadLetters // nil if there is no queue
+}
+
+// sealed supplies the unexported methods of the SDK's interfaces, which are never called.
+type sealed struct {
+	sealedTask
+	sealedBatch
+}
+
+type (
+	sealedTask  struct{ connect.Task }
+	sealedBatch struct{ connect.Batch }
+)
+
+// topic is a topic that the attempt has written to or read from.
+type topic struct {
+	name     string
+	reported time.Time
+	exists   bool
+}
+
+// use returns the state of a topic. The name may lie in a buffer that is reused.
+func (a *attempt) use(name string) *topic {
+	t := a.lastTopic
+	if t == nil || t.name != name {
+		if t = a.topics[name]; t == nil {
+			if len(a.topics) >= maxTopics {
+				clear(a.topics)
+			}
+			t = &topic{name: strings.Clone(name)}
+			a.topics[t.name] = t
+		}
+		a.lastTopic = t
+	}
+	if t.reported != a.now && a.now.Sub(t.reported) >= time.Second && a.owner.spec.UsesTopic != nil {
+		t.reported = a.now
+		a.owner.spec.UsesTopic(t.name)
+	}
+	return t
+}
+
+func (a *attempt) Connector() string   { return a.Name }
+func (a *attempt) ID() (id, count int) { return a.owner.spec.ID, max(a.owner.spec.Count, 1) }
+func (a *attempt) Log() *slog.Logger   { return a.owner.log }
+
+func (a *attempt) Gauge(name string, value float64) { a.owner.metrics.setGauge(name, value) }
+
+func (a *attempt) clientID(role string) string {
+	return fmt.Sprintf("connector-%s-%s-%d", role, a.Name, a.owner.spec.ID)
+}
+
+// recordError is the failure of one record.
+type recordError struct {
+	stage, class string
+	cause        error
+}
+
+func (e *recordError) Error() string {
+	return fmt.Sprintf("%s failed in %s: %v", e.stage, e.class, e.cause)
+}
+
+func (e *recordError) Unwrap() error { return e.cause }
+
+// repeat calls again while a transform or converter returns an error of connect.Retry, for
+// errors.retry.timeout. It returns nil or a *recordError.
+func (a *attempt) repeat(stage, class string, err error, again func() error) error {
+	var pause backoff
+	limits, begun := &a.Errors, time.Now()
+	for connect.IsRetry(err) && (limits.RetryTimeout < 0 || time.Since(begun) < limits.RetryTimeout) {
+		a.owner.metrics.retries.Add(1)
+		if err := sleep(a.owner.stopping, pause.next(limits.RetryMaxDelay)); err != nil {
+			return &recordError{stage, class, err}
+		}
+		err = again()
+	}
+	if err != nil {
+		return &recordError{stage, class, err}
+	}
+	return nil
+}
+
+// transform applies the chain to a record.
+func (a *attempt) transform(ctx context.Context, record *connect.Record) (keep bool, err error) {
+	for i := range a.Steps {
+		step := &a.Steps[i]
+		if step.Predicate != nil && step.Predicate.Test(record) == step.Negate {
+			continue
+		}
+		if a.Errors.RetryTimeout != 0 {
+			a.before = *record
+		}
+		if keep, err = step.Instance.Apply(ctx, record); err != nil {
+			err = a.repeat(stageTransform, step.Class, err, func() (err error) {
+				*record = a.before
+				keep, err = step.Instance.Apply(ctx, record)
+				return err
+			})
+		}
+		if err != nil {
+			return false, err
+		}
+		if !keep {
+			a.owner.metrics.filtered.Add(1)
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// tolerate decides what becomes of a record that has failed, and returns nil if it is skipped.
+// Origin is nil in a source. A dead letter is only sent here, not yet acknowledged.
+func (a *attempt) tolerate(ctx context.Context, topic string, origin *client.Record, err error) error {
+	failure, ok := errors.AsType[*recordError](err)
+	if !ok || errors.Is(err, serde.ErrUnavailable) || errors.Is(err, context.Canceled) || ctx.Err() != nil {
+		return err // not the fault of the record
+	}
+	a.owner.metrics.failures.Add(1)
+	which := "a record"
+	if origin != nil {
+		which = fmt.Sprintf("the record at offset %d of %s-%d", origin.Offset, origin.Topic, origin.Partition)
+	} else if topic != "" {
+		which = "a record for the topic " + topic
+	}
+	cause := a.secrets.hide(failure.cause.Error())
+	if a.Errors.Log {
+		fields := []any{"stage", failure.stage, "class", failure.class, "error", cause}
+		if a.Errors.LogMessages && origin != nil {
+			fields = append(fields, "topic", origin.Topic, "partition", origin.Partition, "offset", origin.Offset, "timestamp", origin.Timestamp.UnixMilli())
+		} else if a.Errors.LogMessages {
+			fields = append(fields, "topic", topic)
+		}
+		a.owner.log.Error("a record cannot be processed", fields...)
+	}
+	if connect.IsFatal(err) {
+		return fmt.Errorf("%s: %w", which, err)
+	}
+	if a.Errors.Tolerance != "all" {
+		return connect.Fatal(fmt.Errorf("%s: %w (errors.tolerance=all would skip it)", which, err))
+	}
+	if a.owner.metrics.skipped.Add(1) == 1 && !a.Errors.Log && a.deadLetters == nil {
+		a.owner.log.Warn("skipping a record that cannot be processed; errors.log.enable=true logs later ones too", "stage", failure.stage, "error", cause)
+	}
+	if a.deadLetters != nil && origin != nil {
+		a.deadLetters.send(ctx, origin, failure, cause)
+	}
+	return nil
+}
+
+// Reject implements connect.Task.
+func (a *attempt) Reject(ctx context.Context, record *connect.Record, cause error) error {
+	if record == nil {
+		record = new(connect.Record)
+	}
+	stage := stagePoll
+	if record.Origin != nil {
+		stage = stagePut
+	}
+	if err := a.tolerate(ctx, record.Topic, record.Origin, &recordError{stage, a.Report.Class, cause}); err != nil {
+		return err
+	}
+	return a.deadLetters.flush(ctx)
+}

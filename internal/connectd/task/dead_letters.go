@@ -1,0 +1,88 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+// deadLetters writes records that a sink task skips to a topic, as they were read. Its
+// methods flush and close accept a nil receiver.
+type deadLetters struct {
+	attempt  *attempt
+	producer *client.Producer
+	unsure   bool // some have not been flushed
+	failure  error
+}
+
+func openDeadLetters(ctx context.Context, a *attempt) (*deadLetters, error) {
+	e, r := &a.Errors, a.owner.runner
+	if e.DeadLetterTopic == "" {
+		return nil, nil
+	}
+	topic := client.NewTopic{Name: e.DeadLetterTopic, Partitions: 1, ReplicationFactor: int16(max(e.DeadLetterReplicas, 0))}
+	if err := r.ensureTopic(ctx, &a.Settings, topic); err != nil {
+		return nil, fmt.Errorf("the dead letter queue (errors.deadletterqueue.topic.replication.factor=%d): %w", e.DeadLetterReplicas, err)
+	}
+	properties := r.producerProperties(&a.Settings, a.clientID("dlq-producer"))
+	delete(properties, "transactional.id")
+	producer, err := client.NewProducer(properties, client.Logger(a.owner.log))
+	if err != nil {
+		return nil, connect.Fatal(err)
+	}
+	return &deadLetters{attempt: a, producer: producer}, nil
+}
+
+func (d *deadLetters) send(ctx context.Context, origin *client.Record, failure *recordError, message string) {
+	a := d.attempt
+	out := client.ProducerRecord{Topic: a.Errors.DeadLetterTopic, Key: origin.Key, Value: origin.Value, Headers: slices.Clip(origin.Headers)}
+	if origin.Timestamp.UnixMilli() >= 0 {
+		out.Timestamp = origin.Timestamp
+	}
+	if a.Errors.DeadLetterContext {
+		message = message[:min(len(message), maxTrace)]
+		for _, h := range [][2]string{
+			{"topic", origin.Topic},
+			{"partition", strconv.Itoa(int(origin.Partition))},
+			{"offset", strconv.FormatInt(origin.Offset, 10)},
+			{"connector.name", a.Name},
+			{"task.id", strconv.Itoa(a.owner.spec.ID)},
+			{"stage", failure.stage},
+			{"class.name", failure.class},
+			{"exception.class.name", "org.apache.kafka.connect.errors.DataException"},
+			{"exception.message", message},
+			{"exception.stacktrace", message},
+		} {
+			out.Headers = append(out.Headers, client.Header{Key: "__connect.errors." + h[0], Value: []byte(h[1])})
+		}
+	}
+	d.unsure = true
+	a.owner.metrics.deadLetters.Add(1)
+	d.producer.Send(ctx, out, nil)
+}
+
+// flush returns when all dead letters are acknowledged. After a failure it keeps failing.
+func (d *deadLetters) flush(ctx context.Context) error {
+	if d == nil {
+		return nil
+	}
+	if d.unsure && d.failure == nil {
+		if err := d.producer.Flush(ctx); err != nil {
+			d.failure = classify(fmt.Errorf("writing to the dead letter queue: %w", err))
+		}
+		d.unsure = false
+	}
+	return d.failure
+}
+
+func (d *deadLetters) close() {
+	if d != nil {
+		ended, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = d.producer.CloseContext(ended) // no offset is committed for what it still holds
+	}
+}

@@ -1,0 +1,31 @@
+// Package task runs the code of connectors for a worker: planning, source and sink tasks, and
+// the offsets that the REST API shows and changes. It knows nothing of the worker group.
+//
+// A Task is one goroutine that makes attempts. Each attempt has new plugin instances and new
+// clients and starts from the committed offsets, so no state survives a failure.
+//
+// Invariants:
+//
+//  1. A source offset is committed only after every record that was added before its mark is
+//     acknowledged or was dropped on purpose. With exactly-once both are in one transaction.
+//  2. A sink offset is committed only after Flush has returned it. A dead letter is
+//     acknowledged before the sink sees any later record.
+//  3. After a call of a Batch fails, all later ones fail, even if the source ignores the error.
+//  4. A status, a log line or a validation result never holds a secret of the configuration.
+//
+// Files:
+//
+//	runner.go          Runner and the worker's properties for tasks
+//	connector.go       building, validating and planning a connector
+//	clients.go         the properties of a connector's clients
+//	task.go            Task: attempts, back-off, pausing and stopping
+//	attempt.go         what source and sink attempts share: transforms and error tolerance
+//	source.go          a source attempt: polls, marks and commits
+//	source_send.go     from a source's record to the producer
+//	source_offsets.go  where a source's offsets are stored
+//	sink.go            a sink attempt: assignments, puts and commits
+//	sink_convert.go    from the consumer's records to a sink's
+//	dead_letters.go    the dead letter queue
+//	offsets_api.go     listing, altering and resetting offsets
+//	metrics.go         metrics of tasks
+package task

@@ -1,0 +1,92 @@
+package task
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+const maxGauges = 64
+
+type metrics struct {
+	records, filtered, failures, skipped, deadLetters, retries, restarts, commits atomic.Int64
+
+	mu     sync.Mutex
+	gauges map[string]float64
+}
+
+func (m *metrics) setGauge(name string, value float64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.gauges == nil {
+		m.gauges = map[string]float64{}
+	}
+	if _, found := m.gauges[name]; found || len(m.gauges) < maxGauges {
+		m.gauges[name] = value
+	}
+}
+
+// Collector returns the metrics of the tasks on this worker.
+func (r *Runner) Collector() prometheus.Collector { return collector{r} }
+
+type collector struct{ *Runner }
+
+// Describe describes nothing, which makes this an unchecked collector.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	type id struct {
+		connector string
+		task      int
+	}
+	tasks := map[id]*Task{}
+	c.mu.Lock()
+	for t := range c.tasks {
+		if t.stopping.Err() == nil {
+			tasks[id{t.spec.Connector, t.spec.ID}] = t
+		}
+	}
+	c.mu.Unlock()
+	for _, t := range tasks {
+		t.collect(out)
+	}
+}
+
+func (t *Task) collect(out chan<- prometheus.Metric) {
+	emit := func(name, help string, kind prometheus.ValueType, value float64, labels prometheus.Labels) {
+		desc := prometheus.NewDesc("kafka_connect_task_"+name, help, []string{"connector", "task"}, labels)
+		if metric, err := prometheus.NewConstMetric(desc, kind, value, strings.ToValidUTF8(t.spec.Connector, "?"), strconv.Itoa(t.spec.ID)); err == nil {
+			out <- metric
+		}
+	}
+	m := &t.metrics
+	for _, counter := range []struct {
+		name, help string
+		value      *atomic.Int64
+	}{
+		{"records", "Records that the source added, or that were read for the sink.", &m.records},
+		{"records_filtered", "Records that a transform dropped.", &m.filtered},
+		{"record_failures", "Records that could not be processed.", &m.failures},
+		{"records_skipped", "Failed records that errors.tolerance skipped.", &m.skipped},
+		{"dead_letters", "Records sent to the dead letter queue.", &m.deadLetters},
+		{"retries", "Calls of a connector, transform or converter that were repeated.", &m.retries},
+		{"restarts", "Automatic restarts after a failure.", &m.restarts},
+		{"offset_commits", "Commits of offsets or transactions.", &m.commits},
+	} {
+		emit(counter.name+"_total", counter.help, prometheus.CounterValue, float64(counter.value.Load()), nil)
+	}
+	t.mu.Lock()
+	state := t.status.State
+	t.mu.Unlock()
+	if state != "" {
+		emit("status", "1 for the state that the task is in.", prometheus.GaugeValue, 1, prometheus.Labels{"status": strings.ToLower(state)})
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, value := range m.gauges {
+		emit("gauge", "A value that the connector reports.", prometheus.GaugeValue, value, prometheus.Labels{"name": name})
+	}
+}

@@ -1,0 +1,136 @@
+package task
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+// headerSlab is the number of headers that are allocated at a time.
+const headerSlab = 256
+
+// take converts and transforms the records of a poll into the batch.
+func (s *sink) take(records client.Records) error {
+	next := records.NextOffsets()
+	if len(next) == 0 {
+		return nil
+	}
+	for partition, all := range records.Partitions() {
+		s.site.Topic = s.use(partition.Topic).name
+		for _, origin := range all {
+			s.batch = append(s.batch, connect.Record{Topic: origin.Topic, Partition: &origin.Partition, Origin: origin})
+			record := &s.batch[len(s.batch)-1]
+			keep, err := false, s.decode(record)
+			if err == nil {
+				keep, err = s.transform(s.ctx, record)
+			}
+			if keep {
+				continue
+			}
+			*record, s.batch = connect.Record{}, s.batch[:len(s.batch)-1]
+			if err != nil {
+				if err := s.tolerate(s.ctx, origin.Topic, origin, err); err != nil {
+					return s.deliverBefore(origin, err)
+				}
+			}
+		}
+		if s.unput == nil {
+			s.unput = client.Offsets{}
+		}
+		s.unput[partition] = next[partition]
+	}
+	s.owner.metrics.records.Add(int64(records.Len()))
+	if s.unput == nil {
+		s.unput = client.Offsets{}
+	}
+	for partition, offset := range next { // also those that moved past markers only
+		s.unput[partition] = offset
+	}
+	return s.deadLetters.flush(s.ctx)
+}
+
+// deliverBefore writes and commits what precedes the record that ends the task, so that the
+// group's offset is the record that the status names. It returns cause.
+func (s *sink) deliverBefore(failed *client.Record, cause error) error {
+	if !connect.IsFatal(cause) {
+		return cause
+	}
+	if s.unput == nil {
+		s.unput = client.Offsets{}
+	}
+	s.unput[client.TopicPartition{Topic: failed.Topic, Partition: failed.Partition}] = client.At(failed.Offset)
+	err := s.deadLetters.flush(s.ctx)
+	if err == nil {
+		err = s.put()
+	}
+	if err == nil {
+		err = s.closeSink(true)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; writing the records before it: %w", cause, err)
+	}
+	return cause
+}
+
+func (s *sink) decode(record *connect.Record) error {
+	origin := record.Origin
+	if origin.Timestamp.UnixMilli() >= 0 {
+		record.Timestamp = origin.Timestamp
+	}
+	if n := len(origin.Headers); n > 0 {
+		if n > len(s.headers) {
+			s.headers = make([]connect.Header, max(n, headerSlab))
+		}
+		record.Headers, s.headers = s.headers[:n:n], s.headers[n:]
+	}
+	s.site.Headers = origin.Headers
+	for part := range 2 + len(origin.Headers) {
+		if err := s.decodePart(record, part); err != nil {
+			stage, class := s.converterOf(part)
+			if err = s.repeat(stage, class, err, func() error { return s.decodePart(record, part) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *sink) decodePart(record *connect.Record, part int) (err error) {
+	origin := record.Origin
+	switch s.site.Key = part == 0; part {
+	case 0:
+		record.Key, err = s.Key.Instance.Decode(&s.site, origin.Key)
+	case 1:
+		record.Value, err = s.Value.Instance.Decode(&s.site, origin.Value)
+	default:
+		from, to := origin.Headers[part-2], &record.Headers[part-2]
+		to.Key = from.Key
+		to.Value, err = s.Header.Instance.DecodeHeader(origin.Topic, from.Key, from.Value)
+	}
+	return err
+}
+
+// topicIDs asks on the consumer's connections, since only its properties are sure to be valid.
+func topicIDs(ctx context.Context, consumer *client.Consumer, names []string) (map[string][16]byte, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, consumer.Engine())
+	if err != nil {
+		return nil, fmt.Errorf("reading the topics' ids: %w", err)
+	}
+	ids := map[string][16]byte{}
+	for _, topic := range response.Topics {
+		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil || topic.Topic == nil {
+			return nil, classify(fmt.Errorf("reading the topics' ids: %w", err))
+		}
+		ids[*topic.Topic] = topic.TopicID
+	}
+	return ids, nil
+}

@@ -1,0 +1,268 @@
+package task
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+const (
+	slabSize = 64 << 10
+	// maxScratch is the size above which the buffer of one large record is not kept.
+	maxScratch = 4 << 20
+	// maxHeaderKeys bounds the interned keys of headers.
+	maxHeaderKeys = 1000
+)
+
+// sender is the part of a source that turns records into the producer's.
+type sender struct {
+	producer                     *client.Producer
+	transactional, inTransaction bool
+	commitFailed                 bool
+	added                        int64
+
+	scratch    []byte // the encoded parts of the current record
+	parts      []int  // their lengths, -1 for null: key, value, headers
+	headerKeys map[string]string
+	slab       *slab
+	slabs      sync.Pool
+
+	failure atomic.Pointer[error] // the first of the producer's
+	// acknowledged holds the callbacks that wait for the transaction's commit.
+	acknowledgedMu sync.Mutex
+	acknowledged   []func()
+}
+
+// slab holds the bytes of records on their way. It is reused when all are acknowledged.
+type slab struct {
+	bytes     []byte
+	headers   []client.Header
+	users     atomic.Int32 // its records, and the sender while it fills the slab
+	delivered func(client.RecordMetadata, error)
+}
+
+func (s *sender) sendError() error {
+	if err := s.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Add implements connect.Batch.
+func (s *source) Add(record *connect.Record) error { return s.AddThen(record, nil) }
+
+// AddThen implements connect.Batch.
+func (s *source) AddThen(record *connect.Record, done func(client.RecordMetadata)) error {
+	if s.check() != nil {
+		return s.broken
+	}
+	s.added++
+	s.unmarked, record.Origin = true, nil
+	keep, err := s.transform(s.ctx, record)
+	if keep {
+		err = s.encode(record)
+	}
+	switch {
+	case err != nil:
+		s.broken = s.tolerate(s.ctx, record.Topic, nil, err)
+	case keep:
+		s.broken = s.send(record, done)
+		return s.broken
+	}
+	if s.broken == nil && done != nil {
+		done(client.RecordMetadata{Offset: -1})
+	}
+	return s.broken
+}
+
+// encode fills scratch and parts.
+func (s *source) encode(record *connect.Record) error {
+	if s.scratch == nil || cap(s.scratch) > maxScratch {
+		s.scratch = make([]byte, 0, 4<<10)
+	}
+	s.scratch, s.parts, s.site.Topic = s.scratch[:0], s.parts[:0], s.use(record.Topic).name
+	for part := range 2 + len(record.Headers) {
+		if err := s.encodePart(record, part); err != nil {
+			stage, class := s.converterOf(part)
+			if err = s.repeat(stage, class, err, func() error { return s.encodePart(record, part) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// converterOf names the converter of a record's part: the key is 0, the value 1, and the
+// headers follow.
+func (a *attempt) converterOf(part int) (stage, class string) {
+	switch part {
+	case 0:
+		return stageKey, a.Key.Class
+	case 1:
+		return stageValue, a.Value.Class
+	}
+	return stageHeader, a.Header.Class
+}
+
+func (s *source) encodePart(record *connect.Record, part int) (err error) {
+	var out []byte
+	switch s.site.Key = part == 0; part {
+	case 0:
+		out, err = s.Key.Instance.Append(&s.site, s.scratch, record.Key)
+	case 1:
+		out, err = s.Value.Instance.Append(&s.site, s.scratch, record.Value)
+	default:
+		h := &record.Headers[part-2]
+		out, err = s.Header.Instance.AppendHeader(s.scratch, s.site.Topic, h.Key, h.Value)
+	}
+	switch {
+	case err != nil:
+	case out == nil:
+		s.parts = append(s.parts, -1)
+	default:
+		s.parts, s.scratch = append(s.parts, len(out)-len(s.scratch)), out
+	}
+	return err
+}
+
+// send hands the encoded record to the producer.
+func (s *source) send(record *connect.Record, done func(client.RecordMetadata)) error {
+	topic := s.lastTopic
+	if !topic.exists {
+		if err := s.createTopic(topic.name); err != nil {
+			return err
+		}
+		topic.exists = true
+	}
+	if err := s.begin(); err != nil {
+		return err
+	}
+	slab := s.slabFor(len(s.scratch), len(record.Headers))
+	rest := append(slab.bytes, s.scratch...)[len(slab.bytes):]
+	slab.bytes = slab.bytes[:len(slab.bytes)+len(rest)]
+	cut := func(part int) (b []byte) {
+		if n := s.parts[part]; n >= 0 {
+			b, rest = rest[:n:n], rest[n:]
+		}
+		return b
+	}
+	out := client.ProducerRecord{Topic: topic.name, Partition: record.Partition, Key: cut(0), Value: cut(1), Timestamp: record.Timestamp}
+	if start := len(slab.headers); len(record.Headers) > 0 {
+		for i, h := range record.Headers {
+			slab.headers = append(slab.headers, client.Header{Key: s.intern(h.Key), Value: cut(2 + i)})
+		}
+		out.Headers = slab.headers[start:len(slab.headers):len(slab.headers)]
+	}
+	slab.users.Add(1)
+	delivered := slab.delivered
+	if done != nil {
+		delivered = s.notifier(slab, done)
+	}
+	s.producer.Send(s.ctx, out, delivered)
+	return s.sendError()
+}
+
+func (s *source) createTopic(name string) error {
+	if len(s.TopicGroups) == 0 || !s.owner.runner.createTopics {
+		return nil
+	}
+	topic, err := s.NewTopic(name)
+	if err != nil {
+		return connect.Fatal(err)
+	}
+	if err = s.owner.runner.ensureTopic(s.ctx, &s.Settings, topic); errors.Is(err, client.ErrInvalidTopic) {
+		return nil // the producer rejects the record, which errors.tolerance may skip
+	}
+	return err
+}
+
+func (s *sender) intern(key string) string {
+	own, found := s.headerKeys[key]
+	if !found {
+		if s.headerKeys == nil || len(s.headerKeys) >= maxHeaderKeys {
+			s.headerKeys = map[string]string{}
+		}
+		own = strings.Clone(key)
+		s.headerKeys[own] = own
+	}
+	return own
+}
+
+// slabFor returns a slab with space for a record.
+func (s *source) slabFor(bytes, headers int) *slab {
+	if current := s.slab; current != nil {
+		// Headers with no bytes must not make a slab grow without end.
+		if bytes <= cap(current.bytes)-len(current.bytes) && len(current.headers)+headers <= slabSize/16 {
+			return current
+		}
+		s.release(current)
+	}
+	next, _ := s.slabs.Get().(*slab)
+	if next == nil {
+		next = new(slab)
+		next.delivered = func(where client.RecordMetadata, err error) { s.settle(next, where, err) }
+	}
+	if cap(next.bytes) < max(bytes, 1) {
+		next.bytes = make([]byte, 0, max(bytes, slabSize))
+	}
+	next.bytes, next.headers, s.slab = next.bytes[:0], next.headers[:0], next
+	next.users.Store(1)
+	return next
+}
+
+func (s *sender) release(slab *slab) {
+	if slab.users.Add(-1) == 0 && cap(slab.bytes) <= 2*slabSize {
+		s.slabs.Put(slab)
+	}
+}
+
+// settle takes the outcome of a record, and reports whether it is written or skipped. It runs
+// on the producer's goroutines.
+func (s *source) settle(slab *slab, where client.RecordMetadata, err error) bool {
+	if err == nil {
+		s.release(slab)
+		return true
+	}
+	switch {
+	case !rejectsRecord(err):
+		err = classify(fmt.Errorf("writing to the topic %s: %w", where.Topic, err))
+	case s.transactional: // a failed record aborts its transaction, so it cannot be skipped
+		err = connect.Fatal(fmt.Errorf("writing to the topic %s: %w", where.Topic, err))
+	default:
+		err = s.tolerate(s.ctx, where.Topic, nil, &recordError{stageProduce, "the producer", err})
+	}
+	if err != nil {
+		failure := err // keeps err on the stack for records that succeed
+		s.failure.CompareAndSwap(nil, &failure)
+	}
+	return err == nil
+}
+
+func (s *source) notifier(slab *slab, done func(client.RecordMetadata)) func(client.RecordMetadata, error) {
+	return func(where client.RecordMetadata, err error) {
+		switch {
+		case !s.settle(slab, where, err):
+		case s.transactional:
+			s.acknowledgedMu.Lock()
+			defer s.acknowledgedMu.Unlock()
+			s.acknowledged = append(s.acknowledged, func() { done(where) })
+		default:
+			done(where)
+		}
+	}
+}
+
+func (s *sender) notifyCommitted() {
+	s.acknowledgedMu.Lock()
+	callbacks := s.acknowledged
+	s.acknowledged = nil
+	s.acknowledgedMu.Unlock()
+	for _, done := range callbacks {
+		done()
+	}
+}
