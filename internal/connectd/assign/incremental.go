@@ -187,17 +187,30 @@ func (s *share) shed(tasks bool, count int, reported map[Job]*share) []Job {
 	return candidates[:count]
 }
 
-// place gives each job to the member with the fewest jobs of its kind.
+// place gives each job to the member with the fewest jobs of its kind. Among equals it prefers the
+// one with the fewest tasks of the same connector.
 func place(shares []*share, tasks bool, jobs []Job) {
-	loads := make([]int, len(shares))
+	loads, siblings := make([]int, len(shares)), make([]map[string]int, len(shares))
 	for i, s := range shares {
-		loads[i] = s.load(tasks)
+		siblings[i] = map[string]int{}
+		for _, job := range s.jobs {
+			if job.IsTask() == tasks {
+				loads[i]++
+				siblings[i][job.Connector]++
+			}
+		}
 	}
 	slices.SortFunc(jobs, Compare)
 	for _, job := range jobs {
-		i := slices.Index(loads, slices.Min(loads))
-		shares[i].jobs = append(shares[i].jobs, job)
-		loads[i]++
+		best := 0
+		for i := range shares {
+			if cmp.Or(loads[i]-loads[best], siblings[i][job.Connector]-siblings[best][job.Connector]) < 0 {
+				best = i
+			}
+		}
+		shares[best].jobs = append(shares[best].jobs, job)
+		loads[best]++
+		siblings[best][job.Connector]++
 	}
 }
 

@@ -238,7 +238,8 @@ func (w *worker) modifyOffsets(ctx context.Context, name string, modify func(*st
 		return "", err
 	}
 	if c.Target != store.Stopped || len(c.Tasks) > 0 {
-		return "", badRequest("Connectors must be in the STOPPED state before their offsets can be modified. Stop this one with PUT /connectors/%s/stop", name)
+		return "", badRequest("Connectors must be in the STOPPED state before their offsets can be modified. "+
+			"This can be done for the specified connector by issuing a 'PUT' request to the '/connectors/%s/stop' endpoint", name)
 	}
 	// The tasks have ended when the rebalance that removes them has.
 	if _, err := w.await(ctx, func(v view) bool { return v.configOffset >= c.TasksVersion }); err != nil {

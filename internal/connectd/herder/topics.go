@@ -14,16 +14,21 @@ import (
 // has not started.
 const attemptTimeout = 10 * time.Second
 
-// prepareTopics creates or checks the internal topics. It retries while the cluster is unavailable.
+// prepareTopics creates or checks the internal topics.
 func (w *worker) prepareTopics(ctx context.Context) (err error) {
 	admin, err := client.NewAdmin(w.Connection, client.Logger(w.Log))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, admin.Close()) }()
+	return w.retryWhileUnavailable(ctx, func(ctx context.Context) error { return w.checkTopics(ctx, admin) })
+}
+
+// retryWhileUnavailable repeats a step of the worker's start until it succeeds or fails for good.
+func (w *worker) retryWhileUnavailable(ctx context.Context, step func(context.Context) error) error {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := w.checkTopics(attempt, admin)
+		err := step(attempt)
 		cancel()
 		switch {
 		case errors.Is(err, client.ErrUnknownTopic), errors.Is(err, client.ErrTopicExists):

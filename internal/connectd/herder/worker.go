@@ -138,7 +138,7 @@ func (w *worker) open(ctx context.Context) error {
 	opening.Go(func() {
 		w.statusLog, errs[1] = store.OpenTopic(ctx, store.Topic{Name: g.StatusTopic.Name, Connection: w.Connection, Log: w.Log}, w.statuses.Apply)
 	})
-	errs[2] = w.Runner.Open(ctx)
+	errs[2] = w.retryWhileUnavailable(ctx, w.Runner.Open)
 	opening.Wait()
 	return errors.Join(errs[:]...)
 }
