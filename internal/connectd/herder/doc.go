@@ -24,6 +24,7 @@
 //	config.go     settings and their defaults
 //	errors.go     errors of requests
 //	runner.go     what the herder needs from the task runtime
+//	adapter.go    the task runtime as a Runner
 //	worker.go     start, stop and the state that requests share with the loop
 //	topics.go     creating and checking the internal topics
 //	loop.go       starting and stopping jobs

@@ -36,10 +36,13 @@ func unknownConnector(name string) error { return notFound("Connector %s not fou
 
 // serverError turns a failure of Kafka or of a connector into a response that names it.
 func serverError(err error) error {
-	_, isResponse := errors.AsType[*httpd.Error](err)
-	_, isRedirect := errors.AsType[*Redirect](err)
-	if err == nil || isResponse || isRedirect {
+	if _, isRedirect := errors.AsType[*Redirect](err); err == nil || isRedirect {
 		return err
 	}
-	return httpd.Errorf(http.StatusInternalServerError, "%v", err)
+	code := http.StatusInternalServerError
+	if response, is := errors.AsType[*httpd.Error](err); is {
+		// Only the code is kept, because the outer error's message is the one without secrets.
+		code = response.Code
+	}
+	return httpd.Errorf(code, "%v", err)
 }
