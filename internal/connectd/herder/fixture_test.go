@@ -160,6 +160,7 @@ type cluster struct {
 	*world
 	ctx    context.Context
 	broker *kafkatest.Node
+	seeds  string // bootstrap.servers
 	nodes  []*node
 	group  *Group
 }
@@ -182,11 +183,15 @@ func newStandalone(t *testing.T) *cluster {
 func newCluster(t *testing.T) *cluster {
 	c := newStandalone(t)
 	c.broker = kafkatest.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
-	c.group = &Group{
+	c.seeds, c.group = c.broker.Addr(), testGroup()
+	return c
+}
+
+func testGroup() *Group {
+	return &Group{
 		ID: "workers", ConfigTopic: Topic{Name: "configs"}, StatusTopic: Topic{Name: "statuses", Partitions: 2}, OffsetTopic: Topic{Name: "offsets"},
 		SessionTimeout: 30 * time.Second, HeartbeatInterval: 50 * time.Millisecond,
 	}
-	return c
 }
 
 // inBothModes runs a test on a standalone worker and on a group of three.
@@ -205,10 +210,7 @@ func inBothModes(t *testing.T, test func(*testing.T, *cluster)) {
 }
 
 func (c *cluster) connection() client.Properties {
-	if c.broker == nil {
-		return nil
-	}
-	return client.Properties{"bootstrap.servers": c.broker.Addr()}
+	return client.Properties{"bootstrap.servers": c.seeds}
 }
 
 // launch starts a worker without waiting for it.

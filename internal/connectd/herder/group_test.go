@@ -13,6 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/connectd/assign"
 	"barnabas/internal/groupmember"
+	"barnabas/kafkatest"
 )
 
 func TestOnlyTheTasksThatMoveAreRestarted(t *testing.T) {
@@ -101,6 +102,23 @@ func TestWorkerRidesOutABrokerOutage(t *testing.T) {
 	c.awaitStates("b", Running, Running)
 	c.awaitStates("a", Running, Running, Running)
 	c.must(c.nodes[0].Health())
+}
+
+func TestTasksKeepRunningWhileBrokersRestart(t *testing.T) {
+	c, brokers := newStandalone(t), kafkatest.StartCluster(t, 3)
+	c.seeds, c.group = strings.Join(brokers.Addrs(), ","), testGroup()
+	c.group.ExactlyOnce, c.group.ConfigTopic.ReplicationFactor, c.group.StatusTopic.ReplicationFactor = "enabled", 3, 3
+	c.add(2)
+	c.put("a", 2)
+	c.awaitSpread("a", 1, 1)
+	for id := 1; id <= 3; id++ {
+		c.must(brokers.Node(id).Stop())
+		name := fmt.Sprint("without-", id)
+		c.put(name, 2)
+		c.awaitSpread(name, 1, 1)
+		c.must(brokers.Node(id).Restart())
+	}
+	c.awaitStarts("a", 1, 1)
 }
 
 func TestEarlierTasksAreFencedBeforeNewOnesProduce(t *testing.T) {
