@@ -6,6 +6,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connectors/convert"
 	"barnabas/internal/connectors/file"
+	"barnabas/internal/connectors/transform"
 )
 
 // All returns the built-in plugins.
@@ -13,5 +14,6 @@ func All() []connect.Plugin {
 	var all []connect.Plugin
 	all = append(all, convert.Plugins()...)
 	all = append(all, file.Plugins()...)
+	all = append(all, transform.Plugins()...)
 	return all
 }

@@ -42,7 +42,9 @@ func (p *Pattern) Append(dst []byte, t time.Time) []byte {
 				n = m.jodaNumber(part.letter)
 			}
 			if part.count == 2 && (part.letter|0x20 == 'y' || part.letter == 'x') {
-				n = max(n, -n) % 100
+				if n %= 100; p.joda {
+					n = max(n, -n)
+				}
 			}
 			dst = appendPadded(dst, n, part.count)
 		}

@@ -1,0 +1,28 @@
+// Package transform has Apache Kafka's single message transforms and predicates, and
+// Debezium's transforms for change events. docs/connect/transforms.md lists where their
+// results differ from those of the Java classes.
+//
+// A transform derives a plan from each input schema once, and takes the memory of its
+// results from an Arena. Errors name fields and types but no values, which may be private.
+//
+// Files:
+//
+//	plugins.go          class names
+//	values.go           what the transforms share: keys, projections of structs, maps
+//	cast.go             Cast
+//	numbers.go          Java's conversions between numbers and text
+//	extract_field.go    ExtractField, HoistField and field paths
+//	flatten.go          Flatten
+//	headers.go          HeaderFrom, InsertHeader, DropHeaders
+//	insert_field.go     InsertField
+//	mask_field.go       MaskField
+//	replace_field.go    ReplaceField, SetSchemaMetadata
+//	value_to_key.go     ValueToKey
+//	routers.go          RegexRouter, TimestampRouter
+//	timestamp.go        TimestampConverter
+//	predicates.go       Filter and the predicates
+//	new_record_state.go ExtractNewRecordState
+//	outbox.go           EventRouter
+//	outbox_json.go      expansion of an outbox event's JSON payload
+//	logical_router.go   ByLogicalTableRouter, ToLogicalTopicRouter
+package transform

@@ -1,0 +1,321 @@
+package transform
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/connect"
+)
+
+// isEnvelope reports whether v is one of Debezium's change events.
+func isEnvelope(v connect.Value) bool {
+	return v.Type() == connect.Struct && !v.IsNull() && strings.HasSuffix(v.Schema().Name(), ".Envelope")
+}
+
+// structField returns a field of a struct that is not null.
+func structField(v connect.Value, name string) (connect.Value, error) {
+	field, found := v.Get(name)
+	if !found {
+		return field, missingField(v.Schema(), name)
+	}
+	return field, nil
+}
+
+// typedField is structField for a field that must have a type.
+func typedField(v connect.Value, name string, t connect.Type) (connect.Value, error) {
+	field, err := structField(v, name)
+	if err == nil && field.Type() != t {
+		return connect.Value{}, fmt.Errorf("the field %q is %v and must be %v", name, field.Type(), t)
+	}
+	return field, err
+}
+
+// newRecordState is ExtractNewRecordState, which replaces a change event with its row.
+type newRecordState struct {
+	builder
+	// deletes is "drop", "tombstone", "rewrite" or "delete-to-tombstone".
+	deletes                   string
+	keepTombstones            bool
+	routeBy                   string
+	addedFields, addedHeaders []eventReference
+	marker                    insertField // adds __deleted
+
+	dropHeader                  string
+	dropFromKey, dropIfOptional bool
+	dropKey                     []byte
+	removers                    textCache[*replaceField]
+
+	plans  connect.SchemaCache[*eventPlan]
+	topics textCache[string]
+}
+
+// eventReference names a field of the envelope, or of its struct parent.
+type eventReference struct{ parent, field, as string }
+
+// eventField is an eventReference that a schema has.
+type eventField struct {
+	connect.Field
+	parent, index int // parent is -1 for the envelope itself
+}
+
+type eventPlan struct {
+	fields, headers []eventField
+	rows            connect.SchemaCache[projection]
+}
+
+func (t *newRecordState) Define(k *connect.Keys) {
+	var fields, headers []string
+	var mode, oldMode, fieldPrefix, headerPrefix string
+	var dropTombstones bool
+	k.String(&mode, "delete.tombstone.handling.mode", "tombstone", "What becomes of a delete event and its tombstone.").
+		OneOf("drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone")
+	k.String(&t.routeBy, "route.by.field", "", "Column whose value replaces the topic name.").Importance("LOW")
+	k.String(&fieldPrefix, "add.fields.prefix", "__", "Prefix of the added fields.").Importance("LOW")
+	k.List(&fields, "add.fields", "", "Fields of the event to add to the row, such as op, table or source.ts_ms:new_name.").Importance("LOW")
+	k.String(&headerPrefix, "add.headers.prefix", "__", "Prefix of the added headers.").Importance("LOW")
+	k.List(&headers, "add.headers", "", "Fields of the event to add as headers, written as in add.fields.").Importance("LOW")
+	k.String(&t.dropHeader, "drop.fields.header.name", "", "Header with an array of the columns to remove.").Importance("LOW")
+	k.Bool(&t.dropFromKey, "drop.fields.from.key", false, "Whether those columns are removed from the key too.").Importance("LOW")
+	k.Bool(&t.dropIfOptional, "drop.fields.keep.schema.compatible", true, "Whether only optional columns are removed.").Importance("LOW")
+	t.marker.defineUseDefaults(k)
+	k.Group("Earlier versions of Debezium")
+	k.String(&oldMode, "delete.handling.mode", "drop", "What becomes of a delete event. It counts if it or drop.tombstones is set, and delete.tombstone.handling.mode is not.").OneOf("drop", "rewrite", "none").Importance("LOW")
+	k.Bool(&dropTombstones, "drop.tombstones", true, "Whether tombstones are dropped. It counts when delete.handling.mode does.").Importance("LOW")
+	k.Refuse("add.source.fields", "use add.fields")
+	k.Refuse("operation.header", "use add.headers=op", "false")
+	k.Validate(func() (err error) {
+		isSet := func(name string) bool { _, set := k.Lookup(name); return set }
+		t.deletes, t.keepTombstones = strings.CutSuffix(mode, "-with-tombstone")
+		if !isSet("delete.tombstone.handling.mode") && (isSet("delete.handling.mode") || isSet("drop.tombstones")) {
+			t.deletes, t.keepTombstones = strings.Replace(oldMode, "none", "tombstone", 1), !dropTombstones
+		}
+		t.marker.add(attributeStatic, "__deleted")
+		if t.addedFields, err = parseReferences("add.fields", fieldPrefix, fields); err != nil {
+			return err
+		}
+		t.addedHeaders, err = parseReferences("add.headers", headerPrefix, headers)
+		return err
+	})
+}
+
+func parseReferences(key, prefix string, items []string) (all []eventReference, _ error) {
+	for _, item := range items {
+		path, as, _ := strings.Cut(item, ":")
+		if strings.Contains(as, ":") || strings.Count(path, ".") > 1 {
+			return nil, connect.Invalid(key, "%q is not of the form [struct.]field[:new_name]", item)
+		}
+		if as == "" {
+			as = strings.Replace(path, ".", "_", 1)
+		}
+		ref := eventReference{parent: "source", field: path, as: prefix + as}
+		switch path {
+		case "op", "ts_ms", "ts_us", "ts_ns":
+			ref.parent = ""
+		case "id", "total_order", "data_collection_order":
+			ref.parent = "transaction"
+		}
+		if parent, field, qualified := strings.Cut(path, "."); qualified {
+			ref.parent, ref.field = parent, field
+		}
+		all = append(all, ref)
+	}
+	return all, nil
+}
+
+// resolveReferences omits the references to fields that the envelope lacks.
+func resolveReferences(envelope *connect.Schema, references []eventReference) (all []eventField, _ error) {
+	for _, ref := range references {
+		f, owner := eventField{parent: -1}, envelope
+		if ref.parent != "" {
+			i := envelope.FieldIndex(ref.parent)
+			if i < 0 {
+				return nil, missingField(envelope, ref.parent)
+			}
+			if s := envelope.Fields()[i].Schema; s.FieldIndex(ref.field) >= 0 {
+				f.parent, owner = i, s
+			}
+		}
+		if f.index = owner.FieldIndex(ref.field); f.index < 0 {
+			continue
+		}
+		spec := owner.Fields()[f.index].Schema.Spec()
+		spec.Optional, spec.Default = true, connect.Value{}
+		s, err := connect.NewSchema(spec)
+		if err != nil {
+			return nil, err
+		}
+		f.Field = connect.Field{Name: ref.as, Schema: s}
+		all = append(all, f)
+	}
+	return all, nil
+}
+
+func (f eventField) read(envelope connect.Value) connect.Value {
+	if f.parent >= 0 {
+		if envelope = envelope.Elements()[f.parent]; envelope.IsNull() {
+			return connect.Null(f.Schema)
+		}
+	}
+	return envelope.Elements()[f.index].As(f.Schema)
+}
+
+func (t *newRecordState) Apply(_ context.Context, r *connect.Record) (bool, error) {
+	if r.Value.IsNull() {
+		for _, ref := range t.addedHeaders {
+			if ref.field == "op" {
+				op := connect.StringValue("d").As(connect.Primitive(connect.String, false))
+				r.Headers = append(t.copyHeaders(r.Headers, 1), connect.Header{Key: ref.as, Value: op})
+			}
+		}
+		return t.keepTombstones, nil
+	}
+	if !isEnvelope(r.Value) {
+		return true, nil
+	}
+	plan, err := t.plans.Get(r.Value.Schema(), func(s *connect.Schema) (*eventPlan, error) {
+		fields, errFields := resolveReferences(s, t.addedFields)
+		headers, errHeaders := resolveReferences(s, t.addedHeaders)
+		return &eventPlan{fields: fields, headers: headers}, errors.Join(errFields, errHeaders)
+	})
+	if err != nil {
+		return false, err
+	}
+	out := *r
+	if len(plan.headers) > 0 {
+		out.Headers = t.copyHeaders(r.Headers, len(plan.headers))
+		for _, h := range plan.headers {
+			out.Headers = append(out.Headers, connect.Header{Key: h.Name, Value: h.read(r.Value)})
+		}
+	}
+	keep, err := t.unwrap(&out, plan)
+	if keep = keep && err == nil; keep {
+		*r = out
+	}
+	return keep, err
+}
+
+func (t *newRecordState) unwrap(r *connect.Record, plan *eventPlan) (keep bool, err error) {
+	event := r.Value
+	after, errAfter := typedField(event, "after", connect.Struct)
+	before, errBefore := typedField(event, "before", connect.Struct)
+	row, deleted := after, after.IsNull()
+	switch {
+	case errAfter != nil, deleted && errBefore != nil:
+		return false, errors.Join(errAfter, errBefore)
+	case deleted && (before.IsNull() || t.deletes == "drop"): // without either row it is a truncation
+		return false, nil
+	case deleted:
+		row = before
+	}
+	if err := t.route(r, row); err != nil {
+		return false, err
+	}
+	switch {
+	case t.deletes == "rewrite":
+		if t.marker.static = "false"; deleted {
+			t.marker.static = "true"
+		}
+		if r.Value, err = t.marker.rewrite(r, row); err != nil {
+			return false, err
+		}
+	case deleted && t.deletes == "delete-to-tombstone":
+		r.Value = connect.Value{}
+	default:
+		r.Value = after
+	}
+	// Debezium takes the two steps in this order, so only a live row can lose an added field.
+	if deleted {
+		if err := t.dropFields(r); err != nil {
+			return false, err
+		}
+		return true, t.addFields(r, plan, event)
+	}
+	if err := t.addFields(r, plan, event); err != nil {
+		return false, err
+	}
+	return true, t.dropFields(r)
+}
+
+func (t *newRecordState) route(r *connect.Record, row connect.Value) error {
+	if t.routeBy == "" {
+		return nil
+	}
+	topic, err := typedField(row, t.routeBy, connect.String)
+	if err == nil && strings.TrimSpace(topic.Text()) != "" {
+		r.Topic, err = t.topics.get(topic.Text(), func(owned string) (string, error) { return owned, nil })
+	}
+	return err
+}
+
+func (t *newRecordState) addFields(r *connect.Record, plan *eventPlan, event connect.Value) error {
+	if r.Value.IsNull() {
+		return nil
+	}
+	row, err := plan.rows.Get(r.Value.Schema(), func(s *connect.Schema) (projection, error) {
+		var added []connect.Field
+		for _, f := range plan.fields {
+			added = append(added, f.Field)
+		}
+		return project(s, nil, added...)
+	})
+	if err != nil {
+		return err
+	}
+	if len(plan.fields) == 0 {
+		r.Value = r.Value.As(row.schema)
+		return nil
+	}
+	fields := t.fields(row, r.Value)
+	for i, f := range plan.fields {
+		fields[len(row.from)+i] = f.read(event)
+	}
+	r.Value = connect.StructValue(row.schema, fields)
+	return nil
+}
+
+func (t *newRecordState) dropFields(r *connect.Record) (err error) {
+	if t.dropHeader == "" {
+		return nil
+	}
+	i := slices.IndexFunc(r.Headers, func(h connect.Header) bool { return h.Key == t.dropHeader })
+	if i < 0 || r.Headers[i].Value.IsNull() {
+		return nil
+	}
+	names := r.Headers[i].Value
+	if names.Type() != connect.Array {
+		return fmt.Errorf("the header %s is %v and must be an ARRAY of column names", t.dropHeader, names.Type())
+	}
+	if t.dropFromKey {
+		if r.Key, err = t.dropFrom(r.Key, names.Elements()); err != nil {
+			return err
+		}
+	}
+	r.Value, err = t.dropFrom(r.Value, names.Elements())
+	return err
+}
+
+func (t *newRecordState) dropFrom(v connect.Value, names []connect.Value) (connect.Value, error) {
+	if v.IsNull() || v.Type() != connect.Struct {
+		return v, nil
+	}
+	t.dropKey = t.dropKey[:0]
+	for _, element := range names {
+		name, _ := keyText(element)
+		if field, found := v.Get(name); !t.dropIfOptional || found && field.Schema().Optional() {
+			t.dropKey = append(append(t.dropKey, name...), 0)
+		}
+	}
+	if len(t.dropKey) == 0 {
+		return v, nil
+	}
+	remover, err := t.removers.get(connect.TextValue(t.dropKey).Text(), func(key string) (*replaceField, error) {
+		return &replaceField{builder: builder{useDefaults: true}, exclude: strings.Split(key, "\x00")}, nil
+	})
+	if err != nil {
+		return v, err
+	}
+	return remover.rewrite(nil, v)
+}

@@ -1,0 +1,152 @@
+package transform
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+const millisPerDay = 24 * 60 * 60 * 1000
+
+func isInteger(t connect.Type) bool { return connect.Int8 <= t && t <= connect.Int64 }
+
+// bitsOf returns the size of a numeric type.
+func bitsOf(t connect.Type) int {
+	if isInteger(t) {
+		return 8 << (t - connect.Int8)
+	}
+	return 32 << (t - connect.Float32)
+}
+
+// fromInt converts as a cast in Java does: a narrower integer keeps the low bits.
+func fromInt(n int64, t connect.Type) connect.Value {
+	switch t {
+	case connect.Int8:
+		return connect.Int8Value(int8(n))
+	case connect.Int16:
+		return connect.Int16Value(int16(n))
+	case connect.Int32:
+		return connect.Int32Value(int32(n))
+	case connect.Float32:
+		return connect.Float32Value(float32(n))
+	case connect.Float64:
+		return connect.Float64Value(float64(n))
+	case connect.Boolean:
+		return connect.BoolValue(n != 0)
+	}
+	return connect.Int64Value(n)
+}
+
+// fromFloat converts as a cast in Java does: it saturates at 32 or 64 bits, and NaN is zero.
+func fromFloat(f float64, t connect.Type) connect.Value {
+	switch {
+	case t == connect.Float32:
+		return connect.Float32Value(float32(f))
+	case t == connect.Float64:
+		return connect.Float64Value(f)
+	case math.IsNaN(f):
+		return fromInt(0, t)
+	case t <= connect.Int32:
+		return fromInt(int64(min(max(f, math.MinInt32), math.MaxInt32)), t)
+	case f >= math.MaxInt64:
+		return fromInt(math.MaxInt64, t)
+	}
+	return fromInt(int64(max(f, math.MinInt64)), t)
+}
+
+// fromRat converts as BigDecimal does.
+func fromRat(r *big.Rat, t connect.Type) connect.Value {
+	switch t {
+	case connect.Float32:
+		f, _ := r.Float32()
+		return connect.Float32Value(f)
+	case connect.Float64:
+		f, _ := r.Float64()
+		return connect.Float64Value(f)
+	}
+	n := new(big.Int).Quo(r.Num(), r.Denom())
+	return fromInt(int64(n.And(n, new(big.Int).SetUint64(math.MaxUint64)).Uint64()), t)
+}
+
+// fromDecimal converts a Decimal, without allocating for the sizes of prices and quantities.
+func fromDecimal(v connect.Value, t connect.Type) connect.Value {
+	if b, s := v.Bytes(), v.Schema(); len(b) > 0 && len(b) <= 6 && s != nil && 0 <= s.Scale() && s.Scale() <= 18 && t != connect.Float32 {
+		n := int64(int8(b[0]))
+		for _, c := range b[1:] {
+			n = n<<8 | int64(c)
+		}
+		// Both operands are exact, so the quotient is rounded once.
+		if t == connect.Float64 {
+			return connect.Float64Value(float64(n) / math.Pow10(s.Scale()))
+		}
+		return fromInt(n/int64(math.Pow10(s.Scale())), t)
+	}
+	unscaled, scale := v.Decimal()
+	return fromRat(shift(new(big.Rat).SetInt(unscaled), -scale), t)
+}
+
+// shift returns r × 10^places.
+func shift(r *big.Rat, places int) *big.Rat {
+	power := new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(places, -places))), nil))
+	if places < 0 {
+		power.Inv(power)
+	}
+	return power.Mul(power, r)
+}
+
+// fromText converts as Integer.parseInt, Double.parseDouble and their like do.
+func fromText(text string, t connect.Type) (connect.Value, error) {
+	switch {
+	case t == connect.Boolean:
+		return connect.BoolValue(strings.EqualFold(text, "true")), nil
+	case isInteger(t):
+		if n, err := strconv.ParseInt(text, 10, bitsOf(t)); err == nil {
+			return fromInt(n, t), nil
+		}
+	default:
+		if f, ok := parseFloat(text, bitsOf(t)); ok {
+			return fromFloat(f, t), nil
+		}
+	}
+	return connect.Value{}, fmt.Errorf("the text is not a number in the range of %v", t)
+}
+
+func parseFloat(text string, bits int) (float64, bool) {
+	switch text = trimControls(text); text {
+	case "NaN", "+NaN", "-NaN":
+		return math.NaN(), true
+	case "Infinity", "+Infinity":
+		return math.Inf(1), true
+	case "-Infinity":
+		return math.Inf(-1), true
+	case "":
+		return 0, false
+	}
+	if strings.ContainsAny(text, "nN_") { // spellings that only Go accepts
+		return 0, false
+	}
+	if strings.ContainsAny(text[len(text)-1:], "fFdD") {
+		text = text[:len(text)-1]
+	}
+	f, err := strconv.ParseFloat(text, bits)
+	return f, err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// trimControls is Java's String.trim.
+func trimControls(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return r <= ' ' })
+}
+
+// instant returns the time of a Date, Time or Timestamp.
+func instant(v connect.Value) time.Time {
+	if v.Logical() == connect.Date {
+		return time.UnixMilli(v.Int() * millisPerDay).UTC()
+	}
+	return time.UnixMilli(v.Int()).UTC()
+}

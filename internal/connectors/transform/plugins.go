@@ -1,0 +1,40 @@
+package transform
+
+import "barnabas/connect"
+
+// Plugins returns the transforms and predicates.
+func Plugins() []connect.Plugin {
+	const apache, debezium = "org.apache.kafka.connect.transforms.", "io.debezium.transforms."
+	type instance = connect.Configurable
+	all := []connect.Plugin{
+		{Name: apache + "DropHeaders", New: func() instance { return new(dropHeaders) }},
+		{Name: apache + "Filter", New: func() instance { return filter{} }},
+		{Name: apache + "InsertHeader", New: func() instance { return new(insertHeader) }},
+		{Name: apache + "RegexRouter", New: func() instance { return new(regexRouter) }},
+		{Name: apache + "TimestampRouter", New: func() instance { return new(timestampRouter) }},
+		{Name: apache + "ValueToKey", New: func() instance { return new(valueToKey) }},
+		{Name: apache + "predicates.HasHeaderKey", New: func() instance { return new(hasHeaderKey) }},
+		{Name: apache + "predicates.RecordIsTombstone", New: func() instance { return recordIsTombstone{} }},
+		{Name: apache + "predicates.TopicNameMatches", New: func() instance { return new(topicNameMatches) }},
+		{Name: debezium + "ExtractNewRecordState", New: func() instance { return new(newRecordState) }},
+		{Name: debezium + "outbox.EventRouter", New: func() instance { return new(eventRouter) }},
+		{Name: debezium + "ByLogicalTableRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__physicalTableIdentifier"} }},
+		{Name: debezium + "ToLogicalTopicRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__sourceIdentifier"} }},
+	}
+	add := func(name string, build func() rewriter) {
+		all = append(all,
+			connect.Plugin{Name: apache + name + "$Key", New: func() instance { return onKey{build()} }},
+			connect.Plugin{Name: apache + name + "$Value", New: func() instance { return onValue{build()} }})
+	}
+	add("Cast", func() rewriter { return new(cast) })
+	add("ExtractField", func() rewriter { return new(extractField) })
+	add("Flatten", func() rewriter { return new(flatten) })
+	add("HeaderFrom", func() rewriter { return new(headerFrom) })
+	add("HoistField", func() rewriter { return new(hoistField) })
+	add("InsertField", func() rewriter { return new(insertField) })
+	add("MaskField", func() rewriter { return new(maskField) })
+	add("ReplaceField", func() rewriter { return new(replaceField) })
+	add("SetSchemaMetadata", func() rewriter { return new(setSchemaMetadata) })
+	add("TimestampConverter", func() rewriter { return new(timestampConverter) })
+	return all
+}
