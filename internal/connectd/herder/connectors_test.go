@@ -194,4 +194,7 @@ func TestStandaloneResponseListsTheTasks(t *testing.T) {
 	if info, err := c.nodes[0].Create(c.ctx, "a", configOf("a", 2), ""); err != nil || len(info.Tasks) != 2 || info.Type != "source" {
 		t.Errorf("Create: %+v, %v", info, err)
 	}
+	if c.nodes[0].ClusterID() == "" {
+		t.Error("the worker does not know the id of the cluster")
+	}
 }

@@ -174,6 +174,12 @@ type node struct {
 }
 
 func newStandalone(t *testing.T) *cluster {
+	c := newCluster(t)
+	c.group = nil
+	return c
+}
+
+func withoutBrokers(t *testing.T) *cluster {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	t.Cleanup(cancel)
@@ -181,7 +187,7 @@ func newStandalone(t *testing.T) *cluster {
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := newStandalone(t)
+	c := withoutBrokers(t)
 	c.broker = kafkatest.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
 	c.seeds, c.group = c.broker.Addr(), testGroup()
 	return c

@@ -105,7 +105,7 @@ func TestWorkerRidesOutABrokerOutage(t *testing.T) {
 }
 
 func TestTasksKeepRunningWhileBrokersRestart(t *testing.T) {
-	c, brokers := newStandalone(t), kafkatest.StartCluster(t, 3)
+	c, brokers := withoutBrokers(t), kafkatest.StartCluster(t, 3)
 	c.seeds, c.group = strings.Join(brokers.Addrs(), ","), testGroup()
 	c.group.ExactlyOnce, c.group.ConfigTopic.ReplicationFactor, c.group.StatusTopic.ReplicationFactor = "enabled", 3, 3
 	c.add(2)

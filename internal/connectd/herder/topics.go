@@ -14,7 +14,7 @@ import (
 // has not started.
 const attemptTimeout = 10 * time.Second
 
-// prepareTopics creates or checks the internal topics.
+// prepareTopics reads the cluster's id, and creates or checks the internal topics of a group.
 func (w *worker) prepareTopics(ctx context.Context) (err error) {
 	admin, err := client.NewAdmin(w.Connection, client.Logger(w.Log))
 	if err != nil {
@@ -50,6 +50,9 @@ func (w *worker) checkTopics(ctx context.Context, admin *client.Admin) error {
 		return err
 	}
 	w.update(func(v *view) { v.clusterID = cluster.ID })
+	if w.Group == nil {
+		return nil
+	}
 	var missing []client.NewTopic
 	for i, topic := range []Topic{w.Group.ConfigTopic, w.Group.StatusTopic, w.Group.OffsetTopic} {
 		prefix := [...]string{"config", "status", "offset"}[i] + ".storage."

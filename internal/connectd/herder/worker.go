@@ -120,13 +120,13 @@ func (w *worker) Run(ctx context.Context) (err error) {
 
 // open reads the three internal topics side by side.
 func (w *worker) open(ctx context.Context) error {
+	if err := w.prepareTopics(ctx); err != nil {
+		return err
+	}
 	g := w.Group
 	if g == nil {
 		w.configLog, w.statusLog = store.InMemory(w.configs.Apply), store.InMemory(w.statuses.Apply)
 		return w.Runner.Open(ctx)
-	}
-	if err := w.prepareTopics(ctx); err != nil {
-		return err
 	}
 	configTopic := store.Topic{Name: g.ConfigTopic.Name, Connection: w.Connection, Log: w.Log}
 	if g.ExactlyOnce != "disabled" {

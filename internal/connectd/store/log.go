@@ -27,7 +27,8 @@ type Log interface {
 	// Claim prepares for writing. In a transactional log it fences all other writers, and it
 	// must be called again after Append has failed.
 	Claim(ctx context.Context) error
-	// Append writes the records, in one transaction if the log is transactional.
+	// Append writes the records, in one transaction if the log is transactional. The last record,
+	// such as a commit record, is written only if all others were.
 	Append(ctx context.Context, records ...Record) error
 	// ReadToEnd returns when all records that were written before the call have been applied.
 	ReadToEnd(ctx context.Context) error
@@ -109,7 +110,12 @@ func (l *topicLog) Append(ctx context.Context, records ...Record) (err error) {
 		return errors.New("BUG: Append without Claim")
 	}
 	send := func() error {
-		for _, r := range records {
+		for i, r := range records {
+			if i > 0 && i == len(records)-1 {
+				if err := l.producer.Flush(ctx); err != nil {
+					return err
+				}
+			}
 			l.producer.Send(ctx, client.ProducerRecord{Topic: l.topic.Name, Key: []byte(r.Key), Value: r.Value, Headers: r.Headers}, nil)
 		}
 		return l.producer.Flush(ctx)
