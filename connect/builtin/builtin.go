@@ -6,6 +6,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connectors/convert"
 	"barnabas/internal/connectors/file"
+	"barnabas/internal/connectors/jdbc"
 	"barnabas/internal/connectors/transform"
 )
 
@@ -14,6 +15,7 @@ func All() []connect.Plugin {
 	var all []connect.Plugin
 	all = append(all, convert.Plugins()...)
 	all = append(all, file.Plugins()...)
+	all = append(all, jdbc.Plugins()...)
 	all = append(all, transform.Plugins()...)
 	return all
 }

@@ -1,0 +1,90 @@
+package jdbc
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+
+	"barnabas/connect"
+)
+
+// unlimitedScale is the scale that Confluent's source gives a NUMERIC without a precision.
+const unlimitedScale = 127
+
+// decimals converts between text and Connect's decimals, and keeps its memory between calls.
+type decimals struct {
+	number, operand big.Int
+}
+
+// appendUnscaled appends the bytes of the Decimal with the given scale that equals text.
+func (d *decimals) appendUnscaled(dst, text []byte, scale int) ([]byte, error) {
+	text, negative := bytes.CutPrefix(text, []byte("-"))
+	whole, fraction, _ := bytes.Cut(text, []byte("."))
+	fraction = bytes.TrimRight(fraction, "0")
+	count := len(whole) + scale // of the digits to take, with zeros after the last
+	if len(fraction) > max(scale, 0) || scale < 0 && len(bytes.Trim(whole[max(count, 0):], "0")) > 0 {
+		return nil, fmt.Errorf("the number has more than %d digits after the point", scale)
+	}
+	d.number.SetUint64(0)
+	chunk, unit := uint64(0), uint64(1)
+	for i := range count {
+		digit := byte(0)
+		if i < len(whole) {
+			digit = whole[i] - '0'
+		} else if i-len(whole) < len(fraction) {
+			digit = fraction[i-len(whole)] - '0'
+		}
+		if digit > 9 {
+			return nil, errors.New("the number is NaN or infinite, which a Decimal cannot hold")
+		}
+		if chunk, unit = 10*chunk+uint64(digit), 10*unit; unit == 1e18 || i == count-1 {
+			d.number.Mul(&d.number, d.operand.SetUint64(unit))
+			d.number.Add(&d.number, d.operand.SetUint64(chunk))
+			chunk, unit = 0, 1
+		}
+	}
+	if !negative || d.number.Sign() == 0 {
+		return connect.AppendUnscaled(dst, &d.number), nil
+	}
+	// In two's complement, -n is the inverse of n-1.
+	start := len(dst)
+	dst = connect.AppendUnscaled(dst, d.number.Sub(&d.number, d.operand.SetUint64(1)))
+	for i := start; i < len(dst); i++ {
+		dst[i] = ^dst[i]
+	}
+	return dst, nil
+}
+
+// appendText appends the Decimal as text without an exponent.
+func (d *decimals) appendText(dst, unscaled []byte, scale int) []byte {
+	negative := len(unscaled) > 0 && unscaled[0] >= 0x80
+	d.number.SetBytes(unscaled)
+	if negative {
+		d.number.Sub(d.operand.Lsh(d.operand.SetUint64(1), uint(8*len(unscaled))), &d.number)
+		dst = append(dst, '-')
+	}
+	start := len(dst)
+	if d.number.IsUint64() {
+		dst = strconv.AppendUint(dst, d.number.Uint64(), 10)
+	} else {
+		dst = d.number.Append(dst, 10)
+	}
+	if scale <= 0 {
+		return append(dst, bytes.Repeat([]byte("0"), -scale)...)
+	}
+	if missing := scale + 1 - (len(dst) - start); missing > 0 {
+		dst = append(dst, make([]byte, missing)...)
+		copy(dst[start+missing:], dst[start:])
+		for i := range missing {
+			dst[start+i] = '0'
+		}
+	}
+	dst = slices.Insert(dst, len(dst)-scale, '.')
+	if scale == unlimitedScale { // the zeros are padding
+		dst = bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
+	}
+	return dst
+}

@@ -1,0 +1,35 @@
+// Package jdbc holds the source and sink connectors that stand in for Confluent's JDBC connectors on
+// PostgreSQL, MySQL and MariaDB. docs/connect/jdbc.md describes them for users.
+//
+// Invariants:
+//
+//  1. Identifiers are quoted and values are bound. The one exception is a column's default in
+//     DDL, which no server lets a client bind; see literal.
+//  2. A source marks an offset only after it has added every row up to it. In timestamp mode that
+//     is when a later timestamp appears or the result ends.
+//  3. A source never reads the database clock's current tick, in which rows may still be written.
+//  4. A sink writes records in their order, and Put returns only when they are committed or rejected.
+//  5. With an offsets table, rows and offsets change in one transaction, and only from the offsets
+//     that this task last saw.
+//
+// Files:
+//
+//	plugins.go          the plugins, and the keys that both have
+//	conn.go             what the connectors need from a database; names of tables
+//	conn_postgres.go    its implementation for PostgreSQL
+//	conn_mysql.go       and for MySQL and MariaDB
+//	temporal.go         dates and times as text, time zones and calendars
+//	decimal.go          decimals as text
+//	source_config.go    the source's keys
+//	source_planner.go   finding tables and dividing them among tasks
+//	source.go           the source task
+//	source_cursor.go    the position in a table, its query and its offset
+//	source_types.go     from columns to schemas and values
+//	sink_config.go      the sink's keys
+//	sink.go             the sink task: transactions and bad records
+//	sink_plan.go        from a record's schemas to a table's columns
+//	sink_ddl.go         creating and altering tables
+//	sink_statements.go  batched statements
+//	sink_types.go       from values to parameters
+//	sink_offsets.go     the offsets table
+package jdbc

@@ -1,0 +1,85 @@
+package jdbc
+
+import (
+	"slices"
+
+	"barnabas/connect"
+)
+
+const offsetsTableKey = "exactly.once.offsets.table"
+
+type sinkConnector struct {
+	database
+	insertMode, pkMode, tableFormat            string
+	pkFields, whitelist, timestampFields       []string
+	deletes, autoCreate, autoEvolve, defaults  bool
+	batchSize                                  int
+	stringColumn, dateZone, timestampPrecision string
+	placeholder, offsetsTableName              string
+
+	offsetsTable tableName // set by validation
+}
+
+func (c *sinkConnector) Define(k *connect.Keys) {
+	c.define(k)
+	k.Group("Writes")
+	k.String(&c.insertMode, "insert.mode", "insert", "The statement that writes a record. Only upsert and update can be repeated after a failure without duplicates.").
+		OneOf("insert", "upsert", "update").Importance("HIGH")
+	k.Bool(&c.deletes, "delete.enabled", false, "A record with a null value deletes its key's row. It needs pk.mode=record_key.")
+	k.Int(&c.batchSize, "batch.size", 3000, "The most records in a transaction.").Min(0)
+	k.Bool(&c.defaults, "replace.null.with.default", true, "Write a field's default instead of null. Set it to false for change data capture.")
+	k.String(&c.placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value",
+		"With upsert or update, a field with this value leaves its column unchanged. Empty turns that off.")
+	k.String(&c.offsetsTableName, offsetsTableKey, "", "A table in which offsets are written with the rows, so that each record is written once. It is created if it is missing.")
+	k.Group("Mapping")
+	k.String(&c.tableFormat, "table.name.format", "${topic}", "The table, as TABLE or SCHEMA.TABLE. ${topic} stands for the topic. A part in double quotes may contain dots.")
+	k.String(&c.pkMode, "pk.mode", "none", "Where the primary key comes from: nowhere, the topic, partition and offset, the record's key, or its value.").
+		OneOf("none", "kafka", "record_key", "record_value").Importance("HIGH")
+	k.List(&c.pkFields, "pk.fields", "", "The fields of the primary key; the default is all of the key or value. For a primitive key and for pk.mode=kafka, the names of the columns.")
+	k.List(&c.whitelist, "fields.whitelist", "", "The fields of the value to write, besides the primary key. The default is all.")
+	k.String(&c.stringColumn, "string.output.value.column.name", "record_value", "The column for a value that is a string.").Importance("LOW")
+	k.String(&c.dateZone, "date.timezone", "DB_TIMEZONE", "The zone in which a Date, which is midnight in UTC, is written. West of UTC, DB_TIMEZONE gives the day before.").
+		OneOf("DB_TIMEZONE", "UTC").Importance("LOW")
+	k.List(&c.timestampFields, "timestamp.fields.list", "", "Fields of type int64 or string that hold a time since 1970 and are written as timestamps.").Importance("LOW")
+	k.String(&c.timestampPrecision, "timestamp.precision.mode", "microseconds", "The unit of the fields in timestamp.fields.list.").
+		OneOf("microseconds", "nanoseconds").Importance("LOW")
+	k.Group("DDL")
+	k.Bool(&c.autoCreate, "auto.create", false, "Create a missing table from the first record's schema.")
+	k.Bool(&c.autoEvolve, "auto.evolve", false, "Add a column for a new field that is optional or has a default.")
+	k.NoEffect(reopens, "max.retries", "retry.backoff.ms")
+	k.NoEffect("any table or view that accepts the statements is written", "table.types")
+	k.NoEffect("errors hold the server's message without the statement or the row", "trim.sensitive.log")
+	k.NoEffect("SQL Server is not supported", "mssql.use.merge.holdlock")
+	k.Refuse("table.name.normalize", "rename topics with the RegexRouter transform", "false")
+	k.Refuse("topics.to.tables.mapping", "rename topics with the RegexRouter transform")
+	k.Validate(c.validateSink)
+}
+
+func (c *sinkConnector) validateSink() (err error) {
+	switch {
+	case c.deletes && c.pkMode != "record_key":
+		return connect.Invalid("delete.enabled", "deletes need pk.mode=record_key")
+	case c.insertMode != "insert" && c.pkMode == "none":
+		return connect.Invalid("pk.mode", "insert.mode=%s needs a primary key", c.insertMode)
+	case c.pkMode == "kafka" && len(c.pkFields) == 0:
+		c.pkFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
+	case c.pkMode == "kafka" && len(c.pkFields) != 3:
+		return connect.Invalid("pk.fields", "pk.mode=kafka needs three names: for the topic, the partition and the offset")
+	}
+	if len(slices.Compact(slices.Sorted(slices.Values(c.pkFields)))) != len(c.pkFields) {
+		return connect.Invalid("pk.fields", "a field is listed twice")
+	}
+	if c.stringColumn == "" {
+		return connect.Invalid("string.output.value.column.name", "it must not be empty")
+	}
+	if _, err := c.parseTable(c.tableFormat, "topic"); err != nil {
+		return connect.Invalid("table.name.format", "%v", err)
+	}
+	if c.offsetsTableName != "" {
+		if c.offsetsTable, err = c.parseTable(c.offsetsTableName, ""); err != nil {
+			return connect.Invalid(offsetsTableKey, "%v", err)
+		}
+	}
+	c.batchSize = max(c.batchSize, 1)
+	return nil
+}

@@ -1,0 +1,206 @@
+package jdbc
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"barnabas/connect"
+)
+
+// maxPlans bounds the plans of a task, which has one for each topic and pair of schemas.
+const maxPlans = 1000
+
+type planKey struct {
+	topic      string
+	key, value *connect.Schema
+	delete     bool
+}
+
+// plan says how records of one shape are written to one table.
+type plan struct {
+	table  tableName
+	delete bool
+	// fields holds the primary key's fields first.
+	fields     []field
+	keys       int
+	statements map[statementKey]string
+}
+
+// origin is the part of a record that a field is taken from.
+type origin uint8
+
+const (
+	fromValueField origin = iota
+	fromKeyField
+	fromValue
+	fromKey
+	fromTopic
+	fromPartition
+	fromOffset
+)
+
+type field struct {
+	name   string
+	schema *connect.Schema
+	origin origin
+	index  int // within the key or value
+	format format
+	column column // of the table
+}
+
+func (f *field) of(r *connect.Record) connect.Value {
+	switch f.origin {
+	case fromValueField:
+		return r.Value.Elements()[f.index]
+	case fromKeyField:
+		return r.Key.Elements()[f.index]
+	case fromValue:
+		return r.Value
+	case fromKey:
+		return r.Key
+	case fromTopic:
+		return connect.StringValue(r.Topic)
+	case fromPartition:
+		return connect.Int32Value(r.Origin.Partition)
+	}
+	return connect.Int64Value(r.Origin.Offset)
+}
+
+// schemaOf returns the schema of a value, or makes up that of a primitive which has none.
+func schemaOf(v connect.Value) *connect.Schema {
+	if v.Schema() == nil && v.Logical() == connect.NoLogical && v.Type() >= connect.Int8 && v.Type() <= connect.Bytes {
+		return connect.Primitive(v.Type(), true)
+	}
+	return v.Schema()
+}
+
+func (s *sink) planFor(ctx context.Context, r *connect.Record) (*plan, error) {
+	key := planKey{topic: r.Topic, delete: r.Value.IsNull()}
+	if s.pkMode == "record_key" {
+		if key.key = schemaOf(r.Key); r.Key.IsNull() {
+			return nil, badRecordf("the record has no key, and pk.mode is record_key")
+		}
+	}
+	if !key.delete {
+		key.value = schemaOf(r.Value)
+	} else if !s.deletes {
+		return nil, badRecordf("the record's value is null; set delete.enabled=true, or drop tombstones with the Filter transform")
+	}
+	if p := s.plans[key]; p != nil {
+		return p, nil
+	}
+	p, err := s.newPlan(key)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.matchTable(ctx, p); err != nil {
+		return nil, err
+	}
+	// A plan without columns deletes from a table that a later record may create.
+	if len(p.fields) > 0 {
+		if len(s.plans) >= maxPlans {
+			clear(s.plans)
+		}
+		s.plans[key] = p
+	}
+	return p, nil
+}
+
+func (s *sink) newPlan(key planKey) (p *plan, err error) {
+	p = &plan{delete: key.delete, statements: map[statementKey]string{}}
+	if p.table, err = s.parseTable(s.tableFormat, key.topic); err != nil {
+		return nil, connect.Fatal(fmt.Errorf("table.name.format for topic %s: %w", key.topic, err))
+	}
+	var values []field
+	if !key.delete {
+		if values, err = s.valueFields(key.value); err != nil {
+			return nil, err
+		}
+	}
+	if p.fields, err = s.keyFields(key.key, values); err != nil {
+		return nil, err
+	}
+	p.keys = len(p.fields)
+	for _, f := range values {
+		listed := len(s.whitelist) == 0 || f.origin == fromValue || slices.Contains(s.whitelist, f.name)
+		if listed && !slices.ContainsFunc(p.fields[:p.keys], func(k field) bool { return k.name == f.name }) {
+			p.fields = append(p.fields, f)
+		}
+	}
+	if len(p.fields) == 0 {
+		return nil, badRecordf("the record has no field to write; check fields.whitelist")
+	}
+	for i := range p.fields {
+		f := &p.fields[i]
+		if f.name == "" {
+			return nil, badRecordf("a field has an empty name")
+		}
+		if f.format, err = s.formatOf(f.name, f.schema); err != nil {
+			return nil, badRecordf("field %s: %w", f.name, err)
+		}
+	}
+	return p, nil
+}
+
+func structFields(schema *connect.Schema, from origin) (fields []field) {
+	for i, f := range schema.Fields() {
+		fields = append(fields, field{name: f.Name, schema: f.Schema, origin: from, index: i})
+	}
+	return fields
+}
+
+const needsSchema = "the record's %[1]s has no schema; use Avro, Protobuf, JSON Schema, or JSON with %[1]s.converter.schemas.enable=true"
+
+func (s *sink) valueFields(schema *connect.Schema) ([]field, error) {
+	switch {
+	case schema == nil:
+		return nil, badRecordf(needsSchema, "value")
+	case schema.Type() == connect.String && s.pkMode != "record_value":
+		return []field{{name: s.stringColumn, schema: connect.Primitive(connect.String, true), origin: fromValue}}, nil
+	case schema.Type() != connect.Struct:
+		return nil, badRecordf("the record's value is a %v and must be a struct", schema.Type())
+	case schema.FieldIndex("after") >= 0 && schema.FieldIndex("source") >= 0 && schema.FieldIndex("op") >= 0 && len(s.whitelist) == 0:
+		return nil, badRecordf("the record is a change event; unwrap it with the transform io.debezium.transforms.ExtractNewRecordState")
+	}
+	return structFields(schema, fromValueField), nil
+}
+
+func (s *sink) keyFields(schema *connect.Schema, values []field) ([]field, error) {
+	switch {
+	case s.pkMode == "none":
+		return nil, nil
+	case s.pkMode == "kafka":
+		return []field{
+			{name: s.pkFields[0], schema: connect.Primitive(connect.String, false), origin: fromTopic},
+			{name: s.pkFields[1], schema: connect.Primitive(connect.Int32, false), origin: fromPartition},
+			{name: s.pkFields[2], schema: connect.Primitive(connect.Int64, false), origin: fromOffset},
+		}, nil
+	case s.pkMode == "record_value":
+		return s.selectKeys(values, "value")
+	case schema == nil:
+		return nil, badRecordf(needsSchema, "key")
+	case schema.Type() == connect.Struct:
+		return s.selectKeys(structFields(schema, fromKeyField), "key")
+	case len(s.pkFields) != 1:
+		return nil, badRecordf("the record's key is a %v, so pk.fields must name one column", schema.Type())
+	}
+	return []field{{name: s.pkFields[0], schema: schema, origin: fromKey}}, nil
+}
+
+func (s *sink) selectKeys(fields []field, part string) (keys []field, err error) {
+	if len(fields) == 0 {
+		return nil, badRecordf("the record's %s has no fields for the primary key", part)
+	}
+	if len(s.pkFields) == 0 {
+		return slices.Clone(fields), nil
+	}
+	for _, name := range s.pkFields {
+		at := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+		if at < 0 {
+			return nil, badRecordf("the record's %s has no field %s, which pk.fields names", part, name)
+		}
+		keys = append(keys, fields[at])
+	}
+	return keys, nil
+}

@@ -1,0 +1,251 @@
+package jdbc
+
+import (
+	"context"
+	"hash/maphash"
+	"log/slog"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"barnabas/connect"
+)
+
+// Limits of one statement. Its rows are a power of two, so that few statements are prepared.
+const (
+	maxStatementRows   = 128
+	maxDeleteRows      = 32
+	maxStatementParams = 8192
+	maxStatementBytes  = 512 << 10
+)
+
+type verb uint8
+
+const (
+	verbInsert verb = iota
+	verbUpsert
+	verbUpdate
+	verbDelete
+)
+
+type statementKey struct {
+	verb verb
+	rows int
+}
+
+// statementWriter joins consecutive rows of one plan into statements. It never reorders rows,
+// since unique and foreign keys make the order of different keys matter too.
+type statementWriter struct {
+	*sinkConnector
+	conn    conn
+	log     *slog.Logger
+	encoder encoder
+
+	// The rows that are not queued yet.
+	plan   *plan
+	params []param
+	bytes  int
+	keys   []uint64 // their hashes, for an upsert on PostgreSQL
+	hash   maphash.Hash
+	warned bool
+}
+
+func (w *statementWriter) verb(p *plan) verb {
+	switch {
+	case p.delete:
+		return verbDelete
+	case w.insertMode == "upsert":
+		return verbUpsert
+	case w.insertMode == "update":
+		return verbUpdate
+	}
+	return verbInsert
+}
+
+func (w *statementWriter) write(ctx context.Context, rows []row) error {
+	w.plan, w.params, w.bytes, w.keys = nil, w.params[:0], 0, w.keys[:0]
+	for _, r := range rows {
+		if r.plan != w.plan || w.bytes >= maxStatementBytes || len(w.params) >= min(maxStatementParams, maxStatementRows*len(r.plan.fields)) {
+			if err := w.flush(ctx, len(w.params)); err != nil {
+				return err
+			}
+			w.plan = r.plan
+		}
+		if err := w.add(ctx, r.record); err != nil {
+			return err
+		}
+	}
+	return w.flush(ctx, len(w.params))
+}
+
+func (w *statementWriter) add(ctx context.Context, record *connect.Record) error {
+	p, start := w.plan, len(w.params)
+	if start == 0 {
+		w.encoder.scratch = w.encoder.scratch[:0]
+	}
+	verb := w.verb(p)
+	var unchanged []int
+	for i := range p.fields {
+		f := &p.fields[i]
+		value := f.of(record)
+		if w.defaults {
+			value = value.OrDefault()
+		}
+		if i >= p.keys && verb != verbInsert && w.unavailable(value) {
+			unchanged = append(unchanged, i)
+		}
+		encoded, err := w.encoder.encode(f.format, value, f.column)
+		if err != nil {
+			return badRecordf("field %s: %w", f.name, err)
+		}
+		w.params, w.bytes = append(w.params, encoded), w.bytes+len(encoded.bytes)
+	}
+	if unchanged != nil {
+		if err := w.flush(ctx, start); err != nil {
+			return err
+		}
+		return w.writePartial(ctx, unchanged)
+	}
+	if verb == verbUpsert && w.postgres() {
+		// PostgreSQL refuses to change a row twice in one statement.
+		key := w.hashKey(w.params[start : start+p.keys])
+		if slices.Contains(w.keys, key) {
+			if err := w.flush(ctx, start); err != nil {
+				return err
+			}
+		}
+		w.keys = append(w.keys, key)
+	}
+	return nil
+}
+
+func (w *statementWriter) hashKey(key []param) uint64 {
+	w.hash.Reset()
+	for i := range key {
+		maphash.WriteComparable(&w.hash, key[i].int)
+		maphash.WriteComparable(&w.hash, key[i].float)
+		_, _ = w.hash.Write(key[i].bytes) // it never fails
+	}
+	return w.hash.Sum64()
+}
+
+// flush queues the rows within the first n parameters and keeps the rest.
+func (w *statementWriter) flush(ctx context.Context, n int) error {
+	for params := w.params[:n]; len(params) > 0; {
+		p := w.plan
+		key := statementKey{w.verb(p), 1 << (bits.Len(uint(len(params)/len(p.fields))) - 1)}
+		switch key.verb {
+		case verbUpdate:
+			key.rows = 1
+			rotate(params[:len(p.fields)], p.keys)
+		case verbDelete:
+			key.rows = min(key.rows, maxDeleteRows)
+		}
+		sql, found := p.statements[key]
+		if !found {
+			sql = w.statement(p, key)
+			p.statements[key] = sql
+		}
+		if sql != "" {
+			if err := w.conn.queue(ctx, sql, params[:key.rows*len(p.fields)]); err != nil {
+				return err
+			}
+		}
+		params = params[key.rows*len(p.fields):]
+	}
+	w.params, w.bytes, w.keys = slices.Delete(w.params, 0, n), 0, w.keys[:0]
+	return nil
+}
+
+// rotate moves the first n parameters to the end, where an UPDATE has its key.
+func rotate(params []param, n int) {
+	slices.Reverse(params[:n])
+	slices.Reverse(params[n:])
+	slices.Reverse(params)
+}
+
+// writePartial writes the one pending row without its unchanged columns. It starts with an
+// UPDATE, because the servers check NOT NULL before they look for the existing row.
+func (w *statementWriter) writePartial(ctx context.Context, unchanged []int) error {
+	defer func() { w.params = w.params[:0] }()
+	partial, params := w.without(func(i int) bool { return slices.Contains(unchanged, i) })
+	if len(partial.fields) == partial.keys { // a write that tells whether the row exists
+		partial.fields, params = append(partial.fields, partial.fields[0]), append(params, params[0])
+	}
+	rotate(params, partial.keys)
+	matched, err := w.conn.exec(ctx, w.statement(partial, statementKey{verbUpdate, 1}), params...)
+	if err != nil || matched > 0 || w.insertMode == "update" {
+		return err
+	}
+	if !w.warned {
+		w.warned = true
+		w.log.Warn("a new row lacks a value that the source did not send; set REPLICA IDENTITY FULL on the source table",
+			"table", partial.table.String(), "column", w.plan.fields[unchanged[0]].name)
+	}
+	partial, params = w.without(func(i int) bool {
+		c := w.plan.fields[i].column
+		return slices.Contains(unchanged, i) && (!c.notNull || c.hasDefault)
+	})
+	return w.conn.queue(ctx, w.statement(partial, statementKey{verbUpsert, 1}), params)
+}
+
+// without returns a plan and parameters for the pending row without some fields.
+func (w *statementWriter) without(leaveOut func(field int) bool) (*plan, []param) {
+	partial := &plan{table: w.plan.table, keys: w.plan.keys}
+	var params []param
+	for i, f := range w.plan.fields {
+		if !leaveOut(i) {
+			partial.fields, params = append(partial.fields, f), append(params, w.params[i])
+		}
+	}
+	return partial, params
+}
+
+// statement returns "" for an UPDATE that has nothing to set.
+func (w *statementWriter) statement(p *plan, key statementKey) string {
+	d, count := w.db.Dialect, 0
+	// list joins a text for each field, made from its quoted column.
+	list := func(fields []field, separator string, text func(column string) string) string {
+		parts := make([]string, len(fields))
+		for i, f := range fields {
+			parts[i] = text(d.Quote(f.column.name))
+		}
+		return strings.Join(parts, separator)
+	}
+	name := func(column string) string { return column }
+	next := func(string) string { count++; return placeholder(d, count) }
+	equals := func(column string) string { return column + " = " + next(column) }
+	table, keys, values := p.table.quoted(d), p.fields[:p.keys], p.fields[p.keys:]
+	tuples := make([]string, key.rows)
+	switch key.verb {
+	case verbUpdate:
+		if len(values) == 0 {
+			return ""
+		}
+		return "UPDATE " + table + " SET " + list(values, ", ", equals) + " WHERE " + list(keys, " AND ", equals)
+	case verbDelete:
+		for i := range tuples {
+			tuples[i] = list(keys, " AND ", equals)
+		}
+		return "DELETE FROM " + table + " WHERE " + strings.Join(tuples, " OR ")
+	}
+	for i := range tuples {
+		tuples[i] = "(" + list(p.fields, ", ", next) + ")"
+	}
+	sql := "INSERT INTO " + table + " (" + list(p.fields, ", ", name) + ")"
+	if w.postgres() {
+		sql += " OVERRIDING SYSTEM VALUE"
+	}
+	sql += " VALUES " + strings.Join(tuples, ", ")
+	switch {
+	case key.verb == verbInsert:
+		return sql
+	case w.postgres() && len(values) == 0:
+		return sql + " ON CONFLICT (" + list(keys, ", ", name) + ") DO NOTHING"
+	case w.postgres():
+		return sql + " ON CONFLICT (" + list(keys, ", ", name) + ") DO UPDATE SET " + list(values, ", ", func(c string) string { return c + " = EXCLUDED." + c })
+	case len(values) == 0:
+		values = keys
+	}
+	return sql + " ON DUPLICATE KEY UPDATE " + list(values, ", ", func(c string) string { return c + " = VALUES(" + c + ")" })
+}

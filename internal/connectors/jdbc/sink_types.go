@@ -1,0 +1,392 @@
+package jdbc
+
+import (
+	"crypto/md5"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+// class is the meaning of a field's values.
+type class uint8
+
+const (
+	classInt class = iota
+	classText
+	classBool
+	classFloat32
+	classFloat64
+	classBytes
+	classDecimal
+	classVariableDecimal
+	classBits
+	classDate
+	classISODate
+	classTime
+	classISOTime
+	classDuration
+	classTimestamp
+	classISOTimestamp
+	classZonedTimestamp
+	classPoint
+	classGeometry
+	classArray
+)
+
+// format says how the values of a field are written.
+type format struct {
+	class    class
+	unit     time.Duration // of a time, duration or timestamp
+	calendar calendar
+	bits     int
+	element  *format
+}
+
+// Debezium's timestamps for PostgreSQL's infinity and -infinity, in any unit.
+const (
+	positiveInfinity = 9223372036825200000
+	negativeInfinity = -9223372036832400000
+)
+
+func (c *sinkConnector) formatOf(name string, schema *connect.Schema) (format, error) {
+	t := schema.Type()
+	if slices.Contains(c.timestampFields, name) && schema.Logical() == connect.NoLogical && (t == connect.Int64 || t == connect.String) {
+		f := format{class: classTimestamp, unit: time.Microsecond, calendar: c.calendar}
+		if c.timestampPrecision == "nanoseconds" {
+			f.unit = time.Nanosecond
+		}
+		return f, nil
+	}
+	switch schema.Logical() {
+	case connect.Decimal:
+		return format{class: classDecimal}, nil
+	case connect.Date:
+		if c.dateZone == "UTC" {
+			return format{class: classDate, calendar: c.calendar.utc()}, nil
+		}
+		return format{class: classDate, calendar: c.calendar}, nil
+	case connect.Time:
+		return format{class: classTime, unit: time.Millisecond}, nil
+	case connect.Timestamp:
+		return format{class: classTimestamp, unit: time.Millisecond, calendar: c.calendar}, nil
+	}
+	if f, found := c.debeziumFormat(schema); found {
+		return f, nil
+	}
+	switch {
+	case t <= connect.Int64:
+		return format{class: classInt}, nil
+	case t <= connect.Bytes:
+		return format{class: [...]class{connect.Float32: classFloat32, connect.Float64: classFloat64, connect.Boolean: classBool,
+			connect.String: classText, connect.Bytes: classBytes}[t]}, nil
+	case t == connect.Array && c.postgres():
+		element, err := c.formatOf("", schema.Values())
+		return format{class: classArray, element: &element}, err
+	}
+	return format{}, fmt.Errorf("%v has no column type for %v; use the Flatten transform or leave the field out with fields.whitelist", c.db.Dialect, t)
+}
+
+// debeziumFormat recognizes a type by its name and shape. Debezium's timestamps without a zone
+// hold the wall clock as if it were UTC, so db.timezone does not apply to them.
+func (c *sinkConnector) debeziumFormat(schema *connect.Schema) (f format, found bool) {
+	name, ours := strings.CutPrefix(schema.Name(), "io.debezium.")
+	if !ours {
+		return f, false
+	}
+	t := schema.Type()
+	has := func(field string, want connect.Type) bool {
+		at := schema.FieldIndex(field)
+		return at >= 0 && schema.Fields()[at].Schema.Type() == want
+	}
+	f = format{calendar: calendar{zone: time.UTC}, unit: time.Millisecond}
+	if rest, micro := strings.CutPrefix(name, "time.Micro"); micro {
+		name, f.unit = "time."+rest, time.Microsecond
+	} else if rest, nano := strings.CutPrefix(name, "time.Nano"); nano {
+		name, f.unit = "time."+rest, time.Nanosecond
+	} else if t == connect.String {
+		f.unit = time.Microsecond
+	}
+	integer := t == connect.Int32 || t == connect.Int64
+	switch name {
+	case "time.Date":
+		f.class, found = classDate, t == connect.Int32
+	case "time.Time":
+		f.class, found = classTime, integer
+	case "time.Duration":
+		f.class, found = classDuration, integer
+	case "time.Timestamp":
+		f.class, found = classTimestamp, integer
+	case "time.ZonedTimestamp":
+		f.class, f.calendar.zone, found = classZonedTimestamp, c.calendar.zone, t == connect.String
+	case "time.IsoDate":
+		f.class, found = classISODate, t == connect.String
+	case "time.IsoTime":
+		f.class, found = classISOTime, t == connect.String
+	case "time.IsoTimestamp":
+		f.class, found = classISOTimestamp, t == connect.String
+	case "data.Bits":
+		length, _ := schema.Parameter("length")
+		f.bits, _ = strconv.Atoi(length)
+		f.class, found = classBits, t == connect.Bytes
+	case "data.VariableScaleDecimal":
+		f.class, found = classVariableDecimal, has("scale", connect.Int32) && has("value", connect.Bytes)
+	case "data.geometry.Point":
+		f.class, found = classPoint, has("x", connect.Float64) && has("y", connect.Float64)
+	case "data.geometry.Geometry", "data.geometry.Geography":
+		f.class, found = classGeometry, has("wkb", connect.Bytes)
+	}
+	return f, found
+}
+
+// encoder turns values into parameters, which are valid until scratch is reset.
+type encoder struct {
+	*sinkConnector
+	scratch []byte
+	numbers decimals
+}
+
+// keep makes grown the scratch buffer and returns what was appended to it as a parameter.
+func (e *encoder) keep(kind paramKind, grown []byte) param {
+	added := grown[len(e.scratch):]
+	e.scratch = grown
+	return param{kind: kind, bytes: added}
+}
+
+func (e *encoder) encode(f format, v connect.Value, target column) (param, error) {
+	if v.IsNull() {
+		return param{}, nil
+	}
+	switch f.class {
+	case classInt:
+		if target.kind == kindBits && v.Type() == connect.Int8 {
+			return intParam(int64(uint8(v.Int()))), nil
+		}
+		return intParam(v.Int()), nil
+	case classText:
+		if target.kind == kindHexBytes {
+			return param{kind: paramBinary, bytes: v.Bytes()}, nil
+		}
+		return param{kind: paramText, bytes: v.Bytes()}, nil
+	case classBytes:
+		return param{kind: paramBinary, bytes: v.Bytes()}, nil
+	case classBool:
+		if e.postgres() && (target.kind == kindText || target.kind == kindJSON) {
+			return e.keep(paramText, strconv.AppendBool(e.scratch, v.Bool())), nil
+		} else if v.Bool() {
+			return intParam(1), nil
+		}
+		return intParam(0), nil
+	case classFloat32, classFloat64:
+		return e.encodeFloat(f, v.Float())
+	case classDecimal:
+		return e.encodeDecimal(v.Bytes(), v.Schema().Scale())
+	case classVariableDecimal:
+		scale, _ := v.Get("scale")
+		unscaled, _ := v.Get("value")
+		return e.encodeDecimal(unscaled.Bytes(), int(scale.Int()))
+	case classBits:
+		return e.encodeBits(v.Bytes(), f.bits)
+	case classPoint, classGeometry:
+		return e.encodeGeometry(f, v), nil
+	case classArray:
+		text, err := e.appendArray(nil, *f.element, v)
+		return param{kind: paramText, bytes: text}, err
+	}
+	return e.encodeTemporal(f, v, target)
+}
+
+func (e *encoder) encodeFloat(f format, n float64) (param, error) {
+	switch {
+	case !e.postgres() && (math.IsNaN(n) || math.IsInf(n, 0)):
+		return param{}, errors.New("MySQL cannot store NaN or infinity")
+	case e.postgres() && f.class == classFloat32:
+		return e.keep(paramText, appendFloat(e.scratch, n, 32)), nil
+	}
+	return param{kind: paramFloat, float: n}, nil
+}
+
+func (e *encoder) encodeDecimal(unscaled []byte, scale int) (param, error) {
+	const maxDigits = 150_000 // PostgreSQL's limit is below it
+	if max(scale, -scale) > maxDigits || len(unscaled) > maxDigits/2 {
+		return param{}, errors.New("the decimal has more digits than a column can hold")
+	}
+	p := e.keep(paramDecimal, e.numbers.appendText(e.scratch, unscaled, scale))
+	if !e.postgres() && len(p.bytes) > 65 { // as a parameter, MySQL would cut it without an error
+		p.kind = paramText
+	}
+	return p, nil
+}
+
+// encodeBits writes Debezium's little-endian bits. Their length is that of the column, or its limit.
+func (e *encoder) encodeBits(raw []byte, length int) (param, error) {
+	if !e.postgres() {
+		p := e.keep(paramBinary, append(e.scratch, raw...))
+		slices.Reverse(p.bytes)
+		return p, nil
+	}
+	if length <= 0 || length > 1<<16 { // no limit: leading zeros are not known
+		for length = 8 * len(raw); length > 0 && raw[(length-1)/8]>>((length-1)%8)&1 == 0; {
+			length--
+		}
+	}
+	text := e.scratch
+	for i := length - 1; i >= 0; i-- {
+		if text = append(text, '0'); i/8 < len(raw) {
+			text[len(text)-1] += raw[i/8] >> (i % 8) & 1
+		}
+	}
+	return e.keep(paramText, text), nil
+}
+
+func (e *encoder) encodeGeometry(f format, v connect.Value) param {
+	var srid int64
+	if n, _ := v.Get("srid"); n.Type() == connect.Int32 {
+		srid = n.Int()
+	}
+	x, _ := v.Get("x")
+	y, _ := v.Get("y")
+	wkb, _ := v.Get("wkb")
+	switch {
+	case e.postgres() && f.class == classPoint:
+		text := appendFloat(append(e.scratch, '('), x.Float(), 64)
+		return e.keep(paramText, append(appendFloat(append(text, ','), y.Float(), 64), ')'))
+	case e.postgres(): // PostGIS reads this form
+		return e.keep(paramText, hex.AppendEncode(fmt.Appendf(e.scratch, "SRID=%d;", srid), wkb.Bytes()))
+	}
+	raw := binary.LittleEndian.AppendUint32(e.scratch, uint32(srid)) // MySQL stores the SRID and the WKB
+	if f.class == classGeometry {
+		return e.keep(paramBinary, append(raw, wkb.Bytes()...))
+	}
+	raw = binary.LittleEndian.AppendUint64(append(raw, 1, 1, 0, 0, 0), math.Float64bits(x.Float()))
+	return e.keep(paramBinary, binary.LittleEndian.AppendUint64(raw, math.Float64bits(y.Float())))
+}
+
+// appendArray writes a PostgreSQL array with every element in quotes.
+func (e *encoder) appendArray(dst []byte, f format, v connect.Value) (_ []byte, err error) {
+	dst = append(dst, '{')
+	for i, element := range v.Elements() {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if f.class == classArray && !element.IsNull() {
+			if dst, err = e.appendArray(dst, *f.element, element); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		p, err := e.encode(f, element, column{})
+		switch {
+		case err != nil:
+			return nil, err
+		case p.kind == paramNull:
+			dst = append(dst, "NULL"...)
+		case p.kind == paramInt:
+			dst = strconv.AppendInt(dst, p.int, 10)
+		case p.kind == paramFloat:
+			dst = appendFloat(dst, p.float, 64)
+		case p.kind == paramBinary:
+			dst = append(hex.AppendEncode(append(dst, `"\\x`...), p.bytes), '"')
+		default:
+			dst = append(dst, '"')
+			for _, b := range p.bytes {
+				if b == '"' || b == '\\' {
+					dst = append(dst, '\\')
+				}
+				dst = append(dst, b)
+			}
+			dst = append(dst, '"')
+		}
+	}
+	return append(dst, '}'), nil
+}
+
+func (e *encoder) encodeTemporal(f format, v connect.Value, target column) (param, error) {
+	if f.class == classISOTime {
+		return e.keep(paramText, append(e.scratch, strings.TrimSuffix(v.Text(), "Z")...)), nil
+	}
+	if f.class == classTime || f.class == classDuration {
+		micros := v.Int() * int64(f.unit/time.Microsecond)
+		if f.unit == time.Nanosecond {
+			micros = v.Int() / 1000
+		}
+		return e.keep(paramText, appendClock(e.scratch, micros)), nil
+	}
+	if infinity := infinityOf(f, v); infinity != "" {
+		return e.keep(paramText, append(e.scratch, infinity...)), nil
+	}
+	t, err := instantOf(f, v)
+	switch {
+	case err != nil:
+		return param{}, err
+	case target.kind == kindYear:
+		return intParam(int64(t.UTC().Year())), nil
+	case f.class == classDate || f.class == classISODate:
+		return e.keep(paramText, f.calendar.append(e.scratch, t, dateOnly)), nil
+	}
+	return e.keep(paramText, f.calendar.append(e.scratch, t, e.timestampLayout())), nil
+}
+
+func infinityOf(f format, v connect.Value) string {
+	switch {
+	case v.Type() == connect.String:
+		if v.Text() == "infinity" || v.Text() == "-infinity" {
+			return v.Text()
+		}
+	case f.class == classTimestamp && v.Int() >= positiveInfinity:
+		return "infinity"
+	case f.class == classTimestamp && v.Int() <= negativeInfinity:
+		return "-infinity"
+	}
+	return ""
+}
+
+func instantOf(f format, v connect.Value) (t time.Time, err error) {
+	var n int64
+	switch {
+	case f.class == classDate:
+		return time.Unix(v.Int()*secondsPerDay, 0), nil
+	case f.class != classTimestamp:
+		if t, err = f.calendar.parse(v.Bytes()); err != nil {
+			return t, errors.New("the text is not a date or time in ISO 8601")
+		}
+		return t, nil
+	case v.Type() != connect.String:
+		n = v.Int()
+	default:
+		if n, err = strconv.ParseInt(v.Text(), 10, 64); err != nil {
+			return t, errors.New("the text is not a number, and timestamp.fields.list names the field")
+		}
+	}
+	perSecond := int64(time.Second / f.unit)
+	return time.Unix(n/perSecond, n%perSecond*int64(f.unit)), nil
+}
+
+// unavailable reports whether v is one of the forms in which Debezium sends an unchanged TOAST value.
+func (c *sinkConnector) unavailable(v connect.Value) bool {
+	if c.placeholder == "" || v.IsNull() {
+		return false
+	}
+	if t := v.Type(); t != connect.Array {
+		return (t == connect.String || t == connect.Bytes) && v.Text() == c.placeholder
+	}
+	elements := v.Elements()
+	if len(elements) == 1 && elements[0].Schema() != nil && elements[0].Schema().Name() == "io.debezium.data.Uuid" && elements[0].Type() == connect.String {
+		id := md5.Sum([]byte(c.placeholder)) // as java.util.UUID.nameUUIDFromBytes
+		id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80
+		return strings.ReplaceAll(elements[0].Text(), "-", "") == hex.EncodeToString(id[:])
+	}
+	if len(elements) == 1 && c.unavailable(elements[0]) {
+		return true
+	}
+	return len(elements) == len(c.placeholder) && slices.EqualFunc(elements, []byte(c.placeholder), func(element connect.Value, b byte) bool {
+		return (element.Type() == connect.Int32 || element.Type() == connect.Int64) && element.Int() == int64(b)
+	})
+}

@@ -1,0 +1,260 @@
+package jdbc
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+// localTimestampKey is added to Confluent's keys for a time that its instant does not give back:
+// one that the clocks of db.timezone skipped.
+const localTimestampKey = "timestamp_local"
+
+// cursor is the position after the last row that was added. Bulk mode has none.
+type cursor struct {
+	// The last row's values, as text that the server reads; empty before the first row.
+	timestamp, incrementing []byte
+	moved                   bool // since the last mark
+	overdue                 bool // a mark is due as soon as the timestamp changes
+
+	// Indexes of the current query's columns.
+	timestampAt    []int
+	incrementingAt []int // at most one
+}
+
+func (c *database) timestampLayout() layout {
+	if c.postgres() {
+		return withOffset
+	}
+	return withClock
+}
+
+func (u *cursor) restore(c *sourceConnector, offset connect.Position) error {
+	for _, key := range []string{"incrementing", "timestamp", "timestamp_nanos"} {
+		if _, whole := offset[key].(int64); !whole && offset[key] != nil {
+			return fmt.Errorf("%s must be a whole number", key)
+		}
+	}
+	if n, found := offset["incrementing"].(int64); found && c.byIncrementing() {
+		u.incrementing = strconv.AppendInt(nil, n, 10)
+	}
+	millis, found := offset["timestamp"].(int64)
+	if !found || !c.byTimestamp() {
+		return nil
+	}
+	t := time.UnixMilli(millis)
+	if nanos, found := offset["timestamp_nanos"].(int64); found { // the whole fraction of the second
+		t = time.Unix(t.Unix(), nanos)
+	}
+	u.timestamp = c.calendar.append(nil, t, c.timestampLayout())
+	if local, found := offset[localTimestampKey].(string); found {
+		if parsed, err := c.calendar.parse([]byte(local)); err == nil && parsed.Equal(t) {
+			u.timestamp = []byte(local)
+		}
+	}
+	return nil
+}
+
+func (u *cursor) offset(c *sourceConnector) (connect.Position, error) {
+	offset := connect.Position{}
+	if len(u.incrementing) > 0 {
+		n, err := strconv.ParseInt(string(u.incrementing), 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("the incrementing value %s is not a 64-bit integer", u.incrementing)
+		}
+		offset["incrementing"] = n
+	}
+	if len(u.timestamp) > 0 {
+		t, err := c.calendar.parse(u.timestamp)
+		if err != nil {
+			return nil, fmt.Errorf("the timestamp %s: %w", u.timestamp, err)
+		}
+		offset["timestamp"], offset["timestamp_nanos"] = t.UnixMilli(), int64(t.Nanosecond())
+		if back, _ := c.calendar.utc().parse(c.calendar.append(nil, t, withClock)); !sameWallClock(c.calendar, u.timestamp, t, back) {
+			offset[localTimestampKey] = string(u.timestamp)
+		}
+	}
+	return offset, nil
+}
+
+// sameWallClock reports whether text, which was parsed as t, has an offset or shows the wall clock back.
+func sameWallClock(c calendar, text []byte, t, back time.Time) bool {
+	wall, _ := c.utc().parse(text)
+	return wall.Equal(t) || wall.Equal(back)
+}
+
+// findColumns locates and checks the columns that the mode orders by.
+func (u *cursor) findColumns(c *sourceConnector, table tableName, columns []column) (err error) {
+	nullIsError := c.validateNonNull && c.query == ""
+	if c.byTimestamp() {
+		names, err := c.columnsFor(table, "timestamp.columns.mapping", c.timestampRules, c.timestamps)
+		if err != nil {
+			return err
+		}
+		if u.timestampAt, err = locate(columns, names, nullIsError); err != nil {
+			return err
+		}
+		for _, at := range u.timestampAt {
+			if !columns[at].kind.timestamp() || columns[at].kind != columns[u.timestampAt[0]].kind {
+				return fmt.Errorf("the timestamp column %s must be a timestamp or datetime, and all must have the same type", columns[at].name)
+			}
+		}
+	}
+	if !c.byIncrementing() {
+		return nil
+	}
+	names, err := c.columnsFor(table, "incrementing.column.mapping", c.incrementingRules, []string{c.incrementing})
+	if err != nil {
+		return err
+	}
+	if names[0] == "" {
+		at := slices.IndexFunc(columns, func(c column) bool { return c.autoIncrement })
+		if at < 0 {
+			return errors.New("there is no auto-increment column; set incrementing.column.name")
+		}
+		names = []string{columns[at].name}
+	}
+	if u.incrementingAt, err = locate(columns, names, nullIsError); err != nil {
+		return err
+	}
+	if column := columns[u.incrementingAt[0]]; !column.kind.integer() && (column.kind != kindDecimal || column.scale > 0) {
+		return fmt.Errorf("the incrementing column %s must be an integer", column.name)
+	}
+	return nil
+}
+
+func locate(columns []column, names []string, nullIsError bool) (indexes []int, err error) {
+	for _, name := range names {
+		at := findColumn(columns, name)
+		if at < 0 { // such as o.id, for a query that gives its tables aliases
+			at = findColumn(columns, name[strings.LastIndex(name, ".")+1:])
+		}
+		if at < 0 {
+			return nil, fmt.Errorf("there is no column %s", name)
+		}
+		indexes = append(indexes, at)
+	}
+	if nullIsError && !slices.ContainsFunc(indexes, func(at int) bool { return columns[at].notNull }) {
+		return nil, fmt.Errorf("the column %s allows null, and such rows would not be read; make it NOT NULL or set validate.non.null=false", strings.Join(names, ", "))
+	}
+	return indexes, nil
+}
+
+// condition returns the WHERE and ORDER BY clauses for the rows after the cursor.
+func (u *cursor) condition(c *sourceConnector, columns []column, now time.Time) (sql string, args []param) {
+	bind := func(p param) string {
+		args = append(args, p)
+		return placeholder(c.db.Dialect, len(args))
+	}
+	var id, afterID string
+	bindID := func() string {
+		n, _ := strconv.ParseInt(string(u.incrementing), 10, 64) // checkRow has parsed it
+		return id + " > " + bind(intParam(n)) + afterID
+	}
+	if c.byIncrementing() {
+		if id = c.db.Dialect.Quote(columns[u.incrementingAt[0]].name); c.postgres() {
+			afterID = "::bigint" // an offset may exceed the column's type
+		}
+	}
+	if !c.byTimestamp() {
+		if len(u.incrementing) == 0 {
+			return " WHERE " + id + " IS NOT NULL ORDER BY " + id, nil
+		}
+		return " WHERE " + bindID() + " ORDER BY " + id, args
+	}
+	timestamp, tick := u.timestampExpression(c, columns)
+	end := now.Add(-c.delay).Truncate(tick) // invariant 3
+	u.applyInitial(c, now)
+	start := textParam("0001-01-01 00:00:00") // leaves out zero dates and -infinity
+	if len(u.timestamp) > 0 {
+		start = textParam(string(u.timestamp))
+	}
+	sql = " WHERE " + timestamp + " < " + bind(param{kind: paramText, bytes: c.calendar.append(nil, end, c.timestampLayout())}) + " AND " + timestamp
+	switch {
+	case id == "" && len(u.timestamp) > 0:
+		return sql + " > " + bind(start) + " ORDER BY " + timestamp, args
+	case id == "":
+		return sql + " >= " + bind(start) + " ORDER BY " + timestamp, args
+	}
+	sql += " >= " + bind(start) + " AND " + id + " IS NOT NULL"
+	if len(u.incrementing) > 0 && len(u.timestamp) > 0 {
+		sql += " AND (" + timestamp + " > " + bind(start) + " OR " + bindID() + ")"
+	}
+	return sql + " ORDER BY " + timestamp + ", " + id, args
+}
+
+// timestampExpression also returns the resolution of the coarsest column.
+func (u *cursor) timestampExpression(c *sourceConnector, columns []column) (sql string, tick time.Duration) {
+	var names []string
+	digits := 6
+	for _, at := range u.timestampAt {
+		names, digits = append(names, c.db.Dialect.Quote(columns[at].name)), min(digits, columns[at].scale)
+	}
+	for tick = time.Second; digits > 0; digits-- {
+		tick /= 10
+	}
+	if len(names) == 1 {
+		return names[0], tick
+	}
+	return "COALESCE(" + strings.Join(names, ", ") + ")", tick
+}
+
+// applyInitial starts a cursor without an offset at timestamp.initial. The current time is marked,
+// or a restart would skip the rows in between.
+func (u *cursor) applyInitial(c *sourceConnector, now time.Time) {
+	if len(u.timestamp) > 0 || c.initial == noInitial {
+		return
+	}
+	if u.moved = c.initial == -1; !u.moved {
+		now = time.UnixMilli(c.initial)
+	}
+	u.timestamp, u.incrementing = c.calendar.append(nil, now, c.timestampLayout()), nil
+}
+
+func (u *cursor) timestampOf(row [][]byte) []byte {
+	for _, at := range u.timestampAt {
+		if row[at] != nil {
+			return row[at]
+		}
+	}
+	return nil
+}
+
+func (u *cursor) sameTimestamp(row [][]byte) bool {
+	return bytes.Equal(u.timestamp, u.timestampOf(row))
+}
+
+// checkRow fails for a row that no offset can stand for.
+func (u *cursor) checkRow(row [][]byte) error {
+	for _, at := range u.incrementingAt {
+		if _, err := strconv.ParseInt(connect.TextValue(row[at]).Text(), 10, 64); err != nil {
+			return fmt.Errorf("the incrementing value %s is not a 64-bit integer", row[at])
+		}
+	}
+	return nil
+}
+
+func (u *cursor) moveTo(row [][]byte) {
+	if len(u.timestampAt) > 0 {
+		u.timestamp, u.moved = append(u.timestamp[:0], u.timestampOf(row)...), true
+	}
+	for _, at := range u.incrementingAt {
+		u.incrementing, u.moved = append(u.incrementing[:0], row[at]...), true
+	}
+}
+
+// identify names a row in an error.
+func (u *cursor) identify(row [][]byte) string {
+	if len(u.incrementingAt) > 0 {
+		return " with the incrementing value " + string(row[u.incrementingAt[0]])
+	} else if len(u.timestampAt) > 0 {
+		return " with the timestamp " + string(u.timestampOf(row))
+	}
+	return ""
+}

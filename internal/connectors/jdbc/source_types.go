@@ -1,0 +1,244 @@
+package jdbc
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+// rowDecoder turns rows into structs. A struct is valid until the next row.
+type rowDecoder struct {
+	columns []column
+	schema  *connect.Schema
+	fields  []fieldDecoder
+	values  []connect.Value
+	scratch []byte // holds the values that are not the server's text
+	numbers decimals
+}
+
+type fieldDecoder func(text []byte) (connect.Value, error)
+
+func (c *sourceConnector) newRowDecoder(name string, columns []column) (d *rowDecoder, err error) {
+	d = &rowDecoder{columns: columns, values: make([]connect.Value, len(columns))}
+	spec := connect.SchemaSpec{Type: connect.Struct, Name: name}
+	for _, column := range columns {
+		field, decode := c.mapColumn(d, column)
+		// Confluent's connector leaves out columns of other types; as optional fields they are a compatible addition.
+		field.Optional = !column.notNull || column.kind == kindOther
+		if c.db.ZeroDatesAsNull && (column.kind == kindDate || column.kind == kindTimestamp || column.kind == kindYear) {
+			field.Optional, decode = true, zeroAsNull(decode)
+		}
+		schema, err := connect.NewSchema(field)
+		if err != nil {
+			return nil, connect.Fatal(fmt.Errorf("column %s: %w", column.name, err))
+		}
+		spec.Fields, d.fields = append(spec.Fields, connect.Field{Name: column.name, Schema: schema}), append(d.fields, decode)
+	}
+	d.schema, err = connect.NewSchema(spec)
+	return d, connect.Fatal(err)
+}
+
+func (d *rowDecoder) decode(row [][]byte) (_ connect.Value, err error) {
+	d.scratch = d.scratch[:0]
+	for i, text := range row {
+		if text == nil {
+			d.values[i] = connect.Value{}
+		} else if d.values[i], err = d.fields[i](text); err != nil {
+			return connect.Value{}, fmt.Errorf("column %s: %w", d.columns[i].name, err)
+		}
+	}
+	return connect.StructValue(d.schema, d.values), nil
+}
+
+// keep makes grown the scratch buffer and returns what was appended to it.
+func (d *rowDecoder) keep(grown []byte) []byte {
+	added := grown[len(d.scratch):]
+	d.scratch = grown
+	return added
+}
+
+// mapColumn follows the mapping of Confluent's connector with the vendors' drivers.
+func (c *sourceConnector) mapColumn(d *rowDecoder, column column) (connect.SchemaSpec, fieldDecoder) {
+	switch c.numericKind(column) {
+	case kindBool:
+		return connect.SchemaSpec{Type: connect.Boolean}, func(text []byte) (connect.Value, error) {
+			return connect.BoolValue(string(text) == "t" || string(text) == "1"), nil
+		}
+	case kindInt8:
+		return connect.SchemaSpec{Type: connect.Int8}, integerDecoder(connect.Int8Value)
+	case kindInt16:
+		return connect.SchemaSpec{Type: connect.Int16}, integerDecoder(connect.Int16Value)
+	case kindInt32:
+		return connect.SchemaSpec{Type: connect.Int32}, integerDecoder(connect.Int32Value)
+	case kindInt64:
+		return connect.SchemaSpec{Type: connect.Int64}, integerDecoder(connect.Int64Value)
+	case kindFloat32:
+		return connect.SchemaSpec{Type: connect.Float32}, floatDecoder(connect.Float32Value, 32)
+	case kindFloat64:
+		return connect.SchemaSpec{Type: connect.Float64}, floatDecoder(connect.Float64Value, 64)
+	case kindDecimal:
+		return d.mapDecimal(column)
+	case kindBits:
+		if column.precision <= 8 {
+			return connect.SchemaSpec{Type: connect.Int8}, decodeByte
+		}
+		fallthrough
+	case kindBytes:
+		return connect.SchemaSpec{Type: connect.Bytes}, func(raw []byte) (connect.Value, error) { return connect.BytesValue(raw), nil }
+	case kindHexBytes:
+		return connect.SchemaSpec{Type: connect.Bytes}, func(text []byte) (connect.Value, error) {
+			grown, err := hex.AppendDecode(d.scratch, bytes.TrimPrefix(text, []byte(`\x`)))
+			return connect.BytesValue(d.keep(grown)), err
+		}
+	case kindYear:
+		return connect.LogicalSpec(connect.Date), c.decodeYear
+	case kindDate:
+		return connect.LogicalSpec(connect.Date), c.decodeDate
+	case kindTime:
+		return connect.LogicalSpec(connect.Time), decodeTime
+	case kindTimestamp, kindZonedTimestamp:
+		return c.mapTimestamp(d)
+	}
+	return connect.SchemaSpec{Type: connect.String}, func(text []byte) (connect.Value, error) { return connect.TextValue(text), nil }
+}
+
+// numericKind applies numeric.mapping. A NUMERIC without a precision never becomes an integer.
+func (c *sourceConnector) numericKind(column column) kind {
+	digits := column.precision - min(column.scale, 0)
+	fits := column.precision > 0 && digits <= 18
+	switch {
+	case column.kind != kindDecimal || !c.postgres() || c.numericMapping == "" || c.numericMapping == "none":
+	case fits && (column.scale == 0 || column.scale < 0 && c.numericMapping != "precision_only"):
+		switch {
+		case digits > 9:
+			return kindInt64
+		case digits > 4:
+			return kindInt32
+		case digits > 2:
+			return kindInt16
+		}
+		return kindInt8
+	case fits && c.numericMapping == "best_fit", c.numericMapping == "best_fit_eager_double" && (column.scale > 0 || column.precision == 0):
+		return kindFloat64
+	}
+	return column.kind
+}
+
+func integerDecoder[N int8 | int16 | int32 | int64](value func(N) connect.Value) fieldDecoder {
+	return func(text []byte) (connect.Value, error) {
+		n, err := strconv.ParseInt(connect.TextValue(text).Text(), 10, 64)
+		if err != nil || int64(N(n)) != n {
+			return connect.Value{}, fmt.Errorf("the number does not fit %v; cast it to a decimal in a view or query", value(0).Type())
+		}
+		return value(N(n)), nil
+	}
+}
+
+func floatDecoder[F float32 | float64](value func(F) connect.Value, bits int) fieldDecoder {
+	return func(text []byte) (connect.Value, error) {
+		f, err := strconv.ParseFloat(connect.TextValue(text).Text(), bits)
+		if err != nil {
+			return connect.Value{}, fmt.Errorf("the number does not fit %v", value(0).Type())
+		}
+		return value(F(f)), nil
+	}
+}
+
+func decodeByte(raw []byte) (connect.Value, error) {
+	if len(raw) != 1 {
+		return connect.Value{}, errors.New("the value is not one byte")
+	}
+	return connect.Int8Value(int8(raw[0])), nil
+}
+
+func (d *rowDecoder) mapDecimal(column column) (connect.SchemaSpec, fieldDecoder) {
+	if column.precision == 0 {
+		column.scale = unlimitedScale
+	}
+	spec := connect.DecimalSpec(column.scale)
+	spec.Parameters = append(spec.Parameters, connect.Parameter{Key: "connect.decimal.precision", Value: strconv.Itoa(column.precision)})
+	if column.precision == 0 { // which is not a valid precision in Avro
+		spec.Parameters = spec.Parameters[:1]
+	}
+	return spec, func(text []byte) (connect.Value, error) {
+		grown, err := d.numbers.appendUnscaled(d.scratch, text, column.scale)
+		if err != nil {
+			return connect.Value{}, err
+		}
+		return connect.BytesValue(d.keep(grown)), nil
+	}
+}
+
+func zeroAsNull(decode fieldDecoder) fieldDecoder {
+	return func(text []byte) (connect.Value, error) {
+		if len(bytes.Trim(text, "0-:. ")) == 0 {
+			return connect.Value{}, nil
+		}
+		return decode(text)
+	}
+}
+
+func (c *sourceConnector) decodeYear(text []byte) (connect.Value, error) {
+	year, _ := (&scanner{b: text}).number()
+	if year == 0 {
+		return connect.Value{}, errNoDate
+	}
+	return connect.Int32Value(int32(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).Unix() / secondsPerDay)), nil
+}
+
+func (c *sourceConnector) decodeDate(text []byte) (connect.Value, error) {
+	t, err := c.calendar.utc().parse(text)
+	return connect.Int32Value(int32(t.Unix() / secondsPerDay)), err
+}
+
+// decodeTime converts a time with an offset to UTC, and leaves one without as it is.
+func decodeTime(text []byte) (connect.Value, error) {
+	s := scanner{b: text}
+	clock := s.clock()
+	if offset, zoned := s.offset(); zoned {
+		clock = (clock - time.Duration(offset)*time.Second + 24*time.Hour) % (24 * time.Hour)
+	}
+	if s.bad || clock > 24*time.Hour {
+		return connect.Value{}, errors.New("the time is negative or more than 24 hours, which Connect's Time cannot hold")
+	}
+	return connect.Int32Value(int32(clock / time.Millisecond)), nil
+}
+
+func (c *sourceConnector) mapTimestamp(d *rowDecoder) (connect.SchemaSpec, fieldDecoder) {
+	unit, form, _ := strings.Cut(c.granularity, "_")
+	spec, iso := connect.SchemaSpec{Type: connect.String}, "2006-01-02T15:04:05.000000"
+	switch form {
+	case "logical":
+		spec = connect.LogicalSpec(connect.Timestamp)
+	case "long":
+		spec.Type = connect.Int64
+	}
+	if unit == "nanos" {
+		iso += "000"
+	}
+	return spec, func(text []byte) (connect.Value, error) {
+		t, err := c.calendar.parse(text)
+		n := t.UnixMicro()
+		switch {
+		case err != nil || form == "logical":
+			return connect.Int64Value(t.UnixMilli()), err
+		case form == "iso_datetime_string":
+			return connect.TextValue(d.keep(t.In(c.calendar.zone).AppendFormat(d.scratch, iso))), nil
+		case unit == "nanos" && max(n, -n) > math.MaxInt64/1000:
+			return connect.Value{}, errors.New("the timestamp does not fit 64 bits of nanoseconds; use a timestamp.granularity of microseconds")
+		case unit == "nanos":
+			n *= 1000
+		}
+		if form == "long" {
+			return connect.Int64Value(n), nil
+		}
+		return connect.TextValue(d.keep(strconv.AppendInt(d.scratch, n, 10))), nil
+	}
+}
