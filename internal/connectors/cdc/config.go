@@ -153,7 +153,7 @@ func (c *Config) defineSignals(k *connect.Keys) {
 func defineUnsupported(k *connect.Keys) {
 	k.NoEffect("events go to the producer without a queue", "max.queue.size", "max.queue.size.in.bytes",
 		"poll.interval.ms", "poll.dispatch.interval.ms", "queue.provider.type", "topic.cache.size", "executor.shutdown.timeout.ms", "memory.management.")
-	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of their names", "snapshot.fetch.size", "query.fetch.size",
+	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of table.include.list", "snapshot.fetch.size", "query.fetch.size",
 		"snapshot.max.threads", "snapshot.max.threads.multiplier", "legacy.snapshot.max.threads", "snapshot.delay.ms", "streaming.delay.ms", "snapshot.tables.order.by.row.count")
 	k.NoEffect("the worker restarts a task with back-off", "retriable.restart.connector.wait.ms", "errors.max.retries", "connection.validation.timeout.ms")
 	k.NoEffect("incremental snapshots use log positions as watermarks and follow schema changes", "incremental.snapshot.watermarking.strategy",
@@ -201,6 +201,17 @@ func (c *Config) Snapshots(id TableID) (bool, error) {
 		return captured, err
 	}
 	return c.snapshotTables.match(id.String())
+}
+
+// SnapshotRank returns the index of the first entry of table.include.list that matches a table.
+// The initial snapshot reads tables in the order of their ranks, and then of their names.
+func (c *Config) SnapshotRank(id TableID) int {
+	for i := range c.tables.include {
+		if matches, _ := c.tables.include[i : i+1].match(id.String()); matches { // Captures reports the error
+			return i
+		}
+	}
+	return len(c.tables.include)
 }
 
 // SelectOverride returns the user's query for the snapshot of a table, or "".

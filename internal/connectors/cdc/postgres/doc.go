@@ -1,0 +1,35 @@
+// Package postgres captures the changes of a PostgreSQL database through a logical replication
+// slot with the plugin pgoutput. Its class name, keys, events and offsets are Debezium's.
+//
+// Invariants:
+//
+//  1. The slot is confirmed only up to the durable offset, so the server keeps every change that
+//     is not in Kafka. A slot that is ahead of the offset has therefore lost changes.
+//  2. An offset names the end of the last complete transaction and, within the next one, an LSN
+//     and the number of changes at that LSN. The server sends that transaction again in the
+//     same order.
+//  3. The log is read from a position that is not later than the state shown by any snapshot row.
+//
+// The task's goroutine owns all state. A second goroutine writes status messages to the
+// replication connection, so that the server keeps it open while the task is blocked or paused.
+//
+//	config.go       the keys
+//	source.go       opens a task and chooses between snapshot and log
+//	offset.go       the position in the log and in the snapshot
+//	publication.go  the publication and replica identities
+//	slot.go         the replication slot
+//	catalog.go      queries about tables and columns
+//	relation.go     converts the rows of a table
+//	snapshot.go     the initial snapshot
+//	cursor.go       streams the rows of a query
+//	chunk.go        reads chunks for incremental snapshots
+//	replication.go  the replication connection
+//	stream.go       follows the log
+//	change.go       turns rows, truncations and messages into events
+//	pgoutput.go     decodes the plugin's messages
+//	types.go        maps column types to schemas and parsers
+//	defaults.go     the defaults of columns
+//	text.go         parses scalars, arrays and hstore
+//	temporal.go     parses dates, times and intervals
+//	geometry.go     parses geometric types and vectors
+package postgres

@@ -1,0 +1,104 @@
+package postgres
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"barnabas/connect"
+)
+
+// lsn is a position in the write-ahead log.
+type lsn uint64
+
+func (l lsn) String() string { return fmt.Sprintf("%X/%X", uint32(l>>32), uint32(l)) }
+
+// parseLSN returns zero for anything but an LSN, such as a null.
+func parseLSN(text string) lsn {
+	high, low, _ := strings.Cut(text, "/")
+	h, _ := strconv.ParseUint(high, 16, 32)
+	l, _ := strconv.ParseUint(low, 16, 32)
+	return lsn(h<<32 | l)
+}
+
+// position is where the log is resumed (invariant 2).
+type position struct {
+	// commit is such that the transactions that commit before it have been emitted.
+	commit lsn
+	// kind is the type of the last emitted message of an incomplete transaction, or "".
+	kind   string
+	xid    uint32
+	change lsn
+	count  int64
+	micros int64
+}
+
+// snapshotPosition is where an initial snapshot is resumed.
+type snapshotPosition struct {
+	// table is that of the last emitted row, and complete a checksum of the names of those before it.
+	table    string
+	complete int64
+	// row is the greatest emitted ctid in the file, or zero if the table must be read again.
+	row, file int64
+	// xmin is the oldest transaction whose changes the first attempt did not see.
+	xmin int64
+}
+
+// offset is a stored offset, written by this connector or by Debezium.
+type offset struct {
+	position
+	// snapshot is nil unless one is incomplete.
+	snapshot *snapshotPosition
+	// debezium is set for an offset of Debezium, whose driver may have confirmed the slot beyond it.
+	debezium bool
+}
+
+func parseOffset(stored connect.Position) (o offset, err error) {
+	number := func(key string) int64 {
+		n, ok := stored[key].(int64)
+		if stored[key] != nil && (!ok || n < 0) {
+			err = connect.Fatal(fmt.Errorf("%s in the connector's offset must be a whole number; correct or reset the offset", key))
+		}
+		return n
+	}
+	o.commit, o.change, o.micros = lsn(number("lsn_commit")), lsn(number("lsn")), number("ts_usec")
+	o.xid, o.count = uint32(number("txId")), number("lsn_events_processed")
+	o.debezium = stored["writer"] == nil
+	if kind, _ := stored["messageType"].(string); kind != "COMMIT" && o.xid != 0 {
+		o.kind = kind
+	}
+	switch {
+	case o.kind == "BEGIN":
+		o.count = 0
+	case o.kind == "MESSAGE":
+		o.count = max(o.count, 1)
+	case o.xid == 0 && o.commit == 0 && stored["snapshot"] == nil:
+		o.commit = o.change // an offset that an operator has written
+	}
+	if o.commit == 0 && o.change == 0 && err == nil {
+		err = connect.Fatal(fmt.Errorf("the connector's offset has no lsn; correct or reset the offset"))
+	}
+	// Before Debezium 3.0, snapshot is true, and the last record has last_snapshot_record.
+	if (stored["snapshot"] == "INITIAL" || stored["snapshot"] == true) && stored["snapshot_completed"] != true && stored["last_snapshot_record"] != true {
+		o.snapshot = &snapshotPosition{row: number("snapshot_row"), file: number("snapshot_file"), xmin: number("snapshot_xmin"), complete: number("snapshot_done")}
+		o.snapshot.table, _ = stored["snapshot_table"].(string)
+	}
+	return o, err
+}
+
+func (p position) encode() connect.Position {
+	o := connect.Position{"writer": "barnabas", "lsn_commit": int64(p.commit), "ts_usec": p.micros}
+	at, kind := p.commit, "COMMIT"
+	if p.kind != "" {
+		at, kind = p.change, p.kind
+		o["txId"], o["lsn_events_processed"] = int64(p.xid), p.count
+	}
+	o["lsn"], o["lsn_proc"], o["messageType"] = int64(at), int64(at), kind
+	return o
+}
+
+func (p snapshotPosition) store(o connect.Position) {
+	o["snapshot"], o["snapshot_completed"], o["last_snapshot_record"] = "INITIAL", false, false
+	o["snapshot_table"], o["snapshot_row"], o["snapshot_file"], o["snapshot_xmin"] = p.table, p.row, p.file, p.xmin
+	o["snapshot_done"] = p.complete
+}

@@ -1,0 +1,126 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+// logEnd is the end of the log that a replication connection can read.
+const logEnd = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END"
+
+// slotState is a row of pg_replication_slots.
+type slotState struct {
+	restart, confirmed lsn
+	lost               bool
+	// handedOver is set if another client was using the slot a moment ago.
+	handedOver bool
+}
+
+// findSlot returns nil if the slot does not exist. It waits briefly for the server to notice
+// that the previous task has gone.
+func (s *source) findSlot(ctx context.Context) (*slotState, error) {
+	for deadline, waited := time.Now().Add(5*time.Second), false; ; waited = true {
+		rows, err := s.catalog.query(ctx, `SELECT plugin, database = current_database(), active_pid, restart_lsn, confirmed_flush_lsn, to_jsonb(s)->>'wal_status'
+			FROM pg_replication_slots s WHERE slot_name = `+literal(s.slot))
+		if err != nil || len(rows) == 0 {
+			return nil, err
+		}
+		switch r := rows[0]; {
+		case r[0] != "pgoutput" || r[1] != "t":
+			return nil, connect.Fatal(fmt.Errorf("the replication slot %s is not a pgoutput slot of the database %s; choose another slot.name", s.slot, s.database.Database))
+		case r[2] == "":
+			return &slotState{restart: parseLSN(r[3]), confirmed: parseLSN(r[4]), lost: r[5] == "lost", handedOver: waited}, nil
+		case time.Now().After(deadline):
+			return nil, restartError(fmt.Sprintf("the replication slot %s is in use by the server process %s; each connector needs its own slot.name", s.slot, r[2]))
+		}
+		if err := sleep(ctx, 50*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// gap says why the slot cannot provide the changes after an offset, or returns "". The offset may be nil.
+func (s *source) gap(slot *slotState, o *offset) string {
+	switch {
+	case slot != nil && slot.lost:
+		return "has been invalidated by the server, usually for exceeding max_slot_wal_keep_size"
+	case o == nil:
+		return ""
+	case slot == nil:
+		return "does not exist: it was dropped, or this server has replaced the one that had it"
+	case o.commit > s.endAtOpen:
+		return fmt.Sprintf("belongs to a log that ends at %v, before the connector's offset %v: the database was restored or replaced", s.endAtOpen, o.commit)
+	case s.mismatch == "trust_slot" || s.mismatch == "trust_greater_lsn":
+		return ""
+	case !o.debezium && slot.confirmed > o.commit, o.debezium && slot.restart > max(o.commit, o.change),
+		s.mismatch == "trust_offset" && slot.confirmed > max(o.commit, o.change):
+		return fmt.Sprintf("is at %v, beyond the connector's offset %v: it was recreated, advanced or read by another client", slot.confirmed, max(o.commit, o.change))
+	}
+	return ""
+}
+
+// createSlot creates the connector's slot and returns where its changes begin. If s.snapshot is
+// set, that sees exactly the transactions before. The server first waits for running transactions.
+func (s *source) createSlot(ctx context.Context) (lsn, error) {
+	options := "EXPORT_SNAPSHOT"
+	if s.failover {
+		if s.version < 170000 {
+			return 0, connect.Fatal(fmt.Errorf("slot.failover needs PostgreSQL 17, and the server is %d", s.version/10000))
+		}
+		options = "(SNAPSHOT 'export', FAILOVER)"
+	}
+	s.log.Info("creating the replication slot; this waits for the transactions that are running", "slot", s.slot)
+	return s.exportSnapshot(ctx, quote(s.slot)+" LOGICAL pgoutput "+options)
+}
+
+// temporarySlot is createSlot for a slot that only provides a snapshot and its position.
+func (s *source) temporarySlot(ctx context.Context) (lsn, error) {
+	return s.exportSnapshot(ctx, "barnabas_"+strings.ToLower(rand.Text())+" TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT")
+}
+
+func (s *source) exportSnapshot(ctx context.Context, slot string) (lsn, error) {
+	replication, err := s.login(ctx, "database")
+	if err != nil {
+		return 0, err
+	}
+	defer replication.close()
+	row, err := replication.row(ctx, "CREATE_REPLICATION_SLOT "+slot)
+	if err != nil {
+		return 0, fmt.Errorf("create a replication slot: %w", err)
+	}
+	if s.snapshot != nil {
+		err = s.snapshot.begin(ctx, row[2])
+	}
+	return parseLSN(row[1]), err
+}
+
+func (s *source) removeSlot(ctx context.Context) error {
+	slot, err := s.findSlot(ctx)
+	if slot != nil {
+		_, err = s.catalog.query(ctx, "SELECT pg_drop_replication_slot("+literal(s.slot)+")")
+	}
+	return err
+}
+
+// reportSlot sets the gauge of the log that the server keeps for the slot.
+func (s *source) reportSlot(ctx context.Context) error {
+	rows, err := s.catalog.query(ctx, "SELECT ("+logEnd+" - restart_lsn)::bigint FROM pg_replication_slots WHERE slot_name = "+literal(s.slot))
+	if len(rows) > 0 {
+		s.task.Gauge("slot_retained_bytes", float64(max(integer(rows[0][0]), 0)))
+	}
+	return err
+}

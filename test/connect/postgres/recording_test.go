@@ -1,0 +1,254 @@
+package postgres
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"barnabas/test/kit"
+)
+
+var record = flag.Bool("record", false, "run Debezium and rewrite testdata/*.events")
+
+// A scenario is a file of statements and a configuration. The statements before the first
+// "-- step" run before the snapshot; each step runs when the events before it have arrived.
+type scenario struct {
+	name, file string
+	config     []string
+}
+
+func scenarios() []scenario {
+	only := func(tables string) string { return "table.include.list=public.(step|" + tables + ")" }
+	return []scenario{
+		{"types", "types", nil},
+		{"strings", "types", []string{only("numbers|texts|times|others"), "decimal.handling.mode=string", "time.precision.mode=isostring",
+			"binary.handling.mode=hex", "interval.handling.mode=string", "hstore.handling.mode=map", "include.unknown.datatypes=true"}},
+		{"doubles", "types", []string{only("numbers|texts|times"), "decimal.handling.mode=double", "time.precision.mode=connect", "binary.handling.mode=base64"}},
+		{"micros", "types", []string{only("times"), "time.precision.mode=microseconds"}},
+		{"nanos", "types", []string{only("times"), "time.precision.mode=nanoseconds"}},
+		{"extremes", "extremes", nil},
+		{"defaults", "defaults", nil},
+		{"changes", "changes", []string{"skipped.operations=none"}},
+		{"transactions", "changes", []string{"table.include.list=public.(step|plain|whole),Other Schema.*", "provide.transaction.metadata=true", "tombstones.on.delete=false",
+			"schema.name.adjustment.mode=avro", "field.name.adjustment.mode=avro_unicode", "extended.headers.enabled=false", "message.prefix.exclude.list=note"}},
+		{"columns", "columns", []string{"schema.exclude.list=hidden", "table.exclude.list=public.ignored", "column.exclude.list=public.people.secret",
+			"message.key.columns=public.people:email,id", "column.mask.with.4.chars=public.people.name", "column.truncate.to.6.chars=.*bio,.*photo",
+			"column.mask.hash.SHA-256.with.salt.pepper=public.people.card", "column.mask.hash.v2.MD5.with.salt.salty=public.people.pin",
+			"column.propagate.source.type=.*(email|born|people.id)", "datatype.propagate.source.type=.+\\.numeric", "skip.messages.without.change=true",
+			"snapshot.select.statement.overrides=public.partial", "snapshot.select.statement.overrides.public.partial=select * from partial where v > 1"}},
+	}
+}
+
+// prepare creates the scenario's database. It returns the connector's configuration and the
+// steps, of which the first is empty: it stands for the snapshot. Each line of a step is a transaction.
+func (s scenario) prepare(t *testing.T, db *kit.Database) (config map[string]string, steps []string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", s.file+".sql"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps = strings.Split(string(text), "-- step\n")
+	config = newDatabase(t, db, steps[0]+"create table zz_step (id int primary key); insert into zz_step values (0);", s.config...)
+	for key, value := range config {
+		config[key] = strings.ReplaceAll(value, "(step|", "(zz_step|")
+	}
+	steps[0] = ""
+	for i := 1; i < len(steps); i++ {
+		steps[i] += fmt.Sprintf("insert into zz_step values (%d);\n", i)
+	}
+	return config, steps
+}
+
+// An event is a record as the JSON converter writes it with schemas.
+type event struct {
+	Topic      string
+	Key, Value *typed
+	Headers    [][2]any
+	Offset     *typed
+}
+
+type typed struct{ Schema, Payload any }
+
+func decodeJSON(t *testing.T, text []byte, into any) {
+	t.Helper()
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(into); err != nil {
+		t.Fatalf("%v: %s", err, text)
+	}
+}
+
+// runDebezium runs all scenarios in one virtual machine. It returns the events and the configuration of each.
+func runDebezium(t *testing.T, db *kit.Database, all []scenario) (recorded [][]event, configs []map[string]string) {
+	t.Helper()
+	apache, err := kit.InstallApache()
+	if err != nil {
+		t.Fatal(err)
+	}
+	plugins, err := kit.InstallDebezium("postgres")
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"-Duser.timezone=UTC", "-Dfile.encoding=UTF-8", "testdata/Record.java"}
+	var dirs []string
+	for _, s := range all {
+		config, steps := s.prepare(t, db)
+		// The second slot keeps the log for a takeover.
+		sql(t, db, config, fmt.Sprintf("create publication dbz_publication for all tables; select pg_create_logical_replication_slot('%s_copy', 'pgoutput')", config["slot.name"]))
+		lines := "connector.class=io.debezium.connector.postgresql.PostgresConnector\nname=test\npoll.interval.ms=20\n"
+		for key, value := range config {
+			lines += key + "=" + value + "\n"
+		}
+		dir := t.TempDir()
+		for name, text := range map[string]string{"config": lines, "steps": strings.Join(steps, "\f")} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dirs, configs = append(dirs, dir), append(configs, config)
+	}
+	out, err := kit.Run(apache.ProgramWith(filepath.Join(plugins, "postgres"), "512m", append(args, dirs...)...))
+	if err != nil || out.Exit != 0 {
+		t.Fatalf("Debezium: %v\n%s%s", err, out.Stdout, out.Stderr)
+	}
+	for _, dir := range dirs {
+		text, err := os.ReadFile(filepath.Join(dir, "events.jsonl"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var list []event
+		for line := range bytes.Lines(text) {
+			var e event
+			decodeJSON(t, line, &e)
+			list = append(list, e)
+		}
+		recorded = append(recorded, list)
+	}
+	return recorded, configs
+}
+
+func TestRecord(t *testing.T) {
+	if !*record {
+		t.Skip("needs -record")
+	}
+	recorded, _ := runDebezium(t, server(t), scenarios())
+	for i, s := range scenarios() {
+		if err := os.WriteFile(filepath.Join("testdata", s.name+".events"), []byte(transcript(untilLastStep(recorded[i]))), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// transcript prints events so that two runs can be compared. Each struct schema is printed once,
+// a field per line, and then named by a hash. Times and log positions become "*".
+func transcript(events []event) string {
+	p := printer{seen: map[string]bool{}}
+	for _, e := range events {
+		var headers []string
+		for _, h := range e.Headers {
+			value := h[1].(map[string]any)
+			if h[0] == "__debezium.context.runId" {
+				value["payload"] = "*"
+			}
+			name := strings.TrimPrefix(h[0].(string), "__debezium.context")
+			headers = append(headers, name+"="+compact(value["payload"]))
+		}
+		if strings.HasSuffix(e.Topic, ".transaction") {
+			mask(e.Key.Payload, "id")
+			mask(e.Value.Payload, "id")
+			sortCollections(e.Value.Payload)
+		}
+		if e.Value != nil {
+			payload := e.Value.Payload.(map[string]any)
+			mask(payload, "ts_ms", "ts_us", "ts_ns")
+			mask(payload["source"], "ts_ms", "ts_us", "ts_ns", "txId", "lsn", "sequence", "db", "version")
+			mask(payload["transaction"], "id")
+		}
+		key, value := p.typed(e.Key), p.typed(e.Value)
+		fmt.Fprintf(&p.out, "%s %s %s %s\n", e.Topic, key, value, headers)
+	}
+	return p.out.String()
+}
+
+// sortCollections removes two accidents of Java from an END event: the order of a hash table, and
+// the address of an object as the name of the messages' collection.
+func sortCollections(payload any) {
+	collections, _ := payload.(map[string]any)["data_collections"].([]any)
+	for _, c := range collections {
+		if c := c.(map[string]any); strings.Contains(c["data_collection"].(string), "LogicalDecodingMessageId@") {
+			c["data_collection"] = "LOGICAL_DECODING_MESSAGE"
+		}
+	}
+	slices.SortFunc(collections, func(a, b any) int { return strings.Compare(compact(a), compact(b)) })
+}
+
+func mask(object any, names ...string) {
+	fields, _ := object.(map[string]any)
+	for _, name := range names {
+		if fields[name] != nil {
+			fields[name] = "*"
+		}
+	}
+}
+
+type printer struct {
+	out  strings.Builder
+	seen map[string]bool
+}
+
+func (p *printer) typed(v *typed) string {
+	if v == nil {
+		return "null"
+	}
+	return p.schema(v.Schema) + compact(v.Payload)
+}
+
+func (p *printer) schema(s any) string {
+	members, _ := s.(map[string]any)
+	fields, ok := members["fields"].([]any)
+	if !ok {
+		return compact(s)
+	}
+	head := map[string]any{}
+	for name, value := range members {
+		if name != "fields" && name != "field" {
+			head[name] = value
+		}
+	}
+	text := compact(head) + "\n"
+	for _, f := range fields {
+		if _, nested := f.(map[string]any)["fields"]; nested {
+			text += fmt.Sprintf("  %s: %s\n", f.(map[string]any)["field"], p.schema(f))
+		} else {
+			text += "  " + compact(f) + "\n"
+		}
+	}
+	id := fmt.Sprintf("<%.3x>", sha256.Sum256([]byte(text)))
+	if !p.seen[id] {
+		p.seen[id] = true
+		p.out.WriteString(id + " " + text)
+	}
+	return id
+}
+
+// compact is JSON with sorted members. The long runs of the TOAST values are shortened.
+func compact(v any) string {
+	var out bytes.Buffer
+	e := json.NewEncoder(&out)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		panic(err)
+	}
+	text := strings.TrimSpace(out.String())
+	for _, unit := range []string{"t", "j", "a", "h", "YmJi", "1,"} {
+		text = strings.ReplaceAll(text, strings.Repeat(unit, 100), "("+unit+")")
+	}
+	return text
+}

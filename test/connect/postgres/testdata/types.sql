@@ -1,0 +1,32 @@
+-- Every common column type, by snapshot and by log.
+create extension hstore; create extension citext; create extension ltree;
+create type mood as enum ('sad', 'ok', 'happy');
+create type pair as (a int, b text);
+create domain positive as int check (value > 0);
+create domain price as numeric(8,2);
+create domain code as varchar(5);
+create domain small_price as price;
+create table numbers (id int primary key, i2 smallint, i4 int, i8 bigint, f4 real, f8 float8, n numeric, n10 numeric(10), n2 numeric(12,2), big numeric(38,10), m money, o oid, b bool);
+create table texts (id int primary key, t text, v varchar(10), vn varchar, c char(4), ch "char", ci citext, j json, jb jsonb, x xml, u uuid, bin bytea, e mood, lt ltree, h hstore, tv tsvector);
+create table times (id int primary key, d date, t time, t0 time(0), t3 time(3), tz timetz, ts timestamp, ts0 timestamp(0), ts3 timestamp(3), ts5 timestamp(5), tsz timestamptz, tsz0 timestamptz(0), tsz3 timestamptz(3), iv interval);
+create table others (id int primary key, b1 bit, b10 bit(10), vb varbit(20), vbn varbit, ip inet, net cidr, mac macaddr, mac8 macaddr8, r4 int4range, r8 int8range, rn numrange, rts tsrange, rtz tstzrange, rd daterange, p point, dp positive, dn price, dc code, dd small_price, comp pair, lsn pg_lsn);
+create table shapes (id int primary key, b box, s lseg, p path, g polygon, c circle, l line);
+create table arrays (id int primary key, i2 smallint[], i4 int[], i8 bigint[], f4 real[], f8 float8[], n numeric[], n2 numeric(6,2)[], b bool[], t text[], v varchar(5)[], c char(2)[], u uuid[], j jsonb[], bin bytea[], d date[], tm time[], ts timestamp[], tsz timestamptz[], e mood[], ip inet[], o oid[], iv interval[], ci citext[], r int4range[]);
+insert into numbers values (1, -32768, -2147483648, -9223372036854775808, 1.5, -2.25e100, 1234.5600, 9999999999, -0.01, 1234567890123456789012345678.0123456789, 1234567.89, 4294967295, true), (2, 32767, 2147483647, 9223372036854775807, 3.4e38, 0.1, 1000, 0, 1.28, -1234567890123456789012345678.5, -0.05, 0, false), (3, 0, 0, 0, 'NaN', '-Infinity', 'NaN', -128, 'NaN', 0, 0, 1, null), (4, 1, 1, 1, 0, 1e-300, -0.000000012, 128, -1.29, 0.0000000001, 1, 1, true);
+insert into numbers (id) values (9);
+insert into texts values (1, E'a "quoted"\\ line\n☃😀', 'Grüße', '', 'ab', 'x', 'MiXed', '{"a": [1,  2]}', '{"b":1,"a":null}', '<a>b</a>', 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', '\x00fbff10', 'happy', 'top.science', 'a=>"x \"y\""', 'a fat cat'), (2, '', '', 'v', '', 'y', '', 'null', '[]', 'text', '00000000-0000-0000-0000-000000000000', '', 'sad', '', 'k=>NULL', '');
+insert into texts (id) values (9);
+insert into times values (1, '2024-02-29', '13:14:15.123456', '13:14:15', '13:14:15.12', '13:14:15.5+02', '2024-02-29 13:14:15.123456', '2024-02-29 13:14:15', '2024-02-29 13:14:15.12', '2024-02-29 13:14:15.12345', '2024-02-29 13:14:15.1234+05:30', '2024-02-29 13:14:15+00', '2024-02-29 13:14:15.1-08', '1 year 2 months 3 days 04:05:06.78'), (2, '1969-12-31', '00:00', '23:59:59', '00:00:00.001', '00:30:00+01:30', '1969-12-31 23:59:59.999999', '1900-01-01', '1969-12-31 23:59:59.999', '1970-01-01', '2000-01-01 00:00:00+00', '1969-12-31 23:59:59+00', '2000-01-01 00:00:00+00', '-1 month 2 days -00:00:01.5'), (3, '9999-12-31', '23:59:59.999999', '00:00', '12:00', '23:00:00.123456-03', '2200-12-31 23:59:59', '2200-01-01', '2200-01-01', '2200-01-01', '9999-12-31 23:59:59.999999+00', '2200-01-01 00:00+00', '2200-01-01 00:00+00', '0');
+insert into times (id) values (9);
+insert into others values (1, '1', '1000000001', '101', '1111000011110000', '192.168.0.1/24', '10.0.0.0/8', '08:00:2b:01:02:03', '08:00:2b:01:02:03:04:05', '[1,5]', '(1,)', '[1.5,2.5)', '[2024-01-01,2024-02-01)', '[2024-01-01 00:00+02,)', 'empty', '(1.5,-2)', 7, 12.5, 'abc', 3, '(1,x)', '0/16B3748'), (2, '0', '0000000000', '', '0001', '::1', '::/0', null, null, null, null, null, null, null, null, '(0,0)', 1, -1, '', 0, null, null);
+insert into others (id) values (9);
+insert into shapes values (1, '((0,0),(1,2))', '[(0,0),(1,2)]', '[(0,0),(1,1),(2,0)]', '((0,0),(1,1),(2,0))', '<(1,2),3>', '{1,-1,0}'), (2, null, null, '((0,0),(1,1))', null, null, null);
+insert into arrays values (1, '{1,-2}', '{1,NULL,3}', '{9223372036854775807}', '{1.5}', '{0.1,NULL}', '{1.50,200}', '{1.5,-2}', '{t,f,NULL}', array['a', 'b c', '', 'NULL', null, 'q"\', '{,}'], '{ab}', '{a}', '{a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11}', array['{"a":1}'::jsonb], array['\x01ff'::bytea], '{2024-02-29}', '{13:14:15.123}', '{"2024-02-29 13:14:15.123456"}', '{"2024-02-29 13:14:15.123+02"}', '{sad,ok}', '{10.0.0.1}', '{1}', '{1 day}', '{Ab}', '{"[1,3)"}'), (2, '{}', '[2:3]={5,6}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}');
+insert into arrays (id) values (9);
+-- step
+create temporary table n as table numbers; update n set id = id + 10; insert into numbers table n;
+create temporary table t as table texts; update t set id = id + 10; insert into texts table t;
+create temporary table d as table times; update d set id = id + 10; insert into times table d;
+create temporary table o as table others; update o set id = id + 10; insert into others table o;
+create temporary table s as table shapes; update s set id = id + 10; insert into shapes table s;
+create temporary table a as table arrays; update a set id = id + 10; insert into arrays table a;
