@@ -4,6 +4,7 @@ package builtin
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/connectors/cdc/postgres"
 	"barnabas/internal/connectors/convert"
 	"barnabas/internal/connectors/file"
 	"barnabas/internal/connectors/jdbc"
@@ -17,5 +18,6 @@ func All() []connect.Plugin {
 	all = append(all, file.Plugins()...)
 	all = append(all, jdbc.Plugins()...)
 	all = append(all, transform.Plugins()...)
+	all = append(all, postgres.Plugins()...)
 	return all
 }
