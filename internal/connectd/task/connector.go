@@ -92,7 +92,25 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 			key.Errors[j] = c.secrets.hide(message)
 		}
 	}
+	hideAliases(&c.Report, config, expanded)
 	return c, nil
+}
+
+// hideAliases removes the aliases that came from a config provider from the names of keys.
+func hideAliases(report *plugins.Report, written, expanded map[string]string) {
+	for list, prefix := range map[string]string{"transforms": "transforms.", "predicates": "predicates.", "topic.creation.groups": "topic.creation."} {
+		if written[list] == expanded[list] {
+			continue
+		}
+		for alias := range strings.SplitSeq(expanded[list], ",") {
+			alias = strings.TrimSpace(alias)
+			for i := range report.Keys {
+				if key := &report.Keys[i]; strings.HasPrefix(key.Name, prefix+alias+".") {
+					key.Name, key.Group = prefix+"[hidden]"+key.Name[len(prefix+alias):], ""
+				}
+			}
+		}
+	}
 }
 
 // usable is build for a caller that runs the connector. Its errors are Fatal.
