@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"barnabas/connect/builtin"
 	"barnabas/internal/cli"
 )
 
@@ -15,7 +16,7 @@ func main() {
 		discard(syscall.SIGPIPE)
 	}
 	ctx := untilSignal(context.Background())
-	os.Exit(cli.Main(ctx, os.Args, cli.Streams{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}))
+	os.Exit(cli.Main(ctx, os.Args, cli.Streams{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Plugins: builtin.All}))
 }
 
 // discard catches a signal and does nothing with it. Unlike signal.Ignore, this is not

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"barnabas/connect"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
@@ -18,6 +19,7 @@ import (
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
+	"barnabas/internal/cli/tools/connectors"
 	"barnabas/internal/cli/tools/console"
 	"barnabas/internal/cli/tools/features"
 	"barnabas/internal/cli/tools/groups"
@@ -30,10 +32,20 @@ import (
 	"barnabas/internal/cli/tools/verifiable"
 )
 
-// Streams are what a command reads and writes.
+// Streams are what a command reads and writes, and what else it gets from its program.
 type Streams struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+	// Plugins returns the plugins of a Connect worker; nil means none. They are passed in so that
+	// only the program links their drivers.
+	Plugins func() []connect.Plugin
+}
+
+func (s Streams) plugins() []connect.Plugin {
+	if s.Plugins == nil {
+		return nil
+	}
+	return s.Plugins()
 }
 
 // command is one command of the program.
@@ -54,11 +66,14 @@ func commands() []command {
 			return run.Server(ctx, args, s.Stdout, s.Stderr)
 		}},
 		{"Run a node", "dev", "", "run a cluster of three nodes on this machine", func(ctx context.Context, args []string, s Streams) int {
-			return dev.Run(ctx, args, s.Stdout, s.Stderr)
+			return dev.Run(ctx, args, s.Stdout, s.Stderr, s.plugins()...)
 		}},
 		{"Run a node", "storage", "kafka-storage", "format and inspect log directories", offline(storage.Run)},
 		{"Run a service", "schema-registry", "schema-registry-start", "run a schema registry", schemaRegistry},
 		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},
+		{"Connect", "connect-distributed", "connect-distributed", "run a Connect worker in a group", connectDistributed},
+		{"Connect", "connect-standalone", "connect-standalone", "run a single Connect worker", connectStandalone},
+		{"Connect", "connect", "", "list, apply, describe, pause and restart connectors", waits("connect", connectors.Connect)},
 		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: explain its retention", waits("topics", topics.Topics)},
 		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},
 		{"Topics and records", "console-producer", "kafka-console-producer", "write each line of standard input to a topic", direct(console.Producer)},

@@ -35,6 +35,8 @@ func completions() []completion.Command {
 	tables["server"] = run.Completion()
 	tables["schema-registry"] = completion.OfSet(run.ServiceOptions())
 	tables["rest-proxy"] = completion.OfSet(run.ServiceOptions())
+	tables["connect-distributed"] = completion.OfSet(run.ServiceOptions())
+	tables["connect-standalone"] = completion.OfSet(run.ServiceOptions())
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

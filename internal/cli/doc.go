@@ -3,6 +3,7 @@
 // Kafka's names, "kafka-topics.sh ..." and "kafka-topics ...".
 //
 //	run/             the server and the HTTP services
+//	connectworker/   the commands that run a Connect worker
 //	dev/             a local cluster of server processes
 //	tools/           tools that connect to a cluster, one package for each family
 //	tool/            what those tools share

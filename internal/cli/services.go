@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime/debug"
 
+	"barnabas/internal/cli/connectworker"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/run"
 	"barnabas/internal/registry"
@@ -24,6 +25,16 @@ func restProxy(ctx context.Context, args []string, s Streams) int {
 		About: "Runs a REST proxy with the HTTP interfaces (v2 and v3) and the keys of Confluent's. It needs\n" +
 			"bootstrap.servers, and schema.registry.url for the formats with schemas. It listens on\n" +
 			"http://127.0.0.1:8082 unless listeners is set."})
+}
+
+// connectDistributed is the command connect-distributed.
+func connectDistributed(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, args, s, connectworker.Distributed(s.plugins()))
+}
+
+// connectStandalone is the command connect-standalone.
+func connectStandalone(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, args, s, connectworker.Standalone(s.plugins()))
 }
 
 func runService(ctx context.Context, args []string, s Streams, service run.Service) int {

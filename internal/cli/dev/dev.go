@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/connect"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/kafka"
@@ -27,8 +28,9 @@ const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--over
 
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
-already holds a cluster, that cluster is resumed. A schema registry (port 8081) and a REST
-proxy (8082) run beside the nodes; with another --port they use that port + 4 and + 5.
+already holds a cluster, that cluster is resumed. A schema registry (port 8081), a REST
+proxy (8082) and a Connect worker (8083) run beside the nodes; with another --port they use
+that port + 4, + 5 and + 6.
 KAFKA_* and BARNABAS_* settings in the environment do not apply.
 
 `
@@ -44,7 +46,7 @@ func Options() *options.Set {
 			Help: "The client port of node 1 of a new cluster; 0 picks free ports. A node also uses its port + 1 (controller) and + 3 (admin). Each further node adds 100."},
 		options.Option{Name: "log-dirs", Argument: options.Required, Value: "count", Default: "1",
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
-		options.Option{Name: "kafka-only", Help: "Do not run the schema registry and the REST proxy."},
+		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy and the Connect worker."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
 	)
@@ -59,8 +61,8 @@ type arguments struct {
 }
 
 // Run runs a cluster until ctx ends. It returns 0 after a requested stop, and 1 if the
-// cluster could not start or no node is left.
-func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+// cluster could not start or no node is left. The plugins are the Connect worker's.
+func Run(ctx context.Context, args []string, stdout, stderr io.Writer, plugins ...connect.Plugin) int {
 	set := Options()
 	err := set.Parse(args)
 	switch {
@@ -77,7 +79,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		a, err = readArguments(set)
 	}
 	if err == nil {
-		err = run(ctx, a, stdout)
+		err = run(ctx, a, plugins, stdout)
 	}
 	if err != nil {
 		printf(stderr, "barnabas dev: %v\n", err)
@@ -128,7 +130,7 @@ func readArguments(set *options.Set) (a arguments, err error) {
 	return a, nil
 }
 
-func run(ctx context.Context, a arguments, stdout io.Writer) (err error) {
+func run(ctx context.Context, a arguments, plugins []connect.Plugin, stdout io.Writer) (err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -162,7 +164,7 @@ func run(ctx context.Context, a arguments, stdout io.Writer) (err error) {
 	}
 	s := newSupervisor(c, l.start, stdout)
 	if !slices.Contains(a.given, "kafka-only") {
-		s.startServices = func() []service { return startServices(ctx, c) }
+		s.startServices = func() []service { return startServices(ctx, c, plugins) }
 	}
 	return s.run(ctx)
 }

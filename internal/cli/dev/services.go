@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/connect"
+	"barnabas/internal/connectd"
 	"barnabas/internal/httpd"
 	"barnabas/internal/registry"
 	"barnabas/internal/restproxy"
@@ -33,16 +35,32 @@ type service struct {
 	stop func() error
 }
 
-// startServices starts the schema registry and the REST proxy. The cluster stays useful without
-// them, so a failure is only reported.
-func startServices(ctx context.Context, c *cluster) []service {
+// startServices starts the schema registry, the REST proxy and the Connect worker. The cluster
+// stays useful without them, so a failure is only reported.
+func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []service {
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
 	schemas := c.startService(ctx, "schema-registry", registry.Run, map[string]string{
 		"listeners": c.serviceListener(registry.DefaultPort, 4), "kafkastore.bootstrap.servers": servers,
 		"kafkastore.topic.replication.factor": fmt.Sprint(min(c.nodes, 3))})
 	proxy := c.startService(ctx, "rest-proxy", restproxy.Run, map[string]string{
 		"listeners": c.serviceListener(restproxy.DefaultPort, 5), "bootstrap.servers": servers, "schema.registry.url": schemas.url})
-	return []service{schemas, proxy}
+	worker := c.startService(ctx, "connect", func(ctx context.Context, properties map[string]string, env httpd.Environment) error {
+		// The worker joins its group in the background. Requests wait for that.
+		env.Listening, env.Ready = env.Ready, func([]string) {}
+		return connectd.RunDistributed(ctx, plugins, properties, env)
+	}, c.workerProperties(servers))
+	return []service{schemas, proxy, worker}
+}
+
+func (c *cluster) workerProperties(servers string) map[string]string {
+	const json = "org.apache.kafka.connect.json.JsonConverter"
+	p := map[string]string{"listeners": c.serviceListener(connectd.DefaultPort, 6), "bootstrap.servers": servers, "group.id": "connect-dev",
+		"key.converter": json, "value.converter": json, "config.providers": "env,file", "offset.flush.interval.ms": "1000",
+		"offset.storage.partitions": "1", "status.storage.partitions": "1", "scheduled.rebalance.max.delay.ms": "0"}
+	for _, topic := range []string{"config", "offset", "status"} {
+		p[topic+".storage.topic"], p[topic+".storage.replication.factor"] = "_connect-"+topic, fmt.Sprint(min(c.nodes, 3))
+	}
+	return p
 }
 
 // serviceListener returns a service's usual address, or one at an offset from a chosen --port. If

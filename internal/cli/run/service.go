@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,13 +16,17 @@ import (
 
 // Service is a command that runs an HTTP service from a properties file.
 type Service struct {
-	// Name is that of the command.
-	Name string
+	// Name is that of the command, and Program that of the binary. Empty means barnabas.
+	Name, Program string
 	// About is a paragraph of the help text.
 	About string
 	// Version is that of the program.
 	Version string
 	Run     func(ctx context.Context, properties map[string]string, env httpd.Environment) error
+	// MoreFiles, if set, is what the help calls the files that may follow the first. RunWithFiles
+	// is then called instead of Run.
+	MoreFiles    string
+	RunWithFiles func(ctx context.Context, properties map[string]string, files []string, env httpd.Environment) error
 }
 
 // ServiceOptions returns the flags of every Service.
@@ -37,29 +42,33 @@ func ServiceOptions() *options.Set {
 func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	// Nobody is left to tell if the output fails.
 	printf := func(w io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(w, format, args...) }
+	command, files := cmp.Or(s.Program, "barnabas")+" "+s.Name, "[FILE]"
+	if s.MoreFiles != "" {
+		files = "[FILE [" + s.MoreFiles + "]...]"
+	}
 	set := ServiceOptions()
 	err := set.Parse(args)
 	switch {
 	case err == nil && set.HasAny("help", "h"):
-		printf(stdout, "Usage: barnabas %s [FILE] [--override key=value]...\n\n%s\n\n%s sets the log level: debug, info, warn or error.\n\n", s.Name, s.About, levelVariable)
+		printf(stdout, "Usage: %s %s [--override key=value]...\n\n%s\n\n%s sets the log level: debug, info, warn or error.\n\n", command, files, s.About, levelVariable)
 		set.Usage(stdout)
 		return 0
 	case err == nil && set.Has("version"):
 		printf(stdout, "%s\n", s.Version)
 		return 0
-	case err == nil && len(set.Rest()) > 1:
+	case err == nil && len(set.Rest()) > 1 && s.MoreFiles == "":
 		err = fmt.Errorf("unexpected argument %q: the command takes one configuration file", set.Rest()[1])
 	}
 	if err != nil {
-		printf(stderr, "barnabas %s: %v\nSee barnabas %[1]s --help.\n", s.Name, err)
+		printf(stderr, "%s: %v\nSee %[1]s --help.\n", command, err)
 		return 1
 	}
 	started := time.Now()
 	err = s.run(ctx, set, stderr, func(urls []string) {
-		printf(stdout, "barnabas %s is ready at %s (%d ms)\n", s.Name, strings.Join(urls, ", "), time.Since(started).Milliseconds())
+		printf(stdout, "%s is ready at %s (%d ms)\n", command, strings.Join(urls, ", "), time.Since(started).Milliseconds())
 	})
 	if err != nil {
-		printf(stderr, "barnabas %s: %v\n", s.Name, err)
+		printf(stderr, "%s: %v\n", command, err)
 		return 1
 	}
 	return 0
@@ -74,13 +83,13 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 		return err
 	}
 	defer keepMemory(os.Environ()).close()
-	settings := map[string]string{}
-	for _, file := range set.Rest() {
-		list, err := properties.Read(file)
+	settings, files := map[string]string{}, set.Rest()
+	if len(files) > 0 {
+		list, err := properties.Read(files[0])
 		if err != nil {
 			return err
 		}
-		settings = properties.Map(list)
+		settings, files = properties.Map(list), files[1:]
 	}
 	for _, override := range set.All("override") {
 		key, value, found := strings.Cut(override, "=")
@@ -89,10 +98,14 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 		}
 		settings[key] = value
 	}
-	return s.Run(ctx, settings, httpd.Environment{Log: log, Version: s.Version, Ready: func(urls []string) {
+	env := httpd.Environment{Log: log, Version: s.Version, Ready: func(urls []string) {
 		greet(urls)
 		if err := notify(os.Environ(), notifyReady); err != nil {
 			log.Warn("cannot notify the service manager", "error", err)
 		}
-	}})
+	}}
+	if s.MoreFiles != "" {
+		return s.RunWithFiles(ctx, settings, files, env)
+	}
+	return s.Run(ctx, settings, env)
 }

@@ -6,6 +6,7 @@ import (
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
+	"barnabas/internal/cli/tools/connectors"
 	"barnabas/internal/cli/tools/console"
 	"barnabas/internal/cli/tools/features"
 	"barnabas/internal/cli/tools/groups"
@@ -44,5 +45,10 @@ func Completion() map[string]completion.Command {
 		c.Commands = append(c.Commands, why)
 		out[name] = c
 	}
+	connect := completion.OfSet(connectors.Options())
+	for _, name := range connectors.Commands() {
+		connect.Commands = append(connect.Commands, completion.Command{Name: name})
+	}
+	out["connect"] = connect
 	return out
 }
