@@ -1,5 +1,5 @@
 // Package gen holds the generators, and the directives that rewrite the generated pages of
-// docs/reference:
+// docs/reference and docs/connect/keys:
 //
 //	go generate ./internal/gen
 //
@@ -8,4 +8,5 @@
 package gen
 
 //go:generate sh -c "go run ./configdoc > ../../docs/reference/configuration.md"
+//go:generate go run ./connectdoc ../../docs/connect/keys
 //go:generate go test -count=1 ../api ../cli ../metrics -run ^(TestReferenceIsCurrent|TestDocumentHasTheTable)$ -rewrite

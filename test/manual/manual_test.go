@@ -32,7 +32,7 @@ var elsewhere = strings.NewReplacer("go build -o barnabas ./cmd/barnabas\n", "",
 var (
 	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
 	pagePort      = regexp.MustCompile(`:(9\d\d\d|808\d)\b`)
-	devService    = regexp.MustCompile(`(?m)^ +(schema-registry|rest-proxy) +http://[\d.]+(:\d+)$`)
+	devService    = regexp.MustCompile(`(?m)^ +(schema-registry|rest-proxy|connect) +http://[\d.]+(:\d+)$`)
 	devNode       = regexp.MustCompile(`(?m)^ +(\d) +(\d+) +[\d.]+(:\d+) +[\d.]+(:\d+) +http://[\d.]+(:\d+)$`)
 )
 
@@ -41,7 +41,7 @@ func TestCommandsOfPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range []string{"README.md", "docs/start/quickstart.md", "docs/streams/quickstart.md"} {
+	for _, page := range []string{"README.md", "docs/start/quickstart.md", "docs/streams/quickstart.md", "docs/connect/quickstart.md"} {
 		t.Run(page, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("..", "..", page))
 			if err != nil {
@@ -184,7 +184,7 @@ func (r *reader) startServer(b block, last int) {
 		for i, m := range services {
 			r.ports[fmt.Sprint(":", 8081+i)] = m[2]
 		}
-		if strings.Contains(out, " is ready") && (!dev || len(nodes) == 3 && len(services) == 2) && matches(r.localize(b.output), out) {
+		if strings.Contains(out, " is ready") && (!dev || len(nodes) == 3 && len(services) == 3) && matches(r.localize(b.output), out) {
 			return
 		}
 		if !pause(ctx) {
