@@ -1,0 +1,69 @@
+package worker
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"barnabas/test/kit"
+)
+
+var barnabas *kit.Barnabas
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "connect-worker-")
+	if err == nil {
+		barnabas, err = kit.BuildBarnabas(dir)
+	}
+	exit := 1
+	if err == nil {
+		exit = m.Run()
+	} else {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	_ = os.RemoveAll(dir)
+	os.Exit(exit)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startBroker starts a Barnabas node and returns its address.
+func startBroker(t *testing.T) string {
+	t.Helper()
+	node, err := kit.NewNode(barnabas, filepath.Join(t.TempDir(), "node"))
+	check(t, err)
+	node.EndWith(t)
+	check(t, node.Start())
+	return node.Address()
+}
+
+func apache(t *testing.T) *kit.Apache {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs a JVM")
+	}
+	a, err := kit.InstallApache()
+	check(t, err)
+	return a
+}
+
+// eventually polls until the condition returns "", and fails with what it returned last.
+func eventually(t *testing.T, condition func() (problem string)) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(25 * time.Millisecond) {
+		problem := condition()
+		if problem == "" {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(problem)
+		}
+	}
+}
