@@ -62,6 +62,28 @@ func TestConnectorIsReconfiguredPausedStoppedAndDeleted(t *testing.T) {
 	})
 }
 
+func TestNewTasksWaitForAllOldOnes(t *testing.T) {
+	inBothModes(t, func(t *testing.T, c *cluster) {
+		c.put("a", 2)
+		c.awaitStates("a", Running, Running, Running)
+		slow, _ := c.task("a", 0)
+		release := make(chan struct{})
+		slow.opening.Go(func() { <-release })
+		func() {
+			defer close(release)
+			c.put("a", 2, "color", "red")
+			c.eventually("true", func() string {
+				status, _ := c.nodes[0].TaskStatus(c.ctx, TaskID{"a", 1})
+				return fmt.Sprint(status.State == Unassigned || c.totalStarts() > 2)
+			})
+			if c.totalStarts() > 2 {
+				t.Error("a new task has started beside an old one")
+			}
+		}()
+		c.awaitStarts("a", 2, 2)
+	})
+}
+
 func TestConnectorCreatedPausedIsNotPlanned(t *testing.T) {
 	inBothModes(t, func(t *testing.T, c *cluster) {
 		c.must(c.call(func(h Herder) error {

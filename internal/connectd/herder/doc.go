@@ -9,8 +9,8 @@
 // Invariants:
 //
 //  1. The worker joins only when no job is stopping, so it reports every job that still runs.
-//  2. A task starts only under an assignment that was computed after its commit record. The
-//     members have by then stopped the previous generation of the connector's tasks.
+//  2. A task starts only under an assignment that was computed after its commit record. Every
+//     member that had read the record before it joined has stopped the previous tasks by then.
 //  3. A job starts only when its predecessor on this worker has ended.
 //  4. A worker that has lost its membership stops all jobs and is not the leader.
 //  5. Only the leader writes to the config topic, one decision at a time, each based on the whole

@@ -115,7 +115,7 @@ type fakeTask struct {
 	*world
 	TaskSpec
 	cancel  context.CancelFunc
-	opening sync.WaitGroup
+	opening sync.WaitGroup // Stop waits for it
 }
 
 func (r fakeRunner) Start(spec TaskSpec) Task {
