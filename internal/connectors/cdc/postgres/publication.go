@@ -36,6 +36,9 @@ func (s *source) preparePublication(ctx context.Context) error {
 			return fmt.Errorf("prepare the publication %s (publication.autocreate.mode=%s): %w", s.publication, s.autocreate, err)
 		}
 		s.log.Info("the publication is prepared", "publication", s.publication, "mode", s.autocreate)
+		if err := s.warnWithoutIdentity(ctx); err != nil {
+			return err
+		}
 		tables, err = s.tables(ctx, s.catalog)
 	}
 	s.warnUnpublished(tables)
@@ -84,6 +87,18 @@ func (s *source) alterPublication(tables []*table, members [][]string) (statemen
 		}
 	}
 	return statements
+}
+
+func (s *source) warnWithoutIdentity(ctx context.Context) error {
+	rows, err := s.catalog.query(ctx, `SELECT c.oid::regclass FROM pg_publication_tables p JOIN pg_namespace n ON n.nspname = p.schemaname
+		JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = p.tablename
+		WHERE p.pubname = `+literal(s.publication)+` AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i
+			WHERE i.indrelid = c.oid AND (i.indisprimary AND c.relreplident = 'd' OR i.indisreplident)) ORDER BY 1 LIMIT 10`)
+	if len(rows) > 0 {
+		s.log.Warn("the server now rejects updates and deletes on published tables without a replica identity; give them a primary key or REPLICA IDENTITY FULL, "+
+			"or use publication.autocreate.mode=filtered", "tables", strings.Join(slices.Concat(rows...), ","))
+	}
+	return err
 }
 
 func (s *source) warnUnpublished(tables []*table) {
