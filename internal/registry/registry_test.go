@@ -240,3 +240,19 @@ func TestAnUnsuitableTopicOrSettingStopsTheStart(t *testing.T) {
 		}
 	}
 }
+
+// A consumer may skip a record whose schema does not exist, so an instance that cannot know must not say so.
+func TestAnUnknownIDIsNotDeniedWhileKafkaIsDown(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t)
+	url, _ := registrytest.Start(t, node.Addr())
+	if status, response := call(url, "POST", "/subjects/s/versions", `{"schema":"\"long\""}`); status != 200 {
+		t.Fatal(response)
+	}
+	node.Crash()
+	for path, want := range map[string]int{"/schemas/ids/1": 200, "/schemas/ids/2": 500, "/schemas/guids/00000000-0000-0000-0000-000000000000": 500} {
+		if status, response := call(url, "GET", path, ""); status != want {
+			t.Errorf("%s: %d %s", path, status, response)
+		}
+	}
+}

@@ -73,13 +73,21 @@ func (g *registry) findByID(r *httpd.Request) (*catalog.Snapshot, *catalog.Versi
 	s, subject := g.store.Snapshot(), catalog.Canonical(r.Query("subject"))
 	v := s.Find(int32(id), s.Resolve(subject))
 	if v == nil {
-		s = g.latest(r)
-		v = s.Find(int32(id), s.Resolve(subject))
+		var current bool
+		s, current = g.store.Latest(r.Context())
+		if v = s.Find(int32(id), s.Resolve(subject)); v == nil && !current {
+			return nil, nil, mayExist()
+		}
 	}
 	if v == nil {
 		return nil, nil, httpd.Errorf(catalog.CodeSchemaNotFound, "Schema %d not found.", id)
 	}
 	return s, v, nil
+}
+
+// mayExist replaces "not found", which would let a consumer skip a valid record.
+func mayExist() error {
+	return httpd.Errorf(catalog.CodeTimeout, "This instance does not have the schema, and cannot read the schemas topic to see whether another has registered it.")
 }
 
 func (g *registry) getByID(r *httpd.Request) (any, error) {
@@ -127,8 +135,11 @@ func (g *registry) getByGUID(r *httpd.Request) (any, error) {
 	s := g.store.Snapshot()
 	versions := s.ByGUID(r.PathValue("guid"))
 	if len(versions) == 0 {
-		s = g.latest(r)
-		versions = s.ByGUID(r.PathValue("guid"))
+		var current bool
+		s, current = g.store.Latest(r.Context())
+		if versions = s.ByGUID(r.PathValue("guid")); len(versions) == 0 && !current {
+			return nil, mayExist()
+		}
 	}
 	if len(versions) == 0 {
 		return nil, catalog.SchemaNotFound()
