@@ -76,11 +76,15 @@ type Client struct {
 	http      *http.Client
 	preferred atomic.Int32 // the index of the URL that last responded
 	cache     cache
+	parsing   chan struct{} // holds a token for each schema that is being parsed
 }
+
+// maxParsing bounds the schemas that are parsed at a time. One can take tens of megabytes.
+const maxParsing = 2
 
 // New returns a Client. It opens no connection yet.
 func New(c Config) *Client {
-	return &Client{config: c, cache: cache{entries: map[cacheKey]cacheEntry{}}, http: &http.Client{
+	return &Client{config: c, parsing: make(chan struct{}, maxParsing), cache: cache{entries: map[cacheKey]cacheEntry{}}, http: &http.Client{
 		Timeout:   requestTimeout,
 		Transport: &http.Transport{TLSClientConfig: c.TLS, IdleConnTimeout: 20 * time.Second, MaxIdleConnsPerHost: 4},
 		// Credentials go only to the configured URLs.
@@ -185,6 +189,12 @@ func (c *Client) parse(ctx context.Context, s *stored, parse func(schemas.Type, 
 	r := &resolver{client: c, seen: map[string]bool{}}
 	if err := r.resolve(ctx, s); err != nil {
 		return nil, err
+	}
+	select {
+	case c.parsing <- struct{}{}:
+		defer func() { <-c.parsing }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 	}
 	schema, err := parse(cmp.Or(s.Type, schemas.Avro), s.Text, r.sources)
 	if err != nil {
