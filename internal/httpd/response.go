@@ -45,6 +45,8 @@ func (e *Error) Status() int {
 type Raw struct {
 	ContentType string
 	Body        []byte
+	// Sent, if set, is called when the server no longer needs Body.
+	Sent func()
 }
 
 // EncodeJSON returns the JSON of v without escapes for HTML, and without a final newline.
@@ -72,7 +74,9 @@ func (r *Request) respond(result any, err error) {
 		status = r.route.successStatus()
 	}
 	if encoded, ok := result.(Raw); ok {
-		raw = encoded
+		if raw = encoded; raw.Sent != nil {
+			defer raw.Sent()
+		}
 	} else if result != nil && err == nil {
 		raw.Body, err = EncodeJSON(result)
 	}

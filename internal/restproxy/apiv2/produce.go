@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,21 +56,68 @@ type batch struct {
 	format  backend.Format
 	schemas [2]*registryclient.Schema // of keys and values
 	entries []entry
+	encoder backend.Encoder
+	out     []byte // the response
+
+	remaining atomic.Int32 // records without a result, plus one while they are being sent
+	done      chan struct{}
+}
+
+// batches holds small batches for reuse, so that a request allocates nothing per record.
+var batches = sync.Pool{New: func() any { return &batch{done: make(chan struct{}, 1)} }}
+
+// maxReusedRecords bounds the batches that are reused.
+const maxReusedRecords = 1000
+
+// release makes a batch available again. The producer must hold none of its records.
+func (b *batch) release() {
+	if cap(b.entries) > maxReusedRecords || cap(b.out) > 128*maxReusedRecords {
+		return
+	}
+	for i := range b.entries {
+		b.entries[i] = entry{delivered: b.entries[i].delivered}
+	}
+	b.schemas = [2]*registryclient.Schema{}
+	b.encoder.Reset()
+	batches.Put(b)
+}
+
+// resize makes the batch have n entries.
+func (b *batch) resize(n int) {
+	if n > cap(b.entries) {
+		b.entries = make([]entry, n)
+		for i := range b.entries {
+			e := &b.entries[i]
+			e.delivered = func(m client.RecordMetadata, err error) {
+				e.result, e.err = m, err
+				b.finish()
+			}
+		}
+	}
+	b.entries = b.entries[:n]
+}
+
+func (b *batch) finish() {
+	if b.remaining.Add(-1) == 0 {
+		b.done <- struct{}{}
+	}
 }
 
 type entry struct {
-	record client.ProducerRecord
-	result client.RecordMetadata
-	err    error
+	record    client.ProducerRecord
+	result    client.RecordMetadata
+	err       error
+	delivered func(client.RecordMetadata, error)
 }
 
 // parts names the members of a record, in the order of batch.schemas.
 func parts() [2]string { return [2]string{"key", "value"} }
 
 func (a *API) produce(r *httpd.Request) (any, error) {
-	b := &batch{topic: r.PathValue("topic"), format: backend.Binary}
+	b, bodyType := batches.Get().(*batch), r.BodyType()
+	b.topic, b.format = r.PathValue("topic"), backend.Binary
 	for _, f := range backend.Formats() {
-		if r.BodyType() == mediaTypeOf(f) {
+		if bodyType == mediaTypeOf(f) {
 			b.format = f
 		}
 	}
@@ -79,7 +128,7 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if !backend.IsTopicName(b.topic) {
 		return nil, client.ErrUnknownTopic
 	}
-	if err := backend.WithTree(r, body, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
+	if err := backend.WithTree(r, body, 3, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
 		return nil, err
 	}
 	if err := a.checkRecords(r, b); err != nil {
@@ -88,7 +137,7 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if err := a.send(r.Context(), b); err != nil {
 		return nil, err
 	}
-	return httpd.Raw{Body: b.response()}, nil
+	return httpd.Raw{Body: b.response(), Sent: b.release}, nil
 }
 
 func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
@@ -107,8 +156,8 @@ func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
 	if err := a.findSchemas(r.Context(), b, tree); err != nil {
 		return err
 	}
-	b.entries = make([]entry, records.Len())
-	var encoder backend.Encoder
+	b.resize(records.Len())
+	hasSchemas := b.format.SchemaType() != ""
 	for i, record := range records.Items() {
 		if record.Kind() != jsontree.Object {
 			return httpd.Errorf(400, "Malformed request: record %d must be an object.", i)
@@ -116,11 +165,11 @@ func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
 		var encoded [2][]byte
 		for part, name := range parts() {
 			value := record.Get(name)
-			if b.format.SchemaType() != "" && b.schemas[part] == nil && !backend.IsNull(value) {
+			if hasSchemas && b.schemas[part] == nil && !backend.IsNull(value) {
 				return httpd.Errorf(codeKeySchemaMissing+part, "Record %d has a %s, but the request has neither %[2]s_schema nor %[2]s_schema_id.", i, name)
 			}
 			var err error
-			if encoded[part], err = encoder.Encode(b.format, b.schemas[part], value); err != nil {
+			if encoded[part], err = b.encoder.Encode(b.format, b.schemas[part], value); err != nil {
 				return httpd.Errorf(400, "The %s of record %d cannot be encoded: %v.", name, i, err)
 			}
 		}
@@ -205,26 +254,16 @@ func (a *API) checkRecords(r *httpd.Request, b *batch) error {
 func (a *API) send(ctx context.Context, b *batch) error {
 	accepting, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	done := make(chan struct{})
-	var remaining atomic.Int32
-	remaining.Store(1)
-	finish := func() {
-		if remaining.Add(-1) == 0 {
-			close(done)
-		}
-	}
+	b.remaining.Store(1)
 	for i := range b.entries {
 		if e := &b.entries[i]; e.err == nil {
-			remaining.Add(1)
-			a.Producer.Send(accepting, e.record, func(m client.RecordMetadata, err error) {
-				e.result, e.err = m, err
-				finish()
-			})
+			b.remaining.Add(1)
+			a.Producer.Send(accepting, e.record, e.delivered)
 		}
 	}
-	finish()
+	b.finish()
 	select {
-	case <-done:
+	case <-b.done:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -232,7 +271,7 @@ func (a *API) send(ctx context.Context, b *batch) error {
 }
 
 func (b *batch) response() []byte {
-	out := append(make([]byte, 0, 64*len(b.entries)+64), `{"offsets":[`...)
+	out := append(slices.Grow(b.out[:0], 72*len(b.entries)+64), `{"offsets":[`...)
 	for i := range b.entries {
 		if i > 0 {
 			out = append(out, ',')
@@ -260,5 +299,6 @@ func (b *batch) response() []byte {
 			out = append(out, "null"...)
 		}
 	}
-	return append(out, '}')
+	b.out = append(out, '}')
+	return b.out
 }

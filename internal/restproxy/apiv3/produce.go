@@ -100,7 +100,7 @@ func (c call) produceBatch() (any, error) {
 	var ids []string
 	var deliveries []*delivery
 	if err == nil {
-		err = backend.WithTree(c.Request, body, func(tree jsontree.Value) (err error) {
+		err = backend.WithTree(c.Request, body, 5, func(tree jsontree.Value) (err error) {
 			ids, deliveries, err = c.encodeEntries(tree.Get("entries"))
 			return err
 		})
@@ -182,7 +182,7 @@ func (c call) produceStream() (any, error) {
 		}
 		d := &delivery{done: make(chan struct{})}
 		if more = err == nil; more {
-			err = backend.WithTree(c.Request, text, func(tree jsontree.Value) error {
+			err = backend.WithTree(c.Request, text, 3, func(tree jsontree.Value) error {
 				d = c.encode(&encoder, tree)
 				return d.err
 			})

@@ -67,6 +67,13 @@ type Encoder struct {
 // blockBytes is the usual size of an Encoder's blocks.
 const blockBytes = 16 << 10
 
+// Reset lets the Encoder overwrite its results.
+func (e *Encoder) Reset() {
+	if e.block = e.block[:0]; cap(e.scratch) > blockBytes {
+		e.scratch = nil
+	}
+}
+
 // Encode returns the bytes of a key or value; nil if it is absent or null. schema is needed for the
 // formats that have one.
 func (e *Encoder) Encode(f Format, schema *registryclient.Schema, v jsontree.Value) (_ []byte, err error) {
@@ -117,7 +124,7 @@ func (b *Backend) AppendJSON(ctx context.Context, dst []byte, f Format, at regis
 		parser := parsers.Get().(*jsontree.Parser)
 		defer parsers.Put(parser)
 		defer parser.Reset()
-		tree, err := parser.Parse(data)
+		tree, err := parser.ParseOuter(data, 0)
 		if err != nil {
 			return dst, fmt.Errorf("it is not JSON: %w", err)
 		}

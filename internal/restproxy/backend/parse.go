@@ -15,8 +15,9 @@ const nodeBytes = 40
 var parsers = sync.Pool{New: func() any { return new(jsontree.Parser) }}
 
 // WithTree parses a JSON object and calls use with it. The tree keeps the order of members and the
-// digits of numbers, and is valid only during the call.
-func WithTree(r *httpd.Request, data []byte, use func(jsontree.Value) error) error {
+// digits of numbers, and is valid only during the call. Keys and values lie below levels containers,
+// and are only for an Encoder.
+func WithTree(r *httpd.Request, data []byte, levels int, use func(jsontree.Value) error) error {
 	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
 	if len(data) == 0 {
 		return httpd.Errorf(422, "The request needs a JSON body.")
@@ -35,7 +36,7 @@ func WithTree(r *httpd.Request, data []byte, use func(jsontree.Value) error) err
 		parsers.Put(parser)
 		_ = r.Reserve(-reserved) // returning memory cannot fail
 	}()
-	tree, err := parser.Parse(data)
+	tree, err := parser.ParseOuter(data, levels)
 	switch {
 	case err != nil:
 		return httpd.Errorf(400, "Malformed JSON: %v.", err)

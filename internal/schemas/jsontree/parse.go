@@ -18,6 +18,8 @@ type Parser struct {
 	values int
 	nodes  Value
 	schema bool // the text is a schema, and may hold comments
+	// verbatimDepth is the depth of the containers that ParseOuter may keep as text, or 0.
+	verbatimDepth int
 }
 
 // ParseSchema parses the text of a schema. As in Java's schema parsers,
@@ -136,6 +138,13 @@ func (p *Parser) literal(kind Kind, text string) error {
 func (p *Parser) container(kind Kind, closer byte, depth int) error {
 	if depth > limits.Depth {
 		return limits.TooDeep()
+	}
+	if depth == p.verbatimDepth {
+		if end := skipCanonical(p.text, p.pos, depth-1); end > 0 {
+			p.add(kind, p.text[p.pos:end])
+			p.pos = end
+			return nil
+		}
 	}
 	at, n := len(p.nodes), int32(0)
 	p.add(kind, "")

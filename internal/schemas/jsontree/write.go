@@ -22,6 +22,9 @@ const (
 
 // Append writes v without white space.
 func Append(dst []byte, v Value, style Style) []byte {
+	if v.Kind() >= Array && v.Text() != "" { // from ParseOuter
+		return append(dst, v.Text()...)
+	}
 	switch v.Kind() {
 	case String:
 		return AppendString(dst, v.Text())
