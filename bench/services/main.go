@@ -70,7 +70,6 @@ func run() (err error) {
 		}
 		*binary = built.Binary
 	}
-	http.DefaultTransport.(*http.Transport).MaxIdleConnsPerHost = *workers
 	p, err := startPlatform(dir)
 	defer p.stop()
 	if err != nil {
@@ -83,14 +82,8 @@ func run() (err error) {
 	if _, err := request(p.registry+"/subjects/orders/versions", "application/json", []byte(schema)); err != nil {
 		return err
 	}
-	get := func(url string) func() error {
-		return func() error {
-			body, err := request(url+"/schemas/ids/1", "", nil)
-			if err == nil && string(body) != schema {
-				err = fmt.Errorf("%s returned %s", url, body)
-			}
-			return err
-		}
+	get := func(url string) func() (worker, error) {
+		return callers(url+"/schemas/ids/1", "", nil, func(body []byte) bool { return string(body) == schema })
 	}
 	return compare("Schema by id, requests/s; bare net/http", 1, get(p.registry), get(p.bare))
 }
@@ -125,13 +118,9 @@ func compareProducing(p *platform) (err error) {
 		entries = append(entries, `{"key":`+key+`,"value":`+value+`}`)
 	}
 	body := []byte(`{"records":[` + strings.Join(entries, ",") + `]}`)
-	viaProxy := func() error {
-		response, err := request(p.proxy+"/topics/orders", jsonType, body)
-		if err == nil && bytes.Count(response, []byte(`"error_code":null`)) != batchRecords {
-			err = fmt.Errorf("the proxy returned %s", response)
-		}
-		return err
-	}
+	viaProxy := callers(p.proxy+"/topics/orders", jsonType, body, func(response []byte) bool {
+		return bytes.Count(response, []byte(`"error_code":null`)) == batchRecords
+	})
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": p.broker, "linger.ms": "0"})
 	if err != nil {
 		return err
@@ -155,16 +144,28 @@ func compareProducing(p *platform) (err error) {
 		}
 		return nil
 	}
-	return compare("Batches of 100 JSON records, records/s; client", batchRecords, viaProxy, direct)
+	return compare("Batches of 100 JSON records, records/s; client", batchRecords, viaProxy, func() (worker, error) { return function(direct), nil })
 }
 
+// worker makes one call after the other.
+type worker interface {
+	call() error
+	io.Closer
+}
+
+// function is a worker without a connection.
+type function func() error
+
+func (f function) call() error { return f() }
+func (function) Close() error  { return nil }
+
 // compare measures the two in turns and prints a row. Each call does so many units of work.
-func compare(name string, units float64, ours, peer func() error) error {
+func compare(name string, units float64, ours, peer func() (worker, error)) error {
 	var rates [2][]float64
 	var ratios []float64
 	for round := range *rounds {
-		for i, call := range []func() error{ours, peer} {
-			perSecond, err := rate(call)
+		for i, open := range []func() (worker, error){ours, peer} {
+			perSecond, err := rate(open)
 			if err != nil {
 				return err
 			}
@@ -177,9 +178,16 @@ func compare(name string, units float64, ours, peer func() error) error {
 }
 
 // rate returns the calls per second of all workers together.
-func rate(call func() error) (float64, error) {
-	if err := call(); err != nil {
-		return 0, err
+func rate(open func() (worker, error)) (_ float64, err error) {
+	all := make([]worker, *workers)
+	for w := range all {
+		if all[w], err = open(); err != nil {
+			return 0, err
+		}
+		defer func() { err = errors.Join(err, all[w].Close()) }()
+		if err := all[w].call(); err != nil {
+			return 0, err
+		}
 	}
 	var calls atomic.Int64
 	var group sync.WaitGroup
@@ -187,7 +195,7 @@ func rate(call func() error) (float64, error) {
 	for w := range errs {
 		group.Go(func() {
 			for ; errs[w] == nil && time.Since(started) < *span; calls.Add(1) {
-				errs[w] = call()
+				errs[w] = all[w].call()
 			}
 		})
 	}
