@@ -87,7 +87,7 @@ func DecodeOrLatin1(data []byte) ([]byte, error) {
 // decode converts UTF-16 and UTF-32 and removes marks. It does not validate UTF-8.
 func decode(data []byte) ([]byte, error) {
 	text := data
-	if width, order := detect(data); width > 1 {
+	if width, order := Detect(data); width > 1 {
 		var err error
 		if text, err = decodeWide(data, width, order); err != nil {
 			return nil, err
@@ -100,8 +100,9 @@ func decode(data []byte) ([]byte, error) {
 	return removeMarks(text), nil
 }
 
-// detect returns the size of a code unit and its byte order.
-func detect(data []byte) (width int, order binary.ByteOrder) {
+// Detect returns the size of a code unit of the text that starts with data, and its byte
+// order, which is nil for a size of 1.
+func Detect(data []byte) (width int, order binary.ByteOrder) {
 	le, be := binary.LittleEndian, binary.BigEndian
 	first := func(unit uint32) bool { return unit == 0xFEFF || unit > 0 && unit < 0x100 }
 	switch {

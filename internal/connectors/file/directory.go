@@ -1,0 +1,160 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/connect"
+)
+
+type directoryConnector struct {
+	directory, topic, format, encodingName string
+	include, exclude                       []string
+	scanInterval, quiet, retention         time.Duration
+	maxFiles, maxLine                      int
+	addHeaders                             bool
+
+	delimiter           string
+	columns             []string
+	skipLines           int
+	hasHeader, padShort bool
+	// trustHeader is set if the configuration says where the header is or what it holds.
+	trustHeader bool
+}
+
+func (c *directoryConnector) Define(k *connect.Keys) {
+	k.String(&c.directory, "directory", "", "Directory whose files are read and followed. Subdirectories are not.").Required()
+	k.String(&c.topic, "topic", "", "Topic that receives the records.").Required()
+	k.String(&c.format, "format", "lines", "lines makes a string of each line, csv a struct of each row, and jsonl a value without a schema of each line.").OneOf("lines", "csv", "jsonl").Importance("HIGH")
+	k.List(&c.include, "file.pattern", "*", "Names of the files to read, with the wildcards *, ? and [a-z], in any case.").Importance("HIGH").Check(checkPatterns)
+	k.List(&c.exclude, "file.exclude", ".*,~$*,*~,*.tmp,*.part,*.gz,*.zst,*.xz,*.bz2", "Names of the files not to read, written as in file.pattern.").Check(checkPatterns)
+	k.String(&c.encodingName, "encoding", "auto", "Encoding of the files. auto recognizes UTF-8, UTF-16 and UTF-32, and reads a record that is none of them as Windows-1252.").
+		OneOf("auto", "UTF-8", "UTF-16LE", "UTF-16BE", "windows-1252")
+	k.Millis(&c.quiet, "file.quiet.ms", time.Minute, "How long a file must stay unchanged before a last line without a line ending is read. 0 suits files that are complete when they appear; -1 means never.").Min(-1)
+	k.Bool(&c.addHeaders, "add.headers", false, "Whether each record gets the headers file.name and file.line.")
+	k.Millis(&c.scanInterval, "scan.interval.ms", time.Second, "Time between two looks at the directory.").Min(1).Importance("LOW")
+	k.Millis(&c.retention, "offset.retention.ms", time.Hour, "How long the offset of a file is kept after the file has gone.").Min(0).Importance("LOW")
+	k.Int(&c.maxFiles, "max.files", 100_000, "Greatest number of entries in the directory. With more the task reports an error.").Min(1).Importance("LOW")
+	k.Int(&c.maxLine, "max.line.bytes", 1<<20, "Length of the longest line or row. A longer one is a bad record under errors.tolerance.").Min(1).Max(lineLimit).Importance("LOW")
+	k.Group("CSV")
+	k.String(&c.delimiter, "csv.delimiter", "auto", "One ASCII character, or tab. auto obeys a line sep= and otherwise chooses among comma, semicolon, tab and |.")
+	k.Bool(&c.hasHeader, "csv.header", true, "Whether the first row names the columns.")
+	k.List(&c.columns, "csv.columns", "", "Names of the columns, which replace those of the header.")
+	k.Int(&c.skipLines, "csv.skip.lines", 0, "Number of lines to skip at the start of each file, such as a title. Unless it is set, a file whose header looks like a title is refused.").Min(0)
+	k.Bool(&c.padShort, "csv.pad.short.rows", false, "Whether a row with too few fields is filled with nulls. Otherwise it is a bad record.")
+	k.Validate(func() error { return c.validateCSV(k) })
+}
+
+func checkPatterns(text string) error {
+	for pattern := range strings.SplitSeq(text, ",") {
+		if _, err := filepath.Match(pattern, ""); err != nil || strings.Contains(pattern, "/") {
+			return errors.New("each item must be a file name with the wildcards *, ? and [a-z], and no directory")
+		}
+	}
+	return nil
+}
+
+func (c *directoryConnector) validateCSV(k *connect.Keys) error {
+	if c.format != "csv" {
+		c.hasHeader = false
+		for _, key := range []string{"csv.delimiter", "csv.header", "csv.columns", "csv.skip.lines", "csv.pad.short.rows"} {
+			if _, set := k.Lookup(key); set {
+				return connect.Invalid(key, "it applies only with format=csv")
+			}
+		}
+	}
+	_, c.trustHeader = k.Lookup("csv.skip.lines")
+	c.trustHeader = c.trustHeader || len(c.columns) > 0
+	if written, _ := k.Lookup("csv.delimiter"); written == "\t" || written == " " {
+		c.delimiter = written
+	} else if strings.EqualFold(c.delimiter, "tab") || c.delimiter == `\t` {
+		c.delimiter = "\t"
+	}
+	if c.delimiter != "auto" && (len(c.delimiter) != 1 || c.delimiter == `"`) {
+		return connect.Invalid("csv.delimiter", "it must be auto, tab, or one ASCII character that is not a quote")
+	}
+	return nil
+}
+
+// selects reports whether a file is to be read from its start.
+func (c *directoryConnector) selects(name string) bool {
+	matches := func(pattern string) bool {
+		ok, _ := filepath.Match(strings.ToLower(pattern), strings.ToLower(name)) // Define has checked the patterns
+		return ok
+	}
+	return slices.ContainsFunc(c.include, matches) && !slices.ContainsFunc(c.exclude, matches)
+}
+
+func (c *directoryConnector) ExactlyOnce() bool { return true }
+
+// Plan gives all tasks the same configuration. Each finds its files by invariant 2.
+func (c *directoryConnector) Plan(_ context.Context, maxTasks int) (connect.Plan, error) {
+	return connect.Plan{Tasks: slices.Repeat([]map[string]string{{}}, maxTasks)}, nil
+}
+
+func (c *directoryConnector) OpenSource(_ context.Context, task connect.SourceTask) (connect.Source, error) {
+	s := &directorySource{directoryConnector: c, task: task, now: time.Now, files: map[fileID]*listedFile{}, losses: 1}
+	s.reader.buffer, s.reader.schemas = make([]byte, windowSize), map[string]*connect.Schema{}
+	for _, partition := range task.CommittedPartitions() {
+		offset := task.Committed(partition)
+		if offset == nil {
+			continue
+		}
+		cursor, err := parseCursor(partition, offset)
+		if err != nil {
+			return nil, connect.Fatal(err)
+		}
+		if s.owns(cursor.signature) {
+			s.lost = append(s.lost, cursor)
+		}
+	}
+	return s, nil
+}
+
+type directorySource struct {
+	*directoryConnector
+	task connect.SourceTask
+	now  func() time.Time
+
+	files map[fileID]*listedFile
+	// lost holds the cursors that have no file, and losses counts how often one was added.
+	lost   []*cursor
+	losses int
+	// queue holds the files with something to read, the least recently modified first.
+	queue   []*listedFile
+	scanned time.Time
+	reader  readBuffers
+}
+
+func (s *directorySource) owns(signature uint32) bool {
+	id, count := s.task.ID()
+	return int(signature%uint32(count)) == id
+}
+
+func (s *directorySource) Poll(ctx context.Context, batch connect.Batch) error {
+	wait := s.scanInterval - s.now().Sub(s.scanned)
+	if wait > 0 && len(s.queue) == 0 {
+		sleep(ctx, min(wait, 500*time.Millisecond))
+		return nil
+	}
+	if wait <= 0 {
+		if err := s.scan(ctx, batch); err != nil {
+			return err
+		}
+		s.scanned = s.now()
+	}
+	if len(s.queue) == 0 {
+		return nil
+	}
+	more, err := s.read(ctx, batch, s.queue[0])
+	if !more {
+		s.queue[0].layout, s.queue = nil, s.queue[1:]
+	}
+	return err
+}
+
+func (s *directorySource) Close() error { return nil }
