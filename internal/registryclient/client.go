@@ -136,6 +136,22 @@ func (c *Client) ByVersion(ctx context.Context, subject string, version int32) (
 	})
 }
 
+// VersionOf returns the version of a subject that has the schema of an id, or 0. It is not cached.
+func (c *Client) VersionOf(ctx context.Context, id int32, subject string) (int32, error) {
+	var versions []stored
+	path := "/schemas/ids/" + strconv.Itoa(int(id)) + "/versions?deleted=true&subject=" + url.QueryEscape(subject)
+	if err := c.call(ctx, http.MethodGet, path, nil, &versions); err != nil {
+		return 0, err
+	}
+	var version int32
+	for _, v := range versions {
+		if v.Subject == subject {
+			version = max(version, v.Version)
+		}
+	}
+	return version, nil
+}
+
 func (c *Client) fetch(ctx context.Context, path string, s stored) (*Schema, error) {
 	if err := c.call(ctx, http.MethodGet, path, nil, &s); err != nil {
 		return nil, err

@@ -51,6 +51,9 @@ func Parse(text string, references iter.Seq2[string, string]) (s *Schema, err er
 	return s, nil
 }
 
+// File returns the compiled file.
+func (s *Schema) File() protoreflect.FileDescriptor { return s.file }
+
 // Text returns the file as text, without comments.
 func (s *Schema) Text() string { return s.text }
 
