@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"barnabas/internal/registryclient"
 )
 
 // setting is a choice of converter. envelope concerns only JsonConverter.
@@ -37,19 +40,20 @@ func (s setting) advice(part string, current setting) string {
 // "key", "value" or "header". It adds nothing if the current setting is the one that fits.
 func diagnose(err error, part string, current setting, b []byte) error {
 	looks, fits, alternative := classify(b)
+	_, unknownID := errors.AsType[*registryclient.Error](err)
 	switch {
-	case fits == current:
+	case !unknownID && (fits == current || fits.usesRegistry() && current.usesRegistry()):
 		return err
-	case fits.usesRegistry() && current.usesRegistry():
-		// The registry does not know the id, so the bytes may only resemble its wire format.
-		if err = fmt.Errorf("%w. Check that %s.converter.schema.registry.url names the producer's registry", err, part); len(b) == 8 {
+	case unknownID && fits.usesRegistry():
+		// The bytes may only resemble the wire format.
+		if err = fmt.Errorf("%w; check that %s.converter.schema.registry.url names the producer's registry", err, part); len(b) == 8 {
 			err = fmt.Errorf("%w; if the %s is an 8-byte number, %s", err, part, setting{class: longClass}.advice(part, current))
 		}
 		return err
 	case fits.usesRegistry() && part == "header":
 		fits, alternative = setting{class: bytesClass}, ""
 	}
-	return fmt.Errorf("%w. The %s looks like %s: %s%s", err, part, looks, fits.advice(part, current), alternative)
+	return fmt.Errorf("%w; the %s looks like %s: %s%s", err, part, looks, fits.advice(part, current), alternative)
 }
 
 // classify guesses the format of b. Its texts contain nothing of b but a length or a schema id.

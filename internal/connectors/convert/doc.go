@@ -3,9 +3,12 @@
 //
 // Files:
 //
-//	plugins.go   the list of converters
-//	simple.go    bytes, booleans, numbers and header literals
-//	string.go    StringConverter and its character sets
-//	json.go      JsonConverter
-//	diagnose.go  what bytes that cannot be decoded look like
+//	plugins.go           the list of converters
+//	simple.go            bytes, booleans, numbers and header literals
+//	string.go            StringConverter and its character sets
+//	json.go              JsonConverter
+//	registry.go          schema ids and errors of the converters that use a schema registry
+//	registry_keys.go     their common keys
+//	registry_formats.go  what differs between Avro, Protobuf and JSON Schema
+//	diagnose.go          what bytes that cannot be decoded look like
 package convert

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/schemas"
 	"barnabas/serde"
 )
 
@@ -34,6 +35,9 @@ func Plugins() []connect.Plugin {
 		fixed("Float", connect.Float32, 4),
 		fixed("Double", connect.Float64, 8),
 		{Name: apache + "storage.SimpleHeaderConverter", New: func() connect.Configurable { return new(simpleHeaders) }},
+		registered(schemas.Avro, func() schemaFormat { return new(avroFormat) }),
+		registered(schemas.Protobuf, func() schemaFormat { return new(protobufFormat) }),
+		registered(schemas.JSON, func() schemaFormat { return new(jsonSchemaFormat) }),
 	}
 }
 

@@ -117,5 +117,5 @@ func (h *simpleHeaders) DecodeHeader(_, _ string, b []byte) (connect.Value, erro
 	if b == nil {
 		return connect.Value{}, nil
 	}
-	return h.parser.Parse(connect.TextValue(validUTF8(b)).Text()), nil
+	return h.parser.Parse(connect.TextValue(codec.ValidUTF8(b)).Text()), nil
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"barnabas/connect"
+	"barnabas/internal/connectors/convert/codec"
 	"barnabas/internal/connectors/convert/textvalue"
 )
 
@@ -87,7 +88,7 @@ func (f *stringFormat) decode(b []byte) (connect.Value, error) {
 	case b == nil:
 		return connect.Null(s), nil
 	case f.charset == charsetUTF8:
-		return connect.TextValue(validUTF8(b)).As(s), nil
+		return connect.TextValue(codec.ValidUTF8(b)).As(s), nil
 	case f.charset >= charsetUTF16:
 		return connect.StringValue(f.decodeUTF16(b)).As(s), nil
 	}
@@ -121,22 +122,4 @@ func (f *stringFormat) decodeUTF16(b []byte) string {
 		units = append(units, utf8.RuneError)
 	}
 	return string(utf16.Decode(units))
-}
-
-// validUTF8 returns b, or a copy in which each incomplete or invalid sequence is U+FFFD, as in Java.
-func validUTF8(b []byte) []byte {
-	if utf8.Valid(b) {
-		return b
-	}
-	out := make([]byte, 0, len(b)+8)
-	for len(b) > 0 {
-		r, size := utf8.DecodeRune(b)
-		if r == utf8.RuneError && size == 1 {
-			for size < len(b) && !utf8.FullRune(b[:size+1]) {
-				size++
-			}
-		}
-		out, b = utf8.AppendRune(out, r), b[size:]
-	}
-	return out
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 
 	"barnabas/connect"
 	"barnabas/internal/schemas/limits"
@@ -99,6 +100,24 @@ func Scrub(name string) string {
 		return "x" + string(b)
 	}
 	return string(b)
+}
+
+// ValidUTF8 returns b, or a copy in which each incomplete or invalid sequence is U+FFFD, as in Java.
+func ValidUTF8(b []byte) []byte {
+	if utf8.Valid(b) {
+		return b
+	}
+	out := make([]byte, 0, len(b)+8)
+	for len(b) > 0 {
+		r, size := utf8.DecodeRune(b)
+		if r == utf8.RuneError && size == 1 {
+			for size < len(b) && !utf8.FullRune(b[:size+1]) {
+				size++
+			}
+		}
+		out, b = utf8.AppendRune(out, r), b[size:]
+	}
+	return out
 }
 
 // Builder allocates the values of decoded records. The zero Builder is ready for one goroutine.

@@ -1,8 +1,8 @@
 // Package jsonvalue converts between Connect values and JSON, with the bytes of Apache Kafka's
 // JsonConverter.
 //
-// An Encoder or Decoder belongs to one goroutine, and its options do not change after its first
-// use. Errors never contain a record's data.
+// An Encoder or Decoder belongs to one goroutine, and its options, except Decoder.Schema, do not
+// change after its first use. Errors never contain a record's data.
 //
 // Files:
 //
