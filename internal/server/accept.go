@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -97,11 +98,23 @@ func (l *listener) admit(conn *net.TCPConn) error {
 			return net.ErrClosed
 		}
 	}
-	if !s.add(newConn(s, l, s.options.wrap(t), ip)) {
+	if !s.add(l.connect(t, ip)) {
 		s.quota.leave(ip, l)
 		return net.ErrClosed
 	}
 	return nil
+}
+
+// connect makes the connection of a socket, with TLS if the listener has it.
+func (l *listener) connect(socket *tcp, ip netip.Addr) *Conn {
+	s := l.server
+	if l.options.TLS == nil {
+		return newConn(s, l, s.options.wrap(socket), ip)
+	}
+	secure := newTLS(socket, l.options.TLS, s.options.Pool)
+	c := newConn(s, l, s.options.wrap(secure), ip)
+	secure.established = c.establishedTLS
+	return c
 }
 
 // setOptions sets what the operator asked for; otherwise the kernel sizes the

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/base/budget"
 	"barnabas/internal/base/bufpool"
 	"barnabas/internal/kafka"
+	"barnabas/internal/security"
 	"barnabas/internal/wire"
 )
 
@@ -36,6 +37,9 @@ type Conn struct {
 	moved      atomic.Int64 // bytes in and out
 	memory     atomic.Int32 // a memoryState
 
+	identity            atomic.Pointer[security.Identity]
+	authenticatingSince atomic.Int64 // Unix nanoseconds, or 0 if the client is authenticated
+
 	// owned by the janitor
 	seen int64     // moved, when it last looked
 	slow time.Time // since when the client has kept memory and moved little
@@ -45,6 +49,7 @@ type Conn struct {
 	in            inbound
 	clientID      string // of the last request
 	authenticated bool
+	sasl          saslState
 	drain         uint32 // counts the reads
 	room          int    // requests that may still be read
 	run           []*Request
@@ -52,8 +57,7 @@ type Conn struct {
 	out outbound // owned by whoever set writing
 
 	mu         sync.Mutex
-	principal  string    // this and all below are guarded by mu
-	software   [2]string // name and version of the client
+	software   [2]string // name and version of the client; this and all below are guarded by mu
 	head, tail *Request  // in order of arrival, until they are taken to be written
 	unanswered int       // of them
 	unordered  int       // of them
@@ -118,21 +122,6 @@ func (c *Conn) RemoteAddr() netip.AddrPort { return c.transport.remote() }
 // LocalAddr is the address at which the client reached this node.
 func (c *Conn) LocalAddr() netip.AddrPort { return c.transport.local() }
 
-// Principal is who the client is: "User:ANONYMOUS" without authentication.
-func (c *Conn) Principal() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.principal
-}
-
-// Authenticated is called by the Authenticator, before it answers the request
-// that proved who the client is.
-func (c *Conn) Authenticated(principal string) {
-	c.mu.Lock()
-	c.principal = principal
-	c.mu.Unlock()
-}
-
 // SetSoftware notes the client's software as it named itself in ApiVersions.
 func (c *Conn) SetSoftware(name, version string) {
 	c.mu.Lock()
@@ -164,21 +153,15 @@ func (c *Conn) Done() <-chan struct{} { return c.done }
 // Close ends the connection at once.
 func (c *Conn) Close() { c.close() }
 
-const anonymous = "User:ANONYMOUS"
-
 func newConn(s *Server, l *listener, t transport, clientIP netip.Addr) *Conn {
 	c := &Conn{
 		server: s, listener: l, transport: t, clientIP: clientIP,
-		account:   l.options.Budget.Open(),
-		wake:      make(chan struct{}, 1),
-		done:      make(chan struct{}),
-		software:  [2]string{"unknown", "unknown"},
-		principal: anonymous,
+		account:  l.options.Budget.Open(),
+		wake:     make(chan struct{}, 1),
+		done:     make(chan struct{}),
+		software: [2]string{"unknown", "unknown"},
 	}
-	c.authenticated = l.options.Authenticator == nil
-	if !c.authenticated {
-		c.principal = ""
-	}
+	c.beginAuthentication()
 	c.slow = s.options.Now()
 	c.in.conn, c.out.conn = c, c
 	c.in.drain = firstRead
@@ -211,6 +194,9 @@ func (c *Conn) loop() (sleeps bool) {
 					return true
 				}
 			case err != nil:
+				if _, ok := errors.AsType[handshakeError](err); ok && readReason(err) != nil {
+					c.listener.stats.AuthenticationFailed.Add(1)
+				}
 				c.stop(readReason(err))
 			}
 		}

@@ -106,7 +106,7 @@ func (c *Conn) frameLimit() int {
 		return c.server.options.MaxFrame
 	}
 	p := c.in.pending()
-	if len(p) < wire.LengthBytes+2 {
+	if len(p) < wire.LengthBytes+2 || c.sasl.bare {
 		return c.server.options.MaxFrameAuth
 	}
 	a, ok := wire.Lookup(int16(binary.BigEndian.Uint16(p[wire.LengthBytes:])))
@@ -137,6 +137,9 @@ func (c *Conn) parseWaiting(frame []byte) (*Request, error) {
 }
 
 func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) {
+	if c.sasl.bare {
+		return c.parseBare(frame, take)
+	}
 	h, body, err := wire.ParseRequestHeader(frame, c.clientID)
 	if err != nil {
 		return nil, err
@@ -145,8 +148,13 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 	if err != nil {
 		return nil, err
 	}
-	if !c.authenticated && api.BeforeAuth == 0 {
-		return nil, fmt.Errorf("%s before authentication", api.Name)
+	if c.authenticated {
+		err = c.admitInSession(api)
+	} else {
+		err = c.admitBeforeAuth(api)
+	}
+	if err != nil {
+		return nil, err
 	}
 	m, err := c.listener.options.Served.Measure(&h, body)
 	if err != nil {
@@ -157,7 +165,7 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 	if m.Aliases && !api.Batch {
 		r.charge += int64(len(body))
 	}
-	if tooCostly(r.charge, len(frame), c.listener.options.Budget.Limit()) {
+	if tooCostly(r.charge, len(frame), c.listener.options.Budget.Limit()) || !c.authenticated && r.charge > int64(len(frame))+maxChargeBeforeAuth {
 		return nil, fmt.Errorf("%w: %s of %d bytes would take %d bytes of memory", wire.ErrTooMany, api.Name, len(frame), r.charge)
 	}
 	if !take(r.charge) {
@@ -203,11 +211,13 @@ func (c *Conn) serveRun(run []*Request) {
 		}
 		return
 	}
-	if c.authenticated || kmsg.Key(run[0].Header.Key) == kmsg.ApiVersions {
-		c.listener.options.Handler.Serve(c, run)
+	if !c.authenticated {
+		c.sasl.requests++
+	}
+	if key := kmsg.Key(run[0].Header.Key); key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate {
+		c.serveSASL(run[0])
 	} else {
-		c.listener.options.Authenticator.Authenticate(c, run[0])
-		c.authenticated = c.Principal() != ""
+		c.listener.options.Handler.Serve(c, run)
 	}
 	clear(run)
 }

@@ -22,8 +22,13 @@
 // A connection that has been quiet for a second lets its goroutine go; a sentinel
 // watches the sockets of such connections and starts a new one.
 //
-// A connection is authenticating or serving. Without an Authenticator it serves
-// from the start, as User:ANONYMOUS.
+// # Authentication
+//
+// A PLAINTEXT connection is served from the start, as User:ANONYMOUS. Any other has
+// AuthTimeout for its TLS handshake and its SASL exchange, which this package conducts with
+// the listener's mechanisms. Until then the Handler sees only ApiVersions, and the handshake,
+// the frames and the number of requests are bounded so that the connection holds less than
+// 64 KiB. A SASL session may end; the client then has to authenticate again (KIP-368).
 //
 // # Memory
 //
@@ -95,6 +100,9 @@
 //	sleep.go      connections without a goroutine; sentinel_linux.go, sentinel_other.go
 //	transport.go  transport: what a connection needs from a socket
 //	tcp.go        the plain one; tcp_linux.go, tcp_other.go
+//	tls.go        the one with TLS
+//	authentication.go  who a client is, and what it may send before that is known
+//	sasl.go       SaslHandshake, SaslAuthenticate and re-authentication
 //	stats.go      counters
 //	complaints.go lines about clients, so many a second
 //	panic.go      the last words of a process whose handler panicked

@@ -459,56 +459,6 @@ func TestLongPollHoldsNoBuffer(t *testing.T) {
 	}
 }
 
-// tokenAuthenticator takes SaslAuthenticate with the right token.
-type tokenAuthenticator struct{}
-
-func (tokenAuthenticator) Authenticate(c *Conn, r *Request) {
-	if m, ok := r.Msg.(*kmsg.SASLAuthenticateRequest); ok {
-		if string(m.SASLAuthBytes) != "token" {
-			r.Abort(errors.New("bad token"))
-			return
-		}
-		c.Authenticated("User:alice")
-	}
-	r.ReplyMessage(r.Msg.ResponseKind())
-}
-
-func TestBeforeAuthenticationLittleIsAllowed(t *testing.T) {
-	s := start(t, func(c *Conn, run []*Request) {
-		if run[0].Header.Key == 3 && c.Principal() != "User:alice" {
-			t.Errorf("principal %q", c.Principal())
-		}
-		echoAll(c, run)
-	}, func(o *Options) { o.Listeners[0].Authenticator = tokenAuthenticator{} })
-	auth := func(token string) kmsg.Request {
-		m := kmsg.NewPtrSASLAuthenticateRequest()
-		m.Version, m.SASLAuthBytes = 2, []byte(token)
-		return m
-	}
-	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.Version = 3
-	handshake := kmsg.NewPtrSASLHandshakeRequest()
-
-	c := s.dial(t)
-	for i, m := range []kmsg.Request{versions, handshake, auth("token"), metadata()} {
-		c.send(frame(int32(i), m))
-		c.receive()
-	}
-	c = s.dial(t)
-	c.send(frame(1, metadata()))
-	c.closed()
-	c = s.dial(t)
-	c.send(frame(1, auth("wrong")))
-	c.closed()
-	versions.ClientSoftwareName = strings.Repeat("x", 8<<10)
-	c = s.dial(t)
-	c.send(frame(1, versions)) // more than 8 KiB
-	c.closed()
-	c = s.dial(t)
-	go func() { _, _ = c.Write(frame(1, auth(strings.Repeat("x", 600<<10)))) }()
-	c.closed()
-}
-
 // FuzzStream sends arbitrary bytes to a server with a short budget.
 func FuzzStream(f *testing.F) {
 	for _, s := range seedFrames() {

@@ -112,7 +112,7 @@ const (
 func (in *inbound) makeRoom(take func(n int64) bool, s supply) bool {
 	size, pending := in.frameSize(), in.pending()
 	want, roomy := in.drain, false
-	if s == scarce && in.buffer == nil {
+	if s == scarce && in.buffer == nil || !in.conn.authenticated {
 		want = shortRead
 	}
 	if b := in.buffer; b != nil {

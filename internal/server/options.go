@@ -1,6 +1,8 @@
 package server
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -12,6 +14,7 @@ import (
 	"barnabas/internal/base/budget"
 	"barnabas/internal/base/bufpool"
 	"barnabas/internal/kafka"
+	"barnabas/internal/security"
 	"barnabas/internal/wire"
 )
 
@@ -21,13 +24,6 @@ import (
 // only where the API table says Batch.
 type Handler interface {
 	Serve(c *Conn, run []*Request)
-}
-
-// Authenticator finds out who a connection is. It answers the requests
-// SaslHandshake and SaslAuthenticate of a connection that is not authenticated,
-// and calls Conn.Authenticated, before it returns, when it knows.
-type Authenticator interface {
-	Authenticate(c *Conn, r *Request)
 }
 
 // Piece is a part of an answer.
@@ -44,8 +40,13 @@ type Listener struct {
 	// Budget is the memory for requests of this listener; nil means the server's.
 	// Listeners for traffic between nodes get one of their own.
 	Budget *budget.Budget
-	// Authenticator, if not nil, must let a connection pass before it is served.
-	Authenticator Authenticator
+	// TLS is set for the protocols SSL and SASL_SSL. It, and each configuration that it selects,
+	// must have DynamicRecordSizingDisabled, since responses are sealed in full records.
+	TLS *tls.Config
+	// CertificatePrincipal names the owner of a verified client certificate on an SSL listener.
+	CertificatePrincipal func(*x509.Certificate) (string, error)
+	// Mechanisms are those of the protocols SASL_PLAINTEXT and SASL_SSL.
+	Mechanisms []security.Mechanism
 	// When Protected, a connection beyond Limits.MaxConnections is let in all the
 	// same, and the one that idles longest elsewhere is closed. Limits.CreationRate does
 	// not apply either. As in Apache Kafka, a server's only listener is never protected:
@@ -81,14 +82,16 @@ type Options struct {
 	Listeners []Listener
 	Limits    *Limits // nil is NoLimits
 
-	MaxFrame       int           // socket.request.max.bytes; 100 MiB
-	MaxFrameAuth   int           // sasl.server.max.receive.size; 512 KiB
-	IdleTimeout    time.Duration // connections.max.idle.ms; 10 min, negative: never
-	SendBuffer     int           // socket.send.buffer.bytes, where the operator set it
-	ReceiveBuffer  int           // socket.receive.buffer.bytes, likewise
-	AcceptBacklog  int           // socket.listen.backlog.size, likewise
-	StallTimeout   time.Duration // for a frame in arrival that holds up others; 10 s
-	DrainOnceBytes int           // the most that one read takes; 256 KiB
+	MaxFrame        int           // socket.request.max.bytes; 100 MiB
+	MaxFrameAuth    int           // sasl.server.max.receive.size, where the operator set it; 16 KiB
+	AuthTimeout     time.Duration // for the TLS handshake and SASL together; 30 s
+	FailedAuthDelay time.Duration // connection.failed.authentication.delay.ms
+	IdleTimeout     time.Duration // connections.max.idle.ms; 10 min, negative: never
+	SendBuffer      int           // socket.send.buffer.bytes, where the operator set it
+	ReceiveBuffer   int           // socket.receive.buffer.bytes, likewise
+	AcceptBacklog   int           // socket.listen.backlog.size, likewise
+	StallTimeout    time.Duration // for a frame in arrival that holds up others; 10 s
+	DrainOnceBytes  int           // the most that one read takes; 256 KiB
 
 	// Sockets is how many file descriptors connections may take; 0 is no limit. Further
 	// connections wait, as they do beyond Limits.MaxConnections.
@@ -120,7 +123,8 @@ func (o *Options) wrap(t transport) transport {
 
 const (
 	defaultMaxFrame     = 100 << 20
-	defaultMaxFrameAuth = 512 << 10
+	defaultMaxFrameAuth = 16 << 10
+	defaultAuthTimeout  = 30 * time.Second
 	defaultIdle         = 10 * time.Minute
 	defaultStall        = 10 * time.Second
 	defaultDrain        = 256 << 10
@@ -167,6 +171,9 @@ func (o Options) withDefaults() (Options, error) {
 	if o.IdleTimeout == 0 {
 		o.IdleTimeout = defaultIdle
 	}
+	if o.AuthTimeout == 0 {
+		o.AuthTimeout = defaultAuthTimeout
+	}
 	if o.StallTimeout == 0 {
 		o.StallTimeout = defaultStall
 	}
@@ -196,8 +203,9 @@ func (o Options) withDefaults() (Options, error) {
 		switch {
 		case l.Handler == nil || l.Served == nil:
 			return o, fmt.Errorf("listener %s: no handler or no served requests", l.Name)
-		case l.Protocol != kafka.Plaintext:
-			return o, fmt.Errorf("listener %s: security protocol %s is not supported, only %s is", l.Name, l.Protocol, kafka.Plaintext)
+		case (l.TLS != nil) != (l.Protocol == kafka.SSL || l.Protocol == kafka.SASLSSL),
+			(len(l.Mechanisms) > 0) != (l.Protocol == kafka.SASLPlaintext || l.Protocol == kafka.SASLSSL):
+			return o, fmt.Errorf("listener %s: its TLS and SASL settings do not match the security protocol %s", l.Name, l.Protocol)
 		case names[l.Name]:
 			return o, fmt.Errorf("listener %s is defined twice", l.Name)
 		}

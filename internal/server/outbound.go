@@ -68,7 +68,8 @@ func (o *outbound) send(t transport, p patience, pool *bufpool.Pool) (sent int64
 			continue
 		default:
 			o.releaseChunk()
-			return sent, true, nil
+			done, err = t.flush(p)
+			return sent, done, err
 		}
 		sent += n
 		if n > 0 {

@@ -215,7 +215,13 @@ func (c *Conn) oweLocked() (slowest []*Conn) {
 }
 
 // heldLocked is what the answers that have not left take.
-func (c *Conn) heldLocked() int64 { return c.queued + int64(c.unsent)*requestOverhead }
+func (c *Conn) heldLocked() int64 {
+	held := c.queued + int64(c.unsent)*requestOverhead
+	if c.unsent > 0 && c.listener.options.TLS != nil {
+		held += sealedBuffer
+	}
+	return held
+}
 
 // send sends out's bytes; it returns false when the socket is full or the
 // connection has failed.

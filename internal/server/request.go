@@ -30,6 +30,7 @@ type Request struct {
 	charge int64           // taken from the budget until ordered
 	drain  uint32          // the drain that it came with
 	served time.Time
+	bare   bool // a SASL message without a header, as is its response
 
 	// guarded by conn.mu
 	next     *Request
@@ -73,7 +74,9 @@ func (r *Request) Reply(pieces ...Piece) {
 		inMemory += int64(cap(pieces[i].Bytes)) + pieceOverhead
 	}
 	h := wire.AppendResponseHeader(r.head[:wire.LengthBytes], r.Header.Key, r.Header.Version, r.Header.CorrelationID)
-	r.headLen = len(h)
+	if r.headLen = len(h); r.bare {
+		r.headLen = wire.LengthBytes
+	}
 	size += int64(r.headLen - wire.LengthBytes)
 	if size > 1<<31-1 {
 		for i := range pieces {

@@ -236,7 +236,7 @@ func (s *Server) sleep(d time.Duration) bool {
 // to sleep. One goroutine that looks at all of them now and then is cheaper than
 // a timer for each.
 func (s *Server) sweep() {
-	interval := min(s.options.StallTimeout, 8*s.options.sleepAfter)
+	interval := min(s.options.StallTimeout, s.options.AuthTimeout, 8*s.options.sleepAfter)
 	if s.options.IdleTimeout > 0 {
 		interval = min(interval, s.options.IdleTimeout)
 	}
@@ -246,6 +246,7 @@ func (s *Server) sweep() {
 		for _, c := range s.connections() {
 			c.inspect(at)
 			c.inspectMemory(at, interval)
+			c.inspectAuthentication(at)
 		}
 	}
 }

@@ -354,7 +354,7 @@ func TestListenSaysWhatIsWrong(t *testing.T) {
 		want   string
 	}{
 		{func(o *Options) { o.Listeners[0].Address = s.Addr("TEST").String() }, "listener TEST: listen tcp"},
-		{func(o *Options) { o.Listeners[0].Protocol = 1 }, "security protocol SSL is not supported"},
+		{func(o *Options) { o.Listeners[0].Protocol = 1 }, "do not match the security protocol SSL"},
 		{func(o *Options) { o.Listeners = append(o.Listeners, o.Listeners[0]) }, "defined twice"},
 		{func(o *Options) { o.Listeners[0].Handler = nil }, "no handler"},
 	} {

@@ -36,6 +36,9 @@ type ListenerStats struct {
 	BytesIn    atomic.Int64
 	BytesOut   atomic.Int64
 	Unanswered atomic.Int64
+
+	// These count authentications by TLS or SASL, and the sessions that ended without a new one.
+	Authenticated, Reauthenticated, AuthenticationFailed, Expired atomic.Int64
 }
 
 // sent tells the observer of an answer that has been written.

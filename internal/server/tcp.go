@@ -113,6 +113,8 @@ func (t *tcp) write(bufs [][]byte, more bool, p patience) (int, error) {
 	return int(t.wroteN), err
 }
 
+func (*tcp) flush(patience) (bool, error) { return true, nil }
+
 func (t *tcp) sendFile(f fileRange, p patience) (int64, bool, bool, error) {
 	if !canSendFile {
 		return 0, false, false, nil

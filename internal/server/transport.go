@@ -36,6 +36,8 @@ type transport interface {
 	// write sends what fits of the buffers and returns how many bytes that were.
 	// more says that further bytes follow at once.
 	write(bufs [][]byte, more bool, p patience) (int, error)
+	// flush sends what write has accepted and held back. It is done when nothing is left.
+	flush(p patience) (done bool, err error)
 	// sendFile sends what fits of a range of a file; ok is false if this transport
 	// cannot, and then nothing was sent. No bytes and no error means that the
 	// socket is full, unless eof.
