@@ -76,11 +76,14 @@ func (r *fileReader) window(at int64, size int) (raw []byte, last bool, err erro
 func (r *fileReader) windowLimit() int { return tailSize + (r.maxLine+16)*r.encoding.width }
 
 func (r *fileReader) read(ctx context.Context) error {
-	head, _, err := r.window(0, 32)
+	head, _, err := r.window(0, signatureSize)
 	if err != nil {
 		return err
 	}
 	r.encoding = encodingOf(r.encodingName, head)
+	if !r.hasSignature(head) {
+		return errStale
+	}
 	if err := checkIsText(head); err != nil {
 		return r.reject(ctx, 1, err)
 	}
@@ -99,7 +102,7 @@ func (r *fileReader) read(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !c.hasTail(raw) {
+		if !c.hasTail(raw) || c.position == 0 && !r.hasSignature(raw) {
 			return errStale
 		}
 		n, err := r.addRecords(ctx, raw[:tail], raw[tail:], last && r.f.quiet)
@@ -108,6 +111,13 @@ func (r *fileReader) read(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// hasSignature reports whether the start of the file is still what the scan saw. A cursor
+// that has read nothing has no other way to notice a rotation.
+func (r *fileReader) hasSignature(raw []byte) bool {
+	signature, _ := signatureOf(r.encoding.decode(&r.decoded, raw[:min(len(raw), signatureSize)]), r.hasHeader)
+	return signature == r.f.cursor.signature
 }
 
 // startsDocument reports whether the first line only opens an array or object. Later lines

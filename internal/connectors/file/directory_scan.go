@@ -249,7 +249,13 @@ func (m *matcher) match(ctx context.Context, files []*listedFile) error {
 		if err := m.adopt(ctx, f, lost[f.signature]); err != nil {
 			return err
 		}
-		if err := m.begin(f); err != nil {
+		// A copy that was listed before its original was truncated may have been incomplete.
+		if f.cursor == nil && slices.ContainsFunc(lost[f.signature], func(c *cursor) bool {
+			return c.lost.Equal(m.now) && c.position > f.size && c.id != f.id && f.changed.Equal(m.now)
+		}) {
+			continue
+		}
+		if err := m.begin(ctx, f); err != nil {
 			return err
 		}
 	}
@@ -336,14 +342,14 @@ func (m *matcher) adopt(ctx context.Context, f *listedFile, candidates []*cursor
 }
 
 // begin gives a new file a cursor, unless it may be a copy that rotation is making.
-func (m *matcher) begin(f *listedFile) error {
+func (m *matcher) begin(ctx context.Context, f *listedFile) error {
 	if f.cursor != nil || !f.selected {
 		return nil
 	}
 	siblings := m.siblings[f.signature]
 	if m.now.Sub(f.changed) < copyQuiet && m.now.Sub(f.found) < copyLimit {
 		for i := len(siblings) - 1; i >= max(0, len(siblings)-copyCandidates) && !f.compared && f.original == nil; i-- {
-			if same, err := m.sharePrefix(f, siblings[i]); err != nil {
+			if same, err := m.sharePrefix(ctx, f, siblings[i]); err != nil {
 				return err
 			} else if same {
 				f.original = siblings[i]
@@ -360,7 +366,8 @@ func (m *matcher) begin(f *listedFile) error {
 }
 
 // sharePrefix reports whether the shorter of two files seems to be the start of the other.
-func (m *matcher) sharePrefix(a, b *listedFile) (bool, error) {
+// The second has a cursor.
+func (m *matcher) sharePrefix(ctx context.Context, a, b *listedFile) (bool, error) {
 	end := min(a.size, b.size)
 	n := min(end, tailSize)
 	var tails [2][]byte
@@ -373,6 +380,11 @@ func (m *matcher) sharePrefix(a, b *listedFile) (bool, error) {
 		}); err != nil {
 			return false, err
 		}
+	}
+	// The comparison is invalid if b has been truncated and written again since it was verified.
+	if same, err := m.holds(ctx, b, b.cursor, false); err != nil || !same {
+		b.verified = false
+		return false, cmp.Or(err, errStale)
 	}
 	return bytes.Equal(tails[0], tails[1]), nil
 }

@@ -179,6 +179,20 @@ func TestDirectoryWaitsBetweenCopyAndTruncate(t *testing.T) {
 	})
 }
 
+func TestDirectoryNoticesARotationBetweenScanAndRead(t *testing.T) {
+	f := newDirectory(t)
+	f.add("app.log", "1\n")
+	check(t, f.tasks[0].scan(t.Context(), &countingBatch{}))
+	f.tasks[0].scanned = f.clock
+	f.copy("app.log", "app.log.1")
+	f.write("app.log", "2\n")
+	check(t, f.run(0))
+	check(t, f.run(time.Second))
+	if got := slices.Sorted(slices.Values(f.values())); !slices.Equal(got, []string{"1", "2"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestDirectoryTellsNewFilesFromContinuedOnes(t *testing.T) {
 	f := newDirectory(t)
 	middle := strings.Repeat("x", 2000)
