@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -50,7 +51,7 @@ func classifyPostgres(state string) Class {
 		return Denied
 	case "3D000", "3F000", "42P01", "42703", "42704":
 		return Missing
-	case "54000", "P0001": // a value too large for an index; RAISE in a trigger
+	case "21000", "54000", "P0001": // an upsert with equal keys; a value too large for an index; RAISE in a trigger
 		return BadRow
 	case "55000": // such as a wrong wal_level or an invalidated slot
 		return Refused
@@ -99,8 +100,11 @@ func (c *Config) Explain(err error) error {
 	class, text := Classify(err), strings.Join(strings.Fields(err.Error()), " ")
 	pg, fromPostgres := errors.AsType[*pgconn.PgError](err)
 	_, fromMySQL := errors.AsType[*mysqlconn.Error](err)
+	// pgconn reports each attempt, with and without TLS. One cause is enough.
 	if login, ok := errors.AsType[*pgconn.ConnectError](err); ok && fromPostgres {
-		text = strings.Replace(err.Error(), login.Error(), pg.Error(), 1) // leaves out the attempts that did not reach the login
+		text = strings.Replace(err.Error(), login.Error(), pg.Error(), 1)
+	} else if dial, found := errors.AsType[*net.OpError](err); ok && found && dial.Op == "dial" && class == Passing {
+		text = strings.Replace(err.Error(), login.Error(), dial.Error(), 1)
 	}
 	switch {
 	case class == Denied:

@@ -2,6 +2,7 @@ package jdbc
 
 import (
 	"context"
+	"encoding/json"
 	"hash/maphash"
 	"log/slog"
 	"math/bits"
@@ -179,8 +180,14 @@ func (w *statementWriter) writePartial(ctx context.Context, unchanged []int) err
 	}
 	if !w.warned {
 		w.warned = true
-		w.log.Warn("a new row lacks a value that the source did not send; set REPLICA IDENTITY FULL on the source table",
+		w.log.Warn("a new row lacks a value that the source did not send; unless the record is being written again, set REPLICA IDENTITY FULL on the source table",
 			"table", partial.table.String(), "column", w.plan.fields[unchanged[0]].name)
+	}
+	// A record that is written again may find its row deleted. That must not fail, so the placeholder is made valid JSON.
+	for _, i := range unchanged {
+		if w.plan.fields[i].column.kind == kindJSON {
+			w.params[i].bytes, _ = json.Marshal(w.placeholder) // a string always has an encoding
+		}
 	}
 	partial, params = w.without(func(i int) bool {
 		c := w.plan.fields[i].column

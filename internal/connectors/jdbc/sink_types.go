@@ -50,10 +50,12 @@ type format struct {
 	element  *format
 }
 
-// Debezium's timestamps for PostgreSQL's infinity and -infinity, in any unit.
+// Debezium's dates, and timestamps in any unit, for PostgreSQL's infinity and -infinity.
 const (
-	positiveInfinity = 9223372036825200000
-	negativeInfinity = -9223372036832400000
+	positiveInfinityDate = 2146033979
+	negativeInfinityDate = -2147472691
+	positiveInfinity     = 9223372036825200000
+	negativeInfinity     = -9223372036832400000
 )
 
 func (c *sinkConnector) formatOf(name string, schema *connect.Schema) (format, error) {
@@ -340,9 +342,9 @@ func infinityOf(f format, v connect.Value) string {
 		if v.Text() == "infinity" || v.Text() == "-infinity" {
 			return v.Text()
 		}
-	case f.class == classTimestamp && v.Int() >= positiveInfinity:
+	case f.class == classTimestamp && v.Int() >= positiveInfinity, f.class == classDate && v.Int() == positiveInfinityDate:
 		return "infinity"
-	case f.class == classTimestamp && v.Int() <= negativeInfinity:
+	case f.class == classTimestamp && v.Int() <= negativeInfinity, f.class == classDate && v.Int() == negativeInfinityDate:
 		return "-infinity"
 	}
 	return ""

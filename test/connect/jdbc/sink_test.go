@@ -157,6 +157,22 @@ func TestUnchangedToastValuesStay(t *testing.T) {
 	})
 }
 
+func TestRepeatedUpdateOfADeletedRowDoesNotFail(t *testing.T) {
+	onEach(t, func(d db) {
+		d.sql("CREATE TABLE t (id int PRIMARY KEY, name jsonb NOT NULL)")
+		d.openSink(mirror()...).put(item(1, "__debezium_unavailable_value"), tombstone(1), item(2, "[]"))
+		d.expect("SELECT * FROM t", "2|[]")
+	}, "postgresql")
+}
+
+func TestKeysThatOnlyTheServerFindsEqualAreUpsertedInOrder(t *testing.T) {
+	onEach(t, func(d db) {
+		d.sql("CREATE TABLE t (id int, name char(3) PRIMARY KEY)")
+		d.openSink("insert.mode=upsert", "pk.mode=record_value", "pk.fields=name").put(item(1, "a"), item(2, "a "))
+		d.expect("SELECT id FROM t", "2")
+	})
+}
+
 func poisoned() []connect.Record {
 	return []connect.Record{item(1, "a"), item(2, "b"), item(3, "too long"), item(4, "d"), item(1, "again"), item(5, nil), tombstone(1),
 		{Value: connect.MapValue(nil, nil)}, item(6, "f")}
