@@ -1,0 +1,266 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/client"
+	"barnabas/test/kit"
+)
+
+// The connectors: capture fills the topic, mirror upserts and deletes, and history inserts each
+// new version once, by an offsets table.
+var connectors = []string{"capture", "mirror", "history"}
+
+func TestTablesAreEqualAndEachChangeIsInTheTopicOnce(t *testing.T) {
+	count := cmp.Or(*kills, map[bool]int{true: 3, false: 30}[testing.Short()])
+	t.Logf("-seed %d -kills %d -db %s", *seed, count, *dbKind)
+	p := startPlatform(t, *dbKind, 3)
+	w := p.startWriter()
+	p.sql(targetDatabase, p.itemsTable()+"CREATE TABLE history (id int, version bigint)")
+	w.awaitCommits(40) // for the snapshot
+	api := p.workers[0]
+	p.must(api.Put("capture", p.captureConfig()))
+	mirror := with(p.sinkConfig("items"), "tasks.max=2")
+	if *freeze { // without it, a task that wakes up may write old rows over its successor's
+		mirror["exactly.once.offsets.table"] = "offsets"
+	}
+	p.must(api.Put("mirror", mirror))
+	p.must(api.Put("history", with(p.sinkConfig("history"), "tasks.max=2", "insert.mode=insert", "pk.mode=none", "delete.enabled=false",
+		"fields.whitelist=id,version", "exactly.once.offsets.table=offsets", "transforms.unwrap.delete.tombstone.handling.mode=drop")))
+	p.awaitVersion(w.version.Load() + 1)
+
+	random := rand.New(rand.NewPCG(*seed, 1))
+	faults := []func(*rand.Rand) (victim string, restart func() error){p.killWorker, p.killBroker, p.killDatabase}
+	for i := range count {
+		if i%len(faults) == 0 {
+			random.Shuffle(len(faults), func(a, b int) { faults[a], faults[b] = faults[b], faults[a] })
+		}
+		began := time.Now()
+		victim, restart := faults[i%len(faults)](random)
+		// A worker or broker may stay down until the others have taken over.
+		if long := random.IntN(2) == 0; (long || p.frozen != nil) && victim != "the database" {
+			p.awaitVersion(w.version.Load() + 1)
+		}
+		p.must(restart())
+		// One kill in three comes while the pipeline is still recovering.
+		if w.awaitCommits(1 + random.IntN(20)); random.IntN(3) > 0 {
+			p.awaitVersion(w.version.Load() + 1)
+		}
+		t.Logf("%s: kill %d of %s took %.1f s", began.Format("15:04:05.000"), i+1, victim, time.Since(began).Seconds())
+	}
+
+	w.stop()
+	last := w.version.Load() + 1
+	p.sql(p.db.Name, fmt.Sprintf("BEGIN; INSERT INTO journal VALUES (%d, %d, 'w'); INSERT INTO items VALUES (%[2]d, %[1]d, 0, NULL, now(), ''); COMMIT", last, keys))
+	p.awaitVersion(last)
+	events := p.readTopic()
+	p.checkEvents(events)
+	const all = "SELECT id, version, price, note, changed, md5(body) FROM items ORDER BY id"
+	p.awaitRows(all, p.sql(p.db.Name, all))
+	var versions []string
+	for _, e := range events {
+		if e.op != "d" {
+			versions = append(versions, fmt.Sprint(e.version))
+		}
+	}
+	slices.SortFunc(versions, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
+	p.awaitRows("SELECT version FROM history ORDER BY version", strings.Join(versions, "\n"))
+}
+
+// live returns a worker that is running.
+func (p *platform) live() *kit.Worker {
+	return p.workers[slices.IndexFunc(p.workers, func(w *kit.Worker) bool { return w.Running() && w != p.frozen })]
+}
+
+// killWorker prefers the worker of the capturing task to that of a sink's.
+func (p *platform) killWorker(random *rand.Rand) (string, func() error) {
+	name, victim := connectors[max(random.IntN(4)-1, 0)], p.workers[random.IntN(len(p.workers))]
+	if status, err := p.live().Status(name); err == nil && len(status.Tasks) > 0 {
+		if at := slices.IndexFunc(p.workers, func(w *kit.Worker) bool { return w.ID() == status.Tasks[0].WorkerID }); at >= 0 {
+			victim = p.workers[at]
+		}
+	}
+	if *freeze {
+		p.must(victim.Freeze())
+		p.frozen = victim
+		return "worker " + victim.ID() + " (" + name + ", frozen)", func() error { p.frozen = nil; return victim.Thaw() }
+	}
+	p.must(victim.Kill())
+	return "worker " + victim.ID() + " (" + name + ")", victim.Launch
+}
+
+func (p *platform) killBroker(random *rand.Rand) (string, func() error) {
+	p.must(p.cluster.WaitFullISR()) // the cluster tolerates one failure at a time
+	roles := []struct {
+		name string
+		find func() (*kit.Node, error)
+	}{
+		{"transaction coordinator", func() (*kit.Node, error) { return p.cluster.TransactionCoordinator("connect-capture-0") }},
+		{"workers' coordinator", func() (*kit.Node, error) { return p.cluster.GroupCoordinator("connect") }},
+		{"sink's coordinator", func() (*kit.Node, error) { return p.cluster.GroupCoordinator("connect-history") }},
+		{"config topic's leader", func() (*kit.Node, error) { return p.cluster.Leader("connect-configs", 0) }},
+		{"active controller", p.cluster.ActiveController},
+	}
+	role := roles[random.IntN(len(roles))]
+	victim, err := role.find()
+	p.must(err)
+	p.must(victim.Kill())
+	return fmt.Sprintf("broker %d (%s)", victim.ID, role.name), victim.Start
+}
+
+func (p *platform) killDatabase(*rand.Rand) (string, func() error) {
+	p.must(p.db.Kill())
+	return "the database", p.db.Start
+}
+
+// checkHealth ends the test if a process has crashed or a connector has given up, and returns the statuses.
+func (p *platform) checkHealth() (statuses string) {
+	p.Helper()
+	p.must(p.cluster.Crashed())
+	for _, w := range p.workers {
+		p.must(w.Crashed())
+	}
+	_, statuses, _ = p.live().Call("GET /connectors?expand=status", "")
+	if strings.Contains(statuses, `"FAILED"`) {
+		p.Fatalf("a connector has failed: %s", statuses)
+	}
+	return statuses
+}
+
+// awaitVersion waits until both sinks have written this version or a later one.
+func (p *platform) awaitVersion(version int64) {
+	p.Helper()
+	p.await(fmt.Sprint("version ", version), func() error {
+		statuses := p.checkHealth()
+		out := p.sql(targetDatabase, "SELECT LEAST((SELECT COALESCE(max(version), 0) FROM items), (SELECT COALESCE(max(version), 0) FROM history))")
+		if got, _ := strconv.ParseInt(out, 10, 64); got < version {
+			return fmt.Errorf("the sinks are at %d; statuses: %s", got, statuses)
+		}
+		return nil
+	})
+}
+
+func (p *platform) awaitRows(query, want string) {
+	p.Helper()
+	p.await(query, func() error {
+		p.checkHealth()
+		got, want := strings.Split(p.sql(targetDatabase, query)+"\nend", "\n"), strings.Split(want+"\nend", "\n")
+		for i := range min(len(got), len(want)) {
+			if got[i] != want[i] {
+				return fmt.Errorf("row %d is %q, want %q", i, got[i], want[i])
+			}
+		}
+		return nil
+	})
+}
+
+// change is an event of the topic or an entry of the journal.
+type change struct {
+	op      string // r for the snapshot, w for an insert or update, d for a delete
+	id      int
+	version int64 // zero for a delete
+}
+
+// readTopic returns the committed events without tombstones, in order for each key.
+func (p *platform) readTopic() (events []change) {
+	properties := p.clientProperties()
+	properties["isolation.level"], properties["auto.offset.reset"] = "read_committed", "earliest"
+	consumer, err := client.NewConsumer(properties)
+	p.must(err)
+	defer func() { p.must(consumer.Close()) }()
+	partitions := []client.TopicPartition{{Topic: topic}, {Topic: topic, Partition: 1}, {Topic: topic, Partition: 2}}
+	p.must(consumer.Assign(partitions...))
+	// The last change is committed, but its markers may not have reached every partition yet.
+	admin, err := client.NewAdmin(p.clientProperties())
+	p.must(err)
+	defer func() { p.must(admin.Close()) }()
+	ends, err := admin.ListOffsets(p.Context(), client.LatestOffset, partitions...)
+	p.must(err)
+	for deadline := time.Now().Add(kit.Patience); len(partitions) > 0; {
+		if time.Now().After(deadline) {
+			p.Fatalf("%v did not reach %v", partitions, ends)
+		}
+		ctx, cancel := context.WithTimeout(p.Context(), 200*time.Millisecond)
+		records, err := consumer.Poll(ctx)
+		if cancel(); err != nil && ctx.Err() == nil {
+			p.Fatal(err)
+		}
+		for r := range records.All() {
+			if r.Value != nil {
+				events = append(events, p.parseEvent(r.Value))
+			}
+		}
+		partitions = slices.DeleteFunc(partitions, func(partition client.TopicPartition) bool {
+			position, err := consumer.Position(p.Context(), partition)
+			return err == nil && position >= ends[partition]
+		})
+	}
+	return events
+}
+
+func (p *platform) parseEvent(value []byte) change {
+	var event struct {
+		Payload struct {
+			Op            string
+			Before, After struct {
+				ID      int
+				Version int64
+			}
+		}
+	}
+	p.must(json.Unmarshal(value, &event))
+	switch e := event.Payload; e.Op {
+	case "d":
+		return change{"d", e.Before.ID, 0}
+	case "r":
+		return change{"r", e.After.ID, e.After.Version}
+	default:
+		return change{"w", e.After.ID, e.After.Version}
+	}
+}
+
+// checkEvents requires the topic to be the table's state at one point of the journal, and then the rest of the journal.
+func (p *platform) checkEvents(events []change) {
+	var journal []change
+	for line := range strings.Lines(p.sql(p.db.Name, "SELECT op, id, CASE op WHEN 'w' THEN version ELSE 0 END FROM journal ORDER BY journal.version")) {
+		var c change
+		_, err := fmt.Sscan(line, &c.op, &c.id, &c.version)
+		p.must(err)
+		journal = append(journal, c)
+	}
+	got, want := map[int][]change{}, map[int][]change{}
+	cut := len(journal)
+	for _, e := range events {
+		if got[e.id] = append(got[e.id], e); e.op != "r" {
+			cut--
+		}
+	}
+	for i, c := range journal {
+		switch {
+		case i >= cut:
+			want[c.id] = append(want[c.id], c)
+		case c.op == "d":
+			delete(want, c.id)
+		default:
+			want[c.id] = []change{{"r", c.id, c.version}}
+		}
+	}
+	for id := range keys + 1 {
+		if !slices.Equal(got[id], want[id]) {
+			p.Fatalf("the topic has %d of the journal's %d changes after its snapshot; key %d:\n got %v\nwant %v", len(journal)-cut, len(journal), id, got[id], want[id])
+		}
+	}
+	if cut <= 0 {
+		p.Fatal("the snapshot was empty")
+	}
+	p.Logf("the topic has a snapshot of %d rows and %d changes", len(events)-len(journal)+cut, len(journal)-cut)
+}
