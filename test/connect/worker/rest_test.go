@@ -75,7 +75,7 @@ func readExchanges(t *testing.T, file string) (all []exchange) {
 	return all
 }
 
-// compare expects the recorded responses, except that a request in known has the response given there.
+// compare expects the recorded responses, after the replacements "OLD => NEW" that known has by request.
 func compare(t *testing.T, got []exchange, known map[string]string) {
 	recorded := readExchanges(t, recordingFile)
 	if !slices.EqualFunc(got, recorded, func(a, b exchange) bool { return a.request == b.request }) {
@@ -83,10 +83,9 @@ func compare(t *testing.T, got []exchange, known map[string]string) {
 	}
 	differs := map[string]bool{}
 	for i, e := range got {
-		want, isKnown := known[e.request]
-		if differs[e.request] = differs[e.request] || want != recorded[i].response; !isKnown {
-			want = recorded[i].response
-		}
+		apaches, ours, _ := strings.Cut(known[e.request], " =>")
+		want := strings.ReplaceAll(recorded[i].response, apaches, strings.TrimSpace(ours))
+		differs[e.request] = differs[e.request] || want != recorded[i].response
 		if e.response != want {
 			t.Errorf("%s\n got %s\nwant %s", e.request, e.response, want)
 		}

@@ -18,13 +18,14 @@ type pipeline struct {
 	lines []string
 }
 
-// grow appends lines. Some characters take several bytes, because Apache's source counts characters.
+// grow appends lines. They are ASCII, because Apache's source stores its position in characters but
+// resumes in bytes, and so repeats other text after any restart.
 func (p *pipeline) grow(count int) {
 	f, err := os.OpenFile(filepath.Join(p.dir, "in"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	check(p.T, err)
 	first := len(p.lines)
 	for i := range count {
-		p.lines = append(p.lines, fmt.Sprintf("line %d é€\n", first+i))
+		p.lines = append(p.lines, fmt.Sprintf("line %d\n", first+i))
 	}
 	_, err = f.WriteString(strings.Join(p.lines[first:], ""))
 	check(p.T, errors.Join(err, f.Close()))
@@ -101,7 +102,10 @@ func takeOver(t *testing.T, exactlyOnce string) {
 	p.grow(100)
 	check(t, errors.Join(w.Switch(java), w.Start()))
 	p.expect(700, "running")
-	expectStates()
+	// The paused task fails for lack of a task.class until its connector runs and plans it again.
+	_, err = w.WaitStatus("paused", func(s kit.ConnectorStatus) bool { return s.Connector.State == "PAUSED" })
+	check(t, errors.Join(err, w.WaitState("stopped", "STOPPED", 0)))
+	p.expect(600, "paused", "stopped")
 	check(t, errors.Join(w.Set("paused", "resume"), w.Set("stopped", "resume")))
 	p.expect(700, sinks...)
 }
