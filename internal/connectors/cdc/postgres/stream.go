@@ -94,7 +94,10 @@ func (s *stream) poll(ctx context.Context, b connect.Batch) error {
 	for n := 1; s.events < s.BatchSize; n++ {
 		// Windows open and close between transactions. A Poll reads at most one chunk.
 		if s.position.kind == "" && !asked {
-			asked = true
+			// The query may be slow, and the worker cannot commit records until the Poll ends.
+			if asked = true; s.events > 0 && s.incremental.Pending() {
+				break
+			}
 			if err := s.openWindow(ctx); err != nil {
 				return err
 			}
