@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"barnabas/client"
 	"barnabas/internal/connectd/assign"
 	"barnabas/internal/connectd/store"
 )
@@ -254,8 +255,21 @@ func (w *worker) modifyOffsets(ctx context.Context, name string, modify func(*st
 	return message, serverError(err)
 }
 
+// SetClusterLogLevel does not redirect, because the leader's advertised URL need not serve /admin.
+// The record depends on no other, so it needs no fencing.
 func (w *worker) SetClusterLogLevel(ctx context.Context, logger, level string) error {
-	return w.write(ctx, func(*store.Snapshot) ([]store.Record, error) {
-		return []store.Record{store.LogLevel{Logger: logger, Level: level}.Record()}, nil
-	})
+	record := store.LogLevel{Logger: logger, Level: level}.Record()
+	if w.Group == nil {
+		return w.write(ctx, func(*store.Snapshot) ([]store.Record, error) { return []store.Record{record}, nil })
+	}
+	if _, err := w.await(ctx, func(view) bool { return true }); err != nil {
+		return err
+	}
+	producer, err := client.NewProducer(w.Connection, client.Logger(w.Log))
+	if err != nil {
+		return serverError(err)
+	}
+	_, err = producer.SendSync(ctx, client.ProducerRecord{Topic: w.Group.ConfigTopic.Name, Key: []byte(record.Key), Value: record.Value})
+	_ = producer.CloseContext(ctx) // It can only report the record again.
+	return serverError(err)
 }

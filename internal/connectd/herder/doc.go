@@ -14,7 +14,8 @@
 //  3. A job starts only when its predecessor on this worker has ended.
 //  4. A worker that has lost its membership stops all jobs and is not the leader.
 //  5. Only the leader writes to the config topic, one decision at a time, each based on the whole
-//     topic. With exactly-once support it fences earlier leaders before it reads.
+//     topic. With exactly-once support it fences earlier leaders before it reads. A log level is
+//     the one record that any worker may write.
 //  6. With exactly-once support a task creates its producer only after a fencing record that
 //     follows its commit record (KIP-618).
 //
