@@ -1,0 +1,71 @@
+package binlog
+
+// Rows is a row event. An update has two images for each row, the others have one.
+type Rows struct {
+	Columns int
+	// Present holds the bitmaps of the columns in the first and in the second image.
+	Present [2][]byte
+	// Data holds the images that have not been read.
+	Data []byte
+}
+
+// TableID returns the number by which a row event refers to a table map.
+func (e *Event) TableID() uint64 { return LittleEndian(e.Body[:min(len(e.Body), 6)]) }
+
+// Rows decodes a row event.
+func (d *Decoder) Rows(e *Event) (r Rows, err error) {
+	c := cursor{data: e.Body}
+	if c.take(8); e.extraData {
+		c.take(c.fixed(2) - 2)
+	}
+	columns := c.packed()
+	r.Columns, r.Present[0] = int(columns), c.take((columns+7)/8)
+	if r.Present[1] = r.Present[0]; e.Type == UpdateRowsEvent {
+		r.Present[1] = c.take((columns + 7) / 8)
+	}
+	if c.failed || columns == 0 || columns > maxColumns {
+		return Rows{}, ErrMalformed
+	}
+	if r.Data = c.data; e.compressed {
+		r.Data, err = d.inflater.inflate(c.data)
+	}
+	return r, err
+}
+
+// IsSet returns bit i of a bitmap.
+func IsSet(bitmap []byte, i int) bool { return bitmap[i>>3]&(1<<(i&7)) != 0 }
+
+// Next reads the next image, which is the first (0) or second (1) of its row. It stores the value
+// of each column in cells, without a length prefix. NULL and absent values are nil.
+func (r *Rows) Next(t *Table, image int, cells [][]byte) error {
+	if r.Columns != len(t.Columns) {
+		return ErrMalformed
+	}
+	present, count := r.Present[image], 0
+	for i := range t.Columns {
+		if IsSet(present, i) {
+			count++
+		}
+	}
+	c := cursor{data: r.Data}
+	nulls := c.take(uint64(count+7) / 8)
+	if c.failed || count == 0 {
+		return ErrMalformed
+	}
+	count = 0
+	for i := range t.Columns {
+		if cells[i] = nil; !IsSet(present, i) {
+			continue
+		}
+		if count++; IsSet(nulls, count-1) {
+			continue
+		}
+		if column := &t.Columns[i]; column.prefix > 0 {
+			cells[i] = c.take(c.fixed(uint64(column.prefix)))
+		} else {
+			cells[i] = c.take(uint64(column.size))
+		}
+	}
+	r.Data = c.data
+	return c.err()
+}

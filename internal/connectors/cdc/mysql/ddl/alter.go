@@ -1,0 +1,259 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+type clauseKind uint8
+
+const (
+	unknownClause clauseKind = iota
+	addColumn
+	dropColumn
+	changeColumn
+	renameColumn
+	setDefault
+	setKey       // an empty key drops it
+	changeUnique // may add or drop a unique key
+	setOptions
+	convertCharset
+)
+
+// clause is a part of ALTER TABLE.
+type clause struct {
+	kind        clauseKind
+	name        string // of an existing column
+	column      Column
+	conditional bool // IF EXISTS or IF NOT EXISTS
+	first       bool
+	after       string
+	key         []string
+	options     parser
+}
+
+func (c *clause) moves() bool { return c.first || c.after != "" }
+
+// clauses reads one item of ALTER TABLE. It returns nothing for an item that leaves the
+// definition as it is.
+func (p *parser) clauses() []clause {
+	switch {
+	case p.done(), p.accept("ADD PARTITION", "DROP PARTITION", "DROP FOREIGN KEY", "DROP CHECK", "RENAME INDEX", "RENAME KEY",
+		"ALTER INDEX", "ALTER KEY", "ALTER CHECK", "ALTER CONSTRAINT"):
+		return nil
+	case p.accept("ADD SYSTEM VERSIONING", "DROP SYSTEM VERSIONING", "DROP PERIOD FOR"):
+		return []clause{{kind: unknownClause}}
+	case p.accept("DROP PRIMARY KEY"):
+		return []clause{{kind: setKey}}
+	case p.accept("DROP INDEX", "DROP KEY", "DROP CONSTRAINT"):
+		p.accept("IF EXISTS")
+		return dropIndex(p.next().text)
+	case p.accept("ADD"):
+		return p.add()
+	case p.accept("DROP COLUMN", "DROP"):
+		return []clause{{kind: dropColumn, conditional: p.accept("IF EXISTS"), name: p.next().text}}
+	case p.accept("MODIFY COLUMN", "MODIFY"):
+		return p.placed(clause{kind: changeColumn, conditional: p.accept("IF EXISTS"), name: p.peek().text})
+	case p.accept("CHANGE COLUMN", "CHANGE"):
+		return p.placed(clause{kind: changeColumn, conditional: p.accept("IF EXISTS"), name: p.next().text})
+	case p.accept("RENAME COLUMN"):
+		c := clause{kind: renameColumn, conditional: p.accept("IF EXISTS"), name: p.next().text}
+		p.accept("TO")
+		c.column.Name = p.next().text
+		return []clause{c}
+	case p.accept("ALTER COLUMN", "ALTER"):
+		c := clause{kind: setDefault, conditional: p.accept("IF EXISTS"), name: p.next().text}
+		if p.accept("SET DEFAULT") {
+			c.column.DefaultKind, c.column.Default = p.literal()
+		} else if !p.accept("DROP DEFAULT") {
+			return nil
+		}
+		return []clause{c}
+	case p.accept("CONVERT TO"):
+		return []clause{{kind: convertCharset, options: *p}}
+	}
+	// All clauses that concern columns begin with one of the words above.
+	return []clause{{kind: setOptions, options: *p}}
+}
+
+func dropIndex(name string) []clause {
+	if strings.EqualFold(name, "PRIMARY") {
+		return []clause{{kind: setKey}}
+	}
+	return []clause{{kind: changeUnique}}
+}
+
+func (p *parser) add() (clauses []clause) {
+	if !p.accept("COLUMN") && p.constraint() {
+		if p.accept("PRIMARY KEY") {
+			return []clause{{kind: setKey, key: p.keyColumns()}}
+		} else if p.sees("UNIQUE") {
+			return []clause{{kind: changeUnique}}
+		}
+		return nil
+	}
+	add := clause{kind: addColumn, conditional: p.accept("IF NOT EXISTS")}
+	if !p.sees("(") {
+		return p.placed(add)
+	}
+	for _, item := range p.skip().items() {
+		if item.constraint() {
+			return []clause{{kind: unknownClause}}
+		}
+		clauses = append(clauses, item.placed(add)...)
+	}
+	return clauses
+}
+
+// placed reads a column definition and its place.
+func (p *parser) placed(c clause) []clause {
+	var ok bool
+	if c.column, ok = p.column(); !ok {
+		c.kind = unknownClause
+	}
+	if c.first = p.accept("FIRST"); p.accept("AFTER") {
+		c.after = p.next().text
+	}
+	return []clause{c}
+}
+
+// Apply returns the definition after an Alter, or nil if it cannot tell. As in the servers, the
+// clauses name columns as they were before the statement, except in AFTER and in a new key.
+func (c *Change) Apply(before *Table) *Table {
+	t := before.Clone()
+	dropped, changed := make([]bool, len(t.Columns)), make([]bool, len(t.Columns))
+	var placing []clause
+	for _, cl := range c.clauses {
+		i := before.Index(cl.name)
+		switch {
+		case cl.kind == unknownClause, before.ImpliedKey && (cl.kind == changeUnique || cl.column.unique):
+			return nil
+		case cl.kind == convertCharset && slices.ContainsFunc(t.Columns, hasForeignLabel):
+			return nil // the servers keep the bytes of labels, and so change their meaning
+		case cl.kind == setOptions || cl.kind == convertCharset:
+			cl.options.options(t)
+		case cl.kind == addColumn:
+			placing = append(placing, cl)
+		case cl.kind == setKey || cl.kind == changeUnique || i < 0 && cl.conditional:
+		case i < 0 || changed[i]:
+			return nil
+		default:
+			changed[i], dropped[i] = true, cl.kind == dropColumn
+			if cl.update(&t.Columns[i]); cl.moves() {
+				placing = append(placing, cl)
+			}
+		}
+	}
+	t.Key = nil
+	for _, name := range before.Key {
+		if i := before.Index(name); !dropped[i] {
+			t.Key = append(t.Key, t.Columns[i].Name)
+		}
+	}
+	for i := range slices.Backward(dropped) {
+		if dropped[i] {
+			t.Columns = slices.Delete(t.Columns, i, i+1)
+		}
+	}
+	for _, cl := range placing {
+		if !t.place(cl) {
+			return nil
+		}
+	}
+	if c.finish(t); t.ImpliedKey && !before.ImpliedKey {
+		return nil // a unique key may take the place of the primary key
+	}
+	return t
+}
+
+func hasForeignLabel(c Column) bool {
+	return strings.ContainsFunc(strings.Join(c.Labels, ""), func(r rune) bool { return r >= utf8.RuneSelf })
+}
+
+func (c *clause) update(column *Column) {
+	switch c.kind {
+	case changeColumn:
+		*column = c.column
+	case renameColumn:
+		column.Name = c.column.Name
+	case setDefault:
+		column.DefaultKind, column.Default = c.column.DefaultKind, c.column.Default
+	}
+}
+
+// place inserts a new column or moves a changed one.
+func (t *Table) place(c clause) bool {
+	if i := t.Index(c.column.Name); i >= 0 && c.kind == addColumn {
+		return c.conditional
+	} else if i >= 0 {
+		t.Columns = slices.Delete(t.Columns, i, i+1)
+	}
+	at := len(t.Columns)
+	if c.first {
+		at = 0
+	} else if c.after != "" {
+		if at = t.Index(c.after) + 1; at == 0 {
+			return false
+		}
+	}
+	t.Columns = slices.Insert(t.Columns, at, c.column)
+	return true
+}
+
+// finish applies the clauses that concern the whole table, once its columns are in place.
+func (c *Change) finish(t *Table) {
+	if slices.ContainsFunc(c.clauses, func(cl clause) bool { return cl.kind == setKey }) {
+		t.Key, t.ImpliedKey = nil, true
+	}
+	for _, cl := range c.clauses {
+		if cl.kind == setKey && cl.key != nil {
+			t.Key, t.ImpliedKey = slices.Clone(cl.key), false
+		}
+		for i := range t.Columns {
+			if cl.kind == convertCharset {
+				t.Columns[i].Charset = ""
+			}
+		}
+	}
+	t.settle()
+}
+
+// Undo returns the definition before an Alter, or nil if the statement has destroyed the names or
+// the order of the columns, or the key. Of a column that it has redefined, only the name is known.
+func (c *Change) Undo(after *Table) *Table {
+	t := after.Clone()
+	var added []int
+	for _, cl := range c.clauses {
+		i := after.Index(cl.column.Name)
+		switch {
+		case cl.kind == setOptions || cl.kind == setDefault || cl.kind == changeUnique:
+		case cl.kind == convertCharset:
+			for i, column := range t.Columns {
+				if column.IsText() {
+					t.Columns[i] = Column{Name: column.Name}
+				}
+			}
+		case cl.kind == unknownClause || cl.kind == dropColumn || cl.kind == setKey || cl.column.primary || cl.conditional || i < 0:
+			return nil
+		case cl.kind == addColumn:
+			added = append(added, i)
+		case cl.moves():
+			return nil
+		case cl.kind == renameColumn:
+			t.Columns[i].Name = cl.name
+		default:
+			t.Columns[i] = Column{Name: cl.name}
+		}
+	}
+	for i, name := range after.Key {
+		t.Key[i] = t.Columns[after.Index(name)].Name
+	}
+	for i := range slices.Backward(after.Columns) {
+		if slices.Contains(added, i) {
+			t.Columns = slices.Delete(t.Columns, i, i+1)
+		}
+	}
+	t.settle()
+	return t
+}

@@ -1,0 +1,170 @@
+package ddl
+
+// Name is the name of a table, or of a database if Table is empty.
+type Name struct{ Database, Table string }
+
+// Kind is what a statement does to one table or database.
+type Kind uint8
+
+// The kinds of Change.
+const (
+	Create       Kind = iota + 1
+	Alter             // also a rename, and the creation or removal of an index
+	Drop              // of a table
+	Truncate          // of a whole table
+	Database          // CREATE or ALTER DATABASE
+	DropDatabase      // with its tables
+	Write             // rows are changed, and the binlog has the statement instead of the rows
+)
+
+// Change is the effect of a statement on one table or database.
+type Change struct {
+	Kind Kind
+	// Name is the name before the statement, and NewName the name after it.
+	Name, NewName Name
+	// Table is the result of Create. It is nil if the statement alone does not determine it.
+	Table *Table
+	// Like is the table that a Create copies.
+	Like Name
+	// IfAbsent marks CREATE TABLE IF NOT EXISTS, which MySQL logs even if it has no effect.
+	IfAbsent bool
+
+	clauses []clause
+}
+
+// Parse returns the changes of a statement, in their order. Names without a database belong to
+// the given one. A statement that concerns no table, or a temporary one, has no changes.
+func Parse(text, database string, mode Mode) []Change {
+	p := &parser{tokenize(text, mode), mode}
+	if p.accept("SET STATEMENT") {
+		p.seek("FOR")
+	}
+	switch {
+	case p.accept("CREATE OR REPLACE", "CREATE"):
+		return p.create(database)
+	case p.accept("ALTER"):
+		return p.alter(database)
+	case p.accept("DROP"):
+		return p.drop(database)
+	case p.accept("RENAME TABLE", "RENAME TABLES"):
+		return p.rename(database)
+	case p.accept("TRUNCATE TABLE", "TRUNCATE"):
+		return p.change(Truncate, database)
+	case p.accept("LOAD"):
+		p.seek("INTO TABLE")
+		return p.change(Write, database)
+	case p.accept("DELETE FROM"):
+		// A server logs this without a condition for a MEMORY table that a restart has emptied.
+		changes := p.change(Write, database)
+		if p.done() {
+			changes[0].Kind = Truncate
+		}
+		return changes
+	case p.accept("INSERT", "REPLACE", "UPDATE", "DELETE"):
+		for p.accept("LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK", "IGNORE", "INTO", "FROM") {
+			continue
+		}
+		return p.change(Write, database)
+	}
+	return nil
+}
+
+func (p *parser) name(database string) Name {
+	name := Name{database, p.next().text}
+	if p.accept(".") {
+		name = Name{name.Table, p.next().text}
+	}
+	return name
+}
+
+func (p *parser) change(kind Kind, database string) []Change {
+	name := p.name(database)
+	return []Change{{Kind: kind, Name: name, NewName: name}}
+}
+
+func (p *parser) databaseChange(kind Kind, database string) []Change {
+	if p.accept("IF NOT EXISTS", "IF EXISTS"); !p.sees("DEFAULT", "CHARACTER SET", "CHARSET", "COLLATE") {
+		database = p.next().text
+	}
+	return []Change{{Kind: kind, Name: Name{Database: database}, NewName: Name{Database: database}}}
+}
+
+func (p *parser) create(database string) []Change {
+	switch {
+	case p.accept("DATABASE", "SCHEMA"):
+		return p.databaseChange(Database, database)
+	case p.accept("INDEX", "UNIQUE INDEX", "FULLTEXT INDEX", "SPATIAL INDEX", "VECTOR INDEX"):
+		p.seek("ON")
+		changes := p.change(Alter, database)
+		changes[0].clauses = []clause{{kind: changeUnique}}
+		return changes
+	case !p.accept("TABLE"):
+		return nil
+	}
+	ifAbsent := p.accept("IF NOT EXISTS")
+	changes := p.change(Create, database)
+	if changes[0].IfAbsent = ifAbsent; p.accept("LIKE", "( LIKE") {
+		changes[0].Like = p.name(database)
+	} else {
+		changes[0].Table = p.table()
+	}
+	return changes
+}
+
+func (p *parser) alter(database string) []Change {
+	if p.accept("DATABASE", "SCHEMA") {
+		return p.databaseChange(Database, database)
+	}
+	p.accept("ONLINE")
+	if p.accept("IGNORE"); !p.accept("TABLE IF EXISTS", "TABLE") {
+		return nil
+	}
+	changes := p.change(Alter, database)
+	p.skipWait()
+	for _, item := range p.items() {
+		if !item.sees("RENAME COLUMN", "RENAME INDEX", "RENAME KEY") && item.accept("RENAME TO", "RENAME AS", "RENAME") {
+			changes[0].NewName = item.name(database)
+		} else {
+			changes[0].clauses = append(changes[0].clauses, item.clauses()...)
+		}
+	}
+	return changes
+}
+
+// skipWait skips MariaDB's lock timeout.
+func (p *parser) skipWait() {
+	if p.accept("WAIT") {
+		p.next()
+	}
+	p.accept("NOWAIT")
+}
+
+func (p *parser) drop(database string) (changes []Change) {
+	switch {
+	case p.accept("DATABASE", "SCHEMA"):
+		return p.databaseChange(DropDatabase, database)
+	case p.accept("INDEX"):
+		p.accept("IF EXISTS")
+		clauses := dropIndex(p.next().text)
+		p.seek("ON")
+		changes = p.change(Alter, database)
+		changes[0].clauses = clauses
+	case p.accept("TABLE", "TABLES"):
+		p.accept("IF EXISTS")
+		for _, item := range p.items() {
+			changes = append(changes, item.change(Drop, database)...)
+		}
+	}
+	return changes
+}
+
+func (p *parser) rename(database string) (changes []Change) {
+	p.accept("IF EXISTS")
+	for _, item := range p.items() {
+		change := Change{Kind: Alter, Name: item.name(database)}
+		item.seek("TO")
+		change.NewName = item.name(database)
+		changes = append(changes, change)
+	}
+	return changes
+}

@@ -1,0 +1,179 @@
+package ddl
+
+import "strings"
+
+// Mode is a session's sql_mode as the binlog records it.
+type Mode uint64
+
+const (
+	realAsFloat        Mode = 1 << 0
+	ansiQuotes         Mode = 1 << 2
+	noBackslashEscapes Mode = 1 << 20
+)
+
+type tokenKind uint8
+
+const (
+	wordToken   tokenKind = iota + 1 // a keyword, a number, or a name without quotes
+	nameToken                        // a name in quotes
+	stringToken                      // a string literal, unescaped
+	markToken                        // one character of punctuation
+)
+
+type token struct {
+	kind tokenKind
+	text string
+}
+
+// maxTokens bounds the memory for one statement. A table of 4096 columns needs far fewer.
+const maxTokens = 1 << 18
+
+func isWordByte(b byte) bool {
+	return b >= 0x80 || b == '_' || b == '$' || b >= '0' && b <= '9' || b|0x20 >= 'a' && b|0x20 <= 'z'
+}
+
+// tokenize drops comments, but keeps the content of those that the server executes (/*! */).
+func tokenize(text string, mode Mode) (list []token) {
+	executable := false
+	for text != "" && len(list) < maxTokens {
+		switch b := text[0]; {
+		case b <= ' ':
+			text = text[1:]
+		case b == '#', strings.HasPrefix(text, "--") && (len(text) == 2 || text[2] <= ' '):
+			_, text, _ = strings.Cut(text, "\n")
+		case strings.HasPrefix(text, "/*!"), strings.HasPrefix(text, "/*M!"):
+			_, text, _ = strings.Cut(text, "!")
+			text, executable = strings.TrimLeft(text, "0123456789"), true
+		case strings.HasPrefix(text, "/*"):
+			_, text, _ = strings.Cut(text[2:], "*/")
+		case executable && strings.HasPrefix(text, "*/"):
+			text, executable = text[2:], false
+		case b == '`', b == '"', b == '\'':
+			t := token{kind: stringToken}
+			if b == '`' || b == '"' && mode&ansiQuotes != 0 {
+				t.kind = nameToken
+			}
+			t.text, text = unquote(text, t.kind == stringToken && mode&noBackslashEscapes == 0)
+			list = append(list, t)
+		case isWordByte(b):
+			end := 1
+			for end < len(text) && isWordByte(text[end]) {
+				end++
+			}
+			list, text = append(list, token{wordToken, text[:end]}), text[end:]
+		default:
+			list, text = append(list, token{markToken, text[:1]}), text[1:]
+		}
+	}
+	return list
+}
+
+func unquote(text string, escapes bool) (content, rest string) {
+	var out []byte
+	for i := 1; i < len(text); i++ {
+		b, last := text[i], i == len(text)-1
+		switch {
+		case b == text[0] && (last || text[i+1] != b):
+			return string(out), text[i+1:]
+		case b == text[0]:
+			i++
+		case b == '\\' && escapes && !last:
+			i++
+			if b = text[i]; b == '%' || b == '_' {
+				out = append(out, '\\')
+			} else if at := strings.IndexByte("0bnrtZ", b); at >= 0 {
+				b = "\x00\b\n\r\t\x1a"[at]
+			}
+		}
+		out = append(out, b)
+	}
+	return string(out), ""
+}
+
+// parser is a cursor over tokens. Past the end it yields the zero token.
+type parser struct {
+	tokens []token
+	mode   Mode
+}
+
+func (p *parser) done() bool { return len(p.tokens) == 0 }
+
+func (p *parser) peek() token {
+	if p.done() {
+		return token{}
+	}
+	return p.tokens[0]
+}
+
+func (p *parser) next() token {
+	t := p.peek()
+	p.tokens = p.tokens[min(1, len(p.tokens)):]
+	return t
+}
+
+// accept consumes the first of the phrases that comes next. A phrase is keywords or punctuation
+// with spaces between them.
+func (p *parser) accept(phrases ...string) bool {
+phrases:
+	for _, phrase := range phrases {
+		rest := *p
+		for word := range strings.SplitSeq(phrase, " ") {
+			if t := rest.next(); t.kind != wordToken && t.kind != markToken || !strings.EqualFold(t.text, word) {
+				continue phrases
+			}
+		}
+		*p = rest
+		return true
+	}
+	return false
+}
+
+// sees is accept without consuming.
+func (p *parser) sees(phrases ...string) bool {
+	rest := *p
+	return rest.accept(phrases...)
+}
+
+// skip consumes a token or, at a parenthesis, all up to the matching one. It returns the tokens
+// between the parentheses.
+func (p *parser) skip() parser {
+	inner := parser{mode: p.mode}
+	if p.next() != (token{markToken, "("}) {
+		return inner
+	}
+	start := p.tokens
+	for depth := 1; !p.done(); {
+		switch p.next() {
+		case token{markToken, "("}:
+			depth++
+		case token{markToken, ")"}:
+			if depth--; depth == 0 {
+				inner.tokens = start[:len(start)-len(p.tokens)-1]
+				return inner
+			}
+		}
+	}
+	return inner
+}
+
+// seek consumes all up to and including one of the phrases outside parentheses.
+func (p *parser) seek(phrases ...string) bool {
+	for ; !p.done(); p.skip() {
+		if p.accept(phrases...) {
+			return true
+		}
+	}
+	return false
+}
+
+// items splits the remaining tokens at the commas outside parentheses.
+func (p parser) items() (items []parser) {
+	for !p.done() {
+		item := p
+		if p.seek(",") {
+			item.tokens = item.tokens[:len(item.tokens)-len(p.tokens)-1]
+		}
+		items = append(items, item)
+	}
+	return items
+}
