@@ -1,0 +1,32 @@
+// Package mysql captures the changes of MySQL and MariaDB from the binlog, with the class names,
+// keys, events and offsets of Debezium's connectors. docs/connect/cdc-mysql.md is the guide.
+//
+// A task has no goroutines of its own. It holds one connection for the binlog, one for table
+// definitions and incremental snapshots, and one for the initial snapshot while that runs.
+//
+// Invariants:
+//
+//  1. The offset always names a place in the binlog, and every change before that place is
+//     either in the topics or in a row that the snapshot has yet to read. A snapshot that resumes
+//     therefore first emits the changes up to its new starting point.
+//  2. A row event is decoded only with column names that the binlog states, or with a definition
+//     that is known to hold at that position and that agrees with the table map.
+//
+// Files:
+//
+//	connector.go      configuration
+//	source.go         the task: opening, polling and marking
+//	offset.go         the offset's format
+//	server.go         connections, server settings and the end of the binlog
+//	stream.go         reading the binlog; transactions and resuming within them
+//	changes.go        table maps and row events
+//	statements.go     DDL and other statements in the binlog
+//	catalog.go        which definition a table has at the stream's position
+//	plan.go           a table's columns, from its definition and its table map
+//	types.go          the type mapping
+//	temporal.go       dates and times
+//	charsets.go       conversion of text to UTF-8
+//	snapshot.go       the initial snapshot
+//	scan.go           reading a table in key order; chunks of incremental snapshots
+//	schema_events.go  the schema change topic
+package mysql
