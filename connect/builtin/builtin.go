@@ -4,6 +4,7 @@ package builtin
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/connectors/cdc/mysql"
 	"barnabas/internal/connectors/cdc/postgres"
 	"barnabas/internal/connectors/convert"
 	"barnabas/internal/connectors/file"
@@ -19,5 +20,6 @@ func All() []connect.Plugin {
 	all = append(all, jdbc.Plugins()...)
 	all = append(all, transform.Plugins()...)
 	all = append(all, postgres.Plugins()...)
+	all = append(all, mysql.Plugins()...)
 	return all
 }
