@@ -34,10 +34,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// startBroker starts a Barnabas node and returns its address.
-func startBroker(t *testing.T) string {
+// startBroker starts a node and returns its address.
+func startBroker(t *testing.T, kind kit.Server) string {
 	t.Helper()
-	node, err := kit.NewNode(barnabas, filepath.Join(t.TempDir(), "node"))
+	node, err := kit.NewNode(kind, filepath.Join(t.TempDir(), "node"))
 	check(t, err)
 	node.EndWith(t)
 	check(t, node.Start())

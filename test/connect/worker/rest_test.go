@@ -25,7 +25,7 @@ const recordingFile = "testdata/apache.txt"
 type exchange struct{ request, response string }
 
 func TestRecordingIsApaches(t *testing.T) {
-	w, err := kit.StartWorker(t, apache(t), t.TempDir(), kit.WorkerOptions{Bootstrap: startBroker(t)})
+	w, err := kit.StartWorker(t, apache(t), t.TempDir(), kit.WorkerOptions{Bootstrap: startBroker(t, barnabas)})
 	check(t, err)
 	got := play(t, w)
 	if *rewrite {
@@ -36,6 +36,26 @@ func TestRecordingIsApaches(t *testing.T) {
 		check(t, os.WriteFile(recordingFile, []byte(text.String()), 0o644))
 	}
 	compare(t, got, nil)
+	useCommand(t, w)
+}
+
+// useCommand checks that barnabas connect works with a worker.
+func useCommand(t *testing.T, w *kit.Worker) {
+	file := filepath.Join(t.TempDir(), "sink.properties")
+	check(t, os.WriteFile(file, []byte("name=sink\nconnector.class=FileStreamSink\ntopics=lines\nfile="+file+".out"), 0o644))
+	for _, step := range [][2]string{{"apply " + file, "was created"}, {"list", "1 RUNNING"}, {"describe sink", "topics=lines"},
+		{"offsets sink", "kafka_offset"}, {"plugins FileStreamSink", "topics.regex"}, {"delete sink", "Deleted"}} {
+		eventually(t, func() string {
+			out, err := barnabas.Tool(append([]string{"connect", "--url", w.URL}, strings.Fields(step[0])...)...)
+			if check(t, err); out.Exit != 0 {
+				t.Fatalf("%s: %+v", step[0], out)
+			}
+			if strings.Contains(out.Stdout, step[1]) {
+				return ""
+			}
+			return fmt.Sprintf("%s: %+v", step[0], out)
+		})
+	}
 }
 
 func TestResponsesEqualApaches(t *testing.T) {
@@ -45,13 +65,18 @@ func TestResponsesEqualApaches(t *testing.T) {
 	}
 	t.Run("leader", func(t *testing.T) {
 		t.Parallel()
-		w, err := kit.StartWorker(t, barnabas, t.TempDir(), kit.WorkerOptions{Bootstrap: startBroker(t)})
+		w, err := kit.StartWorker(t, barnabas, t.TempDir(), kit.WorkerOptions{Bootstrap: startBroker(t, barnabas)})
+		check(t, err)
+		compare(t, play(t, w), known)
+	})
+	t.Run("on Apache's broker", func(t *testing.T) {
+		w, err := kit.StartWorker(t, barnabas, t.TempDir(), kit.WorkerOptions{Bootstrap: startBroker(t, apache(t))})
 		check(t, err)
 		compare(t, play(t, w), known)
 	})
 	t.Run("follower", func(t *testing.T) {
 		t.Parallel()
-		options := kit.WorkerOptions{Bootstrap: startBroker(t)}
+		options := kit.WorkerOptions{Bootstrap: startBroker(t, barnabas)}
 		leader, err := kit.StartWorker(t, barnabas, t.TempDir(), options)
 		check(t, err)
 		follower, err := kit.StartWorker(t, barnabas, t.TempDir(), options)

@@ -61,7 +61,7 @@ func TestTakeoverOfApachesGroup(t *testing.T) {
 // takeOver stops Apache's worker, continues with two of Barnabas's, and goes back.
 func takeOver(t *testing.T, exactlyOnce string) {
 	java, p := apache(t), &pipeline{T: t, dir: t.TempDir()}
-	options := kit.WorkerOptions{Bootstrap: startBroker(t), Properties: []string{"exactly.once.source.support=" + exactlyOnce, "consumer.isolation.level=read_committed"}}
+	options := kit.WorkerOptions{Bootstrap: startBroker(t, barnabas), Properties: []string{"exactly.once.source.support=" + exactlyOnce, "consumer.isolation.level=read_committed"}}
 	w, err := kit.StartWorker(t, java, p.dir, options)
 	check(t, err)
 	p.grow(300)
