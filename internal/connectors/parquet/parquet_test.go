@@ -152,6 +152,7 @@ func TestConversions(t *testing.T) {
 		{Field{Kind: TimeMicros}, decode(`"00:00:01.5"`), 1_500_000},
 		{Field{Kind: TimeMicros}, decode(`86400000`), errRange},
 		{Field{Kind: TimestampMicros}, decode(`7`), 7000},
+		{Field{Kind: TimestampMicros}, decode(`"infinity"`), infinity},
 		{Field{Kind: TimestampMicros}, decode(`9223372036854775807`), errRange},
 		{Field{Kind: TimestampMicros}, named("io.debezium.time.NanoTimestamp", connect.Int64Value(-1)), -1},
 		{Field{Kind: TimestampMicros}, decode(`"1970-01-01 01:00:00.000002+0100"`), 2},

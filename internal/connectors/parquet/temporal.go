@@ -10,6 +10,9 @@ import (
 
 const day = 24 * time.Hour
 
+// Debezium sends these for PostgreSQL's infinite timestamps, in any unit.
+const infinity, minusInfinity = 9223372036825200000, -9223372036832400000
+
 // toTemporal returns v in the unit of a date, time or timestamp column. A finer value is rounded down.
 func toTemporal(kind Kind, v connect.Value) (n int64, err error) {
 	var from time.Duration
@@ -22,6 +25,9 @@ func toTemporal(kind Kind, v connect.Value) (n int64, err error) {
 	}
 	if err != nil {
 		return 0, err
+	}
+	if (n == infinity || n == minusInfinity) && kind >= TimestampMillis {
+		return n, nil
 	}
 	to := time.Microsecond
 	switch kind {
@@ -80,9 +86,14 @@ func unitOf(kind Kind, v connect.Value) time.Duration {
 // parseTemporal reads ISO 8601 and returns microseconds. Text without an offset is in UTC, and a
 // column without a time zone ignores the offset.
 func parseTemporal(kind Kind, text string) (int64, error) {
-	if kind == TimeMillis || kind == TimeMicros {
+	switch {
+	case text == "infinity" && kind >= TimestampMillis:
+		return infinity, nil
+	case text == "-infinity" && kind >= TimestampMillis:
+		return minusInfinity, nil
+	case kind == TimeMillis || kind == TimeMicros:
 		text = "1970-01-01T" + text
-	} else if len(text) > 10 && text[10] == ' ' {
+	case len(text) > 10 && text[10] == ' ':
 		text = strings.Replace(text, " ", "T", 1)
 	}
 	for _, layout := range [...]string{time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, "2006-01-02T15:04:05Z0700",
