@@ -36,6 +36,10 @@ public class Catalog {
         var rows = new ArrayList<Object>();
         try (var records = scan.build()) {
           for (Record record : records) rows.add(plain(record));
+        } catch (RuntimeException e) {
+          response.setStatus(500);
+          e.printStackTrace(response.getWriter());
+          return;
         }
         new ObjectMapper().writeValue(response.getOutputStream(), rows);
       }
@@ -50,6 +54,7 @@ public class Catalog {
     var object = new TreeMap<String, Object>();
     if (value instanceof Record record) {
       record.struct().fields().forEach(f -> object.put(f.name(), plain(record.getField(f.name()))));
+      object.remove("_pos"); // The reader adds it where there are position deletes.
       return object;
     } else if (value instanceof Map<?, ?> map) {
       map.forEach((k, v) -> object.put(String.valueOf(plain(k)), plain(v)));
