@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/connectors/cdc/postgres"
 	"barnabas/internal/connectors/convert"
 	"barnabas/internal/connectors/file"
+	"barnabas/internal/connectors/iceberg"
 	"barnabas/internal/connectors/jdbc"
 	"barnabas/internal/connectors/transform"
 )
@@ -21,5 +22,6 @@ func All() []connect.Plugin {
 	all = append(all, transform.Plugins()...)
 	all = append(all, postgres.Plugins()...)
 	all = append(all, mysql.Plugins()...)
+	all = append(all, iceberg.Plugins()...)
 	return all
 }

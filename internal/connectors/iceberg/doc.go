@@ -1,0 +1,35 @@
+// Package iceberg is a sink that writes Apache Iceberg tables of format version 2 through a REST
+// catalog. It has no coordinator: each task commits its own files. docs/connect/iceberg.md is the manual.
+//
+// A table holds, in its properties, an offset for each partition that the connector has written to it.
+//
+// Invariants:
+//
+//  1. Every record before a table's offset that is routed to the table is in it, and no later one is.
+//     A task skips records before that offset.
+//  2. Files and offsets change in one commit. It is conditional on the branch's snapshot, and is sent only
+//     if the offsets at that snapshot are those from which the task began. So of two tasks that hold the
+//     same records, one commits and the other is reopened.
+//  3. The consumer group's offset advances only when all tables have committed. A task reads on from it,
+//     so tables may be at different offsets, and a table need not be known in advance.
+//  4. A file is deleted only if no commit that names it can have succeeded or can still succeed.
+//
+// All state belongs to the task's goroutine, which waits for the uploads that it starts.
+//
+//	config.go     keys
+//	sink.go       the task: routing, the memory budget, when to commit
+//	offsets.go    offsets in table properties
+//	table.go      one table: loading, creation, writing a record
+//	layout.go     what is derived from a table's schema, partition spec and properties
+//	evolve.go     columns for records, and schema evolution
+//	partition.go  partition transforms
+//	upsert.go     change events, equality deletes and position deletes
+//	files.go      open Parquet files and their uploads
+//	commit.go     snapshots, conflicts, and the merging of manifests
+//	manifest.go   manifests and manifest lists
+//	avro.go       Avro files whose fields are identified by id
+//	metadata.go   table metadata and schemas as JSON
+//	catalog.go    the REST catalog
+//	auth.go       its authentication
+//	storage.go    from locations to object stores
+package iceberg
