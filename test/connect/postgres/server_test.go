@@ -27,7 +27,7 @@ var databases atomic.Int32
 func newDatabase(t *testing.T, db *kit.Database, statements string, settings ...string) map[string]string {
 	t.Helper()
 	name := fmt.Sprint("db", databases.Add(1))
-	if _, err := db.SQL(db.Name, "create database "+name); err != nil {
+	if _, err := db.SQL(db.Name, "create database "+name+" strategy file_copy"); err != nil {
 		t.Fatal(err)
 	}
 	config := map[string]string{
