@@ -195,6 +195,23 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 	}
 }
 
+func BenchmarkJSON(b *testing.B) {
+	for _, setting := range []string{"schemas.enable=true", "schemas.enable=false"} {
+		c, v := newConverter(b, "Json", setting), order()
+		record := must(c.Append(nil, []byte{}, v))
+		b.Run("write/"+setting, func(b *testing.B) {
+			for b.SetBytes(int64(len(record))); b.Loop(); {
+				must(c.Append(nil, record[:0], v))
+			}
+		})
+		b.Run("read/"+setting, func(b *testing.B) {
+			for b.SetBytes(int64(len(record))); b.Loop(); {
+				must(c.Decode(nil, record))
+			}
+		})
+	}
+}
+
 func FuzzJSON(f *testing.F) {
 	for _, line := range lines(f, "inputs.txt") {
 		if spec, input := parseInput(f, line); strings.HasPrefix(spec, "Json") {

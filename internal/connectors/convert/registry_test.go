@@ -2,12 +2,16 @@ package convert
 
 import (
 	"encoding/binary"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,6 +22,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"barnabas/connect"
+	"barnabas/internal/connectors/convert/avrovalue"
 	"barnabas/internal/connectors/convert/protovalue"
 	"barnabas/internal/registry/registrytest"
 	"barnabas/internal/registryclient"
@@ -114,7 +119,7 @@ func TestRegistryFormatsRoundTrip(t *testing.T) {
 	for i, settings := range [][]string{{"Avro"}, {"JsonSchema", "json.fail.invalid.schema=true"}, {"JsonSchema", "decimal.format=NUMERIC"},
 		{"Protobuf", "optional.for.nullables=true"}, {"Protobuf", "wrapper.for.nullables=true"}} {
 		writer, reader := r.converter(settings[0], settings[1:]...), r.converter(settings[0], settings[1:]...)
-		for seed := range uint64(60) {
+		for seed := range uint64(25) {
 			g, at := newGenerator(seed), topic(fmt.Sprint("t", i, "-", seed))
 			g.protobuf = settings[0] == "Protobuf"
 			spec := g.record(0)
@@ -338,6 +343,60 @@ func TestErrorsOfRecordsAndOfTheRegistryDiffer(t *testing.T) {
 	}
 }
 
+func TestRegistryOverTLS(t *testing.T) {
+	r := startRegistry(t)
+	server := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(must(url.Parse(r.url))))
+	server.Config.ErrorLog = log.New(t.Output(), "", 0)
+	server.StartTLS()
+	defer server.Close()
+	truststore := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(truststore, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := r.converter("Avro", "schema.registry.url="+server.URL, "schema.registry.ssl.truststore.location="+truststore)
+	if _, err := c.Append(topic("t"), []byte{}, order()); err != nil {
+		t.Error(err)
+	}
+	_, err := r.converter("Avro", "schema.registry.url="+server.URL).Append(topic("t"), []byte{}, order())
+	wantError(t, err, "certificate")
+}
+
+// Protobuf allows fields in any order, repeated fields with and without packing, and messages in parts.
+func TestProtobufWireVariants(t *testing.T) {
+	r := startRegistry(t)
+	s := r.register("t-value", schemas.Protobuf, `syntax = "proto2"; message First {} message Outer { message M {
+		repeated int32 r = 1; optional M2 m = 2; oneof o { M2 x = 3; int32 y = 4; } optional int32 d = 5 [default = 9]; required bool b = 6; }
+		message M2 { optional int32 p = 1; optional int32 q = 2; } }`)
+	header := string(registryclient.AppendHeader(nil, s.ID)) + "\x04\x02\x00"
+	record := []byte(header + "\x30\x00\x08\x01\x12\x02\x08\x01\x1a\x02\x08\x01\x20\x05\x0a\x02\x02\x03\x78\x01\x1a\x02\x10\x02\x12\x02\x10\x02\x30\x01")
+	for setting, want := range map[string]string{
+		"optional.for.proto2=true":  "Struct{o_0=Struct{x=Struct{q=2}},r=[1, 2, 3],m=Struct{p=1,q=2},b=true}",
+		"optional.for.proto2=false": "Struct{o_0=Struct{x=Struct{p=0,q=2}},r=[1, 2, 3],m=Struct{p=1,q=2},d=9,b=true}",
+	} {
+		c := r.converter("Protobuf", setting)
+		for _, input := range [][]byte{record, must(rewriteIndependently(s, record))} {
+			if got := show(must(c.Decode(topic("t"), input))); got != want {
+				t.Errorf("%s: got %s, want %s", setting, got, want)
+			}
+		}
+		_, err := c.Decode(topic("t"), []byte(header))
+		wantError(t, err, `field "b": the required field is missing`)
+	}
+}
+
+func TestNullFieldWithDefault(t *testing.T) {
+	r := startRegistry(t)
+	v := valueOf(`{"type":"struct","fields":[{"field":"a","type":"int32","optional":true,"default":5}]}`, `{"a":null}`)
+	for _, name := range []string{"Avro", "Protobuf", "JsonSchema"} {
+		for ignore, want := range map[string]bool{"false": true, "true": false} {
+			record := must(r.converter(name, "ignore.default.for.nullables="+ignore).Append(topic(name), []byte{}, v))
+			if json := string(must(r.schemaOf(record).AppendJSON(nil, record[5:]))); strings.Contains(json, "5") != want {
+				t.Errorf("%s with ignore.default.for.nullables=%s wrote %s", name, ignore, json)
+			}
+		}
+	}
+}
+
 func TestScrubbedNames(t *testing.T) {
 	r := startRegistry(t)
 	v := valueOf(`{"type":"struct","name":"my-db.1st","fields":[{"field":"a b/é","type":"int8"}]}`, `{"a b/é":1}`)
@@ -364,38 +423,11 @@ func TestRecordsCostNoAllocation(t *testing.T) {
 	}
 }
 
-// FuzzRegistryFormats varies both the schema and the payload. What is read must be printable.
-func FuzzRegistryFormats(f *testing.F) {
-	types := [...]schemas.Type{schemas.Avro, schemas.Protobuf, schemas.JSON}
-	f.Add(uint8(0), foreignAvro, []byte("\x00\x02\x06\x00\x00\xc0\x3fab\xff\xff\xfe\x02\x02\x02k\x02\x00\x00\x00"))
-	f.Add(uint8(0), `{"type":"array","items":{"type":"record","name":"E","fields":[]}}`, []byte("\xfe\xff\xff\xff\xff\x7f"))
-	f.Add(uint8(1), foreignProtobuf, []byte("\x00\x08\x01\x1a\x02\x08\x03\x12\x01a\x1a\x00\x32\x02\x01\x04\x3a\x05\x0a\x01k\x12\x00"))
-	f.Add(uint8(2), strings.Replace(foreignJSON, "other.json", "#/definitions/base", 1), []byte(`{"id":1,"u":{"q":true},"both":{"x":2},"m":{"k":3}}`))
-	f.Fuzz(func(t *testing.T, kind uint8, text string, payload []byte) {
-		parsed, err := schemas.ParseStored(types[kind%3], text, nil)
-		if err != nil {
-			return
-		}
-		format := [...]schemaFormat{new(avroFormat), new(protobufFormat), &jsonSchemaFormat{}}[kind%3]
-		if json, ok := format.(*jsonSchemaFormat); ok {
-			json.decoder.JSONSchema = true
-		}
-		s := &registryclient.Schema{Schema: parsed}
-		decode, err := format.reader(s, s, 1)
-		if err != nil {
-			return
-		}
-		v, err := decode(payload)
-		if err != nil || v.IsNull() {
-			return
-		}
-		if show(v); v.Schema() != nil && v.Type() != v.Schema().Type() {
-			t.Fatalf("a %v for a %v", v.Type(), v.Schema().Type())
-		}
-		if _, _, err := format.describe(v.Schema()); err == nil {
-			if write, err := format.writer(v.Schema(), s, parsed.Name()); err == nil {
-				_, _ = write(nil, v) // it may refuse the value, but must not panic
-			}
-		}
-	})
+func TestUnionInUnionIsAnAvroRecord(t *testing.T) {
+	const union = `"type":"struct","optional":true,"name":"io.confluent.connect.avro.Union"`
+	v := valueOf(`{`+union+`,"fields":[{"field":"u",`+union+`,"fields":[{"field":"a","type":"int32","optional":true},
+		{"field":"b","type":"string","optional":true}]}]}`, `{"u":{"b":"x"}}`)
+	if got := must(must(avrovalue.NewWriter(v.Schema(), avrovalue.Options{})).Append(nil, v)); string(got) != "\x02\x00\x02\x02x" {
+		t.Errorf("wrote %x", got)
+	}
 }

@@ -107,7 +107,7 @@ func (b *binder) bind(s *connect.Schema, n *node, position int) (e *encoder, err
 	if n.kind != kindUnion {
 		return e, b.bindParts(e)
 	}
-	if isUnion(s) {
+	if isUnion(s) && position < 0 { // Avro has no unions in unions, so an inner one is a record
 		e.parts = make([]*encoder, len(s.Fields()))
 		for i, f := range s.Fields() {
 			if e.parts[i], err = b.bind(f.Schema, n, i); err != nil {
@@ -179,7 +179,7 @@ func (b *binder) bindParts(e *encoder) error {
 			e.symbol[symbol] = i
 		}
 	case kindRecord:
-		if t == connect.Struct && !isUnion(s) {
+		if t == connect.Struct && (b.own || !isUnion(s)) {
 			return b.bindFields(e)
 		}
 	case kindArray, kindMap:

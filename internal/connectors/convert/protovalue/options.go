@@ -61,7 +61,7 @@ func wrapped(m protoreflect.MessageDescriptor) protoreflect.FieldDescriptor {
 	if !found || m.FullName().Parent() != "google.protobuf" || !slices.Contains(wrapperNames[:], name) || m.Fields().Len() != 1 {
 		return nil
 	}
-	if f := m.Fields().Get(0); f.Message() == nil && !f.IsList() {
+	if f := m.Fields().Get(0); f.Message() == nil && !f.IsList() && f.ContainingOneof() == nil {
 		return f
 	}
 	return nil
