@@ -324,6 +324,9 @@ func takeOver(t *testing.T, k *task, recording string) {
 		}
 		var offset connect.Position
 		decodeJSON(t, []byte(text), &offset)
+		if done%2 == 1 && k.config["provide.transaction.metadata"] == "" {
+			delete(offset, "gtids") // as from a server without them
+		}
 		other := k.resumeAt(offset)
 		other.until(func() bool { return len(other.Records) >= count-done })
 		other.stop()

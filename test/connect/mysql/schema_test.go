@@ -31,6 +31,14 @@ func TestFollowsAMigration(t *testing.T) {
 	})
 }
 
+func TestNameIsUsedTwiceInOneRename(t *testing.T) {
+	onServers(t, func(t *testing.T, db *kit.Database) {
+		k := run(t, db, "CREATE TABLE a (x INT, y INT); CREATE TABLE ignored (y INT, x INT)", "table.exclude.list=$db.ignored")
+		k.sql("RENAME TABLE a TO b, b TO c, ignored TO b; INSERT INTO b (x, y) VALUES (1, 2); INSERT INTO c (x, y) VALUES (1, 2)")
+		k.expect("b c y=2 x=1; c c x=1 y=2")
+	})
+}
+
 func TestResumesBeforeDDLThatCanBeUndone(t *testing.T) {
 	onServers(t, func(t *testing.T, db *kit.Database) {
 		k := run(t, db, before)

@@ -286,7 +286,8 @@ func (c *catalog) apply(change *ddl.Change, end binlog.Position) (table *ddl.Tab
 			column.Type, column.Charset = "LONGTEXT", "utf8mb4"
 		}
 	}
-	c.tables[id] = &definition{table, end}
+	// The definition dates from within the statement, whose later changes must still apply to it.
+	c.tables[id] = &definition{table, binlog.Position{File: end.File, Offset: end.Offset - 1}}
 	return table, nil
 }
 
