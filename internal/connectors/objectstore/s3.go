@@ -143,8 +143,10 @@ const metadataPrefix = "X-Amz-Meta-"
 func (s *S3) objectHeader(o PutOptions) http.Header {
 	h, c := s.customerKey.Clone(), s.config
 	tags := url.Values{}
-	for name, value := range c.Tags {
-		tags.Set(name, value)
+	for _, some := range [...]map[string]string{c.Tags, o.Tags} {
+		for name, value := range some {
+			tags.Set(name, value)
+		}
 	}
 	for name, value := range map[string]string{
 		"Content-Type": cmp.Or(o.ContentType, "application/octet-stream"), "X-Amz-Acl": c.ACL,

@@ -58,6 +58,8 @@ type PutOptions struct {
 	// Metadata is returned by Head. Names are lowercase, and values are printable ASCII.
 	// A directory stores no metadata and refuses it.
 	Metadata map[string]string
+	// Tags are added to those of S3Config. A directory has no tags.
+	Tags map[string]string
 	// IfAbsent makes the write fail with ErrExists if the key exists. The existing object may be the
 	// result of this very call, if a response was lost and the request repeated.
 	IfAbsent bool
