@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/connectors/file"
 	"barnabas/internal/connectors/iceberg"
 	"barnabas/internal/connectors/jdbc"
+	"barnabas/internal/connectors/s3"
 	"barnabas/internal/connectors/transform"
 )
 
@@ -23,5 +24,6 @@ func All() []connect.Plugin {
 	all = append(all, postgres.Plugins()...)
 	all = append(all, mysql.Plugins()...)
 	all = append(all, iceberg.Plugins()...)
+	all = append(all, s3.Plugins()...)
 	return all
 }
