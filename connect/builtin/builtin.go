@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/connectors/file"
 	"barnabas/internal/connectors/iceberg"
 	"barnabas/internal/connectors/jdbc"
+	"barnabas/internal/connectors/mirror"
 	"barnabas/internal/connectors/s3"
 	"barnabas/internal/connectors/transform"
 )
@@ -25,5 +26,6 @@ func All() []connect.Plugin {
 	all = append(all, mysql.Plugins()...)
 	all = append(all, iceberg.Plugins()...)
 	all = append(all, s3.Plugins()...)
+	all = append(all, mirror.Plugins()...)
 	return all
 }

@@ -11,7 +11,7 @@ import (
 // to deliver, a group to leave. SIGPIPE ends every other command without a message.
 func SurvivesBrokenPipe(argv []string) bool {
 	names := []string{"server", "dev", "console-consumer", "console-producer", "consumer-perf-test", "producer-perf-test",
-		"verifiable-consumer", "verifiable-producer", "e2e-latency", "connect-distributed", "connect-standalone"}
+		"verifiable-consumer", "verifiable-producer", "e2e-latency", "connect-distributed", "connect-standalone", "connect-mirror-maker"}
 	if len(argv) == 0 {
 		return false
 	}

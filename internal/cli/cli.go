@@ -73,6 +73,7 @@ func commands() []command {
 		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},
 		{"Connect", "connect-distributed", "connect-distributed", "run a Connect worker in a group", connectDistributed},
 		{"Connect", "connect-standalone", "connect-standalone", "run a single Connect worker", connectStandalone},
+		{"Connect", "connect-mirror-maker", "connect-mirror-maker", "mirror topics and group offsets between clusters", connectMirrorMaker},
 		{"Connect", "connect", "", "list, apply, describe, pause and restart connectors", waits("connect", connectors.Connect)},
 		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: explain its retention", waits("topics", topics.Topics)},
 		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},

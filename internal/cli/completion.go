@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/cli/completion"
+	"barnabas/internal/cli/connectworker"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
@@ -37,6 +38,7 @@ func completions() []completion.Command {
 	tables["rest-proxy"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-distributed"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-standalone"] = completion.OfSet(run.ServiceOptions())
+	tables["connect-mirror-maker"] = completion.OfSet(run.ServiceOptions(connectworker.MirrorMakerOptions()...))
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

@@ -37,6 +37,11 @@ func connectStandalone(ctx context.Context, args []string, s Streams) int {
 	return runService(ctx, args, s, connectworker.Standalone(s.plugins()))
 }
 
+// connectMirrorMaker is the command connect-mirror-maker.
+func connectMirrorMaker(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, connectworker.SplitClusters(args), s, connectworker.MirrorMaker(s.plugins()))
+}
+
 func runService(ctx context.Context, args []string, s Streams, service run.Service) int {
 	dev.ExitWithParent(s.Stdin)
 	info, _ := debug.ReadBuildInfo()

@@ -10,12 +10,14 @@
 //	task/, offsets/   running tasks, and the offsets of sources
 //	assign/, store/   the assignment of work, and the config and status topics
 //	herder/           what runs on this worker, and the operations behind the REST API
+//	mirrorconfig/     the properties of a dedicated MirrorMaker
 //	rest/             the REST API
 //
 // Files:
 //
 //	run.go        a worker with its listeners, from start to end
 //	worker.go     Worker, which has no listener
+//	mirror_maker.go  a dedicated MirrorMaker: one worker for each flow
 //	config.go     the properties of the connection and the group
 //	listeners.go  the properties of the REST API, and the advertised URL
 //	tls.go        which ssl.* properties the listeners use

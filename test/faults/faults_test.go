@@ -81,7 +81,7 @@ func TestTableHasEveryTool(t *testing.T) {
 	if len(commands) == 0 {
 		t.Fatalf("no commands in:\n%s", &help)
 	}
-	notTools := []string{"server", "dev", "schema-registry", "rest-proxy", "connect-distributed", "connect-standalone", "connect", "storage", "dump-log", "completion", "version"}
+	notTools := []string{"server", "dev", "schema-registry", "rest-proxy", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect", "storage", "dump-log", "completion", "version"}
 	for _, m := range commands {
 		if !slices.Contains(notTools, m[1]) && !slices.ContainsFunc(calls(), func(c call) bool { return c.program() == m[1] }) {
 			t.Errorf("no call runs %s", m[1])

@@ -27,15 +27,18 @@ type Service struct {
 	// is then called instead of Run.
 	MoreFiles    string
 	RunWithFiles func(ctx context.Context, properties map[string]string, files []string, env httpd.Environment) error
+	// Options are further flags. Parsed, if set, receives all flags before the service runs.
+	Options []options.Option
+	Parsed  func(*options.Set)
 }
 
-// ServiceOptions returns the flags of every Service.
-func ServiceOptions() *options.Set {
-	return options.New(
+// ServiceOptions returns the flags of every Service, after those of one.
+func ServiceOptions(own ...options.Option) *options.Set {
+	return options.New(append(own,
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting that takes precedence over the file. May be repeated."},
 		options.Option{Name: "h", Help: "The same as --help."},
-	)
+	)...)
 }
 
 // Main runs the service until ctx ends or the service fails, and returns the exit code.
@@ -46,7 +49,7 @@ func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writ
 	if s.MoreFiles != "" {
 		files = "[FILE [" + s.MoreFiles + "]...]"
 	}
-	set := ServiceOptions()
+	set := ServiceOptions(s.Options...)
 	err := set.Parse(args)
 	switch {
 	case err == nil && set.HasAny("help", "h"):
@@ -62,6 +65,9 @@ func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writ
 	if err != nil {
 		printf(stderr, "%s: %v\nSee %[1]s --help.\n", command, err)
 		return 1
+	}
+	if s.Parsed != nil {
+		s.Parsed(set)
 	}
 	started := time.Now()
 	err = s.run(ctx, set, stderr, func(urls []string) {

@@ -1,0 +1,215 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"barnabas/client"
+	"barnabas/connect"
+)
+
+// sourceTask copies the records of some partitions.
+type sourceTask struct {
+	*sourceConnector
+	task     connect.SourceTask
+	consumer *client.Consumer
+	writer   *syncWriter // nil without offset syncs
+	copies   map[client.TopicPartition]*partitionCopy
+
+	record   connect.Record
+	headers  []connect.Header
+	newest   time.Time // the timestamp of the last record since the gauges were set
+	measured time.Time
+
+	stop       context.CancelFunc
+	background sync.WaitGroup
+}
+
+// partitionCopy is the state of one partition.
+type partitionCopy struct {
+	client.TopicPartition
+	remote   string
+	position connect.Position
+	syncKey  []byte
+	// synced is the source offset of the last regular offset sync, or -1.
+	synced int64
+}
+
+// OpenSource implements connect.SourceConnector.
+func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTask) (_ connect.Source, err error) {
+	t := &sourceTask{sourceConnector: c, task: task, copies: map[client.TopicPartition]*partitionCopy{}}
+	if t.consumer, err = c.newConsumer(&c.source, c.consumerProperties(&c.source), task); err != nil {
+		return nil, err
+	}
+	ctx, t.stop = context.WithCancel(ctx)
+	if err = t.resume(); err == nil && c.syncs.enabled {
+		t.writer, err = startSyncWriter(c, task.Log())
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close())
+	}
+	t.repeat(ctx, c.syncConfigs, "topic configurations", c.copyConfigs)
+	if id, _ := task.ID(); id == 0 {
+		t.repeat(ctx, c.acls, "ACLs", c.copyACLs)
+	}
+	return t, nil
+}
+
+// resume assigns the partitions. A stored offset is that of the last record that was copied.
+func (t *sourceTask) resume() error {
+	if err := t.consumer.Assign(t.partitions...); err != nil {
+		return err
+	}
+	for _, p := range t.partitions {
+		position := connect.Position{"cluster": t.source.alias, "topic": p.Topic, "partition": int64(p.Partition)}
+		t.copies[p] = &partitionCopy{TopicPartition: p, remote: t.remote(p.Topic), position: position, syncKey: appendPartition(nil, p), synced: -1}
+		stored := t.task.Committed(position)
+		last, valid := stored["offset"].(int64)
+		switch {
+		case stored != nil && !valid:
+			return connect.Fatal(fmt.Errorf(`the stored offset of %v has no whole number "offset": %v`, p, stored))
+		case valid && last >= 0:
+			if err := t.consumer.Seek(p, last+1); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// repeat runs a job now and after each interval. Its failures do not stop the records.
+func (t *sourceTask) repeat(ctx context.Context, s schedule, subject string, job func(context.Context) error) {
+	if s.interval() == 0 {
+		return
+	}
+	t.background.Go(func() {
+		for ctx.Err() == nil {
+			if err := job(ctx); err != nil && ctx.Err() == nil {
+				t.task.Log().Warn("cannot copy "+subject, "error", err)
+			}
+			sleep(ctx, s.interval())
+		}
+	})
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// poll returns no error if the time passes without records.
+func poll(ctx context.Context, consumer *client.Consumer, wait time.Duration) (client.Records, error) {
+	records, err := consumer.TryPoll()
+	if err != nil || records.Len() > 0 {
+		return records, err
+	}
+	limited, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if records, err = consumer.Poll(limited); errors.Is(err, context.DeadlineExceeded) && limited.Err() != nil {
+		err = nil
+	}
+	return records, err
+}
+
+// Poll implements connect.Source.
+func (t *sourceTask) Poll(ctx context.Context, batch connect.Batch) error {
+	records, err := poll(ctx, t.consumer, min(max(t.pollTimeout, 10*time.Millisecond), time.Second))
+	if errors.Is(err, client.ErrOffsetOutOfRange) || errors.Is(err, client.ErrNoOffset) {
+		err = connect.Fatal(err) // auto.offset.reset=none asks for an operator
+	}
+	if err != nil {
+		return t.source.wrap(err)
+	}
+	for partition, fetched := range records.Partitions() {
+		if err := t.copy(batch, t.copies[partition], fetched); err != nil {
+			return err
+		}
+	}
+	t.measure()
+	return nil
+}
+
+func (t *sourceTask) copy(batch connect.Batch, p *partitionCopy, records []*client.Record) (err error) {
+	last := records[len(records)-1]
+	for _, r := range records {
+		t.convert(p, r)
+		// The offset goes back if the source topic was truncated or created again.
+		due := p.synced < 0 || r.Offset <= p.synced || r.Offset-p.synced >= t.maxOffsetLag
+		if t.writer == nil || !due && r != last {
+			err = batch.Add(&t.record)
+		} else {
+			if due {
+				p.synced = r.Offset
+			}
+			err = batch.AddThen(&t.record, t.writer.callback(offsetSync{partition: p, offsetPair: offsetPair{upstream: r.Offset}, due: due}))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	// Otherwise the last record would keep its fetch response in memory.
+	clear(t.headers)
+	t.record, t.newest = connect.Record{}, last.Timestamp
+	return batch.Mark(p.position, connect.Position{"offset": last.Offset})
+}
+
+func (t *sourceTask) convert(p *partitionCopy, r *client.Record) {
+	t.headers = t.headers[:0]
+	for _, h := range r.Headers {
+		t.headers = append(t.headers, connect.Header{Key: h.Key, Value: optionalBytes(h.Value)})
+	}
+	t.record = connect.Record{Topic: p.remote, Partition: &p.Partition, Key: optionalBytes(r.Key), Value: optionalBytes(r.Value), Headers: t.headers}
+	if r.Timestamp.Unix() >= 0 { // -1 ms stands for none
+		t.record.Timestamp = r.Timestamp
+	}
+}
+
+func optionalBytes(b []byte) connect.Value {
+	schema := connect.Primitive(connect.Bytes, true)
+	if b == nil {
+		return connect.Null(schema)
+	}
+	return connect.BytesValue(b).As(schema)
+}
+
+// measure sets the gauges once a second.
+func (t *sourceTask) measure() {
+	now := time.Now()
+	if now.Sub(t.measured) < time.Second {
+		return
+	}
+	var lag, age int64
+	for _, p := range t.partitions {
+		if n, known := t.consumer.CurrentLag(p); known {
+			lag += n
+		}
+	}
+	if t.newest.Unix() > 0 {
+		age = now.Sub(t.newest).Milliseconds()
+	}
+	t.task.Gauge("lag_offsets", float64(lag))
+	t.task.Gauge("record_age_ms", float64(age))
+	t.measured, t.newest = now, time.Time{}
+}
+
+// Close implements connect.Source.
+func (t *sourceTask) Close() error {
+	t.stop()
+	t.background.Wait()
+	if t.writer != nil {
+		t.writer.close()
+	}
+	closeConsumer(t.consumer)
+	return nil
+}
+
+func closeConsumer(consumer *client.Consumer) {
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	_ = consumer.CloseContext(ctx) // it has no group and commits nothing
+}
