@@ -64,7 +64,7 @@ func TestTablesAreEqualAndEachChangeIsInTheTopicOnce(t *testing.T) {
 	p.awaitVersion(last)
 	events := p.readTopic()
 	p.checkEvents(events)
-	const all = "SELECT id, version, price, note, changed, md5(body) FROM items ORDER BY id"
+	all := "SELECT id, version, price, note, changed, " + p.either("md5(body)", "sha2(body, 256)") + " FROM items ORDER BY id"
 	p.awaitRows(all, p.sql(p.db.Name, all))
 	var versions []string
 	for _, e := range events {
