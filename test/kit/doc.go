@@ -18,6 +18,8 @@
 //	database.go a database server as a process; postgres.go and mysql.go start one
 //	connect.go  a Connect worker of either kind as a process
 //	connect_client.go  a client of its REST API
+//	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process
+//	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	node.go     what both have in common
