@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/connectors/iceberg"
 	"barnabas/internal/connectors/jdbc"
 	"barnabas/internal/connectors/mirror"
+	"barnabas/internal/connectors/mqtt"
 	"barnabas/internal/connectors/s3"
 	"barnabas/internal/connectors/transform"
 )
@@ -27,5 +28,6 @@ func All() []connect.Plugin {
 	all = append(all, iceberg.Plugins()...)
 	all = append(all, s3.Plugins()...)
 	all = append(all, mirror.Plugins()...)
+	all = append(all, mqtt.Plugins()...)
 	return all
 }
