@@ -21,6 +21,7 @@
 //	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process
 //	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
+//	search.go   OpenSearch and Elasticsearch
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
