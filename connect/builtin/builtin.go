@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/connectors/cdc/mysql"
 	"barnabas/internal/connectors/cdc/postgres"
 	"barnabas/internal/connectors/convert"
+	"barnabas/internal/connectors/elasticsearch"
 	"barnabas/internal/connectors/file"
 	"barnabas/internal/connectors/iceberg"
 	"barnabas/internal/connectors/jdbc"
@@ -29,5 +30,6 @@ func All() []connect.Plugin {
 	all = append(all, s3.Plugins()...)
 	all = append(all, mirror.Plugins()...)
 	all = append(all, mqtt.Plugins()...)
+	all = append(all, elasticsearch.Plugins()...)
 	return all
 }
