@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/metrics"
 	"barnabas/internal/producerid"
 	"barnabas/internal/quorum"
+	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
@@ -40,6 +41,7 @@ type Options struct {
 	// HandleQuorum is quorum.Quorum.Handle; Controller alone needs it.
 	HandleQuorum func(req kmsg.Request, listener string, reply func(kmsg.Response))
 	Authorizer   security.Authorizer
+	Quotas       *quota.Manager // nil: there are none
 	Loggers      *loglevel.Loggers
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
 	Log          *slog.Logger
@@ -137,6 +139,9 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.DescribeTransactions: (*Broker).describeTransactions,
 		kmsg.ListTransactions:     (*Broker).listTransactions,
 
+		kmsg.DescribeClientQuotas: (*Broker).describeClientQuotas,
+		kmsg.AlterClientQuotas:    (*Broker).forward,
+
 		kmsg.GetTelemetrySubscriptions: (*Broker).getTelemetrySubscriptions,
 		kmsg.PushTelemetry:             (*Broker).pushTelemetry,
 	}
@@ -159,12 +164,21 @@ func (b *Broker) Served() *wire.Served { return b.served }
 
 // Serve answers a run of requests of one connection.
 func (b *Broker) Serve(c *server.Conn, run []*server.Request) {
+	if b.Quotas.Any() {
+		b.serveMetered(c, run)
+		return
+	}
+	b.serve(c, run, 0)
+}
+
+// serve answers a run whose client is throttled for delay.
+func (b *Broker) serve(c *server.Conn, run []*server.Request, delay time.Duration) {
 	if run[0].Header.Key == int16(kmsg.Produce) {
-		b.produce(c, run)
+		b.produce(c, run, delay)
 		return
 	}
 	for _, r := range run {
-		b.functions[r.Header.Key](b, &call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors})
+		b.functions[r.Header.Key](b, &call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors, delay: delay})
 	}
 }
 

@@ -2,6 +2,7 @@ package api
 
 import (
 	"strings"
+	"time"
 
 	"barnabas/internal/controller"
 	"barnabas/internal/kafka"
@@ -18,6 +19,7 @@ type call struct {
 	conn       *server.Conn // nil for a request from this process
 	authorizer security.Authorizer
 	errors     *errorCounter
+	delay      time.Duration // for which a quota throttles the client
 
 	// A request that came in an Envelope or from this process has no place in a
 	// connection's queue. It is answered by ReplyMessage only, which calls reply.
@@ -29,6 +31,7 @@ type call struct {
 // ReplyMessage answers, and counts the errors in the answer.
 func (c *call) ReplyMessage(resp kmsg.Response) {
 	c.errors.count(c.Header.Key, resp)
+	c.applyThrottle(resp)
 	if c.reply != nil {
 		resp.SetVersion(c.Header.Version)
 		c.reply(resp)

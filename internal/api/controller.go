@@ -47,6 +47,8 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 		kmsg.UpdateFeatures:          (*Controller).updateFeatures,
 		kmsg.UnregisterController:    (*Controller).unregisterController,
 
+		kmsg.AlterClientQuotas: (*Controller).alterClientQuotas,
+
 		kmsg.ControllerRegistration:     (*Controller).registerController,
 		kmsg.ElectLeaders:               (*Controller).electLeaders,
 		kmsg.AlterPartitionAssignments:  (*Controller).alterPartitionReassignments,

@@ -30,6 +30,7 @@
 //	transactions.go            which partitions may be in a transaction
 //	repeats.go                 how often a request may name one thing
 //	gathering.go               answers whose parts come from several coordinators
+//	throttle.go                quotas applied to requests; clientquotas.go describes and alters them
 //	endpoints.go               what clients are told of nodes' addresses
 //	NAME.go                    the API of that name
 //

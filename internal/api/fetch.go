@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"barnabas/internal/kafka"
+	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
 	"barnabas/internal/wire"
@@ -18,6 +19,7 @@ type fetchCall struct {
 	call call
 	// follower says that a replica fetches, and clusterAction that it may.
 	follower, clusterAction bool
+	meter                   quota.Meter // of a consumer with a quota
 }
 
 var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
@@ -38,6 +40,9 @@ func (b *Broker) fetch(c *call) {
 	f.follower = replica.FetchingReplica(f.Request) >= 0
 	if f.clusterAction = f.follower && c.mayCluster(kmsg.ACLOperationClusterAction); f.clusterAction {
 		c.Request.Conn().Prioritize() // clients' requests that wait for it may hold all request memory
+	}
+	if !f.follower && b.Quotas.Any() {
+		f.meterRequest()
 	}
 	b.Replicas.Fetch(&f.Fetch)
 }
@@ -76,6 +81,9 @@ func (f *fetchCall) Fetched(_ *replica.Fetch, a *replica.FetchAnswer) {
 	version := request.Header.Version
 	a.Response.SetVersion(version)
 	f.adapt(&a.Response)
+	if f.meter.Limited() || f.call.delay > 0 {
+		a.Response.ThrottleMillis = f.meterResponse(a)
+	}
 	f.b.errors.count(request.Header.Key, &a.Response)
 	var records []server.Piece
 	if len(a.Records) > 0 {
@@ -86,7 +94,7 @@ func (f *fetchCall) Fetched(_ *replica.Fetch, a *replica.FetchAnswer) {
 	}
 	pieces := wire.FetchPieces(&a.Response, records)
 	f.Reset()
-	f.b, f.call = nil, call{}
+	f.b, f.call, f.meter = nil, call{}, quota.Meter{}
 	fetchCalls.Put(f)
 	request.Reply(pieces...)
 }

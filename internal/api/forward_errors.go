@@ -43,6 +43,8 @@ func errorResponse(req kmsg.Request, code kafka.ErrorCode, text string) kmsg.Res
 		for _, x := range r.Resources {
 			out.Resources = append(out.Resources, kmsg.IncrementalAlterConfigsResponseResource{ResourceType: x.ResourceType, ResourceName: x.ResourceName, ErrorCode: int16(code), ErrorMessage: &text})
 		}
+	case *kmsg.AlterClientQuotasRequest:
+		refuseQuotaEntries(r, resp.(*kmsg.AlterClientQuotasResponse), code, &text)
 	case *kmsg.ElectLeadersRequest:
 		// Version 0 has no top-level error code.
 		out := resp.(*kmsg.ElectLeadersResponse)

@@ -37,12 +37,15 @@ var (
 // produce serves Produce v3-v13: v9 flexible, v10 leader and endpoints for
 // NOT_LEADER_OR_FOLLOWER (KIP-951), v13 topic ids (KIP-516). A run is neighbouring
 // requests of one connection; their batches for one partition become one append.
-func (b *Broker) produce(c *server.Conn, run []*server.Request) {
+func (b *Broker) produce(c *server.Conn, run []*server.Request, delay time.Duration) {
 	r := produceRuns.Get().(*produceRun)
 	for _, request := range run {
 		p := produceCalls.Get().(*produceCall)
 		p.b, p.conn, p.request = b, c, request
 		p.prepare()
+		if b.Quotas.Any() {
+			p.meter(delay)
+		}
 		r.run = append(r.run, &p.Produce)
 	}
 	b.Replicas.Produce(r.run)

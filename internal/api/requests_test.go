@@ -51,6 +51,8 @@ func (g target) requests(key kmsg.Key, version int16) []kmsg.Request {
 // fill names the target in a request that has one way to do so.
 func (g target) fill(r kmsg.Request) {
 	switch r := r.(type) {
+	case *kmsg.AlterClientQuotasRequest:
+		r.ValidateOnly, r.Entries = true, []kmsg.AlterClientQuotasRequestEntry{{Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user"}}}}
 	case *kmsg.OffsetCommitRequest:
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		t := kmsg.NewOffsetCommitRequestTopic()

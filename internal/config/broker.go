@@ -29,6 +29,7 @@ type Broker struct {
 	Transactions   Transactions
 	Replication    Replication
 	Fetch          Fetch
+	Quotas         Quotas
 	Producers      Producers
 	Telemetry      Telemetry
 
@@ -289,4 +290,12 @@ type Producers struct {
 	IDExpiration              time.Duration `key:"producer.id.expiration.ms"`
 	IDExpirationCheckInterval time.Duration `key:"producer.id.expiration.check.interval.ms"`
 	VerifyTransactions        bool          `key:"transaction.partition.verification.enable"`
+}
+
+// Quotas are the windows over which clients are measured.
+type Quotas struct {
+	Windows              int           `key:"quota.window.num"`
+	WindowSize           time.Duration `key:"quota.window.size.seconds"`
+	ControllerWindows    int           `key:"controller.quota.window.num"`
+	ControllerWindowSize time.Duration `key:"controller.quota.window.size.seconds"`
 }

@@ -96,7 +96,7 @@ const (
 	needsStreamsGroups
 	needsTwoPhaseCommit
 	needsTiering
-	needsQuotas
+	needsQuotaCallback
 	needsSecurity
 	refusedSecurity
 	refusedPolicy
@@ -122,8 +122,8 @@ func (s Status) Reason() string {
 		return "two-phase commit (KIP-939) is not part of this release; it is unstable in Apache Kafka 4.4"
 	case needsTiering, refusedTiering:
 		return "tiered storage is not part of this release"
-	case needsQuotas:
-		return "quotas are not part of this release"
+	case needsQuotaCallback:
+		return "Java classes cannot be loaded; the quotas that are set with barnabas configs apply"
 	case needsSecurity:
 		return "TLS, SASL and delegation tokens are not part of this release"
 	case refusedSecurity:

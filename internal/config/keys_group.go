@@ -126,15 +126,15 @@ func groupCoordinatorKeys() []Key {
 		{"add.partitions.to.txn.retry.backoff.ms", Int, "20", atLeast(1), High, ReadOnly, Honoured, public, nil},
 
 		// Quotas.
-		{"quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
+		{"quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"replication.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"alter.log.dirs.replication.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
-		{"controller.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
-		{"quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
+		{"controller.quota.window.num", Int, "11", atLeast(1), Low, ReadOnly, Honoured, public, nil},
+		{"quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"replication.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
 		{"alter.log.dirs.replication.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
-		{"controller.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, needsQuotas, public, nil},
-		{"client.quota.callback.class", Class, null, nil, Low, ReadOnly, needsQuotas, public, nil},
+		{"controller.quota.window.size.seconds", Int, "1", atLeast(1), Low, ReadOnly, Honoured, public, nil},
+		{"client.quota.callback.class", Class, null, nil, Low, ReadOnly, needsQuotaCallback, public, nil},
 
 		// Metrics.
 		{"metrics.num.samples", Int, "2", atLeast(1), Low, ReadOnly, meaningless, public, nil},

@@ -69,6 +69,7 @@
 //	alterpartition.go the ISR that leaders tell
 //	directories.go    in which directory replicas lie
 //	producerids.go    blocks of producer ids
+//	quotas.go         client quotas
 //
 // Parts with owners of their own: election (who leads, who is in sync), placement
 // (brokers of new partitions), heartbeat (what a heartbeat changes; sessions),

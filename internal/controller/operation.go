@@ -25,6 +25,9 @@ type Context struct {
 	// Authorize says whether the client may do that with the topic, or with the
 	// cluster if the name is "". Nil allows everything.
 	Authorize func(op kmsg.ACLOperation, topic string) bool
+	// Mutate charges partitions to the client's quota, and says whether they may be created or
+	// deleted. Nil means that there is no quota.
+	Mutate func(partitions int) bool
 }
 
 func (ctx *Context) may(op kmsg.ACLOperation, topic string) bool {

@@ -136,6 +136,9 @@ func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic) ([]
 	if refused == nil {
 		refused = checkFolders(t.Topic, len(replicas))
 	}
+	if refused == nil {
+		refused = ctx.mutate(len(replicas))
+	}
 	if refused != nil {
 		return nil, row, refused
 	}

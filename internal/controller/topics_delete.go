@@ -158,6 +158,10 @@ func (d *deleter) deleteByName(name string, ids map[kafka.UUID]int) {
 }
 
 func (d *deleter) delete(n deletion) {
+	if refused := d.ctx.mutate(d.image.Topics.ByID(n.id).Len()); refused != nil {
+		d.row(n, refused)
+		return
+	}
 	d.records = append(d.records, &metarec.RemoveTopicRecord{TopicID: n.id})
 	d.row(n, &refusal{})
 }

@@ -22,7 +22,7 @@ func (c *Controller) CreatePartitions(ctx Context, req *kmsg.CreatePartitionsReq
 		name:     "create partitions",
 		deadline: ctx.deadline(milliseconds(req.TimeoutMillis)),
 		decide: func(a *active) (decision, *refusal) {
-			records, rows, whole := a.growTopics(wanted)
+			records, rows, whole := a.growTopics(&ctx, wanted)
 			if whole != nil {
 				return decision{}, whole
 			}
@@ -75,7 +75,7 @@ func screenGrowths(ctx *Context, topics []kmsg.CreatePartitionsRequestTopic) (wa
 	return wanted, refused
 }
 
-func (a *active) growTopics(topics []*kmsg.CreatePartitionsRequestTopic) (records []metarec.Message, rows []kmsg.CreatePartitionsResponseTopic, whole *refusal) {
+func (a *active) growTopics(ctx *Context, topics []*kmsg.CreatePartitionsRequestTopic) (records []metarec.Message, rows []kmsg.CreatePartitionsResponseTopic, whole *refusal) {
 	total := 0
 	for _, t := range topics {
 		topic := a.image.Topics.ByName(t.Topic)
@@ -88,6 +88,9 @@ func (a *active) growTopics(topics []*kmsg.CreatePartitionsRequestTopic) (record
 	}
 	for _, t := range topics {
 		made, refused := a.growTopic(t)
+		if refused == nil {
+			refused = ctx.mutate(len(made))
+		}
 		if refused != nil {
 			rows = append(rows, grownTopic(t.Topic, refused))
 			continue

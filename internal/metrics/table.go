@@ -90,6 +90,9 @@ const (
 	GroupRowsDropped
 
 	// What clients push of theirs.
+	QuotaThrottled
+	QuotaThrottleTime
+
 	TelemetryClients
 	TelemetrySeries
 	TelemetryPushes
@@ -257,6 +260,9 @@ var table = [idCount]Metric{
 	GroupLagTime:     {"barnabas_group_lag_seconds", Gauge, "group topic partition", "How long unread records have been waiting, as far as this node has observed.", ""},
 	GroupStuck:       {"barnabas_group_stuck", Gauge, "group topic partition", "1 if the group has members, there are records to read, and the offset has not moved for a minute.", ""},
 	GroupRowsDropped: {"barnabas_group_lag_dropped", Gauge, "", "Group partitions omitted because of the limit of 10,000. Whole groups are omitted: first those without members, then the largest.", ""},
+
+	QuotaThrottled:    {"barnabas_quota_throttled_total", Counter, "quota", "Requests or connections that a client quota has throttled.", ""},
+	QuotaThrottleTime: {"barnabas_quota_throttle_seconds_total", Counter, "quota", "The sum of their throttle times.", "kafka.server:type=Produce, Fetch, Request or ControllerMutation: throttle-time"},
 
 	TelemetryClients: {"barnabas_telemetry_clients", Gauge, "", "Clients that have requested a metrics subscription (KIP-714), at most 16,384.", "kafka.server:type=client-metrics-instance-count"},
 	TelemetrySeries:  {"barnabas_telemetry_series", Gauge, "", "Series kept for clients, at most 20,000 in total and 256 for each client.", ""},

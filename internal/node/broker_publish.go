@@ -10,6 +10,7 @@ import (
 func (n *broker) publishers() []loader.Publisher {
 	return []loader.Publisher{
 		{Name: "configuration", Publish: n.publishConfig},
+		{Name: "quotas", Publish: n.publishQuotas},
 		{Name: "replicas", Publish: n.replicas.Apply},
 		{Name: "groups", Publish: n.publishGroups},
 		{Name: "transactions", Publish: n.publishTransactions},

@@ -82,6 +82,11 @@ func (n *controllerServer) assemble() error {
 func (n *controllerServer) publishers() []loader.Publisher {
 	return []loader.Publisher{
 		{Name: "configuration", Publish: n.publishConfig},
+		{Name: "quotas", Publish: func(d *image.Delta) {
+			if !n.config.Node.IsBroker {
+				n.publishQuotas(d)
+			}
+		}},
 		{Name: "image", Publish: n.publishImage},
 		{Name: "controller", Publish: func(d *image.Delta) { n.controller.Committed(d.New.Position.Offset, d.New) }},
 		{Name: "registration", Publish: func(*image.Delta) { n.register() }},

@@ -49,6 +49,7 @@
 //	transactions.go         the transaction coordinator and markers
 //	holdups.go              open transactions that block consumers
 //	telemetry.go            metrics that clients push
+//	quotas.go               client quotas: publishing them, and new connections
 //	admin.go, readiness.go  the admin listener
 //	metrics.go              metrics of the node as a whole
 package node

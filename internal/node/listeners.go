@@ -47,6 +47,9 @@ func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
 			n.meters.requests.Observe(o.Connection, o.Key, o.Queue, o.Serve, o.Send)
 		},
 	}
+	if r.scope == wire.Broker {
+		o.ThrottleConnection = n.throttleConnection
+	}
 	for _, cl := range c.Network.Listeners {
 		if cl.Controller != (r.scope == wire.Controller) {
 			continue

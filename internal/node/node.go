@@ -22,6 +22,7 @@ import (
 	"barnabas/internal/metadata/loader"
 	"barnabas/internal/peer"
 	"barnabas/internal/quorum"
+	"barnabas/internal/quota"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
 
@@ -75,6 +76,7 @@ type shared struct {
 	peers       peer.Options
 	incarnation kafka.UUID
 	meters      *meters
+	quotas      *quota.Manager
 	descriptors descriptorBudget
 	files       *vfs.Cache // of segment files
 
@@ -135,7 +137,7 @@ func Start(o Options) (*Node, error) {
 	n := &Node{shared: &shared{
 		config: o.Config, authorizer: o.Authorizer, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
-		budget: o.RequestBudget, serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+		budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
 	n.descriptors = divideDescriptors(cmp.Or(o.Descriptors, vfs.DescriptorLimit()))
 	n.files = n.descriptors.newCache(n.log)
@@ -218,8 +220,8 @@ func (n *Node) discard() error {
 func (n *shared) apiOptions() api.Options {
 	return api.Options{
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
-		HandleQuorum: n.quorum.Handle,
-		Authorizer:   n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
+		HandleQuorum: n.quorum.Handle, Quotas: n.quotas,
+		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
 		AdminPort: func() int { return int(n.adminPort.Load()) },
 	}
 }

@@ -17,6 +17,8 @@ type Fetch struct {
 	Caller  FetchCaller
 	// ClusterID is this node's, and Listener is the one on which the request arrived.
 	ClusterID, Listener string
+	// Throttle is positive for a consumer that is over a quota. It gets no records, at once.
+	Throttle time.Duration
 
 	replica      kafka.BrokerID // negative for consumers
 	replicaEpoch kafka.BrokerEpoch
@@ -126,6 +128,9 @@ func (m *Manager) Fetch(f *Fetch) {
 		return
 	}
 	f.session, f.deadline = s, now.Add(time.Duration(q.MaxWaitMillis)*time.Millisecond)
+	if f.Throttle > 0 {
+		f.deadline = now
+	}
 	f.received, f.now = now, now
 	if f.fromFollower() {
 		f.adoptSession()

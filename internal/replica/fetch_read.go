@@ -213,7 +213,7 @@ func (m *Manager) readLog(f *Fetch, e *readEntry, r *role, limit int) (done bool
 			return false
 		}
 		upTo := f.readEnd(snap)
-		if e.delay > 0 {
+		if e.delay > 0 || f.Throttle > 0 {
 			return e.slot.FetchOffset >= upTo
 		}
 		err := e.read(f, snap, upTo, limit)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,8 @@ type listener struct {
 	socket  *net.TCPListener
 	stats   *ListenerStats
 	backlog *backlog // shared by listeners of one budget
+
+	throttled atomic.Int32 // sockets in reject
 
 	started     bool // guarded by server.mu
 	connections int  // guarded by server.quota.mu
@@ -58,6 +61,27 @@ func (l *listener) accept() {
 	}
 }
 
+// maxThrottled bounds the sockets that wait to be closed for their address's quota.
+const maxThrottled = 128
+
+// reject closes a connection that exceeds its address's quota. The delay slows a client that
+// connects again at once.
+func (l *listener) reject(conn *net.TCPConn, delay time.Duration) {
+	s := l.server
+	l.stats.Rejected.Add(1)
+	s.clients.say("connection rejected", "listener", l.options.Name, "client", conn.RemoteAddr(), "reason", "its address exceeds connection_creation_rate")
+	if l.throttled.Load() >= maxThrottled {
+		l.closeConn(conn)
+		return
+	}
+	l.throttled.Add(1)
+	s.running.Go(func() {
+		defer l.throttled.Add(-1)
+		s.sleep(delay)
+		l.closeConn(conn)
+	})
+}
+
 // closeConn closes a socket that no connection was made for.
 func (l *listener) closeConn(conn *net.TCPConn) {
 	if err := conn.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -80,6 +104,12 @@ func (l *listener) admit(conn *net.TCPConn) error {
 		return err
 	}
 	ip := t.remote().Addr().WithZone("")
+	if throttle := s.options.ThrottleConnection; throttle != nil && !l.protected() {
+		if delay := throttle(ip); delay > 0 {
+			l.reject(conn, delay)
+			return nil
+		}
+	}
 	if err := s.quota.enter(ip, l); err != nil {
 		return err
 	}

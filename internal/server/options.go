@@ -102,6 +102,10 @@ type Options struct {
 	Logger *slog.Logger   // required
 	Now    func() time.Time
 
+	// ThrottleConnection, if not nil, is asked about each new connection to a listener that is not
+	// protected. One for which it returns a positive time is closed after that time, unserved.
+	ThrottleConnection func(netip.Addr) time.Duration
+
 	// Observe, if not nil, is told of each request whose answer has been written.
 	Observe func(Observation)
 

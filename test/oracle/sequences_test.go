@@ -25,6 +25,7 @@ func sequences() []sequence {
 		controllerSequences,
 		reassignmentSequences,
 		featureSequences,
+		quotaSequences,
 		configSequences,
 		adminSequences,
 		randomSequences(),
