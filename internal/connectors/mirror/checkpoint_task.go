@@ -106,11 +106,17 @@ func (t *checkpointTask) readAll(ctx context.Context, holder *cluster, topic str
 }
 
 func (t *checkpointTask) addSync(r *client.Record) {
-	if p, s, err := decodeSync(r.Key, r.Value); err != nil {
+	p, s, err := decodeSync(r.Key, r.Value)
+	if err != nil {
 		t.skip(r)
-	} else {
-		t.histories[p] = t.histories[p].add(s)
+		return
 	}
+	if t.histories[p].endedBy(s) {
+		// The new topic may grow past the old checkpoints before the next round.
+		remote := client.TopicPartition{Topic: t.policy.remoteTopic(t.source.alias, p.Topic), Partition: p.Partition}
+		maps.DeleteFunc(t.last, func(key checkpointKey, _ checkpoint) bool { return key.TopicPartition == remote })
+	}
+	t.histories[p] = t.histories[p].add(s)
 }
 
 func (t *checkpointTask) skip(r *client.Record) {

@@ -183,6 +183,24 @@ func TestCheckpointsWithoutOldSyncs(t *testing.T) {
 	eventually(t, "5", b.committed("moved", "A.t"))
 }
 
+func TestCheckpointOfDeletedRemoteTopicIsReplaced(t *testing.T) {
+	t.Parallel()
+	const syncs = "mm2-offset-syncs.B.internal"
+	a, b := newSite(t, kafkatest.Topic("t", 1), kafkatest.Topic(syncs, 1)), newSite(t)
+	write := func(pairs ...offsetPair) {
+		for _, pair := range pairs {
+			a.producer.Send(t.Context(), client.ProducerRecord{Topic: syncs, Key: appendPartition(nil, client.TopicPartition{Topic: "t"}), Value: pair.append(nil)}, nil)
+		}
+		must(t, a.producer.Flush(t.Context()))
+	}
+	a.commit("g", "t", 15)
+	write(offsetPair{10, 500})
+	start(t, properties(a.Addr(), b.Addr()), "B")
+	eventually(t, "15 501", b.lastCheckpoint("g"))
+	write(offsetPair{20, 0}, offsetPair{920, 900})
+	eventually(t, "15 0", b.lastCheckpoint("g"))
+}
+
 func TestActiveGroupKeepsItsOffsets(t *testing.T) {
 	t.Parallel()
 	a, b := newSite(t, kafkatest.Topic("t", 1)), newSite(t, kafkatest.Topic("other", 1))
@@ -205,6 +223,17 @@ func TestActiveGroupKeepsItsOffsets(t *testing.T) {
 	}
 	must(t, member.Close())
 	eventually(t, "3", b.committed("busy", "A.t"))
+}
+
+func TestClusterThatIsDownDelaysOnlyItsFlows(t *testing.T) {
+	t.Parallel()
+	a, b, c := newSite(t, kafkatest.Topic("t", 1)), newSite(t), newSite(t)
+	a.write("t", 0, "x")
+	must(t, c.Stop())
+	start(t, properties(a.Addr(), b.Addr(), "clusters=A,B,C", "C.bootstrap.servers="+c.Addr(), "A->C.enabled=true", "emit.heartbeats.enabled=false"))
+	eventually(t, "x", b.values("A.t", 0))
+	must(t, c.Restart())
+	eventually(t, "x", c.values("A.t", 0))
 }
 
 func TestTooManyReplicasNameTheKey(t *testing.T) {

@@ -12,10 +12,15 @@ const maxSyncs = 64
 // syncHistory holds syncs of one partition, with both offsets rising.
 type syncHistory []offsetPair
 
+// endedBy reports whether a newer sync shows that the remote topic was truncated or created again.
+func (h syncHistory) endedBy(s offsetPair) bool {
+	return len(h) > 0 && s.downstream < h[len(h)-1].downstream
+}
+
 // add returns the history with a newer sync.
 func (h syncHistory) add(s offsetPair) syncHistory {
-	if len(h) > 0 && s.downstream < h[len(h)-1].downstream {
-		h = h[:0] // the remote topic was truncated or created again
+	if h.endedBy(s) {
+		h = h[:0]
 	}
 	// A task that resumes repeats records. Syncs before the first of them still hold.
 	for len(h) > 0 && h[len(h)-1].upstream >= s.upstream {
