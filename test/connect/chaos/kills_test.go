@@ -17,8 +17,8 @@ import (
 )
 
 // The connectors: capture fills the topic, mirror upserts and deletes, and history inserts each
-// new version once, by an offsets table.
-var connectors = []string{"capture", "mirror", "history"}
+// new version once, by an offsets table. Beside them, poll copies the journal to a topic of its own.
+var connectors = []string{"capture", "mirror", "history", "poll"}
 
 func TestTablesAreEqualAndEachChangeIsInTheTopicOnce(t *testing.T) {
 	count := cmp.Or(*kills, map[bool]int{true: 3, false: 30}[testing.Short()])
@@ -36,8 +36,19 @@ func TestTablesAreEqualAndEachChangeIsInTheTopicOnce(t *testing.T) {
 	p.must(api.Put("mirror", mirror))
 	p.must(api.Put("history", with(p.sinkConfig("history"), "tasks.max=2", "insert.mode=insert", "pk.mode=none", "delete.enabled=false",
 		"fields.whitelist=id,version", "exactly.once.offsets.table=offsets", "transforms.unwrap.delete.tombstone.handling.mode=drop")))
+	p.must(p.cluster.CreateTopic("journal", 1, 3))
+	p.must(api.Put("poll", map[string]string{"connector.class": "JdbcSource", "connection.url": p.db.URL(p.db.Name), "connection.user": p.db.User,
+		"connection.password": p.db.Password, "table.whitelist": "journal", "mode": "incrementing", "incrementing.column.name": "version",
+		"poll.interval.ms": "100", "exactly.once.support": "required"}))
 	p.awaitVersion(w.version.Load() + 1)
 
+	p.injectFaults(w, count)
+	w.stop()
+	p.checkOutcome(w.version.Load() + 1)
+}
+
+// injectFaults kills a worker, a broker and the database in turn, in an order that the seed chooses.
+func (p *platform) injectFaults(w *writer, count int) {
 	random := rand.New(rand.NewPCG(*seed, 1))
 	faults := []func(*rand.Rand) (victim string, restart func() error){p.killWorker, p.killBroker, p.killDatabase}
 	for i := range count {
@@ -55,16 +66,24 @@ func TestTablesAreEqualAndEachChangeIsInTheTopicOnce(t *testing.T) {
 		if w.awaitCommits(1 + random.IntN(20)); random.IntN(3) > 0 {
 			p.awaitVersion(w.version.Load() + 1)
 		}
-		t.Logf("%s: kill %d of %s took %.1f s", began.Format("15:04:05.000"), i+1, victim, time.Since(began).Seconds())
+		p.Logf("%s: kill %d of %s took %.1f s", began.Format("15:04:05.000"), i+1, victim, time.Since(began).Seconds())
 	}
+}
 
-	w.stop()
-	last := w.version.Load() + 1
+// checkOutcome writes a last change and compares the topics and tables once it has arrived.
+func (p *platform) checkOutcome(last int64) {
 	p.sql(p.db.Name, fmt.Sprintf("BEGIN; INSERT INTO journal VALUES (%d, %d, 'w'); INSERT INTO items VALUES (%[2]d, %[1]d, 0, NULL, now(), ''); COMMIT", last, keys))
 	p.awaitVersion(last)
-	events := p.readTopic()
+	for _, w := range p.workers { // one may have just been launched
+		p.must(w.WaitHealthy())
+	}
+	var events []change
+	for _, value := range p.readTopic(topic, 3) {
+		events = append(events, p.parseEvent(value))
+	}
 	p.checkEvents(events)
-	all := "SELECT id, version, price, note, changed, " + p.either("md5(body)", "sha2(body, 256)") + " FROM items ORDER BY id"
+	p.checkPolled(last)
+	const all = "SELECT id, version, price, note, changed, body FROM items ORDER BY id"
 	p.awaitRows(all, p.sql(p.db.Name, all))
 	var versions []string
 	for _, e := range events {
@@ -83,7 +102,7 @@ func (p *platform) live() *kit.Worker {
 
 // killWorker prefers the worker of the capturing task to that of a sink's.
 func (p *platform) killWorker(random *rand.Rand) (string, func() error) {
-	name, victim := connectors[max(random.IntN(4)-1, 0)], p.workers[random.IntN(len(p.workers))]
+	name, victim := connectors[max(random.IntN(len(connectors)+2)-2, 0)], p.workers[random.IntN(len(p.workers))]
 	if status, err := p.live().Status(name); err == nil && len(status.Tasks) > 0 {
 		if at := slices.IndexFunc(p.workers, func(w *kit.Worker) bool { return w.ID() == status.Tasks[0].WorkerID }); at >= 0 {
 			victim = p.workers[at]
@@ -156,7 +175,7 @@ func (p *platform) awaitRows(query, want string) {
 		got, want := strings.Split(p.sql(targetDatabase, query)+"\nend", "\n"), strings.Split(want+"\nend", "\n")
 		for i := range min(len(got), len(want)) {
 			if got[i] != want[i] {
-				return fmt.Errorf("row %d is %q, want %q", i, got[i], want[i])
+				return fmt.Errorf("row %d is %.200q, want %.200q", i, got[i], want[i])
 			}
 		}
 		return nil
@@ -170,14 +189,36 @@ type change struct {
 	version int64 // zero for a delete
 }
 
-// readTopic returns the committed events without tombstones, in order for each key.
-func (p *platform) readTopic() (events []change) {
+// checkPolled requires the JDBC source's topic to hold each row of the journal once, in order.
+func (p *platform) checkPolled(last int64) {
+	p.await("the JDBC source", func() error {
+		if offset := p.offsets("poll"); offset["incrementing"] != float64(last) {
+			return fmt.Errorf("its offset is %v; statuses: %s", offset, p.checkHealth())
+		}
+		return nil
+	})
+	var got []string
+	for _, value := range p.readTopic("journal", 1) {
+		var row struct{ Payload struct{ Version json.Number } }
+		p.must(json.Unmarshal(value, &row))
+		got = append(got, row.Payload.Version.String())
+	}
+	if want := strings.Fields(p.sql(p.db.Name, "SELECT version FROM journal ORDER BY version")); !slices.Equal(got, want) {
+		p.Fatalf("the JDBC source's %d records differ from the journal's %d rows", len(got), len(want))
+	}
+}
+
+// readTopic returns the committed values without tombstones, in order for each key.
+func (p *platform) readTopic(name string, count int32) (values [][]byte) {
 	properties := p.clientProperties()
 	properties["isolation.level"], properties["auto.offset.reset"] = "read_committed", "earliest"
 	consumer, err := client.NewConsumer(properties)
 	p.must(err)
 	defer func() { p.must(consumer.Close()) }()
-	partitions := []client.TopicPartition{{Topic: topic}, {Topic: topic, Partition: 1}, {Topic: topic, Partition: 2}}
+	var partitions []client.TopicPartition
+	for i := range count {
+		partitions = append(partitions, client.TopicPartition{Topic: name, Partition: i})
+	}
 	p.must(consumer.Assign(partitions...))
 	// The last change is committed, but its markers may not have reached every partition yet.
 	admin, err := client.NewAdmin(p.clientProperties())
@@ -196,7 +237,7 @@ func (p *platform) readTopic() (events []change) {
 		}
 		for r := range records.All() {
 			if r.Value != nil {
-				events = append(events, p.parseEvent(r.Value))
+				values = append(values, slices.Clone(r.Value))
 			}
 		}
 		partitions = slices.DeleteFunc(partitions, func(partition client.TopicPartition) bool {
@@ -204,7 +245,7 @@ func (p *platform) readTopic() (events []change) {
 			return err == nil && position >= ends[partition]
 		})
 	}
-	return events
+	return values
 }
 
 func (p *platform) parseEvent(value []byte) change {

@@ -90,5 +90,5 @@ func TestCapturedChangesOfEveryTypeGiveAnEqualTable(t *testing.T) {
 		compare("delete", 2*rows)
 		d.sql("INSERT INTO a SELECT * FROM b")
 		compare("insert", rows)
-	}, "postgresql")
+	})
 }
