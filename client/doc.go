@@ -153,8 +153,7 @@
 //	without.go               properties without an effect, and why
 //	properties.go            config providers and the default client id
 //	security.go              security.protocol
-//	security_tls.go          the ssl.* properties
-//	security_sasl.go         the sasl.* properties
+//	security_tls.go          the TLS dialer
 //	metrics.go               metrics hooks
 //	check.go                 values, with Kafka's words for those that are wrong
 package client

@@ -1,13 +1,15 @@
 package client
 
 import (
-	"cmp"
 	"crypto/tls"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/credentials/login"
+	"barnabas/internal/credentials/props"
+	"barnabas/internal/credentials/tlsconfig"
 )
 
 func (v values) securityProtocol() string {
@@ -21,9 +23,11 @@ func (v values) usesSASL() bool { return strings.HasPrefix(v.securityProtocol(),
 func (v values) connectionOptions() (options []kgo.Opt, err error) {
 	var secure func(host string) *tls.Config
 	if v.usesTLS() {
-		if secure, err = v.tlsConfig(); err != nil {
+		loaded, err := tlsconfig.Load(props.Map(v))
+		if err != nil {
 			return nil, err
 		}
+		secure = loaded.Client
 	}
 	timeout := v.milliseconds("socket.connection.setup.timeout.ms", 10_000)
 	receive, send := v.number("receive.buffer.bytes", -1), v.number("send.buffer.bytes", -1)
@@ -34,7 +38,7 @@ func (v values) connectionOptions() (options []kgo.Opt, err error) {
 		options = append(options, kgo.Dialer(dial))
 	}
 	if v.usesSASL() {
-		mechanism, err := v.saslMechanism()
+		mechanism, err := login.FromProperties(props.Map(v))
 		if err != nil {
 			return nil, err
 		}
@@ -59,15 +63,8 @@ func (v values) securityIgnores(name string) string {
 	return "this client does not use them for sasl.mechanism " + v.text("sasl.mechanism", "")
 }
 
-// refuseClass refuses a property that names a Java class, except for the given classes of
-// Kafka's own, whose behaviour is built in.
-func (v values) refuseClass(name string, builtIn ...string) error {
-	class := v.text(name, "")
-	if class == "" || strings.HasPrefix(class, "org.apache.kafka.") && slices.Contains(builtIn, class[strings.LastIndex(class, ".")+1:]) {
-		return nil
-	}
-	return invalid(name, class, fmt.Errorf("Java classes cannot be loaded (built in: %s)", cmp.Or(strings.Join(builtIn, ", "), "none")))
-}
-
-// invalidSecret is the error for a property whose value must not be shown.
-func invalidSecret(name string, why error) error { return invalid(name, "[hidden]", why) }
+// oauthProperties have an effect with OAUTHBEARER. The list is read only.
+var oauthProperties = []string{"sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.client.credentials.client.id",
+	"sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.scope", "sasl.oauthbearer.header.urlencode",
+	"sasl.oauthbearer.jwt.retriever.class", "sasl.login.callback.handler.class", "sasl.login.connect.timeout.ms",
+	"sasl.login.read.timeout.ms", "sasl.login.refresh.window.factor"}

@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -116,7 +117,7 @@ func (c *Cluster) start(topics []topic) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := createTopics(ctx, c.nodes[0].Addr(), topics, -1); err != nil {
+	if err := createTopics(ctx, cmp.Or(c.Node(c.Controller()), c.nodes[0]).running, topics, -1); err != nil {
 		return err
 	}
 	// Whichever node a client asks first shall know all brokers and topics.

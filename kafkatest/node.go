@@ -83,7 +83,7 @@ func Open(opts ...Option) (*Node, error) {
 	n.client = n.running.Address("PLAINTEXT")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := createTopics(ctx, n.Addr(), o.topics, 1); err != nil {
+	if err := createTopics(ctx, n.running, o.topics, 1); err != nil {
 		return nil, errors.Join(err, n.Stop())
 	}
 	return n, nil

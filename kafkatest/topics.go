@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/node"
 )
 
 // topic is one to make.
@@ -36,9 +38,9 @@ func (t topic) request(replicas int16) (kmsg.CreateTopicsRequestTopic, error) {
 	return r, nil
 }
 
-// createTopics makes topics by the protocol, as any client would. One that is there
-// already, in a folder of an earlier node, is left as it is.
-func createTopics(ctx context.Context, address string, topics []topic, replicas int16) (err error) {
+// createTopics creates topics inside the node, so it needs no credentials, and waits until the
+// node knows them. A topic that exists in the data of an earlier node is left as it is.
+func createTopics(ctx context.Context, n *node.Node, topics []topic, replicas int16) (err error) {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -50,12 +52,7 @@ func createTopics(ctx context.Context, address string, topics []topic, replicas 
 		}
 		request.Topics = append(request.Topics, r)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(address))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	response, err := request.RequestWith(ctx, client)
+	response, err := n.CreateTopics(request)
 	if err != nil {
 		return fmt.Errorf("topics: %w", err)
 	}
@@ -63,6 +60,14 @@ func createTopics(ctx context.Context, address string, topics []topic, replicas 
 	for _, t := range response.Topics {
 		if e := kerr.ErrorForCode(t.ErrorCode); e != nil && !errors.Is(e, kerr.TopicAlreadyExists) {
 			errs = append(errs, fmt.Errorf("topic %s: %w: %s", t.Topic, e, text(t.ErrorMessage)))
+		}
+	}
+	for _, t := range topics {
+		for len(errs) == 0 && n.Image().Topics.ByName(t.name) == nil {
+			if ctx.Err() != nil {
+				return fmt.Errorf("topic %s: %w", t.name, ctx.Err())
+			}
+			time.Sleep(time.Millisecond)
 		}
 	}
 	return errors.Join(errs...)

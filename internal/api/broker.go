@@ -69,6 +69,8 @@ type Options struct {
 	// Markers writes markers to partitions that are led here; Broker alone needs it.
 	Markers   transactions.Partitions
 	Telemetry *telemetry.Manager
+	// ValidateSecurity checks a change of the dynamic configuration against the listeners' stores.
+	ValidateSecurity func(current *config.Broker, level config.Level, wanted map[string]string) error
 	// Ports are the ports that listeners are bound to, by name of the listener:
 	// for addresses that are told as the client reached them.
 	Ports func(listener string) int
@@ -150,7 +152,7 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 // NewBroker returns the handler of client listeners.
 func NewBroker(o Options) *Broker {
 	b := &Broker{Options: o, autoCreate: newAutoCreate()}
-	var keys []kmsg.Key
+	keys := []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate} // package server responds to these
 	for key, f := range brokerFunctions() {
 		keys = append(keys, key)
 		b.functions[key] = f

@@ -190,7 +190,11 @@ func (b *Broker) screenBrokerConfig(change *controller.ConfigChange) *controller
 			return refused
 		}
 	}
-	if err := effective.ValidateDynamic(level, wanted); err != nil {
+	err := effective.ValidateDynamic(level, wanted)
+	if err == nil && b.ValidateSecurity != nil {
+		err = b.ValidateSecurity(effective, level, wanted)
+	}
+	if err != nil {
 		return configRefusal(kafka.ErrInvalidRequest, "%s", err)
 	}
 	return nil

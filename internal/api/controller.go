@@ -59,7 +59,7 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 // NewController returns the handler of controller listeners.
 func NewController(o Options) *Controller {
 	c := &Controller{Options: o}
-	var keys []kmsg.Key
+	keys := []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate} // package server responds to these
 	for key, f := range controllerFunctions() {
 		keys = append(keys, key)
 		c.functions[key] = f

@@ -76,6 +76,13 @@ type Network struct {
 	// InterBrokerListenerName is inter.broker.listener.name, else the name of
 	// security.inter.broker.protocol.
 	InterBrokerListenerName string
+	// ControllerProtocol is that of the first of ControllerListenerNames, which nodes connect to.
+	ControllerProtocol kafka.SecurityProtocol
+
+	// The other TLS and SASL keys may differ between listeners; see SecuritySettings.
+	JAASFile        string        `key:"barnabas.jaas.file"`
+	SASLMaxReceive  int           `key:"sasl.server.max.receive.size"`
+	FailedAuthDelay time.Duration `key:"connection.failed.authentication.delay.ms"`
 
 	SocketSendBufferBytes    int   `key:"socket.send.buffer.bytes"`
 	SocketReceiveBufferBytes int   `key:"socket.receive.buffer.bytes"`

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"barnabas/internal/kafka"
 )
 
 func build(set settings) (*Broker, error) { return buildFrom(layers{static: set}) }
@@ -159,18 +157,4 @@ func (b *Broker) buildAdmin(v values, static settings) error {
 	}
 	b.Admin.Address = HostPort{host, port}.String()
 	return nil
-}
-
-// unsupported names what Kafka allows and this release cannot serve.
-func (b *Broker) unsupported(set settings) error {
-	var errs []error
-	refuse := func(key, format string, args ...any) {
-		errs = append(errs, set.at(key, fmt.Errorf(key+": not supported by this release: "+format, args...)))
-	}
-	for _, l := range slices.Concat(b.Network.Listeners, b.Network.Advertised) {
-		if l.Protocol != kafka.Plaintext {
-			refuse("listeners", "listener %s uses %s, and there is only PLAINTEXT", l.Name, l.Protocol)
-		}
-	}
-	return errors.Join(errs...)
 }

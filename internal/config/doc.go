@@ -34,7 +34,7 @@
 //  2. Errors have Apache's texts, with the place of the setting before them
 //     (testdata/*_rules.txt; the deliberate differences are named in the test).
 //  3. Every honoured key has a field with its name as tag, or is one of the few
-//     that a field is worked out from; fill cannot fail on a parsed value.
+//     that a field is worked out from, or is in SecuritySettings; fill cannot fail on a parsed value.
 //  4. No setting is passed over in silence.
 //
 // # Files
@@ -50,6 +50,7 @@
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation
 //	docs.go docs/               what each key is for, in words
+//	security.go                 the TLS and SASL settings of a listener
 //	effect.go                   settings that have no effect
 //	broker.go fill.go           the typed node; tags to fields
 //	cluster.go                  whether the configuration names other controllers

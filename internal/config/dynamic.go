@@ -103,13 +103,11 @@ func parseDynamic(wanted map[string]string) error {
 	return nil
 }
 
-// refuseUnsupported refuses what also stops a node that starts: keys whose silent
-// absence would open a door. With the prefix of a listener those of TLS and SASL
-// pass: all listeners are PLAINTEXT, so that they mean nothing to Apache either.
+// refuseUnsupported refuses the keys that also stop a node at its start.
 func refuseUnsupported(wanted map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		k, _ := known(name)
-		if k != nil && !undeclared(k.Name) && k.Status.Refused() && !(k.Name != name && secures(k.Name)) && !k.isDefault(wanted[name]) {
+		if k != nil && !undeclared(k.Name) && k.Status.Refused() && !k.isDefault(wanted[name]) {
 			return fmt.Errorf("%s is not supported by this release: %s", name, k.Status.Reason())
 		}
 	}
@@ -121,15 +119,20 @@ func secures(name string) bool {
 	return strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl.")
 }
 
-// validateResult checks the node's configuration as the change would make it.
-func (b *Broker) validateResult(level Level, wanted map[string]string) error {
-	l := layers{static: b.layers.static, broker: b.layers.broker, cluster: b.layers.cluster}
+// Changed returns the configuration with one level of the dynamic configuration replaced.
+func (b *Broker) Changed(level Level, wanted map[string]string) (*Broker, error) {
+	l := b.layers
 	if level == ThisBroker {
 		l.broker = wanted
 	} else {
 		l.cluster = wanted
 	}
-	next, err := buildFrom(l)
+	return buildFrom(l)
+}
+
+// validateResult checks the node's configuration as the change would make it.
+func (b *Broker) validateResult(level Level, wanted map[string]string) error {
+	next, err := b.Changed(level, wanted)
 	if err != nil {
 		return firstCause(err)
 	}

@@ -12,8 +12,8 @@ import (
 var oursDynamic = map[string]string{
 	// Java classes are not looked for.
 	"broker:1 metric.reporters=x":                                "ok",
-	"broker:1 principal.builder.class=x":                         "42 principal.builder.class is not supported by this release: " + refusedSecurity.Reason(),
-	"broker:1 listener.name.plaintext.principal.builder.class=x": "42 listener.name.plaintext.principal.builder.class is not supported by this release: " + refusedSecurity.Reason(),
+	"broker:1 principal.builder.class=x":                         "42 principal.builder.class is not supported by this release: " + refusedPrincipalBuilder.Reason(),
+	"broker:1 listener.name.plaintext.principal.builder.class=x": "42 listener.name.plaintext.principal.builder.class is not supported by this release: " + refusedPrincipalBuilder.Reason(),
 	"broker: principal.builder.class=x":                          "42 Cannot update these configs at default cluster level, broker id must be specified: [principal.builder.class]",
 	// Apache fails inside.
 	"broker:1 log.cleaner.threads=0":                wrapped("Log cleaner threads cannot be reduced to 0 on a running node"),

@@ -60,7 +60,7 @@ func TestVariablesWithoutEffectAreNamed(t *testing.T) {
 
 func TestVariablesAreRefusedByName(t *testing.T) {
 	for _, environ := range []string{
-		"KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_CFG_LISTENER_NAME_SASL_SSL_PLAIN_SASL_JAAS_CONFIG=secret", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
+		"KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
 		"KAFKA_CLIENT_PASSWORDS=secret", "KAFKA_CLIENT_PASSWORDS_FILE=/p", "KAFKA_TLS_CLIENT_AUTH=required", "ALLOW_PLAINTEXT_LISTENER=no",
 		"KAFKA_NODE_ID_COMMAND=hostname", "KAFKA_CFG_NODE_ID_FILE=/nonexistent",
 	} {

@@ -97,9 +97,13 @@ const (
 	needsTwoPhaseCommit
 	needsTiering
 	needsQuotaCallback
+	needsKerberos
+	needsAssertions
+	loginOnDemand
 	needsSecurity
 	refusedSecurity
 	refusedPolicy
+	refusedPrincipalBuilder
 	refusedTiering
 )
 
@@ -128,6 +132,14 @@ func (s Status) Reason() string {
 		return "TLS, SASL and delegation tokens are not part of this release"
 	case refusedSecurity:
 		return "TLS, SASL and authorization are not part of this release, and ignoring the setting would leave the node unprotected"
+	case needsKerberos:
+		return "GSSAPI (Kerberos) is not supported"
+	case needsAssertions:
+		return "nodes get tokens with client credentials or from a file, not with JWT assertions"
+	case loginOnDemand:
+		return "a node gets a token when a connection needs one, and retries with the connection"
+	case refusedPrincipalBuilder:
+		return "Java classes cannot be loaded; ssl.principal.mapping.rules maps certificates to principals"
 	case refusedPolicy:
 		return "Java classes cannot be loaded, so the policy would not be enforced"
 	}

@@ -5,6 +5,7 @@ func ownKeys() []Key {
 	return []Key{
 		{"barnabas.admin.listener", String, defaultAdminListener, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.fast.failover.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.jaas.file", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
 	}
 }
 

@@ -68,8 +68,9 @@ func Load(o Options) (*Broker, []Warning, error) {
 	if o.Tool {
 		return b, kept.warnings, nil
 	}
-	warnings := slices.Concat(kept.warnings, n.warnings, set.warnings())
-	if err := errors.Join(errors.Join(n.refusals...), set.refused(), b.unsupported(set)); err != nil {
+	unused, invalid := b.checkSecurity(set)
+	warnings := slices.Concat(kept.warnings, n.warnings, set.warnings(), unused)
+	if err := errors.Join(errors.Join(n.refusals...), set.refused(), errors.Join(invalid...)); err != nil {
 		return nil, warnings, err
 	}
 	return b, warnings, nil

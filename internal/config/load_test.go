@@ -204,13 +204,10 @@ func TestEveryKeyWithoutEffectIsNamedOnce(t *testing.T) {
 func TestWhatWouldOpenADoorIsRefused(t *testing.T) {
 	for setting, wantKey := range map[string]string{
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer": "authorizer.class.name",
-		"super.users=User:admin":                                           "super.users",
-		"ssl.client.auth=required":                                         "ssl.client.auth",
-		"listener.name.plaintext.ssl.keystore.location=/k":                 "listener.name.plaintext.ssl.keystore.location",
-		"listener.name.plaintext.scram-sha-256.sasl.jaas.config=x":         "listener.name.plaintext.scram-sha-256.sasl.jaas.config",
-		"create.topic.policy.class.name=com.example.Policy":                "create.topic.policy.class.name",
-		"remote.log.storage.system.enable=true":                            "remote.log.storage.system.enable",
-		"listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SASL_SSL": "listeners",
+		"super.users=User:admin":                            "super.users",
+		"create.topic.policy.class.name=com.example.Policy": "create.topic.policy.class.name",
+		"remote.log.storage.system.enable=true":             "remote.log.storage.system.enable",
+		"principal.builder.class=com.example.Builder":       "principal.builder.class",
 	} {
 		file := writeFile(t, "server.properties", shipped+setting+"\n")
 		got := loadError(t, Options{File: file})

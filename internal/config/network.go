@@ -24,6 +24,9 @@ func (b *Broker) buildNetwork(v values, static settings) error {
 	if err != nil {
 		return static.at("listener.security.protocol.map", err)
 	}
+	if len(n.ControllerListenerNames) > 0 {
+		n.ControllerProtocol = protocols[n.ControllerListenerNames[0]]
+	}
 	if err := b.buildListeners(v, static, protocols); err != nil {
 		return err
 	}

@@ -169,7 +169,7 @@ func TestEveryHonouredKeyHasAField(t *testing.T) {
 	}
 	for _, set := range []*Set{BrokerKeys(), OtherKeys()} {
 		for _, k := range set.Keys() {
-			if _, tagged := broker[k.Name]; k.Status == Honoured && !tagged && !derived[k.Name] && !linked[k.Name] {
+			if _, tagged := broker[k.Name]; k.Status == Honoured && !tagged && !derived[k.Name] && !linked[k.Name] && !perListenerSecurity(k.Name) {
 				t.Errorf("%s is honoured and no field holds it", k.Name)
 			}
 		}

@@ -106,7 +106,7 @@ func (n *broker) openReplicas() error {
 		ID: c.Node.ID, Config: c, Files: n.files, Wheel: n.wheel, Now: n.clock.Now,
 		Random: rand.Reader, Log: n.log.With("part", "replicas"), BrokerEpoch: n.brokerEpoch,
 		Controller: n.toController, Membership: replicaMembership{n}, Transactions: enlister{n}, Fatal: n.fatal,
-		Peer: n.peers, InterBrokerListener: c.Network.InterBrokerListenerName, ClusterID: n.dirs.clusterID,
+		Peer: n.brokerPeers, InterBrokerListener: c.Network.InterBrokerListenerName, ClusterID: n.dirs.clusterID,
 		Flushed: n.meters.flushes.Observe,
 	}
 	if n.soleVoter() {

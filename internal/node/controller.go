@@ -104,6 +104,9 @@ func (n *controllerServer) publishConfig(d *image.Delta) {
 		defer n.limitsMu.Unlock()
 		n.limitsDue.Store(false)
 		n.server.SetLimits(limits(n.effective.Load()))
+		if !n.config.Node.IsBroker {
+			n.updateStores(n.effective.Load())
+		}
 	})
 }
 

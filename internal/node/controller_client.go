@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"time"
 
 	"barnabas/internal/kafka"
@@ -57,6 +58,21 @@ func send[R kmsg.Response](c *peer.ControllerChannel, req kmsg.Request, timeout 
 		typed, _ := resp.(R)
 		done(typed, err)
 	})
+}
+
+// CreateTopics sends the request to the active controller with the node's own authority, for a
+// program that embeds the node. The topics may not be in Image yet when it returns.
+func (n *Node) CreateTopics(req *kmsg.CreateTopicsRequest) (resp *kmsg.CreateTopicsResponse, err error) {
+	if n.broker == nil {
+		return nil, errors.New("the node is not a broker")
+	}
+	done := make(chan struct{})
+	send(n.broker.toController.background, req, n.controllerTimeout(), func(r *kmsg.CreateTopicsResponse, e error) {
+		resp, err = r, e
+		close(done)
+	})
+	<-done
+	return resp, err
 }
 
 // controllerClient is the active controller as a broker sees it. Each kind of traffic has

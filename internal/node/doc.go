@@ -34,6 +34,9 @@
 //	dirs.go, format.go      log directories: lock, check, automatic format
 //	metadata_log.go         the quorum, the loader and the controller's log
 //	descriptors.go          the budget of file descriptors
+//	security.go             TLS and SASL of the listeners, and their stores
+//	sasl.go                 the SASL settings of a listener, and logging in to other nodes
+//	sasl_mechanisms.go      the server side of each mechanism
 //	listeners.go            the server of one role
 //	dynamic_config.go       configuration overrides from the metadata log
 //	register.go             endpoints and features that the node registers

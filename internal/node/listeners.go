@@ -36,13 +36,15 @@ func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
 	l := limits(c)
 	o := server.Options{
 		Limits: &l, MaxFrame: c.Network.SocketRequestMaxBytes, IdleTimeout: c.Network.ConnectionsMaxIdle,
-		SendBuffer:    explicitBuffer(c, "socket.send.buffer.bytes", c.Network.SocketSendBufferBytes),
-		ReceiveBuffer: explicitBuffer(c, "socket.receive.buffer.bytes", c.Network.SocketReceiveBufferBytes),
-		AcceptBacklog: c.Network.SocketListenBacklogSize,
-		Sockets:       n.descriptors.connectionsOf(c, r.scope),
-		Logger:        n.log.With("part", "server"),
-		Budget:        r.memory,
-		ReadFailed:    r.readFailed,
+		SendBuffer:      explicitBuffer(c, "socket.send.buffer.bytes", c.Network.SocketSendBufferBytes),
+		ReceiveBuffer:   explicitBuffer(c, "socket.receive.buffer.bytes", c.Network.SocketReceiveBufferBytes),
+		MaxFrameAuth:    explicitBuffer(c, "sasl.server.max.receive.size", c.Network.SASLMaxReceive),
+		FailedAuthDelay: c.Network.FailedAuthDelay,
+		AcceptBacklog:   c.Network.SocketListenBacklogSize,
+		Sockets:         n.descriptors.connectionsOf(c, r.scope),
+		Logger:          n.log.With("part", "server"),
+		Budget:          r.memory,
+		ReadFailed:      r.readFailed,
 		Observe: func(o server.Observation) {
 			n.meters.requests.Observe(o.Connection, o.Key, o.Queue, o.Serve, o.Send)
 		},
@@ -54,10 +56,12 @@ func (n *shared) listen(r role, c *config.Broker) (*server.Server, error) {
 		if cl.Controller != (r.scope == wire.Controller) {
 			continue
 		}
-		o.Listeners = append(o.Listeners, server.Listener{
+		listener := server.Listener{
 			Name: cl.Name, Address: net.JoinHostPort(cl.Host, strconv.Itoa(cl.Port)), Protocol: cl.Protocol,
 			Scope: r.scope, Handler: r.handler, Served: r.handler.Served(), Protected: cl.Name == c.Network.InterBrokerListenerName,
-		})
+		}
+		n.secure(&listener)
+		o.Listeners = append(o.Listeners, listener)
 	}
 	return server.Listen(o)
 }
@@ -99,8 +103,8 @@ func (n *shared) pool(name string, size int64) *budget.Budget {
 	return b
 }
 
-// explicitBuffer is the size of a socket buffer where the operator chose one: left
-// alone, the operating system does better than Kafka's default.
+// explicitBuffer is a size if the operator chose one, or else zero: the defaults of the
+// operating system and of package server are better than Kafka's.
 func explicitBuffer(c *config.Broker, key string, value int) int {
 	if !c.IsSet(key) || value < 0 {
 		return 0

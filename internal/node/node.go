@@ -73,7 +73,9 @@ type shared struct {
 	log         *slog.Logger
 	loggers     *loglevel.Loggers
 	clock       Clock
-	peers       peer.Options
+	peers       peer.Options // for connections to controllers
+	brokerPeers peer.Options // for connections to brokers
+	secured     []*securedListener
 	incarnation kafka.UUID
 	meters      *meters
 	quotas      *quota.Manager
@@ -152,7 +154,11 @@ func Start(o Options) (*Node, error) {
 	if n.incarnation, err = kafka.RandomUUID(rand.Reader); err != nil {
 		return nil, err
 	}
-	if n.dirs, err = openDirectories(o, n.peers, n.log); err != nil {
+	if err = n.openSecurity(); err == nil {
+		n.dirs, err = openDirectories(o, n.peers, n.log)
+	}
+	if err != nil {
+		n.closeSecurity()
 		return nil, err
 	}
 	if err := n.listenAdmin(o.Level); err != nil {
@@ -173,6 +179,7 @@ func Start(o Options) (*Node, error) {
 		n.controller.server.Start()
 	}
 	n.tasks.Go(n.limitStart)
+	n.watchStores()
 	return n, nil
 }
 
@@ -213,6 +220,7 @@ func (n *Node) discard() error {
 	if n.admin != nil {
 		errs = append(errs, n.admin.Close())
 	}
+	n.closeSecurity()
 	return errors.Join(append(errs, n.dirs.release(false))...)
 }
 
@@ -222,7 +230,8 @@ func (n *shared) apiOptions() api.Options {
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
 		HandleQuorum: n.quorum.Handle, Quotas: n.quotas,
 		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
-		AdminPort: func() int { return int(n.adminPort.Load()) },
+		ValidateSecurity: n.validateSecurity,
+		AdminPort:        func() int { return int(n.adminPort.Load()) },
 	}
 }
 

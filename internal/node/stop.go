@@ -88,6 +88,7 @@ func (n *Node) closeAll() error {
 	}
 	close(n.stop)
 	n.tasks.Wait()
+	n.closeSecurity()
 	if n.admin != nil {
 		errs = append(errs, n.admin.Close())
 	}

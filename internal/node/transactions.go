@@ -28,7 +28,9 @@ func (n *broker) makeTransactions() {
 	n.cluster = cluster.New(cluster.Options{
 		Self: c.Node.ID, Listener: c.Network.InterBrokerListenerName,
 		// The coordinators queue for themselves and have one request in flight.
-		Connect: func(address func() (string, bool)) cluster.Connection { return peer.NewSender(address, n.peers, 1) },
+		Connect: func(address func() (string, bool)) cluster.Connection {
+			return peer.NewSender(address, n.brokerPeers, 1)
+		},
 	})
 	n.transactions = transactions.New(transactions.Options{
 		Settings:           transactionSettings(&c.Transactions),

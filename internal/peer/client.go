@@ -30,7 +30,9 @@ type Options struct {
 	ClientID string
 	// Dial opens connections. Nil means DialTCP.
 	Dial Dialer
-	// ConnectTimeout bounds dialing plus version negotiation. Zero means 10 seconds.
+	// Security adds TLS and SASL to what Dial opens. Nil means neither.
+	Security *Security
+	// ConnectTimeout bounds dialing, version negotiation and authentication. Zero means 10 seconds.
 	ConnectTimeout time.Duration
 	// MaxResponseBytes bounds one response. Zero means 1 GiB: a replica fetch returns its
 	// first batch whole, however large the topic allows it to be.
@@ -69,6 +71,7 @@ type Client struct {
 	correlation int32
 	out         []byte
 	versions    map[int16]wire.VersionRange // of the current connection
+	replaceAt   time.Time                   // halfway through its SASL session; zero if that does not end
 
 	mu   sync.Mutex
 	conn net.Conn // guarded by mu; nil while there is none
@@ -145,20 +148,39 @@ func (c *Client) connect(ctx context.Context) (net.Conn, error) {
 	conn := c.conn
 	c.mu.Unlock()
 	if conn != nil {
-		return conn, ctx.Err()
+		if c.replaceAt.IsZero() || time.Now().Before(c.replaceAt) {
+			return conn, ctx.Err()
+		}
+		c.disconnect()
 	}
 	if c.closed.Err() != nil {
 		return nil, ErrClosed
 	}
+	s := c.options.Security
+	if s == nil {
+		return c.open(ctx)
+	}
+	if err := s.recentFailure(c.address); err != nil {
+		return nil, err
+	}
+	conn, err := c.open(ctx)
+	return conn, s.record(c.address, err)
+}
+
+// open makes a new connection the current one.
+func (c *Client) open(ctx context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.ConnectTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.closed, cancel)()
-	conn, err := c.options.Dial(ctx, c.address)
+	conn, err := c.dial(ctx)
 	if err == nil {
 		c.mu.Lock()
 		c.conn = conn
 		c.mu.Unlock()
-		err = c.negotiate(ctx, conn)
+		c.replaceAt, err = time.Time{}, c.negotiate(ctx, conn)
+	}
+	if s := c.options.Security; err == nil && s != nil && s.SASL != nil {
+		err = c.authenticate(ctx, conn, s.SASL)
 	}
 	if c.closed.Err() != nil {
 		err = ErrClosed

@@ -9,7 +9,8 @@
 //     and retries them until they reach it or time out.
 //
 // The package does not know how nodes are found. Addresses and the dialer come from
-// the caller, so that tests can cut connections and TLS can wrap them.
+// the caller, so that tests can cut connections. Options.Security adds TLS and
+// SASL. A connection whose SASL session ends is replaced between two requests.
 //
 // Invariants:
 //
@@ -23,6 +24,7 @@
 // Files:
 //
 //	client.go      Client: dialing, version negotiation, cancellation
+//	security.go    TLS, SASL, and what follows a failed authentication
 //	frame.go       one request and its response as bytes
 //	queue.go       the bounded queue behind Sender and ControllerChannel
 //	sender.go      Sender

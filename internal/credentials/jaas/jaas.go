@@ -1,4 +1,4 @@
-// Package jaas parses the value of sasl.jaas.config:
+// Package jaas parses login configuration files and the value of sasl.jaas.config:
 //
 //	module flag name=value name="quoted value" ... ;
 //
@@ -18,9 +18,70 @@ type Module struct {
 	Options map[string]string
 }
 
+// The login modules that are built in.
+const (
+	PlainModule       = "org.apache.kafka.common.security.plain.PlainLoginModule"
+	ScramModule       = "org.apache.kafka.common.security.scram.ScramLoginModule"
+	OAuthBearerModule = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+)
+
+// ErrUnknownModule refuses a login module that is not built in.
+var ErrUnknownModule = errors.New("the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, with its package")
+
+// Kind returns what the names of the module's mechanisms start with: PLAIN, SCRAM or
+// OAUTHBEARER. It is empty for every other module.
+func (m Module) Kind() string {
+	switch m.Class {
+	case PlainModule:
+		return "PLAIN"
+	case ScramModule:
+		return "SCRAM"
+	case OAuthBearerModule:
+		return "OAUTHBEARER"
+	}
+	return ""
+}
+
 // Parse parses exactly one login module entry, as Kafka requires.
 func Parse(text string) (Module, error) {
-	s := &scanner{text: text}
+	s := &scanner{text: text, ends: `=;"'`}
+	m, err := s.module()
+	if s.skipSpace(); err == nil && s.at < len(text) {
+		return Module{}, errors.New("text follows the closing ';', and only one login module is allowed")
+	}
+	return m, err
+}
+
+// ParseFile parses a login configuration file into its sections:
+//
+//	name { module ...; module ...; };
+func ParseFile(text string) (map[string][]Module, error) {
+	s := &scanner{text: text, ends: `=;"'{}`}
+	sections := map[string][]Module{}
+	for s.skipSpace(); s.at < len(text); s.skipSpace() {
+		name, ok := s.word()
+		if _, twice := sections[name]; !ok || twice {
+			return nil, s.expected("the name of a new section")
+		}
+		if !s.skip('{') {
+			return nil, s.expected("'{'")
+		}
+		sections[name] = nil
+		for !s.skip('}') {
+			m, err := s.module()
+			if err != nil {
+				return nil, err
+			}
+			sections[name] = append(sections[name], m)
+		}
+		if !s.skip(';') {
+			return nil, s.expected("';' after the section")
+		}
+	}
+	return sections, nil
+}
+
+func (s *scanner) module() (Module, error) {
 	m := Module{Options: map[string]string{}}
 	var ok bool
 	if m.Class, ok = s.word(); !ok {
@@ -42,14 +103,12 @@ func Parse(text string) (Module, error) {
 			return Module{}, s.expected("a value with balanced quotes")
 		}
 	}
-	if s.skipSpace(); s.at < len(text) {
-		return Module{}, errors.New("text follows the closing ';', and only one login module is allowed")
-	}
 	return m, nil
 }
 
 type scanner struct {
 	text  string
+	ends  string // the characters that end a bare word
 	at    int
 	token int // where the last token began
 }
@@ -94,7 +153,7 @@ func (s *scanner) word() (string, bool) {
 			return s.quoted(quote)
 		}
 	}
-	for s.at < len(s.text) && s.text[s.at] > ' ' && !strings.ContainsRune(`=;"'`, rune(s.text[s.at])) {
+	for s.at < len(s.text) && s.text[s.at] > ' ' && !strings.ContainsRune(s.ends, rune(s.text[s.at])) {
 		s.at++
 	}
 	return s.text[s.token:s.at], s.at > s.token

@@ -1,0 +1,115 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/kafka"
+)
+
+// Secured is a listener that a node serves or connects to with TLS or SASL.
+type Secured struct {
+	Name     string
+	Protocol kafka.SecurityProtocol
+	Served   bool // by this node
+}
+
+// TLS reports whether the protocol is SSL or SASL_SSL.
+func (s Secured) TLS() bool { return s.Protocol == kafka.SSL || s.Protocol == kafka.SASLSSL }
+
+// SASL reports whether the protocol is SASL_PLAINTEXT or SASL_SSL.
+func (s Secured) SASL() bool { return s.Protocol == kafka.SASLPlaintext || s.Protocol == kafka.SASLSSL }
+
+// SecuredListeners returns the node's listeners that are not PLAINTEXT, and the controller
+// listener that a node without that role connects to, if it is not.
+func (b *Broker) SecuredListeners() (all []Secured) {
+	n := &b.Network
+	for _, l := range n.Listeners {
+		if l.Protocol != kafka.Plaintext {
+			all = append(all, Secured{l.Name, l.Protocol, true})
+		}
+	}
+	if !b.Node.IsController && n.ControllerProtocol != kafka.Plaintext {
+		all = append(all, Secured{n.ControllerListenerNames[0], n.ControllerProtocol, false})
+	}
+	return all
+}
+
+// perListenerSecurity reports whether a key may differ between listeners.
+func perListenerSecurity(name string) bool {
+	return secures(name) || name == "connections.max.reauth.ms" || name == "principal.builder.class"
+}
+
+// SecuritySettings returns the TLS and SASL keys that are set for a listener, by their names
+// without a prefix. listener.name.<listener>.<mechanism>.<key> takes precedence over
+// listener.name.<listener>.<key>, and that over <key>. The mechanism may be empty.
+//
+// As in Apache Kafka, ssl.client.auth applies to SASL_SSL only with the listener's prefix.
+func (b *Broker) SecuritySettings(l Secured, mechanism string) map[string]string {
+	listener := listenerPrefix + strings.ToLower(l.Name) + "."
+	prefixes := []string{"", listener}
+	if mechanism != "" {
+		prefixes = append(prefixes, listener+strings.ToLower(mechanism)+".")
+	}
+	set := b.layers.static.values()
+	maps.Copy(set, b.layers.cluster)
+	maps.Copy(set, b.layers.broker)
+	if l.Protocol == kafka.SASLSSL {
+		delete(set, "ssl.client.auth")
+	}
+	out := map[string]string{}
+	for _, prefix := range prefixes {
+		for name, value := range set {
+			if key, ok := strings.CutPrefix(name, prefix); ok && perListenerSecurity(key) {
+				out[key] = strings.TrimSpace(value)
+			}
+		}
+	}
+	return out
+}
+
+// Text returns the value of a key as it was set, or its default. It is empty if there is neither.
+func (b *Broker) Text(name string) string {
+	if text, _, ok := b.layers.lookup(name); ok {
+		return strings.TrimSpace(text)
+	}
+	if k := lookupNode(name); k != nil && k.HasDefault() {
+		return k.Default
+	}
+	return ""
+}
+
+// checkSecurity checks the types of the settings with a listener's prefix, and warns of TLS and
+// SASL settings that no listener uses.
+func (b *Broker) checkSecurity(set settings) (warnings []Warning, errs []error) {
+	secured := b.SecuredListeners()
+	for _, name := range set.names() {
+		k, _ := known(name)
+		if k == nil || k.Status != Honoured || !perListenerSecurity(k.Name) {
+			continue
+		}
+		listener, _, prefixed := listenerKey(name)
+		protocol, uses := "SASL", Secured.SASL
+		if strings.HasPrefix(k.Name, "ssl.") {
+			protocol, uses = "TLS", Secured.TLS
+		}
+		why := ""
+		switch {
+		case prefixed && !strings.HasPrefix(name, listenerPrefix+strings.ToLower(listener)):
+			why = "the listener's name must be in lower case"
+		case prefixed && !slices.ContainsFunc(secured, func(l Secured) bool { return l.Name == listener && uses(l) }):
+			why = "this node has no listener " + listener + " with " + protocol
+		case !slices.ContainsFunc(secured, uses):
+			why = "no listener uses " + protocol
+		case name == "ssl.client.auth" && !slices.ContainsFunc(secured, func(l Secured) bool { return l.Protocol == kafka.SSL }):
+			why = "on a SASL_SSL listener it needs the prefix listener.name.<name>."
+		}
+		if why != "" {
+			warnings = append(warnings, Warning{set[name].origin.String(), name, "has no effect: " + why})
+		} else if _, err := k.parse(set[name].value); err != nil {
+			errs = append(errs, set.at(name, err))
+		}
+	}
+	return warnings, errs
+}

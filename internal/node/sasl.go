@@ -1,0 +1,170 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/base/textfile"
+	"barnabas/internal/config"
+	"barnabas/internal/credentials/jaas"
+	"barnabas/internal/credentials/login"
+	"barnabas/internal/credentials/props"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+)
+
+const (
+	enabledMechanisms = "sasl.enabled.mechanisms"
+	jaasConfig        = "sasl.jaas.config"
+)
+
+// checkMechanism refuses a name that is not one of the mechanisms that are built in.
+func checkMechanism(key, name string) error {
+	if slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, name) {
+		return nil
+	}
+	return props.Invalid(key, name, errors.New("must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI (Kerberos), which is Kafka's default, is not supported"))
+}
+
+// openMechanisms makes the mechanisms that a listener offers.
+func (n *Node) openMechanisms(l *securedListener) error {
+	names := props.Map(n.config.SecuritySettings(l.Secured, "")).List(enabledMechanisms)
+	if len(names) == 0 {
+		return checkMechanism(enabledMechanisms, "GSSAPI")
+	}
+	for i, name := range names {
+		if err := checkMechanism(enabledMechanisms, name); err != nil {
+			return err
+		}
+		if slices.Contains(names[:i], name) {
+			continue
+		}
+		if err := n.openMechanism(l, name); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (n *Node) openMechanism(l *securedListener, name string) error {
+	c, err := readMechanismConfig(n.config, l.Secured, name)
+	if err != nil {
+		return err
+	}
+	handlers := map[string][]string{
+		"PLAIN": {"PlainServerCallbackHandler"}, "SCRAM-SHA-256": {"ScramServerCallbackHandler"}, "SCRAM-SHA-512": {"ScramServerCallbackHandler"},
+		"OAUTHBEARER": {"OAuthBearerValidatorCallbackHandler"},
+	}
+	if err := errors.Join(c.settings.RefuseClass("sasl.server.callback.handler.class", handlers[name]...), c.settings.RefuseClass("sasl.login.class", "DefaultLogin")); err != nil {
+		return err
+	}
+	mechanism, err := n.newMechanism(l, c)
+	if err != nil {
+		return err
+	}
+	ms, _ := strconv.ParseInt(c.settings.Text("connections.max.reauth.ms", "0"), 10, 64) // config has checked its type
+	if ms > 0 && ms < config.Forever.Milliseconds() {
+		mechanism.MaxSession = time.Duration(ms) * time.Millisecond
+	}
+	l.mechanisms = append(l.mechanisms, mechanism)
+	return nil
+}
+
+func readMechanismConfig(c *config.Broker, l config.Secured, name string) (mechanismConfig, error) {
+	m := mechanismConfig{name: name, settings: c.SecuritySettings(l, name), options: props.Map{}}
+	modules, source, err := loginModules(c, l, m)
+	if err != nil {
+		return m, fmt.Errorf("%s: %w", source, err)
+	}
+	// Of several modules for one mechanism, the first takes precedence.
+	for _, module := range slices.Backward(modules) {
+		switch kind := module.Kind(); {
+		case strings.HasSuffix(module.Class, ".Krb5LoginModule"):
+			return m, fmt.Errorf("%s: Krb5LoginModule is for GSSAPI (Kerberos), which is not supported", source)
+		case kind == "":
+			return m, fmt.Errorf("%s: %w", source, jaas.ErrUnknownModule)
+		case strings.HasPrefix(name, kind):
+			maps.Copy(m.options, module.Options)
+		}
+	}
+	// In Java, PLAIN and SCRAM log in with the credentials of either module.
+	for _, module := range modules {
+		if name != "OAUTHBEARER" && m.options["username"] == "" {
+			m.options["username"], m.options["password"] = module.Options["username"], module.Options["password"]
+		}
+	}
+	return m, nil
+}
+
+// loginModules finds a mechanism's JAAS configuration in Apache Kafka's order: sasl.jaas.config
+// with the prefix of listener and mechanism, then the file's sections <listener>.KafkaServer and
+// KafkaServer. Where Apache Kafka finds none and stops, sasl.jaas.config with a shorter prefix applies.
+func loginModules(c *config.Broker, l config.Secured, m mechanismConfig) (modules []jaas.Module, source string, err error) {
+	listener := strings.ToLower(l.Name)
+	source = "listener.name." + listener + "." + strings.ToLower(m.name) + "." + jaasConfig
+	if path := c.Network.JAASFile; path != "" && c.Text(source) == "" {
+		text, err := textfile.Read(path)
+		if err != nil {
+			return nil, "JAAS file", err
+		}
+		sections, err := jaas.ParseFile(string(text))
+		for _, name := range []string{listener + ".KafkaServer", "KafkaServer"} {
+			if len(sections[name]) > 0 || err != nil {
+				return sections[name], "JAAS file " + path, err
+			}
+		}
+	}
+	if m.settings[jaasConfig] == "" {
+		return nil, "", nil
+	}
+	module, err := jaas.Parse(m.settings[jaasConfig])
+	return []jaas.Module{module}, jaasConfig, err
+}
+
+// peerMechanism returns how this node logs in to the same listener of other nodes. If key does
+// not name a mechanism, it is the listener's first.
+func (n *Node) peerMechanism(l *securedListener, key string) (sasl.Mechanism, error) {
+	settings := props.Map(n.config.SecuritySettings(l.Secured, ""))
+	enabled := settings.List(enabledMechanisms)
+	name := cmp.Or(settings[key], append(enabled, "GSSAPI")[0])
+	if err := checkMechanism(key, name); err != nil {
+		return nil, err
+	}
+	if l.Served && !slices.Contains(enabled, name) {
+		return nil, fmt.Errorf("%s is %s, which must be in the listener's %s", key, name, enabledMechanisms)
+	}
+	c, err := readMechanismConfig(n.config, l.Secured, name)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	mechanism, err := login.New(name, c.settings, c.options)
+	if err == nil {
+		return mechanism, nil
+	}
+	err = fmt.Errorf("this node cannot log in to other nodes (%s): %w", key, err)
+	if _, clustered := n.config.OtherController(); clustered || !n.config.Node.IsController {
+		return nil, err
+	}
+	// A single node needs no credentials until another one joins.
+	l.log.Info(err.Error())
+	return noLogin{name, err}, nil
+}
+
+// noLogin is a mechanism that lacks its credentials.
+type noLogin struct {
+	name string
+	err  error
+}
+
+func (m noLogin) Name() string { return m.name }
+
+func (m noLogin) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
+	return nil, nil, m.err
+}

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"errors"
+	"strings"
+
+	"barnabas/internal/credentials/jaas"
+	"barnabas/internal/credentials/props"
+	"barnabas/internal/security"
+	"barnabas/internal/security/plain"
+)
+
+// mechanismConfig is the configuration of one SASL mechanism on one listener.
+type mechanismConfig struct {
+	name string
+	// settings are the ssl.* and sasl.* keys that are set, without their prefixes.
+	settings props.Map
+	// options are those of the mechanism's login modules. They may be empty.
+	options props.Map
+}
+
+// newMechanism returns the server side of a mechanism. It runs before the log directories are
+// open. What must be closed when the node stops goes into l.closers.
+func (n *Node) newMechanism(l *securedListener, c mechanismConfig) (security.Mechanism, error) {
+	switch c.name {
+	case "PLAIN":
+		return plainMechanism(l, c)
+	}
+	return security.Mechanism{}, errors.New("the mechanism is not supported")
+}
+
+func plainMechanism(l *securedListener, c mechanismConfig) (security.Mechanism, error) {
+	passwords := map[string]string{}
+	for option, password := range c.options {
+		if user, ok := strings.CutPrefix(option, "user_"); ok {
+			passwords[user] = password
+		}
+	}
+	if len(passwords) == 0 {
+		return security.Mechanism{}, errors.New(`there are no users: set listener.name.` + strings.ToLower(l.Name) +
+			`.plain.sasl.jaas.config=` + jaas.PlainModule + ` required user_NAME="PASSWORD";`)
+	}
+	return plain.Mechanism(passwords), nil
+}

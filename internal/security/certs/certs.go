@@ -1,0 +1,227 @@
+// Package certs holds the TLS configuration of one listener, for accepting connections and for
+// opening them, and replaces it when its settings or files change. Open connections are not
+// affected. The package starts no goroutine: the owner calls Refresh.
+package certs
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/credentials/keystore"
+	"barnabas/internal/credentials/props"
+	"barnabas/internal/credentials/tlsconfig"
+)
+
+// Options say how a listener's stores are used.
+type Options struct {
+	// Serves says that this node accepts connections on the listener, so it needs a key store.
+	Serves bool
+	// InterBroker says that brokers with these stores connect to each other, so the trust store
+	// must accept the key store.
+	InterBroker bool
+	Log         *slog.Logger
+}
+
+// Store is the current TLS configuration of a listener. It is safe for concurrent use.
+type Store struct {
+	options Options
+	current atomic.Pointer[version]
+
+	mu       sync.Mutex
+	settings props.Map // guarded by mu; the latest, which may have been refused
+	seen     digest    // guarded by mu; of the files when they were last tried
+	warnedAt time.Time // guarded by mu; of the last warning about expiry
+}
+
+type version struct {
+	*tlsconfig.Config
+	server *tls.Config
+}
+
+type digest [2][sha256.Size]byte
+
+// Open loads the stores that the ssl.* settings name.
+func Open(settings props.Map, o Options) (*Store, error) {
+	s := &Store{options: o, settings: settings, seen: digestFiles(settings)}
+	v, err := s.load(settings)
+	if err == nil {
+		err = s.checkMutualTrust(v, v)
+	}
+	// Expiry alone does not stop the start: the node warns, and recovers when the file
+	// is replaced.
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); err != nil && (!ok || invalid.Reason != x509.Expired) {
+		return nil, err
+	}
+	if _, unsupported := supportedSuites(settings); len(unsupported) > 0 {
+		o.Log.Warn("some of ssl.cipher.suites are not supported and are left out", "suites", unsupported)
+	}
+	if v.server.ClientAuth != tls.NoClientCert && len(v.Trusted) == 0 && o.Serves {
+		o.Log.Warn("ssl.client.auth is set without a trust store, so certificates of all public authorities are accepted")
+	}
+	s.current.Store(v)
+	s.warnOfExpiry(time.Now())
+	return s, nil
+}
+
+func (s *Store) load(settings props.Map) (*version, error) {
+	settings = maps.Clone(settings)
+	if supported, _ := supportedSuites(settings); len(supported) > 0 {
+		settings["ssl.cipher.suites"] = strings.Join(supported, ",")
+	}
+	config, err := tlsconfig.Load(settings)
+	if err != nil {
+		return nil, err
+	}
+	if s.options.Serves && len(config.Chain) == 0 {
+		return nil, errors.New("TLS needs a key store: set ssl.keystore.location, or ssl.keystore.key and ssl.keystore.certificate.chain")
+	}
+	mode, err := settings.OneOf("ssl.client.auth", "none", "required", "requested", "none")
+	if err != nil {
+		return nil, err
+	}
+	server := config.Server(map[string]tls.ClientAuthType{"required": tls.RequireAndVerifyClientCert, "requested": tls.VerifyClientCertIfGiven}[mode])
+	server.DynamicRecordSizingDisabled = true
+	return &version{config, server}, nil
+}
+
+// supportedSuites splits ssl.cipher.suites. Lists that were written for Java often have suites
+// that crypto/tls lacks, and offering fewer is safe.
+func supportedSuites(settings props.Map) (supported, unsupported []string) {
+	for _, name := range settings.List("ssl.cipher.suites") {
+		if slices.ContainsFunc(tls.CipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == name }) {
+			supported = append(supported, name)
+		} else {
+			unsupported = append(unsupported, name)
+		}
+	}
+	return supported, unsupported
+}
+
+// Server returns the configuration of the listener, which follows all changes.
+func (s *Store) Server() *tls.Config {
+	return &tls.Config{DynamicRecordSizingDisabled: true, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		v := s.current.Load()
+		v.Narrow(hello)
+		return v.server, nil
+	}}
+}
+
+// Client returns the current configuration for a connection to another node.
+func (s *Store) Client(host string) *tls.Config { return s.current.Load().Client(host) }
+
+// RequiresCertificate reports whether clients must present a certificate.
+func (s *Store) RequiresCertificate() bool {
+	return s.current.Load().server.ClientAuth == tls.RequireAndVerifyClientCert
+}
+
+// Validate reports why Update would refuse the settings, or nil.
+func (s *Store) Validate(settings props.Map) error {
+	_, err := s.successor(settings)
+	return err
+}
+
+// Update takes new settings, or the same ones with new files. If they are not acceptable, it
+// logs why and keeps what it has.
+func (s *Store) Update(settings props.Map) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.updateLocked(settings)
+}
+
+// Refresh loads files that have changed, and warns of expiry.
+func (s *Store) Refresh(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.updateLocked(s.settings)
+	s.warnOfExpiry(now)
+}
+
+func (s *Store) updateLocked(settings props.Map) {
+	files := digestFiles(settings)
+	if files == s.seen && maps.Equal(settings, s.settings) {
+		return
+	}
+	s.settings, s.seen = settings, files
+	v, err := s.successor(settings)
+	if err != nil {
+		s.options.Log.Error("the new TLS configuration is refused, and the previous one stays in use", "error", err)
+		return
+	}
+	s.current.Store(v)
+	s.warnedAt = time.Time{}
+	s.options.Log.Info("loaded a new TLS configuration", "certificate_expires", earliestExpiry(v.Chain))
+}
+
+func (s *Store) successor(settings props.Map) (*version, error) {
+	next, err := s.load(settings)
+	if err != nil {
+		return nil, err
+	}
+	return next, s.checkChange(s.current.Load(), next, settings)
+}
+
+// digestFiles identifies the content of the stores. Unlike modification times, that also sees
+// a symbolic link that points to another, older file. A file that cannot be read has no digest.
+func digestFiles(settings props.Map) (d digest) {
+	for i, key := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+		path := settings.Text(key, "")
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if data, err := keystore.ReadFile(path); err == nil {
+			d[i] = sha256.Sum256(data)
+		}
+	}
+	return d
+}
+
+// Expiry returns when the first certificate of the key store's chain and the first of the trust
+// store expire. The time is zero where there is no store.
+func (s *Store) Expiry() (keyStore, trustStore time.Time) {
+	v := s.current.Load()
+	return earliestExpiry(v.Chain), earliestExpiry(v.Trusted)
+}
+
+func earliestExpiry(certificates []*x509.Certificate) (earliest time.Time) {
+	for _, c := range certificates {
+		if earliest.IsZero() || c.NotAfter.Before(earliest) {
+			earliest = c.NotAfter
+		}
+	}
+	return earliest
+}
+
+// warnOfExpiry warns once a day in the last 30 days of a certificate, or in the last fifth of a
+// shorter life: automatic renewal comes earlier than that.
+func (s *Store) warnOfExpiry(now time.Time) {
+	const day = 24 * time.Hour
+	if now.Sub(s.warnedAt) < day {
+		return
+	}
+	for _, c := range s.current.Load().Chain {
+		var state string
+		switch left := c.NotAfter.Sub(now); {
+		case left < 0:
+			state = "has expired"
+		case now.Before(c.NotBefore):
+			state = "is not valid yet"
+		case left < min(30*day, c.NotAfter.Sub(c.NotBefore)/5):
+			state = "expires soon"
+		default:
+			continue
+		}
+		s.warnedAt = now
+		s.options.Log.Warn(fmt.Sprint("a certificate of the key store ", state), "subject", c.Subject.String(), "not_before", c.NotBefore, "not_after", c.NotAfter)
+	}
+}
