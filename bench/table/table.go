@@ -112,3 +112,6 @@ func number(v float64) string {
 		return fmt.Sprintf("%.3f", v)
 	}
 }
+
+// Len returns the number of rows.
+func (t *Table) Len() int { return len(t.lines) }

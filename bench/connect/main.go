@@ -1,0 +1,209 @@
+// Command connect compares the Connect worker with Apache Kafka's on one Barnabas broker.
+//
+// Both workers get the same connector configuration, and their output is verified.
+// docs/reference/benchmarks.md describes each row.
+//
+// Files:
+//
+//	main.go      flags and the order of runs
+//	measure.go   running and measuring one worker
+//	topics.go    brokers, input records and checksums
+//	postgres.go  snapshots, the log, and memory with ten times the rows
+//	copy.go      the file source and mirroring
+//	iceberg.go   the Iceberg sink
+//	s3.go        the S3 sink and the bare upload
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"barnabas/bench/table"
+	"barnabas/test/kit"
+)
+
+var (
+	only       = flag.String("only", "", "workloads to run (default: all)")
+	sideNames  = flag.String("sides", "go,java", "sides to run; the table needs both")
+	scale      = flag.Float64("scale", 1, "factor for the records of each workload; below 1 the JVM is not warm")
+	pairs      = flag.Int("pairs", 1, "runs of each side")
+	heap       = flag.String("heap", "2G", "maximum heap of Apache Kafka's worker")
+	properties = flag.String("properties", "", "further worker properties of both sides, as KEY=VALUE with commas between")
+	binaryFile = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
+)
+
+const (
+	mebibyte = 1 << 20
+	// noisyCPUs is the load of other processes from which a run counts as noisy.
+	noisyCPUs = 0.3
+)
+
+type workload struct {
+	name    string
+	records int
+	run     func(*trial) error
+}
+
+var workloads = []workload{
+	{"snapshot", 1_200_000, func(t *trial) error { return t.snapshot("false") }},
+	{"snapshot-schemas", 400_000, func(t *trial) error { return t.snapshot("true") }},
+	{"log", 600_000, (*trial).log},
+	{"file", 12_000_000, (*trial).file},
+	{"growth", 1_500_000, (*trial).growth},
+	{"iceberg", 4_000_000, (*trial).iceberg},
+	{"mirror", 10_000_000, (*trial).mirror},
+	{"s3", 6_000_000, (*trial).s3},
+	{"size", 0, (*trial).size},
+}
+
+func main() {
+	flag.Parse()
+	if err := compare(); err != nil {
+		fmt.Fprintln(os.Stderr, "connect:", err)
+		os.Exit(1)
+	}
+}
+
+func listed(list, name string) bool { return slices.Contains(strings.Split(list, ","), name) }
+
+func checkList(flagName, list string, known ...string) error {
+	for name := range strings.SplitSeq(list, ",") {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("-%s: %q is not one of %s", flagName, name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+func checkFlags() error {
+	var names []string
+	for _, w := range workloads {
+		names = append(names, w.name)
+	}
+	if *only == "" {
+		*only = strings.Join(names, ",")
+	}
+	if *pairs < 1 || *scale <= 0 {
+		return errors.New("-pairs and -scale must be positive")
+	}
+	return errors.Join(checkList("only", *only, names...), checkList("sides", *sideNames, "go", "java"))
+}
+
+// comparison is the state of one invocation.
+type comparison struct {
+	barnabas *kit.Barnabas
+	sides    []side
+	// One table for each thing that Barnabas is compared with.
+	apache, smaller, bare table.Table
+}
+
+// side is one of the two workers.
+type side struct {
+	name   string
+	server kit.Server
+}
+
+func compare() (err error) {
+	if err := checkFlags(); err != nil {
+		return err
+	}
+	root, err := os.MkdirTemp("", "barnabas-connect-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(root)) }()
+	c := &comparison{barnabas: &kit.Barnabas{Binary: *binaryFile}, apache: table.Table{Theirs: "Apache Kafka", Ours: "Barnabas"},
+		smaller: table.Table{Theirs: "a tenth of the rows", Ours: "all rows"}, bare: table.Table{Theirs: "bare upload", Ours: "S3 sink"}}
+	if *binaryFile == "" {
+		if c.barnabas, err = kit.BuildBarnabas(root); err != nil {
+			return err
+		}
+	}
+	if listed(*sideNames, "go") {
+		c.sides = append(c.sides, side{"go", c.barnabas})
+	}
+	if listed(*sideNames, "java") {
+		apache, err := kit.InstallApache()
+		if err != nil {
+			return err
+		}
+		c.sides = append(c.sides, side{"java", apache})
+	}
+	for range *pairs {
+		for _, w := range workloads {
+			if !listed(*only, w.name) {
+				continue
+			}
+			if err := c.run(w, filepath.Join(root, w.name)); err != nil {
+				return fmt.Errorf("%s: %w", w.name, err)
+			}
+		}
+	}
+	return c.print()
+}
+
+func (c *comparison) print() (err error) {
+	for _, t := range []*table.Table{&c.apache, &c.smaller, &c.bare} {
+		if t.Len() > 0 {
+			fmt.Println()
+			err = errors.Join(err, t.Print(os.Stdout))
+		}
+	}
+	return err
+}
+
+// trial is one workload with its servers. It implements kit.Test.
+type trial struct {
+	*comparison
+	name, dir string
+	records   int
+	broker    *broker
+
+	cleanups []func()
+	err      error
+}
+
+func (t *trial) Cleanup(f func()) { t.cleanups = append(t.cleanups, f) }
+func (t *trial) Failed() bool     { return t.err != nil }
+func (t *trial) Error(a ...any)   { t.err = errors.Join(t.err, errors.New(fmt.Sprint(a...))) }
+
+func (t *trial) Logf(format string, a ...any) { fmt.Fprintf(os.Stderr, format+"\n", a...) }
+
+// recordsUnit divides the records of every workload.
+const recordsUnit = 4000
+
+func (c *comparison) run(w workload, dir string) error {
+	t := &trial{comparison: c, name: w.name, dir: dir, records: max(int(float64(w.records)**scale)/recordsUnit, 1) * recordsUnit}
+	if t.broker, t.err = t.startBroker("broker"); t.err == nil {
+		t.err = w.run(t)
+	}
+	for _, cleanup := range slices.Backward(t.cleanups) {
+		cleanup()
+	}
+	return errors.Join(t.err, os.RemoveAll(dir))
+}
+
+// size builds the binary without symbols.
+func (t *trial) size() error {
+	file := filepath.Join(t.dir, "stripped")
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "barnabas").Output()
+	if err != nil {
+		return fmt.Errorf("go list: %w", err)
+	}
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", file, "./cmd/barnabas")
+	build.Dir, build.Env = strings.TrimSpace(string(root)), append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	info, err := os.Stat(file)
+	if err == nil {
+		fmt.Printf("size: the stripped binary has %.1f MB; the goal is less than 55\n", float64(info.Size())/1e6)
+	}
+	return err
+}
