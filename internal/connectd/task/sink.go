@@ -61,6 +61,7 @@ func runSink(a *attempt, first bool) (err error) {
 	t := a.owner
 	s := &sink{attempt: a, ctx: t.abandoned, starts: map[client.TopicPartition]int64{}}
 	a.site.Context = s.ctx
+	s.passJSON()
 	if a.deadLetters, err = openDeadLetters(t.stopping, a); err != nil {
 		return err
 	}

@@ -14,6 +14,16 @@ import (
 // headerSlab is the number of headers that are allocated at a time.
 const headerSlab = 256
 
+// passJSON lets a built-in sink that writes JSON take it from JsonConverter as text. Parsing and
+// printing it again would be most of the task's work. A transform needs the parsed value.
+func (s *sink) passJSON() {
+	connector, accepts := s.Instance.(interface{ AcceptJSON(pass func() bool) })
+	converter, passes := s.Value.Instance.(interface{ PassJSON() bool })
+	if accepts && passes && len(s.Steps) == 0 {
+		connector.AcceptJSON(converter.PassJSON)
+	}
+}
+
 // take converts and transforms the records of a poll into the batch.
 func (s *sink) take(records client.Records) error {
 	next := records.NextOffsets()

@@ -8,6 +8,20 @@ import (
 type jsonFormat struct {
 	encoder jsonvalue.Encoder
 	decoder jsonvalue.Decoder
+	// verbatim is nil until PassJSON is called.
+	verbatim *jsonvalue.Verbatim
+}
+
+// PassJSON is called by the worker for a sink that writes values as JSON and does not look into
+// them. If it returns true, Decode from now on returns input that such a sink would reproduce as it
+// is: as Bytes with no schema and no logical type, which it returns for nothing else.
+func (c *converter) PassJSON() bool {
+	f, ok := c.format.(*jsonFormat)
+	if !ok || f.decoder.Envelope {
+		return false
+	}
+	f.verbatim = new(jsonvalue.Verbatim)
+	return true
 }
 
 func defineDecimalFormat(k *connect.Keys, v *string) {
@@ -45,6 +59,9 @@ func (f *jsonFormat) append(dst []byte, v connect.Value) ([]byte, error) {
 func (f *jsonFormat) decode(b []byte) (connect.Value, error) {
 	if b == nil {
 		return connect.Value{}, nil
+	}
+	if f.verbatim != nil && f.verbatim.Matches(b) {
+		return connect.BytesValue(b), nil
 	}
 	return f.decoder.Decode(b)
 }

@@ -48,6 +48,7 @@ type connector struct {
 	decimals, bytesExtension, separator  string
 	avro                                 avrovalue.Options
 	compatibility, onNull                string
+	passedJSON                           bool
 	reportNulls                          bool
 
 	partitioner partitioner

@@ -48,6 +48,9 @@ func (c *connector) newOutputs(pool *blockPool) (outputs [parts]output, err erro
 	if outputs[valuePart], err = c.newOutput(c.valueFormat, "", pool); err != nil {
 		return outputs, err
 	}
+	if c.passedJSON {
+		outputs[valuePart].format.(*jsonRows).passed = true
+	}
 	if c.storeKeys {
 		if outputs[keyPart], err = c.newOutput(c.keyFormat, ".keys", pool); err != nil {
 			return outputs, err
@@ -79,7 +82,7 @@ func (c *connector) newOutput(class, prefix string, pool *blockPool) (output, er
 	blocks := blockFormat{pool: pool, compressor: compressor}
 	o := output{&byteRows{blocks, c.separator}, prefix + c.bytesExtension, "application/octet-stream"}
 	if class == jsonFormat {
-		o = output{&jsonRows{blocks, jsonvalue.Encoder{NumericDecimals: c.decimals == "NUMERIC"}}, prefix + ".json", "application/x-ndjson"}
+		o = output{&jsonRows{blockFormat: blocks, encoder: jsonvalue.Encoder{NumericDecimals: c.decimals == "NUMERIC"}}, prefix + ".json", "application/x-ndjson"}
 	}
 	if c.compression == "gzip" {
 		o.extension, o.contentType = o.extension+".gz", "application/gzip"
@@ -90,10 +93,22 @@ func (c *connector) newOutput(class, prefix string, pool *blockPool) (output, er
 type jsonRows struct {
 	blockFormat
 	encoder jsonvalue.Encoder
+	passed  bool // see AcceptJSON
+}
+
+// AcceptJSON is called by the worker before OpenSink. If only the JSON encoder reads the values, it
+// calls pass. If that returns true, a value that is plain Bytes is JSON already.
+func (c *connector) AcceptJSON(pass func() bool) {
+	p := &c.partitioner
+	c.passedJSON = c.valueFormat == jsonFormat && p.class != fieldPartitioner && p.extractor != fieldExtractor && pass()
 }
 
 func (f *jsonRows) encode(v connect.Value) (err error) {
-	f.row, err = f.encoder.Append(f.row[:0], v)
+	if f.passed && v.Type() == connect.Bytes && v.Logical() == connect.NoLogical {
+		f.row = append(f.row[:0], v.Bytes()...)
+	} else {
+		f.row, err = f.encoder.Append(f.row[:0], v)
+	}
 	f.row = append(f.row, '\n')
 	return err
 }

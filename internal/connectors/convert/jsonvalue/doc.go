@@ -9,5 +9,6 @@
 //	encode.go  Encoder
 //	decode.go  Decoder
 //	scan.go    JSON's syntax
+//	verbatim.go  text that needs no conversion
 //	schema.go  the schema of an envelope
 package jsonvalue

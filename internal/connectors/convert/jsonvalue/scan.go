@@ -2,6 +2,7 @@ package jsonvalue
 
 import (
 	"fmt"
+	"math/bits"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -26,8 +27,9 @@ func plainPrefix(s string) (n int) {
 		t := s[n : n+8]
 		w := uint64(t[0]) | uint64(t[1])<<8 | uint64(t[2])<<16 | uint64(t[3])<<24 |
 			uint64(t[4])<<32 | uint64(t[5])<<40 | uint64(t[6])<<48 | uint64(t[7])<<56
-		if (w|(w-ones*' ')|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&highs != 0 {
-			break
+		// A borrow marks only bytes after one that is marked already.
+		if marks := (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & highs; marks != 0 {
+			return n + bits.TrailingZeros64(marks)/8
 		}
 	}
 	for n < len(s) && s[n]-' ' < utf8.RuneSelf-' ' && s[n] != '"' && s[n] != '\\' {
@@ -200,9 +202,7 @@ func (s *scanner) number() (text string, whole bool, err error) {
 
 func (s *scanner) digits() bool {
 	start := s.pos
-	for s.pos < len(s.text) && s.text[s.pos]-'0' <= 9 {
-		s.pos++
-	}
+	s.pos = skipDigits(s.text, start)
 	return s.pos > start
 }
 
