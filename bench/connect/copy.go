@@ -60,7 +60,7 @@ func (t *trial) mirror() error {
 	}
 	const bytes = "org.apache.kafka.connect.converters.ByteArrayConverter"
 	return t.eachSide(sinkGoals, func(s side) (result, error) {
-		w, err1 := t.newWorker(s, s.name, nil)
+		w, err1 := t.newWorker(s, s.name, kit.InstallMirror)
 		out, err2 := t.broker.createTopic(s.name+"."+inputTopic, inputPartitions)
 		if err := errors.Join(err1, err2); err != nil {
 			return result{}, err

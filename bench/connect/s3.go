@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -60,18 +61,12 @@ func (t *trial) s3() error {
 	}
 	s := store{minio.URL + "/" + bucket}
 	var uploaded [inputPartitions]int
-	r, err := t.measure(w, job{name: "go", records: want.records,
-		delivered: func() (n int, err error) {
-			for p := range uploaded {
-				for found := true; found && err == nil; {
-					if _, found, err = s.do(http.MethodHead, objectKey(p, uploaded[p]), nil); found {
-						uploaded[p] += perObject
-					}
-				}
-				n += uploaded[p]
-			}
-			return n, err
-		}, pause: 50 * time.Millisecond,
+	sinkServer, err := proc.Open(minio.PID())
+	if err != nil {
+		return err
+	}
+	r, err := t.measure(w, job{name: "go", records: want.records, pause: 50 * time.Millisecond,
+		delivered: func() (int, error) { return s.count(&uploaded, perObject) },
 		config: map[string]string{"connector.class": "io.confluent.connect.s3.S3SinkConnector", "topics": inputTopic,
 			"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false",
 			"format.class": "io.confluent.connect.s3.format.json.JsonFormat", "flush.size": strconv.Itoa(perObject),
@@ -80,19 +75,40 @@ func (t *trial) s3() error {
 	if err != nil {
 		return err
 	}
-	objects, size, err := s.download(perObject, want)
+	served, err1 := sinkServer.Close()
+	objects, size, err2 := s.download(perObject, want)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	bare, err := s.upload(objects, minio.PID())
 	if err != nil {
 		return err
 	}
-	bare, err := s.upload(objects)
-	if err != nil {
-		return err
+	noisy := max(bare.Foreign, r.foreign-served.Server.Seconds()/served.Wall.Seconds()) > noisyCPUs
+	add := func(what, unit string, goal table.Goal, bare, sink float64) {
+		t.bare.Add(table.Row{Workload: t.name, What: what, Unit: unit, Goal: goal}, bare, sink, noisy)
 	}
 	megabytes := float64(size) / 1e6
-	t.bare.Add(table.Row{Workload: t.name, What: "rate", Unit: "MB/s", Goal: table.Goal{RatioAtLeast: 0.5}},
-		megabytes/bare.Wall.Seconds(), megabytes/r.end.Wall.Seconds(), false)
-	t.bare.Add(table.Row{Workload: t.name, What: "CPU of the uploader", Unit: "s"}, bare.Client.Seconds(), r.end.Server.Seconds(), false)
+	add("rate", "MB/s", table.Goal{RatioAtLeast: 0.5}, megabytes/bare.Wall.Seconds(), megabytes/r.end.Wall.Seconds())
+	add("CPU of the uploader", "s", table.Goal{}, bare.Client.Seconds(), r.end.Server.Seconds())
+	add("CPU of MinIO", "s", table.Goal{}, bare.Server.Seconds(), served.Server.Seconds())
+	add("CPU of all processes", "s", table.Goal{}, (bare.Client + bare.Server).Seconds(), (r.end.Server+served.Server).Seconds()+r.brokerCPU)
 	return nil
+}
+
+// count advances the offsets up to which objects exist, and returns their sum. Requests cost the
+// server time, so it stops at the first object that is missing.
+func (s store) count(uploaded *[inputPartitions]int, perObject int) (records int, err error) {
+	for found := true; found && err == nil; {
+		p := slices.Index(uploaded[:], slices.Min(uploaded[:]))
+		if _, found, err = s.do(http.MethodHead, objectKey(p, uploaded[p]), nil); found {
+			uploaded[p] += perObject
+		}
+	}
+	for _, n := range uploaded {
+		records += n
+	}
+	return records, err
 }
 
 // download returns the sink's objects by partition, and checks their lines.
@@ -114,8 +130,8 @@ func (s store) download(perObject int, want checksum) (objects [inputPartitions]
 }
 
 // upload sends objects from memory, with one connection for each partition.
-func (s store) upload(objects [inputPartitions][][]byte) (proc.Cost, error) {
-	window, err := proc.Open()
+func (s store) upload(objects [inputPartitions][][]byte, server int) (proc.Cost, error) {
+	window, err := proc.Open(server)
 	if err != nil {
 		return proc.Cost{}, err
 	}

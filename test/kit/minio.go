@@ -111,6 +111,9 @@ func StartMinIO(t Test, dir string, buckets ...string) (*MinIO, error) {
 	return m, m.startFor(t)
 }
 
+// PID is the process id of a running server.
+func (m *MinIO) PID() int { return m.proc.PID() }
+
 // CreateBucket adds a bucket. On a single drive, MinIO's buckets are directories.
 func (m *MinIO) CreateBucket(name string) error {
 	return os.Mkdir(filepath.Join(m.data, name), 0o755)
