@@ -62,7 +62,7 @@ func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (_ conn
 	defer cancel()
 	if _, err := store.Get(probe, c.partitioner.objectName("probe", client.TopicPartition{Topic: "probe"}, 0), 1); errors.Is(err, objectstore.ErrNoBucket) {
 		store.Close()
-		return nil, connect.Fatal(err)
+		return nil, connect.Fatal(errors.Unwrap(err)) // without the name of the probe
 	}
 	s.uploader = startUploader(ctx, store)
 	return s, nil
