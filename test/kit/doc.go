@@ -22,6 +22,7 @@
 //	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
 //	search.go   OpenSearch and Elasticsearch
+//	avro.go     fastavro, a reader of Avro files: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
