@@ -27,6 +27,12 @@ func (g *gate) Allows(_ security.Client, op kmsg.ACLOperation, resource kmsg.ACL
 	return r == nil || (*r)(op, resource, name)
 }
 
+func (g *gate) AllowsAny(c security.Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType) bool {
+	return g.Allows(c, op, resource, "a")
+}
+
+func (*gate) ReportDenial(security.Denial) {}
+
 // allow sets the rule.
 func (g *gate) allow(r rule) { g.rule.Store(&r) }
 
@@ -73,6 +79,7 @@ func tables() []table {
 			kmsg.FindCoordinator: {group}, kmsg.DeleteRecords: {topic}, kmsg.DescribeLogDirs: {cluster}, kmsg.AlterReplicaLogDirs: {cluster},
 			kmsg.AddPartitionsToTxn: {tx, cluster}, kmsg.AddOffsetsToTxn: {tx}, kmsg.TxnOffsetCommit: {tx}, kmsg.EndTxn: {tx}, kmsg.WriteTxnMarkers: {cluster},
 			kmsg.DescribeClientQuotas: {cluster}, kmsg.AlterClientQuotas: {cluster},
+			kmsg.DescribeACLs: {cluster}, kmsg.CreateACLs: {cluster}, kmsg.DeleteACLs: {cluster},
 			kmsg.DescribeTransactions: {tx}, kmsg.ListTransactions: {none},
 		}},
 		{"CONTROLLER", api.NewController(api.Options{}).Served().List(), map[kmsg.Key][]kafka.ErrorCode{
@@ -85,6 +92,7 @@ func tables() []table {
 			kmsg.DescribeConfigs: {topic, cluster, group}, kmsg.AlterConfigs: {topic, cluster, group}, kmsg.IncrementalAlterConfigs: {topic, cluster, group},
 			kmsg.AddRaftVoter: {cluster}, kmsg.RemoveRaftVoter: {cluster},
 			kmsg.Vote: {cluster}, kmsg.BeginQuorumEpoch: {cluster}, kmsg.EndQuorumEpoch: {cluster}, kmsg.Fetch: {cluster},
+			kmsg.DescribeACLs: {cluster}, kmsg.CreateACLs: {cluster}, kmsg.DeleteACLs: {cluster},
 			kmsg.FetchSnapshot: {cluster}, kmsg.UpdateRaftVoter: {cluster},
 			kmsg.DescribeQuorum: {cluster}, kmsg.UpdateFeatures: {cluster}, kmsg.UnregisterController: {cluster},
 		}},
@@ -294,7 +302,6 @@ func TestIdsForWhoMayWriteSomewhere(t *testing.T) {
 	}{
 		{"nothing", false, nothing},
 		{"write to a topic", true, topicRule(kmsg.ACLOperationWrite, "a")},
-		{"write to a topic that is not there", false, topicRule(kmsg.ACLOperationWrite, "b")},
 		{"idempotent write", true, func(op kmsg.ACLOperation, r kmsg.ACLResourceType, name string) bool {
 			return op == kmsg.ACLOperationIdempotentWrite && r == kmsg.ACLResourceTypeCluster && name == security.ClusterName
 		}},

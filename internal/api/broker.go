@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/security"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/server"
 	"barnabas/internal/telemetry"
 	"barnabas/internal/wire"
@@ -41,7 +42,8 @@ type Options struct {
 	// HandleQuorum is quorum.Quorum.Handle; Controller alone needs it.
 	HandleQuorum func(req kmsg.Request, listener string, reply func(kmsg.Response))
 	Authorizer   security.Authorizer
-	Quotas       *quota.Manager // nil: there are none
+	ACLs         *acl.Authorizer // the authorizer of this role; nil without authorizer.class.name
+	Quotas       *quota.Manager  // nil: there are none
 	Loggers      *loglevel.Loggers
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
 	Log          *slog.Logger
@@ -132,6 +134,10 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.ElectLeaders:               (*Broker).forward,
 		kmsg.AlterPartitionAssignments:  (*Broker).forward,
 		kmsg.ListPartitionReassignments: (*Broker).forward,
+
+		kmsg.DescribeACLs: (*Broker).describeACLs,
+		kmsg.CreateACLs:   (*Broker).forward,
+		kmsg.DeleteACLs:   (*Broker).forward,
 
 		kmsg.AddPartitionsToTxn:   (*Broker).addPartitionsToTxn,
 		kmsg.AddOffsetsToTxn:      (*Broker).addOffsetsToTxn,

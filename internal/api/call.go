@@ -56,38 +56,13 @@ func (c *call) client() security.Client {
 	return security.Client{Principal: c.conn.Principal(), Address: c.conn.RemoteAddr().Addr()}
 }
 
-// mayTopic says whether the client may do op with the topic.
-func (c *call) mayTopic(op kmsg.ACLOperation, topic string) bool {
-	return c.authorizer.Allows(c.client(), op, kmsg.ACLResourceTypeTopic, topic)
-}
-
-// mayCluster says whether the client may do op with the cluster.
-func (c *call) mayCluster(op kmsg.ACLOperation) bool {
-	return c.authorizer.Allows(c.client(), op, kmsg.ACLResourceTypeCluster, security.ClusterName)
-}
-
-// mayGroup says whether the client may do op with the group.
-func (c *call) mayGroup(op kmsg.ACLOperation, group string) bool {
-	return c.authorizer.Allows(c.client(), op, kmsg.ACLResourceTypeGroup, group)
-}
-
-// mayTransactionalID says whether the client may do op with the transactional id.
-func (c *call) mayTransactionalID(op kmsg.ACLOperation, id string) bool {
-	return c.authorizer.Allows(c.client(), op, kmsg.ACLResourceTypeTransactionalId, id)
-}
-
 // context is what the controller needs to know of the request.
 func (c *call) context() controller.Context {
 	return controller.Context{
 		Principal: c.client().Principal,
 		ClientID:  c.Header.ClientID,
 		Received:  c.Arrived,
-		Authorize: func(op kmsg.ACLOperation, topic string) bool {
-			if topic == "" {
-				return c.mayCluster(op)
-			}
-			return c.mayTopic(op, topic)
-		},
+		Authorize: c.authorizeForController,
 	}
 }
 

@@ -28,7 +28,7 @@ func (c *call) mayConfig(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, nam
 	switch {
 	case kind == kmsg.ConfigResourceTypeTopic && !c.mayTopic(op, name):
 		return kafka.ErrTopicAuthorizationFailed, textTopicRefused
-	case kind == kmsg.ConfigResourceTypeGroupConfig && !c.authorizer.Allows(c.client(), op, kmsg.ACLResourceTypeGroup, name):
+	case kind == kmsg.ConfigResourceTypeGroupConfig && !c.mayGroup(op, name):
 		return kafka.ErrGroupAuthorizationFailed, "Group authorization failed."
 	case kind == kmsg.ConfigResourceTypeTopic, kind == kmsg.ConfigResourceTypeGroupConfig:
 		return kafka.ErrNone, ""

@@ -48,6 +48,9 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 		kmsg.UnregisterController:    (*Controller).unregisterController,
 
 		kmsg.AlterClientQuotas: (*Controller).alterClientQuotas,
+		kmsg.DescribeACLs:      (*Controller).describeACLs,
+		kmsg.CreateACLs:        (*Controller).createACLs,
+		kmsg.DeleteACLs:        (*Controller).deleteACLs,
 
 		kmsg.ControllerRegistration:     (*Controller).registerController,
 		kmsg.ElectLeaders:               (*Controller).electLeaders,
@@ -75,7 +78,12 @@ func (c *Controller) Served() *wire.Served { return c.served }
 // Serve answers a run of requests of one connection.
 func (c *Controller) Serve(conn *server.Conn, run []*server.Request) {
 	for _, r := range run {
-		c.functions[r.Header.Key](c, &call{Request: r, conn: conn, authorizer: c.Authorizer, errors: c.errors})
+		call := &call{Request: r, conn: conn, authorizer: c.Authorizer, errors: c.errors}
+		if err := c.checkACLsLoaded(call); err != nil {
+			r.Abort(err)
+			continue
+		}
+		c.functions[r.Header.Key](c, call)
 	}
 }
 

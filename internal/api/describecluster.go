@@ -91,7 +91,7 @@ func (o *Options) beginDescribeCluster(c *call, req *kmsg.DescribeClusterRequest
 	resp.ClusterID = o.ClusterID
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = 0
-		if c.mayCluster(kmsg.ACLOperationDescribe) {
+		if c.allowsCluster(kmsg.ACLOperationDescribe) {
 			resp.ClusterAuthorizedOperations = c.clusterOperations()
 		}
 	}

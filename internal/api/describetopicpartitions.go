@@ -89,7 +89,7 @@ func (p *partitionPager) names(req *kmsg.DescribeTopicPartitionsRequest, from st
 func (p *partitionPager) add(name string, first int32, named bool) bool {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, kafka.IsInternalTopic(name), noOperations
-	if !p.c.mayTopic(kmsg.ACLOperationDescribe, name) {
+	if named && !p.c.mayTopic(kmsg.ACLOperationDescribe, name) || !named && !p.c.allowsTopic(kmsg.ACLOperationDescribe, name) {
 		if named {
 			out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
 			p.resp.Topics = append(p.resp.Topics, out)

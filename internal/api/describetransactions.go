@@ -28,7 +28,7 @@ func (b *Broker) describeTransactions(c *call) {
 		b.Transactions.Describe(id, func(s kmsg.DescribeTransactionsResponseTransactionState) {
 			topics := s.Topics[:0]
 			for _, t := range s.Topics {
-				if c.mayTopic(kmsg.ACLOperationDescribe, t.Topic) {
+				if c.allowsTopic(kmsg.ACLOperationDescribe, t.Topic) {
 					topics = append(topics, t)
 				}
 			}

@@ -35,6 +35,11 @@ func (c *Controller) envelope(outer *call) {
 		outer.ReplyMessage(resp)
 		return
 	}
+	if c.checkACLsLoaded(inner) != nil {
+		resp.ErrorCode = int16(kafka.ErrNotController) // the broker retries
+		outer.ReplyMessage(resp)
+		return
+	}
 	inner.reply = func(msg kmsg.Response) {
 		if c.needsAnotherController(inner.Header.Key, msg) {
 			resp.ErrorCode = int16(kafka.ErrNotController)

@@ -27,7 +27,10 @@ func createRequest(topic string) *kmsg.CreateTopicsRequest {
 }
 
 // creators records who was asked about when a topic is created.
-type creators struct{ last atomic.Value }
+type creators struct {
+	security.AllowAll
+	last atomic.Value
+}
 
 func (c *creators) Allows(who security.Client, op kmsg.ACLOperation, _ kmsg.ACLResourceType, _ string) bool {
 	if op == kmsg.ACLOperationCreate {

@@ -17,9 +17,9 @@ type fetchCall struct {
 	replica.Fetch
 	b    *Broker
 	call call
-	// follower says that a replica fetches, and clusterAction that it may.
-	follower, clusterAction bool
-	meter                   quota.Meter // of a consumer with a quota
+	// follower is set if a replica fetches, which has CLUSTER_ACTION.
+	follower bool
+	meter    quota.Meter // of a consumer with a quota
 }
 
 var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
@@ -29,16 +29,21 @@ var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
 // and endpoints (KIP-951), v18 the follower's high watermark (KIP-1166). From v11 on
 // consumers may read from followers (KIP-392).
 func (b *Broker) fetch(c *call) {
-	if req := c.Msg.(*kmsg.FetchRequest); !kafka.IsolationLevel(req.IsolationLevel).Valid() {
+	req := c.Msg.(*kmsg.FetchRequest)
+	if !kafka.IsolationLevel(req.IsolationLevel).Valid() {
 		c.ReplyMessage(refusedFetch(req, kafka.ErrInvalidRequest))
+		return
+	}
+	follower := replica.FetchingReplica(req) >= 0
+	if follower && !c.mayCluster(kmsg.ACLOperationClusterAction) {
+		c.ReplyMessage(unauthorizedReplicaFetch(req))
 		return
 	}
 	f := fetchCalls.Get().(*fetchCall)
 	f.b, f.call = b, *c
-	f.Request, f.Caller = c.Msg.(*kmsg.FetchRequest), f
+	f.Request, f.Caller = req, f
 	f.ClusterID, f.Listener = b.ClusterID, c.conn.Listener()
-	f.follower = replica.FetchingReplica(f.Request) >= 0
-	if f.clusterAction = f.follower && c.mayCluster(kmsg.ACLOperationClusterAction); f.clusterAction {
+	if f.follower = follower; follower {
 		c.Request.Conn().Prioritize() // clients' requests that wait for it may hold all request memory
 	}
 	if !f.follower && b.Quotas.Any() {
@@ -66,13 +71,21 @@ func refusedFetch(req *kmsg.FetchRequest, code kafka.ErrorCode) *kmsg.FetchRespo
 	return resp
 }
 
+// unauthorizedReplicaFetch fails each partition. The request touches no session, since that of
+// a replica could evict the sessions of others.
+func unauthorizedReplicaFetch(req *kmsg.FetchRequest) *kmsg.FetchResponse {
+	resp := refusedFetch(req, kafka.ErrTopicAuthorizationFailed)
+	resp.ErrorCode = 0
+	if req.Version >= 7 && req.SessionEpoch > 0 {
+		resp.ErrorCode, resp.Topics = int16(kafka.ErrFetchSessionIDNotFound), nil
+	}
+	return resp
+}
+
 // MayRead says whether the client may read the topic. A follower needs CLUSTER_ACTION and
 // no permission for the topic.
 func (f *fetchCall) MayRead(_ *replica.Fetch, topic string) bool {
-	if f.follower {
-		return f.clusterAction
-	}
-	return f.call.mayTopic(kmsg.ACLOperationRead, topic)
+	return f.follower || f.call.mayTopic(kmsg.ACLOperationRead, topic)
 }
 
 // Fetched sends the answer.

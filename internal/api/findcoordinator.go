@@ -150,6 +150,6 @@ func (f *coordinatorSearch) locate(key string, out *kmsg.FindCoordinatorResponse
 // create has the topic made if somebody needed it. Clients come back.
 func (f *coordinatorSearch) create() {
 	if f.missing {
-		f.b.createOnDemand(f.c.Arrived, []string{f.topic()})
+		f.b.createOnDemand(f.c.Arrived, []string{f.topic()}, nil)
 	}
 }

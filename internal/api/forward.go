@@ -27,12 +27,7 @@ func (b *Broker) forward(c *call) { b.forwardRequest(c, c.Msg, c.ReplyMessage) }
 // the controller's response or with an error response, except where it closes the
 // client's connection instead.
 func (b *Broker) forwardRequest(c *call, req kmsg.Request, done func(kmsg.Response)) {
-	envelope := kmsg.NewPtrEnvelopeRequest()
-	framed := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.Header.ClientID)).AppendRequest(nil, req, c.Header.CorrelationID)
-	envelope.RequestData = framed[4:]
-	client := c.client()
-	envelope.RequestPrincipal, envelope.ClientHostAddress = encodePrincipal(client.Principal), client.Address.Unmap().AsSlice()
-	b.Forwarding.Send(envelope, forwardTimeout, func(resp kmsg.Response, err error) {
+	b.Forwarding.Send(c.envelope(req), forwardTimeout, func(resp kmsg.Response, err error) {
 		if err != nil {
 			b.Log.Warn("a request could not be forwarded to the controller", "request", c.API.Name, "error", err)
 			done(errorResponse(req, kafka.ErrRequestTimedOut, "The request could not be forwarded: "+err.Error()))
@@ -40,6 +35,16 @@ func (b *Broker) forwardRequest(c *call, req kmsg.Request, done func(kmsg.Respon
 		}
 		b.openEnvelope(c, req, resp.(*kmsg.EnvelopeResponse), done)
 	})
+}
+
+// envelope wraps req for the controller, with the identity of the client.
+func (c *call) envelope(req kmsg.Request) *kmsg.EnvelopeRequest {
+	envelope := kmsg.NewPtrEnvelopeRequest()
+	framed := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.Header.ClientID)).AppendRequest(nil, req, c.Header.CorrelationID)
+	envelope.RequestData = framed[4:]
+	client := c.client()
+	envelope.RequestPrincipal, envelope.ClientHostAddress = encodePrincipal(client.Principal), client.Address.Unmap().AsSlice()
+	return envelope
 }
 
 func (b *Broker) openEnvelope(c *call, req kmsg.Request, envelope *kmsg.EnvelopeResponse, done func(kmsg.Response)) {

@@ -3,6 +3,7 @@ package api
 import (
 	"reflect"
 
+	"barnabas/internal/controller"
 	"barnabas/internal/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,6 +46,10 @@ func errorResponse(req kmsg.Request, code kafka.ErrorCode, text string) kmsg.Res
 		}
 	case *kmsg.AlterClientQuotasRequest:
 		refuseQuotaEntries(r, resp.(*kmsg.AlterClientQuotasResponse), code, &text)
+	case *kmsg.CreateACLsRequest:
+		return controller.CreateACLsError(r, code, &text)
+	case *kmsg.DeleteACLsRequest:
+		return controller.DeleteACLsError(r, code, &text)
 	case *kmsg.ElectLeadersRequest:
 		// Version 0 has no top-level error code.
 		out := resp.(*kmsg.ElectLeadersResponse)

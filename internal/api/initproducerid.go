@@ -21,7 +21,7 @@ func (b *Broker) initProducerID(c *call) {
 	switch {
 	case req.TransactionalID != nil && !c.mayTransactionalID(kmsg.ACLOperationWrite, *req.TransactionalID):
 		refuse(kafka.ErrTransactionalIDAuthorizationFailed)
-	case req.TransactionalID == nil && !c.mayCluster(kmsg.ACLOperationIdempotentWrite) && !b.mayWriteSomewhere(c):
+	case req.TransactionalID == nil && !c.mayWriteIdempotently():
 		refuse(kafka.ErrClusterAuthorizationFailed)
 	case (req.ProducerID == int64(kafka.NoProducerID)) != (req.ProducerEpoch == int16(kafka.NoProducerEpoch)):
 		refuse(kafka.ErrInvalidRequest)
@@ -51,13 +51,8 @@ func (b *Broker) initProducerID(c *call) {
 	}
 }
 
-// mayWriteSomewhere says whether the client may write to any topic, which allows
-// idempotent writing too (KIP-679).
-func (b *Broker) mayWriteSomewhere(c *call) bool {
-	for t := range b.Image().Topics.All() {
-		if c.mayTopic(kmsg.ACLOperationWrite, t.Name) {
-			return true
-		}
-	}
-	return false
+// mayWriteIdempotently reports whether the client may write to some topic (KIP-679), or has
+// IDEMPOTENT_WRITE.
+func (c *call) mayWriteIdempotently() bool {
+	return c.authorizer.AllowsAny(c.client(), kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic) || c.mayCluster(kmsg.ACLOperationIdempotentWrite)
 }

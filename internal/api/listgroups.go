@@ -30,13 +30,13 @@ func (b *Broker) listGroups(c *call) {
 		}
 		c.ReplyMessage(resp)
 	})
-	everything := c.mayCluster(kmsg.ACLOperationDescribe)
+	everything := c.allowsCluster(kmsg.ACLOperationDescribe)
 	for _, partition := range partitions {
 		b.Groups.Do(partition, func(core *group.Core, _ time.Time) machine.Decision {
 			list := core.List(req.StatesFilter, req.TypesFilter)
 			mu.Lock()
 			for i := range list {
-				if everything || c.mayGroup(kmsg.ACLOperationDescribe, list[i].Group) {
+				if everything || c.allows(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, list[i].Group) {
 					resp.Groups = append(resp.Groups, list[i])
 				}
 			}

@@ -101,7 +101,7 @@ func countPartitions(req *kmsg.ListOffsetsRequest) map[kafka.TopicPartition]int 
 func (b *Broker) offsetForLeaderEpoch(c *call) {
 	req := c.Msg.(*kmsg.OffsetForLeaderEpochRequest)
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	follower := c.mayCluster(kmsg.ACLOperationClusterAction)
+	follower := c.allowsCluster(kmsg.ACLOperationClusterAction)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := kmsg.NewOffsetForLeaderEpochResponseTopic()

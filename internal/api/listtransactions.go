@@ -30,7 +30,7 @@ func (b *Broker) listTransactions(c *call) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, t := range list {
-			if c.mayTransactionalID(kmsg.ACLOperationDescribe, t.TransactionalID) {
+			if c.allows(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTransactionalId, t.TransactionalID) {
 				resp.TransactionStates = append(resp.TransactionStates, t)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
+	"barnabas/internal/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -56,7 +57,7 @@ func (m *metadataAnswer) cluster() {
 	m.resp.ControllerID = int32(m.b.someBroker(m.img))
 	if m.req.Version >= 8 && m.req.Version <= 10 && m.req.IncludeClusterAuthorizedOperations {
 		m.resp.AuthorizedOperations = 0
-		if m.c.mayCluster(kmsg.ACLOperationDescribe) {
+		if m.c.allowsCluster(kmsg.ACLOperationDescribe) {
 			m.resp.AuthorizedOperations = m.c.clusterOperations()
 		}
 	}
@@ -102,7 +103,7 @@ func (m *metadataAnswer) refuseAll() {
 // all answers with every topic that the client may describe.
 func (m *metadataAnswer) all() {
 	for t := range m.img.Topics.All() {
-		if m.c.mayTopic(kmsg.ACLOperationDescribe, t.Name) {
+		if m.c.allowsTopic(kmsg.ACLOperationDescribe, t.Name) {
 			m.topic(t)
 		}
 	}
@@ -254,7 +255,7 @@ func (m *metadataAnswer) create(topics []string) {
 	for i := range topics {
 		name := topics[i]
 		code := notThere(name)
-		if code == kafka.ErrUnknownTopicOrPartition && !m.c.mayCluster(kmsg.ACLOperationCreate) && !m.c.mayTopic(kmsg.ACLOperationCreate, name) {
+		if !m.c.allowsCluster(kmsg.ACLOperationCreate) && !m.c.mayTopic(kmsg.ACLOperationCreate, name) {
 			m.fail(&name, kafka.ZeroUUID, kafka.ErrTopicAuthorizationFailed)
 			continue
 		}
@@ -263,12 +264,13 @@ func (m *metadataAnswer) create(topics []string) {
 		}
 		m.notThere(&name, code)
 	}
-	m.b.createOnDemand(m.c.Arrived, wanted)
+	m.b.createOnDemand(m.c.Arrived, wanted, m.c)
 }
 
 // createOnDemand asks the controller for topics that somebody needs, but for those
-// that it was asked for already. It does not wait.
-func (b *Broker) createOnDemand(now time.Time, topics []string) {
+// that it was asked for already. It does not wait. The request is sent on behalf of the
+// client of c, or in the broker's own name if c is nil.
+func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
 	var asked []string
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -282,8 +284,17 @@ func (b *Broker) createOnDemand(now time.Time, topics []string) {
 	if len(asked) == 0 {
 		return
 	}
-	// The broker asks in its own name: it has authorized the client already.
-	b.Forwarding.Send(req, forwardTimeout, func(resp kmsg.Response, err error) {
+	var sent kmsg.Request = req
+	var correlationID int32
+	if c != nil {
+		sent, correlationID = c.envelope(req), c.Header.CorrelationID
+	}
+	b.Forwarding.Send(sent, forwardTimeout, func(resp kmsg.Response, err error) {
+		if envelope, ok := resp.(*kmsg.EnvelopeResponse); ok && err == nil {
+			if err = kafka.ErrorCode(envelope.ErrorCode); envelope.ErrorCode == 0 {
+				resp, err = peer.DecodeResponse(req, correlationID, envelope.ResponseData)
+			}
+		}
 		if err != nil {
 			resp = errorResponse(req, kafka.ErrRequestTimedOut, err.Error())
 		}

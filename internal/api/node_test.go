@@ -34,7 +34,11 @@ type fixture struct {
 // start starts a node with an empty folder and waits until it serves.
 func start(t *testing.T, authorizer security.Authorizer, overrides ...string) *fixture {
 	t.Helper()
-	f := launch(t, t.TempDir(), func(o *node.Options) { o.Authorizer = authorizer }, overrides...)
+	f := launch(t, t.TempDir(), func(o *node.Options) {
+		if authorizer != nil {
+			o.InterceptAuthorizer = func(security.Authorizer) security.Authorizer { return authorizer }
+		}
+	}, overrides...)
 	f.awaitServing()
 	return f
 }

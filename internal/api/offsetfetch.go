@@ -166,7 +166,7 @@ func (f *offsetsFetch) sort(topics []kmsg.OffsetFetchRequestGroupTopic) (asked [
 func (f *offsetsFetch) visible(topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	out := topics[:0]
 	for _, t := range topics {
-		if !f.c.mayTopic(kmsg.ACLOperationDescribe, t.Topic) {
+		if !f.c.allowsTopic(kmsg.ACLOperationDescribe, t.Topic) {
 			continue
 		}
 		if f.version >= 10 {

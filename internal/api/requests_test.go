@@ -126,6 +126,10 @@ func (g target) fill(r kmsg.Request) {
 		r.TimeoutMillis, r.ValidateOnly = 30_000, true
 	case *kmsg.DescribeClusterRequest:
 		r.IncludeClusterAuthorizedOperations = true
+	case *kmsg.CreateACLsRequest:
+		r.Creations = []kmsg.CreateACLsRequestCreation{{}}
+	case *kmsg.DeleteACLsRequest:
+		r.Filters = []kmsg.DeleteACLsRequestFilter{{}}
 	case *kmsg.UnregisterBrokerRequest:
 		r.BrokerID = 77
 	case *kmsg.AlterPartitionRequest:

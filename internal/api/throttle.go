@@ -70,7 +70,7 @@ func (b *Broker) fromNode(conn *server.Conn, r *server.Request) bool {
 	case *kmsg.WriteTxnMarkersRequest:
 		internal = true
 	}
-	return internal && (&call{Request: r, conn: conn, authorizer: b.Authorizer}).mayCluster(kmsg.ACLOperationClusterAction)
+	return internal && (&call{Request: r, conn: conn, authorizer: b.Authorizer}).allowsCluster(kmsg.ACLOperationClusterAction)
 }
 
 // meter charges a Produce request's bytes. A client that expects no response is not throttled

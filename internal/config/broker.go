@@ -32,6 +32,7 @@ type Broker struct {
 	Quotas         Quotas
 	Producers      Producers
 	Telemetry      Telemetry
+	Authorization  Authorization
 
 	layers layers // where the values come from
 	values values // of every key; topics are resolved from them

@@ -31,6 +31,7 @@ func buildFrom(l layers) (*Broker, error) {
 	}
 	add("process.roles", b.buildNode(v, l.static))
 	add("listeners", b.buildNetwork(v, l.static))
+	add("authorizer.class.name", b.buildAuthorization(v, l.static))
 	add("controller.quorum.voters", b.buildQuorum(v, l.static))
 	add("barnabas.admin.listener", b.buildAdmin(v, l.static))
 	errs = append(errs, b.checkNumbers(v, l.static)...)

@@ -53,6 +53,7 @@
 //	security.go                 the TLS and SASL settings of a listener
 //	effect.go                   settings that have no effect
 //	broker.go fill.go           the typed node; tags to fields
+//	authorization.go            the authorizer and its super users
 //	cluster.go                  whether the configuration names other controllers
 //	build.go network.go listener.go numbers.go
 //	                            fields and rules that span several keys

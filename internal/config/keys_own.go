@@ -17,8 +17,8 @@ const defaultAdminListener = "127.0.0.1:9095"
 // that KafkaConfig does not declare them.
 func pluginKeys() []Key {
 	return []Key{
-		{"super.users", String, null, nil, Medium, ReadOnly, refusedSecurity, public, nil},
-		{"allow.everyone.if.no.acl.found", Boolean, "false", nil, Medium, ReadOnly, refusedSecurity, public, nil},
+		{"super.users", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
+		{"allow.everyone.if.no.acl.found", Boolean, "false", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"metrics.jmx.include", String, null, nil, Low, ReadOnly, meaningless, public, nil},
 		{"metrics.jmx.exclude", String, null, nil, Low, ReadOnly, meaningless, public, nil},
 	}

@@ -166,7 +166,7 @@ func (s settings) warnings() []Warning {
 
 // refused names each setting that this release must not pass over.
 func (s settings) refused() error {
-	var errs []error
+	errs := []error{s.refusedAuthorizer()}
 	for _, name := range s.names() {
 		k, _ := known(name)
 		if k == nil || !k.Status.Refused() || k.isDefault(s[name].value) {

@@ -203,11 +203,10 @@ func TestEveryKeyWithoutEffectIsNamedOnce(t *testing.T) {
 
 func TestWhatWouldOpenADoorIsRefused(t *testing.T) {
 	for setting, wantKey := range map[string]string{
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer": "authorizer.class.name",
-		"super.users=User:admin":                            "super.users",
-		"create.topic.policy.class.name=com.example.Policy": "create.topic.policy.class.name",
-		"remote.log.storage.system.enable=true":             "remote.log.storage.system.enable",
-		"principal.builder.class=com.example.Builder":       "principal.builder.class",
+		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "authorizer.class.name",
+		"create.topic.policy.class.name=com.example.Policy":             "create.topic.policy.class.name",
+		"remote.log.storage.system.enable=true":                         "remote.log.storage.system.enable",
+		"principal.builder.class=com.example.Builder":                   "principal.builder.class",
 	} {
 		file := writeFile(t, "server.properties", shipped+setting+"\n")
 		got := loadError(t, Options{File: file})

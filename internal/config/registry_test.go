@@ -132,6 +132,7 @@ func TestEveryLinkIsABrokerKey(t *testing.T) {
 
 // derived are the honoured keys that a field without a tag is worked out from.
 var derived = map[string]bool{
+	"authorizer.class.name": true, "early.start.listeners": true, "super.users": true,
 	"process.roles": true, "broker.id": true, "log.dir": true, "log.dirs": true, "metadata.log.dir": true,
 	"listeners": true, "advertised.listeners": true, "controller.listener.names": true, "inter.broker.listener.name": true,
 	"security.inter.broker.protocol": true, "listener.security.protocol.map": true, "max.connections.per.ip.overrides": true,

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/metadata/metarec"
+	"barnabas/internal/security/acl"
 )
 
 // active is the state of a controller that leads. It is made when leadership
@@ -31,6 +32,8 @@ type active struct {
 	colliding map[string]map[string]bool
 	// rejected holds the senders whose stale epoch was logged.
 	rejected map[heartbeat.Session]bool
+
+	acls *acl.Index // see aclIndex
 
 	config    *config.Broker // see resolved; nil: to be worked out anew
 	defaults  topicRules

@@ -59,6 +59,7 @@
 //	broker_*.go       registration, heartbeat, unregistration
 //	broker_watch.go   fast failover around package failover; prober.go: its dials
 //	controller_*.go   registration and unregistration of controllers
+//	acls.go           creation and deletion of ACLs
 //	draft.go          partition changes that see the earlier ones of their request
 //	leaders_elect.go  elections on request
 //	reassignments.go  start, cancel and list reassignments

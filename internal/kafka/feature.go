@@ -21,6 +21,7 @@ const (
 	MetadataVersionKRaft1           MetadataVersion = 21 // 3.9-IV0: kraft.version 1
 	MetadataVersionELR              MetadataVersion = 23 // 4.0-IV1: eligible leader replicas
 	MetadataVersionCordonedDirs     MetadataVersion = 30 // 4.3-IV0: cordoned log directories
+	MetadataVersionCIDR             MetadataVersion = 32 // 4.4-IV1: CIDR blocks as hosts of ACLs
 
 	MetadataVersionUnregisterController MetadataVersion = 33 // 4.4-IV2: UnregisterController
 )

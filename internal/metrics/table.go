@@ -52,6 +52,10 @@ const (
 	MemoryWaits
 	ConnectionsUnread
 
+	// Authorization.
+	ACLCount
+	AuthorizationDenials
+
 	// Records.
 	MessagesIn
 	BytesIn
@@ -343,6 +347,9 @@ var table = [idCount]Metric{
 	MetadataVersion:     {"kafka_server_metadataloader_currentmetadataversion", Gauge, "", "Level of metadata.version.", "kafka.server:type=MetadataLoader,name=CurrentMetadataVersion"},
 	FeatureLevel:        {"kafka_server_metadataloader_finalizedlevel", Gauge, "featureName", "Finalized level of a feature.", "kafka.server:type=MetadataLoader,name=FinalizedLevel,featureName=*"},
 	MetadataController:  {"kafka_server_metadataloader_currentcontrollerid", Gauge, "", "The active controller as this node knows it; -1 if unknown.", "kafka.server:type=MetadataLoader,name=CurrentControllerId"},
+
+	ACLCount:             {"barnabas_authorizer_acls", Gauge, "", "ACLs that this node enforces. Absent without an authorizer.", "kafka.server:type=plugins,config=authorizer.class.name: acls-total-count"},
+	AuthorizationDenials: {"barnabas_authorizer_denials_total", Counter, "resource_type", "Denied checks that failed a request or a part of it. Resources left out of a list are not counted.", "kafka.server:type=plugins,config=authorizer.class.name: authorization-denied-rate-per-minute"},
 
 	ControllerActive:   {"kafka_controller_kafkacontroller_activecontrollercount", Gauge, "", "1 on the active controller. The sum over all nodes should be 1.", "kafka.controller:type=KafkaController,name=ActiveControllerCount"},
 	BrokersActive:      {"kafka_controller_kafkacontroller_activebrokercount", Gauge, "", "Brokers that are registered and not fenced.", "kafka.controller:type=KafkaController,name=ActiveBrokerCount"},

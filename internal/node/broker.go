@@ -123,6 +123,7 @@ func (n *broker) openReplicas() error {
 
 func (n *broker) handlerOptions() api.Options {
 	o := n.apiOptions()
+	n.acls.configure(&o, n.acls.broker)
 	o.Effective, o.Image = n.effective.Load, n.Image
 	o.Forwarding, o.AwaitMetadata = n.toController.forwarding, n.awaitMetadata
 	o.Replicas, o.ProducerIDs, o.Telemetry = n.replicas, n.producerIDs, n.telemetry

@@ -64,6 +64,7 @@ func (n *controllerServer) assemble() error {
 		Entropy: rand.Reader, Logger: n.log.With("part", "controller"), Fatal: n.fatal,
 	})
 	o := n.apiOptions()
+	n.acls.configure(&o, n.acls.controller)
 	o.Effective, o.Image, o.Controller = n.effective.Load, n.image.Load, n.controller
 	o.Ports = func(name string) int { return int(n.server.Addr(name).Port()) }
 	handler := api.NewController(o)
@@ -81,6 +82,7 @@ func (n *controllerServer) assemble() error {
 // response therefore finds the change on the controller listener.
 func (n *controllerServer) publishers() []loader.Publisher {
 	return []loader.Publisher{
+		{Name: "ACLs", Publish: publishACLs(n.acls.controller)},
 		{Name: "configuration", Publish: n.publishConfig},
 		{Name: "quotas", Publish: func(d *image.Delta) {
 			if !n.config.Node.IsBroker {

@@ -39,6 +39,7 @@
 //	sasl_mechanisms.go      the server side of each mechanism
 //	listeners.go            the server of one role
 //	dynamic_config.go       configuration overrides from the metadata log
+//	authorization.go        the authorizers of both roles
 //	register.go             endpoints and features that the node registers
 //	controller.go           the controller role
 //	controller_metrics.go   its metrics

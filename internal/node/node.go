@@ -50,8 +50,8 @@ type Options struct {
 	// RequestBudget is the memory for requests, in bytes, where queued.max.request.bytes
 	// is not set; 0 is server.DefaultBudget.
 	RequestBudget int64
-	// Authorizer says what clients may do; nil allows everything.
-	Authorizer security.Authorizer
+	// InterceptAuthorizer, if not nil, replaces the configured authorizer of each role. Tests use it.
+	InterceptAuthorizer func(security.Authorizer) security.Authorizer
 
 	// NewFS makes the file system of one log directory, or of a format; nil is that
 	// of the operating system with a gate for each. A node on a file system in memory
@@ -69,7 +69,7 @@ type Options struct {
 type shared struct {
 	config      *config.Broker
 	budget      int64 // Options.RequestBudget
-	authorizer  security.Authorizer
+	acls        authorization
 	log         *slog.Logger
 	loggers     *loglevel.Loggers
 	clock       Clock
@@ -116,9 +116,6 @@ func (o Options) withDefaults() Options {
 	if o.Level == nil {
 		o.Level = new(slog.LevelVar)
 	}
-	if o.Authorizer == nil {
-		o.Authorizer = security.AllowAll{}
-	}
 	if o.NewFS == nil {
 		o.NewFS = ownFS
 	}
@@ -137,10 +134,11 @@ func Start(o Options) (*Node, error) {
 	o = o.withDefaults()
 	loggers := loglevel.New(o.Level)
 	n := &Node{shared: &shared{
-		config: o.Config, authorizer: o.Authorizer, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
+		config: o.Config, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
 		budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
+	n.acls = n.newAuthorization(o)
 	n.descriptors = divideDescriptors(cmp.Or(o.Descriptors, vfs.DescriptorLimit()))
 	n.files = n.descriptors.newCache(n.log)
 	o.NewFS = n.waitingFS(o.NewFS)
@@ -229,7 +227,7 @@ func (n *shared) apiOptions() api.Options {
 	return api.Options{
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.clusterID, Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
 		HandleQuorum: n.quorum.Handle, Quotas: n.quotas,
-		Authorizer: n.authorizer, Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
+		Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
 		ValidateSecurity: n.validateSecurity,
 		AdminPort:        func() int { return int(n.adminPort.Load()) },
 	}

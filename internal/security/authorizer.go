@@ -20,6 +20,19 @@ const ClusterName = "kafka-cluster"
 type Authorizer interface {
 	// Allows says whether the client may do op with the resource.
 	Allows(c Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType, name string) bool
+	// AllowsAny reports whether the client may do op with at least one resource of the type.
+	AllowsAny(c Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType) bool
+	// ReportDenial is called when a request, or a part of it, fails because Allows was false.
+	ReportDenial(Denial)
+}
+
+// Denial describes a request that was not authorized. Name is valid only during the call.
+type Denial struct {
+	Client    Client
+	Operation kmsg.ACLOperation
+	Resource  kmsg.ACLResourceType
+	Name      string
+	Request   string // the name of the API
 }
 
 // AllowAll is the authorizer of a node without authorizer.class.name.
@@ -28,11 +41,23 @@ type AllowAll struct{}
 // Allows is always true.
 func (AllowAll) Allows(Client, kmsg.ACLOperation, kmsg.ACLResourceType, string) bool { return true }
 
+// AllowsAny is always true.
+func (AllowAll) AllowsAny(Client, kmsg.ACLOperation, kmsg.ACLResourceType) bool { return true }
+
+// ReportDenial does nothing.
+func (AllowAll) ReportDenial(Denial) {}
+
 // DenyAll refuses everything. Tests use it to find requests that do not ask.
 type DenyAll struct{}
 
 // Allows is always false.
 func (DenyAll) Allows(Client, kmsg.ACLOperation, kmsg.ACLResourceType, string) bool { return false }
+
+// AllowsAny is always false.
+func (DenyAll) AllowsAny(Client, kmsg.ACLOperation, kmsg.ACLResourceType) bool { return false }
+
+// ReportDenial does nothing.
+func (DenyAll) ReportDenial(Denial) {}
 
 // topicOperations and the like are what can be done with a resource
 // (class AclEntry, supportedOperations).

@@ -1,0 +1,287 @@
+package acl
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/security"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	topic, group       = kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup
+	literal, prefixed  = kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLResourcePatternTypePrefixed
+	allow, deny        = kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny
+	read, write, all   = kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationAll
+	describe           = kmsg.ACLOperationDescribe
+	alice, bob, anyone = "User:alice", "User:bob", "User:*"
+)
+
+func client(principal, address string) security.Client {
+	return security.Client{Principal: principal, Address: netip.MustParseAddr(address)}
+}
+
+func stored(n int, a ACL) Stored {
+	return Stored{kafka.UUID{byte(n), byte(n >> 8), byte(n >> 16)}, a}
+}
+
+func authorizerOf(o Options, acls ...ACL) *Authorizer {
+	var list []Stored
+	for i, a := range acls {
+		list = append(list, stored(i, a))
+	}
+	a := New(o)
+	a.Update(nil, list)
+	return a
+}
+
+func TestOnlySuperUsersAreAllowedBeforeTheFirstUpdate(t *testing.T) {
+	a := New(Options{SuperUsers: []string{alice}, AllowIfNoACL: true})
+	allowed := func(principal string) bool {
+		c := client(principal, "10.0.0.1")
+		return a.Allows(c, write, topic, "t") || a.AllowsAny(c, write, topic)
+	}
+	if !allowed(alice) || allowed(bob) || a.Loaded() {
+		t.Error("before the load, want alice allowed and bob denied")
+	}
+	a.Update(nil, []Stored{stored(1, ACL{topic, "*", literal, alice, "*", all, deny})})
+	if !allowed(alice) || !a.Allows(client(bob, "10.0.0.1"), read, group, "g") {
+		t.Error("after the load, want a super user exempt from DENY, and a resource without ACLs open")
+	}
+}
+
+func TestHosts(t *testing.T) {
+	for _, c := range []struct {
+		host, address string
+		want          bool
+	}{
+		{"*", "::1", true},
+		{"10.0.0.1", "10.0.0.1", true}, {"10.0.0.1", "::ffff:10.0.0.1", true}, {"10.0.0.1", "10.0.0.2", false},
+		{"0:0:0:0:0:0:0:1", "::1", true}, {"::1", "::1", false}, {"localhost", "127.0.0.1", false},
+		{"10.0.0.0/8", "10.255.255.255", true}, {"10.0.0.0/8", "11.0.0.0", false}, {"10.1.2.3/8", "10.0.0.0", true},
+		{"010.0.0.0/08", "10.0.0.1", true}, {"0.0.0.0/0", "::1", false}, {"10.0.0.0/99", "10.0.0.0", false},
+		{"2001:db8::/32", "2001:db8:1::1", true}, {"2001:db8::/32", "2001:db9::1", false}, {"::/0", "10.0.0.1", false},
+		{"fe80::/10", "fe80::1%eth0", true},
+	} {
+		a := authorizerOf(Options{}, ACL{topic, "t", literal, alice, c.host, read, allow})
+		if got := a.Allows(client(alice, c.address), read, topic, "t"); got != c.want {
+			t.Errorf("host %s, client %s: %v", c.host, c.address, got)
+		}
+	}
+}
+
+func FuzzHost(f *testing.F) {
+	for _, seed := range []string{"10.0.0.0/8", "::/0", "[::1]/128", "1.2.3.4", "fe80::1%2", "/"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, host string) {
+		if h := parseHosts(host); h.all != (host == "*") || h.block.IsValid() && !h.contains(h.block.Addr()) {
+			t.Errorf("%q: %+v", host, h)
+		}
+	})
+}
+
+// modelAllows is the specification: it looks at every ACL.
+func modelAllows(acls []Stored, open bool, c security.Client, op kmsg.ACLOperation, r kmsg.ACLResourceType, name string) bool {
+	found, allowed := false, false
+	for _, a := range acls {
+		if a.Resource != r || a.Pattern == literal && a.Name != name && a.Name != "*" || a.Pattern == prefixed && !strings.HasPrefix(name, a.Name) {
+			continue
+		}
+		found = true
+		if a.Principal != c.Principal && a.Principal != anyone || a.Host != "*" && a.Host != c.Address.String() {
+			continue
+		}
+		same := a.Operation == op || a.Operation == all
+		if a.Permission == deny && same {
+			return false
+		}
+		allowed = allowed || a.Permission == allow && (same || op == describe)
+	}
+	return allowed || open && !found
+}
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+func TestCVE_2024_27309_ACLsInForceEqualTheRecords(t *testing.T) {
+	names := []string{"*", "*a", "a", "aa", "aab", "ab", "aba", "abb", "b", "ba", "é", "è"}
+	for seed := range uint64(40) {
+		r, open := rand.New(rand.NewPCG(seed, 1)), seed%2 == 0
+		a, records := New(Options{AllowIfNoACL: open}), map[kafka.UUID]Stored{}
+		var before *Index
+		var beforeList []Stored
+		for step := range 60 {
+			var removed, added []Stored
+			for _, s := range beforeList {
+				if r.IntN(5) == 0 {
+					removed = append(removed, s)
+					delete(records, s.ID)
+				}
+			}
+			for i := range r.IntN(6) {
+				s := stored(step*8+i, ACL{pick(r, topic, topic, group), pick(r, names...), pick(r, literal, prefixed), pick(r, alice, bob, anyone),
+					pick(r, "*", "*", "10.0.0.1", "10.0.0.2"), pick(r, read, write, describe, all), pick(r, allow, allow, deny)})
+				added, records[s.ID] = append(added, s), s
+			}
+			a.Update(removed, added)
+			list := slices.SortedFunc(maps.Values(records), func(a, b Stored) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+			checkDecisions(t, a, list, open, names)
+			checkFilters(t, r, a.Index(), list, names)
+			if before != nil {
+				checkFilters(t, r, before, beforeList, names) // an older index has not changed
+			}
+			before, beforeList = a.Index(), list
+		}
+		a.Update(beforeList, nil)
+		if x := a.Index(); x.Len() != 0 || len(x.trees[topic].children)+len(x.trees[group].children) != 0 {
+			t.Fatalf("seed %d: nodes remain in an empty index", seed)
+		}
+	}
+}
+
+func checkDecisions(t *testing.T, a *Authorizer, list []Stored, open bool, names []string) {
+	t.Helper()
+	c, some := client(alice, "10.0.0.1"), false
+	for _, base := range append(names, "") {
+		for _, name := range []string{base, base + "z"} {
+			for _, op := range []kmsg.ACLOperation{read, write, describe} {
+				want := modelAllows(list, open, c, op, topic, name)
+				if a.Allows(c, op, topic, name) != want {
+					t.Fatalf("%v of %q: want %v with %v", op, name, want, list)
+				}
+				some = some || want && op == write
+			}
+		}
+	}
+	if a.AllowsAny(c, write, topic) != some {
+		t.Fatalf("AllowsAny: want %v with %v", some, list)
+	}
+}
+
+func checkFilters(t *testing.T, r *rand.Rand, x *Index, list []Stored, names []string) {
+	t.Helper()
+	for range 8 {
+		f := Filter{pick(r, topic, kmsg.ACLResourceTypeAny), pick(r, nil, new(pick(r, names...))), kmsg.ACLResourcePatternType(1 + r.IntN(4)),
+			pick(r, nil, new(alice)), nil, kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny}
+		got, want := x.Find(f), slices.DeleteFunc(slices.Clone(list), func(s Stored) bool { return !f.Matches(&s.ACL) })
+		slices.SortFunc(got, func(a, b Stored) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+		if !slices.Equal(got, want) || x.Len() != len(list) {
+			t.Fatalf("%+v finds %v, want %v", f, got, want)
+		}
+	}
+}
+
+// large has n ACLs on many resources, and n on one resource for many principals.
+func large(n int) *Authorizer {
+	var acls []ACL
+	for i := range n {
+		acls = append(acls,
+			ACL{topic, fmt.Sprintf("team-%d.", i), kmsg.ACLResourcePatternType(3 + i%2), fmt.Sprintf("User:u%d", i%100), "*", write, allow},
+			ACL{topic, "*", literal, fmt.Sprintf("User:u%d", i), "10.0.0.0/8", describe, allow})
+	}
+	return authorizerOf(Options{SuperUsers: []string{"User:admin"}}, acls...)
+}
+
+func TestCostDoesNotGrowWithTheNumberOfACLs(t *testing.T) {
+	a, c := large(5000), client("User:u1", "10.0.0.1")
+	if n := testing.AllocsPerRun(10, func() {
+		if !a.Allows(c, write, topic, "team-4001.orders") || a.Allows(c, write, topic, "team-4003.orders") {
+			t.Error("wrong decision")
+		}
+	}); n != 0 {
+		t.Errorf("a check makes %v allocations", n)
+	}
+	one := []Stored{stored(1<<20, ACL{topic, "team-4001.x", literal, alice, "*", read, allow})}
+	if n := testing.AllocsPerRun(10, func() { a.Index().With(nil, one) }); n > 60 {
+		t.Errorf("a change makes %v allocations", n)
+	}
+}
+
+func BenchmarkAllows(b *testing.B) {
+	a, c := large(5000), client("User:u1", "10.0.0.1")
+	for b.Loop() {
+		a.Allows(c, write, topic, "team-4001.orders")
+	}
+}
+
+func BenchmarkOneChange(b *testing.B) {
+	x, one := large(5000).Index(), []Stored{stored(1<<20, ACL{topic, "team-4001.x", literal, alice, "*", read, allow})}
+	for b.Loop() {
+		x.With(nil, one)
+	}
+}
+
+type denialLog struct {
+	*Authorizer
+	out bytes.Buffer
+	now time.Time
+}
+
+func newDenialLog(acls ...ACL) *denialLog {
+	l := &denialLog{}
+	l.Authorizer = authorizerOf(Options{Denials: NewDenials(DenialOptions{
+		Log: slog.New(slog.NewTextHandler(&l.out, nil)), Now: func() time.Time { return l.now },
+		Connection: func() []string { return []string{"--bootstrap-server", "[::1]:9092"} },
+	})}, acls...)
+	return l
+}
+
+// report returns the line for a denial, or "".
+func (l *denialLog) report(principal, name string) string {
+	l.out.Reset()
+	l.ReportDenial(security.Denial{Client: client(principal, "10.0.0.1"), Operation: kmsg.ACLOperationAlterConfigs, Resource: topic, Name: name, Request: "AlterConfigs"})
+	return l.out.String()
+}
+
+func TestDenialNamesTheRemedy(t *testing.T) {
+	l := newDenialLog(ACL{topic, "secret", prefixed, anyone, "*", all, deny})
+	const start = `allow_with="barnabas acls --bootstrap-server '[::1]:9092' --add --allow-principal `
+	for _, c := range []struct{ principal, name, want string }{
+		{alice, "t", `principal=User:alice host=10.0.0.1 operation=ALTER_CONFIGS resource=TOPIC:t request=AlterConfigs ` + start + `User:alice --operation AlterConfigs --topic t"`},
+		{"User:CN=a b", "$(x); y", start + `'User:CN=a b' --operation AlterConfigs --topic '$(x); y'"`},
+		{alice, "--cluster", `--topic=--cluster"`},
+		{alice, "secrets", `denied_by="DENY ALL for User:* from * on TOPIC:PREFIXED:secret"`},
+	} {
+		if got := l.report(c.principal, c.name); !strings.HasSuffix(got, c.want+"\n") {
+			t.Errorf("got %swant the end %s", got, c.want)
+		}
+	}
+	for _, name := range []string{"*", "", " t", "a'b", `a"b`, `a\`, "a\nb", "\x1b[2J", strings.Repeat("x", 30_000)} {
+		if got := l.report(bob, name); got == "" || len(got) > 1000 || strings.Contains(got, "allow_with") || strings.Count(got, "\n") != 1 {
+			t.Errorf("want one short line without a command: %s", got)
+		}
+	}
+}
+
+func TestDenialLogIsBounded(t *testing.T) {
+	l := newDenialLog()
+	if l.report(alice, "t") == "" || l.report(alice, "t") != "" {
+		t.Error("want one line for a repeated denial")
+	}
+	lines := func(denial func(i string) string) (n int) {
+		for i := range 500 {
+			n += strings.Count(denial(fmt.Sprint(i)), "\n")
+		}
+		return n
+	}
+	if n := lines(func(i string) string { return l.report(bob, i) }); n != maxLinesPerClient {
+		t.Errorf("%d lines for one client", n)
+	}
+	if n := lines(func(i string) string { return l.report("User:"+i, "t") }); n != maxLinesPerWindow-maxLinesPerClient-1 {
+		t.Errorf("%d lines for many clients", n)
+	}
+	l.now = l.now.Add(logWindow)
+	if got := l.report(alice, "t"); !strings.Contains(got, "denials_not_logged=421") || l.denials.Count(topic) != 1003 {
+		t.Errorf("after a minute: %s, count %d", got, l.denials.Count(topic))
+	}
+}

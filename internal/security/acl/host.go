@@ -1,0 +1,102 @@
+package acl
+
+import (
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+// hosts are the addresses that an ACL applies to. The zero value holds none.
+type hosts struct {
+	all   bool
+	block netip.Prefix
+}
+
+// parseHosts reads the host of an ACL. Apache Kafka compares a single address as text, so a
+// host name or an abbreviated IPv6 address matches no client. The same holds here, because
+// the brokers of a mixed cluster must agree.
+func parseHosts(host string) hosts {
+	if host == Wildcard {
+		return hosts{all: true}
+	}
+	if strings.Contains(host, "/") {
+		block, err := ParseCIDR(host)
+		if err != nil {
+			return hosts{}
+		}
+		return hosts{block: block}
+	}
+	text, _, _ := strings.Cut(host, "%")
+	address, err := netip.ParseAddr(text)
+	if err != nil || hostText(address) != text {
+		return hosts{}
+	}
+	return hosts{block: netip.PrefixFrom(address, address.BitLen())}
+}
+
+// contains takes an address that went through normalize.
+func (h *hosts) contains(address netip.Addr) bool { return h.all || h.block.Contains(address) }
+
+func normalize(address netip.Addr) netip.Addr { return address.Unmap().WithZone("") }
+
+// hostText writes an address as Java does: IPv6 with all eight groups.
+func hostText(address netip.Addr) string {
+	address = normalize(address)
+	if !address.Is6() {
+		return address.String()
+	}
+	b, groups := address.As16(), make([]string, 8)
+	for i := range groups {
+		groups[i] = strconv.FormatUint(uint64(b[2*i])<<8|uint64(b[2*i+1]), 16)
+	}
+	return strings.Join(groups, ":")
+}
+
+// ParseCIDR reads a block of addresses (KIP-1276). Its errors have Apache Kafka's texts.
+func ParseCIDR(text string) (netip.Prefix, error) {
+	address, length, _ := strings.Cut(text, "/")
+	if strings.Contains(text, ":") {
+		return parseCIDR6(text, address, length)
+	}
+	// Unlike netip, Apache Kafka accepts leading zeros, and reads the numbers as decimal.
+	parts := strings.Split(address, ".")
+	bits, ok := decimal(length, 2)
+	var octets [4]int
+	ok = ok && len(parts) == len(octets)
+	for i := 0; ok && i < len(octets); i++ {
+		octets[i], ok = decimal(parts[i], 3)
+	}
+	if !ok {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", text)
+	}
+	var ip [4]byte
+	for i, n := range octets {
+		if n > 255 {
+			return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,255]", n)
+		}
+		ip[i] = byte(n)
+	}
+	if bits > 32 {
+		return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,32]", bits)
+	}
+	return netip.AddrFrom4(ip).Prefix(bits)
+}
+
+func parseCIDR6(text, address, length string) (netip.Prefix, error) {
+	bits, err := strconv.Atoi(length)
+	if err != nil || bits < 0 || bits > 128 {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", text)
+	}
+	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"))
+	if err != nil || !ip.Is6() || ip.Is4In6() {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", address)
+	}
+	return ip.WithZone("").Prefix(bits)
+}
+
+// decimal reads a number of at most so many digits, without a sign.
+func decimal(text string, digits int) (int, bool) {
+	n, err := strconv.ParseUint(text, 10, 16)
+	return int(n), err == nil && len(text) <= digits
+}
