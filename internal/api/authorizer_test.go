@@ -57,6 +57,7 @@ type table struct {
 func tables() []table {
 	const (
 		none    = kafka.ErrNone
+		token   = kafka.ErrDelegationTokenRequestNotAllowed
 		topic   = kafka.ErrTopicAuthorizationFailed
 		cluster = kafka.ErrClusterAuthorizationFailed
 		group   = kafka.ErrGroupAuthorizationFailed
@@ -80,6 +81,8 @@ func tables() []table {
 			kmsg.AddPartitionsToTxn: {tx, cluster}, kmsg.AddOffsetsToTxn: {tx}, kmsg.TxnOffsetCommit: {tx}, kmsg.EndTxn: {tx}, kmsg.WriteTxnMarkers: {cluster},
 			kmsg.DescribeClientQuotas: {cluster}, kmsg.AlterClientQuotas: {cluster},
 			kmsg.DescribeACLs: {cluster}, kmsg.CreateACLs: {cluster}, kmsg.DeleteACLs: {cluster},
+			kmsg.DescribeUserSCRAMCredentials: {cluster}, kmsg.AlterUserSCRAMCredentials: {cluster},
+			kmsg.CreateDelegationToken: {token}, kmsg.RenewDelegationToken: {token}, kmsg.ExpireDelegationToken: {token}, kmsg.DescribeDelegationToken: {token},
 			kmsg.DescribeTransactions: {tx}, kmsg.ListTransactions: {none},
 		}},
 		{"CONTROLLER", api.NewController(api.Options{}).Served().List(), map[kmsg.Key][]kafka.ErrorCode{
@@ -93,6 +96,8 @@ func tables() []table {
 			kmsg.AddRaftVoter: {cluster}, kmsg.RemoveRaftVoter: {cluster},
 			kmsg.Vote: {cluster}, kmsg.BeginQuorumEpoch: {cluster}, kmsg.EndQuorumEpoch: {cluster}, kmsg.Fetch: {cluster},
 			kmsg.DescribeACLs: {cluster}, kmsg.CreateACLs: {cluster}, kmsg.DeleteACLs: {cluster},
+			kmsg.DescribeUserSCRAMCredentials: {cluster}, kmsg.AlterUserSCRAMCredentials: {cluster},
+			kmsg.CreateDelegationToken: {token}, kmsg.RenewDelegationToken: {token}, kmsg.ExpireDelegationToken: {token}, kmsg.DescribeDelegationToken: {token},
 			kmsg.FetchSnapshot: {cluster}, kmsg.UpdateRaftVoter: {cluster},
 			kmsg.DescribeQuorum: {cluster}, kmsg.UpdateFeatures: {cluster}, kmsg.UnregisterController: {cluster},
 		}},

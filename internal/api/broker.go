@@ -135,6 +135,13 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.AlterPartitionAssignments:  (*Broker).forward,
 		kmsg.ListPartitionReassignments: (*Broker).forward,
 
+		kmsg.DescribeUserSCRAMCredentials: (*Broker).describeUserScramCredentials,
+		kmsg.AlterUserSCRAMCredentials:    (*Broker).forward,
+		kmsg.CreateDelegationToken:        (*Broker).changeDelegationToken,
+		kmsg.RenewDelegationToken:         (*Broker).changeDelegationToken,
+		kmsg.ExpireDelegationToken:        (*Broker).changeDelegationToken,
+		kmsg.DescribeDelegationToken:      (*Broker).describeDelegationToken,
+
 		kmsg.DescribeACLs: (*Broker).describeACLs,
 		kmsg.CreateACLs:   (*Broker).forward,
 		kmsg.DeleteACLs:   (*Broker).forward,

@@ -23,9 +23,10 @@ type call struct {
 
 	// A request that came in an Envelope or from this process has no place in a
 	// connection's queue. It is answered by ReplyMessage only, which calls reply.
-	reply      func(kmsg.Response)
-	onBehalfOf *security.Client
-	forwarded  bool // it came in an Envelope
+	reply          func(kmsg.Response)
+	onBehalfOf     *security.Client
+	forwarded      bool // it came in an Envelope
+	forwardedToken bool // whose client logged in with a delegation token
 }
 
 // ReplyMessage answers, and counts the errors in the answer.

@@ -52,6 +52,13 @@ func controllerFunctions() map[kmsg.Key]func(*Controller, *call) {
 		kmsg.CreateACLs:        (*Controller).createACLs,
 		kmsg.DeleteACLs:        (*Controller).deleteACLs,
 
+		kmsg.DescribeUserSCRAMCredentials: (*Controller).describeUserScramCredentials,
+		kmsg.AlterUserSCRAMCredentials:    (*Controller).alterUserScramCredentials,
+		kmsg.CreateDelegationToken:        (*Controller).changeDelegationToken,
+		kmsg.RenewDelegationToken:         (*Controller).changeDelegationToken,
+		kmsg.ExpireDelegationToken:        (*Controller).changeDelegationToken,
+		kmsg.DescribeDelegationToken:      (*Controller).describeDelegationToken,
+
 		kmsg.ControllerRegistration:     (*Controller).registerController,
 		kmsg.ElectLeaders:               (*Controller).electLeaders,
 		kmsg.AlterPartitionAssignments:  (*Controller).alterPartitionReassignments,

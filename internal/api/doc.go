@@ -32,6 +32,7 @@
 //	repeats.go                 how often a request may name one thing
 //	gathering.go               answers whose parts come from several coordinators
 //	throttle.go                quotas applied to requests; clientquotas.go describes and alters them
+//	scram.go, tokens.go        SCRAM credentials; delegation tokens
 //	endpoints.go               what clients are told of nodes' addresses
 //	NAME.go                    the API of that name
 //

@@ -58,7 +58,7 @@ func (c *Controller) unwrap(outer *call, envelope *kmsg.EnvelopeRequest) (*call,
 	if !ok {
 		return nil, kafka.ErrInvalidRequest, fmt.Errorf("a client address of %d bytes", len(envelope.ClientHostAddress))
 	}
-	principal, err := decodePrincipal(envelope.RequestPrincipal)
+	identity, err := decodePrincipal(envelope.RequestPrincipal)
 	if err != nil {
 		return nil, kafka.ErrPrincipalDeserializationFailure, err
 	}
@@ -87,7 +87,7 @@ func (c *Controller) unwrap(outer *call, envelope *kmsg.EnvelopeRequest) (*call,
 	return &call{
 		Request: &server.Request{Header: header, API: row, Msg: msg, Arrived: time.Now(), Size: len(envelope.RequestData)},
 		conn:    outer.conn, authorizer: c.Authorizer, errors: c.uncounted,
-		onBehalfOf: &security.Client{Principal: principal, Address: address}, forwarded: true,
+		onBehalfOf: &security.Client{Principal: identity.Principal, Address: address}, forwarded: true, forwardedToken: identity.Token,
 	}, kafka.ErrNone, nil
 }
 
@@ -120,23 +120,23 @@ func (c *Controller) ServeLocal(req kmsg.Request, done func(kmsg.Response)) {
 	})
 }
 
-// encodePrincipal writes "Type:name" as Kafka's DefaultPrincipalData, version 0.
-func encodePrincipal(principal string) []byte {
-	kind, name, _ := strings.Cut(principal, ":")
+// encodePrincipal writes an identity as Kafka's DefaultPrincipalData, version 0.
+func encodePrincipal(id security.Identity) []byte {
+	kind, name, _ := strings.Cut(id.Principal, ":")
 	b := kbin.AppendInt16(nil, 0)
 	b = kbin.AppendCompactString(b, kind)
 	b = kbin.AppendCompactString(b, name)
-	b = kbin.AppendBool(b, false) // authenticated by a delegation token
+	b = kbin.AppendBool(b, id.Token)
 	return kbin.AppendUvarint(b, 0)
 }
 
-func decodePrincipal(data []byte) (string, error) {
+func decodePrincipal(data []byte) (security.Identity, error) {
 	r := kbin.Reader{Src: data}
 	version, kind, name := r.Int16(), r.CompactString(), r.CompactString()
-	r.Bool()
+	token := r.Bool()
 	r.Uvarint() // the number of tagged fields; none is defined
 	if !r.Ok() || version != 0 {
-		return "", errors.New("the principal is not DefaultPrincipalData version 0")
+		return security.Identity{}, errors.New("the principal is not DefaultPrincipalData version 0")
 	}
-	return kind + ":" + name, nil
+	return security.Identity{Principal: kind + ":" + name, Token: token}, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/peer"
+	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -43,7 +44,7 @@ func (c *call) envelope(req kmsg.Request) *kmsg.EnvelopeRequest {
 	framed := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.Header.ClientID)).AppendRequest(nil, req, c.Header.CorrelationID)
 	envelope.RequestData = framed[4:]
 	client := c.client()
-	envelope.RequestPrincipal, envelope.ClientHostAddress = encodePrincipal(client.Principal), client.Address.Unmap().AsSlice()
+	envelope.RequestPrincipal, envelope.ClientHostAddress = encodePrincipal(security.Identity{Principal: client.Principal, Token: c.usedToken()}), client.Address.Unmap().AsSlice()
 	return envelope
 }
 

@@ -46,6 +46,8 @@ func errorResponse(req kmsg.Request, code kafka.ErrorCode, text string) kmsg.Res
 		}
 	case *kmsg.AlterClientQuotasRequest:
 		refuseQuotaEntries(r, resp.(*kmsg.AlterClientQuotasResponse), code, &text)
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		refuseScramUsers(r, resp.(*kmsg.AlterUserSCRAMCredentialsResponse), code, &text)
 	case *kmsg.CreateACLsRequest:
 		return controller.CreateACLsError(r, code, &text)
 	case *kmsg.DeleteACLsRequest:

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/internal/kafka"
+	"barnabas/internal/security"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +51,7 @@ func addElements(v reflect.Value) {
 
 func FuzzEnvelope(f *testing.F) {
 	c := NewController(Options{})
-	f.Add(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.CreateTopicsRequest{Version: 7}, 1)[4:], encodePrincipal("User:a"))
+	f.Add(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.CreateTopicsRequest{Version: 7}, 1)[4:], encodePrincipal(security.Identity{Principal: "User:a"}))
 	f.Fuzz(func(t *testing.T, data, principal []byte) {
 		inner, code, err := c.unwrap(&call{}, &kmsg.EnvelopeRequest{RequestData: data, RequestPrincipal: principal, ClientHostAddress: []byte{127, 0, 0, 1}})
 		if (err == nil) != (code == kafka.ErrNone) {

@@ -126,6 +126,8 @@ func (g target) fill(r kmsg.Request) {
 		r.TimeoutMillis, r.ValidateOnly = 30_000, true
 	case *kmsg.DescribeClusterRequest:
 		r.IncludeClusterAuthorizedOperations = true
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		r.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
 	case *kmsg.CreateACLsRequest:
 		r.Creations = []kmsg.CreateACLsRequestCreation{{}}
 	case *kmsg.DeleteACLsRequest:

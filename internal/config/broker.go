@@ -32,6 +32,7 @@ type Broker struct {
 	Quotas         Quotas
 	Producers      Producers
 	Telemetry      Telemetry
+	Tokens         Tokens
 	Authorization  Authorization
 
 	layers layers // where the values come from
@@ -81,9 +82,10 @@ type Network struct {
 	ControllerProtocol kafka.SecurityProtocol
 
 	// The other TLS and SASL keys may differ between listeners; see SecuritySettings.
-	JAASFile        string        `key:"barnabas.jaas.file"`
-	SASLMaxReceive  int           `key:"sasl.server.max.receive.size"`
-	FailedAuthDelay time.Duration `key:"connection.failed.authentication.delay.ms"`
+	JAASFile         string        `key:"barnabas.jaas.file"`
+	AllowedOAuthURLs []string      `key:"barnabas.oauthbearer.allowed.urls"`
+	SASLMaxReceive   int           `key:"sasl.server.max.receive.size"`
+	FailedAuthDelay  time.Duration `key:"connection.failed.authentication.delay.ms"`
 
 	SocketSendBufferBytes    int   `key:"socket.send.buffer.bytes"`
 	SocketReceiveBufferBytes int   `key:"socket.receive.buffer.bytes"`

@@ -34,6 +34,8 @@ type active struct {
 	rejected map[heartbeat.Session]bool
 
 	acls *acl.Index // see aclIndex
+	// tokens is nil until tokensByHMAC builds it.
+	tokens tokenIndex
 
 	config    *config.Broker // see resolved; nil: to be worked out anew
 	defaults  topicRules

@@ -70,6 +70,8 @@
 //	alterpartition.go the ISR that leaders tell
 //	directories.go    in which directory replicas lie
 //	producerids.go    blocks of producer ids
+//	scram.go          SCRAM credentials
+//	tokens.go         delegation tokens
 //	quotas.go         client quotas
 //
 // Parts with owners of their own: election (who leads, who is in sync), placement

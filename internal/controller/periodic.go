@@ -40,6 +40,9 @@ func (c *Controller) startTasks(now time.Time) {
 	if preferred := o.Replication.LeaderImbalanceCheckInterval; o.Replication.AutoLeaderRebalanceEnable {
 		add("elect preferred leaders", preferred, func(a *active) time.Time { return c.elect(a, election.Preferred, preferred) })
 	}
+	if sweep := o.Tokens.ExpiryCheckInterval; o.Tokens.SecretKey != "" {
+		add("remove expired delegation tokens", sweep, func(a *active) time.Time { return c.sweepTokens(a, sweep) })
+	}
 	c.setTimer()
 }
 

@@ -53,6 +53,7 @@
 //	transactions.go         the transaction coordinator and markers
 //	holdups.go              open transactions that block consumers
 //	telemetry.go            metrics that clients push
+//	credentials.go          SCRAM users and delegation tokens for logins
 //	quotas.go               client quotas: publishing them, and new connections
 //	admin.go, readiness.go  the admin listener
 //	metrics.go              metrics of the node as a whole

@@ -105,6 +105,8 @@ type Node struct {
 	broker     *broker           // nil without the broker role
 	controller *controllerServer // nil without the controller role
 	admin      *admin.Server     // nil: off
+	// earlyCredentials is nil unless a controller listener has SCRAM; see loadEarlyCredentials.
+	earlyCredentials *image.Image
 
 	lastLeader quorum.LeaderChange // owned by the quorum's loop
 
@@ -184,6 +186,9 @@ func Start(o Options) (*Node, error) {
 // assemble makes all parts. After an error the caller calls discard.
 func (n *Node) assemble() error {
 	if err := n.openQuorum(); err != nil {
+		return err
+	}
+	if err := n.loadEarlyCredentials(); err != nil {
 		return err
 	}
 	o := n.loaderOptions()

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/credentials/jaas"
 	"barnabas/internal/credentials/login"
 	"barnabas/internal/credentials/props"
+	"barnabas/internal/security/oauthbearer"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 )
@@ -143,6 +144,11 @@ func (n *Node) peerMechanism(l *securedListener, key string) (sasl.Mechanism, er
 	c, err := readMechanismConfig(n.config, l.Secured, name)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if name == "OAUTHBEARER" {
+		if err := oauthbearer.CheckAllowed("sasl.oauthbearer.token.endpoint.url", c.settings, n.config.Network.AllowedOAuthURLs); err != nil {
+			return nil, err
+		}
 	}
 	mechanism, err := login.New(name, c.settings, c.options)
 	if err == nil {

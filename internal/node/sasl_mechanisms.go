@@ -7,7 +7,9 @@ import (
 	"barnabas/internal/credentials/jaas"
 	"barnabas/internal/credentials/props"
 	"barnabas/internal/security"
+	"barnabas/internal/security/oauthbearer"
 	"barnabas/internal/security/plain"
+	"barnabas/internal/security/scram"
 )
 
 // mechanismConfig is the configuration of one SASL mechanism on one listener.
@@ -25,8 +27,17 @@ func (n *Node) newMechanism(l *securedListener, c mechanismConfig) (security.Mec
 	switch c.name {
 	case "PLAIN":
 		return plainMechanism(l, c)
+	case "SCRAM-SHA-256":
+		return n.scramMechanism(l, scram.SHA256), nil
+	case "SCRAM-SHA-512":
+		return n.scramMechanism(l, scram.SHA512), nil
 	}
-	return security.Mechanism{}, errors.New("the mechanism is not supported")
+	validator, err := oauthbearer.New(oauthbearer.Options{Settings: c.settings, JAAS: c.options, AllowedURLs: n.config.Network.AllowedOAuthURLs, Now: n.clock.Now, Log: l.log})
+	if err != nil {
+		return security.Mechanism{}, err
+	}
+	l.closers = append(l.closers, validator.Close)
+	return validator.Mechanism(), nil
 }
 
 func plainMechanism(l *securedListener, c mechanismConfig) (security.Mechanism, error) {

@@ -76,6 +76,7 @@
 //	snapshots.go      the set of them
 //	retention.go      removing old snapshots and the log below them
 //	snapshotapi.go    snapshots as the rest of the node asks for them
+//	preview.go        the whole local log, before anything is known to be committed
 //	bootstrap.go      what the first leader writes
 //	levels.go         feature levels of a new cluster
 //	format.go         formatting a directory

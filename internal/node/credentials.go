@@ -1,0 +1,122 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
+	"barnabas/internal/metadata/loader"
+	"barnabas/internal/metadata/metarec"
+	"barnabas/internal/quorum"
+	"barnabas/internal/security"
+	"barnabas/internal/security/scram"
+	"barnabas/internal/security/token"
+)
+
+// scramMechanism returns SCRAM with the credentials of the role that serves the listener.
+func (n *Node) scramMechanism(l *securedListener, h scram.Hash) security.Mechanism {
+	c := &credentials{image: n.Image, now: n.clock.Now, tokens: token.Cache{Key: n.config.Tokens.SecretKey}, log: l.log}
+	if slices.Contains(n.config.Network.ControllerListenerNames, l.Name) {
+		c.image, n.earlyCredentials = n.controllerCredentials, image.Empty()
+	}
+	return scram.Mechanism(h, c)
+}
+
+// controllerCredentials returns the committed metadata, or the early credentials until it is loaded.
+func (n *Node) controllerCredentials() *image.Image {
+	if img := n.controller.image.Load(); img.Features.MetadataVersion != 0 {
+		return img
+	}
+	return n.earlyCredentials
+}
+
+// loadEarlyCredentials reads the SCRAM credentials that a controller goes by until it knows what
+// is committed: controllers must log in to each other to elect the leader that tells them. They
+// are those at the end of the local log, or of the bootstrap records if the log is empty. The
+// bootstrap records alone would bring back users and passwords that were removed since.
+func (n *Node) loadEarlyCredentials() error {
+	if n.earlyCredentials == nil {
+		return nil
+	}
+	preview := loader.New(loader.Options{CaughtUp: func(kafka.Offset) bool { return false }, Now: n.clock.Now, Logger: slog.New(slog.DiscardHandler)})
+	err := n.quorum.Preview(func(r *quorum.SnapshotReader) error { return preview.LoadSnapshot(r.ID().EndOffset, r.ID().Epoch, r) }, preview.Apply)
+	if err != nil {
+		return fmt.Errorf("SCRAM credentials of the metadata log: %w", err)
+	}
+	img := preview.Loaded()
+	if img.Features.MetadataVersion == 0 {
+		if img, err = bootstrapCredentials(n.quorum); err != nil {
+			return fmt.Errorf("SCRAM credentials of the bootstrap records: %w", err)
+		}
+	}
+	n.earlyCredentials.SCRAM = img.SCRAM
+	return nil
+}
+
+func bootstrapCredentials(q *quorum.Quorum) (*image.Image, error) {
+	bootstrap, err := bootstrapRecords(q)
+	if err != nil {
+		return nil, err
+	}
+	b := image.NewBuilder(image.Empty())
+	for _, r := range bootstrap.Records {
+		if err := b.Replay(r); err != nil {
+			return nil, err
+		}
+	}
+	img, _ := b.Build(image.Position{})
+	return img, nil
+}
+
+// credentials are the users and delegation tokens of the metadata, as scram.Credentials.
+type credentials struct {
+	image  func() *image.Image
+	now    func() time.Time
+	tokens token.Cache
+	log    *slog.Logger
+}
+
+func userCredential(r *metarec.UserScramCredentialRecord) *scram.Credential {
+	return &scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations, Identity: security.Identity{Principal: "User:" + r.Name}}
+}
+
+func (c *credentials) User(h scram.Hash, name string) *scram.Credential {
+	r, ok := c.image().SCRAM.Get(image.SCRAMKey{Mechanism: int8(h), User: name})
+	if !ok {
+		return nil
+	}
+	return userCredential(r)
+}
+
+// Model is the credential of the first user by name.
+func (c *credentials) Model(h scram.Hash) *scram.Credential {
+	for key, r := range c.image().SCRAM.From(image.SCRAMKey{Mechanism: int8(h)}) {
+		if key.Mechanism == int8(h) {
+			return userCredential(r)
+		}
+		break
+	}
+	return nil
+}
+
+func (c *credentials) Token(h scram.Hash, id string) *scram.Credential {
+	r, ok := c.image().Tokens.Get(id)
+	if !ok || c.tokens.Key == "" {
+		return nil
+	}
+	// The controller removes expired tokens only once in a while.
+	expires := time.UnixMilli(min(r.ExpirationTimestamp, r.MaxTimestamp))
+	if c.now().After(expires) {
+		return nil
+	}
+	credential, err := c.tokens.Credential(h, r.TokenID)
+	if err != nil {
+		c.log.Error("the credential of a delegation token cannot be derived", "token_id", r.TokenID, "error", err)
+		return nil
+	}
+	credential.Identity = security.Identity{Principal: r.Owner, Token: true, Expires: expires}
+	return &credential
+}

@@ -1,0 +1,115 @@
+// Package scram is the server side of SASL/SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, KIP-84),
+// for users and for delegation tokens (KIP-48). It does not know where credentials are stored.
+//
+// A name without a credential gets a decoy and fails at the proof, like a wrong password.
+package scram
+
+import (
+	"bytes"
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"crypto/sha512"
+	"hash"
+	"math/big"
+
+	"barnabas/internal/security"
+)
+
+// Hash is a SCRAM mechanism, by its number in requests and records.
+type Hash int8
+
+// The mechanisms.
+const (
+	SHA256 Hash = 1
+	SHA512 Hash = 2
+)
+
+// Limits of the iteration count, for both mechanisms.
+const (
+	MinIterations = 4096
+	MaxIterations = 16384
+)
+
+// Known reports whether h is one of the mechanisms.
+func (h Hash) Known() bool { return h == SHA256 || h == SHA512 }
+
+// String is the name of a known mechanism.
+func (h Hash) String() string {
+	if h == SHA512 {
+		return "SCRAM-SHA-512"
+	}
+	return "SCRAM-SHA-256"
+}
+
+func (h Hash) new() hash.Hash {
+	if h == SHA512 {
+		return sha512.New()
+	}
+	return sha256.New()
+}
+
+func (h Hash) sum(data []byte) []byte {
+	d := h.new()
+	d.Write(data)
+	return d.Sum(nil)
+}
+
+func (h Hash) mac(key []byte, text string) []byte {
+	d := hmac.New(h.new, key)
+	d.Write([]byte(text))
+	return d.Sum(nil)
+}
+
+// SaltPassword returns SaltedPassword. Like Kafka, it does not apply SASLprep.
+func (h Hash) SaltPassword(password string, salt []byte, iterations int32) ([]byte, error) {
+	return pbkdf2.Key(h.new, password, salt, int(iterations), h.new().Size())
+}
+
+// Keys returns what a server stores of a salted password.
+func (h Hash) Keys(salted []byte) (storedKey, serverKey []byte) {
+	return h.sum(h.mac(salted, "Client Key")), h.mac(salted, "Server Key")
+}
+
+// Credential is what a client's proof is checked against. Its slices are read-only.
+type Credential struct {
+	Salt, StoredKey, ServerKey []byte
+	Iterations                 int32
+	// Identity is who the client is after the proof.
+	Identity security.Identity
+}
+
+// Credentials are the users and tokens of a cluster. The methods are called concurrently.
+type Credentials interface {
+	// User returns the credential of a user, or nil.
+	User(h Hash, name string) *Credential
+	// Token returns the credential of a delegation token that has not expired, or nil.
+	Token(h Hash, id string) *Credential
+	// Model returns the credential that decoys resemble, or nil if there is no user. All nodes
+	// of a cluster must return the same one, so that they make the same decoys.
+	Model(h Hash) *Credential
+}
+
+// decoy returns a credential for a name that has none. It has the iteration count and the form
+// of salt of the model, whose server key keeps a client from computing it.
+func decoy(h Hash, model *Credential, name string) (*Credential, error) {
+	if model == nil {
+		model = &Credential{Iterations: MinIterations}
+	}
+	const saltBits, longestSalt = 130, 1024
+	size, saltSize := h.new().Size(), min(len(model.Salt), longestSalt)
+	random, err := hkdf.Key(h.new, model.ServerKey, nil, "decoy "+name, 2*size+max(saltSize, saltBits/8+1))
+	if err != nil {
+		return nil, err
+	}
+	c := &Credential{Iterations: model.Iterations, StoredKey: random[:size], ServerKey: random[size : 2*size], Salt: random[2*size:]}
+	if len(bytes.Trim(model.Salt, "0123456789abcdefghijklmnopqrstuvwxyz")) > 0 {
+		c.Salt = c.Salt[:saltSize]
+		return c, nil
+	}
+	// Kafka's tools write 130 random bits in base 36.
+	c.Salt[0] &= 1<<(saltBits%8) - 1
+	c.Salt = []byte(new(big.Int).SetBytes(c.Salt[:saltBits/8+1]).Text(36))
+	return c, nil
+}

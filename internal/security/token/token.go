@@ -1,0 +1,64 @@
+// Package token derives the secrets of delegation tokens (KIP-48). The metadata log holds only
+// a token's id; its HMAC follows from the id and delegation.token.secret.key as in Apache Kafka,
+// so a token is valid on every node that has the key.
+package token
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/sha512"
+	"encoding/base64"
+	"math/big"
+	"sync"
+
+	"barnabas/internal/security/scram"
+)
+
+// HMAC returns the secret of a token. Its base64 text is the token's SCRAM password.
+func HMAC(key, id string) []byte {
+	h := hmac.New(sha512.New, []byte(key))
+	h.Write([]byte(id))
+	return h.Sum(nil)
+}
+
+// maxCached bounds the credentials that a Cache holds.
+const maxCached = 10_000
+
+// Cache remembers the SCRAM credentials of tokens, because salting a password takes
+// milliseconds. It does not know whether a token exists or has expired.
+type Cache struct {
+	Key string // delegation.token.secret.key
+
+	mu     sync.Mutex
+	cached map[cacheKey]scram.Credential // guarded by mu
+}
+
+type cacheKey struct {
+	hash scram.Hash
+	id   string
+}
+
+// Credential returns the SCRAM credential of a token, without an identity.
+func (c *Cache) Credential(h scram.Hash, id string) (scram.Credential, error) {
+	c.mu.Lock()
+	credential, ok := c.cached[cacheKey{h, id}]
+	c.mu.Unlock()
+	if ok {
+		return credential, nil
+	}
+	// The salt need not be secret, since the password has 512 random bits.
+	digest := sha256.Sum256([]byte(id))
+	credential.Salt, credential.Iterations = []byte(new(big.Int).SetBytes(digest[:16]).Text(36)), scram.MinIterations
+	salted, err := h.SaltPassword(base64.StdEncoding.EncodeToString(HMAC(c.Key, id)), credential.Salt, credential.Iterations)
+	if err != nil {
+		return credential, err
+	}
+	credential.StoredKey, credential.ServerKey = h.Keys(salted)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cached == nil || len(c.cached) >= maxCached {
+		c.cached = map[cacheKey]scram.Credential{}
+	}
+	c.cached[cacheKey{h, id}] = credential
+	return credential, nil
+}
