@@ -120,6 +120,9 @@ func TestWhoMayDoNothingLearnsNothing(t *testing.T) {
 	for _, table := range tables() {
 		c := n.conn(table.listener)
 		for _, a := range table.served {
+			if a.Key == kmsg.SASLHandshake || a.Key == kmsg.SASLAuthenticate {
+				continue // package server responds before any authorization
+			}
 			want, ok := table.refused[a.Key]
 			if !ok {
 				t.Errorf("%s: nobody has said how it is refused", a.Name)

@@ -72,7 +72,7 @@ type Options struct {
 	Markers   transactions.Partitions
 	Telemetry *telemetry.Manager
 	// ValidateSecurity checks a change of the dynamic configuration against the listeners' stores.
-	ValidateSecurity func(current *config.Broker, level config.Level, wanted map[string]string) error
+	ValidateSecurity func(current *config.Broker, level config.Level, wanted map[string]string, named []string) error
 	// Ports are the ports that listeners are bound to, by name of the listener:
 	// for addresses that are told as the client reached them.
 	Ports func(listener string) int

@@ -192,7 +192,11 @@ func (b *Broker) screenBrokerConfig(change *controller.ConfigChange) *controller
 	}
 	err := effective.ValidateDynamic(level, wanted)
 	if err == nil && b.ValidateSecurity != nil {
-		err = b.ValidateSecurity(effective, level, wanted)
+		var named []string
+		for _, op := range change.Ops {
+			named = append(named, op.Name)
+		}
+		err = b.ValidateSecurity(effective, level, wanted, named)
 	}
 	if err != nil {
 		return configRefusal(kafka.ErrInvalidRequest, "%s", err)

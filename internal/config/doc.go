@@ -44,6 +44,7 @@
 //	check.go value.go           rules for values; text to value and back, as Java does
 //	source.go provider.go       settings with their origin; config providers
 //	environment.go              variables of the container images
+//	environment_security.go     those for TLS and SASL
 //	defaults.go                 defaults of a node without a file
 //	stored.go                   data of a release that ignored a setting
 //	load.go layers.go           the sources put together; the dynamic layer

@@ -83,6 +83,11 @@ func (s settings) readEnvironment(environ []string, n *notes) error {
 			}
 			key, v.value = base, value
 		}
+		if handled, err := s.readSecurityVariable(v, n); err != nil {
+			return err
+		} else if handled {
+			continue
+		}
 		switch blank := strings.TrimSpace(v.value) == ""; {
 		case blank && (key == "listeners" || key == "advertised.listeners" || key == "log.dirs"):
 			// The images treat these as not set.
@@ -132,7 +137,8 @@ func (v variable) reportSpecial(n *notes) bool {
 	case is("KAFKA_HOME", "KAFKA_VERSION"):
 		// They describe an installation and request nothing.
 	case is("ALLOW_PLAINTEXT_LISTENER", "KAFKA_ENABLE_KRAFT") && isYes(v.value):
-	case is("KAFKA_TLS_CLIENT_AUTH") && strings.TrimSpace(v.value) == "none":
+	case is(listenerVariables()...):
+		// readListenerVariables reads them.
 	case is("KAFKA_HEAP_OPTS"):
 		ignored = "there is no JVM; use --memory or the container's memory limit"
 	case has("KAFKA_JMX_"), is("JMX_PORT"):
@@ -150,11 +156,11 @@ func (v variable) reportSpecial(n *notes) bool {
 	case is("KAFKA_PORT", "KAFKA_HOST", "KAFKA_ADVERTISED_PORT", "KAFKA_ADVERTISED_HOST", "KAFKA_ADVERTISED_HOST_NAME"):
 		ignored = "use KAFKA_LISTENERS and KAFKA_ADVERTISED_LISTENERS"
 	case is("KAFKA_TLS_TYPE"):
-		ignored = needsSecurity.Reason()
-	case has("KAFKA_TLS_"), has("KAFKA_SSL_") && (ends("_FILENAME") || ends("_CREDENTIALS")),
-		is("KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD",
-			"KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "KAFKA_CERTIFICATE_PASSWORD", "ALLOW_PLAINTEXT_LISTENER"):
-		refused = refusedSecurity.Reason()
+		ignored = "the format of a store is detected from its content"
+	case has("KAFKA_TLS_"), has("KAFKA_SSL_") && (ends("_FILENAME") || ends("_CREDENTIALS")), is("KAFKA_CERTIFICATE_PASSWORD"):
+		refused = "set the ssl.* key itself"
+	case is("ALLOW_PLAINTEXT_LISTENER"):
+		refused = "listener.security.protocol.map alone decides which listeners are PLAINTEXT"
 	case is("KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND", "BROKER_ID_COMMAND", "KAFKA_INITIAL_CONTROLLERS_COMMAND",
 		"KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND"):
 		refused = "the server runs no shell commands; set the value itself"

@@ -60,8 +60,8 @@ func TestVariablesWithoutEffectAreNamed(t *testing.T) {
 
 func TestVariablesAreRefusedByName(t *testing.T) {
 	for _, environ := range []string{
-		"KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
-		"KAFKA_CLIENT_PASSWORDS=secret", "KAFKA_CLIENT_PASSWORDS_FILE=/p", "KAFKA_TLS_CLIENT_AUTH=required", "ALLOW_PLAINTEXT_LISTENER=no",
+		"KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_CERTIFICATE_PASSWORD_FILE=/nonexistent",
+		"KAFKA_CLIENT_PASSWORDS_FILE=/p", "KAFKA_TLS_CLIENT_CLIENT_AUTH=required", "ALLOW_PLAINTEXT_LISTENER=no",
 		"KAFKA_NODE_ID_COMMAND=hostname", "KAFKA_CFG_NODE_ID_FILE=/nonexistent",
 	} {
 		name, _, _ := strings.Cut(environ, "=")

@@ -61,6 +61,12 @@ func Load(o Options) (*Broker, []Warning, error) {
 	}
 	adopted := set.keepStored(o, file, &kept)
 	b, err := set.buildFor(o)
+	if err == nil {
+		var added bool
+		if added, err = set.readListenerVariables(b, o.Environ, &n); added {
+			b, err = set.buildFor(o)
+		}
+	}
 	if err != nil {
 		return nil, kept.warnings, err
 	}

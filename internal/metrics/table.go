@@ -51,6 +51,11 @@ const (
 	MemoryWaiting
 	MemoryWaits
 	ConnectionsUnread
+	Authentications
+	AuthenticationFailures
+	Reauthentications
+	SessionsExpired
+	CertificateExpiry
 
 	// Authorization.
 	ACLCount
@@ -229,6 +234,12 @@ var table = [idCount]Metric{
 	MemoryWaiting:       {"barnabas_network_memory_waiting", Gauge, "pool", "Connections that are waiting for request memory.", ""},
 	MemoryWaits:         {"barnabas_network_memory_waits_total", Counter, "", "Times that a connection had to wait for request memory.", "kafka.server:type=socket-server-metrics: MemoryPoolDepletedTimeTotal (a time)"},
 	ConnectionsUnread:   {"barnabas_network_connections_unread_total", Counter, "", "Connections closed because unread responses took half of the request budget.", ""},
+
+	Authentications:        {"kafka_server_socket_server_metrics_successful_authentication_total", Counter, "listener", "Connections that authenticated with TLS or SASL.", "kafka.server:type=socket-server-metrics,listener=*: successful-authentication-total"},
+	AuthenticationFailures: {"kafka_server_socket_server_metrics_failed_authentication_total", Counter, "listener", "Failed TLS handshakes, SASL authentications and re-authentications.", "kafka.server:type=socket-server-metrics,listener=*: failed-authentication-total"},
+	Reauthentications:      {"kafka_server_socket_server_metrics_successful_reauthentication_total", Counter, "listener", "SASL sessions that were renewed.", "kafka.server:type=socket-server-metrics,listener=*: successful-reauthentication-total"},
+	SessionsExpired:        {"kafka_server_socket_server_metrics_expired_connections_killed_total", Counter, "listener", "Connections closed because their SASL session had ended.", "kafka.server:type=socket-server-metrics,listener=*: expired-connections-killed-count"},
+	CertificateExpiry:      {"barnabas_tls_certificate_expiry_timestamp_seconds", Gauge, "listener store", "When the first certificate of the keystore or truststore in use expires, in Unix time.", ""},
 
 	MessagesIn: {"kafka_server_brokertopicmetrics_messagesin_total", Counter, "", "Records appended for producers. Duplicate batches count once.", "kafka.server:type=BrokerTopicMetrics,name=MessagesInPerSec"},
 	BytesIn:    {"kafka_server_brokertopicmetrics_bytesin_total", Counter, "", "Bytes of batches appended for producers.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},

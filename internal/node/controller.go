@@ -98,7 +98,13 @@ func (n *controllerServer) publishers() []loader.Publisher {
 // publishConfig applies the dynamic configuration. The connection limits follow on another
 // goroutine, because they may need DNS and every response of the controller waits for this one.
 func (n *controllerServer) publishConfig(d *image.Delta) {
-	if !n.effective.update(d.New) || !n.limitsDue.CompareAndSwap(false, true) {
+	if !n.effective.update(d.New) {
+		return
+	}
+	if !n.config.Node.IsBroker {
+		n.updateStores(n.effective.Load())
+	}
+	if !n.limitsDue.CompareAndSwap(false, true) {
 		return
 	}
 	n.tasks.Go(func() {
@@ -106,9 +112,6 @@ func (n *controllerServer) publishConfig(d *image.Delta) {
 		defer n.limitsMu.Unlock()
 		n.limitsDue.Store(false)
 		n.server.SetLimits(limits(n.effective.Load()))
-		if !n.config.Node.IsBroker {
-			n.updateStores(n.effective.Load())
-		}
 	})
 }
 

@@ -35,6 +35,7 @@
 //	metadata_log.go         the quorum, the loader and the controller's log
 //	descriptors.go          the budget of file descriptors
 //	security.go             TLS and SASL of the listeners, and their stores
+//	security_status.go      the warning about open listeners, and the metrics of authentication
 //	sasl.go                 the SASL settings of a listener, and logging in to other nodes
 //	sasl_mechanisms.go      the server side of each mechanism
 //	listeners.go            the server of one role

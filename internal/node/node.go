@@ -180,6 +180,7 @@ func Start(o Options) (*Node, error) {
 	}
 	n.tasks.Go(n.limitStart)
 	n.watchStores()
+	n.warnOfOpenListeners()
 	return n, nil
 }
 

@@ -124,21 +124,26 @@ func (n *shared) watchStores() {
 	}
 }
 
-// updateStores applies the dynamic configuration to the listeners with TLS.
+// updateStores applies the dynamic configuration to the listeners with TLS. While the node
+// starts, the stores replace the static ones whatever those were.
 func (n *shared) updateStores(c *config.Broker) {
 	for _, l := range n.secured {
 		if key := l.changedAtStartOnly(n.config, c); key != "" {
 			l.log.Warn("a dynamic setting has no effect; set it in the configuration file", "key", key)
 		}
 		if l.stores != nil {
-			l.stores.Update(c.SecuritySettings(l.Secured, ""))
+			update := l.stores.Update
+			if !isClosed(n.serving) {
+				update = l.stores.Replace
+			}
+			update(c.SecuritySettings(l.Secured, ""))
 		}
 	}
 }
 
 // validateSecurity checks a client's change of the dynamic configuration. As in Apache Kafka,
 // the SASL settings of a listener cannot change while it runs.
-func (n *shared) validateSecurity(current *config.Broker, level config.Level, wanted map[string]string) error {
+func (n *shared) validateSecurity(current *config.Broker, level config.Level, wanted map[string]string, named []string) error {
 	if len(n.secured) == 0 {
 		return nil
 	}
@@ -151,9 +156,11 @@ func (n *shared) validateSecurity(current *config.Broker, level config.Level, wa
 		if key := l.changedAtStartOnly(current, next); key != "" && l.changedAtStartOnly(n.config, next) != "" {
 			return fmt.Errorf("Configs cannot be updated dynamically for existing listener %s: set %s in the configuration file and restart the node", l.Name, key)
 		}
-		// A change of another key must not depend on the state of the files.
+		// Naming a store again checks its file. A change of other keys does not depend on files.
+		prefix := "listener.name." + strings.ToLower(l.Name) + ".ssl."
+		again := slices.ContainsFunc(named, func(key string) bool { return strings.HasPrefix(key, prefix) })
 		settings := next.SecuritySettings(l.Secured, "")
-		if l.stores == nil || maps.Equal(settings, current.SecuritySettings(l.Secured, "")) {
+		if l.stores == nil || !again && maps.Equal(settings, current.SecuritySettings(l.Secured, "")) {
 			continue
 		}
 		if err := l.stores.Validate(settings); err != nil {

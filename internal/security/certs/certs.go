@@ -136,24 +136,31 @@ func (s *Store) Validate(settings props.Map) error {
 func (s *Store) Update(settings props.Map) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.updateLocked(settings)
+	s.updateLocked(settings, s.successor)
+}
+
+// Replace is Update without a comparison to the current stores, for a node that is starting.
+func (s *Store) Replace(settings props.Map) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.updateLocked(settings, s.load)
 }
 
 // Refresh loads files that have changed, and warns of expiry.
 func (s *Store) Refresh(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.updateLocked(s.settings)
+	s.updateLocked(s.settings, s.successor)
 	s.warnOfExpiry(now)
 }
 
-func (s *Store) updateLocked(settings props.Map) {
+func (s *Store) updateLocked(settings props.Map, load func(props.Map) (*version, error)) {
 	files := digestFiles(settings)
 	if files == s.seen && maps.Equal(settings, s.settings) {
 		return
 	}
 	s.settings, s.seen = settings, files
-	v, err := s.successor(settings)
+	v, err := load(settings)
 	if err != nil {
 		s.options.Log.Error("the new TLS configuration is refused, and the previous one stays in use", "error", err)
 		return

@@ -1,0 +1,67 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func securedOptions(environ ...string) Options {
+	return Options{Environ: environ, Overrides: []string{"log.dirs=/d", "listeners=IN://:1,OUT://:2,CONTROLLER://:3", "inter.broker.listener.name=IN",
+		"listener.security.protocol.map=IN:SASL_SSL,OUT:SSL,CONTROLLER:SASL_PLAINTEXT"}}
+}
+
+func TestTheLongestPrefixOfASecurityKeyApplies(t *testing.T) {
+	o := securedOptions()
+	o.Overrides = append(o.Overrides, "ssl.client.auth=required", "connections.max.reauth.ms=1", "listener.name.in.connections.max.reauth.ms=2",
+		"listener.name.in.scram-sha-256.connections.max.reauth.ms=3")
+	b, _ := mustLoad(t, o)
+	b, _ = b.With(Dynamic{Broker: map[string]string{"listener.name.out.ssl.keystore.location": "/k"}})
+	l := b.SecuredListeners()
+	got := fmt.Sprint(b.SecuritySettings(l[0], "PLAIN"), b.SecuritySettings(l[0], "SCRAM-SHA-256"), b.SecuritySettings(l[1], ""))
+	if want := "map[connections.max.reauth.ms:2] map[connections.max.reauth.ms:3] map[connections.max.reauth.ms:1 ssl.client.auth:required ssl.keystore.location:/k]"; got != want {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestSecuritySettingsThatNoListenerUsesAreNamed(t *testing.T) {
+	for _, setting := range []string{"listener.name.controller.ssl.client.auth=required", "listener.name.IN.ssl.client.auth=required",
+		"listener.name.out.plain.sasl.jaas.config=x", "sasl.kerberos.service.name=kafka", "ssl.provider=x"} {
+		o := securedOptions()
+		o.Overrides = append(o.Overrides, setting)
+		if _, warnings := mustLoad(t, o); len(warnings) != 1 || !strings.HasPrefix(setting, warnings[0].Key+"=") {
+			t.Errorf("%s: %v", setting, warnings)
+		}
+	}
+	if _, warnings := mustLoad(t, Options{Overrides: []string{"log.dirs=/d", "ssl.client.auth=required"}}); len(warnings) != 1 {
+		t.Errorf("without TLS: %v", warnings)
+	}
+	o := securedOptions()
+	o.Overrides = append(o.Overrides, "listener.name.in.ssl.client.auth=yes")
+	if got := loadError(t, o); !strings.Contains(got, "ssl.client.auth") {
+		t.Error(got)
+	}
+}
+
+func TestSecurityVariablesOfTheImages(t *testing.T) {
+	b, warnings := mustLoad(t, securedOptions("KAFKA_OPTS=-Djava.security.auth.login.config=/j.conf", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
+		"KAFKA_CERTIFICATE_PASSWORD=p", "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_CLIENT_USERS=a,b", "KAFKA_CLIENT_PASSWORDS_FILE="+writeFile(t, "p", `1,"2`),
+		"KAFKA_INTER_BROKER_USER=i", "KAFKA_INTER_BROKER_PASSWORD=3", "KAFKA_CONTROLLER_USER=c", "KAFKA_CONTROLLER_PASSWORD=4,5"))
+	if len(warnings) > 0 {
+		t.Error(warnings)
+	}
+	const module = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+	for key, want := range map[string]string{
+		"barnabas.jaas.file": "/j.conf", "ssl.keystore.location": "/etc/kafka/secrets/k.jks", "ssl.truststore.password": "p",
+		"listener.name.in.ssl.client.auth": "required", "sasl.enabled.mechanisms": "PLAIN",
+		"listener.name.in.plain.sasl.jaas.config":         module + `"user_a"="1" "user_b"="\"2" username="i" password="3" "user_i"="3";`,
+		"listener.name.controller.plain.sasl.jaas.config": module + `username="c" password="4,5" "user_c"="4,5";`,
+	} {
+		if got := b.Text(key); got != want {
+			t.Errorf("%s=%s", key, got)
+		}
+	}
+	if got := loadError(t, securedOptions("KAFKA_CLIENT_USERS=a,b", "KAFKA_CLIENT_PASSWORDS=secret")); !strings.Contains(got, "one password for each") || strings.Contains(got, "secret") {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,34 @@
+package jaas
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+)
+
+const file = `// users
+KafkaServer{a.B required user_a="x};" /* old */ k=v;
+  c.D optional;};
+"internal.KafkaServer" { e.F required; };`
+
+func TestFileHasSectionsOfModules(t *testing.T) {
+	sections, err := ParseFile(file)
+	if got := fmt.Sprint(sections); err != nil || got != "map[KafkaServer:[{a.B map[k:v user_a:x};]} {c.D map[]}] internal.KafkaServer:[{e.F map[]}]]" {
+		t.Errorf("%s, %v", got, err)
+	}
+	for _, bad := range []string{"A", "A {", "A { m required };", "A { m required; }", "A {}; A {};", "{ m required; };"} {
+		if _, err := ParseFile(bad); err == nil {
+			t.Errorf("%q is accepted", bad)
+		}
+	}
+}
+
+func FuzzParseFile(f *testing.F) {
+	f.Add(file)
+	quotesNothing := regexp.MustCompile(`^expected [a-z ,'{;=]{1,50} at byte \d+$`)
+	f.Fuzz(func(t *testing.T, text string) {
+		if _, err := ParseFile(text); err != nil && !quotesNothing.MatchString(err.Error()) {
+			t.Error(err)
+		}
+	})
+}

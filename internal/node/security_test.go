@@ -1,0 +1,106 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/config"
+	"barnabas/internal/credentials/ca/catest"
+	"barnabas/internal/credentials/jaas"
+	"barnabas/internal/credentials/tlsconfig"
+	"barnabas/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+)
+
+func securedConfig(t *testing.T, authority *catest.Authority, overrides ...string) *config.Broker {
+	t.Helper()
+	for key, value := range authority.Properties("node") {
+		overrides = append(overrides, key+"="+value)
+	}
+	c, _, err := config.Load(config.Options{Overrides: append(overrides, "log.dirs=/d", "barnabas.admin.listener=none", "sasl.enabled.mechanisms=PLAIN",
+		"sasl.jaas.config="+jaas.PlainModule+" required username=n password=p user_n=p;")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// No listener is bound here.
+func TestListenersWithoutAuthenticationAreNamedOnce(t *testing.T) {
+	var log bytes.Buffer
+	n := &Node{shared: &shared{log: slog.New(slog.NewTextHandler(&log, nil)), config: securedConfig(t, catest.New(t),
+		"listeners=A://:1,B://127.0.0.1:2,C://:3,D://:4,E://:5,CONTROLLER://localhost:6", "listener.name.d.ssl.client.auth=required",
+		"listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:SSL,D:SSL,E:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")}}
+	if err := n.openSecurity(); err != nil {
+		t.Fatal(err)
+	}
+	n.warnOfOpenListeners()
+	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `"[A://:1 C://:3]"`) {
+		t.Error(got)
+	}
+}
+
+func TestPeerAuthentication(t *testing.T) {
+	authority := catest.New(t)
+	memory := vfs.NewVolatile(time.Now)
+	n, err := Start(Options{AutoFormat: true, Log: slog.New(slog.DiscardHandler), NewFS: func() vfs.FS { return memory }, Config: securedConfig(t, authority,
+		"listeners=IN://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=IN:SSL,CONTROLLER:SASL_SSL",
+		"listener.name.controller.ssl.client.auth=required", "connections.max.reauth.ms=2000")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := n.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+	}()
+	connect := func(properties map[string]string, password string) (func() error, *bytes.Buffer) {
+		stores, err := tlsconfig.Load(properties)
+		if err != nil {
+			t.Fatal(err)
+		}
+		log := &bytes.Buffer{}
+		c := peer.NewClient(n.Address("CONTROLLER").String(), peer.Options{Security: &peer.Security{
+			TLS: stores.Client, SASL: plain.Auth{User: "n", Pass: password}.AsMechanism(), Log: slog.New(slog.NewTextHandler(log, nil)),
+		}})
+		t.Cleanup(c.Close)
+		return func() error { _, err := c.Do(t.Context(), kmsg.NewPtrDescribeClusterRequest()); return err }, log
+	}
+	stats := n.controller.server.Stats().Listeners[0]
+	for want, c := range map[string]struct {
+		properties map[string]string
+		password   string
+	}{
+		"Invalid username or password": {authority.Properties("peer"), "hunter2"},
+		"unknown authority":            {catest.New(t).Properties("peer"), "p"},
+		"certificate required":         {map[string]string{"ssl.truststore.location": authority.TrustStore}, "p"},
+	} {
+		do, log := connect(c.properties, c.password)
+		for range 20 {
+			if err := do(); !errors.Is(err, peer.ErrAuthentication) {
+				t.Fatalf("%s: %v", want, err)
+			}
+		}
+		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: %s", want, got)
+		}
+	}
+	if accepted := stats.Accepted.Load(); accepted > 20 {
+		t.Errorf("%d connections for 60 attempts", accepted)
+	}
+	do, _ := connect(authority.Properties("peer"), "p")
+	for stats.Authenticated.Load() < 3 { // beyond the end of the first session
+		if err := do(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}

@@ -1,0 +1,213 @@
+package kafkatest_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/credentials/ca"
+	"barnabas/internal/credentials/ca/catest"
+	"barnabas/internal/credentials/jaas"
+	"barnabas/internal/credentials/tlsconfig"
+	"barnabas/kafkatest"
+)
+
+type securityLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *securityLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *securityLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func (l *securityLog) option() kafkatest.Option {
+	return kafkatest.Logger(slog.New(slog.NewTextHandler(l, nil)))
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func awaitSecurity(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out waiting for " + what)
+		}
+	}
+}
+
+func presents(t *testing.T, address string, user map[string]string, want ca.Pair) bool {
+	t.Helper()
+	config, err := tlsconfig.Load(user)
+	noError(t, err)
+	conn, err := tls.Dial("tcp", address, config.Client("127.0.0.1"))
+	noError(t, err)
+	defer func() { _ = conn.Close() }()
+	return conn.ConnectionState().PeerCertificates[0].Equal(want.Certificate)
+}
+
+func metricsOf(t *testing.T, n *kafkatest.Node) string {
+	t.Helper()
+	response, err := http.Get("http://" + n.AdminAddr() + "/metrics")
+	noError(t, err)
+	page, err := io.ReadAll(response.Body)
+	noError(t, errors.Join(err, response.Body.Close()))
+	return string(page)
+}
+
+// Sessions are short, so the nodes keep connecting to each other with the stores of the moment.
+func TestAuthorityIsReplacedUnderLoad(t *testing.T) {
+	t.Parallel()
+	old, next, log := catest.New(t), catest.New(t), &securityLog{}
+	options, user := secured(old, "SASL_SSL")
+	both := slices.Concat(old.CertPEM, next.CertPEM)
+	user["ssl.truststore.location"] = catest.File(t, both)
+	keyStore := catest.File(t, old.Loopback("node").KeyStore())
+	cluster := kafkatest.StartCluster(t, 3, append(options, log.option(), kafkatest.Topic("t", 3, "min.insync.replicas=3"), kafkatest.Config("ssl.keystore.location", keyStore),
+		kafkatest.Config("connections.max.reauth.ms", "4000"), kafkatest.Config("listener.name.controller.ssl.client.auth", "required"))...)
+	producer := securedClient(t, cluster.Addrs(), user, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	produce := func() { noError(t, producer.ProduceSync(ctx, kgo.SliceRecord(make([]byte, 20_000))).FirstErr()) }
+	renewed := next.Loopback("node")
+	for i, step := range []struct {
+		path    string
+		content []byte
+	}{{old.TrustStore, both}, {keyStore, renewed.KeyStore()}, {old.TrustStore, next.CertPEM}} {
+		noError(t, os.Rename(catest.File(t, step.content), step.path))
+		awaitSecurity(t, "six listeners to load the file", func() bool {
+			produce()
+			return strings.Count(log.String(), "loaded a new TLS configuration") == 6*(i+1)
+		})
+	}
+	noError(t, cluster.Node(2).Restart())
+	for range 3 {
+		produce()
+	}
+	for _, address := range cluster.Addrs() {
+		if !presents(t, address, user, renewed) {
+			t.Errorf("%s has the old certificate", address)
+		}
+	}
+	if text := log.String(); strings.Contains(text, "cannot authenticate") {
+		t.Error(text)
+	}
+}
+
+func TestKeyStoreChangesByDynamicConfiguration(t *testing.T) {
+	t.Parallel()
+	authority, log := catest.New(t), &securityLog{}
+	options, user := secured(authority, "SASL_SSL")
+	n := kafkatest.Start(t, append(options, log.option(), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
+	admin := kadm.NewClient(securedClient(t, []string{n.Addr()}, user))
+	set := func(key, value string) string {
+		responses, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "listener.name.plaintext." + key, Value: &value}}, 1)
+		noError(t, err)
+		return fmt.Sprint(responses[0].Err, responses[0].ErrMessage)
+	}
+	path := catest.File(t, nil)
+	for range 2 { // a new path, then the same again
+		noError(t, os.Rename(catest.File(t, authority.Loopback("other").KeyStore()), path))
+		if got := set("ssl.keystore.location", path); !strings.Contains(got, "ssl.allow.dn.changes") {
+			t.Errorf("another subject: %s", got)
+		}
+		renewed := authority.Loopback("node")
+		noError(t, os.Rename(catest.File(t, renewed.KeyStore()), path))
+		if got := set("ssl.keystore.location", path); got != "<nil>" {
+			t.Fatal(got)
+		}
+		awaitSecurity(t, "the new certificate", func() bool { return presents(t, n.Addr(), user, renewed) })
+	}
+	if got := set("plain.sasl.jaas.config", "hunter2"); !strings.Contains(got, "restart the node") || strings.Contains(got, "hunter2") {
+		t.Errorf("a SASL key: %s", got)
+	}
+	expiry := fmt.Sprintf(`barnabas_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"} %d`, authority.Certificate.NotAfter.Unix())
+	if page := metricsOf(t, n); !strings.Contains(page, expiry) {
+		t.Errorf("no %s in %s", expiry, page)
+	}
+}
+
+func TestUsersComeFromTheJAASFile(t *testing.T) {
+	t.Parallel()
+	log := &securityLog{}
+	file := catest.File(t, fmt.Appendf(nil, `KafkaServer { %s required user_general=hunter2; };
+		plaintext.KafkaServer { %s required; %[1]s required user_alice=hunter2; };`, jaas.PlainModule, jaas.ScramModule))
+	_, user := secured(catest.New(t), "SASL_SSL")
+	authority := catest.New(t)
+	options, _ := secured(authority, "SSL")
+	user["ssl.truststore.location"] = authority.TrustStore
+	n := kafkatest.Start(t, append(options, log.option(), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:SSL"),
+		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("barnabas.jaas.file", file), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
+
+	// The probe of fast failover connects and sends nothing.
+	probe, err := net.Dial("tcp", n.Addr())
+	noError(t, err)
+	noError(t, probe.(*net.TCPConn).CloseWrite())
+	_, err = io.ReadAll(probe)
+	noError(t, errors.Join(err, probe.Close()))
+	const failures = `failed_authentication_total{listener="PLAINTEXT"} 0`
+	if !strings.Contains(metricsOf(t, n), failures) || strings.Contains(log.String(), "handshake") {
+		t.Errorf("a probe counts as a failure: %s", log)
+	}
+
+	for name, want := range map[string]error{"alice": nil, "general": kerr.SaslAuthenticationFailed} {
+		user["sasl.jaas.config"] = jaas.PlainModule + " required password=hunter2 username=" + name + ";"
+		if err := securedClient(t, []string{n.Addr()}, user).Ping(t.Context()); !errors.Is(err, want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if strings.Contains(metricsOf(t, n), failures) || strings.Contains(log.String(), "hunter2") {
+		t.Errorf("the failure is not counted, or the log has the password: %s", log)
+	}
+}
+
+func TestCVE_2025_27819_OnlyKnownLoginModulesAndClasses(t *testing.T) {
+	options, _ := secured(nil, "SASL_PLAINTEXT")
+	const prefix = "listener.name.plaintext.plain."
+	for _, c := range [][3]string{
+		{prefix + "sasl.jaas.config", `com.sun.security.auth.module.JndiLoginModule required user_a=hunter2;`, "the login module must be"},
+		{prefix + "sasl.jaas.config", `com.sun.security.auth.module.Krb5LoginModule required;`, "GSSAPI"},
+		{prefix + "sasl.jaas.config", jaas.PlainModule + ` required user_a="hunter2;`, "balanced quotes"},
+		{prefix + "sasl.jaas.config", jaas.PlainModule + ` required;`, "no users"},
+		{prefix + "sasl.server.callback.handler.class", "com.example.Ldap", "com.example.Ldap"},
+		{"sasl.enabled.mechanisms", "PLAIN,GSSAPI", "GSSAPI"},
+		{"sasl.mechanism.controller.protocol", "SCRAM-SHA-256", "must be in the listener's"},
+		{"principal.builder.class", "com.example.Builder", "principal.builder.class"},
+	} {
+		n, err := kafkatest.Open(append(options, kafkatest.Config(c[0], c[1]))...)
+		if err == nil {
+			noError(t, n.Stop())
+		}
+		if err == nil || !strings.Contains(err.Error(), c[2]) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s=%s: %v", c[0], c[1], err)
+		}
+	}
+}
