@@ -149,9 +149,9 @@ func TestKeyStoreChangesByDynamicConfiguration(t *testing.T) {
 	if got := set("plain.sasl.jaas.config", "hunter2"); !strings.Contains(got, "restart the node") || strings.Contains(got, "hunter2") {
 		t.Errorf("a SASL key: %s", got)
 	}
-	expiry := fmt.Sprintf(`barnabas_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"} %d`, authority.Certificate.NotAfter.Unix())
-	if page := metricsOf(t, n); !strings.Contains(page, expiry) {
-		t.Errorf("no %s in %s", expiry, page)
+	expiry := fmt.Sprintf(`barnabas_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"} %g`, float64(authority.Certificate.NotAfter.Unix()))
+	if !strings.Contains(metricsOf(t, n), expiry) {
+		t.Errorf("the metrics lack %s", expiry)
 	}
 }
 
@@ -160,10 +160,9 @@ func TestUsersComeFromTheJAASFile(t *testing.T) {
 	log := &securityLog{}
 	file := catest.File(t, fmt.Appendf(nil, `KafkaServer { %s required user_general=hunter2; };
 		plaintext.KafkaServer { %s required; %[1]s required user_alice=hunter2; };`, jaas.PlainModule, jaas.ScramModule))
-	_, user := secured(catest.New(t), "SASL_SSL")
 	authority := catest.New(t)
+	_, user := secured(authority, "SASL_SSL")
 	options, _ := secured(authority, "SSL")
-	user["ssl.truststore.location"] = authority.TrustStore
 	n := kafkatest.Start(t, append(options, log.option(), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:SSL"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("barnabas.jaas.file", file), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
 

@@ -3,8 +3,11 @@ package javaregex
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dlclark/regexp2/v2"
 )
 
 // Replacer is an expression with a replacement in the syntax of Java's Matcher: $1 and
@@ -81,16 +84,57 @@ func (r *Replacer) ReplaceFirst(text string) (string, error) {
 	if err != nil || spans == nil {
 		return text, err
 	}
+	return r.replace(text, [][]int{spans}), nil
+}
+
+// ReplaceAll replaces every match in text, as Matcher.replaceAll does, except that the linear
+// engine finds an empty match directly after another match only at the end of text.
+// The only error is ErrTooSlow.
+func (r *Replacer) ReplaceAll(text string) (string, error) {
+	matches, err := r.anywhere.findAll(text)
+	if err != nil {
+		return "", err
+	}
+	return r.replace(text, matches), nil
+}
+
+func (r *Replacer) replace(text string, matches [][]int) string {
 	var out strings.Builder
-	out.WriteString(text[:spans[0]])
-	for _, part := range r.parts {
-		out.WriteString(part.literal)
-		if i := 2 * part.group; i >= 0 && spans[i] >= 0 {
-			out.WriteString(text[spans[i]:spans[i+1]])
+	done := 0
+	for _, spans := range matches {
+		out.WriteString(text[done:spans[0]])
+		for _, part := range r.parts {
+			out.WriteString(part.literal)
+			if i := 2 * part.group; i >= 0 && spans[i] >= 0 {
+				out.WriteString(text[spans[i]:spans[i+1]])
+			}
+		}
+		done = spans[1]
+	}
+	out.WriteString(text[done:])
+	return out.String()
+}
+
+// findAll is find for all matches.
+func (e engine) findAll(text string) (matches [][]int, err error) {
+	if e.linear == nil {
+		match, err := e.backtracking.FindStringMatch(text)
+		for ; err == nil && match != nil; match, err = e.backtracking.FindNextMatch(match) {
+			matches = append(matches, groupSpans(match))
+		}
+		if err != nil {
+			return nil, ErrTooSlow
+		}
+		return matches, nil
+	}
+	matches = e.linear.FindAllStringSubmatchIndex(text, -1)
+	if n := len(matches); n > 0 && matches[n-1][0] < len(text) && matches[n-1][1] == len(text) && e.linear.MatchString("") {
+		// The character in front keeps ^ from matching.
+		if again, err := regexp.MatchString(`\Ax(?:`+e.linear.String()+`)\z`, "x"); again && err == nil {
+			matches = append(matches, slices.Repeat([]int{len(text)}, len(matches[0])))
 		}
 	}
-	out.WriteString(text[spans[1]:])
-	return out.String(), nil
+	return matches, nil
 }
 
 // groupNames returns the names of the groups, by number.
@@ -114,7 +158,10 @@ func (e engine) find(text string) ([]int, error) {
 	if match == nil {
 		return nil, nil
 	}
-	var spans []int
+	return groupSpans(match), nil
+}
+
+func groupSpans(match *regexp2.Match) (spans []int) {
 	for _, group := range match.Groups() {
 		start, length := -1, 0
 		if len(group.Captures) > 0 {
@@ -122,5 +169,5 @@ func (e engine) find(text string) ([]int, error) {
 		}
 		spans = append(spans, start, start+length)
 	}
-	return spans, nil
+	return spans
 }
