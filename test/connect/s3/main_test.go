@@ -50,7 +50,7 @@ func judge(t *testing.T, minio *kit.MinIO, program string, args ...string) strin
 	out, err := kit.RunLakeReaders(`
 import datetime as dt, decimal, glob, gzip, json, os, sys, duckdb, pyarrow.fs, pyarrow.parquet
 endpoint, access, secret, bucket, directory, *args = sys.argv[1:]
-s3 = pyarrow.fs.S3FileSystem(endpoint_override=endpoint, access_key=access, secret_key=secret, region="us-east-1")
+s3 = pyarrow.fs.S3FileSystem(endpoint_override=endpoint, access_key=access, secret_key=secret, region="us-east-1", request_timeout=120, connect_timeout=120)
 os.chdir(directory)
 for info in s3.get_file_info(pyarrow.fs.FileSelector(bucket, recursive=True)):
     if info.is_file:

@@ -81,7 +81,8 @@ func TestEachRecordOnceWhileWorkersAreKilledAndFrozen(t *testing.T) {
 	p.Disrupt(20, *seed, minio)
 	stop()
 	count := records.count
-	defer p.Stream(records.next)() // Rotation by count or record time needs later records.
+	stop = p.Stream(records.next) // Rotation by count or record time needs later records.
 	p.AwaitCommitted()
+	stop()
 	expectOnce(p, minio, count)
 }
