@@ -25,6 +25,26 @@ func InstallMirror() (string, error) {
 	}, "plugins")
 }
 
+// installMirrorMaker returns a directory with all jars of MirrorVersion. The main class of that
+// release, unlike its connectors, does not run with those of ApacheVersion.
+func installMirrorMaker() (string, error) {
+	return installed([]string{"mirror-maker", MirrorVersion}, func(dir string) error {
+		pom := fmt.Sprintf(`<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>barnabas.test</groupId><artifactId>mirror-maker</artifactId><version>1</version>
+  <dependencies>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>%s</version></dependency>
+    <dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.5</version></dependency>
+  </dependencies>
+</project>
+`, MirrorVersion)
+		if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
+			return err
+		}
+		return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"})
+	}, "libs")
+}
+
 // MirrorMaker is a dedicated MirrorMaker of either kind as a process.
 type MirrorMaker struct {
 	file string // without extension
@@ -61,15 +81,12 @@ func (m *MirrorMaker) Launch(s Server, args ...string) (err error) {
 	case *Barnabas:
 		line = []string{s.Binary, "connect-mirror-maker"}
 	case *Apache:
-		plugins, err := InstallMirror()
-		if err == nil {
-			line, err = s.workerCommand(WorkerOptions{})
-		}
+		jars, err := installMirrorMaker()
 		if err != nil {
 			return err
 		}
-		line[len(line)-2] += string(os.PathListSeparator) + filepath.Join(plugins, "mirror", "*")
-		line[len(line)-1] = "org.apache.kafka.connect.mirror.MirrorMaker"
+		// The last class path counts.
+		line = s.java("384m", "INFO", fastStart, "-cp", filepath.Join(jars, "*"), "org.apache.kafka.connect.mirror.MirrorMaker").Args
 	}
 	m.proc, err = startProcess(m.LogFile(), line[0], nil, append(append(line[1:], m.file+".properties"), args...)...)
 	return err
