@@ -210,3 +210,20 @@ func TestCVE_2025_27819_OnlyKnownLoginModulesAndClasses(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificatesGivePrincipals(t *testing.T) {
+	t.Parallel()
+	authority := catest.New(t)
+	options, _ := secured(authority, "SSL")
+	n := kafkatest.Start(t, append(options, kafkatest.Config("ssl.client.auth", "requested"), kafkatest.Config("ssl.principal.mapping.rules", "RULE:^CN=(A.*|node)$/$1/L,DEFAULT"),
+		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("super.users", "User:node;User:admin;User:CN=b\\,c"))...)
+	for name, want := range map[string]error{"ADMIN": nil, "b,c": nil, "admin": kerr.TopicAuthorizationFailed, "": kerr.TopicAuthorizationFailed} {
+		user := authority.Properties(name)
+		if user["security.protocol"] = "SSL"; name == "" {
+			delete(user, "ssl.keystore.location")
+		}
+		if _, err := kadm.NewClient(securedClient(t, []string{n.Addr()}, user)).CreateTopic(t.Context(), 1, 1, nil, fmt.Sprintf("t%x", name)); !errors.Is(err, want) {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}

@@ -48,20 +48,46 @@ func TestListenersWithoutAuthenticationAreNamedOnce(t *testing.T) {
 	}
 }
 
-func TestPeerAuthentication(t *testing.T) {
-	authority := catest.New(t)
+func startSecured(t *testing.T, cluster Cluster, c *config.Broker) *Node {
+	t.Helper()
 	memory := vfs.NewVolatile(time.Now)
-	n, err := Start(Options{AutoFormat: true, Log: slog.New(slog.DiscardHandler), NewFS: func() vfs.FS { return memory }, Config: securedConfig(t, authority,
-		"listeners=IN://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=IN:SSL,CONTROLLER:SASL_SSL",
-		"listener.name.controller.ssl.client.auth=required", "connections.max.reauth.ms=2000")})
+	n, err := Start(Options{AutoFormat: true, Cluster: cluster, Log: slog.New(slog.DiscardHandler), NewFS: func() vfs.FS { return memory }, Config: c})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		if err := n.Stop(context.Background()); err != nil {
 			t.Error(err)
 		}
-	}()
+	})
+	select {
+	case <-n.Serving():
+	case <-time.After(time.Minute):
+		t.Fatalf("not ready: %s", n.readiness().WaitingFor)
+	}
+	return n
+}
+
+func TestBrokerSecuresAControllerListenerThatItDoesNotServe(t *testing.T) {
+	authority := catest.New(t)
+	const protocols, certificates = "listener.security.protocol.map=IN:PLAINTEXT,CONTROLLER:SASL_SSL", "listener.name.controller.ssl.client.auth=required"
+	first := startSecured(t, Cluster{}, securedConfig(t, authority, protocols, certificates, "listeners=IN://127.0.0.1:0,CONTROLLER://"+reservePort(t)))
+	cluster, err := ParseCluster(first.ClusterID(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	startSecured(t, cluster, securedConfig(t, authority, protocols, "listeners=IN://127.0.0.1:0", "node.id=2", "process.roles=broker",
+		"controller.quorum.bootstrap.servers="+first.Address("CONTROLLER").String()))
+	if first.controller.server.Stats().Listeners[0].Authenticated.Load() == 0 {
+		t.Error("the broker registered without authentication")
+	}
+}
+
+func TestPeerAuthentication(t *testing.T) {
+	authority := catest.New(t)
+	n := startSecured(t, Cluster{}, securedConfig(t, authority,
+		"listeners=IN://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=IN:SSL,CONTROLLER:SASL_SSL",
+		"listener.name.controller.ssl.client.auth=required", "connections.max.reauth.ms=2000"))
 	connect := func(properties map[string]string, password string) (func() error, *bytes.Buffer) {
 		stores, err := tlsconfig.Load(properties)
 		if err != nil {
