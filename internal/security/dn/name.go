@@ -8,7 +8,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"unicode/utf16"
 )
 
 type attribute struct {
@@ -73,19 +72,9 @@ func decode(v asn1.RawValue) (text []rune, ok bool) {
 		return nil, false
 	}
 	switch v.Tag {
-	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString:
+	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagT61String, asn1.TagBMPString:
+		// Java 17 reads all of them as UTF-8, also the last two, which are not.
 		return []rune(string(v.Bytes)), true
-	case asn1.TagT61String:
-		for _, b := range v.Bytes {
-			text = append(text, rune(b))
-		}
-		return text, true
-	case asn1.TagBMPString:
-		var units []uint16
-		for i := 0; i+1 < len(v.Bytes); i += 2 {
-			units = append(units, uint16(v.Bytes[i])<<8|uint16(v.Bytes[i+1]))
-		}
-		return utf16.Decode(units), len(v.Bytes)%2 == 0
 	}
 	return nil, false
 }

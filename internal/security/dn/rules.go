@@ -20,7 +20,7 @@ type rule struct {
 
 // ParseRules parses a comma-separated list of DEFAULT and RULE:pattern/replacement/[LU].
 func ParseRules(text string) (Rules, error) {
-	syntax := regexp.MustCompile(`^(?:DEFAULT\s*|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?)[^,]*)(?:,|$)`)
+	syntax := regexp.MustCompile(`^(?:DEFAULT\s*|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?)\s*)(?:,|$)`)
 	var rules Rules
 	for {
 		if text = strings.TrimLeft(text, ", \t\r\n"); text == "" {
