@@ -20,9 +20,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"barnabas/bench/table"
 	"barnabas/test/kit"
@@ -62,8 +64,12 @@ var workloads = []workload{
 	{"size", 0, (*trial).size},
 }
 
+var interrupted = make(chan os.Signal, 1)
+
 func main() {
 	flag.Parse()
+	// The run ends at its next poll and removes its data, which can be gigabytes.
+	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
 	if err := compare(); err != nil {
 		fmt.Fprintln(os.Stderr, "connect:", err)
 		os.Exit(1)

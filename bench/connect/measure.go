@@ -138,6 +138,9 @@ func pauseAfter(elapsed time.Duration) time.Duration {
 
 func (r *result) follow(w *kit.Worker, j job, window *proc.Window) error {
 	for advanced := time.Now(); r.end.records < j.records; time.Sleep(max(j.pause, pauseAfter(r.end.Wall))) {
+		if len(interrupted) > 0 {
+			return errors.New("interrupted")
+		}
 		records, err1 := j.delivered()
 		cost, err2 := window.CloseOn(w.PID())
 		if err := errors.Join(err1, err2, w.Crashed()); err != nil {
