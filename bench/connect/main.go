@@ -53,13 +53,13 @@ type workload struct {
 }
 
 var workloads = []workload{
-	{"snapshot", 1_200_000, func(t *trial) error { return t.snapshot("false") }},
-	{"snapshot-schemas", 400_000, func(t *trial) error { return t.snapshot("true") }},
-	{"log", 600_000, (*trial).log},
-	{"file", 12_000_000, (*trial).file},
+	{"snapshot", 800_000, func(t *trial) error { return t.snapshot("false") }},
+	{"snapshot-schemas", 240_000, func(t *trial) error { return t.snapshot("true") }},
+	{"log", 480_000, (*trial).log},
+	{"file", 6_000_000, (*trial).file},
 	{"growth", 1_500_000, (*trial).growth},
-	{"iceberg", 4_000_000, (*trial).iceberg},
-	{"mirror", 10_000_000, (*trial).mirror},
+	{"iceberg", 2_400_000, (*trial).iceberg},
+	{"mirror", 6_000_000, (*trial).mirror},
 	{"s3", 6_000_000, (*trial).s3},
 	{"size", 0, (*trial).size},
 }
