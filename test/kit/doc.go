@@ -24,6 +24,7 @@
 //	search.go   OpenSearch and Elasticsearch
 //	avro.go     fastavro, a reader of Avro files: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
+//	duckdb.go   DuckDB's command-line client: install
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR
