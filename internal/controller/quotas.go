@@ -18,8 +18,8 @@ func (c *Controller) AlterClientQuotas(ctx Context, req *kmsg.AlterClientQuotasR
 	answer := req.ResponseKind().(*kmsg.AlterClientQuotasResponse)
 	row := func(entry *kmsg.AlterClientQuotasRequestEntry, r *refusal) {
 		out := kmsg.AlterClientQuotasResponseEntry{ErrorCode: int16(r.code), ErrorMessage: r.text()}
-		for _, part := range entry.Entity {
-			out.Entity = append(out.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name})
+		for _, part := range quotaEntity(entry) {
+			out.Entity = append(out.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.EntityType, Name: part.EntityName})
 		}
 		answer.Entries = append(answer.Entries, out)
 	}
