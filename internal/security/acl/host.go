@@ -85,12 +85,18 @@ func ParseCIDR(text string) (netip.Prefix, error) {
 
 func parseCIDR6(text, address, length string) (netip.Prefix, error) {
 	bits, err := strconv.Atoi(length)
-	if err != nil || bits < 0 || bits > 128 {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", text)
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - invalid prefix length", text)
+	}
+	if bits < 0 || bits > 128 {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - prefix length must be between 0 and 128", text)
 	}
 	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"))
-	if err != nil || !ip.Is6() || ip.Is4In6() {
+	if err != nil {
 		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", address)
+	}
+	if !ip.Is6() || ip.Is4In6() {
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - not an IPv6 address", address)
 	}
 	return ip.WithZone("").Prefix(bits)
 }
