@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/run"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tools/acls"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/connectors"
@@ -94,6 +95,7 @@ func commands() []command {
 		{"Cluster", "replica-verification", "kafka-replica-verification", "check that the replicas of partitions hold the same batches", direct(reassign.ReplicaVerification)},
 		{"Cluster", "log-dirs", "kafka-log-dirs", "list the replicas in each log directory, with their sizes", waits("log-dirs", cluster.LogDirs)},
 		{"Cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", configs.ClientMetrics)},
+		{"Security", "acls", "kafka-acls", "list, add and remove access control lists", waits("acls", acls.ACLs)},
 		{"Files", "dump-log", "kafka-dump-log", "print log segments, indexes and snapshots", dumpLog},
 		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure producer throughput and latency", direct(perf.Producer)},
 		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure consumer throughput", direct(perf.Consumer)},

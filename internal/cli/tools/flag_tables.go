@@ -4,6 +4,7 @@ import (
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/completion"
 	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tools/acls"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/connectors"
@@ -24,7 +25,7 @@ import (
 func Completion() map[string]completion.Command {
 	out := map[string]completion.Command{}
 	for name, set := range map[string]*options.Set{
-		"topics": topics.TopicsOptions(), "console-producer": console.ProducerOptions(), "console-consumer": console.ConsumerOptions(),
+		"acls": acls.Options(), "topics": topics.TopicsOptions(), "console-producer": console.ProducerOptions(), "console-consumer": console.ConsumerOptions(),
 		"consumer-groups": groups.ConsumerGroupsOptions(), "groups": groups.GroupsOptions(), "configs": configs.ConfigsOptions(),
 		"client-metrics": configs.ClientMetricsOptions(), "get-offsets": records.GetOffsetsOptions(), "delete-records": records.DeleteRecordsOptions(),
 		"log-dirs": cluster.LogDirsOptions(), "broker-api-versions": cluster.BrokerAPIVersionsOptions(), "consumer-perf-test": perf.ConsumerOptions(),

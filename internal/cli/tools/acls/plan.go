@@ -1,0 +1,190 @@
+package acls
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
+)
+
+// Kafka's names of the values of each enumeration, by their code on the wire.
+const (
+	resourceTypes = "UNKNOWN ANY TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER"
+	patternTypes  = "UNKNOWN ANY MATCH LITERAL PREFIXED"
+	permissions   = "UNKNOWN ANY DENY ALLOW"
+	operations    = "UNKNOWN ANY ALL READ WRITE CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS " +
+		"IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS TWO_PHASE_COMMIT"
+)
+
+func codeOf[T ~int8](enumeration, name string) T {
+	return T(max(0, slices.Index(strings.Fields(enumeration), name)))
+}
+
+func nameOf[T ~int8](enumeration string, code T) string {
+	names := strings.Fields(enumeration)
+	if code < 0 || int(code) >= len(names) {
+		code = 0
+	}
+	return names[code]
+}
+
+// pattern is a resource pattern, or a filter of patterns.
+type pattern struct {
+	ResourceType string `json:"resourceType"`
+	Name         string `json:"name"`
+	PatternType  string `json:"patternType"`
+}
+
+func (p pattern) String() string {
+	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", p.ResourceType, tool.Printable(p.Name), p.PatternType)
+}
+
+// entry is an ACL without its resource pattern.
+type entry struct {
+	Principal      string `json:"principal"`
+	Host           string `json:"host"`
+	Operation      string `json:"operation"`
+	PermissionType string `json:"permissionType"`
+}
+
+func (e entry) String() string {
+	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", tool.Printable(e.Principal), tool.Printable(e.Host), e.Operation, e.PermissionType)
+}
+
+// aclSet holds entries by pattern.
+type aclSet map[pattern][]entry
+
+// patterns returns the patterns in order, and sorts the entries of each without duplicates.
+func (s aclSet) patterns() []pattern {
+	for p, entries := range s {
+		slices.SortFunc(entries, func(a, b entry) int {
+			return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.PermissionType, b.PermissionType))
+		})
+		s[p] = slices.Compact(entries)
+	}
+	return slices.SortedFunc(maps.Keys(s), func(a, b pattern) int {
+		return cmp.Or(cmp.Compare(a.ResourceType, b.ResourceType), cmp.Compare(a.Name, b.Name), cmp.Compare(a.PatternType, b.PatternType))
+	})
+}
+
+// parseOperation accepts DescribeConfigs in any case, and DESCRIBE_CONFIGS, which the tool prints.
+func parseOperation(text string) string {
+	plain := func(s string) string { return strings.ReplaceAll(strings.TrimSpace(s), "_", "") }
+	for name := range strings.FieldsSeq(operations) {
+		if strings.EqualFold(plain(name), plain(text)) {
+			return name
+		}
+	}
+	return "UNKNOWN"
+}
+
+func supportedOperations(resourceType string) []string {
+	return strings.Fields("ALL " + map[string]string{
+		"TOPIC":            "READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
+		"GROUP":            "READ DELETE DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
+		"CLUSTER":          "CREATE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE",
+		"TRANSACTIONAL_ID": "WRITE DESCRIBE TWO_PHASE_COMMIT",
+		"DELEGATION_TOKEN": "DESCRIBE",
+		"USER":             "CREATE_TOKENS DESCRIBE_TOKENS",
+	}[resourceType])
+}
+
+func usageError(format string, args ...any) error {
+	return &tool.UsageError{Text: fmt.Sprintf(format, args...)}
+}
+
+func principals(set *options.Set, option string) (all []string, err error) {
+	for _, p := range set.All(option) {
+		if p = strings.TrimSpace(p); !strings.Contains(p, ":") {
+			return nil, tool.IllegalArgument("expected a string in format principalType:principalName but got %s", p)
+		}
+		all = append(all, p)
+	}
+	return tool.SortedSet(all), nil
+}
+
+// resources returns the patterns that the options name.
+func resources(set *options.Set, patternType string) (all []pattern) {
+	for _, r := range [][2]string{{"topic", "TOPIC"}, {"group", "GROUP"}, {"transactional-id", "TRANSACTIONAL_ID"}, {"delegation-token", "DELEGATION_TOKEN"}, {"user-principal", "USER"}} {
+		for _, name := range set.All(r[0]) {
+			if r[0] != "transactional-id" {
+				name = strings.TrimSpace(name)
+			}
+			all = append(all, pattern{r[1], name, patternType})
+		}
+	}
+	if set.Has("cluster") && patternType == "LITERAL" || set.Has("idempotent") {
+		all = append(all, pattern{"CLUSTER", "kafka-cluster", "LITERAL"})
+	}
+	return all
+}
+
+// operationsFor returns the operations that the options ask for on a type of resource.
+func operationsFor(set *options.Set, resourceType string) (names []string) {
+	if set.Has("producer") {
+		names = strings.Fields(map[string]string{"TOPIC": "WRITE DESCRIBE CREATE", "TRANSACTIONAL_ID": "WRITE DESCRIBE"}[resourceType])
+	}
+	if set.Has("consumer") {
+		names = append(names, strings.Fields(map[string]string{"TOPIC": "READ DESCRIBE", "GROUP": "READ"}[resourceType])...)
+	}
+	if set.Has("idempotent") && resourceType == "CLUSTER" {
+		names = append(names, "IDEMPOTENT_WRITE")
+	}
+	if !set.HasAny("producer", "consumer", "operation") {
+		return []string{"ALL"}
+	}
+	for _, text := range set.All("operation") {
+		names = append(names, parseOperation(text))
+	}
+	return names
+}
+
+// subjects returns an entry without an operation for each principal and host.
+func subjects(set *options.Set) (all []entry, err error) {
+	for _, kind := range []string{"allow", "deny"} {
+		names, err := principals(set, kind+"-principal")
+		if err != nil {
+			return nil, err
+		}
+		hosts := set.All(kind + "-host")
+		if len(hosts) == 0 {
+			hosts = []string{"*"}
+		}
+		for _, principal := range names {
+			for _, host := range hosts {
+				all = append(all, entry{Principal: principal, Host: strings.TrimSpace(host), PermissionType: strings.ToUpper(kind)})
+			}
+		}
+	}
+	return all, nil
+}
+
+// plan returns what --add adds or --remove removes. Without a principal the patterns have no entries.
+func plan(set *options.Set, patternType string) (aclSet, error) {
+	who, err := subjects(set)
+	if err != nil {
+		return nil, err
+	}
+	planned := aclSet{}
+	for _, p := range resources(set, patternType) {
+		for _, op := range operationsFor(set, p.ResourceType) {
+			if valid := supportedOperations(p.ResourceType); !slices.Contains(valid, op) {
+				return nil, usageError("ResourceType %s only supports operations [%s]", p.ResourceType, strings.Join(valid, ", "))
+			}
+			entries := planned[p]
+			for _, e := range who {
+				e.Operation = op
+				entries = append(entries, e)
+			}
+			planned[p] = entries
+		}
+	}
+	if len(planned) == 0 {
+		return nil, usageError("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
+	}
+	return planned, nil
+}
