@@ -38,7 +38,9 @@ func NewCompressor(name string, level int) (c *Compressor, err error) {
 	case "zstd":
 		c.codec = format.Zstd
 		c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)), zstd.WithEncoderConcurrency(1),
-			zstd.WithWindowSize(2*pageSize), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
+			zstd.WithWindowSize(2*pageSize), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true),
+			// At the fastest level, pages without repeats, such as ids in hexadecimal, would otherwise be stored as they are.
+			zstd.WithAllLitEntropyCompression(true))
 	case "lz4", "lz4_raw":
 		c.codec, c.lz4 = format.Lz4Raw, &lz4.Compressor{}
 	default:

@@ -229,6 +229,17 @@ func TestBufferedIsCloseToTheMemoryHeld(t *testing.T) {
 	}
 }
 
+func TestZstdCompressesTextWithoutRepeats(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var page []byte
+	for len(page) < pageSize {
+		page = appendByteArray(page, fmt.Sprintf("%x%x", r.Uint64(), r.Uint64()))
+	}
+	if size := len(must(must(NewCompressor("zstd", 0)).compress(page))); size > len(page)*2/3 {
+		t.Errorf("%d bytes become %d", len(page), size)
+	}
+}
+
 func FuzzConversions(f *testing.F) {
 	for _, s := range []string{`1`, `"1e5"`, `"2020-01-01 00:00"`, `{"a":[]}`, `-0.0`, `"NaN"`} {
 		f.Add([]byte(s))
