@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"barnabas/internal/connectors/connectortest"
 )
 
 // Keys change several times within a commit and move between partitions, in every form of change event.
@@ -66,4 +68,16 @@ func TestDebeziumEventsGetNativeTypes(t *testing.T) {
 	wantError(t, k.try(event("", "t", "null", "null")), true, "truncate")
 	wantError(t, k.try(`{"other":1} => `), true, "no valid id")
 	wantError(t, start(t, "tables=cdc.keyless", "tables.upsert-mode-enabled=true").try(`{"id":1}`), true, "default-id-columns")
+}
+
+func TestTopicRoutesTombstones(t *testing.T) {
+	k := start(t, "tables.dynamic-enabled=true", "tables.route-field=$topic", "tables.upsert-mode-enabled=true")
+	for offset, c := range [][2]string{{"topic.none", ""}, {"topic.a", `{"id":1}`}, {"topic.b", `{"id":1}`}, {"topic.a", ""}} {
+		r := connectortest.Record("in", 0, int64(offset), value(`{"id":1}`), value(c[1]))
+		r.Topic = c[0] // as after RegexRouter
+		check(t, k.Put(t.Context(), k.sink, r))
+	}
+	k.commit()
+	wantRows(t, "topic.a")
+	wantRows(t, "topic.b", `{"id":1}`)
 }

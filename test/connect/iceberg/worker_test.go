@@ -100,7 +100,8 @@ func (p *platform) waitOffsets(name string, done func(partition int, offset int6
 func TestEachRecordIsOnceDespiteKillsAndFreezes(t *testing.T) {
 	p := startPlatform(t, 3)
 	p.connect("log", 3, "tables.default-partition-by=bucket(id, 2)", "tables.auto-create-props.commit.manifest.min-count-to-merge=10")
-	p.connect("mirror", 2, "tables.upsert-mode-enabled=true", "tables.auto-create-props.commit.manifest.min-count-to-merge=10")
+	// Fewer commits, because Java's generic reader reads every equality delete file again for each data file.
+	p.connect("mirror", 2, "tables.upsert-mode-enabled=true", "control.commit.interval-ms=4000", "tables.auto-create-props.commit.manifest.min-count-to-merge=10")
 
 	var log []string
 	var ends [partitions]int64
@@ -114,7 +115,7 @@ func TestEachRecordIsOnceDespiteKillsAndFreezes(t *testing.T) {
 			case <-stop: // Each partition ends in a row, which both tables record.
 				last--
 				id, row = last, fmt.Sprintf(`{"id":%d,"n":%d}`, last, n)
-			default:
+			case <-time.After(5 * time.Millisecond): // This leaves the CPU to the workers.
 				if r.IntN(5) == 0 {
 					row = ""
 				}
@@ -144,8 +145,7 @@ func TestEachRecordIsOnceDespiteKillsAndFreezes(t *testing.T) {
 			check(t, errors.Join(w.Kill(), w.Launch()))
 		} else {
 			check(t, w.Freeze())
-			advance("log") // The frozen tasks may have had a commit on its way.
-			advance("log")
+			advance("log") // Other workers have taken over its partitions.
 			check(t, w.Thaw())
 		}
 		switch round {
@@ -162,8 +162,8 @@ func TestEachRecordIsOnceDespiteKillsAndFreezes(t *testing.T) {
 		p.waitOffsets(name, func(i int, offset int64) bool { return offset == ends[i] })
 	}
 	wantRows(t, "workers.log", log...)
+	t.Logf("the log has its %d rows at %s", len(log), time.Now().Format(time.TimeOnly))
 	wantRows(t, "workers.mirror", slices.Collect(maps.Values(mirror))...)
-	t.Logf("%d rows in the log, %d in the mirror", len(log), len(mirror))
 }
 
 func TestWorkerFollowsARecreatedTopicAndAReset(t *testing.T) {
