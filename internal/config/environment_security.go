@@ -27,18 +27,25 @@ func (s settings) readSecurityVariable(v variable, n *notes) (handled bool, err 
 	store := strings.ToLower(strings.Split(strings.TrimPrefix(v.name, "KAFKA_SSL_"), "_")[0])
 	switch v.name {
 	case "KAFKA_OPTS":
-		options := strings.Fields(value)
+		options, read := strings.Fields(value), 0
 		for _, option := range slices.Backward(options) {
-			if path, ok := strings.CutPrefix(option, "-Djava.security.auth.login.config="); ok {
-				value = strings.TrimPrefix(strings.Trim(path, `="'`), "file:")
+			property, text, _ := strings.Cut(option, "=")
+			switch value = strings.Trim(text, `="'`); property {
+			case "-Djava.security.auth.login.config":
+				value = strings.TrimPrefix(value, "file:")
 				set("barnabas.jaas.file")
-				if len(options) > 1 {
-					n.warn(v.origin(), v.name, "has options for a JVM beside java.security.auth.login.config, and there is no JVM")
-				}
-				return true, nil
+			case "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls":
+				value = strings.Trim(text, `"'`) // a URL may end in an equals sign
+				set("barnabas.oauthbearer.allowed.urls")
+			default:
+				continue
 			}
+			read++
 		}
-		return false, nil
+		if read > 0 && read < len(options) {
+			n.warn(v.origin(), v.name, "has options for a JVM beside those for JAAS and OAUTHBEARER, and there is no JVM")
+		}
+		return read > 0, nil
 	case "KAFKA_SSL_KEYSTORE_FILENAME", "KAFKA_SSL_TRUSTSTORE_FILENAME":
 		value = filepath.Join(secretsDir, value)
 		set("ssl." + store + ".location")

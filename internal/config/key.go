@@ -100,8 +100,6 @@ const (
 	needsKerberos
 	needsAssertions
 	loginOnDemand
-	needsSecurity
-	refusedSecurity
 	refusedPolicy
 	refusedPrincipalBuilder
 	refusedTiering
@@ -109,7 +107,7 @@ const (
 
 // Refused says whether a node does not start when the key is set to something
 // else than its default.
-func (s Status) Refused() bool { return s >= refusedSecurity }
+func (s Status) Refused() bool { return s >= refusedPolicy }
 
 // Reason says why a key that is set has no effect, or why it is refused.
 func (s Status) Reason() string {
@@ -128,10 +126,6 @@ func (s Status) Reason() string {
 		return "tiered storage is not part of this release"
 	case needsQuotaCallback:
 		return "Java classes cannot be loaded; the quotas that are set with barnabas configs apply"
-	case needsSecurity:
-		return "TLS, SASL and delegation tokens are not part of this release"
-	case refusedSecurity:
-		return "TLS, SASL and authorization are not part of this release, and ignoring the setting would leave the node unprotected"
 	case needsKerberos:
 		return "GSSAPI (Kerberos) is not supported"
 	case needsAssertions:

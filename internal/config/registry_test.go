@@ -197,7 +197,7 @@ func checkField(t *testing.T, k *Key, key string, typ reflect.Type) {
 		return
 	}
 	want := map[Type][]reflect.Kind{
-		Boolean: {reflect.Bool}, String: {reflect.String}, Int: {reflect.Int, reflect.Int32, reflect.Int64}, Short: {reflect.Int},
+		Boolean: {reflect.Bool}, String: {reflect.String}, Password: {reflect.String}, Int: {reflect.Int, reflect.Int32, reflect.Int64}, Short: {reflect.Int},
 		Long: {reflect.Int64}, Double: {reflect.Float64}, List: {reflect.Slice},
 	}[k.Type]
 	for _, kind := range want {

@@ -44,7 +44,7 @@ func TestSecuritySettingsThatNoListenerUsesAreNamed(t *testing.T) {
 }
 
 func TestSecurityVariablesOfTheImages(t *testing.T) {
-	b, warnings := mustLoad(t, securedOptions("KAFKA_OPTS=-Djava.security.auth.login.config=/j.conf", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
+	b, warnings := mustLoad(t, securedOptions("KAFKA_OPTS=-Djava.security.auth.login.config=/j.conf -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file:/a,file:/b=", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
 		"KAFKA_CERTIFICATE_PASSWORD=p", "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_CLIENT_USERS=a,b", "KAFKA_CLIENT_PASSWORDS_FILE="+writeFile(t, "p", `1,"2`),
 		"KAFKA_INTER_BROKER_USER=i", "KAFKA_INTER_BROKER_PASSWORD=3", "KAFKA_CONTROLLER_USER=c", "KAFKA_CONTROLLER_PASSWORD=4,5"))
 	if len(warnings) > 0 {
@@ -52,7 +52,7 @@ func TestSecurityVariablesOfTheImages(t *testing.T) {
 	}
 	const module = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	for key, want := range map[string]string{
-		"barnabas.jaas.file": "/j.conf", "ssl.keystore.location": "/etc/kafka/secrets/k.jks", "ssl.truststore.password": "p",
+		"barnabas.jaas.file": "/j.conf", "barnabas.oauthbearer.allowed.urls": "file:/a,file:/b=", "ssl.keystore.location": "/etc/kafka/secrets/k.jks", "ssl.truststore.password": "p",
 		"listener.name.in.ssl.client.auth": "required", "sasl.enabled.mechanisms": "PLAIN",
 		"listener.name.in.plain.sasl.jaas.config":         module + `"user_a"="1" "user_b"="\"2" username="i" password="3" "user_i"="3";`,
 		"listener.name.controller.plain.sasl.jaas.config": module + `username="c" password="4,5" "user_c"="4,5";`,
