@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/metarec"
 	"barnabas/internal/peer"
 	"barnabas/internal/quorum"
 	"barnabas/internal/raft"
@@ -33,6 +34,8 @@ type Cluster struct {
 	// InitialControllers are the first voters of a new cluster with dynamic voters. It is
 	// empty for static voters and for a node that joins a running cluster.
 	InitialControllers raft.VoterSet
+	// Credentials are the first SCRAM users of a new cluster.
+	Credentials []metarec.Versioned
 }
 
 // ParseCluster reads a cluster id and a list of id@host:port[:directory-id]. A directory id
@@ -89,6 +92,7 @@ func (d *directories) format(o Options, peers peer.Options) error {
 		FS: d.newFS(), ClusterID: o.Cluster.ID, IgnoreFormatted: true, NodeID: c.Node.ID,
 		LogDirs: c.Node.LogDirs, MetadataDir: c.Node.MetadataLogDir, Controller: c.Node.IsController,
 		Levels: quorum.ServedLevels(kafka.LatestMetadataVersion), Now: o.Clock.Now, Random: rand.Reader,
+		Records: o.Cluster.Credentials,
 	}
 	var err error
 	if f.Voters, err = d.firstVoters(o, peers); err != nil {

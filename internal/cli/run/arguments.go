@@ -11,7 +11,7 @@ import (
 )
 
 const about = `Usage: barnabas server [server.properties] [--override key=value]... [--memory SIZE]
-                       [--auto-format [--cluster-id ID] [--initial-controllers LIST]]
+                       [--auto-format [--cluster-id ID] [--initial-controllers LIST] [--add-scram USER]...]
 
 Runs a node. Without a configuration file, the node is a combined broker and controller
 and formats its log directory at the first start. The variables KAFKA_CFG_*, KAFKA_* and
@@ -33,6 +33,7 @@ func Options() *options.Set {
 		options.Option{Name: "auto-format", Help: "Format log directories that are new. A directory that holds data is refused."},
 		valued("cluster-id", "id", "The cluster to format for; required if there are other nodes. (default: KAFKA_CLUSTER_ID or CLUSTER_ID)"),
 		valued("initial-controllers", "list", "The first voters of a new cluster, the same on every node: id@host:port[:directory-id],... (default: KAFKA_INITIAL_CONTROLLERS)"),
+		valued("add-scram", "user", "A first SCRAM user of a new cluster, the same on every controller: SCRAM-SHA-512=[name=NAME,password=PASSWORD], or @FILE with one on each line. May be repeated."),
 		valued("default-log-dir", "directory", "The log directory to use if nothing sets log.dirs or log.dir."),
 		valued("memory", "size", "The soft memory limit, such as 512M, 512Mi or 2G. Requests may use a quarter of it. (default: GOMEMLIMIT, else three quarters of the cgroup's limit)"),
 		options.Option{Name: "h", Help: "The same as --help."},
@@ -46,6 +47,7 @@ type arguments struct {
 	overrides     []string
 	autoFormat    bool
 	formatting    config.Formatting
+	scramUsers    []string
 	defaultLogDir string
 	memory        string
 	version       bool
@@ -60,7 +62,7 @@ func parse(args []string) (arguments, error) {
 	a := arguments{
 		overrides: set.All("override"), autoFormat: set.Has("auto-format"), defaultLogDir: set.Get("default-log-dir"),
 		formatting: config.Formatting{ClusterID: set.Get("cluster-id"), InitialControllers: set.Get("initial-controllers")},
-		memory:     set.Get("memory"), version: set.Has("version"), help: set.HasAny("help", "h"),
+		scramUsers: set.All("add-scram"), memory: set.Get("memory"), version: set.Has("version"), help: set.HasAny("help", "h"),
 	}
 	rest := set.Rest()
 	if len(rest) > 0 {
@@ -75,6 +77,8 @@ func parse(args []string) (arguments, error) {
 		return a, errors.New("--auto-format takes no value") // the parser would drop "=false"
 	case a.formatting != config.Formatting{} && !a.autoFormat && a.file != "":
 		return a, errors.New("--cluster-id and --initial-controllers need --auto-format")
+	case len(a.scramUsers) > 0 && !a.autoFormat && a.file != "":
+		return a, errors.New("--add-scram needs --auto-format")
 	}
 	return a, nil
 }

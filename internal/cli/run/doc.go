@@ -8,6 +8,7 @@
 // Files:
 //
 //	arguments.go     the command line
+//	scram.go         --add-scram
 //	server.go        a node from start to end
 //	service.go       an HTTP service, such as the schema registry, from start to end
 //	welcome.go       the start line

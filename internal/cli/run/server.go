@@ -95,6 +95,9 @@ func configure(a arguments, environ []string, log *slog.Logger) (o node.Options,
 	if o.Cluster, err = node.ParseCluster(formatting.ClusterID, formatting.InitialControllers); err != nil {
 		return o, err
 	}
+	if o.Cluster.Credentials, err = readSCRAMUsers(a.scramUsers); err != nil {
+		return o, err
+	}
 	o.Config, warnings, err = config.Load(config.Options{
 		File: a.file, Environ: environ, Overrides: a.overrides,
 		DefaultLogDir: a.defaultLogDir, ClusterID: o.Cluster.ID, Controllers: o.Cluster.Addresses(),

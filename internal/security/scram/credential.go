@@ -12,6 +12,7 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"hash"
+	"io"
 	"math/big"
 
 	"barnabas/internal/security"
@@ -34,6 +35,16 @@ const (
 
 // Known reports whether h is one of the mechanisms.
 func (h Hash) Known() bool { return h == SHA256 || h == SHA512 }
+
+// HashNamed returns the mechanism of a name. For any other text, the result is not Known.
+func HashNamed(name string) Hash {
+	for _, h := range []Hash{SHA256, SHA512} {
+		if name == h.String() {
+			return h
+		}
+	}
+	return 0
+}
 
 // String is the name of a known mechanism.
 func (h Hash) String() string {
@@ -67,6 +78,18 @@ func (h Hash) SaltPassword(password string, salt []byte, iterations int32) ([]by
 	return pbkdf2.Key(h.new, password, salt, int(iterations), h.new().Size())
 }
 
+const saltBytes = 17
+
+// NewSalt draws 130 bits and writes them in base 36, as Kafka's tools do.
+func NewSalt(random io.Reader) ([]byte, error) {
+	bits := make([]byte, saltBytes)
+	if _, err := io.ReadFull(random, bits); err != nil {
+		return nil, err
+	}
+	bits[0] &= 3
+	return []byte(new(big.Int).SetBytes(bits).Text(36)), nil
+}
+
 // Keys returns what a server stores of a salted password.
 func (h Hash) Keys(salted []byte) (storedKey, serverKey []byte) {
 	return h.sum(h.mac(salted, "Client Key")), h.mac(salted, "Server Key")
@@ -97,9 +120,9 @@ func decoy(h Hash, model *Credential, name string) (*Credential, error) {
 	if model == nil {
 		model = &Credential{Iterations: MinIterations}
 	}
-	const saltBits, longestSalt = 130, 1024
+	const longestSalt = 1024
 	size, saltSize := h.new().Size(), min(len(model.Salt), longestSalt)
-	random, err := hkdf.Key(h.new, model.ServerKey, nil, "decoy "+name, 2*size+max(saltSize, saltBits/8+1))
+	random, err := hkdf.Key(h.new, model.ServerKey, nil, "decoy "+name, 2*size+max(saltSize, saltBytes))
 	if err != nil {
 		return nil, err
 	}
@@ -108,8 +131,6 @@ func decoy(h Hash, model *Credential, name string) (*Credential, error) {
 		c.Salt = c.Salt[:saltSize]
 		return c, nil
 	}
-	// Kafka's tools write 130 random bits in base 36.
-	c.Salt[0] &= 1<<(saltBits%8) - 1
-	c.Salt = []byte(new(big.Int).SetBytes(c.Salt[:saltBits/8+1]).Text(36))
-	return c, nil
+	c.Salt, err = NewSalt(bytes.NewReader(c.Salt))
+	return c, err
 }

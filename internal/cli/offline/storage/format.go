@@ -116,7 +116,7 @@ func parseAsk(args *argparse.Args, c *config.Broker, dynamic bool) (quorum.Level
 func (r *run) credentials(args *argparse.Args, mv kafka.MetadataVersion) ([]metarec.Versioned, error) {
 	var out []metarec.Versioned
 	for _, text := range args.Values("--add-scram") {
-		record, err := parseScram(text, r.random)
+		record, err := ParseSCRAM(text, r.random)
 		if err != nil {
 			return nil, err
 		}

@@ -1,55 +1,33 @@
 package storage
 
 import (
-	"crypto/hmac"
-	"crypto/pbkdf2"
-	"crypto/sha256"
-	"crypto/sha512"
 	"encoding/base64"
 	"fmt"
-	"hash"
 	"io"
 	"maps"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/metarec"
-)
-
-// scramMechanism is one of the two that Kafka knows.
-type scramMechanism struct {
-	name   string
-	number int8
-	hash   func() hash.Hash
-}
-
-func scramMechanisms() []scramMechanism {
-	return []scramMechanism{{"SCRAM-SHA-256", 1, sha256.New}, {"SCRAM-SHA-512", 2, sha512.New}}
-}
-
-// Limits of the iteration count.
-const (
-	minIterations = 4096
-	maxIterations = 16384
+	"barnabas/internal/security/scram"
 )
 
 // scramSince is the metadata.version that knows credentials: 3.5-IV2.
 const scramSince kafka.MetadataVersion = 11
 
-// parseScram reads an argument of --add-scram,
+// ParseSCRAM reads an argument of --add-scram,
 // MECHANISM=[name=…,password=…,salt="…",iterations=…], into a record. Fields are
-// divided at every comma, as Apache Kafka does: a password cannot hold one.
-func parseScram(arg string, random io.Reader) (*metarec.UserScramCredentialRecord, error) {
+// divided at every comma, as Apache Kafka does: a password cannot hold one. As
+// there, an error may quote the password.
+func ParseSCRAM(arg string, random io.Reader) (*metarec.UserScramCredentialRecord, error) {
 	name, config, ok := strings.Cut(strings.TrimSpace(arg), "=")
 	if !ok {
 		return nil, fmt.Errorf("Failed to find equals sign in SCRAM argument '%s'", arg)
 	}
-	mechanisms := scramMechanisms()
-	at := slices.IndexFunc(mechanisms, func(m scramMechanism) bool { return m.name == name })
-	if at < 0 {
+	mechanism := scram.HashNamed(name)
+	if !mechanism.Known() {
 		return nil, fmt.Errorf("The add-scram mechanism %s is not supported.", name)
 	}
 	if !strings.HasPrefix(config, "[") {
@@ -62,7 +40,7 @@ func parseScram(arg string, random io.Reader) (*metarec.UserScramCredentialRecor
 	if err != nil {
 		return nil, err
 	}
-	return scramRecord(mechanisms[at], fields, random)
+	return scramRecord(mechanism, fields, random)
 }
 
 // scramFields divides a=b,c="d".
@@ -83,14 +61,14 @@ func scramFields(config string) (map[string]string, error) {
 
 // scramRecord checks the fields in the order in which Apache Kafka complains, and
 // works out the keys that are stored (RFC 5802).
-func scramRecord(m scramMechanism, fields map[string]string, random io.Reader) (*metarec.UserScramCredentialRecord, error) {
+func scramRecord(m scram.Hash, fields map[string]string, random io.Reader) (*metarec.UserScramCredentialRecord, error) {
 	take := func(key string) (string, bool) {
 		value, ok := fields[key]
 		delete(fields, key)
 		return value, ok
 	}
 	r := metarec.NewUserScramCredentialRecord()
-	r.Mechanism, r.Iterations = m.number, minIterations
+	r.Mechanism, r.Iterations = int8(m), scram.MinIterations
 	name, ok := take("name")
 	if !ok {
 		return nil, fmt.Errorf("You must supply 'name' to add-scram")
@@ -133,7 +111,7 @@ func scramRecord(m scramMechanism, fields map[string]string, random io.Reader) (
 		return nil, err
 	}
 	if !hasSalt {
-		salt, err := randomSalt(random)
+		salt, err := scram.NewSalt(random)
 		if err != nil {
 			return nil, err
 		}
@@ -144,40 +122,21 @@ func scramRecord(m scramMechanism, fields map[string]string, random io.Reader) (
 			return nil, fmt.Errorf("The password of the user '%s' is empty", r.Name)
 		}
 		var err error
-		if salted, err = pbkdf2.Key(m.hash, password, r.Salt, int(r.Iterations), m.hash().Size()); err != nil {
+		if salted, err = m.SaltPassword(password, r.Salt, r.Iterations); err != nil {
 			return nil, err
 		}
 	}
-	clientKey := m.hmac(salted, "Client Key")
-	storedKey := m.hash()
-	storedKey.Write(clientKey)
-	r.StoredKey, r.ServerKey = storedKey.Sum(nil), m.hmac(salted, "Server Key")
+	r.StoredKey, r.ServerKey = m.Keys(salted)
 	return r, nil
 }
 
-func checkIterations(m scramMechanism, n int32) error {
-	constant := strings.ReplaceAll(m.name, "-", "_")
+func checkIterations(m scram.Hash, n int32) error {
+	constant := strings.ReplaceAll(m.String(), "-", "_")
 	switch {
-	case n < minIterations:
-		return fmt.Errorf("The 'iterations' value must be >= %d for add-scram using %s", minIterations, constant)
-	case n > maxIterations:
-		return fmt.Errorf("The 'iterations' value must be <= %d for add-scram using %s", maxIterations, constant)
+	case n < scram.MinIterations:
+		return fmt.Errorf("The 'iterations' value must be >= %d for add-scram using %s", scram.MinIterations, constant)
+	case n > scram.MaxIterations:
+		return fmt.Errorf("The 'iterations' value must be <= %d for add-scram using %s", scram.MaxIterations, constant)
 	}
 	return nil
-}
-
-func (m scramMechanism) hmac(key []byte, text string) []byte {
-	h := hmac.New(m.hash, key)
-	h.Write([]byte(text))
-	return h.Sum(nil)
-}
-
-// randomSalt draws 130 bits and writes them in base 36, as Apache Kafka does.
-func randomSalt(random io.Reader) ([]byte, error) {
-	bits := make([]byte, 17)
-	if _, err := io.ReadFull(random, bits); err != nil {
-		return nil, err
-	}
-	bits[0] &= 3
-	return []byte(new(big.Int).SetBytes(bits).Text(36)), nil
 }

@@ -210,7 +210,7 @@ func TestScramKeys(t *testing.T) {
 		{`SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="]`, "cXajSfkesuEdmelXMIE1FvL2RXPfwlrmGKyq6ai/1mw="},
 		{`SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",password=xy]`, "I6J7DdbVf7/UVhE7axGxOxN8SF3pR6jruU//VziNEas="},
 	} {
-		r, err := parseScram(c.arg, nil)
+		r, err := ParseSCRAM(c.arg, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
