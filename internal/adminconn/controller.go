@@ -177,6 +177,14 @@ func isFromStandby(resp kmsg.Response) bool {
 		for _, resource := range r.Resources {
 			codes = append(codes, resource.ErrorCode)
 		}
+	case *kmsg.AlterClientQuotasResponse:
+		for _, entry := range r.Entries {
+			codes = append(codes, entry.ErrorCode)
+		}
+	case *kmsg.AlterUserSCRAMCredentialsResponse:
+		for _, result := range r.Results {
+			codes = append(codes, result.ErrorCode)
+		}
 	case *kmsg.CreateACLsResponse:
 		for _, result := range r.Results {
 			codes = append(codes, result.ErrorCode)

@@ -16,7 +16,7 @@ type Argument int
 const (
 	None     Argument = iota // a switch
 	Required                 // the value must be there
-	Optional                 // the value may be there
+	Optional                 // the value may be there; a "Long" may be negative
 )
 
 // Option is one option of a tool.
@@ -37,6 +37,7 @@ type Set struct {
 
 	options []Option
 	given   map[string][]string
+	order   []string // the names of the given options, with repetitions
 	rest    []string
 }
 
@@ -87,12 +88,17 @@ func (s *Set) Parse(args []string) error {
 				return mistake("OptionMissingRequiredArgument", "Option %s requires an argument", o.Name)
 			}
 			value, args = args[0], args[1:]
-		case o.Argument == Optional && !joined && len(args) > 0 && !looksLikeOption(args[0]):
+		case o.Argument == Optional && !joined && len(args) > 0 && (!looksLikeOption(args[0]) || o.Value == "Long" && isInteger(args[0])):
 			value, args = args[0], args[1:]
 		}
-		s.given[o.Name] = append(s.given[o.Name], value)
+		s.given[o.Name], s.order = append(s.given[o.Name], value), append(s.order, o.Name)
 	}
 	return s.checkRepeated()
+}
+
+func isInteger(word string) bool {
+	_, err := strconv.ParseInt(word, 10, 64)
+	return err == nil
 }
 
 func looksLikeOption(word string) bool { return strings.HasPrefix(word, "-") && word != "-" }
@@ -178,6 +184,9 @@ func (s *Set) Given() []string {
 	}
 	return names
 }
+
+// InOrder returns the name of each option on the command line, as often as it stands there.
+func (s *Set) InOrder() []string { return slices.Clone(s.order) }
 
 // must returns the option called name, which the tool itself has declared.
 func (s *Set) must(name string) Option {

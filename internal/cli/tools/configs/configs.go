@@ -116,8 +116,14 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 			return err
 		}
 	}
+	var clients quotaEntity
 	if e.kind.resource == 0 {
-		return tool.Plain("Entity type %s is not supported: this release has no quotas or SCRAM credentials.", e.kind.plural)
+		if clients, err = parseQuotaEntity(set, action); err == nil && action == "alter" {
+			err = clients.checkKeys(ops)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	target := tool.TargetOf(set)
 	target.Controllers = set.Get("bootstrap-controller")
@@ -126,18 +132,19 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 		return err
 	}
 	defer a.Done()
-	if action == "describe" {
+	switch {
+	case action == "describe" && clients != nil:
+		return describeClients(a, clients, asJSON)
+	case action == "describe":
 		return describeEntities(a, e, set.Has("all"), asJSON)
+	case clients == nil:
+		err = alterEntity(a, e, ops)
+	case changesCredentials(ops):
+		err = alterCredentials(a, e.name, ops)
+	default:
+		err = alterQuotas(a, clients, ops)
 	}
-	if err := checkNode(a, e); err != nil {
-		return err
-	}
-	if e.kind.resource == kmsg.ConfigResourceTypeBrokerLogger {
-		if err := checkLoggers(a, e, ops); err != nil {
-			return err
-		}
-	}
-	if err := alter(a, e.kind.named(e.name), ops); err != nil {
+	if err != nil {
 		return err
 	}
 	if e.name == "" {
@@ -146,6 +153,18 @@ func runConfigs(set *options.Set, action string, e entity, o tool.IO) error {
 		fmt.Fprintf(o.Stdout, "Completed updating config for %s %s.\n", e.kind.singular, e.name)
 	}
 	return nil
+}
+
+func alterEntity(a *tool.Admin, e entity, ops []configOp) error {
+	if err := checkNode(a, e); err != nil {
+		return err
+	}
+	if e.kind.resource == kmsg.ConfigResourceTypeBrokerLogger {
+		if err := checkLoggers(a, e, ops); err != nil {
+			return err
+		}
+	}
+	return alter(a, e.kind.named(e.name), ops)
 }
 
 // checkNode checks the node that a change will be sent to, if it goes to a particular one.

@@ -33,9 +33,33 @@ func configuredEntity(set *options.Set, action string) (entity, error) {
 	if set.Has("bootstrap-server") && set.Has("bootstrap-controller") {
 		return e, tool.Plain("Only one of --bootstrap-server or --bootstrap-controller can be specified")
 	}
-	types, names := set.All("entity-type"), set.All("entity-name")
-	if set.Has("entity-default") {
-		names = append(names, "")
+	types, names := typesAndNames(set)
+	if len(types) == 0 {
+		return e, tool.Plain("At least one entity type must be specified")
+	}
+	if err := checkEntityTypes(set, types); err != nil {
+		return e, err
+	}
+	e.kind = kindOf(types[0])
+	if len(names) > 0 {
+		e.name, e.named = names[0], true
+	}
+	if e.kind.resource != 0 && len(set.All("entity-name")) > 0 {
+		e.name = set.All("entity-name")[0] // also if --entity-default comes first
+	}
+	return e, checkEntityName(set, action, e)
+}
+
+// typesAndNames returns the entities of a command line. The name of a default is "".
+func typesAndNames(set *options.Set) (types, names []string) {
+	types, given := slices.Clone(set.All("entity-type")), set.All("entity-name")
+	for _, option := range set.InOrder() {
+		switch option {
+		case "entity-name":
+			names, given = append(names, given[0]), given[1:]
+		case "entity-default":
+			names = append(names, "")
+		}
 	}
 	for _, f := range shortForms {
 		if set.Has(f.option) {
@@ -47,17 +71,7 @@ func configuredEntity(set *options.Set, action string) (entity, error) {
 			types, names = append(types, f.plural), append(names, "")
 		}
 	}
-	if len(types) == 0 {
-		return e, tool.Plain("At least one entity type must be specified")
-	}
-	if err := checkEntityTypes(set, types); err != nil {
-		return e, err
-	}
-	e.kind = kindOf(types[0])
-	if len(names) > 0 {
-		e.name, e.named = names[0], true
-	}
-	return e, checkEntityName(set, action, e)
+	return types, names
 }
 
 func kindOf(plural string) entityKind {

@@ -45,7 +45,6 @@ func TestMistakesOnTheCommandLineOfConfigs(t *testing.T) {
 		"--bootstrap-server h:1 --alter --topic t --delete-config":                              "Option delete-config requires an argument",
 		"--bootstrap-server h:1 --describe --topic a --topic b":                                 "Found multiple arguments for option topic, but you asked for only one",
 		"--bootstrap-server h:1 --describe --entity-type topics --entity-default":               "--entity-default must not be specified with --describe of topics",
-		"--bootstrap-server h:1 --describe --user u":                                            "Entity type users is not supported: this release has no quotas or SCRAM credentials.",
 	} {
 		out, errs, exit := tooltest.Call(Configs, strings.Fields(line)...)
 		first, _, _ := strings.Cut(errs, "\n")
