@@ -120,6 +120,7 @@ func TestUnknownOutcomesAreResolved(t *testing.T) {
 }
 
 func TestTasksCommitToOneTableAtOnce(t *testing.T) {
+	long(t)
 	var all sync.WaitGroup
 	for p := range int32(3) {
 		k := newTask(t, "tables=race.t", "control.commit.interval-ms=0", "tables.auto-create-props.commit.manifest.min-count-to-merge=4")

@@ -87,6 +87,7 @@ same(db.execute("SELECT id FROM iceberg_scan(?) WHERE dec < 0", [table.metadata_
 
 // pyiceberg computes each transform again, and must find each row by its partition and its bounds.
 func TestPartitionValuesAgreeWithPyiceberg(t *testing.T) {
+	long(t)
 	columns := []string{"long", "int", "string", "binary", "decimal(9, 2)", "decimal(30, 2)", "date", "timestamp", "timestamptz", "time", "boolean", "double", "uuid", "fixed[2]"}
 	// Java's reader of 1.12 misreads partition values of the type fixed, so that has no identity here.
 	transforms := map[string][]int{"identity": {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, "bucket[7]": {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 12, 13}, "truncate[3]": {0, 1, 2, 3, 4, 5},

@@ -13,6 +13,7 @@ import (
 
 // Keys change several times within a commit and move between partitions, in every form of change event.
 func TestTableMirrorsRandomChanges(t *testing.T) {
+	long(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	k := start(t, "tables=mirror.flat,mirror.parts", "table.mirror.parts.partition-by=region", "tables.upsert-mode-enabled=true",
 		"tables.auto-create-props.commit.manifest.min-count-to-merge=3", "buffer.memory=65536")
