@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/client"
@@ -22,6 +23,8 @@ type sink struct {
 	consumer *client.Consumer
 	// starts holds where reading began, for partitions that may have no committed offset.
 	starts map[client.TopicPartition]int64
+	// startMoves is set if auto.offset.reset would choose a later offset at a later time.
+	startMoves bool
 	// failure is an error of a rebalance listener.
 	failure error
 	// changed is set while the assignment has changed and no sink has been opened for it.
@@ -66,7 +69,9 @@ func runSink(a *attempt, first bool) (err error) {
 		return err
 	}
 	defer a.deadLetters.close()
-	s.consumer, err = client.NewConsumer(t.runner.consumerProperties(&a.Settings, a.clientID("consumer")), client.Logger(t.log), client.ReportProgress(),
+	properties := t.runner.consumerProperties(&a.Settings, a.clientID("consumer"))
+	s.startMoves = !strings.EqualFold(properties["auto.offset.reset"], "earliest")
+	s.consumer, err = client.NewConsumer(properties, client.Logger(t.log), client.ReportProgress(),
 		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.FetchMemory = fetchMemory })))
 	if err != nil {
 		return connect.Fatal(err)
@@ -274,7 +279,26 @@ func (s *sink) reopen() (err error) {
 			err = errors.Join(err, s.consumer.Seek(p, offset))
 		}
 	}
+	if err == nil && s.startMoves {
+		err = s.commitStarts()
+	}
 	return errors.Join(err, s.consumer.Resume(partitions...), s.hold(s.owner.paused.Load()))
+}
+
+// commitStarts commits where reading begins in partitions without a committed offset. Otherwise a
+// restart or a rebalance before the first flush would skip the records in between.
+func (s *sink) commitStarts() error {
+	starts := client.Offsets{}
+	for _, p := range s.partitions {
+		if _, found := s.committed[p]; !found {
+			offset, err := s.consumer.Position(s.owner.stopping, p)
+			if err != nil {
+				return classify(fmt.Errorf("applying auto.offset.reset: %w", err))
+			}
+			starts[p] = client.At(offset)
+		}
+	}
+	return s.Commit(s.owner.stopping, starts)
 }
 
 func (s *sink) loadTopicIDs() error {

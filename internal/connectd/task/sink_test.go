@@ -157,3 +157,26 @@ func TestRebalanceRedeliversWhatWasNotDurable(t *testing.T) {
 		})
 	}
 }
+
+// A restart must not apply auto.offset.reset again, which would skip what the failed attempt had read.
+func TestSinkThatStartsAtTheEndLosesNothingInARestart(t *testing.T) {
+	t.Parallel()
+	for _, protocol := range []string{"classic", "consumer"} {
+		t.Run(protocol, func(t *testing.T) {
+			w := newWorld(t, false, "consumer.group.protocol="+protocol)
+			w.produce("data", 0, "old")
+			var failed atomic.Bool
+			w.put = func(context.Context, connect.SinkTask, []connect.Record) error {
+				if !failed.Swap(true) {
+					return errors.New("connection reset")
+				}
+				return nil
+			}
+			w.start(sinkConfig("consumer.override.auto.offset.reset=latest"))
+			w.awaitOffset(sinkConfig(), "1")
+			w.produce("data", 0, "a")
+			w.awaitStatus(Restarting, "connection reset")
+			w.awaitReceived("a")
+		})
+	}
+}
