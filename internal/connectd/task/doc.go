@@ -2,7 +2,7 @@
 // the offsets that the REST API shows and changes. It knows nothing of the worker group.
 //
 // A Task is one goroutine that makes attempts. Each attempt has new plugin instances and new
-// clients and starts from the committed offsets, so no state survives a failure.
+// clients and starts from the committed offsets, so no state of a connector survives a failure.
 //
 // Invariants:
 //
@@ -23,6 +23,7 @@
 //	source.go          a source attempt: polls, marks and commits
 //	source_send.go     from a source's record to the producer
 //	source_offsets.go  where a source's offsets are stored
+//	transaction_timeout.go  transactions that outlast their timeout
 //	sink.go            a sink attempt: assignments, puts and commits
 //	sink_convert.go    from the consumer's records to a sink's
 //	dead_letters.go    the dead letter queue

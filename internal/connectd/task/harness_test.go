@@ -38,7 +38,8 @@ type world struct {
 func newWorld(t *testing.T, exactlyOnce bool, properties ...string) *world {
 	t.Parallel()
 	w := &world{t: t, used: map[string]bool{}}
-	w.node = kafkatest.Start(t, kafkatest.Topic("offsets", 2, "cleanup.policy=compact"), kafkatest.Topic("data", 1), kafkatest.Topic("two", 2))
+	w.node = kafkatest.Start(t, kafkatest.Topic("offsets", 2, "cleanup.policy=compact"), kafkatest.Topic("data", 1), kafkatest.Topic("two", 2),
+		kafkatest.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "50"))
 	registry, err := plugins.New([]connect.Plugin{
 		{Name: "test.NumberSourceConnector", New: func() connect.Configurable { return &numberSource{w: w} }},
 		{Name: "test.ListSinkConnector", New: func() connect.Configurable { return &listSink{w: w} }},

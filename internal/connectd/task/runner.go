@@ -38,6 +38,7 @@ type Runner struct {
 	converters                map[string]string
 	producer, consumer, admin client.Properties
 	flushInterval, stopWait   time.Duration
+	transactionTimeout        time.Duration // unless a producer has its own
 	createTopics              bool
 	overridePolicy            string
 	overridable               []string
@@ -54,11 +55,12 @@ func NewRunner(config Config) (*Runner, error) {
 	s := config.Settings
 	r := &Runner{Config: config, tasks: map[*Task]struct{}{}, converters: map[string]string{},
 		producer: s.Prefixed("producer."), consumer: s.Prefixed("consumer."), admin: s.Prefixed("admin."),
-		flushInterval:  time.Duration(s.Int("offset.flush.interval.ms", 60_000, 0, 1<<40)) * time.Millisecond,
-		stopWait:       s.Millis("task.shutdown.graceful.timeout.ms", 5*time.Second),
-		createTopics:   s.Bool("topic.creation.enable", true),
-		overridePolicy: readOverridePolicy(s),
-		overridable:    s.List("connector.client.config.override.allowlist", ""),
+		flushInterval:      time.Duration(s.Int("offset.flush.interval.ms", 60_000, 0, 1<<40)) * time.Millisecond,
+		stopWait:           s.Millis("task.shutdown.graceful.timeout.ms", 5*time.Second),
+		transactionTimeout: time.Minute,
+		createTopics:       s.Bool("topic.creation.enable", true),
+		overridePolicy:     readOverridePolicy(s),
+		overridable:        s.List("connector.client.config.override.allowlist", ""),
 	}
 	delete(r.admin, "listeners") // of the REST API
 	for key, fallback := range map[string]string{"key.converter": "", "value.converter": "", "header.converter": "SimpleHeaderConverter"} {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -33,6 +32,10 @@ type source struct {
 	interval time.Duration
 	last     time.Time // of the last commit, or the start of the transaction
 	broken   error     // see invariant 3
+
+	begun             time.Time     // the start of the transaction
+	timeout           time.Duration // transaction.timeout.ms
+	timeoutConfigured bool
 
 	mu        sync.Mutex
 	committed offsets.Set // written only by the task's goroutine
@@ -62,7 +65,7 @@ func runSource(a *attempt, first bool) (err error) {
 		_ = s.producer.CloseContext(ctx) // no offset is committed for what it still holds
 	}()
 	if err := s.fence(t.stopping); err != nil {
-		return err
+		return s.explainTimeout(err, time.Now())
 	}
 	if s.committed, err = s.store.load(t.stopping); err != nil {
 		return err
@@ -77,7 +80,8 @@ func runSource(a *attempt, first bool) (err error) {
 	if first {
 		t.report(Running, "")
 	}
-	s.last = time.Now()
+	started := time.Now()
+	s.last = started
 	err = s.pollAll(ctx, opened)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		err = nil
@@ -86,7 +90,7 @@ func runSource(a *attempt, first bool) (err error) {
 	if s.sendError() == nil && !s.commitFailed && s.canCommit(err == nil) {
 		err = errors.Join(err, s.commit())
 	}
-	return err
+	return s.explainTimeout(err, started)
 }
 
 func (s *source) openProducer() (err error) {
@@ -95,9 +99,7 @@ func (s *source) openProducer() (err error) {
 	delete(properties, "transactional.id")
 	if s.transactional {
 		properties["transactional.id"], properties["enable.idempotence"] = r.transactionalID(s.Name, s.owner.spec.ID), "true"
-		if properties["transaction.timeout.ms"] == "" && s.TransactionBoundary == "interval" {
-			properties["transaction.timeout.ms"] = strconv.FormatInt(min(s.interval+time.Minute, 15*time.Minute).Milliseconds(), 10)
-		}
+		s.setTransactionTimeout(properties)
 	}
 	s.producer, err = client.NewProducer(properties, client.Logger(s.owner.log),
 		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.CountHeap = true })))
@@ -177,14 +179,14 @@ func (s *source) due(afterPoll bool) bool {
 	age := s.now.Sub(s.last)
 	switch {
 	case !s.transactional || s.TransactionBoundary == "interval":
-		return age >= s.interval
+		return age >= s.interval || s.nearTimeout(age)
 	case !s.inTransaction: // marks alone, as an idle source makes them
 		return age >= min(s.interval, time.Second)
 	case s.TransactionBoundary == "connector":
 		return false
 	}
 	// A long poll must not reach transaction.timeout.ms.
-	return afterPoll || s.overdue || age >= longTransaction
+	return afterPoll || s.overdue || age >= longTransaction || s.nearTimeout(age)
 }
 
 // longTransaction is the age at which a transaction ends at the next mark.
@@ -285,7 +287,8 @@ func (s *source) begin() error {
 	if !s.transactional || s.inTransaction {
 		return nil
 	}
-	s.inTransaction, s.last = true, time.Now()
+	s.inTransaction, s.begun = true, time.Now()
+	s.last = s.begun
 	return s.producer.BeginTransaction()
 }
 

@@ -66,6 +66,10 @@ type Task struct {
 	paused  atomic.Bool
 	toggled chan struct{} // holds a token after SetPaused
 
+	// What the task's goroutine has learned from transactions that timed out.
+	timeouts         int
+	longTransactions bool
+
 	mu           sync.Mutex
 	status       Status
 	runningSince time.Time // in the current attempt
