@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -162,4 +163,43 @@ func TestLostServer(t *testing.T) {
 	}
 	k.sql("insert into a values (9)")
 	k.expect(want + "; a c 9")
+}
+
+func TestSlotInUseNamesItsHolder(t *testing.T) {
+	t.Parallel()
+	db := server(t)
+	k := run(t, db, oneTable)
+	k.untilStreaming()
+	err := newTask(t, db, k.config).open()
+	for _, want := range []string{"at 127.0.0.1", "earlier task", "wal_sender_timeout=", "pg_terminate_backend(" + k.sql("select active_pid from pg_replication_slots") + ")"} {
+		if err == nil || connect.IsFatal(err) || !strings.Contains(err.Error(), want) {
+			t.Fatalf("no %q in %v", want, err)
+		}
+	}
+}
+
+func TestTaskThatIsLeftBehindLosesTheSlot(t *testing.T) {
+	t.Parallel()
+	k := run(t, server(t, "wal_sender_timeout=3s"), oneTable)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := k.PollUntil(ctx, k.source, func() bool { return strings.Contains(k.log.String(), "following the log") }); err != nil {
+		t.Fatal(err)
+	}
+	cancel() // without Close, as for a task that is stuck in a plugin
+	k.await("not active from pg_replication_slots")
+}
+
+func TestSlotIsNotDroppedForARestart(t *testing.T) {
+	t.Parallel()
+	k := run(t, server(t), oneTable, "slot.drop.on.stop=true")
+	k.untilStreaming()
+	// After a failure of its own, the worker closes the source before the context ends.
+	if err := k.source.Close(); err != nil {
+		t.Fatal(err)
+	}
+	k.source = nil
+	k.sql("insert into a values (2)")
+	k.start()
+	k.expect("a r 1; a c 2")
 }

@@ -79,12 +79,13 @@ func startReplication(ctx context.Context, s *session, command string, interval 
 		release()
 		return nil, errors.Join(err, r.conn.Close())
 	}
-	done := make(chan struct{})
+	// The reports end with the task's context, so that a task that never closes loses the slot.
+	reporting, stopReporting := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
-	reporter.Go(func() { r.report(interval, done) })
+	reporter.Go(func() { r.report(interval, reporting.Done()) })
 	r.stop = func() {
 		release()
-		close(done)
+		stopReporting()
 		reporter.Wait()
 	}
 	return r, nil

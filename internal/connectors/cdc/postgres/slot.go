@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -36,12 +37,29 @@ func (s *source) findSlot(ctx context.Context) (*slotState, error) {
 		case r[2] == "":
 			return &slotState{restart: parseLSN(r[3]), confirmed: parseLSN(r[4]), lost: r[5] == "lost", handedOver: waited}, nil
 		case time.Now().After(deadline):
-			return nil, restartError(fmt.Sprintf("the replication slot %s is in use by the server process %s; each connector needs its own slot.name", s.slot, r[2]))
+			return nil, s.slotInUse(ctx, r[2])
 		}
 		if err := sleep(ctx, 50*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// slotInUse describes the client that holds the slot. The connector does not end that session,
+// because it may be another connector's.
+func (s *source) slotInUse(ctx context.Context, pid string) error {
+	row, err := s.catalog.row(ctx, `SELECT (SELECT concat(nullif(application_name, ''), ' at ' || host(client_addr)) FROM pg_stat_activity WHERE pid = `+literal(pid)+`),
+		current_setting('wal_sender_timeout')`)
+	if err != nil {
+		return err
+	}
+	release := "the server frees the slot after wal_sender_timeout=" + row[1]
+	if row[1] == "0" {
+		release = "the server does not free the slot, because it has wal_sender_timeout=0"
+	}
+	return restartError(fmt.Sprintf("the replication slot %s is in use by the server process %s (client: %s). If that is an earlier task of this connector "+
+		"on a frozen or unreachable worker, %s; SELECT pg_terminate_backend(%[2]s) frees it at once. If it is another connector, give each its own slot.name",
+		s.slot, pid, cmp.Or(strings.TrimSpace(row[0]), "unknown"), release))
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

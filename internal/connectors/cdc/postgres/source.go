@@ -53,13 +53,15 @@ type source struct {
 	// markedCommit is marked.commit, for the goroutine that confirms the slot.
 	markedCommit atomic.Uint64
 	failed       bool
+	// lifetime ends when the task stops. A source that is closed before that will be opened again.
+	lifetime context.Context
 
 	sequence, transactionID []byte
 }
 
 // OpenSource implements connect.SourceConnector.
 func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (connect.Source, error) {
-	s := &source{connector: c, task: task, log: task.Log(), partition: c.Partition(), markedRevision: -1}
+	s := &source{connector: c, task: task, log: task.Log(), partition: c.Partition(), markedRevision: -1, lifetime: ctx}
 	s.emitter = cdc.NewEmitter(&c.Config, cdc.Connector{Name: "postgresql", SourceSchema: "io.debezium.connector.postgresql.Source", SourceFields: []connect.Field{
 		cdc.Required("schema", connect.String), cdc.Required("table", connect.String), cdc.Optional("txId", connect.Int64), cdc.Optional("lsn", connect.Int64),
 		cdc.Optional("xmin", connect.Int64), cdc.Optional("origin", connect.String), cdc.Optional("origin_lsn", connect.Int64),
@@ -289,7 +291,7 @@ func (s *source) Close() (err error) {
 	if s.stream != nil {
 		s.stream.conn.close()
 	}
-	if s.dropSlot && !s.failed && s.snapshotMode != "initial_only" {
+	if s.dropSlot && !s.failed && s.lifetime.Err() != nil && s.snapshotMode != "initial_only" {
 		// The end of the task's context may have closed the session.
 		s.catalog.close()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
