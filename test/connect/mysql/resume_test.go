@@ -293,7 +293,8 @@ func TestIncrementalSnapshotUnderWritesWithRestarts(t *testing.T) {
 
 func TestIncrementalSnapshotWithFilterAndMistakes(t *testing.T) {
 	onServers(t, func(t *testing.T, db *kit.Database) {
-		k := run(t, db, thousandRows+"CREATE TABLE bare (v INT); INSERT INTO bare VALUES (2), (1); CREATE TABLE signals (id VARCHAR(40) PRIMARY KEY, type VARCHAR(40), data VARCHAR(400))",
+		k := run(t, db, thousandRows+"CREATE TABLE bare (v INT NOT NULL, n INT); INSERT INTO bare VALUES (2, NULL), (1, 1); "+
+			"CREATE TABLE ties (id INT PRIMARY KEY, v INT NOT NULL); INSERT INTO ties VALUES (1, 5), (2, 5), (3, 5); CREATE TABLE signals (id VARCHAR(40) PRIMARY KEY, type VARCHAR(40), data VARCHAR(400))",
 			"snapshot.mode=no_data", "signal.data.collection=$db.signals", "incremental.snapshot.chunk.size=2")
 		signal := func(table, rest string) {
 			k.sql(fmt.Sprintf(`INSERT INTO signals VALUES (UUID(), 'execute-snapshot', '{"data-collections": ["%s.%s"]%s}')`, k.database, table, rest))
@@ -307,11 +308,13 @@ func TestIncrementalSnapshotWithFilterAndMistakes(t *testing.T) {
 		signal("bare", "")
 		signal("t", fmt.Sprintf(filter, "nothing = 1"))
 		signal("t", fmt.Sprintf(filter, "id = 7 OR id > 997"))
+		signal("ties", `, "surrogate-key": "v"`) // a chunk ends between equal values
+		signal("bare", `, "surrogate-key": "n"`)
 		signal("bare", `, "surrogate-key": "v"`)
-		k.untilSeen("bare r v=2")
+		k.untilSeen("bare r v=2 n=NULL")
 		k.Records = slices.DeleteFunc(k.Records, func(r connect.Record) bool { return strings.HasSuffix(r.Topic, ".signals") })
-		k.expect("t r id=7 v=0; t r id=998 v=0; t r id=999 v=0; bare r v=1; bare r v=2")
-		if log := k.log.String(); !strings.Contains(log, "has no primary key") || !strings.Contains(log, "nothing") {
+		k.expect("t r id=7 v=0; t r id=998 v=0; t r id=999 v=0; ties r id=1 v=5; ties r id=2 v=5; ties r id=3 v=5; bare r v=1 n=1; bare r v=2 n=NULL")
+		if log := k.log.String(); !strings.Contains(log, "has no primary key") || !strings.Contains(log, "nothing") || !strings.Contains(log, "NOT NULL") {
 			t.Fatal(log)
 		}
 	}, "mysql", "mariadb")

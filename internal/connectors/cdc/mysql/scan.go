@@ -195,13 +195,16 @@ func (r *chunkReader) prepare(session *session, q cdc.ChunkQuery) error {
 	}
 	key := table.Key
 	if q.SurrogateKey != "" {
-		key = []string{q.SurrogateKey}
+		// A surrogate key need not be unique if the table's key follows it.
+		key = append([]string{q.SurrogateKey}, slices.DeleteFunc(slices.Clone(key), func(name string) bool { return strings.EqualFold(name, q.SurrogateKey) })...)
 	}
 	switch {
 	case len(key) == 0:
 		return connect.Fatal(errors.New("the table has no primary key; name a surrogate-key in the signal"))
 	case table.Index(key[0]) < 0:
 		return connect.Fatal(fmt.Errorf("the table has no column %q", key[0]))
+	case q.SurrogateKey != "" && table.Columns[table.Index(key[0])].Nullable:
+		return connect.Fatal(fmt.Errorf("the surrogate-key %q must be NOT NULL, or rows would be left out", key[0]))
 	case q.Max != nil && len(q.Max) != len(key) || q.After != nil && len(q.After) != len(key):
 		return connect.Fatal(errors.New("the table's key has changed"))
 	}
