@@ -19,6 +19,9 @@ import (
 const (
 	// maxHandshake bounds what a client may send in its handshake, certificates included.
 	maxHandshake = 24 << 10
+	// maxWithoutData bounds what a client may send later on without any plaintext. It is more than
+	// a record. crypto/tls would collect up to 256 KiB of a handshake message before refusing it.
+	maxWithoutData = 20 << 10
 	// sealedBuffer is how many bytes of records are gathered for one write.
 	sealedBuffer = 256 << 10
 	// maxPlain is the plaintext of a full record, and sealOverhead bounds what sealing adds.
@@ -41,6 +44,7 @@ type tlsTransport struct {
 
 	// owned by the reader
 	handshakeBytes int
+	withoutData    int  // bytes read since the last plaintext
 	fd             int  // to read from, or -1 if only what crypto/tls holds may be read
 	drained        bool // the last read of the socket was short
 	buffered       bool // crypto/tls may hold whole records
@@ -81,6 +85,13 @@ func (r records) Read(p []byte) (int, error) {
 		t.handshakeBytes += n
 		return n, err
 	}
+	// Closing the socket waits for this reader, which a client can keep busy with padded records.
+	if err := t.unlessClosed(nil); err != nil {
+		return 0, err
+	}
+	if t.withoutData >= maxWithoutData {
+		return 0, fmt.Errorf("more than %d bytes of TLS messages without data", maxWithoutData)
+	}
 	for t.fd >= 0 {
 		switch n, err := unix.Read(t.fd, p); {
 		case err == unix.EINTR:
@@ -92,6 +103,7 @@ func (r records) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		default:
 			t.drained = n < len(p)
+			t.withoutData += n
 			return n, nil
 		}
 	}
@@ -109,7 +121,7 @@ func (r records) Write(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if t.sealed == nil {
-		t.sealed = t.pool.Get(sealedBuffer)
+		t.sealed = t.pool.Get(sealedSlack) // no response is being sealed, or reserve would have run
 	}
 	if len(p) > len(t.sealed.Bytes())-t.upTo {
 		return 0, errors.New("the client asks for more TLS messages than it reads")
@@ -175,7 +187,9 @@ func (t *tlsTransport) open(fd int) bool {
 	t.fd, t.drained, t.buffered = fd, false, true
 	for t.readN < len(buf) {
 		n, err := t.session.Read(buf[t.readN:])
-		t.readN += n
+		if t.readN += n; n > 0 {
+			t.withoutData = 0
+		}
 		switch {
 		case err == errWouldBlock:
 			if t.buffered = false; t.readN == 0 && fd >= 0 {
@@ -201,7 +215,7 @@ func (t *tlsTransport) open(fd int) bool {
 func (t *tlsTransport) write(bufs [][]byte, _ bool, p patience) (taken int, err error) {
 	for _, b := range bufs {
 		for len(b) > 0 {
-			n := min(len(b), t.space())
+			n := min(len(b), t.reserve())
 			if n == 0 {
 				if taken > 0 {
 					return taken, nil // so that a slow client's progress is seen
@@ -220,10 +234,17 @@ func (t *tlsTransport) write(bufs [][]byte, _ bool, p patience) (taken int, err 
 	return taken, nil
 }
 
-// space returns how much plaintext is certain to fit, in whole records.
-func (t *tlsTransport) space() int {
+// reserve makes the buffer large enough for responses, and returns how much plaintext is certain
+// to fit, in whole records.
+func (t *tlsTransport) reserve() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if small := t.sealed; !t.closed && (small == nil || len(small.Bytes()) < sealedBuffer) {
+		if t.sealed = t.pool.Get(sealedBuffer); small != nil {
+			copy(t.sealed.Bytes(), small.Bytes()[:t.upTo])
+			small.Release()
+		}
+	}
 	return max(sealedBuffer-sealedSlack-t.upTo, 0) / (maxPlain + sealOverhead) * maxPlain
 }
 
