@@ -298,3 +298,14 @@ func TestCertificatesNameThePrincipal(t *testing.T) {
 		eventually(t, cause, func() bool { return strings.Contains(s.log.String(), cause) })
 	}
 }
+
+func TestClientWithoutSASLIsNamedInTheLog(t *testing.T) {
+	s := start(t, echoAll, withSASL(0))
+	c := s.dial(t)
+	c.send(frame(1, metadata()))
+	c.closed()
+	eventually(t, "a log line", func() bool { return strings.Contains(s.log.String(), "connection closed") })
+	if got := s.log.String(); !strings.Contains(got, "Metadata before authentication; the client needs security.protocol=SASL_PLAINTEXT") {
+		t.Error(got)
+	}
+}

@@ -48,7 +48,11 @@ func (c *Conn) nextRun() ([]*Request, error) {
 		return nil, err
 	}
 	for len(c.run) < c.room {
-		frame, ok, err := c.in.frame(c.frameLimit())
+		limit, err := c.frameLimit()
+		if err != nil {
+			return c.run, c.unlessRun(err)
+		}
+		frame, ok, err := c.in.frame(limit)
 		if !ok || err != nil {
 			return c.run, c.unlessRun(err)
 		}
@@ -100,20 +104,20 @@ func (c *Conn) sameKey(frame []byte) bool {
 }
 
 // frameLimit is the largest frame that may come next. Before authentication it
-// depends on the key, as soon as that has arrived.
-func (c *Conn) frameLimit() int {
+// depends on the key, as soon as that has arrived, and most keys are an error.
+func (c *Conn) frameLimit() (int, error) {
 	if c.authenticated {
-		return c.server.options.MaxFrame
+		return c.server.options.MaxFrame, nil
 	}
 	p := c.in.pending()
 	if len(p) < wire.LengthBytes+2 || c.sasl.bare {
-		return c.server.options.MaxFrameAuth
+		return c.server.options.MaxFrameAuth, nil
 	}
 	a, ok := wire.Lookup(int16(binary.BigEndian.Uint16(p[wire.LengthBytes:])))
 	if !ok || a.BeforeAuth == wire.ConfiguredLimit {
-		return c.server.options.MaxFrameAuth
+		return c.server.options.MaxFrameAuth, nil
 	}
-	return int(a.BeforeAuth)
+	return int(a.BeforeAuth), c.admitBeforeAuth(&a)
 }
 
 // parse makes a request of a frame. What it takes from the budget is given back
