@@ -8,6 +8,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 type attribute struct {
@@ -67,14 +68,22 @@ func keyword(oid string) (string, bool) {
 	return oid, false
 }
 
+// decode reads a string as Java 17 does: as UTF-8, also if it is a T61String or BMPString. Where
+// that would give different names the same text, ok is false and the value is written in hex.
 func decode(v asn1.RawValue) (text []rune, ok bool) {
 	if v.Class != asn1.ClassUniversal || v.IsCompound {
 		return nil, false
 	}
 	switch v.Tag {
-	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagT61String, asn1.TagBMPString:
-		// Java 17 reads all of them as UTF-8, also the last two, which are not.
+	case asn1.TagBMPString:
+		for i, b := range v.Bytes {
+			if i%2 == 0 && b != 0 || b >= utf8.RuneSelf {
+				return nil, false
+			}
+		}
 		return []rune(string(v.Bytes)), true
+	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagT61String:
+		return []rune(string(v.Bytes)), utf8.Valid(v.Bytes)
 	}
 	return nil, false
 }
