@@ -45,7 +45,11 @@ func (c *call) applyThrottle(resp kmsg.Response) {
 // goroutine counts as request time, and throttles the client's following requests.
 func (b *Broker) serveMetered(conn *server.Conn, run []*server.Request) {
 	first, began := run[0], time.Now()
-	meter := b.Quotas.Find(quota.Request, conn.Principal(), first.Header.ClientID, began)
+	var meter quota.Meter
+	// A client that has not authenticated must not use up the quotas of others, or the meters.
+	if principal := conn.Principal(); principal != "" {
+		meter = b.Quotas.Find(quota.Request, principal, first.Header.ClientID, began)
+	}
 	if !meter.Limited() || b.fromNode(conn, first) {
 		b.serve(conn, run, 0)
 		return
