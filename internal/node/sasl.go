@@ -118,7 +118,7 @@ func loginModules(c *config.Broker, l config.Secured, m mechanismConfig) (module
 		sections, err := jaas.ParseFile(string(text))
 		for _, name := range []string{listener + ".KafkaServer", "KafkaServer"} {
 			if len(sections[name]) > 0 || err != nil {
-				return sections[name], "JAAS file " + path, err
+				return sections[name], "JAAS file " + path, cmp.Or(err, refusePropertyReferences(sections[name]))
 			}
 		}
 	}
@@ -127,6 +127,19 @@ func loginModules(c *config.Broker, l config.Secured, m mechanismConfig) (module
 	}
 	module, err := jaas.Parse(m.settings[jaasConfig])
 	return []jaas.Module{module}, jaasConfig, err
+}
+
+// refusePropertyReferences refuses ${name}, which Java replaces in a JAAS file with a system
+// property. Taken literally, it would be a password that is easy to guess.
+func refusePropertyReferences(modules []jaas.Module) error {
+	for _, module := range modules {
+		for _, value := range module.Options {
+			if _, rest, _ := strings.Cut(value, "${"); strings.Contains(rest, "}") {
+				return errors.New("a value refers to a Java system property with ${...}, which is not supported; write the value itself, or use sasl.jaas.config with a config provider")
+			}
+		}
+	}
+	return nil
 }
 
 // peerMechanism returns how this node logs in to the same listener of other nodes. If key does
