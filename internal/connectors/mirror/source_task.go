@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +19,8 @@ type sourceTask struct {
 	consumer *client.Consumer
 	writer   *syncWriter // nil without offset syncs
 	copies   map[client.TopicPartition]*partitionCopy
+	// unplaced holds the partitions whose starting offset has yet to be committed.
+	unplaced []*partitionCopy
 
 	record   connect.Record
 	headers  []connect.Header
@@ -63,6 +66,7 @@ func (t *sourceTask) resume() error {
 	if err := t.consumer.Assign(t.partitions...); err != nil {
 		return err
 	}
+	startMoves := !strings.EqualFold(t.consumerProperties(&t.source)["auto.offset.reset"], "earliest")
 	for _, p := range t.partitions {
 		position := connect.Position{"cluster": t.source.alias, "topic": p.Topic, "partition": int64(p.Partition)}
 		t.copies[p] = &partitionCopy{TopicPartition: p, remote: t.remote(p.Topic), position: position, syncKey: appendPartition(nil, p), synced: -1}
@@ -71,13 +75,45 @@ func (t *sourceTask) resume() error {
 		switch {
 		case stored != nil && !valid:
 			return connect.Fatal(fmt.Errorf(`the stored offset of %v has no whole number "offset": %v`, p, stored))
-		case valid && last >= 0:
+		case valid && (last >= 0 || last == -1 && stored[startKey] == true):
 			if err := t.consumer.Seek(p, last+1); err != nil {
 				return err
 			}
+		case startMoves:
+			t.unplaced = append(t.unplaced, t.copies[p])
 		}
 	}
 	return nil
+}
+
+// startKey tells the start of an empty partition from Apache Kafka's -1, which means no offset.
+const startKey = "start"
+
+// commitStarts stores where auto.offset.reset has placed the partitions without an offset.
+// Otherwise a restart before their first commit would skip the records in between.
+func (t *sourceTask) commitStarts(ctx context.Context, batch connect.Batch) error {
+	for _, p := range t.unplaced {
+		next, err := t.consumer.Position(ctx, p.TopicPartition)
+		if err != nil {
+			return t.readError(err)
+		}
+		offset := connect.Position{"offset": next - 1}
+		if next == 0 {
+			offset[startKey] = true
+		}
+		if err := batch.Mark(p.position, offset); err != nil {
+			return err
+		}
+	}
+	t.unplaced = nil
+	return batch.Commit()
+}
+
+func (t *sourceTask) readError(err error) error {
+	if errors.Is(err, client.ErrOffsetOutOfRange) || errors.Is(err, client.ErrNoOffset) {
+		err = connect.Fatal(err) // auto.offset.reset=none asks for an operator
+	}
+	return t.source.wrap(err)
 }
 
 // repeat runs a job now and after each interval. Its failures do not stop the records.
@@ -118,12 +154,12 @@ func poll(ctx context.Context, consumer *client.Consumer, wait time.Duration) (c
 
 // Poll implements connect.Source.
 func (t *sourceTask) Poll(ctx context.Context, batch connect.Batch) error {
-	records, err := poll(ctx, t.consumer, min(max(t.pollTimeout, 10*time.Millisecond), time.Second))
-	if errors.Is(err, client.ErrOffsetOutOfRange) || errors.Is(err, client.ErrNoOffset) {
-		err = connect.Fatal(err) // auto.offset.reset=none asks for an operator
+	if len(t.unplaced) > 0 {
+		return t.commitStarts(ctx, batch)
 	}
+	records, err := poll(ctx, t.consumer, min(max(t.pollTimeout, 10*time.Millisecond), time.Second))
 	if err != nil {
-		return t.source.wrap(err)
+		return t.readError(err)
 	}
 	for partition, fetched := range records.Partitions() {
 		if err := t.copy(batch, t.copies[partition], fetched); err != nil {
