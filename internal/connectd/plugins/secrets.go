@@ -32,6 +32,13 @@ func secretName(key string) bool {
 
 // holdsPassword reports whether a value is a URL with a password in its query or its authority.
 func holdsPassword(value string) bool {
+	// Some JDBC URLs have no "//", such as jdbc:postgresql:d?password=x and jdbc:oracle:thin:u/x@h.
+	if rest, isJDBC := strings.CutPrefix(strings.ToLower(strings.TrimSpace(value)), "jdbc:"); isJDBC {
+		login, _, hasLogin := strings.Cut(rest, "@")
+		if strings.Contains(rest, "password=") || hasLogin && strings.Contains(login, "/") && !strings.Contains(login, "://") {
+			return true
+		}
+	}
 	for {
 		var found bool
 		if _, value, found = strings.Cut(value, "://"); !found {
