@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/kafkatest"
 )
 
 // withoutMark makes a source that adds records and never marks them.
@@ -45,6 +46,13 @@ func TestDefaultTransactionTimeoutGrows(t *testing.T) {
 	w.start(sourceConfig())
 	w.awaitStatus(Restarting, "transaction.timeout.ms=200", "900000")
 	w.awaitValues("data", "a")
+}
+
+func TestBrokersRefuseTheLongerTimeout(t *testing.T) {
+	w := newWorldWith(t, kafkatest.Config("transaction.max.timeout.ms", "60000"), true)
+	w.runner.transactionTimeout, w.poll = 200*time.Millisecond, withoutMark
+	w.start(sourceConfig())
+	w.awaitStatus(Failed, "a transaction has timed out", "transaction.max.timeout.ms")
 }
 
 func TestTransactionEndsBeforeItsTimeout(t *testing.T) {
