@@ -64,6 +64,10 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 				expanded[key] = text
 			}
 		}
+		if r.forbidsTokenURL(key, expanded[key]) {
+			unresolved[key], expanded[key] = errTokenURL, "" // no plugin may read it
+			continue
+		}
 		if text := strings.TrimSpace(expanded[key]); expanded[key] != value || isSecret(key) {
 			c.secrets = append(c.secrets, text)
 			if strings.Contains(text, ",") { // messages quote single items of a list

@@ -18,6 +18,7 @@
 //	runner.go          Runner and the worker's properties for tasks
 //	connector.go       building, validating and planning a connector
 //	clients.go         the properties of a connector's clients
+//	token_urls.go      which OAuth token endpoints a connector may name
 //	task.go            Task: attempts, back-off, pausing and stopping
 //	attempt.go         what source and sink attempts share: transforms and error tolerance
 //	source.go          a source attempt: polls, marks and commits

@@ -41,7 +41,7 @@ type Runner struct {
 	transactionTimeout        time.Duration // unless a producer has its own
 	createTopics              bool
 	overridePolicy            string
-	overridable               []string
+	overridable, tokenURLs    []string
 	offsetPartitions          int32
 	offsetReplicas            int16
 	offsets                   offsets.Store
@@ -61,6 +61,7 @@ func NewRunner(config Config) (*Runner, error) {
 		createTopics:       s.Bool("topic.creation.enable", true),
 		overridePolicy:     readOverridePolicy(s),
 		overridable:        s.List("connector.client.config.override.allowlist", ""),
+		tokenURLs:          readAllowedTokenURLs(s),
 	}
 	delete(r.admin, "listeners") // of the REST API
 	for key, fallback := range map[string]string{"key.converter": "", "value.converter": "", "header.converter": "SimpleHeaderConverter"} {
