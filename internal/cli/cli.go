@@ -28,6 +28,7 @@ import (
 	"barnabas/internal/cli/tools/quorum"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tools/records"
+	"barnabas/internal/cli/tools/tokens"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tools/transactions"
 	"barnabas/internal/cli/tools/verifiable"
@@ -96,6 +97,7 @@ func commands() []command {
 		{"Cluster", "log-dirs", "kafka-log-dirs", "list the replicas in each log directory, with their sizes", waits("log-dirs", cluster.LogDirs)},
 		{"Cluster", "client-metrics", "kafka-client-metrics", "describe and alter which metrics clients push", waits("client-metrics", configs.ClientMetrics)},
 		{"Security", "acls", "kafka-acls", "list, add and remove access control lists", waits("acls", acls.ACLs)},
+		{"Security", "delegation-tokens", "kafka-delegation-tokens", "create, renew, expire and describe delegation tokens", waits("delegation-tokens", tokens.DelegationTokens)},
 		{"Files", "dump-log", "kafka-dump-log", "print log segments, indexes and snapshots", dumpLog},
 		{"Measure and test", "producer-perf-test", "kafka-producer-perf-test", "measure producer throughput and latency", direct(perf.Producer)},
 		{"Measure and test", "consumer-perf-test", "kafka-consumer-perf-test", "measure consumer throughput", direct(perf.Consumer)},

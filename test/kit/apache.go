@@ -114,6 +114,7 @@ var toolClasses = map[string]string{
 	"verifiable-producer":       "org.apache.kafka.tools.VerifiableProducer",
 	"verifiable-consumer":       "org.apache.kafka.tools.VerifiableConsumer",
 	"topics":                    "org.apache.kafka.tools.TopicCommand",
+	"delegation-tokens":         "org.apache.kafka.tools.DelegationTokenCommand",
 	"acls":                      "org.apache.kafka.tools.AclCommand",
 	"client-metrics":            "org.apache.kafka.tools.ClientMetricsCommand",
 	"configs":                   "org.apache.kafka.tools.ConfigCommand",

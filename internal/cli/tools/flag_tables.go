@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/cli/tools/quorum"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tools/records"
+	"barnabas/internal/cli/tools/tokens"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tools/transactions"
 	"barnabas/internal/cli/tools/verifiable"
@@ -31,6 +32,7 @@ func Completion() map[string]completion.Command {
 		"log-dirs": cluster.LogDirsOptions(), "broker-api-versions": cluster.BrokerAPIVersionsOptions(), "consumer-perf-test": perf.ConsumerOptions(),
 		"e2e-latency": perf.E2ELatencyOptions(), "reassign-partitions": reassign.ReassignOptions(), "leader-election": reassign.LeaderElectionOptions(),
 		"replica-verification": reassign.ReplicaVerificationOptions(), "streams-application-reset": groups.StreamsResetOptions(),
+		"delegation-tokens": tokens.Options(),
 	} {
 		out[name] = completion.OfSet(set)
 	}

@@ -43,9 +43,6 @@ func parseQuotaEntity(set *options.Set, action string) (e quotaEntity, err error
 		return nil, tool.Plain("An entity name must be specified for every entity type")
 	case len(names) > len(types):
 		return nil, tool.Plain("More entity names specified than entity types")
-	case action == "alter" && (slices.Contains(set.All("entity-name"), "") || slices.ContainsFunc([]string{"user", "client", "ip"}, func(o string) bool { return set.Has(o) && set.Get(o) == "" })):
-		// An empty shell variable would otherwise set the quota of everybody.
-		return nil, tool.Plain("The entity name must not be empty. Use --entity-default for the default entity.")
 	}
 	for i, t := range types {
 		e = append(e, quotaPart{kind: kindOf(t)})

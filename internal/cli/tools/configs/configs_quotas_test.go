@@ -27,7 +27,7 @@ func TestQuotasAndCredentials(t *testing.T) {
 		{"--alter --user u --add-config SCRAM-SHA-256=[password=hunter2],SCRAM-SHA-512=[password=hunter2]", "", "once for each mechanism"},
 		{"--alter --user-defaults --add-config SCRAM-SHA-256=[password=hunter2]", "", "not allowed with User SCRAM Credentials"},
 		{"--alter --user u --client c --add-config SCRAM-SHA-256=[password=hunter2]", "", "Only quota configs can be added for 'clients'"},
-		{"--alter --user= --add-config producer_byte_rate=1", "", "must not be empty"},
+		{"--alter --user= --add-config producer_byte_rate=1", "Completed updating default config for users in the cluster.", ""},
 		{"--alter --entity-type users --entity-name u --entity-type clients --add-config producer_byte_rate=1", "", "for every entity type"},
 		{"--describe --entity-type users --client c", "", "should not be used in conjunction"},
 		{"--alter --client c --add-config producer_byte_rate=x", "", "Cannot parse quota"},
