@@ -81,3 +81,16 @@ func TestABadEnvelopeChangesNothing(t *testing.T) {
 	}
 	c.create("a", 1) // fails if the topic exists
 }
+
+func TestControllerRefusesTokenRequestsOfAClientWithAToken(t *testing.T) {
+	c := start(t, nil).conn("CONTROLLER")
+	for token, want := range []kafka.ErrorCode{kafka.ErrDelegationTokenAuthDisabled, kafka.ErrDelegationTokenRequestNotAllowed} {
+		req := &kmsg.CreateDelegationTokenRequest{Version: 3}
+		e := envelope(req)
+		e.RequestPrincipal[len(alice)-2] = byte(token)
+		resp, err := peer.DecodeResponse(req, 17, ask[*kmsg.EnvelopeResponse](c, e).ResponseData)
+		if err != nil || resp.(*kmsg.CreateDelegationTokenResponse).ErrorCode != int16(want) {
+			t.Errorf("token flag %d: %+v, %v", token, resp, err)
+		}
+	}
+}

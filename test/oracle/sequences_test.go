@@ -26,6 +26,7 @@ func sequences() []sequence {
 		reassignmentSequences,
 		featureSequences,
 		quotaSequences,
+		scramSequences,
 		configSequences,
 		adminSequences,
 		randomSequences(),
