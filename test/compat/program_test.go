@@ -41,11 +41,15 @@ func javaClient(a *kit.Apache) program {
 }
 
 // kcat is the command-line client on librdkafka.
-type kcat struct{}
+type kcat struct{ args []string }
 
-func (kcat) produce(bootstrap, topic string, n int) error {
+func (k kcat) command(args ...string) *exec.Cmd {
+	return exec.Command("kcat", append(args, k.args...)...)
+}
+
+func (k kcat) produce(bootstrap, topic string, n int) error {
 	for p := range Partitions {
-		cmd := exec.Command("kcat", "-P", "-b", bootstrap, "-t", topic, "-p", strconv.Itoa(p), "-K", ":", "-X", "acks=all")
+		cmd := k.command("-P", "-b", bootstrap, "-t", topic, "-p", strconv.Itoa(p), "-K", ":", "-X", "acks=all")
 		cmd.Stdin = strings.NewReader(lines(n, p))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("kcat -P: %w\n%s", err, out)
@@ -54,10 +58,10 @@ func (kcat) produce(bootstrap, topic string, n int) error {
 	return nil
 }
 
-func (kcat) consume(bootstrap, topic string, n int) error {
+func (k kcat) consume(bootstrap, topic string, n int) error {
 	for p := range Partitions {
 		var stderr bytes.Buffer
-		cmd := exec.Command("kcat", "-C", "-b", bootstrap, "-t", topic, "-p", strconv.Itoa(p), "-o", "beginning", "-e", "-K", ":")
+		cmd := k.command("-C", "-b", bootstrap, "-t", topic, "-p", strconv.Itoa(p), "-o", "beginning", "-e", "-K", ":")
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
 		if err != nil {

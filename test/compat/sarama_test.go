@@ -9,9 +9,11 @@ import (
 )
 
 // saramaClient is IBM/sarama.
-type saramaClient struct{}
+type saramaClient struct {
+	configure func(*sarama.Config) // may be nil
+}
 
-func (saramaClient) config() *sarama.Config {
+func (s saramaClient) config() *sarama.Config {
 	c := sarama.NewConfig()
 	c.Version = sarama.MaxVersion
 	c.Producer.Partitioner = sarama.NewManualPartitioner
@@ -19,6 +21,9 @@ func (saramaClient) config() *sarama.Config {
 	c.Producer.Return.Successes = true
 	c.Producer.Return.Errors = true
 	c.Consumer.Return.Errors = true
+	if s.configure != nil {
+		s.configure(c)
+	}
 	return c
 }
 

@@ -25,6 +25,7 @@
 //	avro.go     fastavro, a reader of Avro files: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	duckdb.go   DuckDB's command-line client: install
+//	security.go certificates and stores from openssl and keytool; further listeners
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR
