@@ -7,4 +7,5 @@
 //
 //	replace_test.go  nodes are replaced one at a time, and back
 //	load_test.go     the clients that run meanwhile, and what they must have seen
+//	secure_test.go   TLS, SCRAM, ACLs, tokens and quotas in a mixed cluster and after a takeover
 package mixed
