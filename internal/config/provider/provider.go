@@ -106,7 +106,7 @@ func environmentProvider(environ []string, pattern string) (provider, error) {
 }
 
 func lookupInFile(path, key string, allowed []string) (string, bool, error) {
-	if path == "" || !within(path, allowed) {
+	if path == "" || !within(path, allowed) || leavesByLink(path, allowed) {
 		return "", false, nil
 	}
 	list, err := properties.Read(path)
@@ -118,7 +118,7 @@ func lookupInFile(path, key string, allowed []string) (string, bool, error) {
 }
 
 func lookupInDirectory(path, key string, allowed []string) (string, bool, error) {
-	if path == "" || key != filepath.Base(key) || !within(path, allowed) {
+	if path == "" || key != filepath.Base(key) || !within(path, allowed) || leavesByLink(filepath.Join(path, key), allowed) {
 		return "", false, nil
 	}
 	text, err := os.ReadFile(filepath.Join(path, key))
@@ -132,6 +132,24 @@ func lookupInDirectory(path, key string, allowed []string) (string, bool, error)
 		text = decoded
 	}
 	return string(text), true, nil
+}
+
+// leavesByLink reports whether symbolic links lead from file to outside the allowed paths. Links
+// inside them, as in a Kubernetes volume, are followed. A missing file is left to the reader.
+func leavesByLink(file string, allowed []string) bool {
+	if len(allowed) == 0 {
+		return false
+	}
+	target, err := filepath.EvalSymlinks(file)
+	if err != nil {
+		return !os.IsNotExist(err)
+	}
+	for _, path := range allowed {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil && within(target, []string{resolved}) {
+			return false
+		}
+	}
+	return true
 }
 
 // within says whether path lies in one of the folders; no folders allow all.

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,5 +17,29 @@ func TestReferencesStayInTheirDirectory(t *testing.T) {
 	}
 	if within("/etc/../secret", []string{"/etc"}) || !within("/etc/a/../b", []string{"/etc"}) {
 		t.Error("allowed.paths can be left by ..")
+	}
+}
+
+func TestCVE_2024_31141_AllowedPathsHoldAgainstLinks(t *testing.T) {
+	root := t.TempDir()
+	at := func(name string) string { return root + "/" + name }
+	err := errors.Join(os.MkdirAll(at("volume/..data"), 0o700), os.MkdirAll(at("private/sub"), 0o700),
+		os.WriteFile(at("volume/..data/f"), []byte("k=v"), 0o600), os.WriteFile(at("private/f"), []byte("k=v"), 0o600),
+		os.Symlink("volume", at("allowed")), os.Symlink("..data/f", at("volume/inside")), os.Symlink("../private/f", at("volume/outside")),
+		os.Symlink("../private", at("volume/directory")), os.Symlink("../private/sub", at("volume/sub")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	allowed := []string{at("allowed")}
+	for file, want := range map[string]bool{
+		"allowed/inside": true, "allowed/outside": false, "allowed/directory/f": false, "allowed/sub/../f": false, "allowed/../private/f": false,
+	} {
+		if _, ok, err := lookupInFile(at(file), "k", allowed); ok != want || err != nil {
+			t.Errorf("the file provider reads %s: %t, %v", file, ok, err)
+		}
+		dir, key := filepath.Split(at(file))
+		if _, ok, err := lookupInDirectory(dir, key, allowed); ok != want || err != nil {
+			t.Errorf("the directory provider reads %s: %t, %v", file, ok, err)
+		}
 	}
 }
