@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/pprof"
+	"os"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -73,12 +74,25 @@ func (s *Server) pages() http.Handler {
 	m.HandleFunc("GET /topics/why", s.why("topic", s.options.TopicsWhy))
 	m.HandleFunc("GET /debug/pprof/", pprof.Index)
 	m.HandleFunc("GET /debug/pprof/heap", heap)
-	m.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
+	m.HandleFunc("GET /debug/pprof/cmdline", s.commandLine)
 	m.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	m.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	m.HandleFunc("POST /debug/pprof/symbol", pprof.Symbol)
 	m.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return m
+}
+
+// commandLine is pprof's cmdline page. It cuts each argument after its first "=", because
+// --override and --add-scram may carry passwords.
+func (s *Server) commandLine(w http.ResponseWriter, _ *http.Request) {
+	args := make([]string, len(os.Args))
+	for i, arg := range os.Args {
+		if key, _, hasValue := strings.Cut(arg, "="); hasValue {
+			arg = key + "=[hidden]"
+		}
+		args[i] = arg
+	}
+	s.text(w, http.StatusOK, strings.Join(args, "\x00"))
 }
 
 // heap is the profile of memory. With gc=1 what is free goes back to the system

@@ -126,6 +126,9 @@ func (s settings) readOverrides(args []string, n *notes) error {
 	for _, arg := range args {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok || key == "" {
+			if end := strings.IndexAny(arg, "=: "); end >= 0 {
+				arg = arg[:end+1] + "..." // the rest may be a password
+			}
 			return fmt.Errorf("--override %s: must be of the form key=value", arg)
 		}
 		s.set(key, setting{value, origin{name: "--override " + key}}, n)

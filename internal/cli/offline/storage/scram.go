@@ -2,6 +2,7 @@ package storage
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -48,6 +49,9 @@ func scramFields(config string) (map[string]string, error) {
 	fields := map[string]string{}
 	for part := range strings.SplitSeq(config, ",") {
 		key, value, ok := strings.Cut(part, "=")
+		if _, afterPassword := fields["password"]; !ok && afterPassword && strings.Trim(part, `"`) != "" {
+			return nil, errors.New("a SCRAM component after the password has no equals sign: a password cannot contain a comma")
+		}
 		if !ok {
 			return nil, fmt.Errorf("No equals sign found in SCRAM component: %s", part)
 		}
@@ -101,7 +105,7 @@ func scramRecord(m scram.Hash, fields map[string]string, random io.Reader) (*met
 	default:
 		var err error
 		if salted, err = base64.StdEncoding.DecodeString(saltedText); err != nil {
-			return nil, fmt.Errorf("Failed to decode given saltedpassword: %s", saltedText)
+			return nil, errors.New("the saltedpassword is not valid Base64")
 		}
 	}
 	if len(fields) > 0 {
