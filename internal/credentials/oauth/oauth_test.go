@@ -40,6 +40,21 @@ func TestTokensAreCachedAndRefreshed(t *testing.T) {
 	}
 }
 
+func TestCVE_2025_27817_TokenEndpointCannotRedirect(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/token" {
+			t.Error("the redirect was followed")
+		}
+		w.Header().Set("Location", "/other")
+		http.Error(w, "hunter2", http.StatusTemporaryRedirect)
+	}))
+	defer server.Close()
+	c := &ClientCredentials{Transport: server.Client().Transport, Timeout: time.Minute, URL: server.URL + "/token", ClientID: "app", Secret: "s"}
+	if _, err := c.Token(t.Context(), time.Unix(0, 0)); err == nil || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func FuzzParseResponse(f *testing.F) {
 	f.Add([]byte(`{"access_token":"e30.eyJleHAiOjl9.","expires_in":"1e99"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
