@@ -7,13 +7,14 @@ import (
 
 // consumeLoad reads partitions that lie in the page cache.
 type consumeLoad struct {
-	batch int // of what is written first
-	fetch int
-	goal  table.Goal // for CPU per GB
+	batch  int // of what is written first
+	fetch  int
+	goal   table.Goal // for CPU per GB
+	secure bool
 }
 
 func (c consumeLoad) run(s *side) (outcome, error) {
-	n, err := s.running()
+	n, login, err := s.runningFor(c.secure)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -26,7 +27,7 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	l := load.Consume{Address: n.Address(), Topic: topic, Connections: connections, FetchBytes: c.fetch, End: filled.Records / connections}
+	l := load.Consume{Address: n.Address(), Secure: login, Topic: topic, Connections: connections, FetchBytes: c.fetch, End: filled.Records / connections}
 	l.Bytes = int64(s.warmRequests(c.fetch)) * int64(c.fetch)
 	if _, err := l.Run(); err != nil {
 		return outcome{}, err

@@ -20,18 +20,19 @@ func (s *side) warmRequests(batch int) int {
 
 // produceLoad is a closed loop of producers, each with a partition of its own.
 type produceLoad struct {
-	batch int
-	acks  int16
-	goal  table.Goal // for CPU per GB
+	batch  int
+	acks   int16
+	goal   table.Goal // for CPU per GB
+	secure bool
 }
 
 // run warms the server up with the same load on another topic, then measures.
 func (p produceLoad) run(s *side) (outcome, error) {
-	n, err := s.running()
+	n, login, err := s.runningFor(p.secure)
 	if err != nil {
 		return outcome{}, err
 	}
-	l := load.Produce{Address: n.Address(), Connections: connections, InFlight: inFlight, BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
+	l := load.Produce{Address: n.Address(), Secure: login, Connections: connections, InFlight: inFlight, BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
 	if _, err := s.produceTo(l, s.warmRequests(p.batch), nil); err != nil {
 		return outcome{}, err
 	}

@@ -56,6 +56,8 @@ func workloads() []workload {
 		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}}.run},
 		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
 		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third}.run},
+		{name: "secure-produce-16k", about: "TLS, SCRAM and 10,000 ACLs: 16 KiB batches, acks=all", run: produceLoad{batch: 16 << 10, acks: -1, goal: half, secure: true}.run},
+		{name: "secure-consume-1m", about: "TLS, SCRAM and 10,000 ACLs: fetches of 1 MiB", run: consumeLoad{batch: 16 << 10, fetch: 1 << 20, goal: half, secure: true}.run},
 		{name: "syscalls-16k", about: "system calls, 16 KiB batches, acks=1", shares: true, run: runCalls},
 		{name: "memory-load", about: "memory after 16 connections have produced and consumed", shares: true, run: runMemoryAfterLoad},
 		{name: "memory-partitions", about: "memory that partitions take", run: runMemoryOfPartitions},
@@ -85,4 +87,7 @@ func workloads() []workload {
 	)
 }
 
-var third = table.Goal{RatioAtMost: 0.333}
+var (
+	third = table.Goal{RatioAtMost: 0.333}
+	half  = table.Goal{RatioAtMost: 0.5}
+)

@@ -16,6 +16,7 @@ import (
 // one Fetch at a time.
 type Consume struct {
 	Address     string
+	Secure      *Secure // if set, the load connects there
 	Topic       Topic
 	Connections int
 	FetchBytes  int   // partition.max.bytes of each Fetch
@@ -27,7 +28,7 @@ type Consume struct {
 func (l Consume) Run() (Result, error) {
 	consumers := make([]*consumer, l.Connections)
 	for i := range consumers {
-		c, err := net.DialTimeout("tcp", l.Address, patience)
+		c, err := l.Secure.dial(l.Address)
 		if err != nil {
 			return Result{}, err
 		}

@@ -28,6 +28,7 @@
 // Files:
 //
 //	conn.go     a connection that asks one thing at a time
+//	secure.go   connections with TLS and SCRAM
 //	topic.go    creating a topic, waiting for leaders
 //	batch.go    record batches
 //	produce.go  the closed loop

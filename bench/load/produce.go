@@ -12,6 +12,7 @@ import (
 // Produce is a closed loop of Produce requests, each with one batch.
 type Produce struct {
 	Address     string
+	Secure      *Secure // if set, the load connects there
 	Topic       Topic
 	Connections int
 	InFlight    int // requests of a connection that wait for an answer
@@ -36,7 +37,7 @@ func (l Produce) Run() (Result, error) {
 	each := max(1, l.Requests/l.Connections)
 	producers := make([]*producer, l.Connections)
 	for i := range producers {
-		c, err := net.DialTimeout("tcp", l.Topic.leader(i, l.Address), patience)
+		c, err := l.Secure.dial(l.Topic.leader(i, l.Address))
 		if err != nil {
 			return Result{}, err
 		}
