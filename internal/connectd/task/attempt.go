@@ -80,7 +80,10 @@ func (a *attempt) use(name string) *topic {
 
 func (a *attempt) Connector() string   { return a.Name }
 func (a *attempt) ID() (id, count int) { return a.owner.spec.ID, max(a.owner.spec.Count, 1) }
-func (a *attempt) Log() *slog.Logger   { return a.owner.log }
+
+func (a *attempt) Log() *slog.Logger {
+	return slog.New(hidingHandler{a.owner.log.Handler(), a.secrets})
+}
 
 func (a *attempt) Gauge(name string, value float64) { a.owner.metrics.setGauge(name, value) }
 

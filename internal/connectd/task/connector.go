@@ -21,35 +21,6 @@ type connector struct {
 	secrets secrets
 }
 
-// secrets holds the texts that must not appear in a message, the longest first.
-type secrets []string
-
-// minSecret is the length below which hiding a text would garble messages and show what it is.
-const minSecret = 4
-
-func (s secrets) hide(text string) string {
-	for _, secret := range s {
-		text = strings.ReplaceAll(text, secret, "[hidden]")
-	}
-	return text
-}
-
-// hiddenError has the identity of its cause and a message without secrets.
-type hiddenError struct {
-	message string
-	cause   error
-}
-
-func (e hiddenError) Error() string { return e.message }
-func (e hiddenError) Unwrap() error { return e.cause }
-
-func (s secrets) hideIn(err error) error {
-	if err == nil {
-		return nil
-	}
-	return hiddenError{s.hide(err.Error()), err}
-}
-
 // build resolves references and configures the plugins. Mistakes are in the result's Report.
 func (r *Runner) build(config map[string]string) (c connector, err error) {
 	defer recovered(&err)

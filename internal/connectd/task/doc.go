@@ -17,6 +17,7 @@
 //
 //	runner.go          Runner and the worker's properties for tasks
 //	connector.go       building, validating and planning a connector
+//	secrets.go         hiding secrets in errors and logs
 //	clients.go         the properties of a connector's clients
 //	token_urls.go      which OAuth token endpoints a connector may name
 //	task.go            Task: attempts, back-off, pausing and stopping

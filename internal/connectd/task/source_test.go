@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -192,9 +193,17 @@ func TestPausedSourceIsNotPolled(t *testing.T) {
 
 func TestSecretsStayHidden(t *testing.T) {
 	w := newWorld(t, false)
-	w.poll = func(context.Context, connect.SourceTask, *int64, connect.Batch) error { panic("hunter2 and 12345") }
+	var log strings.Builder
+	w.runner.Log = slog.New(slog.NewTextHandler(&log, nil))
+	w.poll = func(_ context.Context, task connect.SourceTask, _ *int64, _ connect.Batch) error {
+		task.Log().With("pin", 12345).Warn("tried hunter2", "error", errors.New("hunter2 is wrong"))
+		panic("hunter2 and 12345")
+	}
 	w.start(sourceConfig("pin=12345", "other=${vault:x}"))
 	w.awaitStatus(Failed, "panic: [hidden] and [hidden]")
+	if text := log.String(); strings.Contains(text, "hunter2") || !strings.Contains(text, "pin=[hidden]") {
+		t.Errorf("the log has a secret: %s", text)
+	}
 	report, err := w.runner.Validate(sourceConfig("number=${vault:x}"))
 	must(t, err)
 	if report.Err() == nil {

@@ -1,0 +1,71 @@
+package task
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+)
+
+// secrets holds the texts that must not appear in a message, the longest first.
+type secrets []string
+
+// minSecret is the length below which hiding a text would garble messages and show what it is.
+const minSecret = 4
+
+func (s secrets) hide(text string) string {
+	for _, secret := range s {
+		text = strings.ReplaceAll(text, secret, "[hidden]")
+	}
+	return text
+}
+
+// hiddenError has the identity of its cause and a message without secrets.
+type hiddenError struct {
+	message string
+	cause   error
+}
+
+func (e hiddenError) Error() string { return e.message }
+func (e hiddenError) Unwrap() error { return e.cause }
+
+func (s secrets) hideIn(err error) error {
+	if err == nil {
+		return nil
+	}
+	return hiddenError{s.hide(err.Error()), err}
+}
+
+// hidingHandler removes secrets from what a connector logs.
+type hidingHandler struct {
+	slog.Handler
+	secrets secrets
+}
+
+func (h hidingHandler) Handle(ctx context.Context, r slog.Record) error {
+	out := slog.NewRecord(r.Time, r.Level, h.secrets.hide(r.Message), r.PC)
+	r.Attrs(func(a slog.Attr) bool {
+		out.AddAttrs(h.hide(a))
+		return true
+	})
+	return h.Handler.Handle(ctx, out)
+}
+
+func (h hidingHandler) hide(a slog.Attr) slog.Attr {
+	text := a.Value.Resolve().String()
+	if hidden := h.secrets.hide(text); hidden != text {
+		return slog.String(a.Key, hidden)
+	}
+	return a
+}
+
+func (h hidingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	hidden := make([]slog.Attr, len(attrs))
+	for i, a := range attrs {
+		hidden[i] = h.hide(a)
+	}
+	return hidingHandler{h.Handler.WithAttrs(hidden), h.secrets}
+}
+
+func (h hidingHandler) WithGroup(name string) slog.Handler {
+	return hidingHandler{h.Handler.WithGroup(name), h.secrets}
+}
