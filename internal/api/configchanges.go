@@ -129,8 +129,11 @@ func (b *Broker) screenAtBroker(c *call, changes []controller.ConfigChange, vali
 		if count[configResource{change.Type, change.Name}] > 1 {
 			return configRefusal(kafka.ErrInvalidRequest, "Each resource must appear at most once.")
 		}
-		if code, text := c.mayConfig(kmsg.ACLOperationAlterConfigs, change.Type, change.Name); code != kafka.ErrNone {
-			return &controller.ConfigAnswer{Code: code, Text: &text}
+		// AlterConfigs cannot change loggers, whoever asks.
+		if change.Type != kmsg.ConfigResourceTypeBrokerLogger || !change.Replace {
+			if code, text := c.mayConfig(kmsg.ACLOperationAlterConfigs, change.Type, change.Name); code != kafka.ErrNone {
+				return &controller.ConfigAnswer{Code: code, Text: &text}
+			}
 		}
 		if refused := checkOps(change); refused != nil {
 			return refused
@@ -242,14 +245,16 @@ func (o *Options) screenAtController(c *call, validateOnly bool) func(*controlle
 		default:
 			return configRefusal(kafka.ErrUnsupportedVersion, "Unknown resource type %d.", change.Type)
 		}
-		if code, text := c.mayConfig(kmsg.ACLOperationAlterConfigs, change.Type, change.Name); code != kafka.ErrNone {
-			return &controller.ConfigAnswer{Code: code, Text: &text}
-		}
 		switch {
 		case change.Type != kmsg.ConfigResourceTypeBrokerLogger:
+			if code, text := c.mayConfig(kmsg.ACLOperationAlterConfigs, change.Type, change.Name); code != kafka.ErrNone {
+				return &controller.ConfigAnswer{Code: code, Text: &text}
+			}
 			return nil
 		case change.Replace:
 			return configRefusal(kafka.ErrInvalidRequest, "Unexpected resource type BROKER_LOGGER.")
+		case !c.mayCluster(kmsg.ACLOperationClusterAction): // as in Apache Kafka; brokers ask for ALTER_CONFIGS
+			return configRefusal(kafka.ErrClusterAuthorizationFailed, textClusterRefused)
 		}
 		return o.alterLoggers(change, validateOnly)
 	}

@@ -52,13 +52,12 @@ func (b *Broker) consumerGroupDescribe(c *call) {
 	for i, id := range asked {
 		b.withGroup(id, func(core *group.Core, _ time.Time) machine.Decision {
 			g := core.DescribeConsumer(id)
-			if g.ErrorCode == 0 {
-				if req.IncludeAuthorizedOperations {
-					g.AuthorizedOperations = c.groupOperations(id)
-				}
-				if text := textHiddenTopics; c.hidesTopic(&g) {
-					g.ErrorCode, g.ErrorMessage, g.Members = int16(kafka.ErrTopicAuthorizationFailed), &text, nil
-				}
+			switch {
+			case g.ErrorCode != 0:
+			case c.hidesTopic(&g):
+				g = refused(id, kafka.ErrTopicAuthorizationFailed, textHiddenTopics)
+			case req.IncludeAuthorizedOperations:
+				g.AuthorizedOperations = c.groupOperations(id)
 			}
 			answers[i] = g
 			all.done()
