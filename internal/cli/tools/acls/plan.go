@@ -99,6 +99,9 @@ func usageError(format string, args ...any) error {
 
 func principals(set *options.Set, option string) (all []string, err error) {
 	for _, p := range set.All(option) {
+		if p == "" && option == "principal" {
+			continue // its value is optional
+		}
 		if p = strings.TrimSpace(p); !strings.Contains(p, ":") {
 			return nil, tool.IllegalArgument("expected a string in format principalType:principalName but got %s", p)
 		}
