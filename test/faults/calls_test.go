@@ -137,6 +137,9 @@ func clusterTools() []call {
 			at: keys{kmsg.ListPartitionReassignments}, mask: `\b[1-3]\b`},
 		{name: "leader-election", line: "leader-election {common} --election-type unclean --topic {id} --partition 0", at: keys{kmsg.ElectLeaders}},
 		{name: "log-dirs", line: "log-dirs {common} --describe --broker-list {victim} --topic-list {id}", at: keys{kmsg.DescribeLogDirs}, mask: `\d+`},
+		{name: "acls add", line: "acls {common} --add --allow-principal User:{id} --operation read --topic {id}", at: keys{kmsg.CreateACLs}},
+		{name: "acls list", line: "acls {common} --list --topic {id}", at: keys{kmsg.DescribeACLs}},
+		{name: "acls remove", line: "acls {common} --remove --topic {id} --force", at: keys{kmsg.DeleteACLs}},
 		{name: "client-metrics", line: "client-metrics {common} --alter --name {id} --metrics none --interval 60000", at: keys{kmsg.IncrementalAlterConfigs}},
 	}
 }

@@ -48,7 +48,8 @@ func startCluster(t *testing.T, s situation, runs []*run) *cluster {
 	c.check(err)
 	options := []kafkatest.Option{kafkatest.Config("auto.create.topics.enable", "false"), kafkatest.Config("auto.leader.rebalance.enable", "false"),
 		kafkatest.Config("broker.heartbeat.interval.ms", "500"), kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "500"),
-		kafkatest.Config("group.consumer.heartbeat.interval.ms", "500")}
+		kafkatest.Config("group.consumer.heartbeat.interval.ms", "500"), kafkatest.Config("super.users", "User:ANONYMOUS"),
+		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")}
 	for i, port := range ports {
 		p := &proxy{addr: fmt.Sprint("127.0.0.1:", port), traps: c.traps}
 		c.proxies[int32(i+1)] = p
