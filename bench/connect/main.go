@@ -56,10 +56,10 @@ var workloads = []workload{
 	{"snapshot", 800_000, func(t *trial) error { return t.snapshot("false") }},
 	{"snapshot-schemas", 240_000, func(t *trial) error { return t.snapshot("true") }},
 	{"log", 480_000, (*trial).log},
-	{"file", 6_000_000, (*trial).file},
+	{"file", 4_000_000, (*trial).file},
 	{"growth", 1_500_000, (*trial).growth},
 	{"iceberg", 2_400_000, (*trial).iceberg},
-	{"mirror", 6_000_000, (*trial).mirror},
+	{"mirror", 4_000_000, (*trial).mirror},
 	{"s3", 6_000_000, (*trial).s3},
 	{"size", 0, (*trial).size},
 }
