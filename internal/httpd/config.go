@@ -16,6 +16,8 @@ import (
 type Config struct {
 	Listeners []Listener
 	TLS       *tls.Config // of the https listeners
+	// Authentication applies to all listeners.
+	Authentication Authentication
 	// HostName is a further name that a loopback listener accepts in the Host header.
 	HostName string
 
@@ -43,7 +45,10 @@ type Listener struct {
 }
 
 // ReadConfig reads the keys that all services share. Mistakes are recorded in s.
-func ReadConfig(s *Settings, defaultPort int) Config {
+func ReadConfig(s *Settings, defaultPort int) Config { return ReadConfigWith(s, defaultPort, "") }
+
+// ReadConfigWith is ReadConfig for a service with an authentication method of its own.
+func ReadConfigWith(s *Settings, defaultPort int, serviceMethod string) Config {
 	c := Config{
 		HostName:       s.Text("host.name", ""),
 		MaxConnections: int(s.Int("server.connection.limit", 1000, 0, 1<<20)),
@@ -54,7 +59,7 @@ func ReadConfig(s *Settings, defaultPort int) Config {
 		AccessLog:      s.Bool("access.log.enable", true),
 		AllowedOrigins: s.List("access.control.allow.origin", ""),
 		AllowedMethods: strings.Join(s.List("access.control.allow.methods", "GET,POST,HEAD"), ", "),
-		AllowedHeaders: strings.Join(s.List("access.control.allow.headers", "X-Requested-With,Content-Type,Accept,Origin,Last-Event-ID"), ", "),
+		AllowedHeaders: strings.Join(s.List("access.control.allow.headers", "X-Requested-With,Content-Type,Accept,Origin,Authorization,Last-Event-ID"), ", "),
 	}
 	if c.MaxConnections == 0 {
 		c.MaxConnections = 1 << 20
@@ -70,9 +75,9 @@ func ReadConfig(s *Settings, defaultPort int) Config {
 		s.Fail(fmt.Errorf("listeners: the list is empty"))
 	}
 	if slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.HTTPS }) {
-		c.TLS = readTLS(s)
+		c.TLS = ReadTLS(s)
 	}
-	s.Refuse("authentication.method", "HTTP authentication is not implemented; use client certificates", "NONE")
+	c.Authentication = ReadAuthentication(s, serviceMethod)
 	s.Refuse("csrf.prevention.enable", "requests from other origins are refused without a token", "false")
 	s.Refuse("proxy.protocol.enabled", "the PROXY protocol is not implemented", "false")
 	for _, name := range []string{"resource.extension.classes", "rest.servlet.initializor.classes", "websocket.servlet.initializor.classes"} {

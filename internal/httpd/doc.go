@@ -1,7 +1,7 @@
 // Package httpd is the HTTP server of the schema registry, the REST proxy and later services.
 //
 // A service is a table of routes whose handlers return a value or an error. The package adds
-// listeners and TLS, limits, JSON errors, an access log, metrics, CORS, a graceful stop, and the
+// listeners, TLS, authentication, limits, JSON errors, an access log, metrics, CORS, a graceful stop, and the
 // pages /livez, /readyz, /metrics and /openapi.json. The OpenAPI document is derived from the
 // routes and their Go types, so it cannot drift from them.
 //
@@ -18,6 +18,7 @@
 //	settings.go     reading a service's properties
 //	config.go       the keys that all services share
 //	tls.go          key stores and trust stores
+//	authentication.go  HTTP Basic authentication
 //	server.go       listeners, start and stop
 //	connections.go  the limit on connections
 //	route.go        Service, Route and dispatch

@@ -103,6 +103,9 @@ func (r *Request) asError(err error) *Error {
 }
 
 func (r *Request) writeHeader(status int, contentType string) {
+	if status == http.StatusUnauthorized {
+		r.SetHeader("WWW-Authenticate", Challenge)
+	}
 	header := r.writer.Header()
 	if contentType != "" {
 		header["Content-Type"] = []string{contentType}

@@ -24,6 +24,8 @@ type Service struct {
 	ContentType string
 	// Rewrite, if set, can change a request's URL before it is routed.
 	Rewrite func(*http.Request)
+	// Authenticate checks the credentials of a request if Authentication.ByService is true.
+	Authenticate func(*Request) error
 	// Ready returns why the service cannot do its work now, or nil.
 	Ready      func() error
 	Collectors []prometheus.Collector
@@ -45,6 +47,8 @@ type Route struct {
 	// Body and Response are values of the Go types of the bodies, for the OpenAPI document. The
 	// tag `openapi:"required"` marks a field that must be present.
 	Body, Response any
+	// Open exempts the route from authentication, because its handler checks a signature.
+	Open bool
 	// Status is that of a success. The default is 200, or 204 if Response is nil.
 	Status int
 	// Handle returns the value to send as JSON, a Raw, or nil for no body. An error that is not an
@@ -164,7 +168,12 @@ func (s *Server) dispatch(r *Request, routes []*Route) {
 	i := slices.IndexFunc(routes, func(route *Route) bool {
 		return route.Method == r.Method || route.Method == http.MethodGet && r.Method == http.MethodHead
 	})
-	switch {
+	if i >= 0 {
+		r.route = routes[i]
+	}
+	switch err := s.authenticate(r); {
+	case err != nil:
+		r.respond(nil, err)
 	case len(routes) == 0:
 		r.respond(nil, Errorf(404, "There is no such path; /openapi.json lists the paths."))
 	case i < 0:
@@ -175,7 +184,6 @@ func (s *Server) dispatch(r *Request, routes []*Route) {
 		r.writer.Header().Set("Allow", strings.Join(allowed, ", "))
 		r.respond(nil, Errorf(405, "The path supports only %s.", strings.Join(allowed, ", ")))
 	default:
-		r.route = routes[i]
 		if err := r.negotiate(); err != nil {
 			r.respond(nil, err)
 			return

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -65,7 +66,11 @@ func Start(c Config, service Service, log *slog.Logger) (*Server, error) {
 			}
 		})
 	}
-	if !s.loopback && (c.TLS == nil || c.TLS.ClientAuth != tls.RequireAndVerifyClientCert) {
+	switch unencrypted := slices.ContainsFunc(c.Listeners, func(l Listener) bool { return !l.HTTPS }); {
+	case s.loopback:
+	case c.Authentication.Required() && unencrypted:
+		log.Warn("the service receives passwords from other machines without TLS", "listeners", fmt.Sprint(s.urls))
+	case !c.Authentication.Required() && (unencrypted || c.TLS.ClientAuth != tls.RequireAndVerifyClientCert):
 		log.Warn("the service can be reached from other machines and has no authentication", "listeners", fmt.Sprint(s.urls))
 	}
 	return s, nil

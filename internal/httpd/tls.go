@@ -11,9 +11,9 @@ import (
 	"barnabas/internal/credentials/keystore"
 )
 
-// readTLS reads the ssl.* keys. The formats of the stores are detected, so their types only have
+// ReadTLS reads the ssl.* keys. The formats of the stores are detected, so their types only have
 // to be known ones.
-func readTLS(s *Settings) *tls.Config {
+func ReadTLS(s *Settings) *tls.Config {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	s.Choice("ssl.keystore.type", "JKS", "PKCS12", "PEM")
 	s.Choice("ssl.truststore.type", "JKS", "PKCS12", "PEM")
