@@ -42,9 +42,9 @@ type listeners struct {
 
 func readListeners(s *httpd.Settings, log *slog.Logger) listeners {
 	l := listeners{host: s.Text("rest.advertised.host.name", ""), port: s.Int("rest.advertised.port", 0, 0, 65535)}
-	s.Refuse("rest.extension.classes", "Java classes cannot be loaded; authenticate with client certificates or a proxy")
+	authentication := readAuthentication(s)
 
-	// The API has no authentication, so by default only this machine reaches it. A worker that
+	// By default the API has no authentication, and only this machine reaches it. A worker that
 	// advertises a host name is evidently meant to be reached, and has Apache Kafka's default.
 	main := s.Text("listeners", "")
 	if l.byDefault = main == "" && (l.host == "" || isLoopback(l.host)); l.byDefault {
@@ -62,7 +62,7 @@ func readListeners(s *httpd.Settings, log *slog.Logger) listeners {
 
 	ssl := l.tlsProperties(s, main, "listeners.https.")
 	l.main = readHTTP(s, main, shared, ssl, log)
-	l.main.Headers = headers
+	l.main.Headers, l.main.Authentication = headers, authentication
 	// A key store that cannot be read has been reported.
 	if l.main.TLS == nil || l.main.TLS.Certificates[0].PrivateKey != nil {
 		l.client, err = rest.NewClient(ssl)
@@ -72,7 +72,7 @@ func readListeners(s *httpd.Settings, log *slog.Logger) listeners {
 	_, set := s.Peek("admin.listeners")[""]
 	if admin := s.Text("admin.listeners", ""); admin != "" {
 		c := readHTTP(s, admin, shared, l.tlsProperties(s, admin, "admin.listeners.https."), log)
-		c.Headers, l.admin = headers, &c
+		c.Headers, c.Authentication, l.admin = headers, authentication, &c
 	} else {
 		l.noAdmin = set
 	}

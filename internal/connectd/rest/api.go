@@ -62,6 +62,12 @@ func (a *API) route(method, path, summary string, status int, body, response any
 	return r
 }
 
+// signed marks a route between workers. Its requests carry a signature in place of a password.
+func signed(r httpd.Route) httpd.Route {
+	r.Open = true
+	return r
+}
+
 // Routes returns the routes of the main listeners, without those of AdminRoutes.
 func (a *API) Routes() []httpd.Route {
 	const c = "/connectors/{connector}"
@@ -101,8 +107,8 @@ func (a *API) Routes() []httpd.Route {
 			httpd.Param{Name: "version", Type: "string", Description: "latest, or the plugin's version"}),
 		a.route("PUT", "/connector-plugins/{plugin}/config/validate", "Validate a connector's configuration", 200, config, validation{}, a.validate,
 			flag("warnings", "Add the keys that are unknown or have no effect")),
-		a.route("POST", c+"/tasks", "Between workers: store task configurations", 204, []map[string]string{}, nil, a.internal(herder.Herder.PutTaskConfigs)),
-		a.route("PUT", c+"/fence", "Between workers: fence the producers of earlier tasks", 204, nil, nil, a.internal(herder.Herder.FenceZombies)),
+		signed(a.route("POST", c+"/tasks", "Between workers: store task configurations", 204, []map[string]string{}, nil, a.internal(herder.Herder.PutTaskConfigs))),
+		signed(a.route("PUT", c+"/fence", "Between workers: fence the producers of earlier tasks", 204, nil, nil, a.internal(herder.Herder.FenceZombies))),
 	}
 }
 

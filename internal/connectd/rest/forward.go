@@ -89,7 +89,7 @@ func (a *API) forward(r *request, to *herder.Redirect) (any, error) {
 	}
 	out.Header.Set("Content-Type", ContentType)
 	if credentials := r.Header.Get("Authorization"); credentials != "" {
-		out.Header.Set("Authorization", credentials) // for a proxy in front of each worker
+		out.Header.Set("Authorization", credentials)
 	}
 	response, err := a.Client.Do(out)
 	var body []byte

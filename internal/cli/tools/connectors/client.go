@@ -43,15 +43,21 @@ func newClient(ctx context.Context, address, configFile string) (*client, error)
 	}
 	var list []properties.Property
 	if configFile != "" {
-		if base.Scheme != "https" {
-			return nil, errors.New("--command-config needs an https --url")
-		}
 		if list, err = properties.Read(configFile); err != nil {
 			return nil, err
 		}
 	}
+	values := properties.Map(list)
+	user, password, hasLogin := strings.Cut(values["basic.auth.user.info"], ":")
+	// A file with ssl.* keys shows that its password is not meant to be sent in the clear.
+	if configFile != "" && base.Scheme != "https" && (!hasLogin || len(values) > 1) {
+		return nil, errors.New("--command-config needs an https --url, unless it has only basic.auth.user.info")
+	}
+	if hasLogin {
+		base.User = url.UserPassword(user, password)
+	}
 	c := &client{ctx: ctx, base: base}
-	if c.http, err = rest.NewClient(properties.Map(list)); err != nil {
+	if c.http, err = rest.NewClient(values); err != nil {
 		return nil, err
 	}
 	c.http.Timeout = requestTimeout

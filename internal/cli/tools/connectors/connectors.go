@@ -31,7 +31,7 @@ Manages the connectors of a Kafka Connect worker or group.
 func Options() *options.Set {
 	set := options.New(
 		options.Option{Name: "url", Argument: options.Required, Value: "url", Default: "http://127.0.0.1:8083", Help: "The REST API of any worker of the group."},
-		options.Option{Name: "command-config", Argument: options.Required, Value: "file", Help: "A properties file with the ssl.* keys for an https URL."},
+		options.Option{Name: "command-config", Argument: options.Required, Value: "file", Help: "A properties file with basic.auth.user.info=USER:PASSWORD, and the ssl.* keys for an https URL."},
 		options.Option{Name: "dry-run", Help: "With apply: only validate."},
 		options.Option{Name: "only-failed", Help: "With restart: restart only what has failed."},
 		options.Option{Name: "task", Argument: options.Required, Value: "number", Help: "With restart: restart only this task."},
