@@ -14,15 +14,16 @@
 // Every response of a why page has the headers Barnabas-Cluster-Id and Barnabas-Node-Id,
 // so that a tool can check that it has reached the node it meant.
 //
-// It knows nothing of a node: it is given functions. Nothing here asks who the
-// client is, so it listens on loopback unless told otherwise, and answers there only
-// what was sent to an address or to localhost.
+// It knows nothing of a node: it is given functions. TLS and authentication are
+// optional, so the default address is on loopback, where only requests for an address or
+// for localhost are accepted.
 //
 // A request has a deadline, and Close waits until every handler has returned.
 //
 // Files:
 //
 //	connections.go  the limit on connections
+//	security.go  TLS and authentication
 //	server.go   Server: listen, serve, close
 //	pages.go    what is answered
 package admin

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,8 @@ import (
 // Options say where the listener is and what it tells. All are needed.
 type Options struct {
 	Address string // host:port; port 0 is a free one
+	// Security is optional.
+	Security Security
 	// MaxConnections bounds the open connections; a further one replaces the idlest.
 	MaxConnections int
 	// ClusterID and NodeID identify the node in the headers of the why pages.
@@ -73,9 +76,12 @@ func Listen(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.Security.tls != nil {
+		socket = tls.NewListener(socket, o.Security.tls)
+	}
 	s := &Server{options: o, socket: socket}
 	s.http = &http.Server{
-		Handler:           s.counted(s.ownHost(s.pages())),
+		Handler:           s.counted(s.ownHost(s.authenticated(s.pages()))),
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
 		ConnState:      (&connections{limit: max(1, o.MaxConnections)}).track,

@@ -110,6 +110,8 @@ type Network struct {
 type Admin struct {
 	Address    string // barnabas.admin.listener; "" is off
 	Configured bool   // named by the user, so that a taken port is an error
+	// SecurityFile is barnabas.admin.security.file.
+	SecurityFile string
 }
 
 // Voter is one entry of controller.quorum.voters.

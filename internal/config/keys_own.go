@@ -4,6 +4,7 @@ package config
 func ownKeys() []Key {
 	return []Key{
 		{"barnabas.admin.listener", String, defaultAdminListener, nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.admin.security.file", String, "", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.fast.failover.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.jaas.file", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.oauthbearer.allowed.urls", List, "", nil, Medium, ReadOnly, Honoured, public, nil},

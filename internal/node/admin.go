@@ -21,6 +21,10 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 		return err
 	}
 	log := n.log.With("part", "admin")
+	security, err := admin.ReadSecurity(c.SecurityFile, log)
+	if err != nil {
+		return fmt.Errorf("barnabas.admin.security.file: %w", err)
+	}
 	topicsWhy, groupsWhy := notABroker, notABroker
 	if n.broker != nil {
 		topicsWhy, groupsWhy = n.broker.topicsWhy, n.broker.groupsWhy
@@ -28,7 +32,7 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 	n.admin, err = admin.Listen(admin.Options{
 		Address: c.Address, MaxConnections: n.descriptors.admin, ClusterID: n.dirs.clusterID, NodeID: int32(n.config.Node.ID),
 		Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness,
-		Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy,
+		Security: security, Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy,
 	})
 	if err != nil && c.Configured {
 		return fmt.Errorf("barnabas.admin.listener: %w", err)

@@ -32,6 +32,8 @@ func Options() *options.Set {
 		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
 		options.Option{Name: "admin", Argument: options.Required, Value: "host:port",
 			Help: "Ask only the node with this admin listener (barnabas.admin.listener). With --bootstrap-server, it must be a node of that cluster."},
+		options.Option{Name: "admin-config", Argument: options.Required, Value: "file",
+			Help: "Properties for admin listeners: basic.auth.user.info=USER:PASSWORD, and ssl.* keys, any of which selects HTTPS."},
 		tool.OutputOption,
 	)
 }
@@ -74,6 +76,9 @@ func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDef
 		return tool.UsageExit(set, o, fmt.Errorf("Usage: %s", usage))
 	}
 	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
+	if err == nil && set.Has("admin-config") {
+		o.Context, err = withAdminAccess(o.Context, set.Get("admin-config"))
+	}
 	var page []byte
 	if err == nil {
 		page, err = fetchReport(report, set, o, defaults)
@@ -185,8 +190,10 @@ func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, erro
 	if err != nil {
 		return nil, fmt.Errorf("admin listener %s: it must be host:port", address)
 	}
+	transport := &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second}
+	applyAdminAccess(req, transport)
 	client := http.Client{
-		Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second},
+		Timeout: time.Minute, Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := client.Do(req)
@@ -199,6 +206,10 @@ func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, erro
 	}
 	r := &adminResponse{cluster: resp.Header.Get("Barnabas-Cluster-Id"), node: resp.Header.Get("Barnabas-Node-Id")}
 	switch {
+	case resp.StatusCode == http.StatusUnauthorized:
+		return nil, fmt.Errorf("the admin listener at %s needs a valid login: set basic.auth.user.info in the file of --admin-config", address)
+	case resp.StatusCode == http.StatusBadRequest && strings.Contains(string(body), "to an HTTPS server"):
+		return nil, fmt.Errorf("the admin listener at %s uses TLS: set ssl.truststore.location in the file of --admin-config", address)
 	case resp.StatusCode == http.StatusOK && json.Valid(body):
 		r.page = body
 	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"barnabas/internal/config/properties"
+	"barnabas/internal/httpd"
+)
+
+// Security is the TLS and the authentication of the listener. The zero value has neither.
+type Security struct {
+	tls            *tls.Config
+	authentication httpd.Authentication
+}
+
+// ReadSecurity reads a properties file with the ssl.* and authentication.* keys of the HTTP
+// services. An empty path gives the zero value.
+func ReadSecurity(path string, log *slog.Logger) (security Security, err error) {
+	if path == "" {
+		return security, nil
+	}
+	list, err := properties.Read(path)
+	if err != nil {
+		return security, err
+	}
+	s := httpd.NewSettings(properties.Map(list))
+	if len(s.Peek("ssl.")) > 0 {
+		security.tls = httpd.ReadTLS(s)
+	}
+	security.authentication = httpd.ReadAuthentication(s, "")
+	if security.tls == nil && !security.authentication.Required() {
+		s.Fail(fmt.Errorf("%s sets neither ssl.keystore.location nor authentication.method", path))
+	}
+	return security, s.Finish(log)
+}
+
+// authenticated refuses requests without valid credentials, if any are required.
+func (s *Server) authenticated(h http.Handler) http.Handler {
+	a := s.options.Security.authentication
+	if !a.Required() {
+		return h
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !a.IsOpen(r.URL.Path) {
+			if refusal := a.Users.Check(r); refusal != nil {
+				w.Header().Set("WWW-Authenticate", httpd.Challenge)
+				s.text(w, refusal.Status(), refusal.Message+"\n")
+				return
+			}
+		}
+		h.ServeHTTP(w, r)
+	})
+}
