@@ -21,15 +21,16 @@ type config struct {
 	http      httpd.Config
 	backend   backend.Config
 	consumers apiv2.Config
+	callers   callerConfig
 	v2, v3    bool
 }
 
 func readConfig(properties map[string]string, log *slog.Logger) (config, error) {
 	s := httpd.NewSettings(properties)
-	c := config{http: httpd.ReadConfig(s, DefaultPort), v2: s.Bool("api.v2.enable", true), v3: s.Bool("api.v3.enable", true)}
+	c := config{http: httpd.ReadConfigWith(s, DefaultPort, "KAFKA"), v2: s.Bool("api.v2.enable", true), v3: s.Bool("api.v3.enable", true)}
 	// These come before the prefix consumer. is read.
 	c.consumers = apiv2.Config{
-		MaxConsumers:    int(s.Int("consumer.instances.max", 256, 0, 1<<20)),
+		Slots:           make(chan struct{}, s.Int("consumer.instances.max", 256, 0, 1<<20)),
 		InstanceTimeout: s.Millis("consumer.instance.timeout.ms", 5*time.Minute),
 		RequestTimeout:  s.Millis("consumer.request.timeout.ms", time.Second),
 		MaxBytes:        s.Int("consumer.request.max.bytes", 8<<20, 1, 1<<30),
@@ -44,6 +45,9 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	}
 	c.backend = readClients(s)
 	c.backend.Log = log
+	if c.http.Authentication.ByService {
+		c.callers = readCallers(s, c.backend)
+	}
 	if url := s.Text("schema.registry.url", ""); url != "" {
 		registry, err := registryclient.ReadConfig(func(name string) string {
 			if name == "schema.registry.url" {

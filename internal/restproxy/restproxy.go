@@ -2,7 +2,7 @@
 // works against any Kafka cluster.
 //
 // Packages apiv2 and apiv3 have the handlers, and package backend what they share. The proxy's only
-// state is the consumer instances of version 2.
+// state is the consumer instances of version 2 and, if it acts as its callers, their clients.
 package restproxy
 
 import (
@@ -10,6 +10,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -29,34 +30,36 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 	if err != nil {
 		return err
 	}
-	b, err := backend.Open(c.backend)
+	own, err := openSession(c, c.backend)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		// No client is waiting for the records that are still on their way.
-		closing, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		if closeErr := b.Close(closing); !errors.Is(closeErr, context.DeadlineExceeded) {
-			err = errors.Join(err, closeErr)
-		}
-	}()
-	v2 := apiv2.New(b, c.consumers)
-	defer v2.Close()
+	defer func() { err = errors.Join(err, own.close()) }()
+	ready := func(ctx context.Context) error {
+		_, err := own.backend.Admin.DescribeCluster(ctx)
+		return err
+	}
 	service := httpd.Service{Name: "rest_proxy", Title: "Barnabas REST proxy", Version: env.Version, ContentType: "application/json", Rewrite: dropKafkaPrefix,
+		Routes: own.routes,
 		Ready: func() error {
 			limited, cancel := context.WithTimeout(ctx, readyTimeout)
 			defer cancel()
-			_, err := b.Admin.DescribeCluster(limited)
-			return err
+			return ready(limited)
 		},
 		Collectors: []prometheus.Collector{prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "rest_proxy_consumers", Help: "Consumer instances and event streams."},
-			func() float64 { return float64(v2.Consumers()) })}}
-	if c.v2 {
-		service.Routes = v2.Routes()
-	}
-	if c.v3 {
-		service.Routes = append(service.Routes, apiv3.Routes(b)...)
+			func() float64 { return float64(len(c.consumers.Slots)) })}}
+	if c.http.Authentication.ByService {
+		// The proxy's own session has checked the clients' properties, and serves no request.
+		cs := newCallers(c)
+		service.Routes, service.Authenticate, ready = cs.serve(own.routes), cs.authenticate, cs.reachable
+		expiring, stop := context.WithCancel(ctx)
+		var expiry sync.WaitGroup
+		expiry.Go(func() { cs.expire(expiring) })
+		defer func() {
+			stop()
+			expiry.Wait()
+			cs.close()
+		}()
 	}
 	server, err := httpd.Start(c.http, service, env.Log)
 	if err != nil {
@@ -72,4 +75,39 @@ func dropKafkaPrefix(r *http.Request) {
 	if strings.HasPrefix(r.URL.EscapedPath(), "/kafka/v3/") {
 		r.URL.Path, r.URL.RawPath = strings.TrimPrefix(r.URL.Path, "/kafka"), strings.TrimPrefix(r.URL.RawPath, "/kafka")
 	}
+}
+
+// session is the clients and the consumer instances of one Kafka user, with the routes that use
+// them. All sessions have their routes in the same order.
+type session struct {
+	backend *backend.Backend
+	v2      *apiv2.API
+	routes  []httpd.Route
+}
+
+func openSession(c config, clients backend.Config) (*session, error) {
+	b, err := backend.Open(clients)
+	if err != nil {
+		return nil, err
+	}
+	s := &session{backend: b, v2: apiv2.New(b, c.consumers)}
+	if c.v2 {
+		s.routes = s.v2.Routes()
+	}
+	if c.v3 {
+		s.routes = append(s.routes, apiv3.Routes(b)...)
+	}
+	return s, nil
+}
+
+// close closes the instances and the clients. No request may be in progress.
+func (s *session) close() error {
+	s.v2.Close()
+	// No client is waiting for the records that are still on their way.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if err := s.backend.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return nil
 }

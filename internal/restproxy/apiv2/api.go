@@ -48,8 +48,9 @@ func mediaTypeOf(f backend.Format) string {
 
 // Config holds the limits of consumers.
 type Config struct {
-	// MaxConsumers bounds instances and event streams together.
-	MaxConsumers int
+	// Slots holds an element for each instance and event stream, of all APIs that share it. Its
+	// capacity is their limit.
+	Slots chan struct{}
 	// InstanceTimeout is how long an unused instance lives.
 	InstanceTimeout time.Duration
 	// RequestTimeout is how long a read waits for records by default.
@@ -72,7 +73,7 @@ type API struct {
 
 // New returns an API. The caller closes it after the server.
 func New(b *backend.Backend, c Config) *API {
-	return &API{Backend: b, config: c, consumers: make(chan struct{}, c.MaxConsumers), instances: map[instanceID]*instance{}}
+	return &API{Backend: b, config: c, consumers: c.Slots, instances: map[instanceID]*instance{}}
 }
 
 // Routes returns the operations.

@@ -88,7 +88,7 @@ func (a *API) openConsumer(more client.Properties) (*client.Consumer, error) {
 	properties := maps.Clone(a.Config.Consumer)
 	maps.Copy(properties, more)
 	properties["enable.auto.commit"], properties["allow.auto.create.topics"] = "false", "false"
-	consumer, err := client.NewConsumer(properties, client.Logger(a.Config.Log))
+	consumer, err := client.NewConsumer(properties, a.Config.Options()...)
 	if err != nil {
 		<-a.consumers
 		return nil, httpd.Errorf(codeInvalidConfig, "Invalid consumer configuration: %v", err)
@@ -256,5 +256,9 @@ func (a *API) Close() {
 	a.closing.Wait()
 }
 
-// Consumers returns the number of instances and event streams.
-func (a *API) Consumers() int { return len(a.consumers) }
+// HasInstances reports whether a consumer instance is open.
+func (a *API) HasInstances() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.instances) > 0
+}

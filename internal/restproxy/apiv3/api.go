@@ -9,6 +9,7 @@
 //	partitions.go  partitions, replicas and reassignments
 //	configs.go     configurations of topics, brokers and the cluster
 //	groups.go      consumer groups and their members
+//	acls.go        ACLs
 //	lags.go        consumer lag
 //	record.go      one record of a produce request
 //	produce.go     streaming and batch produce
@@ -104,6 +105,8 @@ func Routes(b *backend.Backend) []httpd.Route {
 	addList(t, consumer+"/assignments", assigned[1:], "the partitions of a member", "KafkaConsumerAssignment", call.assignments)
 	addList(t, group+"/lags", assigned[1:], "the lags of a group", "KafkaConsumerLag", call.lags)
 	t.add("GET "+group+"/lag-summary", "Get the total and the greatest lag.", nil, lagSummary{}, call.getLagSummary)
+
+	addACLs(t)
 
 	t.add("POST "+topic+"/records", "Write a stream of records, and get a report for each as it is acknowledged.", produceRequest{}, produceReport{}, call.produceStream)
 	t.add("POST "+topic+"/records:batch", "Write a batch of records.", batchRequest{}, batchResponse{}, call.produceBatch).Status = 207

@@ -17,6 +17,8 @@ import (
 	"sync"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/registryclient"
 )
@@ -27,12 +29,23 @@ type Config struct {
 	// Registry is nil if no schema registry is configured.
 	Registry *registryclient.Config
 	Log      *slog.Logger
+	// Login, if set, adds a caller's SASL login to the clients.
+	Login client.Option
+}
+
+// Options returns the options of a client.
+func (c Config) Options() []client.Option {
+	if c.Login == nil {
+		return []client.Option{client.Logger(c.Log)}
+	}
+	return []client.Option{client.Logger(c.Log), c.Login}
 }
 
 // Backend holds the clients. It is safe for concurrent use.
 type Backend struct {
 	Config   Config
 	Admin    *client.Admin
+	Conn     *adminconn.Conn // of Admin
 	Producer *client.Producer
 	registry *registryclient.Client
 
@@ -47,10 +60,11 @@ func Open(c Config) (b *Backend, err error) {
 	if _, _, err := client.Options(client.ForConsumer, c.Consumer); err != nil {
 		return nil, err
 	}
-	if b.Admin, err = client.NewAdmin(c.Admin, client.Logger(c.Log)); err != nil {
+	keepConn := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(conn *adminconn.Conn) { b.Conn = conn } }))
+	if b.Admin, err = client.NewAdmin(c.Admin, append(c.Options(), keepConn)...); err != nil {
 		return nil, err
 	}
-	if b.Producer, err = client.NewProducer(c.Producer, client.Logger(c.Log)); err != nil {
+	if b.Producer, err = client.NewProducer(c.Producer, c.Options()...); err != nil {
 		return nil, errors.Join(err, b.Admin.Close())
 	}
 	if c.Registry != nil {

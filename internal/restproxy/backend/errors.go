@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"barnabas/client"
 	"barnabas/internal/httpd"
 	"barnabas/internal/registryclient"
@@ -11,12 +13,13 @@ import (
 
 // Error codes that both versions of the API use.
 const (
-	CodeKafkaRefused  = 40002
-	CodeNotAuthorized = 40301
-	CodeInvalidSchema = 42205
-	CodeSerialization = 42207
-	CodeKafka         = 50002
-	CodeRetriable     = 50003
+	CodeKafkaRefused     = 40002
+	CodeNotAuthenticated = 40101
+	CodeNotAuthorized    = 40301
+	CodeInvalidSchema    = 42205
+	CodeSerialization    = 42207
+	CodeKafka            = 50002
+	CodeRetriable        = 50003
 )
 
 // HTTPError translates an error of a client. unknownTopic is the code for a topic that does not
@@ -41,6 +44,8 @@ func Translate(err error, unknownTopic int) *httpd.Error {
 		return httpd.Errorf(unknownTopic, "Topic not found.")
 	case errors.Is(err, client.ErrTopicAuthorization), errors.Is(err, client.ErrGroupAuthorization), errors.Is(err, client.ErrClusterAuthorization):
 		code = CodeNotAuthorized
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		code = CodeNotAuthenticated
 	case client.IsRetriable(err):
 		code = CodeRetriable
 	case kafkaCode > 0:
