@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/run"
+	"barnabas/internal/cli/secure"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/acls"
 	"barnabas/internal/cli/tools/cluster"
@@ -70,6 +71,7 @@ func commands() []command {
 		{"Run a node", "dev", "", "run a cluster of three nodes on this machine", func(ctx context.Context, args []string, s Streams) int {
 			return dev.Run(ctx, args, s.Stdout, s.Stderr, s.plugins()...)
 		}},
+		{"Run a node", "secure", "", "write the certificates and properties of a cluster with TLS, SCRAM and ACLs", offline(secure.Run)},
 		{"Run a node", "storage", "kafka-storage", "format and inspect log directories", offline(storage.Run)},
 		{"Run a service", "schema-registry", "schema-registry-start", "run a schema registry", schemaRegistry},
 		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/run"
+	"barnabas/internal/cli/secure"
 	"barnabas/internal/cli/tools"
 )
 
@@ -39,6 +40,7 @@ func completions() []completion.Command {
 	tables["connect-distributed"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-standalone"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-mirror-maker"] = completion.OfSet(run.ServiceOptions(connectworker.MirrorMakerOptions()...))
+	tables["secure"] = completion.OfSet(secure.Options())
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/cli/secure"
 	"barnabas/internal/config"
 	"barnabas/internal/config/properties"
 	"barnabas/internal/kafka"
@@ -23,7 +24,10 @@ const stateFile = "dev.properties"
 
 // shape is the part of the command line that is fixed when a cluster is created. The
 // port belongs to it because the metadata log records the voters' addresses.
-type shape struct{ nodes, port, logDirs int }
+type shape struct {
+	nodes, port, logDirs int
+	secure               bool
+}
 
 // shapeField describes a field of shape. Its name is both a flag and a key of stateFile.
 type shapeField struct {
@@ -101,6 +105,9 @@ func openCluster(a arguments) (*cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if a.shape.secure && !c.secure {
+		return nil, fmt.Errorf("%s holds a cluster created without --secure: choose another --dir", a.dir)
+	}
 	for i, stored := range c.fields() {
 		wanted := *a.shape.fields()[i].value // 0 is any port
 		if slices.Contains(a.given, stored.name) && wanted != 0 && wanted != *stored.value {
@@ -138,6 +145,7 @@ func parseCluster(dir string, text []byte) (*cluster, error) {
 	if c.shape, err = parseShape(func(name string) string { return values[name] }); err != nil {
 		return nil, err
 	}
+	c.secure = values["secure"] == "true"
 	if c.formatted, err = strconv.ParseBool(values["formatted"]); err != nil {
 		return nil, fmt.Errorf("formatted must be true or false, not %q", values["formatted"])
 	}
@@ -149,6 +157,9 @@ func parseCluster(dir string, text []byte) (*cluster, error) {
 
 func (c *cluster) save() error {
 	values := map[string]string{"cluster.id": c.id, "directory.ids": strings.Join(c.directories, ","), "formatted": strconv.FormatBool(c.formatted)}
+	if c.secure {
+		values["secure"] = "true"
+	}
 	for _, f := range c.fields() {
 		values[f.name] = strconv.Itoa(*f.value)
 	}
@@ -183,11 +194,18 @@ func (c *cluster) prepare(l launcher, overrides map[string]string) error {
 	if err := c.writeNodeFiles(overrides); err != nil {
 		return err
 	}
+	if err := c.createCredentials(); err != nil {
+		return err
+	}
 	voters := c.join(func(id int) string {
 		return fmt.Sprintf("%d@%s:%s", id, address(c.controllerPort(id)), c.directories[id-1])
 	})
 	for id := 1; id <= c.nodes; id++ {
-		if err := l.format(c.configFile(id), c.id, voters); err != nil {
+		var users []string
+		if c.secure {
+			users = []string{"--add-scram", "@" + c.security().NodeFile(id, secure.ScramFile)}
+		}
+		if err := l.format(c.configFile(id), c.id, voters, users...); err != nil {
 			return fmt.Errorf("formatting node %d: %w", id, err)
 		}
 	}

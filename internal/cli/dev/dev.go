@@ -24,7 +24,7 @@ const (
 	nodePlaceholder = "{node}"
 )
 
-const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--override key=value]...
+const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secure] [--override key=value]...
 
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
@@ -46,6 +46,7 @@ func Options() *options.Set {
 			Help: "The client port of node 1 of a new cluster; 0 picks free ports. A node also uses its port + 1 (controller) and + 3 (admin). Each further node adds 100."},
 		options.Option{Name: "log-dirs", Argument: options.Required, Value: "count", Default: "1",
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
+		options.Option{Name: "secure", Help: "Create the cluster with TLS, SCRAM and ACLs, as barnabas secure does. A node also uses its port + 2."},
 		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy and the Connect worker."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
@@ -98,7 +99,7 @@ func readArguments(set *options.Set) (a arguments, err error) {
 	if a.shape, err = parseShape(set.Get); err != nil {
 		return a, fmt.Errorf("--%w", err)
 	}
-	a.given = set.Given()
+	a.given, a.shape.secure = set.Given(), set.Has("secure")
 	a.overrides = map[string]string{}
 	for _, pair := range set.All("override") {
 		key, value, ok := strings.Cut(pair, "=")

@@ -22,7 +22,11 @@ func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 // checkPorts returns an error for the first port of the cluster that cannot be bound.
 func (s shape) checkPorts() error {
 	for id := 1; id <= s.nodes; id++ {
-		for _, port := range []int{s.clientPort(id), s.controllerPort(id), s.adminPort(id)} {
+		ports := []int{s.clientPort(id), s.controllerPort(id), s.adminPort(id)}
+		if s.secure {
+			ports = append(ports, s.clientPort(id)+2) // between brokers
+		}
+		for _, port := range ports {
 			l, err := net.Listen("tcp", address(port))
 			if err == nil {
 				err = l.Close()

@@ -77,9 +77,9 @@ func (l launcher) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-func (l launcher) format(configFile, clusterID, voters string) error {
-	out, err := l.command("storage", "format", "--config", configFile, "--cluster-id", clusterID,
-		"--initial-controllers", voters, "--ignore-formatted").CombinedOutput()
+func (l launcher) format(configFile, clusterID, voters string, more ...string) error {
+	out, err := l.command(append([]string{"storage", "format", "--config", configFile, "--cluster-id", clusterID,
+		"--initial-controllers", voters, "--ignore-formatted"}, more...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}

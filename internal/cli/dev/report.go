@@ -3,6 +3,8 @@ package dev
 import (
 	"fmt"
 	"time"
+
+	"barnabas/internal/cli/secure"
 )
 
 // reportf prints one event of the running cluster.
@@ -16,7 +18,7 @@ func (s *supervisor) reportReady() {
 	const row = "  %-4v  %-7v  %-15s  %-15s  %s\n"
 	printf(s.out, row, "NODE", "PID", "CLIENTS", "CONTROLLER", "ADMIN")
 	for _, n := range s.nodes {
-		printf(s.out, row, n.id, n.process.pid, address(c.clientPort(n.id)), address(c.controllerPort(n.id)), "http://"+address(c.adminPort(n.id)))
+		printf(s.out, row, n.id, n.process.pid, address(c.clientPort(n.id)), address(c.controllerPort(n.id)), c.scheme()+address(c.adminPort(n.id)))
 	}
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
 	for i, service := range s.services {
@@ -30,14 +32,19 @@ func (s *supervisor) reportReady() {
 	}
 	printf(s.out, "\n  bootstrap  %s\n", servers)
 	printf(s.out, "  data       %s (logs in node-N/server.log)\n", c.dir)
-	printf(s.out, "  try        barnabas topics --bootstrap-server %s --create --topic hello\n", address(c.clientPort(1)))
+	login := ""
+	if c.secure {
+		login = " --command-config " + c.security().File(secure.ClientFile)
+		printf(s.out, "  login      admin, with the password in %s; trust %s\n", c.security().File(secure.HTTPClientFile), secure.TrustFile)
+	}
+	printf(s.out, "  try        barnabas topics --bootstrap-server %s%s --create --topic hello\n", address(c.clientPort(1)), login)
 	printf(s.out, "\nA node that is killed is restarted. Ctrl-C stops the cluster.\n")
 }
 
 func (s *supervisor) reportSlowStart() {
 	for _, n := range s.nodes {
 		if !s.announced && !n.ready {
-			s.reportf("node %d is not ready yet: see http://%s/readyz and %s", n.id, address(s.cluster.adminPort(n.id)), s.cluster.logFile(n.id))
+			s.reportf("node %d is not ready yet: see %s/readyz and %s", n.id, s.cluster.scheme()+address(s.cluster.adminPort(n.id)), s.cluster.logFile(n.id))
 		}
 	}
 }

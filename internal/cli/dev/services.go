@@ -73,12 +73,17 @@ func (c *cluster) serviceListener(usual, offset int) string {
 	if l, err := net.Listen("tcp", address(port)); err != nil || l.Close() != nil {
 		port = 0
 	}
-	return "http://" + address(port)
+	return c.scheme() + address(port)
 }
 
 func (c *cluster) startService(ctx context.Context, name string,
 	run func(context.Context, map[string]string, httpd.Environment) error, properties map[string]string) service {
 	s := service{name: name, stop: func() error { return nil }}
+	if c.secure {
+		if s.err = c.secureService(name, properties); s.err != nil {
+			return s
+		}
+	}
 	log, err := os.Create(filepath.Join(c.dir, name+".log"))
 	if err != nil {
 		s.err = err

@@ -2,9 +2,12 @@ package dev
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/cli/secure"
 )
 
 // isManagedKey reports whether an override of key would break the cluster's layout.
@@ -32,6 +35,9 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 		dirs[i] = filepath.Join(c.nodeDir(id), fmt.Sprintf("data-%d", i+1))
 	}
 	listeners := fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s", address(c.clientPort(id)), address(c.controllerPort(id)))
+	if c.secure {
+		listeners = secure.Listeners("127.0.0.1", c.clientPort(id), true)
+	}
 	factor, minISR := c.replication()
 	values := map[string]string{
 		"node.id":                             strconv.Itoa(id),
@@ -50,6 +56,9 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 		"transaction.state.log.min.isr":            strconv.Itoa(minISR),
 		// A developer's first consumer should not wait three seconds for others.
 		"group.initial.rebalance.delay.ms": "0",
+	}
+	if c.secure {
+		maps.Copy(values, c.security().NodeSettings(id))
 	}
 	for key, value := range overrides {
 		values[key] = strings.ReplaceAll(value, nodePlaceholder, strconv.Itoa(id))

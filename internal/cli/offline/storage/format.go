@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/levels"
 	"barnabas/internal/config"
@@ -116,6 +117,21 @@ func parseAsk(args *argparse.Args, c *config.Broker, dynamic bool) (quorum.Level
 func (r *run) credentials(args *argparse.Args, mv kafka.MetadataVersion) ([]metarec.Versioned, error) {
 	var out []metarec.Versioned
 	for _, text := range args.Values("--add-scram") {
+		// A file keeps the password out of the process list.
+		if path, ok := strings.CutPrefix(text, "@"); ok {
+			content, err := textfile.Read(path)
+			if err != nil {
+				return nil, err
+			}
+			for line := range strings.Lines(strings.TrimSpace(string(content))) {
+				record, err := ParseSCRAM(line, r.random)
+				if err != nil { // it may quote the password
+					return nil, fmt.Errorf("%s must have one value of --add-scram on each line.", path)
+				}
+				out = append(out, metarec.Versioned{Message: record})
+			}
+			continue
+		}
 		record, err := ParseSCRAM(text, r.random)
 		if err != nil {
 			return nil, err

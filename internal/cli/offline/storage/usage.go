@@ -89,7 +89,8 @@ options:
                         an initial SCRAM credential, such as
                         'SCRAM-SHA-256=[name=alice,password=alice-secret]' or
                         'SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",
-                        saltedpassword="YCE="]'; may be repeated
+                        saltedpassword="YCE="]', or @FILE with one on each
+                        line; may be repeated
   --ignore-formatted, -g
                         skip directories that are already formatted
   --release-version RELEASE_VERSION, -r RELEASE_VERSION

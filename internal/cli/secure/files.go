@@ -1,0 +1,160 @@
+package secure
+
+import (
+	"crypto/rand"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/credentials/ca"
+	"barnabas/internal/credentials/jaas"
+)
+
+// Names of files in a Dir.
+const (
+	TrustFile = "ca.pem"
+	// ClientFile is written last, so it marks a complete Dir.
+	ClientFile     = "admin.properties"
+	HTTPClientFile = "admin-http.properties"
+)
+
+// Names of files in a node's directory, which also has a TrustFile.
+const (
+	KeyStoreFile = "node.pem"
+	ScramFile    = "admin.scram"
+	UsersFile    = "http-users.properties"
+	listenerFile = "admin-listener.properties"
+)
+
+const (
+	// nodeName is the subject of all nodes, so that a further node needs no change to super.users.
+	nodeName      = "barnabas-node"
+	authorityDays = 3650
+	mechanism     = "SCRAM-SHA-512"
+)
+
+// Dir is the absolute path of the directory with a cluster's credentials.
+type Dir string
+
+// File returns the path of a file in d.
+func (d Dir) File(name string) string { return filepath.Join(string(d), name) }
+
+// NodeFile returns the path of a node's file.
+func (d Dir) NodeFile(id int, name string) string {
+	return filepath.Join(string(d), fmt.Sprint("node-", id), name)
+}
+
+// Listeners returns the value of listeners for a node with the given client port.
+func Listeners(host string, port int, controller bool) string {
+	at := func(offset int) string { return net.JoinHostPort(host, strconv.Itoa(port+offset)) }
+	list := "CLIENT://" + at(0) + ",INTERNAL://" + at(2)
+	if controller {
+		list += ",CONTROLLER://" + at(1)
+	}
+	return list
+}
+
+// NodeSettings returns the security settings of a node that has Listeners.
+func (d Dir) NodeSettings(id int) map[string]string {
+	return map[string]string{
+		"listener.security.protocol.map":           "CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL",
+		"inter.broker.listener.name":               "INTERNAL",
+		"controller.listener.names":                "CONTROLLER",
+		"listener.name.internal.ssl.client.auth":   "required",
+		"listener.name.controller.ssl.client.auth": "required",
+		"sasl.enabled.mechanisms":                  mechanism,
+		"ssl.keystore.type":                        "PEM",
+		"ssl.keystore.location":                    d.NodeFile(id, KeyStoreFile),
+		"ssl.truststore.type":                      "PEM",
+		"ssl.truststore.location":                  d.NodeFile(id, TrustFile),
+		"authorizer.class.name":                    "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users":                              "User:admin;User:CN=" + nodeName,
+		"barnabas.admin.security.file":             d.NodeFile(id, listenerFile),
+	}
+}
+
+// HTTPSettings returns the settings of an HTTPS listener with a node's certificate and the user admin.
+func (d Dir) HTTPSettings(id int) map[string]string {
+	return map[string]string{"ssl.keystore.location": d.NodeFile(id, KeyStoreFile),
+		"authentication.method": "BASIC", "authentication.users.file": d.NodeFile(id, UsersFile)}
+}
+
+// file is a file that Create writes.
+type file struct {
+	path    string
+	content []byte
+	mode    fs.FileMode
+}
+
+// Create writes an authority, the user admin with a random password, and the credentials of a
+// node for each host. servers is the clients' bootstrap.servers.
+func (d Dir) Create(hosts []string, servers string, days int) error {
+	now, password := time.Now(), rand.Text()
+	authority, err := ca.New("Barnabas CA "+rand.Text()[:8], now.AddDate(0, 0, authorityDays))
+	if err != nil {
+		return err
+	}
+	files := []file{{d.File(TrustFile), authority.CertPEM, 0o644}, {d.File("ca-key.pem"), authority.KeyStore(), 0o600}}
+	for i, host := range hosts {
+		id := i + 1
+		names := slices.Compact(slices.Sorted(slices.Values([]string{host, "localhost", "127.0.0.1"})))
+		pair, err := authority.Issue(pkix.Name{CommonName: nodeName}, names, now.AddDate(0, 0, days))
+		if err != nil {
+			return err
+		}
+		files = append(files, file{d.NodeFile(id, TrustFile), authority.CertPEM, 0o644}, file{d.NodeFile(id, KeyStoreFile), pair.KeyStore(), 0o600},
+			file{d.NodeFile(id, UsersFile), []byte("admin=" + password + "\n"), 0o600},
+			file{d.NodeFile(id, listenerFile), formatProperties(d.HTTPSettings(id)), 0o644},
+			file{d.NodeFile(id, ScramFile), []byte(mechanism + "=[name=admin,password=" + password + "]\n"), 0o600})
+	}
+	for _, f := range append(files, d.clientFiles(servers, password)...) {
+		if err := createFile(f.path, f.content, f.mode); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d Dir) clientFiles(servers, password string) []file {
+	trust := d.File(TrustFile)
+	return []file{
+		// librdkafka's tools read no escapes.
+		{d.File("admin-librdkafka.properties"), fmt.Appendf(nil, "bootstrap.servers=%s\nsecurity.protocol=SASL_SSL\nssl.ca.location=%s\n"+
+			"sasl.mechanisms=%s\nsasl.username=admin\nsasl.password=%s\n", servers, trust, mechanism, password), 0o600},
+		{d.File(HTTPClientFile), formatProperties(map[string]string{"ssl.truststore.location": trust, "basic.auth.user.info": "admin:" + password}), 0o600},
+		{d.File(ClientFile), formatProperties(map[string]string{"bootstrap.servers": servers, "security.protocol": "SASL_SSL",
+			"ssl.truststore.type": "PEM", "ssl.truststore.location": trust, "sasl.mechanism": mechanism,
+			"sasl.jaas.config": jaas.ScramModule + ` required username="admin" password="` + password + `";`}), 0o600},
+	}
+}
+
+// formatProperties writes properties for people: sorted, and with no more escapes than necessary.
+func formatProperties(values map[string]string) (text []byte) {
+	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		text = fmt.Appendf(text, "%s=%s\n", key, escape.Replace(values[key]))
+	}
+	return text
+}
+
+// createFile writes a file that must not exist.
+func createFile(path string, content []byte, mode fs.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	return errors.Join(err, f.Sync(), f.Close())
+}
