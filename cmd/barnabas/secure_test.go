@@ -43,7 +43,7 @@ func TestSecureClusterStartsWithThePrintedCommands(t *testing.T) {
 	for _, command := range regexp.MustCompile(`(?m)^  barnabas (.*)`).FindAllStringSubmatch(setup.String(), -1) {
 		args := strings.Fields(strings.ReplaceAll(command[1], "'", ""))
 		if args[0] == "topics" {
-			awaitOutput(t, servers, "cluster list-endpoints --config "+dir+"/admin.properties", `(?s)(127\.0\.0\.1.*){4}`)
+			awaitOutput(t, servers, "broker-api-versions"+admin, `(?s)(\(id: .*){4}`)
 		}
 		if p := startProgram(t, nil, args...); args[0] != "server" && p.exitCode(t) != 0 {
 			t.Fatalf("%s: %s", command[1], p)

@@ -37,6 +37,9 @@ func ReadSecurity(path string, log *slog.Logger) (security Security, err error) 
 	return security, s.Finish(log)
 }
 
+// UsesTLS reports whether the listener serves HTTPS.
+func (s *Server) UsesTLS() bool { return s.options.Security.tls != nil }
+
 // authenticated refuses requests without valid credentials, if any are required.
 func (s *Server) authenticated(h http.Handler) http.Handler {
 	a := s.options.Security.authentication

@@ -67,6 +67,9 @@ func (n *Node) AdminAddress() netip.AddrPort {
 	return n.admin.Addr()
 }
 
+// AdminUsesTLS reports whether there is an admin listener that serves HTTPS.
+func (n *Node) AdminUsesTLS() bool { return n.admin != nil && n.admin.UsesTLS() }
+
 // LogsOpen is how many of the logs that were there at the start are open.
 func (n *Node) LogsOpen() (open, all int64) {
 	if n.broker == nil {

@@ -13,6 +13,7 @@ import (
 
 // greeting is what the start line tells.
 type greeting struct {
+	adminTLS  bool
 	took      time.Duration
 	node      kafka.BrokerID
 	cluster   string
@@ -32,7 +33,7 @@ type greetedListener struct {
 
 // greetingOf asks a node that has just let clients in.
 func greetingOf(n *node.Node, c *config.Broker, took time.Duration) greeting {
-	g := greeting{took: took, node: c.Node.ID, cluster: n.ClusterID(), admin: n.AdminAddress(), dirs: c.Node.LogDirs}
+	g := greeting{took: took, node: c.Node.ID, cluster: n.ClusterID(), admin: n.AdminAddress(), adminTLS: n.AdminUsesTLS(), dirs: c.Node.LogDirs}
 	for _, l := range c.Network.Listeners {
 		g.listeners = append(g.listeners, greetedListener{l, n.Address(l.Name), told(c, l.Name, n.Address(l.Name).Port())})
 	}
@@ -72,7 +73,11 @@ func (g greeting) String() string {
 		}
 	}
 	if g.admin.IsValid() {
-		line("admin", "http://%s (/metrics, /readyz, /livez, /loglevel, /debug/pprof/)", g.admin)
+		scheme := "http"
+		if g.adminTLS {
+			scheme = "https"
+		}
+		line("admin", "%s://%s (/metrics, /readyz, /livez, /loglevel, /debug/pprof/)", scheme, g.admin)
 	} else {
 		line("admin", "off: no metrics or health checks")
 	}
