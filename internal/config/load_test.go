@@ -145,7 +145,7 @@ func TestLaterSourcesGoBeforeEarlierOnes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if topic.SegmentMs != 2 || b.Node.Rack != "barnabas" || b.Fetch.MaxBytes != 5000 || b.Admin != (Admin{"127.0.0.1:7", true}) {
+	if topic.SegmentMs != 2 || b.Node.Rack != "barnabas" || b.Fetch.MaxBytes != 5000 || b.Admin != (Admin{Address: "127.0.0.1:7", Configured: true}) {
 		t.Errorf("roll %d, rack %s, fetch %d, admin %+v", topic.SegmentMs, b.Node.Rack, b.Fetch.MaxBytes, b.Admin)
 	}
 }

@@ -19,6 +19,7 @@
 //	worker.go     Worker, which has no listener
 //	mirror_maker.go  a dedicated MirrorMaker: one worker for each flow
 //	config.go     the properties of the connection and the group
+//	authentication.go  HTTP Basic authentication
 //	listeners.go  the properties of the REST API, and the advertised URL
 //	tls.go        which ssl.* properties the listeners use
 package connectd

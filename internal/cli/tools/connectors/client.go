@@ -44,7 +44,7 @@ func newClient(ctx context.Context, address, configFile string) (*client, error)
 	var list []properties.Property
 	if configFile != "" {
 		if list, err = properties.Read(configFile); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("--command-config must be a file with a login, or with the ssl.* keys for https: %w", err)
 		}
 	}
 	values := properties.Map(list)
