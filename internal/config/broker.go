@@ -108,10 +108,9 @@ type Network struct {
 
 // Admin is the listener for metrics, health and profiles.
 type Admin struct {
-	Address    string // barnabas.admin.listener; "" is off
-	Configured bool   // named by the user, so that a taken port is an error
-	// SecurityFile is barnabas.admin.security.file.
-	SecurityFile string
+	Address      string // barnabas.admin.listener; "" is off
+	Configured   bool   // named by the user, so that a taken port is an error
+	SecurityFile string `key:"barnabas.admin.security.file"`
 }
 
 // Voter is one entry of controller.quorum.voters.

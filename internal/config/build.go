@@ -144,7 +144,6 @@ func voterIDs(voters []Voter) string {
 
 // buildAdmin reads barnabas.admin.listener: host:port, or "none".
 func (b *Broker) buildAdmin(v values, static settings) error {
-	b.Admin.SecurityFile = strings.TrimSpace(v.text("barnabas.admin.security.file"))
 	_, b.Admin.Configured = static["barnabas.admin.listener"]
 	text := strings.TrimSpace(v.text("barnabas.admin.listener"))
 	if text == "none" {
