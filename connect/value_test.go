@@ -45,7 +45,7 @@ func TestWrongTypesPanic(t *testing.T) {
 		"As another type":   func() { _ = connect.Int64Value(9).As(connect.Primitive(connect.String, false)) },
 		"a wrong field":     func() { connect.StructValue(pointSchema(), []connect.Value{connect.StringValue("1"), {}}) },
 		"a missing field":   func() { connect.StructValue(pointSchema(), make([]connect.Value, 1)) },
-		"a key alone":       func() { connect.MapValue(nil, make([]connect.Value, 1)) },
+		"a key alone":       func() { connect.MapValue(nil, make([]connect.Value, 1)) }, //nolint:staticcheck // the misuse under test
 		"a primitive array": func() { connect.Primitive(connect.Array, false) },
 	} {
 		t.Run(name, func(t *testing.T) {

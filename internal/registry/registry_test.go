@@ -249,7 +249,9 @@ func TestAnUnknownIDIsNotDeniedWhileKafkaIsDown(t *testing.T) {
 	if status, response := call(url, "POST", "/subjects/s/versions", `{"schema":"\"long\""}`); status != 200 {
 		t.Fatal(response)
 	}
-	node.Crash()
+	if err := node.Crash(); err != nil {
+		t.Fatal(err)
+	}
 	for path, want := range map[string]int{"/schemas/ids/1": 200, "/schemas/ids/2": 500, "/schemas/guids/00000000-0000-0000-0000-000000000000": 500} {
 		if status, response := call(url, "GET", path, ""); status != want {
 			t.Errorf("%s: %d %s", path, status, response)

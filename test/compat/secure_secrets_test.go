@@ -34,7 +34,7 @@ func (s secretSearch) in(where, text string) {
 	}
 	for _, secret := range s.secrets {
 		b := []byte(secret)
-		for _, form := range []string{secret, fmt.Sprintf("%x", b), strings.Trim(fmt.Sprint(b), "[]"), base64.RawStdEncoding.EncodeToString(b[:len(b)/3*3])} {
+		for _, form := range []string{secret, fmt.Sprintf("%x", b), strings.Trim(fmt.Sprintf("%d", b), "[]"), base64.RawStdEncoding.EncodeToString(b[:len(b)/3*3])} {
 			if at := strings.Index(text, form); at >= 0 {
 				s.t.Errorf("%s shows a secret: %q", where, text[max(0, at-200):min(len(text), at+100)])
 			}

@@ -42,7 +42,7 @@ func checkName(name string) error {
 	case strings.ContainsAny(name[:1], "-_+."):
 		return fmt.Errorf("the index name %q begins with %q, which is reserved", name, name[:1])
 	case name != strings.ToLower(name) || strings.ContainsAny(name, `\/*?"<>|,#: `) || strings.ContainsFunc(name, unicode.IsControl):
-		return fmt.Errorf(`the index name %q has a capital, a space, a control character or one of \/*?"<>|,#:`, name)
+		return fmt.Errorf(`the index name %q has a capital, a space, a control character or one of \/*?"<>|,#: in it`, name)
 	}
 	return nil
 }

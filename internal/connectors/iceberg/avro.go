@@ -130,9 +130,10 @@ func (t *avroType) append(dst []byte, v any) (_ []byte, err error) {
 			return binary.AppendVarint(dst, v), nil
 		}
 	case float64:
-		if t.kind == "float" {
+		switch t.kind {
+		case "float":
 			return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v))), nil
-		} else if t.kind == "double" {
+		case "double":
 			return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v)), nil
 		}
 	case []byte:

@@ -116,7 +116,7 @@ func avroName(name string) string {
 		case digit, r == '_', r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z':
 			out.WriteRune(r)
 		default:
-			out.WriteString(fmt.Sprintf("_x%X", r))
+			fmt.Fprintf(&out, "_x%X", r)
 		}
 	}
 	return out.String()

@@ -219,9 +219,10 @@ func (p *partitionField) label(value any) string {
 	case nil:
 		return "null"
 	case []byte:
-		if p.result.Kind == parquet.String {
+		switch p.result.Kind {
+		case parquet.String:
 			return string(v)
-		} else if p.result.Kind == parquet.Decimal {
+		case parquet.Decimal:
 			divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(p.result.Scale)), nil)
 			return new(big.Rat).SetFrac(parquet.Unscaled(v), divisor).FloatString(p.result.Scale)
 		}

@@ -101,10 +101,10 @@ func (f *Filter) Check() error {
 	switch {
 	case f.Resource < kmsg.ACLResourceTypeAny || f.Resource > kmsg.ACLResourceTypeUser,
 		f.Pattern < kmsg.ACLResourcePatternTypeAny || f.Pattern > kmsg.ACLResourcePatternTypePrefixed:
-		return errors.New("Unknown patternFilter.")
+		return errors.New("Unknown patternFilter.") //nolint:staticcheck // Apache Kafka's message
 	case f.Operation < kmsg.ACLOperationAny || f.Operation > OperationTwoPhaseCommit,
 		f.Permission < kmsg.ACLPermissionTypeAny || f.Permission > kmsg.ACLPermissionTypeAllow:
-		return errors.New("Unknown entryFilter.")
+		return errors.New("Unknown entryFilter.") //nolint:staticcheck // Apache Kafka's message
 	}
 	return nil
 }

@@ -68,17 +68,17 @@ func ParseCIDR(text string) (netip.Prefix, error) {
 		octets[i], ok = decimal(parts[i], 3)
 	}
 	if !ok {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", text)
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", text) //nolint:staticcheck // Apache Kafka's message
 	}
 	var ip [4]byte
 	for i, n := range octets {
 		if n > 255 {
-			return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,255]", n)
+			return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,255]", n) //nolint:staticcheck // Apache Kafka's message
 		}
 		ip[i] = byte(n)
 	}
 	if bits > 32 {
-		return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,32]", bits)
+		return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,32]", bits) //nolint:staticcheck // Apache Kafka's message
 	}
 	return netip.AddrFrom4(ip).Prefix(bits)
 }
@@ -86,17 +86,17 @@ func ParseCIDR(text string) (netip.Prefix, error) {
 func parseCIDR6(text, address, length string) (netip.Prefix, error) {
 	bits, err := strconv.Atoi(length)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - invalid prefix length", text)
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - invalid prefix length", text) //nolint:staticcheck // Apache Kafka's message
 	}
 	if bits < 0 || bits > 128 {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - prefix length must be between 0 and 128", text)
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - prefix length must be between 0 and 128", text) //nolint:staticcheck // Apache Kafka's message
 	}
 	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"))
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", address)
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s]", address) //nolint:staticcheck // Apache Kafka's message
 	}
 	if !ip.Is6() || ip.Is4In6() {
-		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - not an IPv6 address", address)
+		return netip.Prefix{}, fmt.Errorf("Could not parse [%s] - not an IPv6 address", address) //nolint:staticcheck // Apache Kafka's message
 	}
 	return ip.WithZone("").Prefix(bits)
 }

@@ -106,10 +106,10 @@ func (k *task) write() (stop func()) {
 			random := rand.New(rand.NewPCG(1, uint64(w)))
 			for i := 0; ; i++ {
 				statement := fmt.Sprintf("update t set version = version + 1 where id = %d", random.IntN(600))
-				switch {
-				case i%100 == 50:
+				switch i % 100 {
+				case 50:
 					statement = fmt.Sprintf("delete from t where id = %d", random.IntN(600))
-				case i%100 == 99:
+				case 99:
 					statement = fmt.Sprintf("insert into t values (%d, 0)", 1000+2*i+w)
 				}
 				if _, err := conn.Exec(context.Background(), statement+"; select pg_sleep(0.001)").ReadAll(); err != nil {

@@ -126,7 +126,7 @@ func (r *run) credentials(args *argparse.Args, mv kafka.MetadataVersion) ([]meta
 			for line := range strings.Lines(strings.TrimSpace(string(content))) {
 				record, err := ParseSCRAM(line, r.random)
 				if err != nil { // it may quote the password
-					return nil, fmt.Errorf("%s must have one value of --add-scram on each line.", path)
+					return nil, fmt.Errorf("%s must have one value of --add-scram on each line.", path) //nolint:staticcheck // in the style of Apache Kafka's tool
 				}
 				out = append(out, metarec.Versioned{Message: record})
 			}

@@ -18,7 +18,7 @@ import (
 func ACLs(args []string, o tool.IO) int {
 	set := Options()
 	if len(args) == 0 {
-		return tool.UsageExit(set, o, errors.New("This tool helps to manage acls on kafka."))
+		return tool.UsageExit(set, o, errors.New("This tool helps to manage acls on kafka.")) //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
 	if done, exit := tool.Parse(set, args, o, ""); done {
 		return exit
@@ -249,7 +249,7 @@ func (c *command) confirm(answers *bufio.Scanner, question string) (bool, error)
 		return false, c.IO.Context.Err()
 	case ok := <-scanned:
 		if !ok {
-			return false, errors.New("Standard input ended before the confirmation. Use --force in scripts.")
+			return false, errors.New("Standard input ended before the confirmation. Use --force in scripts.") //nolint:staticcheck // in the style of Apache Kafka's tool
 		}
 		return strings.EqualFold(strings.TrimSpace(answers.Text()), "y"), nil
 	}

@@ -69,7 +69,7 @@ func checkOptions(set *options.Set) (string, error) {
 	case set.Has("idempotent") && !set.Has("producer"):
 		return "", errors.New("The --idempotent option is only available if --producer is set")
 	case set.Has("consumer") && (!set.Has("topic") || !set.Has("group") || !set.Has("producer") && set.HasAny("cluster", "transactional-id")):
-		return "", errors.New("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
+		return "", errors.New("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.") //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
 	if action == "remove" && !set.HasAny("allow-principal", "deny-principal") {
 		return action, checkRemoveAll(set)
@@ -83,7 +83,7 @@ func checkRemoveAll(set *options.Set) error {
 	narrower := slices.ContainsFunc(set.All("operation"), func(name string) bool { return parseOperation(name) != "ALL" })
 	for _, option := range []string{"operation", "allow-host", "deny-host", "producer", "consumer"} {
 		if set.Has(option) && (option != "operation" || narrower) {
-			return fmt.Errorf("--remove with --%s needs --allow-principal or --deny-principal. Leave out --%[1]s to remove all ACLs of the resource.", option)
+			return fmt.Errorf("--remove with --%s needs --allow-principal or --deny-principal. Leave out --%[1]s to remove all ACLs of the resource.", option) //nolint:staticcheck // in the style of Apache Kafka's tool
 		}
 	}
 	return nil

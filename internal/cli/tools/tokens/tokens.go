@@ -47,7 +47,7 @@ type command struct {
 func DelegationTokens(args []string, o tool.IO) int {
 	set := Options()
 	if len(args) == 0 {
-		return tool.UsageExit(set, o, errors.New("This tool helps to create, renew, expire, or describe delegation tokens."))
+		return tool.UsageExit(set, o, errors.New("This tool helps to create, renew, expire, or describe delegation tokens.")) //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
 	if done, exit := tool.Parse(set, args, o, ""); done {
 		return exit
@@ -86,13 +86,13 @@ func parse(set *options.Set) (c command, err error) {
 		}
 	}
 	if c.hmac, err = base64.StdEncoding.DecodeString(set.Get("hmac")); err != nil {
-		return c, errors.New("The value of --hmac is not base64.")
+		return c, errors.New("The value of --hmac is not base64.") //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
 	if c.owners, err = principals(set, "owner-principal"); err != nil {
 		return c, err
 	}
 	if c.action == "create" && len(c.owners) > 1 {
-		return c, errors.New("A token has one owner: give --owner-principal once.")
+		return c, errors.New("A token has one owner: give --owner-principal once.") //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
 	if c.renewers, err = principals(set, "renewer-principal"); err != nil {
 		return c, err

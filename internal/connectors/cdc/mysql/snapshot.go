@@ -303,7 +303,7 @@ func (n *snapshot) finish(b *trackedBatch) error {
 	}
 	n.log.Info("the snapshot is complete")
 	n.close()
-	n.source.snapshot, n.offset.snapshot = nil, nil
+	n.source.snapshot, n.offset.snapshot = nil, nil //nolint:staticcheck // names whose snapshot it is
 	if err := n.mark(b); err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (s *stream) poll(ctx context.Context, b *trackedBatch) error {
 func (s *stream) betweenTransactions(b *trackedBatch) (stop bool, err error) {
 	if s.snapshot != nil && s.decoder.Position.Compare(s.snapshot.start) >= 0 {
 		s.conn.close()
-		s.source.stream = nil
+		s.source.stream = nil //nolint:staticcheck // names whose stream it is
 		return true, nil
 	}
 	if s.windowEnd == nil || s.decoder.Position.Compare(*s.windowEnd) < 0 {
