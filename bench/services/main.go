@@ -8,7 +8,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,12 +15,10 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"barnabas/client"
 	"barnabas/test/kit"
 )
 
@@ -32,7 +29,7 @@ var (
 	span    = flag.Duration("span", 3*time.Second, "length of one measurement of a rate")
 	workers = flag.Int("workers", 4, "concurrent requests")
 	binary  = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
-	bare    = flag.String("bare", "", "internal: be the bare handler on this address")
+	bare    = flag.String("bare", "", "internal: be the bare handler on this address, for the broker in the first argument")
 )
 
 const (
@@ -44,10 +41,7 @@ func main() {
 	flag.Parse()
 	var err error
 	if *bare != "" {
-		err = http.ListenAndServe(*bare, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, schema) // the client reports a failure
-		}))
+		err = serveBare(*bare, flag.Arg(0))
 	} else {
 		err = run()
 	}
@@ -109,42 +103,22 @@ func request(url, contentType string, body []byte) ([]byte, error) {
 }
 
 func compareProducing(p *platform) (err error) {
-	var records []client.ProducerRecord
-	var entries []string
-	for i := range batchRecords {
-		key := fmt.Sprintf(`"customer-%d"`, i)
-		value := fmt.Sprintf(`{"id":%d,"item":"article-%05d","quantity":%d,"price":19.99,"region":"north","express":false}`, 1_000_000+i, i*37, i%9)
-		records = append(records, client.ProducerRecord{Topic: "orders", Key: []byte(key), Value: []byte(value)})
-		entries = append(entries, `{"key":`+key+`,"value":`+value+`}`)
-	}
-	body := []byte(`{"records":[` + strings.Join(entries, ",") + `]}`)
-	viaProxy := callers(p.proxy+"/topics/orders", jsonType, body, func(response []byte) bool {
-		return bytes.Count(response, []byte(`"error_code":null`)) == batchRecords
-	})
-	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": p.broker, "linger.ms": "0"})
+	records, body := workload()
+	producer, err := newProducer(p.broker)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, producer.Close()) }()
-	direct := func() error {
-		var delivered sync.WaitGroup
-		var failure atomic.Pointer[error]
-		done := func(_ client.RecordMetadata, err error) {
-			if err != nil {
-				failure.Store(new(err))
-			}
-			delivered.Done()
-		}
-		delivered.Add(batchRecords)
-		for _, r := range records {
-			producer.Send(context.Background(), r, done)
-		}
-		if delivered.Wait(); failure.Load() != nil {
-			return *failure.Load()
-		}
-		return nil
+	direct := func() (worker, error) { return function(func() error { return sendAll(producer, records) }), nil }
+	via := func(url string) func() (worker, error) {
+		return callers(url+"/topics/orders", jsonType, body, func(response []byte) bool {
+			return bytes.Count(response, []byte(`"error_code":null`)) == batchRecords
+		})
 	}
-	return compare("Batches of 100 JSON records, records/s; client", batchRecords, viaProxy, func() (worker, error) { return function(direct), nil })
+	if err := compare("Batches of 100 JSON records, records/s; client", batchRecords, via(p.proxy), direct); err != nil {
+		return err
+	}
+	return compare("The same through a relay that parses nothing; client", batchRecords, via(p.bare), direct)
 }
 
 // worker makes one call after the other.

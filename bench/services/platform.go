@@ -50,7 +50,7 @@ func startPlatform(dir string) (*platform, error) {
 	if err != nil {
 		return p, err
 	}
-	peer := exec.Command(self, "-bare", address(5))
+	peer := exec.Command(self, "-bare", address(5), p.broker)
 	if err := peer.Start(); err != nil {
 		return p, err
 	}
