@@ -1,9 +1,7 @@
 package kit
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -51,22 +49,12 @@ func installNode(packages ...string) (string, error) {
 }
 
 func installed(packages []string, install func(dir string) error, result string) (string, error) {
-	cache, err := os.UserCacheDir()
+	name := "compat-" + strings.NewReplacer("==", "-", "@", "-", "/", "-", "[", "-", "]", "", ",", "-").Replace(strings.Join(packages, "-"))
+	dir, err := cached(name, install)
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "barnabas-test", "compat-"+strings.NewReplacer("==", "-", "@", "-", "/", "-", "[", "-", "]", "", ",", "-").Replace(strings.Join(packages, "-")))
-	mark := filepath.Join(dir, "complete")
-	if _, err := os.Stat(mark); err == nil {
-		return filepath.Join(dir, result), nil
-	}
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return "", err
-	}
-	if err := install(dir); err != nil {
-		return "", fmt.Errorf("install %s: %w", packages, err)
-	}
-	return filepath.Join(dir, result), os.WriteFile(mark, nil, 0o644)
+	return filepath.Join(dir, result), nil
 }
 
 func commands(dir string, lines ...[]string) error {
