@@ -58,6 +58,8 @@ func Start(t testing.TB) *Server {
 		s.mu.Lock()
 		intercept := s.intercept
 		s.mu.Unlock()
+		// Closing a connection with unread bytes resets it, and the client may then miss the response.
+		defer func() { _, _ = io.Copy(io.Discard, r.Body) }()
 		if intercept != nil {
 			intercept(w, r, s.serve)
 		} else {
