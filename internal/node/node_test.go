@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -194,9 +195,15 @@ func TestEveryMetricIsTold(t *testing.T) {
 		return sum(n.scrape()["kafka_network_requestmetrics_totaltime_seconds"], "request", "CreateTopics") == 2
 	})
 	families := n.scrape()
-	for _, m := range metrics.Table() {
+	onlyWithSecurity := []metrics.ID{metrics.Authentications, metrics.AuthenticationFailures, metrics.Reauthentications, metrics.SessionsExpired,
+		metrics.CertificateExpiry, metrics.ACLCount, metrics.AuthorizationDenials}
+	for id, m := range metrics.Table() {
 		family := families[m.Name]
 		switch {
+		case slices.Contains(onlyWithSecurity, metrics.ID(id)):
+			if family != nil {
+				t.Errorf("%s is reported by a node without security", m.Name)
+			}
 		case family == nil:
 			t.Errorf("%s is not told", m.Name)
 		case strings.ToLower(family.GetType().String()) != string(m.Kind):
