@@ -156,6 +156,15 @@ func (t *thread) passNewRecords() {
 		} else {
 			in.task.Pass(p.Topic, 0)
 		}
+		// A record behind the overdue ones was released by a later probe, so what they pass may
+		// have been written before it. It waits until they are through.
+		from := int64(math.MaxInt64)
+		if in.task.HasBefore(p.Topic, in.overdue) {
+			from = in.overdue
+		} else if len(in.held) > 0 {
+			from = in.held[0].firstOffset
+		}
+		in.task.Hold(p.Topic, from)
 	}
 	if !overdue {
 		d.markedAt = time.Time{}
