@@ -26,6 +26,7 @@
 //	request.go      query parameters and media types
 //	body.go         request bodies
 //	response.go     responses, errors and streams
+//	gather.go       one write for a response of medium size
 //	observe.go      metrics and the access log
 //	openapi.go      the OpenAPI document
 package httpd

@@ -115,13 +115,13 @@ func (r *Request) writeHeader(status int, contentType string) {
 	r.writer.WriteHeader(status)
 }
 
-// send writes a whole response. A failed write means that the client is gone.
+// send writes a whole response.
 func (r *Request) send(status int, contentType string, body []byte) {
 	if len(body) > 0 {
 		r.writer.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
 	r.writeHeader(status, contentType)
-	_ = r.write(body)
+	r.writeWhole(body)
 }
 
 // writeChunk is how much a client must read within Config.ClientTimeout.

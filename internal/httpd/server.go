@@ -57,6 +57,7 @@ func Start(c Config, service Service, log *slog.Logger) (*Server, error) {
 		ReadHeaderTimeout: c.ClientTimeout, ReadTimeout: c.ClientTimeout, WriteTimeout: c.ClientTimeout, IdleTimeout: c.IdleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
 		ConnState:      (&connections{limit: c.MaxConnections, open: map[net.Conn]*list.Element{}}).track,
+		ConnContext:    withGatherConn,
 		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 	for _, socket := range sockets {
@@ -82,6 +83,7 @@ func (s *Server) listen(l Listener) (net.Listener, error) {
 		return nil, err
 	}
 	s.loopback = s.loopback && socket.Addr().(*net.TCPAddr).IP.IsLoopback()
+	socket = gatherListener{socket}
 	if !l.HTTPS {
 		s.urls = append(s.urls, "http://"+socket.Addr().String())
 		return socket, nil
