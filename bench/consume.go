@@ -11,6 +11,7 @@ type consumeLoad struct {
 	fetch  int
 	goal   table.Goal // for CPU per GB
 	secure bool
+	floor  bool // compare with the bare server too
 }
 
 func (c consumeLoad) run(s *side) (outcome, error) {
@@ -18,26 +19,32 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	topic, err := load.CreateTopic(n.Address(), s.topicName(), connections, nil)
+	result, cost, bare, err := s.measureInTurns(n, c.floor, func(t target) (func() (load.Result, error), error) {
+		topic, err := t.newTopic()
+		if err != nil {
+			return nil, err
+		}
+		filled, err := load.Produce{Address: t.address, Topic: topic, Connections: connections, InFlight: inFlight,
+			Requests: s.pick(5e8, 1.2e8) / c.batch, BatchBytes: c.batch, RecordBytes: recordBytes, Acks: 1}.Run()
+		if err != nil {
+			return nil, err
+		}
+		l := load.Consume{Address: t.address, Secure: login, Topic: topic, Connections: connections, FetchBytes: c.fetch, End: filled.Records / connections}
+		l.Bytes = int64(s.warmRequests(c.fetch)) * int64(c.fetch)
+		if _, err := l.Run(); err != nil {
+			return nil, err
+		}
+		l.Bytes = int64(min(s.pick(4e9, 1e9), s.pick(30_000, 8_000)*c.fetch)) / turns
+		return func() (load.Result, error) {
+			r, err := l.Run()
+			l.Start = (l.Start + r.Records/connections) % l.End // or the processor's cache would serve it
+			return r, err
+		}, nil
+	})
 	if err != nil {
 		return outcome{}, err
 	}
-	filled, err := load.Produce{Address: n.Address(), Topic: topic, Connections: connections, InFlight: inFlight,
-		Requests: s.pick(5e8, 1.2e8) / c.batch, BatchBytes: c.batch, RecordBytes: recordBytes, Acks: 1}.Run()
-	if err != nil {
-		return outcome{}, err
-	}
-	l := load.Consume{Address: n.Address(), Secure: login, Topic: topic, Connections: connections, FetchBytes: c.fetch, End: filled.Records / connections}
-	l.Bytes = int64(s.warmRequests(c.fetch)) * int64(c.fetch)
-	if _, err := l.Run(); err != nil {
-		return outcome{}, err
-	}
-	l.Bytes = int64(min(s.pick(4e9, 1e9), s.pick(30_000, 8_000)*c.fetch))
-	result, cost, err := measure(s, n, l.Run)
-	if err != nil {
-		return outcome{}, err
-	}
-	return outcome{readings: []reading{
+	return outcome{bare: bare, readings: []reading{
 		{"broker CPU", "CPU-s/GB", c.goal, perGB(cost.Server, result.Bytes)},
 		{"broker CPU", "us/fetch", table.Goal{}, perRequest(cost.Server, result.Requests)},
 		{"client CPU", "CPU-s/GB", table.Goal{}, perGB(cost.Client, result.Bytes)},

@@ -14,6 +14,7 @@
 //	measure.go    warm-up, quiet, windows
 //	produce.go    CPU of producing, commits with flush.messages=1
 //	consume.go    CPU of consuming
+//	floor.go      the bare server beside Barnabas in those two
 //	secure.go     a node with TLS, SCRAM and ACLs for those two
 //	latency.go    produce latency at a fixed rate
 //	calls.go      system calls

@@ -26,9 +26,14 @@ type flags struct {
 	against string
 	tuned   bool
 	list    bool
+	alone   bool
 }
 
 func main() {
+	if dir := os.Getenv(bareVariable); dir != "" {
+		fmt.Fprintln(os.Stderr, "bare server:", serveBare(dir))
+		os.Exit(1)
+	}
 	var f flags
 	flag.BoolVar(&f.quick, "quick", false, "a smoke test of a few minutes: one pair, short runs, one life of each server for most workloads; Apache isn't warm")
 	flag.StringVar(&f.only, "only", "", "workloads whose name begins with one of these, separated by commas")
@@ -40,6 +45,7 @@ func main() {
 	flag.StringVar(&f.against, "against", "", "another build of Barnabas to run in Apache Kafka's place")
 	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice and as many threads as there are processors here")
 	flag.BoolVar(&f.list, "list", false, "list the workloads")
+	flag.BoolVar(&f.alone, "alone", false, "run Barnabas without Apache Kafka")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -82,7 +88,7 @@ func run(ctx context.Context, f flags) (err error) {
 			s.interrupt()
 		}
 	})()
-	results := table.Table{Theirs: both[0].name, Ours: both[1].name, NoGoals: f.against != ""}
+	results := table.Table{Theirs: both[0].name, Ours: both[1].name, NoGoals: f.against != "", Alone: f.alone}
 	began := time.Now()
 	runErr := runPairs(ctx, f, both, chosen, &results)
 	if ctx.Err() != nil {
@@ -99,10 +105,16 @@ func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, re
 		for _, group := range groups(chosen, f.quick) {
 			var outcomes [2][]outcome
 			for i, s := range both {
+				if f.alone && i == 0 {
+					continue
+				}
 				var err error
 				if outcomes[i], err = s.runGroup(ctx, group, pair); err != nil {
 					return err
 				}
+			}
+			if f.alone {
+				outcomes[0] = outcomes[1]
 			}
 			for i, w := range group {
 				w.addTo(results, outcomes[0][i], outcomes[1][i])

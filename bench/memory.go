@@ -57,7 +57,7 @@ func runMemoryAfterLoad(s *side) (outcome, error) {
 // written to.
 func runMemoryOfPartitions(s *side) (outcome, error) {
 	many := s.pick(2_000, 1_000)
-	return memoryOf(s, "1,000 partitions", many, func(n *kit.Node) (end func(), err error) {
+	return memoryOf(s, "1,000 partitions", many, idleTime, table.Goal{}, func(n *kit.Node) (end func(), err error) {
 		_, err = load.CreateTopic(n.Address(), s.topicName(), int32(many), nil)
 		return func() {}, err
 	})
@@ -65,9 +65,18 @@ func runMemoryOfPartitions(s *side) (outcome, error) {
 
 // runMemoryOfConnections reads what many connections add that have asked once.
 func runMemoryOfConnections(s *side) (outcome, error) {
+	return memoryOfConnections(s, idleTime, table.Goal{})
+}
+
+// runMemoryOfArrivals reads the same before either server has had much time to give memory back.
+func runMemoryOfArrivals(s *side) (outcome, error) {
+	return memoryOfConnections(s, 2*time.Second, table.Goal{RatioAtMost: 1})
+}
+
+func memoryOfConnections(s *side, after time.Duration, goal table.Goal) (outcome, error) {
 	many := s.pick(5_000, 1_000)
 	name := s.topicName()
-	return memoryOf(s, "1,000 connections", many, func(n *kit.Node) (end func(), err error) {
+	return memoryOf(s, "1,000 connections", many, after, goal, func(n *kit.Node) (end func(), err error) {
 		if _, err := load.CreateTopic(n.Address(), name, 1, nil); err != nil {
 			return func() {}, err
 		}
@@ -81,10 +90,10 @@ func runMemoryOfConnections(s *side) (outcome, error) {
 	})
 }
 
-// memoryOf reads memory before and ten seconds after there is much of something,
+// memoryOf reads memory before and some time after there is much of something,
 // and tells the difference for a thousand. Apache's heap grows by what was allocated
 // on the way too: it is not collected in between.
-func memoryOf(s *side, of string, many int, create func(*kit.Node) (end func(), err error)) (outcome, error) {
+func memoryOf(s *side, of string, many int, wait time.Duration, goal table.Goal, create func(*kit.Node) (end func(), err error)) (outcome, error) {
 	n, err := s.running()
 	if err != nil {
 		return outcome{}, err
@@ -99,11 +108,11 @@ func memoryOf(s *side, of string, many int, create func(*kit.Node) (end func(), 
 	if err != nil {
 		return outcome{}, err
 	}
-	time.Sleep(idleTime)
+	time.Sleep(wait)
 	after, err := proc.ReadMemory(n.PID())
 	thousands := float64(many) / 1000
 	return outcome{readings: []reading{
-		{"RSS for " + of, "MB", table.Goal{}, megabytes(after.RSS-before.RSS) / thousands},
+		{"RSS for " + of, "MB", goal, megabytes(after.RSS-before.RSS) / thousands},
 		{"RssAnon for " + of, "MB", table.Goal{}, megabytes(after.Anon-before.Anon) / thousands},
 	}}, err
 }

@@ -24,6 +24,7 @@ type produceLoad struct {
 	acks   int16
 	goal   table.Goal // for CPU per GB
 	secure bool
+	floor  bool // compare with the bare server too
 }
 
 // run warms the server up with the same load on another topic, then measures.
@@ -32,22 +33,26 @@ func (p produceLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	l := load.Produce{Address: n.Address(), Secure: login, Connections: connections, InFlight: inFlight, BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
-	if _, err := s.produceTo(l, s.warmRequests(p.batch), nil); err != nil {
-		return outcome{}, err
-	}
-	if l.Topic, err = load.CreateTopic(n.Address(), s.topicName(), connections, nil); err != nil {
-		return outcome{}, err
-	}
-	l.Requests = min(s.pick(1e9, 2e8)/p.batch, s.pick(100_000, 15_000))
-	if p.batch >= 1<<20 {
-		l.Requests = s.pick(2e9, 5e8) / p.batch
-	}
-	result, cost, err := measure(s, n, l.Run)
+	result, cost, bare, err := s.measureInTurns(n, p.floor, func(t target) (_ func() (load.Result, error), err error) {
+		l := load.Produce{Address: t.address, Secure: login, Connections: connections, InFlight: inFlight,
+			Requests: s.warmRequests(p.batch), BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
+		if l.Topic, err = t.newTopic(); err != nil {
+			return nil, err
+		}
+		if _, err := l.Run(); err != nil {
+			return nil, err
+		}
+		l.Requests = min(s.pick(1e9, 2e8)/p.batch, s.pick(100_000, 15_000)) / turns
+		if p.batch >= 1<<20 {
+			l.Requests = s.pick(1e9, 5e8) / p.batch / turns
+		}
+		l.Topic, err = t.newTopic()
+		return l.Run, err
+	})
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{readings: []reading{
+	return outcome{bare: bare, readings: []reading{
 		{"broker CPU", "CPU-s/GB", p.goal, perGB(cost.Server, result.Bytes)},
 		{"broker CPU", "us/request", table.Goal{}, perRequest(cost.Server, result.Requests)},
 		{"context switches", "per request", table.Goal{}, float64(cost.Switches) / float64(result.Requests)},

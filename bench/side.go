@@ -52,10 +52,6 @@ type side struct {
 
 // newSides installs, builds and formats; what ours is compared with comes first.
 func newSides(root string, f flags) (both [2]*side, err error) {
-	theirs, err := rival(root, f)
-	if err != nil {
-		return both, err
-	}
 	ours := &side{flags: f, name: "Barnabas", server: &kit.Barnabas{Binary: f.binary}, root: filepath.Join(root, "ours"), ours: true}
 	if f.binary == "" {
 		logf("building Barnabas")
@@ -63,8 +59,13 @@ func newSides(root string, f flags) (both [2]*side, err error) {
 			return both, err
 		}
 	}
-	both = [2]*side{theirs, ours}
-	for _, s := range both {
+	both = [2]*side{ours, ours}
+	if !f.alone {
+		if both[0], err = rival(root, f); err != nil {
+			return both, err
+		}
+	}
+	for _, s := range slices.Compact(slices.Clone(both[:])) {
 		n, err := kit.NewNode(s.server, filepath.Join(s.root, "template"))
 		if err != nil {
 			return both, err

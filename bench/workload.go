@@ -25,8 +25,9 @@ type reading struct {
 // outcome is what a workload read off one server.
 type outcome struct {
 	readings []reading
-	noisy    bool   // others disturbed it, or the load could not be kept up
-	skipped  string // why there is nothing
+	bare     float64 // the first reading on the bare server, or 0
+	noisy    bool    // others disturbed it, or the load could not be kept up
+	skipped  string  // why there is nothing
 }
 
 // noisyAbove is how many CPUs others may keep busy during a measurement.
@@ -40,7 +41,11 @@ func (w workload) addTo(t *table.Table, theirs, ours outcome) {
 	}
 	noisy := theirs.noisy || ours.noisy
 	for i, r := range ours.readings {
-		t.Add(table.Row{Workload: w.name, What: r.what, Unit: r.unit, Goal: r.goal}, theirs.readings[i].value, r.value, noisy)
+		row := table.Row{Workload: w.name, What: r.what, Unit: r.unit, Goal: r.goal}
+		t.Add(row, theirs.readings[i].value, r.value, noisy)
+		if i == 0 && ours.bare > 0 {
+			t.AddBare(row, ours.bare, r.value, nearBare)
+		}
 	}
 }
 
@@ -50,18 +55,19 @@ func workloads() []workload {
 		{name: "start", about: "from the start of the process to the first acknowledged record", run: runStart},
 		{name: "idle", about: "memory ten seconds after the start", shares: true, run: runIdle},
 		{name: "produce-16k-acks1", about: "16 KiB batches, acks=1", shares: true, run: produceLoad{batch: 16 << 10, acks: 1, goal: third}.run},
-		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, run: produceLoad{batch: 16 << 10, acks: -1, goal: third}.run},
+		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, run: produceLoad{batch: 16 << 10, acks: -1, goal: third, floor: true}.run},
 		{name: "produce-1k", about: "1 KiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 10, acks: -1, goal: third}.run},
-		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}}.run},
-		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}}.run},
+		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}, floor: true}.run},
+		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}, floor: true}.run},
 		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
-		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third}.run},
+		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: true}.run},
 		{name: "secure-produce-16k", about: "TLS, SCRAM and 10,000 ACLs: 16 KiB batches, acks=all", run: produceLoad{batch: 16 << 10, acks: -1, goal: half, secure: true}.run},
 		{name: "secure-consume-1m", about: "TLS, SCRAM and 10,000 ACLs: fetches of 1 MiB", run: consumeLoad{batch: 16 << 10, fetch: 1 << 20, goal: half, secure: true}.run},
 		{name: "syscalls-16k", about: "system calls, 16 KiB batches, acks=1", shares: true, run: runCalls},
 		{name: "memory-load", about: "memory after 16 connections have produced and consumed", shares: true, run: runMemoryAfterLoad},
 		{name: "memory-partitions", about: "memory that partitions take", run: runMemoryOfPartitions},
 		{name: "memory-connections", about: "memory that idle connections take", run: runMemoryOfConnections},
+		{name: "memory-arrivals", about: "memory two seconds after 5,000 connections have arrived", run: runMemoryOfArrivals},
 		{name: "small", about: "CPU of small requests (ListOffsets)", shares: true, run: runSmall},
 		{name: "groups", about: "members that join and leave, commits", run: runGroups},
 		{name: "members-1000", about: "1,000 members of one group of the consumer protocol", run: membersLoad{groups: 1, members: 1000}.run},

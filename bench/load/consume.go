@@ -21,6 +21,7 @@ type Consume struct {
 	Connections int
 	FetchBytes  int   // partition.max.bytes of each Fetch
 	Bytes       int64 // in all; partitions are read again and again
+	Start       int64 // offset of the first Fetch
 	End         int64 // offset at which a partition is begun anew
 }
 
@@ -72,7 +73,7 @@ func newConsumer(c net.Conn, l Consume, partition int32) *consumer {
 	t.TopicID = l.Topic.ID
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.PartitionMaxBytes = partition, int32(l.FetchBytes)
-	p.CurrentLeaderEpoch = -1
+	p.CurrentLeaderEpoch, p.FetchOffset = -1, l.Start
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	return &consumer{c: c, req: req, partition: &req.Topics[0].Partitions[0], answer: make([]byte, 0, l.FetchBytes+4096)}

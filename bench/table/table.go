@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -20,12 +21,15 @@ type Row struct {
 type Table struct {
 	Theirs, Ours string // names of the two sides
 	NoGoals      bool   // goals are for another comparison
+	Alone        bool   // only our side has run
 	lines        []*line
 }
 
 type line struct {
 	Row
 	theirs, ours, ratios []float64
+	bare, toBare         []float64
+	bareGoal             Goal
 	noisy                int
 }
 
@@ -43,6 +47,12 @@ func (t *Table) Add(row Row, theirs, ours float64, noisy bool) {
 	}
 }
 
+// AddBare adds the reading of the bare server that ran beside ours.
+func (t *Table) AddBare(row Row, bare, ours float64, goal Goal) {
+	l := t.line(row)
+	l.bare, l.toBare, l.bareGoal = append(l.bare, bare), append(l.toBare, ours/bare), goal
+}
+
 func (t *Table) line(row Row) *line {
 	for _, l := range t.lines {
 		if l.Row == row {
@@ -57,9 +67,13 @@ func (t *Table) line(row Row) *line {
 // Print writes the table in Markdown, aligned to be read as it is.
 func (t *Table) Print(w io.Writer) error {
 	cells := [][]string{{"workload", "what", t.Theirs, t.Ours, "ratio", "min-max", "unit", "goal", "pairs", "noisy"}}
+	withBare := slices.ContainsFunc(t.lines, func(l *line) bool { return l.bare != nil })
+	if withBare {
+		cells[0] = append(cells[0], "bare", "ratio to bare")
+	}
 	for i, l := range t.lines {
 		workload, goal := l.Workload, l.Goal
-		if t.NoGoals {
+		if t.NoGoals || t.Alone && goal.OursAtMost == 0 {
 			goal = Goal{}
 		}
 		if i > 0 && t.lines[i-1].Workload == workload {
@@ -68,9 +82,26 @@ func (t *Table) Print(w io.Writer) error {
 		theirs, ours, ratio := summarize(l.theirs), summarize(l.ours), summarize(l.ratios)
 		cells = append(cells, []string{workload, l.What, number(theirs.median), number(ours.median), number(ratio.median),
 			number(ratio.low) + "-" + number(ratio.high), l.Unit, goal.judge(ratio, ours), fmt.Sprint(len(l.ours)), fmt.Sprint(l.noisy)})
+		if withBare {
+			cells[i+1] = append(cells[i+1], l.bareCells()...)
+		}
+	}
+	if t.Alone {
+		for i, row := range cells {
+			cells[i] = slices.Concat(row[:2], row[3:4], row[6:])
+		}
 	}
 	_, err := io.WriteString(w, render(cells))
 	return err
+}
+
+func (l *line) bareCells() []string {
+	if l.bare == nil {
+		return []string{"", ""}
+	}
+	ratio := summarize(l.toBare)
+	return []string{number(summarize(l.bare).median),
+		fmt.Sprintf("%s (%s-%s); %s", number(ratio.median), number(ratio.low), number(ratio.high), l.bareGoal.judge(ratio, summary{}))}
 }
 
 // render aligns cells; the first row is the head.
