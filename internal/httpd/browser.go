@@ -11,8 +11,8 @@ import (
 // checkBrowser keeps web pages out unless their origin is allowed, and serves CORS. It reports
 // whether it has responded.
 func (s *Server) checkBrowser(r *Request) (done bool) {
-	if s.loopback && !s.isOwnHost(r.Host) {
-		r.respond(nil, Errorf(403, "The host name %q is not known to this loopback listener; use its address, or set host.name.", r.Host))
+	if (s.loopback || s.config.AlwaysCheckHost) && !s.isOwnHost(r.Host) {
+		r.respond(nil, Errorf(403, "The host name %q is not known to this listener; use its address, or set host.name.", r.Host))
 		return true
 	}
 	origin := r.Header.Get("Origin")

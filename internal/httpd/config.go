@@ -20,6 +20,8 @@ type Config struct {
 	Authentication Authentication
 	// HostName is a further name that a loopback listener accepts in the Host header.
 	HostName string
+	// AlwaysCheckHost refuses unknown names in the Host header on every listener.
+	AlwaysCheckHost bool
 
 	MaxConnections int
 	// MaxBodyBytes bounds one request body, and MaxBufferedBytes all that are in memory.

@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -104,7 +105,7 @@ func (r *Request) asError(err error) *Error {
 
 func (r *Request) writeHeader(status int, contentType string) {
 	if status == http.StatusUnauthorized {
-		r.SetHeader("WWW-Authenticate", Challenge)
+		r.SetHeader("WWW-Authenticate", cmp.Or(r.server.service.Challenge, Challenge))
 	}
 	header := r.writer.Header()
 	if contentType != "" {

@@ -26,6 +26,8 @@ type Service struct {
 	Rewrite func(*http.Request)
 	// Authenticate checks the credentials of a request if Authentication.ByService is true.
 	Authenticate func(*Request) error
+	// Challenge, if set, replaces the WWW-Authenticate header that asks for a password.
+	Challenge string
 	// Ready returns why the service cannot do its work now, or nil.
 	Ready      func() error
 	Collectors []prometheus.Collector

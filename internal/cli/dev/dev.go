@@ -29,8 +29,8 @@ const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secu
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
 already holds a cluster, that cluster is resumed. A schema registry (port 8081), a REST
-proxy (8082) and a Connect worker (8083) run beside the nodes; with another --port they use
-that port + 4, + 5 and + 6.
+proxy (8082), a Connect worker (8083) and the web console (8080) run beside the nodes; with
+another --port they use that port + 4, + 5, + 6 and + 7.
 KAFKA_* and BARNABAS_* settings in the environment do not apply.
 
 `
@@ -47,7 +47,7 @@ func Options() *options.Set {
 		options.Option{Name: "log-dirs", Argument: options.Required, Value: "count", Default: "1",
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
 		options.Option{Name: "secure", Help: "Create the cluster with TLS, SCRAM and ACLs, as barnabas secure does. A node also uses its port + 2."},
-		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy and the Connect worker."},
+		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy, the Connect worker and the console."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
 	)

@@ -42,7 +42,7 @@ func (c *cluster) createCredentials() error {
 }
 
 // secureService adds TLS and authentication to the properties of a service. The registry and the
-// worker log in to Kafka as admin, and the proxy as its caller.
+// worker log in to Kafka as admin, and the proxy and the console as their users.
 func (c *cluster) secureService(name string, p map[string]string) error {
 	dir := c.security()
 	// copyFile copies the properties of a client, but not its addresses, once for each prefix.
@@ -64,6 +64,14 @@ func (c *cluster) secureService(name string, p map[string]string) error {
 	case "rest-proxy":
 		p["ssl.keystore.location"], p["authentication.method"] = dir.NodeFile(1, secure.KeyStoreFile), "KAFKA"
 		err := errors.Join(copyFile(secure.ClientFile, "client."), copyFile(secure.HTTPClientFile, "schema.registry."))
+		delete(p, "client.sasl.jaas.config")
+		return err
+	case "console":
+		p["ssl.keystore.location"] = dir.NodeFile(1, secure.KeyStoreFile)
+		for _, prefix := range []string{"schema.registry.", "connect.", "admin.listener."} {
+			p[prefix+"ssl.truststore.location"] = dir.File(secure.TrustFile)
+		}
+		err := copyFile(secure.ClientFile, "client.")
 		delete(p, "client.sasl.jaas.config")
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connectd"
+	"barnabas/internal/console"
 	"barnabas/internal/httpd"
 	"barnabas/internal/registry"
 	"barnabas/internal/restproxy"
@@ -35,8 +36,8 @@ type service struct {
 	stop func() error
 }
 
-// startServices starts the schema registry, the REST proxy and the Connect worker. The cluster
-// stays useful without them, so a failure is only reported.
+// startServices starts the schema registry, the REST proxy, the Connect worker and the console.
+// The cluster stays useful without them, so a failure is only reported.
 func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []service {
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
 	schemas := c.startService(ctx, "schema-registry", registry.Run, map[string]string{
@@ -49,7 +50,9 @@ func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []
 		env.Listening, env.Ready = env.Ready, func([]string) {}
 		return connectd.RunDistributed(ctx, plugins, properties, env)
 	}, c.workerProperties(servers))
-	return []service{schemas, proxy, worker}
+	web := c.startService(ctx, "console", console.Run, map[string]string{
+		"listeners": c.serviceListener(console.DefaultPort, 7), "bootstrap.servers": servers, "schema.registry.url": schemas.url, "connect.url": worker.url})
+	return []service{schemas, proxy, worker, web}
 }
 
 func (c *cluster) workerProperties(servers string) map[string]string {

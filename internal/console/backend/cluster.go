@@ -1,0 +1,154 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/internal/httpd"
+)
+
+const (
+	metadataAge = 500 * time.Millisecond
+	// brokerTimeout bounds a request to one broker, whose part of a result is then left out.
+	brokerTimeout = 4 * time.Second
+)
+
+// Metadata returns the live brokers and all topics that the user may describe, both sorted. The
+// result is shared and must not be changed.
+func Metadata(r *Request) (*kmsg.MetadataResponse, error) {
+	return Cached(r, "metadata", metadataAge, func(ctx context.Context) (*kmsg.MetadataResponse, error) { return r.Conn.Metadata(ctx, nil) })
+}
+
+// Topic returns the current metadata of a topic, and never creates it.
+func (s *Session) Topic(ctx context.Context, name string) (t kmsg.MetadataResponseTopic, err error) {
+	if name == "" || len(name) > 249 {
+		return t, httpd.Errorf(400, "A topic name has 1 to 249 characters.")
+	}
+	response, err := s.Conn.Metadata(ctx, []string{name})
+	if err != nil {
+		return t, err
+	}
+	if len(response.Topics) != 1 || response.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code || response.Topics[0].ErrorCode == kerr.InvalidTopicException.Code {
+		return t, httpd.Errorf(404, "There is no topic %q.", name)
+	}
+	return response.Topics[0], kerr.ErrorForCode(response.Topics[0].ErrorCode)
+}
+
+// askBrokers sends each broker its request, once and in parallel. It calls handle for one response
+// at a time.
+func askBrokers[R kmsg.Request](ctx context.Context, s *Session, requests map[int32]R, handle func(broker int32, response kmsg.Response)) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	var (
+		mu      sync.Mutex
+		running sync.WaitGroup
+	)
+	for id, request := range requests {
+		running.Go(func() {
+			response, failure := s.Conn.Engine.Broker(int(id)).Request(ctx, request)
+			mu.Lock()
+			defer mu.Unlock()
+			if err = errors.Join(err, failure); failure == nil {
+				handle(id, response)
+			}
+		})
+	}
+	running.Wait()
+	return err
+}
+
+// LeaderOffsets returns an offset of each partition whose leader responds. timestamp is that of
+// ListOffsets.
+func (s *Session) LeaderOffsets(ctx context.Context, topics []kmsg.MetadataResponseTopic, timestamp int64) map[client.TopicPartition]int64 {
+	requests := map[int32]*kmsg.ListOffsetsRequest{}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 {
+				continue
+			}
+			if requests[p.Leader] == nil {
+				requests[p.Leader] = kmsg.NewPtrListOffsetsRequest()
+			}
+			list := &requests[p.Leader].Topics
+			if len(*list) == 0 || (*list)[len(*list)-1].Topic != *t.Topic {
+				*list = append(*list, kmsg.ListOffsetsRequestTopic{Topic: *t.Topic})
+			}
+			wanted, last := kmsg.NewListOffsetsRequestTopicPartition(), &(*list)[len(*list)-1]
+			wanted.Partition, wanted.Timestamp = p.Partition, timestamp
+			last.Partitions = append(last.Partitions, wanted)
+		}
+	}
+	offsets := map[client.TopicPartition]int64{}
+	// A partition that is missing from the result shows the failure.
+	_ = askBrokers(ctx, s, requests, func(_ int32, response kmsg.Response) {
+		for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 && p.Offset >= 0 {
+					offsets[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+				}
+			}
+		}
+	})
+	return offsets
+}
+
+// LogDirs returns the log directories of the brokers that respond, with the replicas of the given
+// topics. The error is that of the other brokers.
+func (s *Session) LogDirs(ctx context.Context, topics []kmsg.MetadataResponseTopic, brokers ...int32) (map[int32][]kmsg.DescribeLogDirsResponseDir, error) {
+	wanted := make([]kmsg.DescribeLogDirsRequestTopic, len(topics))
+	for i, t := range topics {
+		wanted[i].Topic = *t.Topic
+		for _, p := range t.Partitions {
+			wanted[i].Partitions = append(wanted[i].Partitions, p.Partition)
+		}
+	}
+	requests := map[int32]*kmsg.DescribeLogDirsRequest{}
+	for _, id := range brokers {
+		requests[id] = &kmsg.DescribeLogDirsRequest{Topics: wanted}
+	}
+	dirs := map[int32][]kmsg.DescribeLogDirsResponseDir{}
+	var refusal error
+	err := askBrokers(ctx, s, requests, func(broker int32, response kmsg.Response) {
+		if described := response.(*kmsg.DescribeLogDirsResponse); described.ErrorCode != 0 {
+			refusal = kerr.ErrorForCode(described.ErrorCode)
+		} else {
+			dirs[broker] = described.Dirs
+		}
+	})
+	return dirs, errors.Join(err, refusal)
+}
+
+// LeaderSizes returns the bytes of each partition on its leader. It leaves out those that are not
+// reported, which is all of them for a user who may not describe the cluster.
+func (s *Session) LeaderSizes(ctx context.Context, topics []kmsg.MetadataResponseTopic) map[client.TopicPartition]int64 {
+	leaders, seen := map[client.TopicPartition]int32{}, map[int32]bool{-1: true}
+	var brokers []int32
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if leaders[client.TopicPartition{Topic: *t.Topic, Partition: p.Partition}] = p.Leader; !seen[p.Leader] {
+				seen[p.Leader], brokers = true, append(brokers, p.Leader)
+			}
+		}
+	}
+	byBroker, _ := s.LogDirs(ctx, topics, brokers...)
+	sizes := make(map[client.TopicPartition]int64, len(leaders))
+	for broker, dirs := range byBroker {
+		for _, dir := range dirs {
+			for _, t := range dir.Topics {
+				for _, p := range t.Partitions {
+					key := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+					if leader, ok := leaders[key]; ok && leader == broker && !p.IsFuture {
+						sizes[key] = p.Size
+					}
+				}
+			}
+		}
+	}
+	return sizes
+}

@@ -1,0 +1,17 @@
+// Package backend is what the areas of the console's API share: the clients of one Kafka user, a
+// short-lived cache, the other HTTP services, and the translation of errors.
+//
+// Invariants:
+//
+//  1. Sessions share no clients and no cached data, so a user sees only what Kafka shows that user.
+//  2. A cached value is immutable, and is dropped when it expires or its session changes something.
+//
+// Files:
+//
+//	route.go     Route, Request and paging
+//	session.go   the clients of one user
+//	cache.go     Cached and State
+//	cluster.go   metadata, offsets and sizes that do not wait for a broker that is down
+//	service.go   requests to the schema registry and to Connect
+//	errors.go    Kafka's errors as HTTP errors
+package backend

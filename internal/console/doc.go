@@ -1,0 +1,20 @@
+// Package console is the web console: an embedded single-page application and the JSON API behind
+// it. It works against any Kafka cluster and stores nothing.
+//
+// The application's source is in web/. Each package below this one serves one area of the API, and
+// package backend is what they share.
+//
+// Invariants:
+//
+//  1. Read-only mode is enforced here, before a handler runs.
+//  2. With sign-in, every request to Kafka carries the credentials of the user who caused it.
+//  3. Only the console's own pages can use the API from a browser.
+//
+// Files:
+//
+//	console.go   Run, and what surrounds every handler
+//	areas.go     the routes of all areas
+//	config.go    the properties
+//	sessions.go  the bounded table of users who have signed in
+//	signin.go    signing in and out
+package console
