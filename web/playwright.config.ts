@@ -1,0 +1,23 @@
+import { defineConfig } from '@playwright/test';
+
+// The timeouts are generous because every wait is for a condition; they matter only on a failure.
+export default defineConfig({
+  testDir: 'e2e',
+  testIgnore: process.env.LONG ? [] : ['**/*.long.spec.ts'],
+  globalSetup: './e2e/setup.ts',
+  workers: 1,
+  retries: 0,
+  forbidOnly: true,
+  timeout: 240_000,
+  expect: { timeout: 60_000 },
+  reporter: 'list',
+  use: {
+    viewport: { width: 1440, height: 900 },
+    actionTimeout: 60_000,
+    reducedMotion: 'reduce',
+    timezoneId: 'UTC',
+    ignoreHTTPSErrors: true, // the secured cluster has its own authority
+    screenshot: 'only-on-failure',
+    launchOptions: { executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--disable-gpu'] },
+  },
+});

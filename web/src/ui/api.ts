@@ -1,0 +1,116 @@
+import { keepPreviousData, QueryClient, useMutation, useQuery } from '@tanstack/react-query';
+import { createContext, useContext } from 'react';
+import { toast } from './toast';
+
+/** A refusal by the console's server. The status is 0 if there was no response. */
+export class ApiError extends Error {
+  readonly status: number;
+  /** The status, or the more specific code of the registry. */
+  readonly code: number;
+
+  constructor(status: number, message: string, code = status) {
+    super(message);
+    this.status = status;
+    this.code = code;
+  }
+}
+
+export type QueryParams = Record<string, string | number | boolean | string[] | undefined>;
+
+export interface RequestOptions {
+  params?: QueryParams;
+  body?: unknown;
+  signal?: AbortSignal;
+}
+
+export const SESSION_PATH = '/api/session';
+
+export const queryClient = new QueryClient({
+  defaultOptions: {
+    // A console on this machine works while the browser is offline.
+    queries: { retry: false, gcTime: 30_000, networkMode: 'always' },
+    mutations: { networkMode: 'always' },
+  },
+});
+
+/** Sends a request and returns its successful response. */
+export async function request(method: string, path: string, { params = {}, body, signal }: RequestOptions = {}): Promise<Response> {
+  const search = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) {
+    for (const item of value === undefined ? [] : [value].flat()) search.append(name, String(item));
+  }
+  const response = await fetch(search.size > 0 ? `${path}?${search}` : path, {
+    method,
+    signal,
+    ...(body !== undefined && { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
+  }).catch((error: unknown) => {
+    throw signal?.aborted ? error : new ApiError(0, 'The console’s server does not respond.');
+  });
+  if (response.ok) return response;
+  if (response.status === 401 && path !== SESSION_PATH) void queryClient.invalidateQueries({ queryKey: [SESSION_PATH] });
+  const refusal = (await response.json().catch(() => ({}))) as { message?: string; error_code?: number };
+  throw new ApiError(response.status, refusal.message ?? `HTTP status ${response.status}`, refusal.error_code);
+}
+
+export async function api<T = unknown>(method: string, path: string, options?: RequestOptions): Promise<T> {
+  const text = await (await request(method, path, options)).text();
+  return (text === '' ? null : JSON.parse(text)) as T;
+}
+
+export interface GetOptions {
+  /** Milliseconds between refreshes while the tab is visible. */
+  every?: number;
+  enabled?: boolean;
+  /** Keeps showing the previous result while one for new parameters loads. */
+  keep?: boolean;
+}
+
+export function useGet<T>(path: string, params?: QueryParams, { every, enabled, keep }: GetOptions = {}) {
+  return useQuery<T>({
+    queryKey: [path, params],
+    queryFn: ({ signal }) => api<T>('GET', path, { params, signal }),
+    refetchInterval: every,
+    enabled,
+    placeholderData: keep ? keepPreviousData : undefined,
+  });
+}
+
+/** A change. Afterwards everything on the page is fetched again. The caller shows its error. */
+export function useAction<Input = void, Output = unknown>(
+  run: (input: Input) => Promise<Output>,
+  { done, onSuccess }: { done?: string; onSuccess?: (output: Output) => void } = {},
+) {
+  return useMutation({
+    mutationFn: run,
+    onSuccess(output) {
+      if (done) toast(done);
+      onSuccess?.(output);
+    },
+    onSettled: () => void queryClient.invalidateQueries(),
+  });
+}
+
+export interface Session {
+  /** The SASL mechanism with which users sign in, or empty. */
+  mechanism: string;
+  user: string;
+  readOnly: boolean;
+  registry: boolean;
+  connect: boolean;
+  version: string;
+}
+
+export const SessionContext = createContext<Session>({
+  mechanism: '',
+  user: '',
+  readOnly: false,
+  registry: false,
+  connect: false,
+  version: '',
+});
+export const useSession = () => useContext(SessionContext);
+
+export interface Paged<T> {
+  rows: T[];
+  total: number;
+}

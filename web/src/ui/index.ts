@@ -1,0 +1,18 @@
+// What the areas share. An area imports only from here.
+import './theme.css';
+import './ui.css';
+
+export * from './api';
+export * from './button';
+export * from './chart';
+export * from './code';
+export * from './dialog';
+export * from './download';
+export * from './fields';
+export * from './format';
+export * from './layout';
+export * from './router';
+export * from './status';
+export * from './table';
+export * from './theme';
+export * from './toast';

@@ -1,0 +1,96 @@
+import type { UseQueryResult } from '@tanstack/react-query';
+import { CircleAlert, CircleCheck, Inbox, Info, TriangleAlert } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { ApiError } from './api';
+import { Button } from './button';
+
+export type Tone = 'ok' | 'warn' | 'bad' | 'info' | 'neutral';
+
+export function Badge({ tone = 'neutral', title, children }: { tone?: Tone; title?: string; children: ReactNode }) {
+  return (
+    <span className={`badge ${tone}`} title={title}>
+      {children}
+    </span>
+  );
+}
+
+const icons = { ok: CircleCheck, warn: TriangleAlert, bad: CircleAlert, info: Info, neutral: Info };
+
+export function Notice({
+  tone = 'info',
+  title,
+  action,
+  children,
+}: {
+  tone?: Tone;
+  title?: ReactNode;
+  action?: ReactNode;
+  children?: ReactNode;
+}) {
+  const Icon = icons[tone];
+  return (
+    <div className={`notice ${tone}`} role={tone === 'bad' ? 'alert' : undefined}>
+      <Icon size={17} aria-hidden />
+      <div className="notice-text">
+        {title && <strong>{title}</strong>}
+        {children && <div>{children}</div>}
+      </div>
+      {action}
+    </div>
+  );
+}
+
+function advice(error: Error) {
+  if (!(error instanceof ApiError)) return undefined;
+  if (error.status === 0) return 'Check that barnabas console or barnabas dev is still running.';
+  if (error.status === 403 && !error.message.includes('read-only'))
+    return 'Ask an administrator for the permission, or sign in as another user.';
+  if (error.status === 502 || error.status === 503) return 'Check that the servers are running and that the console can reach them.';
+  return undefined;
+}
+
+/** Shows an error, if there is one, with what to do about it. */
+export function ErrorNotice({ error, retry }: { error: Error | null | undefined; retry?: () => void }) {
+  if (!error) return null;
+  return (
+    <Notice tone="bad" title={error.message} action={retry && <Button onClick={retry}>Try again</Button>}>
+      {advice(error)}
+    </Notice>
+  );
+}
+
+export function Spinner() {
+  return (
+    <div className="loading" role="status" aria-label="Loading">
+      <span className="spinner" />
+    </div>
+  );
+}
+
+/** Renders a query's result. If a refresh fails for a reason that may pass, the last result stays below the error. */
+export function Loaded<T>({ query, children }: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
+  const gone = query.error instanceof ApiError && [403, 404].includes(query.error.status);
+  return (
+    <>
+      <ErrorNotice error={query.error} retry={() => void query.refetch()} />
+      {query.data !== undefined && !gone ? children(query.data) : !query.error && <Spinner />}
+    </>
+  );
+}
+
+export function Empty({ title, action, children }: { title: string; action?: ReactNode; children?: ReactNode }) {
+  return (
+    <div className="empty">
+      <span className="empty-icon">
+        <Inbox size={22} aria-hidden />
+      </span>
+      <strong>{title}</strong>
+      {children && <div className="muted">{children}</div>}
+      {action}
+    </div>
+  );
+}
+
+export function Progress({ label, value, max }: { label: string; value: number; max: number }) {
+  return <progress aria-label={label} value={value} max={Math.max(max, 1)} />;
+}
