@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/connectd/connectorconfig"
 	"barnabas/internal/connectd/herder"
+	"barnabas/internal/connectsecret"
 	"barnabas/internal/httpd"
 )
 
@@ -76,7 +77,7 @@ func (a *API) expand(r *request, name string, parts []string) (e expansion, err 
 // shown turns the herder's description of a connector into a response.
 func (a *API) shown(info herder.ConnectorInfo, err error) (herder.ConnectorInfo, error) {
 	if err == nil {
-		info.Config, info.Tasks = mask(info.Config, a.Plugins.Secret(info.Config)), orEmpty(info.Tasks)
+		info.Config, info.Tasks = connectsecret.Mask(info.Config, a.Plugins.Secret(info.Config)), orEmpty(info.Tasks)
 	}
 	return info, err
 }
@@ -155,7 +156,7 @@ func (a *API) patch(r *request) (any, error) {
 			next[key] = *value
 		}
 	}
-	if err := restore(next, stored.Config, a.Plugins.Secret); err != nil {
+	if err := connectsecret.Restore(next, stored.Config, a.Plugins.Secret); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(patch, func(key string, value *string) bool { return value != nil && next[key] != *value })
@@ -164,14 +165,14 @@ func (a *API) patch(r *request) (any, error) {
 
 // restoreSecrets replaces the masked values in config by those that the connector has stored.
 func (a *API) restoreSecrets(r *request, name string, config map[string]string) error {
-	if !slices.Contains(slices.Collect(maps.Values(config)), Hidden) {
+	if !slices.Contains(slices.Collect(maps.Values(config)), connectsecret.Hidden) {
 		return nil
 	}
 	stored, err := a.herder.Connector(r.ctx, name)
 	if err != nil && !isNotFound(err) {
 		return err
 	}
-	return restore(config, stored.Config, a.Plugins.Secret)
+	return connectsecret.Restore(config, stored.Config, a.Plugins.Secret)
 }
 
 func (a *API) describe(r *request) (any, error) {
@@ -216,7 +217,7 @@ func (a *API) tasks(r *request) (any, error) {
 	for i, task := range tasks {
 		// A task's configuration may be older than the connector's.
 		ofTask := a.Plugins.Secret(task.Config)
-		shown[i] = herder.TaskInfo{ID: task.ID, Config: mask(task.Config, func(key string) bool { return ofConnector(key) || ofTask(key) })}
+		shown[i] = herder.TaskInfo{ID: task.ID, Config: connectsecret.Mask(task.Config, func(key string) bool { return ofConnector(key) || ofTask(key) })}
 	}
 	return shown, err
 }

@@ -17,6 +17,5 @@
 //	connectors.go  connectors, tasks, their states and topics
 //	offsets.go     offsets of connectors
 //	plugins.go     plugins, their keys, and validation
-//	secrets.go     masking and restoring secrets
 //	loggers.go     log levels
 package rest

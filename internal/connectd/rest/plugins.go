@@ -6,6 +6,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connectd/plugins"
+	"barnabas/internal/connectsecret"
 	"barnabas/internal/httpd"
 )
 
@@ -163,7 +164,7 @@ func (a *API) validate(r *request) (any, error) {
 	if err != nil {
 		return nil, badRequest(err)
 	}
-	shown := mask(config, a.Plugins.Secret(config))
+	shown := connectsecret.Mask(config, a.Plugins.Secret(config))
 	var all definitions
 	result := validation{Name: config[classKey], Configs: []checkedKey{}}
 	for _, key := range report.Keys {

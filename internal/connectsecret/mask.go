@@ -1,4 +1,6 @@
-package rest
+// Package connectsecret recognizes the secrets in a connector's configuration, masks them, and puts
+// them back into a configuration that a client has edited. The Connect worker and the console use it.
+package connectsecret
 
 import (
 	"maps"
@@ -23,8 +25,8 @@ func isReference(value string) bool {
 	return true
 }
 
-// mask returns a copy of a configuration as responses show it.
-func mask(config map[string]string, secret func(key string) bool) map[string]string {
+// Mask returns a copy of a configuration as responses show it.
+func Mask(config map[string]string, secret func(key string) bool) map[string]string {
 	masked := make(map[string]string, len(config))
 	for key, value := range config {
 		if secret(key) && !isReference(value) {
@@ -35,10 +37,10 @@ func mask(config map[string]string, secret func(key string) bool) map[string]str
 	return masked
 }
 
-// restore replaces each Hidden in next by the stored secret. For a key that is no secret, such as the
+// Restore replaces each Hidden in next by the stored secret. For a key that is no secret, such as the
 // replacement of a MaskField transform, the text is an ordinary value.
-func restore(next, stored map[string]string, secrets func(config map[string]string) func(key string) bool) error {
-	shown, isSecret := mask(stored, secrets(stored)), secrets(next)
+func Restore(next, stored map[string]string, secrets func(config map[string]string) func(key string) bool) error {
+	shown, isSecret := Mask(stored, secrets(stored)), secrets(next)
 	keys := slices.Sorted(maps.Keys(next))
 	for _, key := range keys {
 		switch {
@@ -50,7 +52,7 @@ func restore(next, stored map[string]string, secrets func(config map[string]stri
 		}
 	}
 	// With another class, a key may no longer be known as a password.
-	after := mask(next, secrets(next))
+	after := Mask(next, secrets(next))
 	for _, key := range keys {
 		if shown[key] == Hidden && next[key] == stored[key] && after[key] != Hidden {
 			return httpd.Errorf(400, "The new configuration would show the secret in %s. Remove that key, or give it another value.", key)
