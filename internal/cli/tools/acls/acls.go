@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/adminops"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
@@ -45,7 +46,7 @@ type command struct {
 
 func run(set *options.Set, action string, o tool.IO) (err error) {
 	patternType := strings.ToUpper(set.Get("resource-pattern-type"))
-	if codeOf[int8](patternTypes, patternType) == 0 {
+	if adminops.CodeOf[int8](adminops.PatternTypes, patternType) == 0 {
 		return usageError("Cannot parse argument '%s' of option resource-pattern-type: use ANY, MATCH, LITERAL or PREFIXED.", set.Get("resource-pattern-type"))
 	}
 	warnIgnored(set, o, patternType)
@@ -94,12 +95,12 @@ func filter(p *pattern, e *entry) kmsg.DeleteACLsRequestFilter {
 	f := kmsg.DeleteACLsRequestFilter{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
 	if p != nil {
-		f.ResourceType, f.ResourceName = codeOf[kmsg.ACLResourceType](resourceTypes, p.ResourceType), &p.Name
-		f.ResourcePatternType = codeOf[kmsg.ACLResourcePatternType](patternTypes, p.PatternType)
+		f.ResourceType, f.ResourceName = adminops.CodeOf[kmsg.ACLResourceType](adminops.ResourceTypes, p.ResourceType), &p.Name
+		f.ResourcePatternType = adminops.CodeOf[kmsg.ACLResourcePatternType](adminops.PatternTypes, p.PatternType)
 	}
 	if e != nil {
 		f.Principal, f.Host = &e.Principal, &e.Host
-		f.Operation, f.PermissionType = codeOf[kmsg.ACLOperation](operations, e.Operation), codeOf[kmsg.ACLPermissionType](permissions, e.PermissionType)
+		f.Operation, f.PermissionType = adminops.CodeOf[kmsg.ACLOperation](adminops.Operations, e.Operation), adminops.CodeOf[kmsg.ACLPermissionType](adminops.Permissions, e.PermissionType)
 	}
 	return f
 }
@@ -114,9 +115,9 @@ func (c *command) describe(p *pattern, found aclSet) error {
 	}
 	described := resp.(*kmsg.DescribeACLsResponse)
 	for _, r := range described.Resources {
-		p := pattern{nameOf(resourceTypes, r.ResourceType), r.ResourceName, nameOf(patternTypes, r.ResourcePatternType)}
+		p := pattern{adminops.NameOf(adminops.ResourceTypes, r.ResourceType), r.ResourceName, adminops.NameOf(adminops.PatternTypes, r.ResourcePatternType)}
 		for _, a := range r.ACLs {
-			found[p] = append(found[p], entry{a.Principal, a.Host, nameOf(operations, a.Operation), nameOf(permissions, a.PermissionType)})
+			found[p] = append(found[p], entry{a.Principal, a.Host, adminops.NameOf(adminops.Operations, a.Operation), adminops.NameOf(adminops.Permissions, a.PermissionType)})
 		}
 	}
 	return responseError(described.ErrorCode, described.ErrorMessage)

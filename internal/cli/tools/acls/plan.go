@@ -7,30 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/adminops"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
-
-// Kafka's names of the values of each enumeration, by their code on the wire.
-const (
-	resourceTypes = "UNKNOWN ANY TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER"
-	patternTypes  = "UNKNOWN ANY MATCH LITERAL PREFIXED"
-	permissions   = "UNKNOWN ANY DENY ALLOW"
-	operations    = "UNKNOWN ANY ALL READ WRITE CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS " +
-		"IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS TWO_PHASE_COMMIT"
-)
-
-func codeOf[T ~int8](enumeration, name string) T {
-	return T(max(0, slices.Index(strings.Fields(enumeration), name)))
-}
-
-func nameOf[T ~int8](enumeration string, code T) string {
-	names := strings.Fields(enumeration)
-	if code < 0 || int(code) >= len(names) {
-		code = 0
-	}
-	return names[code]
-}
 
 // pattern is a resource pattern, or a filter of patterns.
 type pattern struct {
@@ -74,23 +54,12 @@ func (s aclSet) patterns() []pattern {
 // parseOperation accepts DescribeConfigs in any case, and DESCRIBE_CONFIGS, which the tool prints.
 func parseOperation(text string) string {
 	plain := func(s string) string { return strings.ReplaceAll(strings.TrimSpace(s), "_", "") }
-	for name := range strings.FieldsSeq(operations) {
+	for name := range strings.FieldsSeq(adminops.Operations) {
 		if strings.EqualFold(plain(name), plain(text)) {
 			return name
 		}
 	}
 	return "UNKNOWN"
-}
-
-func supportedOperations(resourceType string) []string {
-	return strings.Fields("ALL " + map[string]string{
-		"TOPIC":            "READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
-		"GROUP":            "READ DELETE DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
-		"CLUSTER":          "CREATE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE",
-		"TRANSACTIONAL_ID": "WRITE DESCRIBE TWO_PHASE_COMMIT",
-		"DELEGATION_TOKEN": "DESCRIBE",
-		"USER":             "CREATE_TOKENS DESCRIBE_TOKENS",
-	}[resourceType])
 }
 
 func usageError(format string, args ...any) error {
@@ -129,10 +98,10 @@ func resources(set *options.Set, patternType string) (all []pattern) {
 // operationsFor returns the operations that the options ask for on a type of resource.
 func operationsFor(set *options.Set, resourceType string) (names []string) {
 	if set.Has("producer") {
-		names = strings.Fields(map[string]string{"TOPIC": "WRITE DESCRIBE CREATE", "TRANSACTIONAL_ID": "WRITE DESCRIBE"}[resourceType])
+		names = adminops.ProducerOperations(resourceType)
 	}
 	if set.Has("consumer") {
-		names = append(names, strings.Fields(map[string]string{"TOPIC": "READ DESCRIBE", "GROUP": "READ"}[resourceType])...)
+		names = append(names, adminops.ConsumerOperations(resourceType)...)
 	}
 	if set.Has("idempotent") && resourceType == "CLUSTER" {
 		names = append(names, "IDEMPOTENT_WRITE")
@@ -175,7 +144,7 @@ func plan(set *options.Set, patternType string) (aclSet, error) {
 	planned := aclSet{}
 	for _, p := range resources(set, patternType) {
 		for _, op := range operationsFor(set, p.ResourceType) {
-			if valid := supportedOperations(p.ResourceType); !slices.Contains(valid, op) {
+			if valid := adminops.SupportedOperations(p.ResourceType); !slices.Contains(valid, op) {
 				return nil, usageError("ResourceType %s only supports operations [%s]", p.ResourceType, strings.Join(valid, ", "))
 			}
 			entries := planned[p]

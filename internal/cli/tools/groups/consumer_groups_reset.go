@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/adminops"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
@@ -159,9 +160,9 @@ func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition
 		}
 		return t.clampedToLog(partitions, func(client.TopicPartition) int64 { return offset })
 	case t.set.Has("to-earliest"):
-		return t.logStart(partitions)
+		return t.warnAdjusted(t.lister().LogStart(partitions))
 	case t.set.Has("to-latest"):
-		return t.orLogEnd(partitions, nil)
+		return t.warnAdjusted(t.lister().OrLogEnd(partitions, nil))
 	case t.set.Has("shift-by"):
 		return t.shifted(group, partitions)
 	case t.set.HasAny("to-datetime", "by-duration"):
@@ -169,7 +170,7 @@ func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition
 		if err != nil {
 			return nil, err
 		}
-		return t.atTime(partitions, at)
+		return t.warnAdjusted(t.lister().AtTime(partitions, at))
 	case t.set.Has("from-file"):
 		return t.fromFile(group)
 	case t.set.Has("to-current"):
@@ -190,73 +191,31 @@ func (t *groupsTool) resetTime() (time.Time, error) {
 	return time.Now().Add(-ago), nil
 }
 
-func (t *groupsTool) logStart(partitions []client.TopicPartition) ([]newOffset, error) {
-	starts, err := t.listOffsets(client.EarliestOffset, partitions)
-	if err != nil {
-		return nil, err
-	}
-	return t.orLogEnd(partitions, starts)
-}
+// lister computes new offsets with the tool's form of errors.
+func (t *groupsTool) lister() adminops.OffsetLister { return t.listOffsets }
 
 // clampedToLog returns the wanted offsets, moving those outside of the log to its nearer end.
 func (t *groupsTool) clampedToLog(partitions []client.TopicPartition, wanted func(client.TopicPartition) int64) ([]newOffset, error) {
-	starts, err := t.listOffsets(client.EarliestOffset, partitions)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := t.listOffsets(client.LatestOffset, partitions)
-	if err != nil {
-		return nil, err
-	}
-	var out []newOffset
-	for _, p := range partitions {
-		offset := wanted(p)
-		if start, end := starts[p], ends[p]; offset > end {
-			t.o.Warnf("New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d.", offset, p, end)
-			offset = end
-		} else if offset < start {
-			t.o.Warnf("New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d.", offset, p, start)
-			offset = start
-		}
-		out = append(out, newOffset{p, offset})
-	}
-	return out, nil
+	return t.warnAdjusted(t.lister().Clamped(partitions, wanted))
 }
 
-// orLogEnd returns the known offsets, and the log end offset of the other partitions.
-func (t *groupsTool) orLogEnd(partitions []client.TopicPartition, known map[client.TopicPartition]int64) ([]newOffset, error) {
-	others := slices.DeleteFunc(slices.Clone(partitions), func(p client.TopicPartition) bool { _, ok := known[p]; return ok })
-	ends, err := t.listOffsets(client.LatestOffset, others)
-	if err != nil {
-		return nil, err
-	}
+// warnAdjusted prints a warning for each offset that is not the one that was asked for.
+func (t *groupsTool) warnAdjusted(offsets []adminops.NewOffset, err error) ([]newOffset, error) {
 	var out []newOffset
-	for _, p := range partitions {
-		offset, ok := known[p]
-		if !ok {
-			offset = ends[p]
-		}
-		out = append(out, newOffset{p, offset})
-	}
-	return out, nil
-}
-
-// atTime returns the offset of the first record from a time on, else the log end offset.
-func (t *groupsTool) atTime(partitions []client.TopicPartition, at time.Time) ([]newOffset, error) {
-	found, err := t.listOffsets(client.TimestampOffset(at), partitions)
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range partitions {
-		switch _, ok := found[p]; {
-		case ok:
-		case t.asJSON:
+	for _, n := range offsets {
+		switch p := n.Partition; {
+		case n.Adjusted == adminops.AboveLogEnd:
+			t.o.Warnf("New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d.", n.Wanted, p, n.Offset)
+		case n.Adjusted == adminops.BelowLogStart:
+			t.o.Warnf("New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d.", n.Wanted, p, n.Offset)
+		case n.Adjusted == adminops.NoLaterRecord && t.asJSON:
 			t.o.Warnf("%s has no record from that time on; its latest offset is used.", p)
-		default:
+		case n.Adjusted == adminops.NoLaterRecord:
 			t.o.Printf("\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", p.Partition, p.Topic)
 		}
+		out = append(out, newOffset{n.Partition, n.Offset})
 	}
-	return t.orLogEnd(partitions, found)
+	return out, err
 }
 
 // shifted moves the committed offsets.
@@ -287,7 +246,7 @@ func (t *groupsTool) current(group string, partitions []client.TopicPartition) (
 	for p, o := range offsets {
 		known[p] = o.Offset
 	}
-	return t.orLogEnd(partitions, known)
+	return t.warnAdjusted(t.lister().OrLogEnd(partitions, known))
 }
 
 // fromFile returns the offsets of --from-file. The file is read once, since it may be a pipe.

@@ -81,7 +81,7 @@ func (r *streamsReset) planOffsets(inputs, intermediates []client.TopicPartition
 	for _, p := range intermediates {
 		r.o.Printf("Topic: %s\n", p.Topic)
 	}
-	ends, err := r.orLogEnd(intermediates, nil)
+	ends, err := r.warnAdjusted(r.lister().OrLogEnd(intermediates, nil))
 	return append(offsets, ends...), err
 }
 
@@ -89,7 +89,7 @@ func (r *streamsReset) planOffsets(inputs, intermediates []client.TopicPartition
 func (r *streamsReset) inputOffsets(partitions []client.TopicPartition) ([]newOffset, error) {
 	switch {
 	case r.set.Has("to-latest"):
-		return r.orLogEnd(partitions, nil)
+		return r.warnAdjusted(r.lister().OrLogEnd(partitions, nil))
 	case r.set.HasAny("to-datetime", "by-duration"):
 		at, err := r.resetTime()
 		if err != nil {
@@ -104,11 +104,11 @@ func (r *streamsReset) inputOffsets(partitions []client.TopicPartition) ([]newOf
 				r.o.Printf("Partition %d from topic %s is empty, without a committed record. Falling back to latest known offset.\n", p.Partition, p.Topic)
 			}
 		}
-		return r.orLogEnd(partitions, found)
+		return r.warnAdjusted(r.lister().OrLogEnd(partitions, found))
 	case r.set.HasAny("to-offset", "shift-by", "from-file"):
 		return r.withinLog(partitions)
 	}
-	return r.logStart(partitions)
+	return r.warnAdjusted(r.lister().LogStart(partitions))
 }
 
 // withinLog returns the offsets that the command line asks for, moved into the log.
@@ -140,7 +140,7 @@ func (r *streamsReset) withinLog(partitions []client.TopicPartition) ([]newOffse
 			wanted[p] = starts[p]
 		}
 	}
-	return r.orLogEnd(partitions, wanted)
+	return r.warnAdjusted(r.lister().OrLogEnd(partitions, wanted))
 }
 
 func (r *streamsReset) wantedOffsets(partitions []client.TopicPartition, ends map[client.TopicPartition]int64) (map[client.TopicPartition]int64, error) {

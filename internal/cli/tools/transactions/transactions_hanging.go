@@ -2,12 +2,12 @@ package transactions
 
 import (
 	"context"
-	"fmt"
-	"maps"
+	"errors"
 	"slices"
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/adminops"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/kafka"
 )
@@ -73,10 +73,12 @@ func (t *transactionTool) findHanging(ctx context.Context) error {
 	}
 	now, maxMinutes := time.Now(), float64(t.number("--max-transaction-timeout", 15))
 	idleMinutes := func(p client.ProducerState) float64 { return now.Sub(p.LastTimestamp).Minutes() }
-	hanging, err := t.unknownToCoordinators(ctx, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
+	hanging, err := adminops.UnknownToCoordinators(ctx, t.admin.Admin, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
 		return p.TransactionStart < 0 || idleMinutes(p) <= maxMinutes
 	}))
-	if err != nil {
+	if failed, ok := errors.AsType[*adminops.StepError](err); ok {
+		return failedTo(failed.Err, "%s", failed.Step)
+	} else if err != nil {
 		return err
 	}
 	rows := [][]string{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}}
@@ -144,38 +146,4 @@ func (t *transactionTool) partitionsToSearch(ctx context.Context) (partitions []
 		slices.SortFunc(partitions[first:], func(a, b client.TopicPartition) int { return int(a.Partition - b.Partition) })
 	}
 	return partitions, nil
-}
-
-// unknownToCoordinators returns the candidates whose partition is in no transaction of their producer.
-func (t *transactionTool) unknownToCoordinators(ctx context.Context, candidates []client.ProducerState) ([]client.ProducerState, error) {
-	if len(candidates) == 0 {
-		return nil, nil
-	}
-	var producerIDs []int64
-	for _, p := range candidates {
-		producerIDs = append(producerIDs, p.ProducerID)
-	}
-	listed, err := t.admin.ListTransactionsMatching(ctx, client.TransactionFilter{ProducerIDs: tool.SortedSet(producerIDs)})
-	if err != nil {
-		return nil, failedTo(err, "list transactions")
-	}
-	var ids []string
-	for _, l := range listed {
-		ids = append(ids, l.TransactionalID)
-	}
-	described, err := t.admin.DescribeTransactions(ctx, ids...)
-	failed, err := tool.ResourceErrors(err)
-	for _, resource := range slices.Sorted(maps.Keys(failed)) {
-		if tool.CodeOf(failed[resource]) != kafka.ErrTransactionalIDNotFound { // It has expired since it was listed.
-			err = fmt.Errorf("%s: %w", tool.Printable(resource), failed[resource])
-		}
-	}
-	if err != nil {
-		return nil, failedTo(err, "describe %d transactions", len(ids))
-	}
-	open := map[int64][]client.TopicPartition{}
-	for _, d := range described {
-		open[d.ProducerID] = d.Partitions
-	}
-	return slices.DeleteFunc(candidates, func(p client.ProducerState) bool { return slices.Contains(open[p.ProducerID], p.TopicPartition) }), nil
 }

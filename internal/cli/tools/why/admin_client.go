@@ -2,21 +2,17 @@ package why
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
-	"net/http"
 	"strings"
 
+	"barnabas/internal/adminops/whyclient"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/config/properties"
 	"barnabas/internal/credentials/tlsconfig"
 )
 
-// adminAccess is how admin listeners are reached. The zero value is HTTP without a login.
-type adminAccess struct {
-	tls   *tlsconfig.Config
-	login string // USER:PASSWORD
-}
-
-// accessKey finds the adminAccess in a command's context.
+// accessKey finds the whyclient.Access of --admin-config in a command's context.
 type accessKey struct{}
 
 // withAdminAccess reads the file of --admin-config. Any ssl.* key selects HTTPS.
@@ -26,24 +22,25 @@ func withAdminAccess(ctx context.Context, path string) (context.Context, error) 
 		return nil, fmt.Errorf("--admin-config: %w", err)
 	}
 	values := properties.Map(list)
-	access := adminAccess{login: values["basic.auth.user.info"]}
+	var access whyclient.Access
+	if login := values["basic.auth.user.info"]; strings.Contains(login, ":") {
+		access.Authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
+	}
 	for key := range values {
-		if strings.HasPrefix(key, "ssl.") && access.tls == nil {
-			if access.tls, err = tlsconfig.Load(values); err != nil {
+		if strings.HasPrefix(key, "ssl.") && access.TLS == nil {
+			config, err := tlsconfig.Load(values)
+			if err != nil {
 				return nil, fmt.Errorf("--admin-config: %w", err)
 			}
+			access.TLS = config.Client
 		}
 	}
 	return context.WithValue(ctx, accessKey{}, access), nil
 }
 
-// applyAdminAccess adds the TLS and the login of the request's context.
-func applyAdminAccess(req *http.Request, transport *http.Transport) {
-	access, _ := req.Context().Value(accessKey{}).(adminAccess)
-	if access.tls != nil {
-		req.URL.Scheme, transport.TLSClientConfig = "https", access.tls.Client(req.URL.Hostname())
-	}
-	if user, password, ok := strings.Cut(access.login, ":"); ok {
-		req.SetBasicAuth(user, password)
-	}
+// accessOf returns how a command reaches admin listeners: by default HTTP without a login.
+func accessOf(ctx context.Context) whyclient.Access {
+	access, _ := ctx.Value(accessKey{}).(whyclient.Access)
+	access.Setting, access.AddressOption, access.Explain = "%s in the file of --admin-config", "--admin", tool.ClientError
+	return access
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/adminops/whyclient"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/kafka"
 )
 
 // GroupReport is what became of a group lately.
@@ -43,21 +43,8 @@ type GroupReport struct {
 
 func (*GroupReport) subject() string { return "group" }
 
-// collect asks the group's coordinator. It is derived from the metadata, because
-// FindCoordinator would create __consumer_offsets in a cluster that has no groups.
-func (*GroupReport) collect(c *whyCluster, group string) ([]byte, error) {
-	partitions, err := c.partitions(kafka.ConsumerOffsetsTopic)
-	if err != nil {
-		return nil, err
-	}
-	if len(partitions) == 0 {
-		return nil, fmt.Errorf("there is no group %q: cluster %s has never had a group", group, c.id)
-	}
-	p := partitions[kafka.CoordinatorPartition(group, int32(len(partitions)))]
-	if _, running := c.hosts[p.Leader]; !running {
-		return nil, fmt.Errorf("group %q has no coordinator now: %s-%d has no leader", group, kafka.ConsumerOffsetsTopic, p.Partition)
-	}
-	return c.ask(p.Leader, whyQuery{"group", group})
+func (*GroupReport) collect(c *whyclient.Cluster, group string) ([]byte, error) {
+	return c.Group(group)
 }
 
 func (w *GroupReport) print(out io.Writer, now time.Time) {

@@ -1,19 +1,16 @@
 package why
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/adminops/whyclient"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -55,7 +52,7 @@ type whyReport interface {
 	subject() string
 	// collect asks the nodes that are responsible for name. Along with an error it may
 	// return the part of the report that the other nodes gave.
-	collect(c *whyCluster, name string) (page []byte, err error)
+	collect(c *whyclient.Cluster, name string) (page []byte, err error)
 	print(out io.Writer, now time.Time)
 }
 
@@ -104,7 +101,7 @@ func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDef
 
 // fetchReport returns the report as JSON, from the nodes that the options select.
 func fetchReport(report whyReport, set *options.Set, o tool.IO, defaults whyDefaults) ([]byte, error) {
-	q := whyQuery{subject: report.subject(), name: set.Rest()[0]}
+	q := whyclient.Query{Subject: report.subject(), Name: set.Rest()[0]}
 	if set.Has("admin") {
 		return fetchFromAdmin(q, set, o)
 	}
@@ -113,17 +110,17 @@ func fetchReport(report whyReport, set *options.Set, o tool.IO, defaults whyDefa
 	if set.Has("bootstrap-server") {
 		c, err = connectWhy(set, o)
 	} else if c, err = connectWhyDefault(set, o, defaults.bootstrap); c == nil && err == nil {
-		return q.askDirectly(o.Context, defaults.admin, "")
+		return q.AskDirectly(o.Context, accessOf(o.Context), defaults.admin, "")
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
-	return report.collect(c, q.name)
+	return report.collect(c.Cluster, q.Name)
 }
 
 // fetchFromAdmin asks the node that --admin names.
-func fetchFromAdmin(q whyQuery, set *options.Set, o tool.IO) ([]byte, error) {
+func fetchFromAdmin(q whyclient.Query, set *options.Set, o tool.IO) ([]byte, error) {
 	address := set.Get("admin")
 	if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
 		return nil, fmt.Errorf("--admin %s: it must be host:port", address)
@@ -132,92 +129,18 @@ func fetchFromAdmin(q whyQuery, set *options.Set, o tool.IO) ([]byte, error) {
 		if set.Has("command-config") {
 			return nil, errors.New("--command-config has no effect on --admin; it needs --bootstrap-server")
 		}
-		return q.askDirectly(o.Context, address, "")
+		return q.AskDirectly(o.Context, accessOf(o.Context), address, "")
 	}
 	c, err := connectWhy(set, o)
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
-	if _, err := c.metadata(); err != nil {
-		return nil, err
-	}
-	return q.askDirectly(c.ctx, address, c.id)
-}
-
-// whyQuery names a why page.
-type whyQuery struct{ subject, name string }
-
-// adminResponse is a response of an admin listener.
-type adminResponse struct {
-	page    []byte // JSON; nil if the node refused
-	refusal string
-	// cluster and node identify the sender. They are empty if it does not say.
-	cluster, node string
-}
-
-// askDirectly asks a node that was not looked up. It must be one of the given cluster,
-// unless that is empty.
-func (q whyQuery) askDirectly(ctx context.Context, address, cluster string) ([]byte, error) {
-	r, err := q.ask(ctx, address)
-	switch {
-	case err != nil:
-		return nil, err
-	case cluster != "" && r.cluster != cluster:
-		return nil, fmt.Errorf("%s is the admin listener of %s, and --bootstrap-server names cluster %s", address, r.sender(), cluster)
-	case r.page != nil:
-		return r.page, nil
-	case r.node != "":
-		return nil, fmt.Errorf("%s (response of %s at %s; --bootstrap-server without --admin finds the responsible node)", r.refusal, r.sender(), address)
-	}
-	return nil, errors.New(r.refusal)
-}
-
-func (r *adminResponse) sender() string {
-	if r.node == "" {
-		return "a node that does not identify itself"
-	}
-	return fmt.Sprintf("node %s of cluster %s", r.node, r.cluster)
-}
-
-// adminLimit bounds what is read of a page.
-const adminLimit = 64 << 20
-
-// ask reads the page from the admin listener at address.
-func (q whyQuery) ask(ctx context.Context, address string) (*adminResponse, error) {
-	target := url.URL{Scheme: "http", Host: address, Path: "/" + q.subject + "s/why", RawQuery: url.Values{q.subject: {q.name}}.Encode()}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
+	id, err := c.ID()
 	if err != nil {
-		return nil, fmt.Errorf("admin listener %s: it must be host:port", address)
-	}
-	transport := &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: 30 * time.Second}
-	applyAdminAccess(req, transport)
-	client := http.Client{
-		Timeout: time.Minute, Transport: transport,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("no Barnabas admin listener responds at %s (see barnabas.admin.listener, or name another with --admin): %w", address, err)
-	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, adminLimit))
-	if err := cmp.Or(err, resp.Body.Close()); err != nil {
 		return nil, err
 	}
-	r := &adminResponse{cluster: resp.Header.Get("Barnabas-Cluster-Id"), node: resp.Header.Get("Barnabas-Node-Id")}
-	switch {
-	case resp.StatusCode == http.StatusUnauthorized:
-		return nil, fmt.Errorf("the admin listener at %s needs a valid login: set basic.auth.user.info in the file of --admin-config", address)
-	case resp.StatusCode == http.StatusBadRequest && strings.Contains(string(body), "to an HTTPS server"):
-		return nil, fmt.Errorf("the admin listener at %s uses TLS: set ssl.truststore.location in the file of --admin-config", address)
-	case resp.StatusCode == http.StatusOK && json.Valid(body):
-		r.page = body
-	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404
-		r.refusal = strings.TrimSpace(string(body))
-	default:
-		return nil, fmt.Errorf("the server at %s is not the admin listener of a Barnabas node (see barnabas.admin.listener, or name another with --admin)", address)
-	}
-	return r, nil
+	return q.AskDirectly(c.ctx, accessOf(c.ctx), address, id)
 }
 
 // counted is a number with its word, which gets an s where it is more than one.

@@ -18,7 +18,9 @@ import (
 	"barnabas/kafkatest"
 )
 
-func withAdminListener() kafkatest.Option { return kafkatest.Config(adminListenerKey, "127.0.0.1:0") }
+func withAdminListener() kafkatest.Option {
+	return kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0")
+}
 
 // commitOffset makes a group exist.
 func commitOffset(t *testing.T, bootstrap, group, topic string, partition int32) {
@@ -99,24 +101,6 @@ func TestWhyIsACommandOnlyWhereItIsNoValue(t *testing.T) {
 	}
 }
 
-func TestAdminAddress(t *testing.T) {
-	for _, c := range []struct{ listener, broker, want string }{
-		{"127.0.0.1:7", "here", "127.0.0.1:7"},
-		{"0.0.0.0:7", "there", "there:7"},
-		{":7", "2001:db8::1", "[2001:db8::1]:7"},
-		{"[::]:7", "there", "there:7"},
-		{"admin.example:7", "there", "admin.example:7"},
-		{"127.0.0.1:7", "there", "accepts only local connections; run this command on there"},
-		{"localhost:7", "there", "accepts only local connections"},
-		{"none", "here", "is off"},
-	} {
-		address, err := adminAddress(c.listener, c.broker, func(host string) bool { return host == "here" })
-		if address != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%s on %s: %q, %v", c.listener, c.broker, address, err)
-		}
-	}
-}
-
 // The reports of a broker are refreshed every ten seconds, which this test waits for once.
 func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 	t.Parallel()
@@ -163,22 +147,5 @@ func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 	_, stderr, _ := tooltest.Call(Groups, "why", "readers", "--admin", cluster.Node(coordinator%3+1).AdminAddr())
 	if want := fmt.Sprintf(`the coordinator of group "readers" is node %d`, coordinator); !strings.Contains(stderr, want) {
 		t.Errorf("another node says: %s", stderr)
-	}
-}
-
-func TestWhyRefusesAnAddressThatLeadsToAnotherNode(t *testing.T) {
-	node := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("t", 1))
-	admin, err := tool.OpenAdmin(tool.IO{Context: t.Context(), Stderr: t.Output()}, tool.Target{Servers: node.Addr()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := newWhyCluster(t.Context(), admin)
-	defer c.close()
-	if _, err := c.metadata(); err != nil {
-		t.Fatal(err)
-	}
-	c.id = "another" // as if a port of the expected node were taken by this one
-	if page, err := c.ask(1, whyQuery{"topic", "t"}); page != nil || !strings.Contains(fmt.Sprint(err), "that address leads to node 1 of cluster") {
-		t.Errorf("%s, %v", page, err)
 	}
 }
