@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 type Node struct {
 	Dir        string
 	ID         int32  // node.id
+	Host       string // of its listeners; "" is 127.0.0.1
 	Port       int    // clients; 0 without the broker role
 	Controller int    // controller listener; 0 without the controller role
 	Admin      string // admin listener of ours, host:port; "" for none
@@ -29,10 +31,14 @@ type flavor interface {
 }
 
 // Address is host and port for clients.
-func (n *Node) Address() string { return fmt.Sprintf("127.0.0.1:%d", n.Port) }
+func (n *Node) Address() string { return n.address(n.Port) }
 
 // ControllerAddress is host and port of the controller listener.
-func (n *Node) ControllerAddress() string { return fmt.Sprintf("127.0.0.1:%d", n.Controller) }
+func (n *Node) ControllerAddress() string { return n.address(n.Controller) }
+
+func (n *Node) address(port int) string {
+	return fmt.Sprintf("%s:%d", cmp.Or(n.Host, "127.0.0.1"), port)
+}
 
 // DataDir is the node's only log directory.
 func (n *Node) DataDir() string { return filepath.Join(n.Dir, "data") }

@@ -32,19 +32,26 @@ type Comparison struct {
 // key. The metadata log keeps growing, so it must be equal where the copies overlap.
 // All nodes must be running and clients must have stopped writing.
 func (c *Cluster) WaitEqualReplicas() (result Comparison, err error) {
-	err = c.Await("equal replicas", func() error {
-		result = Comparison{}
-		partitions, err := c.Brokers()[0].Partitions()
-		if err != nil {
-			return err
-		}
-		for _, p := range partitions {
-			if err := c.comparePartition(p, &result); err != nil {
-				return fmt.Errorf("%s: %w", p, err)
-			}
-		}
-		return c.compareMetadataLogs(&result)
+	err = c.Await("equal replicas", func() (err error) {
+		result, err = c.CompareReplicas()
+		return err
 	})
+	return result, err
+}
+
+// CompareReplicas is one attempt of WaitEqualReplicas. It needs only the nodes' ids,
+// directories and addresses, so it also serves nodes that the kit has not started.
+func (c *Cluster) CompareReplicas() (result Comparison, err error) {
+	partitions, err := c.Brokers()[0].Partitions()
+	if err != nil {
+		return result, err
+	}
+	for _, p := range partitions {
+		if err := c.comparePartition(p, &result); err != nil {
+			return result, fmt.Errorf("%s: %w", p, err)
+		}
+	}
+	err = c.compareMetadataLogs(&result)
 	return result, err
 }
 
