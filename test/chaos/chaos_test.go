@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/test/chaos/history"
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -35,8 +36,7 @@ func TestTransformersAreExactlyOnce(t *testing.T) {
 	node := newNode(t)
 	w := newWorld(t, node.Address())
 	for i := range partitions {
-		tr := &transformer{world: w, name: fmt.Sprint("transformer-", i)}
-		w.run(tr.name, tr.run)
+		w.transform(fmt.Sprint("transformer-", i))
 	}
 	for round := range *kills {
 		w.waitForMoment(rng, *transactions*int64(round+1)/int64(*kills+1))
@@ -121,7 +121,7 @@ func createTopics(t *testing.T, address string, partitions int32, names ...strin
 // waitFor waits for a condition that takes as long as the load does.
 func waitFor(t *testing.T, ctx context.Context, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Minute); !done(); wait(ctx, 5*time.Millisecond) {
+	for deadline := time.Now().Add(30 * time.Minute); !done(); workload.Sleep(ctx, 5*time.Millisecond) {
 		if ctx.Err() != nil || time.Now().After(deadline) {
 			t.Fatalf("waited for %s", what)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -123,10 +124,9 @@ func startPipelines(t *testing.T, c *kit.Cluster) (all []pipeline) {
 		for _, protocol := range []string{"classic", "consumer"} {
 			p := pipeline{name: library + "-" + protocol}
 			p.world = emptyWorld(t, c.Bootstrap(), p.name+"-")
-			check(t, errors.Join(c.CreateTopic(p.inputs, partitions, 3), c.CreateTopic(p.outputs, partitions, 3)))
-			p.run("observer", p.observe)
-			p.run("reader", p.follow)
-			args := []string{p.address, protocol, strconv.Itoa(transformersPerGroup), fmt.Sprint(p.began.UnixNano()), p.name + "-", fmt.Sprint(inputPause.Milliseconds())}
+			check(t, errors.Join(c.CreateTopic(p.Inputs, partitions, 3), c.CreateTopic(p.Outputs, partitions, 3)))
+			p.watch()
+			args := []string{p.Address, protocol, strconv.Itoa(transformersPerGroup), fmt.Sprint(p.Began.UnixNano()), p.name + "-", fmt.Sprint(inputPause.Milliseconds())}
 			switch library {
 			case "java":
 				p.startProgram(java.Program("256m", append([]string{"java/Transform.java"}, args...)...))
@@ -159,13 +159,12 @@ func (p pipeline) startProgram(cmd *exec.Cmd) {
 
 func (p pipeline) startFranzGo(protocol string) {
 	if protocol == "consumer" {
-		p.options = append(p.options, kgo.ServerSideBalancer())
+		p.Options = append(p.Options, kgo.ServerSideBalancer())
 	}
-	p.run("feeder", func(ctx context.Context) error { return p.feed(ctx, 2000, inputPause) })
-	p.run("counter", p.count)
+	p.run("feeder", func(ctx context.Context) error { return p.Feed(ctx, 2000, inputPause) })
+	p.run("counter", func(ctx context.Context) error { return p.Count(ctx, 20*time.Millisecond) })
 	for i := range transformersPerGroup {
-		tr := &transformer{world: p.world, name: p.transactionalID(i)}
-		p.run(tr.name, tr.run)
+		p.transform(p.transactionalID(i))
 	}
 }
 
@@ -175,7 +174,7 @@ func writeCompacted(t *testing.T, c *kit.Cluster) (stop func()) {
 	check(t, c.CreateTopic(compactedTopic, partitions, 3, "cleanup.policy=compact", "segment.ms=2000", "min.cleanable.dirty.ratio=0.1"))
 	w := emptyWorld(t, c.Bootstrap(), compactedTopic+"-")
 	w.run("writer", func(ctx context.Context) error {
-		cl, err := newClient(w.address, kgo.DefaultProduceTopic(compactedTopic))
+		cl, err := workload.NewClient(w.Address, kgo.DefaultProduceTopic(compactedTopic))
 		if err != nil {
 			return err
 		}
@@ -186,7 +185,7 @@ func writeCompacted(t *testing.T, c *kit.Cluster) (stop func()) {
 				r.Value = nil
 			}
 			cl.Produce(ctx, r, nil)
-			wait(ctx, inputPause)
+			workload.Sleep(ctx, inputPause)
 		}
 		return nil
 	})

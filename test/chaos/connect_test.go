@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -276,7 +277,7 @@ func (w *worker) waitForAll(ctx context.Context) {
 func (w *worker) copies(ctx context.Context) int {
 	asking, done := context.WithTimeout(ctx, 10*time.Second)
 	defer done()
-	records, err := committedRecords(asking, w.adm, w.address, copied)
+	records, err := workload.CommittedRecords(asking, w.adm, w.address, copied)
 	if err != nil {
 		return -1 // the node may be starting
 	}
@@ -317,10 +318,10 @@ func (w *worker) waitForSink(ctx context.Context) {
 // checkTopic: each line is in the topic once, in order.
 func (w *worker) checkTopic(ctx context.Context) {
 	w.Helper()
-	if _, err := stable(ctx, w.adm, copied); err != nil {
+	if _, err := workload.WaitStable(ctx, w.adm, copied); err != nil {
 		w.Fatal(err)
 	}
-	copies, err := committedRecords(ctx, w.adm, w.address, copied)
+	copies, err := workload.CommittedRecords(ctx, w.adm, w.address, copied)
 	if err != nil {
 		w.Fatal(err)
 	}

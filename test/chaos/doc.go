@@ -7,13 +7,14 @@
 //	go test . -v -run TestCluster -faults 100 -seed 7 -keep DIR -timeout 1h
 //	go test . -v -run TestExamplesAreExact -kills 30 -seed 7 -timeout 30m
 //
-// franz-go (transform_test.go) and Apache's Java clients (java/Transform.java, with both
+// franz-go (package workload) and Apache's Java clients (java/Transform.java, with both
 // protocols of groups and both versions of transactions) consume, process and produce.
 // Apache's Kafka Streams (java/Words.java) and Kafka Connect have to be right to the record.
 //
+// Network and disk faults are the subject of cmd/faultrun, with the packages runner and rig.
+//
 //	chaos_test.go      flags, the node; franz-go under kills
-//	transform_test.go  feeder and transformers of franz-go
-//	audit_test.go      what is seen meanwhile, and what is there in the end
+//	world_test.go      runs the clients of package workload for a test
 //	java_test.go       transformers in Java
 //	streams_test.go    Kafka Streams
 //	connect_test.go    Kafka Connect

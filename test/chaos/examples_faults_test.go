@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -65,7 +66,7 @@ func (f *exampleFaults) round(inject func() string) {
 	f.awaitMembers(len(f.hosts))
 	f.awaitRead("wordcount", linesTopic)
 	f.awaitRead("orders", "orders")
-	wait(f.ctx, time.Duration(f.chance.IntN(300))*time.Millisecond)
+	workload.Sleep(f.ctx, time.Duration(f.chance.IntN(300))*time.Millisecond)
 	fault := inject()
 	f.awaitRead("wordcount", linesTopic)
 	stop()

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/test/chaos/workload"
 )
 
 const (
@@ -50,7 +52,7 @@ type exampleLoad struct {
 }
 
 func newExampleLoad(t *testing.T, bootstrap string) *exampleLoad {
-	cl, err := newClient(bootstrap)
+	cl, err := workload.NewClient(bootstrap)
 	check(t, err)
 	t.Cleanup(cl.Close)
 	return &exampleLoad{t: t, ctx: t.Context(), address: bootstrap, cl: cl, adm: kadm.NewClient(cl), rng: rand.New(rand.NewPCG(*seed, 2)),
@@ -131,7 +133,7 @@ func (l *exampleLoad) flow() (stop func()) {
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		for ; err == nil && ctx.Err() == nil; wait(ctx, 30*time.Millisecond) {
+		for ; err == nil && ctx.Err() == nil; workload.Sleep(ctx, 30*time.Millisecond) {
 			err = l.send(slices.Concat(l.lines(10), l.orders(10))...)
 		}
 		done <- err
@@ -142,7 +144,7 @@ func (l *exampleLoad) flow() (stop func()) {
 // await repeats an attempt until it succeeds, and fails the test with its last error.
 func (l *exampleLoad) await(what string, attempt func(context.Context) error) {
 	l.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; wait(l.ctx, 50*time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); ; workload.Sleep(l.ctx, 50*time.Millisecond) {
 		ctx, cancel := context.WithTimeout(l.ctx, 10*time.Second)
 		err := attempt(ctx)
 		if cancel(); err == nil {
@@ -182,8 +184,8 @@ func (l *exampleLoad) awaitRead(group string, topics ...string) {
 func (l *exampleLoad) output(topic string) (records []*kgo.Record) {
 	l.t.Helper()
 	l.await(topic+" is read", func(ctx context.Context) (err error) {
-		if _, err = stable(ctx, l.adm, topic); err == nil {
-			records, err = committedRecords(ctx, l.adm, l.address, topic)
+		if _, err = workload.WaitStable(ctx, l.adm, topic); err == nil {
+			records, err = workload.CommittedRecords(ctx, l.adm, l.address, topic)
 		}
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/test/chaos/history"
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -35,13 +36,13 @@ func transformInJava(t *testing.T, install *kit.Apache, protocol string) {
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	node := newNode(t)
 	w := newWorld(t, node.Address())
-	setTransactionVersion(t, w.address, 1)
+	setTransactionVersion(t, w.Address, 1)
 	w.run("transformers in Java", func(ctx context.Context) error {
-		return w.runProgram(ctx, newProgram(t, install.Program("256m", "java/Transform.java", w.address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.began.UnixNano(), 10))))
+		return w.runProgram(ctx, newProgram(t, install.Program("256m", "java/Transform.java", w.Address, protocol, strconv.Itoa(partitions), strconv.FormatInt(w.Began.UnixNano(), 10))))
 	})
 	for round := range *kills {
 		if round == *kills/2 {
-			setTransactionVersion(t, w.address, 2)
+			setTransactionVersion(t, w.Address, 2)
 		}
 		w.waitForMoment(rng, *ofJava*int64(round+1)/int64(*kills+1))
 		restart(t, node)
@@ -89,7 +90,7 @@ func setTransactionVersion(t *testing.T, address string, level int16) {
 		if ctx.Err() != nil {
 			t.Fatalf("transaction.version %d: %v %+v", level, err, resp)
 		}
-		wait(ctx, 100*time.Millisecond)
+		workload.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -114,20 +115,20 @@ func (w *world) addEvent(inputs map[string]int64) func(line []byte) error {
 		if err := json.Unmarshal(line, &e); err != nil {
 			return err
 		}
-		w.history.Add(e)
+		w.History.Add(e)
 		switch {
 		case e.Kind == history.Poll:
 			inputs[e.Client] = int64(len(e.Records))
 		case e.Kind == history.Send && e.Txn == "" && e.Outcome == history.OK:
-			w.sent.Add(1)
+			w.Sent.Add(1)
 		case e.Kind != history.End:
 		case e.Outcome != history.OK:
-			w.unknown.Add(1)
+			w.Unknown.Add(1)
 		case e.Commit:
-			w.committed.Add(1)
-			w.consumed.Add(inputs[e.Client])
+			w.Committed.Add(1)
+			w.Consumed.Add(inputs[e.Client])
 		default:
-			w.aborted.Add(1)
+			w.Aborted.Add(1)
 		}
 		return nil
 	}

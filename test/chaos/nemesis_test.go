@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -44,10 +45,10 @@ func (n *nemesis) drawRole(kind int) fault {
 	c, p := n.cluster, n.pipelines[n.rng.IntN(len(n.pipelines))]
 	switch kind {
 	case 0:
-		topic, index := []string{p.inputs, p.outputs}[n.rng.IntN(2)], n.rng.Int32N(partitions)
+		topic, index := []string{p.Inputs, p.Outputs}[n.rng.IntN(2)], n.rng.Int32N(partitions)
 		return fault{role: fmt.Sprintf("leader of %s-%d", topic, index), holder: func() (*kit.Node, error) { return c.Leader(topic, index) }}
 	case 1:
-		return fault{role: "coordinator of group " + p.group, holder: func() (*kit.Node, error) { return c.GroupCoordinator(p.group) }}
+		return fault{role: "coordinator of group " + p.Group, holder: func() (*kit.Node, error) { return c.GroupCoordinator(p.Group) }}
 	case 2:
 		id := p.transactionalID(n.rng.IntN(transformersPerGroup))
 		return fault{role: "coordinator of transactional id " + id, holder: func() (*kit.Node, error) { return c.TransactionCoordinator(id) }}
@@ -74,7 +75,7 @@ func (n *nemesis) inject(number int, f fault) {
 		_, err = f.holder()
 		check(n.t, err)
 	}
-	wait(n.t.Context(), f.linger)
+	workload.Sleep(n.t.Context(), f.linger)
 	away := time.Since(began)
 	check(n.t, end())
 	n.awaitRecovery()
@@ -89,14 +90,14 @@ const stallLimit = 75 * time.Second
 func (n *nemesis) awaitRecovery() {
 	sent, committed := make([]int64, len(n.pipelines)), make([]int64, len(n.pipelines))
 	for i, p := range n.pipelines {
-		sent[i], committed[i] = p.sent.Load(), p.committed.Load()
+		sent[i], committed[i] = p.Sent.Load(), p.Committed.Load()
 	}
 	check(n.t, n.cluster.WaitBrokers())
 	check(n.t, n.cluster.WaitFullISR())
 	for i, p := range n.pipelines {
-		for deadline := time.Now().Add(stallLimit); p.sent.Load() == sent[i] || p.committed.Load() == committed[i]; wait(p.ctx, 10*time.Millisecond) {
+		for deadline := time.Now().Add(stallLimit); p.Sent.Load() == sent[i] || p.Committed.Load() == committed[i]; workload.Sleep(p.ctx, 10*time.Millisecond) {
 			if check(n.t, n.cluster.Crashed()); n.t.Failed() || time.Now().After(deadline) {
-				n.t.Fatalf("%s makes no progress: %d new inputs, %d new transactions", p.name, p.sent.Load()-sent[i], p.committed.Load()-committed[i])
+				n.t.Fatalf("%s makes no progress: %d new inputs, %d new transactions", p.name, p.Sent.Load()-sent[i], p.Committed.Load()-committed[i])
 			}
 		}
 	}

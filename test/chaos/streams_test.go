@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -135,10 +136,10 @@ func (s *shop) waitFor(ctx context.Context, part float64) {
 
 // committed is how many records of committed transactions a topic has.
 func (s *shop) committed(ctx context.Context, topic string) int {
-	wait(ctx, 200*time.Millisecond) // reading them is work
+	workload.Sleep(ctx, 200*time.Millisecond) // reading them is work
 	asking, done := context.WithTimeout(ctx, 10*time.Second)
 	defer done()
-	records, err := committedRecords(asking, s.adm, s.address, topic)
+	records, err := workload.CommittedRecords(asking, s.adm, s.address, topic)
 	if err != nil {
 		return -1 // the node may be starting
 	}
@@ -148,10 +149,10 @@ func (s *shop) committed(ctx context.Context, topic string) int {
 // outputs are all records of a topic, whose transactions are over.
 func (s *shop) outputs(ctx context.Context, topic string) []*kgo.Record {
 	s.Helper()
-	if _, err := stable(ctx, s.adm, topic); err != nil {
+	if _, err := workload.WaitStable(ctx, s.adm, topic); err != nil {
 		s.Fatal(err)
 	}
-	records, err := committedRecords(ctx, s.adm, s.address, topic)
+	records, err := workload.CommittedRecords(ctx, s.adm, s.address, topic)
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package chaos
+package workload
 
 import (
 	"context"
@@ -17,11 +17,11 @@ import (
 // ask writes down what the group has committed. The end of a transaction is answered
 // before its offsets count, so it asks for what is stable; and by name, for whoever asks
 // for everything is not told of a partition that has a first offset on its way.
-func (w *world) ask(ctx context.Context, client, group string, cl *kgo.Client) error {
+func (w *Pipeline) ask(ctx context.Context, client, group string, cl *kgo.Client) error {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.RequireStable = true
-	asked := kmsg.OffsetFetchRequestGroup{Group: group, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: w.inputs}}, MemberEpoch: -1}
-	for i := range int32(partitions) {
+	asked := kmsg.OffsetFetchRequestGroup{Group: group, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: w.Inputs}}, MemberEpoch: -1}
+	for i := range int32(Partitions) {
 		asked.Topics[0].Partitions = append(asked.Topics[0].Partitions, i)
 	}
 	req.Groups = append(req.Groups, asked)
@@ -38,45 +38,45 @@ func (w *world) ask(ctx context.Context, client, group string, cl *kgo.Client) e
 		var refused error
 		for _, p := range resp.Groups[0].Topics[0].Partitions {
 			refused = errors.Join(refused, kerr.ErrorForCode(p.ErrorCode))
-			e.Offsets = append(e.Offsets, history.Position{Partition: history.Partition{Topic: w.inputs, Index: p.Partition}, Offset: p.Offset})
+			e.Offsets = append(e.Offsets, history.Position{Partition: history.Partition{Topic: w.Inputs, Index: p.Partition}, Offset: p.Offset})
 		}
 		if refused == nil {
-			w.history.Add(e)
+			w.History.Add(e)
 			return nil
 		}
-		if wait(ctx, 50*time.Millisecond); !errors.Is(refused, kerr.UnstableOffsetCommit) || ctx.Err() != nil {
+		if Sleep(ctx, 50*time.Millisecond); !errors.Is(refused, kerr.UnstableOffsetCommit) || ctx.Err() != nil {
 			return refused
 		}
 	}
 }
 
-// observe asks all the time, until the context ends.
-func (w *world) observe(ctx context.Context) error {
-	cl, err := newClient(w.address)
+// Observe asks all the time, until the context ends.
+func (w *Pipeline) Observe(ctx context.Context, pause time.Duration) error {
+	cl, err := NewClient(w.Address)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	for ctx.Err() == nil {
 		asking, done := context.WithTimeout(ctx, 5*time.Second)
-		_ = w.ask(asking, "observer", w.group, cl) // the node may be dead
+		_ = w.ask(asking, "observer", w.Group, cl) // the node may be dead
 		done()
-		wait(ctx, 50*time.Millisecond)
+		Sleep(ctx, pause)
 	}
 	return nil
 }
 
-// count commits growing offsets outside of transactions, for a group of its own, and
+// Count commits growing offsets outside of transactions, for a group of its own, and
 // reads them back, until the context ends.
-func (w *world) count(ctx context.Context) error {
-	cl, err := newClient(w.address)
+func (w *Pipeline) Count(ctx context.Context, pause time.Duration) error {
+	cl, err := NewClient(w.Address)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	group := w.group + "-counter"
+	group := w.Group + "-counter"
 	for n := int64(1); ctx.Err() == nil; n++ {
-		at := history.Position{Partition: history.Partition{Topic: w.inputs, Index: int32(n % partitions)}, Offset: n}
+		at := history.Position{Partition: history.Partition{Topic: w.Inputs, Index: int32(n % Partitions)}, Offset: n}
 		e := history.Event{Kind: history.Commit, Client: "counter", Group: group, Outcome: history.OK, Begun: w.now(), Offsets: []history.Position{at}}
 		var offsets kadm.Offsets
 		offsets.AddOffset(at.Topic, at.Index, at.Offset, -1)
@@ -84,17 +84,17 @@ func (w *world) count(ctx context.Context) error {
 			e.Outcome = history.Unknown
 		}
 		e.Ended = w.now()
-		w.history.Add(e)
+		w.History.Add(e)
 		_ = w.ask(ctx, "counter", group, cl) // the coordinator may be dead
-		wait(ctx, 20*time.Millisecond)
+		Sleep(ctx, pause)
 	}
 	return nil
 }
 
-// follow reads committed outputs as they come, until the context ends. A last stable offset
+// Follow reads committed outputs as they come, until the context ends. A last stable offset
 // that runs ahead shows only here: in the end all transactions are over.
-func (w *world) follow(ctx context.Context) error {
-	cl, err := newClient(w.address, kgo.ConsumeTopics(w.outputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+func (w *Pipeline) Follow(ctx context.Context) error {
+	cl, err := NewClient(w.Address, kgo.ConsumeTopics(w.Outputs), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return err
 	}
@@ -109,26 +109,26 @@ func (w *world) follow(ctx context.Context) error {
 			e.Records = append(e.Records, record)
 		}
 		e.Ended = w.now()
-		w.history.Add(e)
-		w.read.Add(int64(len(e.Records)))
+		w.History.Add(e)
+		w.Read.Add(int64(len(e.Records)))
 	}
 	return nil
 }
 
-// audit waits until no transaction is open, asks the group for its offsets and reads
+// Audit waits until no transaction is open, asks the group for its offsets and reads
 // everything.
-func (w *world) audit(ctx context.Context) error {
-	cl, err := newClient(w.address)
+func (w *Pipeline) Audit(ctx context.Context) error {
+	cl, err := NewClient(w.Address)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	ends, err := stable(ctx, adm, w.inputs, w.outputs)
+	ends, err := WaitStable(ctx, adm, w.Inputs, w.Outputs)
 	if err != nil {
 		return err
 	}
-	if err := w.ask(ctx, "audit", w.group, cl); err != nil {
+	if err := w.ask(ctx, "audit", w.Group, cl); err != nil {
 		return err
 	}
 	for p, end := range ends {
@@ -139,8 +139,8 @@ func (w *world) audit(ctx context.Context) error {
 	return nil
 }
 
-// stable waits until the last stable offset of each partition is its end.
-func stable(ctx context.Context, adm *kadm.Client, topics ...string) (map[history.Partition]int64, error) {
+// WaitStable waits until the last stable offset of each partition is its end.
+func WaitStable(ctx context.Context, adm *kadm.Client, topics ...string) (map[history.Partition]int64, error) {
 	for {
 		ends, err := adm.ListEndOffsets(ctx, topics...)
 		if err == nil {
@@ -167,16 +167,16 @@ func stable(ctx context.Context, adm *kadm.Client, topics ...string) (map[histor
 		if open == "" {
 			return at, nil
 		}
-		if wait(ctx, 100*time.Millisecond); ctx.Err() != nil {
+		if Sleep(ctx, 100*time.Millisecond); ctx.Err() != nil {
 			return nil, fmt.Errorf("transactions do not end: %s: %w", open, ctx.Err())
 		}
 	}
 }
 
 // scan reads a partition from its beginning to its end.
-func (w *world) scan(ctx context.Context, p history.Partition, end int64) error {
+func (w *Pipeline) scan(ctx context.Context, p history.Partition, end int64) error {
 	e := history.Event{Kind: history.Scan, Client: "audit", Outcome: history.OK, ReadCommitted: true, Begun: w.now(), Offsets: []history.Position{{Partition: p}}}
-	records, err := readCommitted(ctx, w.address, p, end)
+	records, err := readCommitted(ctx, w.Address, p, end)
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (w *world) scan(ctx context.Context, p history.Partition, end int64) error 
 		e.Records = append(e.Records, record)
 	}
 	e.Ended = w.now()
-	w.history.Add(e)
+	w.History.Add(e)
 	return nil
 }
 
@@ -197,7 +197,7 @@ func readCommitted(ctx context.Context, address string, p history.Partition, end
 	if end == 0 {
 		return nil, nil
 	}
-	cl, err := newClient(address, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+	cl, err := NewClient(address, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{p.Topic: {p.Index: kgo.NewOffset().At(0)}}))
 	if err != nil {
 		return nil, err
@@ -218,8 +218,8 @@ func readCommitted(ctx context.Context, address string, p history.Partition, end
 	return records, nil
 }
 
-// committedRecords gives the records of a topic that are committed by now.
-func committedRecords(ctx context.Context, adm *kadm.Client, address, topic string) (all []*kgo.Record, err error) {
+// CommittedRecords gives the records of a topic that are committed by now.
+func CommittedRecords(ctx context.Context, adm *kadm.Client, address, topic string) (all []*kgo.Record, err error) {
 	ends, err := adm.ListCommittedOffsets(ctx, topic)
 	if err == nil {
 		err = ends.Error()
