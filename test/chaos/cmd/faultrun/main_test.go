@@ -1,0 +1,74 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// asCommand is the environment variable that makes the test binary act as the command.
+const asCommand = "FAULTRUN_AS_COMMAND"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(asCommand) != "" {
+		main()
+	}
+	os.Exit(m.Run())
+}
+
+// faultrun runs the command. Without root, loop devices or /dev/net/tun it fails the test.
+func faultrun(t *testing.T, wantCode int, args ...string) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "run")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], append(args, "-dir", dir)...)
+	cmd.Env = append(os.Environ(), asCommand+"=1")
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	if cmd.ProcessState.ExitCode() != wantCode {
+		logs, _ := filepath.Glob(filepath.Join(dir, "*", "server.log"))
+		for _, file := range logs {
+			if log, err := os.ReadFile(file); err == nil {
+				t.Logf("%s:\n%s", file, log[max(0, len(log)-8000):])
+			}
+		}
+		t.Fatalf("got %v, want exit code %d", err, wantCode)
+	}
+	return string(out)
+}
+
+func TestScriptedFaultsLoseNothing(t *testing.T) {
+	const script = "one-way-cut+kill+delay,power-cut-all+loss,full-disk+freeze+reset"
+	out := faultrun(t, 0, "-seed", "1", "-script", script)
+	for _, kind := range strings.FieldsFunc(script, func(r rune) bool { return r == '+' || r == ',' }) {
+		if !regexp.MustCompile(`(?m)^  ` + kind + ` +1$`).MatchString(out) {
+			t.Errorf("the summary does not count %s", kind)
+		}
+	}
+	if strings.Count(out, ": 0 anomalies") != 3 || !strings.Contains(out, "equal replicas") {
+		t.Error("the summary lacks a final check")
+	}
+}
+
+// Without flush.messages=1, a power cut of all nodes loses acknowledged records. This shows
+// both that the power cut is real and that the checks see the loss.
+func TestPlantedLossIsFound(t *testing.T) {
+	out := faultrun(t, exitFindings, "-seed", "1", "-script", "power-cut-all", "-flush=false", "-ignore-budget")
+	if !regexp.MustCompile(`FINDING: lost: .* was acknowledged at `).MatchString(out) {
+		t.Error("no lost record is reported")
+	}
+}
+
+func TestBadScriptsAreRefused(t *testing.T) {
+	for want, args := range map[string][]string{
+		"unknown kind":           {"-script", "earthquake"},
+		"only one node may stop": {"-script", "power-cut+kill", "-flush=false"},
+		"no kind of fault":       {"-skip", "earthquake"},
+	} {
+		if out := faultrun(t, exitFailed, args...); !strings.Contains(out, want) {
+			t.Errorf("%v: the error does not say %q", args, want)
+		}
+	}
+}

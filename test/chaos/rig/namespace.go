@@ -1,0 +1,86 @@
+package rig
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+// mtu is large so that the router handles few packets.
+const mtu = 9000
+
+// Address returns the IP address of a host. Host 0 is this process.
+func Address(host int) string { return fmt.Sprint("10.77.0.", addressOffset+host) }
+
+const addressOffset = 10
+
+// namespace is a network namespace, held by a thread that runs calls in it.
+type namespace struct {
+	calls chan func()
+}
+
+func newNamespace() (*namespace, error) {
+	ns := &namespace{calls: make(chan func())}
+	created := make(chan error)
+	go func() {
+		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
+		err := unix.Unshare(unix.CLONE_NEWNET)
+		if created <- err; err != nil {
+			return
+		}
+		for call := range ns.calls {
+			call()
+		}
+	}()
+	return ns, <-created
+}
+
+func (ns *namespace) do(call func() error) error {
+	result := make(chan error)
+	ns.calls <- func() { result <- call() }
+	return <-result
+}
+
+// Start starts a command in the network namespace of a host, counted from 1.
+func (r *Router) Start(host int, cmd *exec.Cmd) error { return r.namespaces[host].do(cmd.Start) }
+
+// openTUN creates the only link of the calling thread's namespace, and brings up loopback.
+func openTUN(host int) (*os.File, error) {
+	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, fmt.Errorf("/dev/net/tun: %w", err)
+	}
+	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, errors.Join(err, unix.Close(fd))
+	}
+	ioctl := func(fd int, name string, request uint, set func(*unix.Ifreq) error) error {
+		req, err := unix.NewIfreq(name)
+		if err != nil {
+			return err
+		}
+		return errors.Join(set(req), unix.IoctlIfreq(fd, request, req))
+	}
+	flags := func(v uint16) func(*unix.Ifreq) error {
+		return func(req *unix.Ifreq) error { req.SetUint16(v); return nil }
+	}
+	address := func(ip ...byte) func(*unix.Ifreq) error {
+		return func(req *unix.Ifreq) error { return req.SetInet4Addr(ip) }
+	}
+	err = errors.Join(
+		ioctl(fd, "tun0", unix.TUNSETIFF, flags(unix.IFF_TUN|unix.IFF_NO_PI)),
+		ioctl(socket, "tun0", unix.SIOCSIFMTU, func(req *unix.Ifreq) error { req.SetUint32(mtu); return nil }),
+		ioctl(socket, "tun0", unix.SIOCSIFADDR, address(10, 77, 0, byte(addressOffset+host))),
+		ioctl(socket, "tun0", unix.SIOCSIFNETMASK, address(255, 255, 255, 0)),
+		ioctl(socket, "tun0", unix.SIOCSIFFLAGS, flags(unix.IFF_UP)),
+		ioctl(socket, "lo", unix.SIOCSIFFLAGS, flags(unix.IFF_UP)),
+		unix.Close(socket))
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("configuring the link of host %d: %w", host, err), unix.Close(fd))
+	}
+	return os.NewFile(uintptr(fd), "tun0"), nil
+}

@@ -1,0 +1,22 @@
+// Package runner runs a Barnabas cluster on the machines of package rig, injects faults
+// while the clients of package workload use it, and reports what it tried and found.
+// docs/design/fault-runner.md describes the faults, the budget and the checks.
+//
+// A run is a sequence of rounds. The faults of a round overlap, and each heals itself. The
+// seed decides the rounds, but not the timing of processes, so a seed repeats the faults
+// and not always their outcome.
+//
+//	run.go             Run: the rounds, and what is checked after each
+//	kinds.go           the table of faults
+//	schedule.go        rounds from a seed or a script, and the fault budget
+//	faults_network.go  cuts, delay, loss and resets
+//	faults_process.go  freezes, kills and restarts
+//	faults_disk.go     power cuts; full, slow, failing and wiped disks
+//	faults_damage.go   flipped bits, and whether they are repaired
+//	operations.go      reassignments and voter changes in the background
+//	cluster.go         the nodes' configuration
+//	node.go            one server process and its disk
+//	health.go          what writable and whole mean
+//	load.go            the clients, and the final audit
+//	report.go          counts and findings
+package runner

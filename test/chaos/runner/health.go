@@ -1,0 +1,149 @@
+package runner
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/chaos/workload"
+)
+
+// The limits count from the moment when the last fault of a round has healed.
+const (
+	writableLimit = 15 * time.Second
+	wholeLimit    = 2 * time.Minute
+)
+
+// attemptLimit bounds one attempt of poll.
+const attemptLimit = 5 * time.Second
+
+// poll calls try until it succeeds, and returns its last error after limit.
+func poll(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
+	for deadline := time.Now().Add(limit); ; workload.Sleep(ctx, 200*time.Millisecond) {
+		attempt, cancel := context.WithTimeout(ctx, attemptLimit)
+		err := try(attempt)
+		cancel()
+		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// request sends a request on a new connection, which no earlier fault has slowed down.
+func request[Response kmsg.Response](ctx context.Context, address string, req kmsg.Request) (resp Response, err error) {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DisableClientMetrics())
+	if err != nil {
+		return resp, err
+	}
+	defer cl.Close()
+	got, err := cl.SeedBrokers()[0].Request(ctx, req)
+	if err != nil {
+		return resp, fmt.Errorf("%s to %s: %w", kmsg.NameForKey(req.Key()), address, err)
+	}
+	return got.(Response), nil
+}
+
+// checkPartitions calls check for every partition in a node's metadata.
+func (n *node) checkPartitions(ctx context.Context, check func(kmsg.MetadataResponseTopicPartition) bool) error {
+	resp, err := request[*kmsg.MetadataResponse](ctx, n.Address(), kmsg.NewPtrMetadataRequest())
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 || !check(p) {
+				return fmt.Errorf("on node %d, %s-%d has leader %d, replicas %v, ISR %v", n.id, *t.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
+			}
+		}
+	}
+	return nil
+}
+
+// writable returns nil if every partition has a leader and min.insync.replicas in the
+// metadata of some node, and a new producer's acks=all writes are acknowledged.
+func (r *run) writable(ctx context.Context) (err error) {
+	for _, n := range r.nodes {
+		if err = n.checkPartitions(ctx, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) >= minISR }); err == nil {
+			return r.load.probe(ctx)
+		}
+	}
+	return err
+}
+
+// whole returns nil if all nodes are ready, every replica is in sync, and every voter is
+// a node with its present disk that has the committed metadata.
+func (r *run) whole(ctx context.Context) error {
+	for _, n := range r.nodes {
+		err := n.ready(ctx)
+		if err == nil {
+			n.directory, err = n.directoryID()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err := r.eachNode(func(n *node) error {
+		return n.checkPartitions(ctx, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == len(p.Replicas) })
+	})
+	if err != nil {
+		return err
+	}
+	quorum, err := r.quorum(ctx)
+	if err != nil {
+		return err
+	}
+	if len(quorum.CurrentVoters) < replicas {
+		return fmt.Errorf("the quorum has %d voters", len(quorum.CurrentVoters))
+	}
+	for _, v := range quorum.CurrentVoters {
+		if id := r.nodes[v.ReplicaID-1].directory; id != v.ReplicaDirectoryID || v.LogEndOffset < quorum.HighWatermark {
+			return fmt.Errorf("voter %d with directory %x is at %d of %d, and its node has directory %x", v.ReplicaID, v.ReplicaDirectoryID, v.LogEndOffset, quorum.HighWatermark, id)
+		}
+	}
+	r.before = quorum
+	return nil
+}
+
+// quorum returns the active controller's description of the quorum.
+func (c *cluster) quorum(ctx context.Context) (p kmsg.DescribeQuorumResponseTopicPartition, err error) {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	for _, n := range c.nodes {
+		var resp *kmsg.DescribeQuorumResponse
+		if resp, err = request[*kmsg.DescribeQuorumResponse](ctx, n.ControllerAddress(), req); err != nil {
+			continue
+		}
+		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
+			if p = resp.Topics[0].Partitions[0]; p.ErrorCode == 0 {
+				return p, nil
+			}
+			err = kerr.ErrorForCode(p.ErrorCode)
+		}
+	}
+	return p, errors.Join(errors.New("no active controller"), err)
+}
+
+func (n *node) directoryID() (id [16]byte, err error) {
+	text, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
+	if err != nil {
+		return id, err
+	}
+	lines := strings.Split(string(text), "\n")
+	i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "directory.id=") })
+	if i < 0 {
+		return id, fmt.Errorf("node %d has no directory.id", n.id)
+	}
+	decoded, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(lines[i], "directory.id="))
+	copy(id[:], decoded)
+	return id, err
+}

@@ -1,0 +1,74 @@
+package runner
+
+import "slices"
+
+// effect is the worst that a fault does to a node. The fault budget is stated in effects.
+type effect int
+
+const (
+	// disturbs leaves all processes alive.
+	disturbs effect = iota
+	// stops ends a process, perhaps uncleanly, and loses no bytes.
+	stops
+	// losesUnsynced also loses the bytes that were not synced.
+	losesUnsynced
+	// losesSynced destroys bytes that were synced.
+	losesSynced
+)
+
+// kind is one kind of fault.
+type kind struct {
+	name   string
+	effect effect
+	// allNodes says that the fault uses every node's process, and network that it uses none.
+	allNodes, network bool
+	// cards is how often the kind is in the deck from which faults are drawn.
+	cards int
+	// inject begins the fault, and returns when it has healed it.
+	inject func(*injection) error
+}
+
+func allKinds() []*kind {
+	kinds := []*kind{
+		{name: "isolate", network: true, cards: 2, inject: isolate},
+		{name: "split", network: true, cards: 2, inject: split},
+		{name: "partial-cut", network: true, cards: 2, inject: cutPair},
+		{name: "one-way-cut", network: true, cards: 3, inject: cutOneWay},
+		{name: "client-cut", network: true, cards: 2, inject: cutClients},
+		{name: "delay", network: true, cards: 2, inject: delay},
+		{name: "loss", network: true, cards: 2, inject: lose},
+		{name: "reset", network: true, cards: 2, inject: reset},
+		{name: "refuse", network: true, cards: 2, inject: refuse},
+		{name: "freeze", cards: 2, inject: freeze},
+		{name: "slow-disk", cards: 2, inject: slowDisk},
+		{name: "full-disk", effect: stops, cards: 2, inject: fillDisk},
+		{name: "kill", effect: stops, cards: 2, inject: kill},
+		{name: "kill-all", effect: stops, allNodes: true, cards: 1, inject: killAll},
+		{name: "rolling-restart", effect: stops, allNodes: true, cards: 1, inject: restartInTurn},
+		{name: "eio-call", effect: losesUnsynced, cards: 2, inject: failCall},
+		{name: "eio-disk", effect: losesUnsynced, cards: 1, inject: failDisk},
+		{name: "power-cut", effect: losesUnsynced, cards: 2, inject: cutPower},
+		{name: "power-cut-all", effect: losesUnsynced, allNodes: true, cards: 6, inject: cutAllPower},
+		{name: "wipe", effect: losesSynced, cards: 1, inject: wipe},
+	}
+	for _, f := range fileKinds() {
+		kinds = append(kinds, &kind{name: "flip-" + f.name, effect: losesSynced, cards: 1, inject: f.flip})
+	}
+	return kinds
+}
+
+// Kinds returns the names of all kinds of faults.
+func Kinds() (names []string) {
+	for _, k := range allKinds() {
+		names = append(names, k.name)
+	}
+	return names
+}
+
+func kindNamed(name string) *kind {
+	kinds := allKinds()
+	if i := slices.IndexFunc(kinds, func(k *kind) bool { return k.name == name }); i >= 0 {
+		return kinds[i]
+	}
+	return nil
+}

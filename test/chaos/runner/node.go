@@ -1,0 +1,149 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"barnabas/test/chaos/rig"
+	"barnabas/test/kit"
+)
+
+// node is one server, on a host and a disk of its own. One fault at a time uses it.
+type node struct {
+	*kit.Node // for its paths and addresses; the kit does not start it
+	id        int
+	disk      *rig.Disk
+	router    *rig.Router
+	command   []string
+	report    *Report
+
+	// directory is the id of its log directory when the cluster was last whole.
+	directory [16]byte
+
+	process *os.Process
+	ended   chan struct{} // closed when process has ended
+	// mayExit says that the process has a reason to end. Otherwise its end is a finding.
+	mayExit atomic.Bool
+}
+
+func (n *node) start() error {
+	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(n.command[0], n.command[1:]...)
+	cmd.Stdout, cmd.Stderr = log, log
+	n.mayExit.Store(false)
+	if err := errors.Join(n.router.Start(n.id, cmd), log.Close()); err != nil {
+		return err
+	}
+	ended := make(chan struct{})
+	n.process, n.ended = cmd.Process, ended
+	go func() {
+		defer close(ended)
+		if err := cmd.Wait(); !n.mayExit.Load() {
+			n.report.find("node %d has exited by itself (%v): %s", n.id, err, n.lastLogLine())
+		}
+	}()
+	return nil
+}
+
+func (n *node) pid() int { return n.process.Pid }
+
+func (n *node) running() bool {
+	select {
+	case <-n.ended:
+		return false
+	default:
+		return n.process != nil
+	}
+}
+
+func (n *node) signal(s syscall.Signal) {
+	_ = n.process.Signal(s) // fails only if the process has ended, which start reports
+}
+
+// stopLimit is how long a node may take to stop, with a controlled shutdown that fails.
+const stopLimit = time.Minute
+
+// stop signals the process and waits for its end.
+func (n *node) stop(s syscall.Signal) error {
+	if n.process == nil {
+		return nil
+	}
+	n.mayExit.Store(true)
+	for _, s := range []syscall.Signal{s, syscall.SIGQUIT} {
+		n.signal(s)
+		select {
+		case <-n.ended:
+			return nil
+		case <-time.After(stopLimit):
+			n.report.find("node %d has not stopped %v after the signal %q", n.id, stopLimit, s)
+		}
+	}
+	return fmt.Errorf("node %d does not stop", n.id)
+}
+
+// get requests a path of the admin listener.
+func (n *node) get(ctx context.Context, path string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(resp.Body)
+	if err = errors.Join(err, resp.Body.Close()); err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s of node %d: %s", path, n.id, bytes.TrimSpace(body))
+	}
+	return body, err
+}
+
+func (n *node) ready(ctx context.Context) error {
+	_, err := n.get(ctx, "/readyz")
+	return err
+}
+
+func (n *node) lastLogLine() []byte {
+	log, err := os.ReadFile(n.LogFile())
+	if err != nil {
+		return []byte(err.Error())
+	}
+	log = bytes.TrimSpace(log)
+	return log[bytes.LastIndexByte(log, '\n')+1:]
+}
+
+// checkLog reports the first panic or broken invariant in the node's log. A fault that
+// excuses an exit does not excuse these.
+func (n *node) checkLog() error {
+	log, err := os.ReadFile(n.LogFile())
+	for line := range bytes.Lines(log) {
+		if bytes.HasPrefix(line, []byte("panic: ")) || bytes.HasPrefix(line, []byte("fatal error: ")) || bytes.Contains(line, []byte("BUG:")) {
+			return fmt.Errorf("node %d has logged %s", n.id, bytes.TrimSpace(line))
+		}
+	}
+	return err
+}
+
+// saveState writes the node's goroutines and metrics next to its log.
+func (n *node) saveState(label string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	for name, path := range map[string]string{"goroutines": "/debug/pprof/goroutine?debug=2", "metrics": "/metrics"} {
+		if body, err := n.get(ctx, path); err == nil {
+			_ = os.WriteFile(filepath.Join(n.Dir, label+"."+name), body, 0o644) // an aid, not a result
+		}
+	}
+}

@@ -1,0 +1,279 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/chaos/workload"
+)
+
+// Options describes a run.
+type Options struct {
+	// Binary is the path of barnabas.
+	Binary string
+	// Dir is an empty directory. It receives the nodes' logs and, after findings, their data.
+	Dir  string
+	Seed uint64
+	// Duration is for how long new rounds are drawn. A Script runs to its end instead.
+	Duration time.Duration
+	// Script lists rounds, such as "kill+loss,power-cut-all". "" draws them from the seed.
+	Script string
+	// Skip has patterns of kinds that are not drawn, such as "flip-*".
+	Skip []string
+	// Flush sets flush.messages=1 for all topics, which widens the fault budget.
+	Flush bool
+	// IgnoreBudget allows a Script to lose records, which tests the checks.
+	IgnoreBudget bool
+	// Log receives a line for each step.
+	Log io.Writer
+}
+
+// run is the state of Run. Between rounds only its goroutine uses it.
+type run struct {
+	*cluster
+	report *Report
+	load   *load
+
+	before   kmsg.DescribeQuorumResponseTopicPartition              // when the cluster was last whole
+	removing *kmsg.DescribeQuorumResponseTopicPartitionReplicaState // a removal of unknown outcome
+}
+
+// Run runs a cluster under faults, within rig.Isolate. What the cluster does wrong is in
+// the report; an error means that the run itself has failed. If ctx ends, the round is cut
+// short and the final checks still run.
+func Run(ctx context.Context, o Options) (_ *Report, err error) {
+	plan := drawRounds
+	if o.Script != "" {
+		plan = scriptedRounds
+	}
+	rounds, err := plan(o)
+	if err != nil {
+		return nil, err
+	}
+	r := &run{report: newReport(o.Log)}
+	if r.cluster, err = newCluster(o, r.report); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, r.close()) }()
+	if err := r.begin(ctx); err != nil {
+		return nil, fmt.Errorf("starting the cluster: %w", err)
+	}
+	if err = r.play(ctx, o, rounds); err == nil {
+		r.conclude(context.WithoutCancel(ctx), o.Dir)
+	} else {
+		r.load.end(workload.ErrAbandoned)
+	}
+	if errors.Is(err, errNotRecovered) {
+		err = nil
+	}
+	for _, n := range r.nodes {
+		if err := n.checkLog(); err != nil {
+			r.report.find("%v", err)
+		}
+	}
+	if len(r.report.Findings) > 0 {
+		err = errors.Join(err, r.saveData())
+	}
+	return r.report, err
+}
+
+// begin starts the nodes and the clients, and waits until all of them work.
+func (r *run) begin(ctx context.Context) error {
+	r.load = newLoad(r.view.Bootstrap(), r.report)
+	if err := r.eachNode((*node).start); err != nil {
+		return err
+	}
+	for _, step := range []func(context.Context) error{r.whole, r.load.createTopics} {
+		if err := poll(ctx, wholeLimit, step); err != nil {
+			return err
+		}
+	}
+	r.load.start()
+	err := poll(ctx, wholeLimit, r.load.progress())
+	if err != nil {
+		r.load.end(workload.ErrAbandoned)
+	}
+	return err
+}
+
+// errNotRecovered ends a run early, because the fault budget assumes a whole cluster.
+var errNotRecovered = errors.New("the cluster has not recovered")
+
+// progressEach says after which rounds the run waits for the clients. They need their own
+// timeouts to recover, so in the other rounds faults meet them while they do.
+const progressEach = 4
+
+func (r *run) play(ctx context.Context, o Options, rounds iter.Seq[round]) error {
+	end, recovery := time.Now().Add(o.Duration), context.WithoutCancel(ctx)
+	for rd := range rounds {
+		if ctx.Err() != nil || o.Script == "" && time.Now().After(end) {
+			break
+		}
+		r.report.Rounds++
+		r.report.logf("round %d: %s", r.report.Rounds, rd)
+		damaged, err := r.inject(ctx, rd)
+		if err == nil {
+			err = r.awaitRecovery(recovery, damaged)
+		}
+		if err == nil && r.report.Rounds%progressEach == 0 {
+			err = r.require(recovery, "the clients make no progress", wholeLimit, r.load.progress())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// injection is a fault while it runs.
+type injection struct {
+	fault
+	*cluster
+	ctx    context.Context
+	report *Report
+	rng    *rand.Rand
+	node   *node // its target
+	order  []int // all node ids
+
+	missed bool    // it has had no effect, and is not counted
+	damage *damage // what it leaves to be repaired
+}
+
+func (in *injection) logf(format string, args ...any) {
+	in.report.logf("  %s: %s", in.name, fmt.Sprintf(format, args...))
+}
+
+// wait lets the fault last.
+func (in *injection) wait() { workload.Sleep(in.ctx, in.hold) }
+
+// inject runs the faults of a round and the operations beside them, until all have healed.
+func (r *run) inject(ctx context.Context, rd round) (damaged *damage, err error) {
+	order := slices.Clone(rd.order)
+	if i := slices.Index(order, int(r.before.LeaderID)); rd.atController && i >= 0 {
+		order[0], order[i] = order[i], order[0]
+	}
+	r.report.logf("  the active controller is node %d", r.before.LeaderID)
+	var faults, operations sync.WaitGroup
+	operating, cancel := context.WithCancel(ctx)
+	operations.Go(func() { r.operate(operating, rd) })
+	injections, errs, free := make([]*injection, len(rd.faults)), make([]error, len(rd.faults)), order
+	for i, f := range rd.faults {
+		in := &injection{fault: f, cluster: r.cluster, ctx: ctx, report: r.report, rng: rand.New(rand.NewPCG(f.seed, 0)), order: order}
+		if f.network {
+			in.node = r.nodes[order[in.rng.IntN(2)]-1]
+		} else {
+			in.node, free = r.nodes[free[0]-1], free[1:]
+		}
+		injections[i] = in
+		faults.Go(func() {
+			workload.Sleep(ctx, f.after)
+			errs[i] = f.inject(in)
+			in.logf("healed")
+		})
+	}
+	faults.Wait()
+	cancel()
+	operations.Wait()
+	for i, in := range injections {
+		if errs[i] != nil {
+			return nil, fmt.Errorf("%s: %w", in.name, errs[i])
+		}
+		if !in.missed {
+			r.report.count(r.report.Faults, in.name)
+		}
+		if in.damage != nil {
+			damaged = in.damage
+		}
+	}
+	return damaged, nil
+}
+
+// awaitRecovery measures how long the cluster takes to become writable and whole.
+func (r *run) awaitRecovery(ctx context.Context, damaged *damage) error {
+	healed := time.Now()
+	late := time.AfterFunc(writableLimit, r.saveState)
+	err := r.require(ctx, "the cluster is not writable", wholeLimit, r.supervised(r.writable))
+	late.Stop()
+	if err != nil {
+		return err
+	}
+	writable := time.Since(healed)
+	if r.report.Writable = append(r.report.Writable, writable); writable > writableLimit {
+		r.report.find("round %d: the cluster was writable only after %v", r.report.Rounds, writable.Round(time.Millisecond))
+	}
+	err = r.require(ctx, "the cluster is not whole", wholeLimit-time.Since(healed), r.supervised(func(ctx context.Context) error {
+		if damaged != nil {
+			if err := damaged.repaired(); err != nil {
+				return err
+			}
+		}
+		return r.whole(ctx)
+	}))
+	if err != nil {
+		return err
+	}
+	r.report.Whole = append(r.report.Whole, time.Since(healed))
+	r.report.logf("  writable after %.1fs, whole after %.1fs", writable.Seconds(), time.Since(healed).Seconds())
+	for _, n := range r.nodes {
+		n.mayExit.Store(false)
+	}
+	return nil
+}
+
+// supervised starts the nodes that a disk error has stopped before each check, as systemd
+// would. A node that has exited without a reason stays down.
+func (r *run) supervised(check func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for _, n := range r.nodes {
+			if !n.running() && n.mayExit.Load() {
+				r.report.logf("  node %d has exited after a disk error and is started", n.id)
+				if err := n.start(); err != nil {
+					return err
+				}
+			}
+		}
+		return check(ctx)
+	}
+}
+
+// require waits for a check to pass. Otherwise it reports a finding and ends the run.
+func (r *run) require(ctx context.Context, problem string, limit time.Duration, check func(context.Context) error) error {
+	if err := poll(ctx, limit, check); err != nil {
+		r.report.find("round %d: %s: %v", r.report.Rounds, problem, err)
+		r.saveState()
+		return errNotRecovered
+	}
+	return nil
+}
+
+func (r *run) saveState() {
+	for _, n := range r.nodes {
+		n.saveState(time.Now().Format("150405"))
+	}
+}
+
+// conclude stops the clients and checks their histories and the replicas.
+func (r *run) conclude(ctx context.Context, dir string) {
+	if r.require(ctx, "the clients make no progress", wholeLimit, r.load.progress()) != nil {
+		r.load.end(workload.ErrAbandoned)
+	} else {
+		r.load.end(nil)
+	}
+	r.load.audit(ctx, dir)
+	_ = r.require(ctx, "the replicas differ", time.Minute, func(context.Context) error {
+		equal, err := r.view.CompareReplicas()
+		if err == nil {
+			r.report.checked("equal replicas: %d partitions with %d batches; %d compacted ones compared by offsets", equal.Partitions, equal.Batches, equal.Compacted)
+		}
+		return err
+	}) // it has reported its finding
+}

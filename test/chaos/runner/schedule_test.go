@@ -1,0 +1,77 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func draw(t *testing.T, o Options, count int) (drawn []round) {
+	t.Helper()
+	rounds, err := drawRounds(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for r := range rounds {
+		if drawn = append(drawn, r); len(drawn) == count {
+			break
+		}
+	}
+	return drawn
+}
+
+func TestSeedDecidesTheRounds(t *testing.T) {
+	text := func(seed uint64) (s string) {
+		for _, r := range draw(t, Options{Seed: seed, Flush: true}, 50) {
+			s += fmt.Sprintln(r, r.order, r.atController, r.faults[0].hold, r.faults[0].seed)
+		}
+		return s
+	}
+	if first := text(1); first != text(1) || first == text(2) {
+		t.Error("the rounds do not depend on the seed alone")
+	}
+}
+
+func TestEveryKindIsDrawnEarly(t *testing.T) {
+	for seed := range uint64(20) {
+		missing := Kinds()
+		for _, r := range draw(t, Options{Seed: seed, Flush: true}, 40) {
+			missing = slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(strings.Split(r.String(), "+"), name) })
+		}
+		if len(missing) > 0 {
+			t.Errorf("seed %d never draws %v", seed, missing)
+		}
+	}
+}
+
+func TestBudget(t *testing.T) {
+	for _, c := range []struct {
+		script        string
+		flush, wantOK bool
+	}{
+		{"power-cut-all+split", true, true},
+		{"power-cut-all", false, false},
+		{"kill-all", false, true},
+		{"power-cut+kill+eio-disk", true, true},
+		{"power-cut+kill", false, false},
+		{"power-cut+freeze+isolate", false, true},
+		{"wipe+kill", true, false},
+		{"flip-segment+flip-index", true, false},
+		{"kill-all+freeze", true, false},
+	} {
+		if _, err := scriptedRounds(Options{Script: c.script, Flush: c.flush}); (err == nil) != c.wantOK {
+			t.Errorf("%s with flush %t: got %v", c.script, c.flush, err)
+		}
+	}
+}
+
+func TestDrawnRoundsKeepTheBudget(t *testing.T) {
+	for _, flush := range []bool{false, true} {
+		for _, r := range draw(t, Options{Seed: 1, Flush: flush, Skip: []string{"flip-*index"}}, 500) {
+			if _, err := scriptedRounds(Options{Script: r.String(), Flush: flush}); err != nil || strings.Contains(r.String(), "index") {
+				t.Fatalf("flush %t: drew %s: %v", flush, r, err)
+			}
+		}
+	}
+}
