@@ -79,6 +79,7 @@ func TestOldFormatsAreCleaned(t *testing.T) {
 	if s := r.log.Snapshot(); s.EpochOf(6) != kafka.NoLeaderEpoch || s.EpochOf(11) != 0 {
 		t.Errorf("epochs %d and %d", s.EpochOf(6), s.EpochOf(11))
 	}
+	must(t, r.log.Checkpoint(r.log.LogEnd()))
 	if text, err := vfs.ReadFile(r.mem, testDir+"/leader-epoch-checkpoint"); err != nil || string(text) != "0\n1\n0 11\n" {
 		t.Errorf("%q, %v", text, err)
 	}

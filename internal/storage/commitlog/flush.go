@@ -204,6 +204,9 @@ func (l *Log) Close() error {
 // nothing was appended: stopping a node with many idle partitions must not cost a
 // sync each.
 func (l *Log) close() error {
+	if err := l.WriteTopicID(); err != nil {
+		return err
+	}
 	if !l.dirty && !l.epochsDirty && l.producers.mapEnd <= l.producers.snapEnd {
 		return nil
 	}
@@ -212,6 +215,9 @@ func (l *Log) close() error {
 	}
 	if err := l.closeEpochs(); err != nil {
 		return err
+	}
+	if l.end == 0 && l.truncations == 0 && !l.active().hasTxnIndex.Load() && !l.config.Load().Preallocate {
+		return nil // a power cut can only take empty files, which Open creates again
 	}
 	if err := l.takeSnapshot(synced); err != nil {
 		return err

@@ -51,6 +51,8 @@ type Log struct {
 	failed       error        // why the log takes no more calls
 	held, hidden bool         // between Hold and Publish; something has changed since
 
+	unwrittenID *kafka.UUID // the topic id, as long as partition.metadata is not durable
+
 	first [1]*segment // what segments is at first: one object less per idle log
 }
 
@@ -67,6 +69,9 @@ func (l *Log) Usable() bool { return l.failed == nil }
 // change is usable for those who are about to write.
 func (l *Log) change() error {
 	l.dirty = true
+	if l.unwrittenID != nil {
+		return l.WriteTopicID()
+	}
 	return l.failed
 }
 

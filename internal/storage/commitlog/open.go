@@ -17,6 +17,9 @@ import (
 func Open(o Options) (*Log, OpenReport, error) {
 	l := &Log{env: o.Env, dir: o.Dir, start: o.LogStart, recoveryPoint: o.RecoveryPoint}
 	l.config.Store(o.Config)
+	if id := o.TopicID; !id.IsZero() {
+		l.unwrittenID = &id
+	}
 	ld := loader{Log: l, o: o}
 	if err := ld.load(); err != nil {
 		retireAll(l.segments)
@@ -42,11 +45,16 @@ type loader struct {
 	names    map[string]bool // files in the folder
 	trusted  int             // segments before this one are below the recovery point
 	progress Progress
+	// endState is the producer snapshot at the log end that recovery has not written.
+	endState []byte
 }
 
 func (ld *loader) load() error {
 	if err := ld.list(); err != nil {
 		return err
+	}
+	if len(ld.names) == 0 && ld.o.LogStart == 0 {
+		return ld.create()
 	}
 	if err := ld.cleanUp(); err != nil {
 		return err
@@ -54,11 +62,13 @@ func (ld *loader) load() error {
 	if err := ld.findSegments(); err != nil {
 		return err
 	}
-	var err error
-	if ld.epochs, err = readEpochs(ld.env.FS, ld.dir); errors.Is(err, errBadEpochs) {
-		ld.report.BadEpochs = err
-	} else if err != nil {
-		return err
+	if ld.names[epochFileName] {
+		var err error
+		if ld.epochs, err = readEpochs(ld.env.FS, ld.dir); errors.Is(err, errBadEpochs) {
+			ld.report.BadEpochs = err
+		} else if err != nil {
+			return err
+		}
 	}
 	if err := ld.recover(); err != nil {
 		return err
@@ -76,6 +86,16 @@ func (ld *loader) load() error {
 		return err
 	}
 	return ld.loadProducers()
+}
+
+// create begins a log at offset 0 in an empty directory.
+func (ld *loader) create() error {
+	if err := createSegmentFiles(ld.env, ld.dir, 0, ld.o.Config); err != nil {
+		return err
+	}
+	ld.segments, ld.act = []*segment{newSegment(0)}, ld.emptyActive(0, ld.o.Now)
+	ld.dirty, ld.recoveryPoint = true, 0
+	return nil
 }
 
 // list reads the folder, or makes it.
@@ -309,9 +329,17 @@ func (ld *loader) loadEpochs() error {
 	// the next to look at it.
 	ld.epochs, ld.epochsDirty = next, cutStart
 	if cutEnd {
-		ld.newEpochs, ld.newEpochsFrom, ld.staleEpochs = true, ld.end, true
+		ld.oweEpochsFrom(ld.end)
+		ld.staleEpochs = true
 	}
 	return nil
+}
+
+// oweEpochsFrom notes that the epoch file lacks the epochs from an offset on.
+func (ld *loader) oweEpochsFrom(o kafka.Offset) {
+	if !ld.newEpochs || o < ld.newEpochsFrom {
+		ld.newEpochs, ld.newEpochsFrom = true, o
+	}
 }
 
 // collectEpochs reads the epochs from the headers of all batches.
@@ -394,6 +422,9 @@ func (ld *loader) loadProducers() error {
 	}
 	ps := &ld.producers
 	ps.clear()
+	if ld.endState != nil {
+		return ld.restoreProducers(ld.endState, ld.o.Now)
+	}
 	ps.mapEnd, ps.snapEnd = 0, 0
 	if len(ld.snapshots) == 0 && ld.o.Clean && ld.report.SegmentsRecovered == 0 {
 		// A clean stop without a snapshot is one of a release that had no

@@ -61,6 +61,10 @@ type Options struct {
 	Dir    string // the replica's folder; it is created if it is not there
 	Config *Config
 
+	// TopicID, if not zero, is for a new log whose directory has no partition.metadata yet.
+	// The log writes that file before its first change, at Close, or in WriteTopicID.
+	TopicID kafka.UUID
+
 	// Now is the wall clock. Segments that have no timestamps count their age
 	// from it, and it decides which producers have expired.
 	Now kafka.TimestampMs

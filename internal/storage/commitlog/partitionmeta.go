@@ -19,6 +19,22 @@ func WritePartitionMetadata(fsys vfs.FS, dir string, topicID kafka.UUID) error {
 	return vfs.WriteFileAtomic(fsys, joinPath(dir, partitionMetadataName), fmt.Appendf(nil, "version: 0\ntopic_id: %s", topicID))
 }
 
+// WriteTopicID writes the partition.metadata that Options.TopicID left for later. It does
+// nothing if the file is written. After a lack of space it may be called again.
+func (l *Log) WriteTopicID() error {
+	if l.failed != nil || l.unwrittenID == nil {
+		return l.failed
+	}
+	err := WritePartitionMetadata(l.env.FS, l.dir, *l.unwrittenID)
+	switch {
+	case err == nil:
+		l.unwrittenID = nil
+	case !vfs.IsFull(err):
+		return l.fail(err)
+	}
+	return err
+}
+
 // ReadPartitionMetadata reads the topic id of a replica's folder. found is false
 // if the folder has none.
 func ReadPartitionMetadata(fsys vfs.FS, dir string) (topicID kafka.UUID, found bool, err error) {

@@ -67,9 +67,11 @@ func (ld *loader) recoverFrom(i int) error {
 	for _, s := range ld.segments[:i] {
 		ld.sealedBytes += s.size
 	}
-	// Later snapshots speak of bytes that have not been looked at.
-	base := ld.segments[i].base
-	if err := ld.removeSnapshots(func(o kafka.Offset) bool { return o > base || o <= ld.o.LogStart }); err != nil {
+	// Later snapshots speak of bytes that have not been looked at. That of the last clean
+	// stop describes synced bytes and may stay, which saves a sync of the directory.
+	base, onlyActive := ld.segments[i].base, !ld.o.Clean && i == len(ld.segments)-1
+	stays := func(o kafka.Offset) bool { return onlyActive && o <= ld.o.RecoveryPoint && ld.intactSnapshot(o) }
+	if err := ld.removeSnapshots(func(o kafka.Offset) bool { return o <= ld.o.LogStart || o > base && !stays(o) }); err != nil {
 		return err
 	}
 	if err := ld.producersAt(base); err != nil {
@@ -88,6 +90,11 @@ func (ld *loader) recoverFrom(i int) error {
 		ld.report.SegmentsRecovered++
 		ld.progress.SegmentsDone++
 		ld.tellProgress()
+		if cut == nil && i == len(ld.segments)-1 && !ld.o.Clean && ps.mapEnd == ld.end && ld.end > ld.start {
+			// The next recovery would scan this segment again, and Close writes the file.
+			ld.endState = ps.encodeSnapshot()
+			return nil
+		}
 		if err := ld.takeSnapshot(synced); err != nil {
 			return err
 		}
@@ -187,8 +194,15 @@ func (ld *loader) finishRecovered(i int, r *recovered, cut *Cut, end kafka.Offse
 	}
 	s.indexEntries.Store(unknown)
 	s.timeEntries.Store(unknown)
+	staleIndexes := end == 0 && !ld.emptyIndexes(s)
 	if err := a.finish(ld.env, ld.dir, s); err != nil {
 		return err
+	}
+	if staleIndexes {
+		// Close does not sync an empty log.
+		if err := ld.syncSegment(s); err != nil {
+			return err
+		}
 	}
 	if cut != nil {
 		// Otherwise a second power cut could bring cut batches back among the new ones.
@@ -205,6 +219,16 @@ func (ld *loader) finishRecovered(i int, r *recovered, cut *Cut, end kafka.Offse
 	s.seal(a)
 	s.size = size
 	return nil
+}
+
+// emptyIndexes reports whether both index files of a segment exist and have no bytes.
+func (ld *loader) emptyIndexes(s *segment) bool {
+	for _, suffix := range [...]string{indexSuffix, timeIndexSuffix} {
+		if info, err := ld.env.FS.Stat(filePath(ld.dir, s.base, suffix)); err != nil || info.Size > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // scan reads the segment to its end, or to bytes that end the log.
@@ -241,7 +265,12 @@ func (ld *loader) learn(i int, r *recovered, h *record.Header, marker *record.En
 	// The file may say of an epoch that it begins where the log ended before a crash.
 	if h.Magic >= record.MagicV2 && h.LeaderEpoch >= max(0, ld.epochs.latest()) {
 		if next, changed := ld.epochs.assign(h.LeaderEpoch, h.BaseOffset); changed {
-			ld.epochs, ld.epochsDirty = next, true
+			if !ld.o.Clean && len(next) > len(ld.epochs) && h.BaseOffset >= ld.o.RecoveryPoint {
+				ld.oweEpochsFrom(h.BaseOffset) // invariant 9
+			} else {
+				ld.epochsDirty = true
+			}
+			ld.epochs = next
 		}
 	}
 	if aborted := ld.producers.replicate(h, marker); aborted != nil {

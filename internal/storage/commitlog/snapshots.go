@@ -94,7 +94,7 @@ func (l *Log) removeSnapshots(drop func(kafka.Offset) bool) error {
 // read; those that cannot are removed and named in bad. Without any, nothing is
 // known at the log start.
 func (l *Log) loadSnapshot(now kafka.TimestampMs, upTo kafka.Offset) (bad []string, err error) {
-	ps, c := &l.producers, l.config.Load()
+	ps := &l.producers
 	ps.clear()
 	for i := len(l.snapshots) - 1; i >= 0; i-- {
 		o := l.snapshots[i]
@@ -106,15 +106,7 @@ func (l *Log) loadSnapshot(now kafka.TimestampMs, upTo kafka.Offset) (bad []stri
 			return bad, err
 		}
 		if err == nil {
-			err = decodeSnapshot(data, func(p *producer) {
-				if p.expired(now, c) {
-					return
-				}
-				ps.put(p)
-				if p.txnStart >= 0 {
-					ps.begin(p.id, p.txnStart)
-				}
-			})
+			err = l.restoreProducers(data, now)
 		}
 		if err == nil {
 			ps.mapEnd, ps.snapEnd = o, o
@@ -128,4 +120,24 @@ func (l *Log) loadSnapshot(now kafka.TimestampMs, upTo kafka.Offset) (bad []stri
 	}
 	ps.mapEnd, ps.snapEnd = l.start, l.start
 	return bad, nil
+}
+
+// restoreProducers adds the producers of a snapshot that have not expired to the state.
+func (l *Log) restoreProducers(snapshot []byte, now kafka.TimestampMs) error {
+	ps, c := &l.producers, l.config.Load()
+	return decodeSnapshot(snapshot, func(p *producer) {
+		if p.expired(now, c) {
+			return
+		}
+		ps.put(p)
+		if p.txnStart >= 0 {
+			ps.begin(p.id, p.txnStart)
+		}
+	})
+}
+
+// intactSnapshot reports whether the snapshot file at an offset can be read and decoded.
+func (l *Log) intactSnapshot(o kafka.Offset) bool {
+	data, err := vfs.ReadFile(l.env.FS, filePath(l.dir, o, snapshotSuffix))
+	return err == nil && decodeSnapshot(data, func(*producer) {}) == nil
 }
