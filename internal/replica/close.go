@@ -32,6 +32,9 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 		m.env.fetchers.Close()
 		m.closeMoves()
 		m.loops.Wait() // the chores, and what is being opened
+		for _, d := range m.dirs {
+			d.topicIDs.close()
+		}
 		if epoch == kafka.NoBrokerEpoch {
 			// The broker has not registered, so the controller still knows it by the
 			// epoch of the last clean shutdown. Without that it would leave the ELRs.

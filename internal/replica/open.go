@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/kafka"
 	"barnabas/internal/metadata/image"
 	"barnabas/internal/storage/commitlog"
@@ -69,11 +70,11 @@ func (m *Manager) openFound(img *image.Image) {
 			queue <- p
 		}
 		close(queue)
-		workers := m.config().Logs.RecoveryThreadsPerDataDir
+		threads := m.config().Logs.RecoveryThreadsPerDataDir
 		if d.CleanShutdown().Clean {
-			workers = atOnce
+			threads = atOnce
 		}
-		for range min(len(work), max(1, workers)) {
+		for range min(len(work), max(1, threads)) {
 			opened.Go(func() {
 				for p := range queue {
 					d.openStarted(p)
@@ -124,8 +125,9 @@ func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, erro
 	p := d.m.Partition(tp.Topic, tp.Partition)
 	if !ok && p != nil {
 		// A crash between making the folder and naming its topic leaves an empty
-		// one, which is as good as none.
+		// one, which is as good as none. The replica is created in it again.
 		if empty, err := d.EmptyFolder(folder); err != nil || empty {
+			d.m.moves.prefer(tp, d)
 			return nil, err
 		}
 	}
@@ -313,7 +315,15 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	for _, d := range m.dirs {
 		d.forgetEarlier(replicas)
 	}
-	m.inParallel(len(replicas), func(i int) { m.create(replicas[i].part) })
+	// A few replicas share their syncs. Many would keep the metadata waiting for the disk.
+	many := len(replicas) > atOnce
+	m.inParallel(len(replicas), func(i int) {
+		if many {
+			m.create(replicas[i].part, (*Dir).createDeferred)
+		} else {
+			m.create(replicas[i].part, (*Dir).Create)
+		}
+	})
 	for _, d := range m.dirs {
 		if d.Online() {
 			// The names of the new folders.
@@ -324,7 +334,17 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	}
 	for _, r := range replicas {
 		m.tellDirectory(r.part, r.reg, img)
+		if d := r.part.role.Load().dir; many && d != nil {
+			d.topicIDs.submit(workers.Func(func() { d.WriteTopicID(r.part.storedIn(d)) }))
+		}
 	}
+}
+
+// createDeferred creates a log without a sync. Its partition.metadata follows in the
+// background, and in any case before the first append, as in Apache Kafka.
+func (d *Dir) createDeferred(o logmanager.LogOptions) (*commitlog.Log, error) {
+	o.DeferTopicID = true
+	return d.Create(o)
 }
 
 // forgetEarlier drops what the checkpoints say of earlier replicas with the names of the new
@@ -362,13 +382,13 @@ func (m *Manager) choose(n *newReplica) bool {
 
 // create makes the folder and the log of a replica that has its directory. Where
 // there is no space the partition waits for it.
-func (m *Manager) create(p *Partition) {
+func (m *Manager) create(p *Partition, how func(*Dir, logmanager.LogOptions) (*commitlog.Log, error)) {
 	d := p.role.Load().dir
 	if d == nil {
 		return
 	}
-	if err := d.open(p, d.Create); err != nil {
-		d.Await(p.stored(), "create", err, func() bool { m.create(p); return true })
+	if err := d.open(p, func(o logmanager.LogOptions) (*commitlog.Log, error) { return how(d, o) }); err != nil {
+		d.Await(p.stored(), "create", err, func() bool { m.create(p, (*Dir).Create); return true })
 		m.withdraw(p.id.TopicPartition())
 	}
 }

@@ -1,9 +1,12 @@
 package logmanager
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logdir"
@@ -20,6 +23,8 @@ type LogOptions struct {
 	Replicated, Compacted bool
 	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
 	Incomplete func(reason string)
+	// DeferTopicID makes Create leave partition.metadata, and its two syncs, to WriteTopicID.
+	DeferTopicID bool
 }
 
 // BeginOpening notes how many of the logs that Read found will be opened. Until Opened has
@@ -90,12 +95,34 @@ func (d *Dir) incomplete(log *commitlog.Log, r commitlog.OpenReport, synced kafk
 // Create makes the directory and the empty log of a new replica. The caller has called
 // Forget for it, and syncs the log directory afterwards.
 func (d *Dir) Create(o LogOptions) (*commitlog.Log, error) {
-	folder := d.Folder(o.Partition.TopicPartition())
-	if err := d.makeFolder(folder, o.Partition.ID); err != nil {
+	co := commitlog.Options{Dir: d.Folder(o.Partition.TopicPartition()), Clean: true}
+	var err error
+	if o.DeferTopicID {
+		co.TopicID, err = o.Partition.ID, d.fs.MkdirAll(co.Dir)
+	} else {
+		err = d.makeFolder(co.Dir, o.Partition.ID)
+	}
+	if err != nil {
 		return nil, err
 	}
-	log, _, err := d.open(o, commitlog.Options{Dir: folder, Clean: true})
+	log, _, err := d.open(o, co)
 	return log, err
+}
+
+// WriteTopicID writes the partition.metadata that Create has deferred, unless an append has
+// done so. On a full disk it leaves the file to the first append or the shutdown.
+func (d *Dir) WriteTopicID(p Replica) {
+	log, _ := p.Log()
+	if log == nil || d.stopping() {
+		return
+	}
+	var err error
+	p.Locked(log, func() { err = log.WriteTopicID() })
+	if vfs.IsFull(err) {
+		d.Full("create", p.TopicPartition(), err)
+	} else if err != nil {
+		d.Fail("create", p.TopicPartition(), err)
+	}
 }
 
 func (d *Dir) open(o LogOptions, co commitlog.Options) (*commitlog.Log, commitlog.OpenReport, error) {
@@ -135,6 +162,10 @@ func (d *Dir) EmptyFolder(folder string) (bool, error) {
 // report logs what opening a log has found. A cut that took whole batches, and
 // damage, are errors: data is missing that was written once.
 func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
+	unusual := len(r.Cuts)+len(r.Damages)+len(r.BadSnapshots) > 0 || r.ResetTo != nil || r.BadEpochs != nil
+	if !unusual && !d.log.Enabled(context.Background(), slog.LevelDebug) {
+		return
+	}
 	log := d.log.With("partition", tp.String(), "dir", d.path)
 	for _, c := range r.Cuts {
 		if len(c.Kept) > 0 {
