@@ -24,6 +24,7 @@
 //	consumergroups.go many members of the consumer protocol, many groups
 //	transactions.go   small transactions, with and without offsets
 //	partitions.go creating many partitions, and restarts with them
+//	scale_cluster.go  three nodes with many partitions
 //	start.go      start to first acknowledged record
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere
 //	cluster.go    three nodes: start, memory, CPU, latency

@@ -1,49 +1,153 @@
 package main
 
 import (
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
 	"time"
 
 	"barnabas/bench/load"
+	"barnabas/bench/proc"
 	"barnabas/bench/table"
 	"barnabas/test/kit"
 )
 
-// runPartitions times a topic of many partitions from the request to the last one
-// that serves, and restarts of the node with it.
-func runPartitions(s *side) (outcome, error) {
-	n, err := s.running()
-	if err != nil {
-		return outcome{}, err
-	}
-	if err := s.waitQuiet(); err != nil {
-		return outcome{}, err
-	}
-	name, many := s.topicName(), int32(s.pick(2_000, 500))
-	began := time.Now()
-	if _, err := load.CreateTopic(n.Address(), name, many, nil); err != nil {
-		return outcome{}, err
-	}
-	created := time.Since(began)
-	clean, err := s.restart(n, n.Stop, name, many)
-	if err != nil {
-		return outcome{}, err
-	}
-	killed, err := s.restart(n, n.Kill, name, many)
-	if err != nil {
-		return outcome{}, err
-	}
-	return outcome{readings: []reading{
-		{"created and serving", "ms", table.Goal{}, milliseconds(created)},
-		{"start after a stop, serving", "ms", table.Goal{}, milliseconds(clean)},
-		{"start after a kill, serving", "ms", table.Goal{}, milliseconds(killed)},
-	}}, nil
+const (
+	// partitionsLimit bounds one side's run of a workload with many partitions.
+	partitionsLimit = 5 * time.Minute
+	// topicPartitions is the size of a topic. A request may create at most 10,000 partitions.
+	topicPartitions = 2_000
+)
+
+var (
+	tenth     = table.Goal{RatioAtMost: 0.1}
+	twentieth = table.Goal{RatioAtMost: 0.05}
+)
+
+// nodeCosts is what a number of partitions with a record each cost one node.
+type nodeCosts struct {
+	create, write, killedStart, stop, cleanStart time.Duration
+	// rss and settledRSS are the growth right after the writes and after idleTime.
+	rss, settledRSS int64
+	descriptors     int // after the writes
 }
 
-// restart ends the node and times its start until each partition serves.
-func (s *side) restart(n *kit.Node, end func() error, topic string, partitions int32) (time.Duration, error) {
-	if err := end(); err != nil {
-		return 0, err
+// runPartitions compares the costs of 2,000 partitions.
+func runPartitions(s *side) (outcome, error) {
+	many := s.pick(2_000, 500)
+	c, err := s.measurePartitions(many)
+	return outcome{readings: []reading{
+		{"created and serving", "per second", table.Goal{RatioAtLeast: 10}, float64(many) / c.create.Seconds()},
+		{"created and a record in each", "ms", table.Goal{}, milliseconds(c.create + c.write)},
+		{"RSS of a written partition, at once", "KB", tenth, float64(c.rss) / 1e3 / float64(many)},
+		{"RSS of a written partition, idle", "KB", tenth, float64(c.settledRSS) / 1e3 / float64(many)},
+		{"start after a kill, serving", "ms", twentieth, milliseconds(c.killedStart)},
+		{"stop", "ms", table.Goal{}, milliseconds(c.stop)},
+		{"start after a stop, serving", "ms", twentieth, milliseconds(c.cleanStart)},
+	}}, err
+}
+
+// runGrowth compares Barnabas with itself at ten times the partitions.
+func runGrowth(s *side) (outcome, error) {
+	if !s.ours {
+		return outcome{}, nil
 	}
+	many := s.pick(100_000, 10_000)
+	small, err := s.measurePartitions(many / 10)
+	if err != nil {
+		return outcome{}, err
+	}
+	large, err := s.measurePartitions(many)
+	o := outcome{readings: []reading{{fmt.Sprintf("descriptors with %d partitions", many), "", table.Goal{OursAtMost: 20_000}, float64(large.descriptors)}}}
+	for _, r := range []struct {
+		what, unit   string
+		small, large float64
+	}{
+		{"created and serving", "ms", milliseconds(small.create), milliseconds(large.create)},
+		{"a record in each", "ms", milliseconds(small.write), milliseconds(large.write)},
+		{"RSS, idle", "MB", megabytes(small.settledRSS), megabytes(large.settledRSS)},
+		{"start after a kill", "ms", milliseconds(small.killedStart), milliseconds(large.killedStart)},
+		{"stop", "ms", milliseconds(small.stop), milliseconds(large.stop)},
+		{"start after a stop", "ms", milliseconds(small.cleanStart), milliseconds(large.cleanStart)},
+	} {
+		o.readings = append(o.readings,
+			reading{r.what, r.unit, table.Goal{}, r.large},
+			reading{r.what + ", growth", "times", table.Goal{OursAtMost: 12}, r.large / r.small})
+	}
+	return o, err
+}
+
+// measurePartitions takes a new node through creation, a record in each partition, a kill
+// and a clean stop.
+func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
+	n, err := s.runningWith()
+	if err != nil {
+		return c, err
+	}
+	// The directory stays until the run ends. Without a journal, ext4 is many times slower to
+	// create files after many were deleted, which would distort the next measurement.
+	defer func() { s.node, err = nil, errors.Join(err, n.Kill()) }()
+	syscall.Sync() // what earlier runs left is not written during this one
+	time.Sleep(idleTime / 2)
+	before, err := proc.ReadMemory(n.PID())
+	if err != nil {
+		return c, err
+	}
+	m := &load.Many{Addresses: []string{n.Address()}, Deadline: time.Now().Add(partitionsLimit)}
+	if c.create, err = s.timed(n, func() error { return s.createMany(m, count) }); err != nil {
+		return c, err
+	}
+	began := time.Now()
+	if _, _, err := m.Write(0, recordBytes); err != nil {
+		return c, err
+	}
+	c.write = time.Since(began)
+	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.PID()))
+	if err != nil {
+		return c, err
+	}
+	written, err := proc.ReadMemory(n.PID())
+	if err != nil {
+		return c, err
+	}
+	time.Sleep(idleTime)
+	settled, err := proc.ReadMemory(n.PID())
+	if err := errors.Join(err, n.Kill()); err != nil {
+		return c, err
+	}
+	c.descriptors, c.rss, c.settledRSS = len(files), written.RSS-before.RSS, settled.RSS-before.RSS
+	if c.killedStart, err = s.timeStart(n, m); err != nil {
+		return c, err
+	}
+	began = time.Now()
+	if err := n.Stop(); err != nil {
+		return c, err
+	}
+	c.stop = time.Since(began)
+	c.cleanStart, err = s.timeStart(n, m)
+	logf("%d partitions on %s: created in %v, written in %v, started in %v after a kill, stopped in %v, started in %v",
+		count, s.name, c.create, c.write, c.killedStart, c.stop, c.cleanStart)
+	return c, err
+}
+
+func (s *side) createMany(m *load.Many, count int) error {
+	for ; count > 0; count -= topicPartitions {
+		if err := m.Create(s.topicName(), min(count, topicPartitions)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// timed measures a step of running servers.
+func (s *side) timed(n *kit.Node, step func() error) (time.Duration, error) {
+	_, cost, err := s.window(n, func() (load.Result, error) { return load.Result{}, step() })
+	return cost.Wall, err
+}
+
+// timeStart times the start of a node until each partition reports its one record.
+func (s *side) timeStart(n *kit.Node, m *load.Many) (time.Duration, error) {
 	if err := s.waitQuiet(); err != nil {
 		return 0, err
 	}
@@ -52,7 +156,7 @@ func (s *side) restart(n *kit.Node, end func() error, topic string, partitions i
 	if err != nil {
 		return 0, err
 	}
-	if err := load.WaitServing(n.Address(), topic, partitions); err != nil {
+	if err := m.WaitServing(1); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)

@@ -28,6 +28,8 @@ type outcome struct {
 	bare     float64 // the first reading on the bare server, or 0
 	noisy    bool    // others disturbed it, or the load could not be kept up
 	skipped  string  // why there is nothing
+	// unfinished says that the server exceeded a time limit, so later readings are missing.
+	unfinished bool
 }
 
 // noisyAbove is how many CPUs others may keep busy during a measurement.
@@ -42,6 +44,13 @@ func (w workload) addTo(t *table.Table, theirs, ours outcome) {
 	noisy := theirs.noisy || ours.noisy
 	for i, r := range ours.readings {
 		row := table.Row{Workload: w.name, What: r.what, Unit: r.unit, Goal: r.goal}
+		if i >= len(theirs.readings) {
+			if theirs.unfinished {
+				row.What, row.Goal = r.what+" ("+t.Theirs+" did not finish)", table.Goal{}
+			}
+			t.Add(row, 0, r.value, noisy)
+			continue
+		}
 		t.Add(row, theirs.readings[i].value, r.value, noisy)
 		if i == 0 && ours.bare > 0 {
 			t.AddBare(row, ours.bare, r.value, nearBare)
@@ -75,7 +84,9 @@ func workloads() []workload {
 		{name: "transactions", about: "small transactions, a partition each", run: transactionLoad{partitions: 1}.run},
 		{name: "transactions-8", about: "small transactions, 8 partitions each", run: transactionLoad{partitions: 8}.run},
 		{name: "transactions-offsets", about: "consume, process, produce: a batch and an offset in each transaction", run: transactionLoad{partitions: 1, offsets: true}.run},
-		{name: "partitions", about: "creation of a topic of many partitions, restarts with it", run: runPartitions},
+		{name: "partitions", about: "2,000 partitions: creation, memory, restarts with a record in each", run: runPartitions},
+		{name: "scale-cluster", about: "three nodes, 10,000 partitions: idle cost, failover, refill of a wiped node", run: runClusterPartitions},
+		{name: "scale-growth", about: "Barnabas alone: the costs of 100,000 partitions against those of 10,000", run: runGrowth},
 		{name: "flush", about: "16 producers, one partition, flush.messages=1", shares: true, run: runFlush},
 	}
 	for _, l := range []pacedLoad{{batch: 16 << 10, rate: 2000}, {batch: 1 << 10, rate: 2000}} {

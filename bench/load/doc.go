@@ -39,6 +39,7 @@
 //	consumergroup.go members of groups of the consumer protocol, until they are settled
 //	transaction.go   producers of transactions
 //	replicated.go    topics with a replica on every broker
+//	many.go     topics of many partitions
 //	probe.go    pauses in which partitions accept no writes
 //	latency.go  percentiles
 package load

@@ -92,16 +92,6 @@ func endOffsets(name string, partitions int32) *kmsg.ListOffsetsRequest {
 	return req
 }
 
-// WaitServing waits until the node is reached and each of a topic's partitions serves.
-func WaitServing(address, name string, partitions int32) error {
-	c, err := Dial(address)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return c.waitServing(name, partitions)
-}
-
 // WaitLeaders waits until the node shows at least so many partitions and each of
 // them has a leader.
 func WaitLeaders(address string, partitions int) error {
