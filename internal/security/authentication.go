@@ -32,6 +32,13 @@ type Exchange interface {
 	Step(message []byte) (reply []byte, proved *Identity, err error)
 }
 
+// Challenger is an Exchange that refuses credentials in a reply, and fails only at the client's
+// next message, which many clients never send.
+type Challenger interface {
+	// Refused returns why the last step has refused the credentials, or nil.
+	Refused() error
+}
+
 // Refusal is a failed authentication with a message for the client.
 type Refusal struct {
 	// Message must not tell an unknown user from a wrong password.

@@ -159,6 +159,40 @@ func TestFailedSASLEndsTheConnection(t *testing.T) {
 	}
 }
 
+// challengingExchange refuses in a reply, as OAUTHBEARER does.
+type challengingExchange struct{ refused error }
+
+func (e *challengingExchange) Refused() error { return e.refused }
+
+func (e *challengingExchange) Step([]byte) ([]byte, *security.Identity, error) {
+	before := e.refused
+	e.refused = errors.New("the token has expired")
+	return []byte("invalid"), nil, before
+}
+
+func TestRefusalInAChallengeCountsOnce(t *testing.T) {
+	for messages := 1; messages <= 2; messages++ {
+		s := start(t, sayPrincipal, func(o *Options) {
+			withSASL(0)(o)
+			o.Listeners[0].Mechanisms[0].Start = func() security.Exchange { return new(challengingExchange) }
+		})
+		c := s.dial(t)
+		c.handshake(1, "A")
+		for range messages {
+			c.authenticate("token")
+		}
+		if err := c.Close(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the cause in the log", func() bool {
+			return strings.Contains(s.log.String(), "authentication failed: A: the token has expired")
+		})
+		if n := s.Stats().Listeners[0].AuthenticationFailed.Load(); n != 1 {
+			t.Errorf("%d failures were counted after %d messages", n, messages)
+		}
+	}
+}
+
 // CVE-2022-34917 and CVE-2026-111115
 func TestBeforeAuthenticationLittleIsAllowed(t *testing.T) {
 	s := start(t, func(_ *Conn, run []*Request) {

@@ -27,6 +27,7 @@ type saslState struct {
 	mechanism *security.Mechanism // nil before the first handshake
 	exchange  security.Exchange   // nil unless one is in progress
 	bare      bool                // its messages have no request header (SaslHandshake v0)
+	refused   bool                // the failure has been counted and delayed
 	requests  int                 // since authentication began
 	expires   time.Time           // of the session; zero means never
 	renewed   time.Time           // when the last re-authentication began
@@ -119,6 +120,9 @@ func (c *Conn) saslAuthenticate(r *Request, m *kmsg.SASLAuthenticateRequest) {
 		c.failSASL(r, response, fmt.Errorf("%s: %w", s.mechanism.Name, err))
 		return
 	}
+	if challenger, ok := s.exchange.(security.Challenger); ok && challenger.Refused() != nil {
+		c.noteRefusal(fmt.Errorf("%s: %w", s.mechanism.Name, challenger.Refused()))
+	}
 	if proved != nil {
 		response.SessionLifetimeMillis = c.beginSession(proved, again).Milliseconds()
 	}
@@ -150,15 +154,25 @@ func (c *Conn) beginSession(proved *security.Identity, again bool) time.Duration
 	return max(lifetime, 0)
 }
 
-// failSASL ends the connection after the delay that slows guessing, with a response unless it is
-// nil or the protocol has none.
-func (c *Conn) failSASL(r *Request, response kmsg.Response, cause error) {
+// noteRefusal counts a connection's failure once, keeps its cause for the log, and waits for the
+// delay that slows guessing.
+func (c *Conn) noteRefusal(cause error) {
+	if c.sasl.refused {
+		return
+	}
+	c.sasl.refused = true
 	c.listener.stats.AuthenticationFailed.Add(1)
+	c.setReason(fmt.Errorf("authentication failed: %w", cause))
 	c.server.sleep(c.server.options.FailedAuthDelay)
+}
+
+// failSASL ends the connection, with a response unless it is nil or the protocol has none.
+func (c *Conn) failSASL(r *Request, response kmsg.Response, cause error) {
+	c.noteRefusal(cause)
 	if response == nil || r.bare {
 		r.NoReply()
 	} else {
 		r.ReplyMessage(response)
 	}
-	c.stop(fmt.Errorf("authentication failed: %w", cause))
+	c.stop(nil)
 }

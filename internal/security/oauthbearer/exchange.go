@@ -40,6 +40,9 @@ func (e *exchange) Step(message []byte) ([]byte, *security.Identity, error) {
 	return []byte{}, identity, nil
 }
 
+// Refused implements security.Challenger.
+func (e *exchange) Refused() error { return e.failure }
+
 var errMalformed = errors.New("the message of the client is malformed")
 
 // parseMessage reads n,[a=NAME],^A then KEY=VALUE^A for each pair, then ^A. Pairs other than

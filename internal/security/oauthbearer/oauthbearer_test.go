@@ -304,6 +304,9 @@ func TestRefusedTokenEndsTheExchangeAtTheNextMessage(t *testing.T) {
 	if reply, id, err := e.Step([]byte("n,,\x01auth=Bearer x\x01\x01")); string(reply) != invalidToken || id != nil || err != nil {
 		t.Fatalf("%s, %v, %v", reply, id, err)
 	}
+	if e.(security.Challenger).Refused() == nil {
+		t.Error("the refusal is not reported before the next message")
+	}
 	_, id, err := e.Step([]byte("n,,\x01auth=Bearer " + sign(jose.ES256, key, nil) + "\x01\x01"))
 	if refusal, ok := errors.AsType[*security.Refusal](err); id != nil || !ok || refusal.Message != invalidToken {
 		t.Errorf("%v, %v", id, err)
