@@ -141,9 +141,9 @@ func (l *listener) connect(socket *tcp, ip netip.Addr) *Conn {
 	if l.options.TLS == nil {
 		return newConn(s, l, s.options.wrap(socket), ip)
 	}
-	secure := newTLS(socket, l.options.TLS, s.options.Pool)
+	secure := newTLS(socket, l.options.TLS, &s.options)
 	c := newConn(s, l, s.options.wrap(secure), ip)
-	secure.established = c.establishedTLS
+	secure.established, secure.identified = c.establishedTLS, c.identified
 	return c
 }
 

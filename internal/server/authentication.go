@@ -27,6 +27,9 @@ func (c *Conn) Identity() *security.Identity {
 // Principal is that of Identity.
 func (c *Conn) Principal() string { return c.Identity().Principal }
 
+// identified reports whether the client has ever authenticated.
+func (c *Conn) identified() bool { return c.identity.Load() != nil }
+
 // identify ends the authentication.
 func (c *Conn) identify(id *security.Identity) {
 	c.identity.Store(id)

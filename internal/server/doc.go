@@ -100,7 +100,7 @@
 //	sleep.go      connections without a goroutine; sentinel_linux.go, sentinel_other.go
 //	transport.go  transport: what a connection needs from a socket
 //	tcp.go        the plain one; tcp_linux.go, tcp_other.go
-//	tls.go        the one with TLS
+//	tls.go        the one with TLS; tls_guard.go bounds its memory before authentication
 //	authentication.go  who a client is, and what it may send before that is known
 //	sasl.go       SaslHandshake, SaslAuthenticate and re-authentication
 //	stats.go      counters

@@ -105,7 +105,7 @@ func TestKeyUpdateTakesNoResponseBuffer(t *testing.T) {
 
 func TestTLSMessagesWithoutDataAreBounded(t *testing.T) {
 	secure, config := withTLS(t)
-	s := start(t, echoAll, func(o *Options) { secure(o); withSASL(0)(o); o.AuthTimeout = time.Hour })
+	s := start(t, echoAll, secure)
 	for name, next := range map[string]func(*rawTLS) []byte{
 		"key updates": func(c *rawTLS) []byte { return c.keyUpdate(0) },
 		"a certificate of 256 KiB": func(c *rawTLS) []byte {
@@ -122,6 +122,14 @@ func TestTLSMessagesWithoutDataAreBounded(t *testing.T) {
 			t.Errorf("%s: the connection stays open", name)
 		}
 	}
+}
+
+func TestKeyUpdateBeforeAuthenticationEndsTheConnection(t *testing.T) {
+	secure, config := withTLS(t)
+	s := start(t, echoAll, func(o *Options) { secure(o); withSASL(0)(o); o.AuthTimeout = time.Hour })
+	c := s.dialRawTLS(t, config)
+	c.send(c.keyUpdate(1))
+	eventually(t, "the cause in the log", func() bool { return strings.Contains(s.log.String(), "without data before authentication") })
 }
 
 // Closing a socket waits for the read in progress, and the janitor closes sockets.

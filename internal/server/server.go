@@ -72,6 +72,9 @@ func (s *Server) bind(lo Listener) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
+	if lo.TLS != nil {
+		lo.TLS = withSmallChains(lo.TLS)
+	}
 	l := &listener{options: lo, server: s, socket: bound.(*net.TCPListener), stats: &ListenerStats{Name: lo.Name}}
 	if s.options.AcceptBacklog > 0 {
 		if err := setBacklog(l.socket, s.options.AcceptBacklog); err != nil {

@@ -17,10 +17,8 @@ import (
 )
 
 const (
-	// maxHandshake bounds what a client may send in its handshake, certificates included.
-	maxHandshake = 24 << 10
-	// maxWithoutData bounds what a client may send later on without any plaintext. It is more than
-	// a record. crypto/tls would collect up to 256 KiB of a handshake message before refusing it.
+	// maxWithoutData bounds what an authenticated client may send without any plaintext. It is more
+	// than a record. crypto/tls would collect up to 256 KiB of a handshake message before refusing it.
 	maxWithoutData = 20 << 10
 	// sealedBuffer is how many bytes of records are gathered for one write.
 	sealedBuffer = 256 << 10
@@ -41,14 +39,16 @@ type tlsTransport struct {
 	// established runs on the reader after the handshake. Its error ends the connection.
 	established func(tls.ConnectionState) error
 	ready       atomic.Bool // the handshake is over
+	// identified reports whether the client has authenticated.
+	identified func() bool
 
 	// owned by the reader
-	handshakeBytes int
-	withoutData    int  // bytes read since the last plaintext
-	fd             int  // to read from, or -1 if only what crypto/tls holds may be read
-	drained        bool // the last read of the socket was short
-	buffered       bool // crypto/tls may hold whole records
-	opener         func(fd uintptr) bool
+	guard       *recordGuard // nil once the client has authenticated
+	withoutData int          // bytes read since the last plaintext
+	fd          int          // to read from, or -1 if only what crypto/tls holds may be read
+	drained     bool         // the last read of the socket was short
+	buffered    bool         // crypto/tls may hold whole records
+	opener      func(fd uintptr) bool
 
 	// owned by the writer
 	sender func(fd uintptr) bool
@@ -59,8 +59,8 @@ type tlsTransport struct {
 	closed     bool
 }
 
-func newTLS(socket *tcp, config *tls.Config, pool *bufpool.Pool) *tlsTransport {
-	t := &tlsTransport{tcp: socket, pool: pool}
+func newTLS(socket *tcp, config *tls.Config, o *Options) *tlsTransport {
+	t := &tlsTransport{tcp: socket, pool: o.Pool, guard: newRecordGuard(o.MaxFrameAuth)}
 	t.session = tls.Server(records{socket.conn, t}, config)
 	t.opener, t.sender = t.tryOpen, t.trySend
 	return t
@@ -78,13 +78,23 @@ type records struct {
 func (r records) Read(p []byte) (int, error) {
 	t := r.t
 	if !t.ready.Load() {
-		if t.handshakeBytes >= maxHandshake {
-			return 0, fmt.Errorf("it is longer than %d bytes", maxHandshake)
-		}
-		n, err := r.Conn.Read(p[:min(len(p), maxHandshake-t.handshakeBytes)])
-		t.handshakeBytes += n
-		return n, err
+		return t.guard.read(p, r.Conn.Read, false)
 	}
+	if t.guard != nil && t.guard.betweenRecords() {
+		if t.identified() {
+			t.guard = nil
+		} else if t.withoutData > 0 {
+			return 0, errors.New("a TLS record without data before authentication")
+		}
+	}
+	if t.guard != nil {
+		return t.guard.read(p, t.receive, true)
+	}
+	return t.receive(p)
+}
+
+// receive reads what the socket has, without waiting.
+func (t *tlsTransport) receive(p []byte) (int, error) {
 	// Closing the socket waits for this reader, which a client can keep busy with padded records.
 	if err := t.unlessClosed(nil); err != nil {
 		return 0, err
@@ -113,6 +123,7 @@ func (r records) Read(p []byte) (int, error) {
 func (r records) Write(p []byte) (int, error) {
 	t := r.t
 	if !t.ready.Load() {
+		t.guard.noteSent(p)
 		return r.Conn.Write(p)
 	}
 	t.mu.Lock()
@@ -204,6 +215,8 @@ func (t *tlsTransport) open(fd int) bool {
 		case err != nil:
 			t.readErr = err
 			return true
+		case t.guard != nil:
+			return true // this record may authenticate the client, which lifts the limits of the next
 		case t.drained:
 			t.fd = -1 // saves a system call that would find nothing
 		}
