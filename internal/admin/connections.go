@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"slices"
@@ -25,7 +26,11 @@ type connection struct {
 // track is the http.Server's ConnState hook. The server calls it for a new connection before it
 // accepts the next one.
 func (cs *connections) track(c net.Conn, state http.ConnState) {
-	if victim := cs.update(c, state); victim != nil {
+	victim := cs.update(c, state)
+	if secure, ok := victim.(*tls.Conn); ok {
+		victim = secure.NetConn() // closing a tls.Conn can block on a write
+	}
+	if victim != nil {
 		_ = victim.Close() // an error means that it has just been closed
 	}
 }

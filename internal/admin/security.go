@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 
 	"barnabas/internal/config/properties"
 	"barnabas/internal/httpd"
@@ -40,6 +41,18 @@ func ReadSecurity(path string, log *slog.Logger) (security Security, err error) 
 // UsesTLS reports whether the listener serves HTTPS.
 func (s *Server) UsesTLS() bool { return s.options.Security.tls != nil }
 
+// warnIfExposed logs it if other machines can use the listener without credentials, or send it
+// passwords in clear text.
+func (s Security) warnIfExposed(at netip.AddrPort, log *slog.Logger) {
+	switch {
+	case at.Addr().IsLoopback():
+	case s.authentication.Required() && s.tls == nil:
+		log.Warn("the admin listener receives passwords from other machines without TLS", "address", at)
+	case !s.authentication.Required() && (s.tls == nil || s.tls.ClientAuth != tls.RequireAndVerifyClientCert):
+		log.Warn("the admin listener is beyond loopback without authentication; see barnabas.admin.security.file", "address", at)
+	}
+}
+
 // authenticated refuses requests without valid credentials, if any are required.
 func (s *Server) authenticated(h http.Handler) http.Handler {
 	a := s.options.Security.authentication
@@ -47,7 +60,7 @@ func (s *Server) authenticated(h http.Handler) http.Handler {
 		return h
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !a.IsOpen(r.URL.Path) {
+		if !a.IsOpen(r.URL) {
 			if refusal := a.Users.Check(r); refusal != nil {
 				w.Header().Set("WWW-Authenticate", httpd.Challenge)
 				s.text(w, refusal.Status(), refusal.Message+"\n")

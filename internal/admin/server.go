@@ -80,6 +80,7 @@ func Listen(o Options) (*Server, error) {
 		socket = tls.NewListener(socket, o.Security.tls)
 	}
 	s := &Server{options: o, socket: socket}
+	o.Security.warnIfExposed(s.Addr(), o.Log)
 	s.http = &http.Server{
 		Handler:           s.counted(s.ownHost(s.authenticated(s.pages()))),
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,

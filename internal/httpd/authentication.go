@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -33,9 +34,19 @@ type Authentication struct {
 // Required reports whether requests need credentials.
 func (a Authentication) Required() bool { return a.Users != nil || a.ByService }
 
-// IsOpen reports whether a path needs no credentials.
-func (a Authentication) IsOpen(path string) bool {
-	return !a.Required() || path == "/livez" || path == "/readyz" || slices.ContainsFunc(a.OpenPaths, func(open string) bool {
+// IsOpen reports whether the path of a URL needs no credentials.
+func (a Authentication) IsOpen(u *url.URL) bool {
+	if !a.Required() {
+		return true
+	}
+	// An escaped slash is part of a name, as it is for the routes.
+	segments := strings.Split(u.EscapedPath(), "/")
+	for i, segment := range segments {
+		name, _ := url.PathUnescape(segment) // EscapedPath is valid
+		segments[i] = strings.ReplaceAll(name, "/", "%2F")
+	}
+	path := strings.Join(segments, "/")
+	return path == "/livez" || path == "/readyz" || slices.ContainsFunc(a.OpenPaths, func(open string) bool {
 		parent, below := strings.CutSuffix(open, "/*")
 		return path == parent || below && strings.HasPrefix(path, parent+"/")
 	})
@@ -99,6 +110,8 @@ func ReadAuthentication(s *Settings, serviceMethod string) (a Authentication) {
 		}
 	default:
 		a.ByService = true
+		s.Refuse(UsersFileKey, "it needs authentication.method=BASIC")
+		s.Refuse("authentication.roles", "it needs authentication.method=BASIC", "**")
 	}
 	a.OpenPaths = s.List("authentication.skip.paths", "")
 	return a
@@ -192,7 +205,7 @@ func parseUser(value string, roles []string) (user, error) {
 func (s *Server) authenticate(r *Request) error {
 	a := s.config.Authentication
 	switch {
-	case r.route != nil && r.route.Open, a.IsOpen(r.URL.Path):
+	case r.route != nil && r.route.Open, a.IsOpen(r.URL):
 		return nil
 	case a.ByService:
 		return s.service.Authenticate(r)

@@ -23,7 +23,7 @@ func TestBasicAuthenticationWithAJAASFile(t *testing.T) {
 	users := writeFile(t, "alice: se:cret, admin\nbob: MD5:"+md5OfPassword+",dev,admin\ncarol: c,dev\n")
 	t.Setenv("SCHEMA_REGISTRY_OPTS", "-Xmx1g -Djava.security.auth.login.config="+
 		writeFile(t, `Registry { org.eclipse.jetty.jaas.spi.PropertyFileLoginModule required file="`+users+`" debug="false"; };`))
-	s, _ := start(t, "authentication.method=BASIC", "authentication.realm=Registry", "authentication.roles=admin", "authentication.skip.paths=/echo/open")
+	s, _ := start(t, "authentication.method=BASIC", "authentication.realm=Registry", "authentication.roles=admin", "authentication.skip.paths=/echo/open,/echo/public/*")
 	for _, c := range []struct {
 		request, login string
 		want           int
@@ -32,6 +32,7 @@ func TestBasicAuthenticationWithAJAASFile(t *testing.T) {
 		{"POST /echo/1", "", 401}, {"POST /echo/1", "alice:se", 401}, {"POST /echo/1", "nobody:", 401}, {"POST /echo/1", "bob:MD5:" + md5OfPassword, 401},
 		{"GET /livez", "", 200}, {"GET /readyz", "", 200}, {"GET /metrics", "", 401}, {"GET /nothing", "", 401}, {"GET /nothing", "bob:password", 404},
 		{"POST /echo/open", "", 200}, {"POST /echo/opener", "", 401},
+		{"POST /echo/%6Fpen", "", 200}, {"POST /echo/public/a%2Fb", "", 404}, {"POST /echo/public%2Fprivate", "", 401},
 	} {
 		var headers []string
 		if c.login != "" {
@@ -52,6 +53,8 @@ func TestMistakesInAuthenticationStopTheStart(t *testing.T) {
 	}
 	for want, p := range map[string]map[string]string{
 		"needs authentication.method": {UsersFileKey: "users"},
+		"needs an https listener":     {"ssl.client.authentication": "REQUIRED"},
+		`"[hidden]@host:1" must be`:   {"listeners": "https://user:planted@host:1"},
 		"must be one of NONE, BASIC":  {"authentication.method": "KAFKA"},
 		"PropertyFileLoginModule":     {"authentication.method": "BASIC", "authentication.realm": "R", "barnabas.jaas.file": writeFile(t, "R { com.example.Ldap required; };")},
 	} {

@@ -78,6 +78,10 @@ func ReadConfigWith(s *Settings, defaultPort int, serviceMethod string) Config {
 	}
 	if slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.HTTPS }) {
 		c.TLS = ReadTLS(s)
+	} else {
+		// The operator believes that clients need a certificate.
+		s.Refuse("ssl.client.auth", "it needs an https listener", "false")
+		s.Refuse("ssl.client.authentication", "it needs an https listener", "NONE")
 	}
 	c.Authentication = ReadAuthentication(s, serviceMethod)
 	s.Refuse("csrf.prevention.enable", "requests from other origins are refused without a token", "false")
@@ -94,6 +98,9 @@ func parseListener(text string) (Listener, error) {
 		if _, err := strconv.ParseUint(u.Port(), 10, 16); err == nil {
 			return Listener{HTTPS: u.Scheme == "https", Address: net.JoinHostPort(u.Hostname(), u.Port())}, nil
 		}
+	}
+	if at := strings.LastIndex(text, "@"); at >= 0 {
+		text = "[hidden]" + text[at:] // it may have a password
 	}
 	return Listener{}, fmt.Errorf("listeners: %q must be http://HOST:PORT or https://HOST:PORT", text)
 }

@@ -3,6 +3,7 @@ package run
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -100,7 +101,7 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 	for _, override := range set.All("override") {
 		key, value, found := strings.Cut(override, "=")
 		if !found || key == "" {
-			return fmt.Errorf("--override %q must be key=value", override)
+			return errors.New("each --override must be key=value") // the text may have a password
 		}
 		settings[key] = value
 	}
