@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/kafka"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden file")
@@ -26,6 +27,8 @@ func TestStartLine(t *testing.T) {
 	told := client
 	told.Name, told.at, told.told = "OUTSIDE", netip.MustParseAddrPort("10.0.0.7:9192"), "kafka.example.org:19092"
 	controllers := greetedListener{Listener: config.Listener{Name: "CONTROLLER", Controller: true}, at: netip.MustParseAddrPort("127.0.0.1:9093")}
+	secured := told
+	secured.Protocol = kafka.SASLSSL
 	cases := []struct {
 		name string
 		greeting
@@ -35,6 +38,7 @@ func TestStartLine(t *testing.T) {
 		{"two listeners, no admin, recovering", greeting{took: 3 * time.Second, node: 7, cluster: "JTJxSedMQCiwvj0FvG2abg",
 			listeners: []greetedListener{controllers, told, client}, dirs: []string{"/d1", "/d2"}, logs: 100, logsOpen: 3}},
 		{"a controller alone", greeting{node: 2, cluster: "x", listeners: []greetedListener{controllers}, dirs: []string{"/d"}, logs: 5, logsOpen: 5}},
+		{"secured", greeting{node: 1, cluster: "x", listeners: []greetedListener{secured}, dirs: []string{"/d"}}},
 	}
 	var got strings.Builder
 	for _, c := range cases {

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -85,8 +86,8 @@ func (g greeting) String() string {
 	if g.logsOpen < g.logs {
 		line("recovery", "%d of %d logs are open; the others are still loading", g.logsOpen, g.logs)
 	}
-	if at := g.nearest(); at != "" {
-		line("try", "barnabas topics --bootstrap-server %s --create --topic hello", at)
+	if flags := g.connectionFlags(); flags != "" {
+		line("try", "barnabas topics %s --create --topic hello", flags)
 	}
 	return b.String()
 }
@@ -99,16 +100,21 @@ func (l greetedListener) named() string {
 	return l.Name
 }
 
-// nearest is the address for clients on this machine, or "".
-func (g greeting) nearest() string {
+// connectionFlags returns the flags with which a tool on this machine reaches the node, or "".
+func (g greeting) connectionFlags() string {
 	for _, l := range g.listeners {
-		switch {
-		case l.Controller:
-		case l.at.Addr().IsUnspecified():
-			return fmt.Sprintf("localhost:%d", l.at.Port())
-		default:
-			return l.at.String()
+		if l.Controller {
+			continue
 		}
+		at := l.at.String()
+		if l.at.Addr().IsUnspecified() {
+			at = fmt.Sprintf("localhost:%d", l.at.Port())
+		}
+		if l.Protocol == kafka.Plaintext {
+			return "--bootstrap-server " + at
+		}
+		// A certificate has the advertised name.
+		return "--bootstrap-server " + cmp.Or(l.told, at) + " --command-config admin.properties"
 	}
 	return ""
 }
