@@ -33,3 +33,22 @@ func TestWorkersWithBasicAuthenticationForwardAndSign(t *testing.T) {
 		r.await(as("alice:a,b", follower), "/connectors/"+name+"/status", `"tasks":[{"id":0`)
 	}
 }
+
+func TestMemberWithAnOlderProtocolDoesNotTurnOffSignatures(t *testing.T) {
+	r := newRig(t, kafkatest.Start(t).Addr())
+	users := filepath.Join(t.TempDir(), "users")
+	if err := os.WriteFile(users, []byte("alice=a\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	leader := r.distributed("rest.extension.classes="+basicAuthExtension, "authentication.users.file="+users).urls[0]
+	r.distributed("connect.protocol=compatible")
+	alice := strings.Replace(leader, "//", "//alice:a@", 1)
+	// One of the connectors runs on the older member, whose signed tasks are accepted.
+	for _, name := range []string{"one", "two"} {
+		r.expect(alice, "PUT /connectors/"+name+`/config {"connector.class":"test.Open"}`, "201 ")
+	}
+	for _, name := range []string{"one", "two"} {
+		r.await(alice, "/connectors/"+name+"/status", `"tasks":[{"id":0`)
+	}
+	r.expect(leader, "POST /connectors/one/tasks []", "400 ", "sign")
+}

@@ -74,6 +74,9 @@ func (p *process) open(plugins []connect.Plugin, properties map[string]string) e
 	s := httpd.NewSettings(properties)
 	l := readListeners(s, p.env.Log)
 	p.worker = readWorker(s, properties, plugins, p.mode, p.env)
+	if g := p.worker.config.Group; g != nil {
+		g.RequireSignatures = l.main.Authentication.Required()
+	}
 	if l.sharesTLS {
 		s.Prefixed("ssl.") // they have an effect even if the Kafka connection does not use them
 	}

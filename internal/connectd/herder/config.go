@@ -51,6 +51,9 @@ type Group struct {
 	// ExactlyOnce is exactly.once.source.support: "disabled", "preparing" or "enabled".
 	ExactlyOnce string
 
+	// RequireSignatures keeps requests between workers signed when a member with an older protocol
+	// joins. Workers sign whenever the config topic has a session key, whatever their protocol.
+	RequireSignatures bool
 	// KeyTTL is inter.worker.key.ttl.ms. Zero means that a session key never expires.
 	KeyTTL                 time.Duration
 	KeyAlgorithm           string   // inter.worker.key.generation.algorithm
