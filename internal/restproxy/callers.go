@@ -28,6 +28,11 @@ const (
 	// maxLogins bounds the logins in progress, and loginTimeout each of them.
 	maxLogins    = 16
 	loginTimeout = 10 * time.Second
+	// maxAuthorizationBytes keeps a login within a broker's limit for a SASL message. A broker
+	// closes the connection of a longer one, and the client would try again until loginTimeout.
+	maxAuthorizationBytes = 15 << 10
+	// maxUserBytes does the same for SCRAM, whose escapes can triple a name.
+	maxUserBytes = 1 << 10
 )
 
 // callerConfig is the configuration of authentication.method=KAFKA.
@@ -101,8 +106,12 @@ func (cs *callers) release(c *caller) {
 
 // acquire returns the session of a request's credentials, which the caller must release.
 func (cs *callers) acquire(r *httpd.Request) (*caller, error) {
+	given, err := credentialsOf(r)
+	if err != nil {
+		return nil, err
+	}
 	hash := hmac.New(sha256.New, cs.secret)
-	hash.Write([]byte(r.Header.Get("Authorization")))
+	hash.Write([]byte(given.user + "\x00" + given.secret))
 	key := callerKey(hash.Sum(nil))
 	cs.mu.Lock()
 	if c := cs.byKey[key]; c != nil && time.Since(c.verified) < cs.config.callers.lifetime {
@@ -113,7 +122,7 @@ func (cs *callers) acquire(r *httpd.Request) (*caller, error) {
 	cs.mu.Unlock()
 
 	clients := cs.config.backend
-	mechanism, err := cs.mechanism(r)
+	mechanism, err := cs.mechanism(given)
 	if err != nil {
 		return nil, err
 	}
@@ -140,17 +149,32 @@ func (cs *callers) acquire(r *httpd.Request) (*caller, error) {
 	return c, nil
 }
 
-// mechanism turns a request's credentials into a SASL login.
-func (cs *callers) mechanism(r *httpd.Request) (sasl.Mechanism, error) {
+// credentials are a user and a password, or a token without a user.
+type credentials struct{ user, secret string }
+
+// credentialsOf decodes the Authorization header, which has many spellings for the same credentials.
+func credentialsOf(r *httpd.Request) (credentials, error) {
+	header := r.Header.Get("Authorization")
+	if len(header) > maxAuthorizationBytes {
+		return credentials{}, httpd.Errorf(backend.CodeNotAuthenticated, "The Authorization header is longer than %d bytes.", maxAuthorizationBytes)
+	}
 	// Control characters separate the fields of PLAIN and OAUTHBEARER.
 	usable := func(s string) bool { return s != "" && !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' }) }
-	if user, password, _ := r.BasicAuth(); usable(user) && usable(password) {
-		return login.New(cs.config.callers.mechanism, nil, props.Map{"username": user, "password": password})
+	if user, password, _ := r.BasicAuth(); usable(user) && usable(password) && len(user) <= maxUserBytes {
+		return credentials{user, password}, nil
 	}
-	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") && usable(token) {
-		return oauth.Auth{Token: token}.AsMechanism(), nil
+	if scheme, token, _ := strings.Cut(header, " "); strings.EqualFold(scheme, "Bearer") && usable(token) {
+		return credentials{secret: strings.TrimSpace(token)}, nil
 	}
-	return nil, httpd.Errorf(backend.CodeNotAuthenticated, "The request needs the credentials of a Kafka user: HTTP Basic or a Bearer token.")
+	return credentials{}, httpd.Errorf(backend.CodeNotAuthenticated, "The request needs the credentials of a Kafka user: HTTP Basic or a Bearer token.")
+}
+
+// mechanism turns credentials into a SASL login.
+func (cs *callers) mechanism(c credentials) (sasl.Mechanism, error) {
+	if c.user == "" {
+		return oauth.Auth{Token: c.secret}.AsMechanism(), nil
+	}
+	return login.New(cs.config.callers.mechanism, nil, props.Map{"username": c.user, "password": c.secret})
 }
 
 // verify logs in on a new connection, because open ones outlive a change of the password.

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/credentials/jaas"
 	"barnabas/internal/httpd"
+	"barnabas/internal/registry/registrytest"
 	"barnabas/internal/restproxy"
 	"barnabas/kafkatest"
 )
@@ -47,6 +48,9 @@ func startAsCaller(t *testing.T, settings ...string) func(login, request string)
 		words, format := append(strings.SplitN(request, " ", 3), ""), "json"
 		if strings.HasPrefix(words[1], "/v3") || words[1] == "/readyz" {
 			format = "-"
+		}
+		if strings.Contains(words[2], "value_schema") {
+			format = "avro"
 		}
 		if strings.Contains(login, ":") {
 			login = "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
@@ -88,6 +92,7 @@ func TestProxyActsAsItsCallerAndServesACLs(t *testing.T) {
 	)
 	expectCalls(t, call, [][3]string{
 		{"", "GET /readyz", "200"}, {"", "GET /topics", "401"}, {"alice:wrong", "GET /topics", "401"}, {"Bearer token", "GET /topics", "401"},
+		{"alice:" + strings.Repeat("x", 17<<10), "GET /topics", "401.*longer than"},
 		{"root:r", produce, `200.*"offset":0`}, {"alice:a", produce, "403"}, {"alice:a", "GET /topics", `200 \[\]`},
 		{"alice:a", "POST " + acls + " " + write, "403"}, {"alice:a", "GET " + acls, "403"},
 		{"root:r", "POST " + acls + " " + strings.Replace(write, "WRITE", "ANY", 1), "400"},
@@ -107,7 +112,33 @@ func TestCallersAreLimitedAndKeepTheirInstances(t *testing.T) {
 	t.Parallel()
 	expectCalls(t, startAsCaller(t, "authentication.callers.max", "1", "authentication.cache.ms", "1"), [][3]string{
 		{"root:r", "GET /topics", `200 \["t"\]`}, {"alice:a", `POST /consumers/g {"name":"c"}`, "200"},
-		{"bob:b", "GET /topics", "429"}, {"bob:wrong", "GET /topics", "401"},
+		{"bASIC YWxpY2U6YQ==", "GET /consumers/g/instances/c/assignments", "200"}, {"bob:b", "GET /topics", "429"}, {"bob:wrong", "GET /topics", "401"},
 		{"alice:a", "DELETE /consumers/g/instances/c", "204"}, {"bob:b", "GET /topics", "200"},
+	})
+}
+
+func TestOnlyWritersRegisterSchemas(t *testing.T) {
+	t.Parallel()
+	registry, _ := registrytest.Start(t, kafkatest.Start(t).Addr())
+	call := startAsCaller(t, "schema.registry.url", registry)
+	cluster := regexp.MustCompile(`/v3/clusters/[^"/]+`).FindString(call("root:r", "GET /v3/clusters"))
+	allow := func(user, operation string) string {
+		return "POST " + cluster + `/acls {"resource_type":"TOPIC","resource_name":"t","pattern_type":"LITERAL","principal":"User:` + user +
+			`","host":"*","operation":"` + operation + `","permission":"ALLOW"}`
+	}
+	v2 := func(topic string) string {
+		return "POST /topics/" + topic + ` {"value_schema":"\"int\"","records":[{"value":1}]}`
+	}
+	v3 := func(more string) string {
+		return "POST " + cluster + `/topics/t/records {"key":{"type":"AVRO","schema":"\"int\"","data":1` + more + "}}"
+	}
+	expectCalls(t, call, [][3]string{
+		{"bob:b", v2("t"), "403"}, {"bob:b", v2("other"), "403"},
+		{"root:r", allow("bob", "READ"), "201"}, {"root:r", allow("alice", "WRITE"), "201"}, {"alice:a", "GET /topics", `~200 \["t"\]`},
+		{"bob:b", v2("t"), "403"}, {"bob:b", v3(""), `200.*"error_code":403`},
+		{"alice:a", v3(`,"subject":"other-value"`), `200.*"error_code":403`},
+		// The id is the first, so none of the requests above has registered its schema.
+		{"alice:a", strings.Replace(v3(""), "int", "long", 1), `200.*"schema_id":1\b`},
+		{"alice:a", v2("t"), `200.*"value_schema_id":2`}, {"alice:a", v3(`,"subject":"shared"`), `200.*"subject":"shared"`},
 	})
 }

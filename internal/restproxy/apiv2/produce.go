@@ -203,7 +203,7 @@ func (a *API) findSchemas(ctx context.Context, b *batch, tree jsontree.Value) er
 		if subject := b.topic + "-" + name; id != nil {
 			b.schemas[part], err = registry.ByID(ctx, *id, subject)
 		} else {
-			b.schemas[part], err = registry.Register(ctx, subject, registryclient.Definition{Type: b.format.SchemaType(), Text: text}, false)
+			b.schemas[part], err = a.Register(ctx, b.topic, subject, registryclient.Definition{Type: b.format.SchemaType(), Text: text})
 		}
 		if err != nil {
 			return backend.SchemaError(err)

@@ -188,7 +188,7 @@ func (c call) findSchema(data produceData, report *dataReport, at registryclient
 		report.Subject, err = strategy.Subject(at, recordName)
 	}
 	if err == nil && data.Schema != "" {
-		schema, err = registry.Register(ctx, report.Subject, definition, false)
+		schema, err = c.Register(ctx, at.Topic, report.Subject, definition)
 	} else if err == nil && data.SchemaID == nil {
 		schema, err = registry.ByVersion(ctx, report.Subject, *cmp.Or(data.Version, new(int32(registryclient.Latest))))
 	}

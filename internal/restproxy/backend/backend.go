@@ -5,6 +5,7 @@
 //
 //	backend.go  the clients and metadata
 //	target.go   what a topic accepts
+//	register.go who may register a schema
 //	errors.go   Kafka's and the registry's errors as HTTP errors
 //	format.go   keys and values in JSON
 //	parse.go    request bodies as JSON trees

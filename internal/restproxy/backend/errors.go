@@ -56,7 +56,7 @@ func Translate(err error, unknownTopic int) *httpd.Error {
 
 // SchemaError translates an error of the registry client, which may be nil.
 func SchemaError(err error) error {
-	if err == nil || errors.Is(err, registryclient.ErrUnavailable) {
+	if _, done := errors.AsType[*httpd.Error](err); done || err == nil || errors.Is(err, registryclient.ErrUnavailable) {
 		return err
 	}
 	if refusal, ok := errors.AsType[*registryclient.Error](err); ok && refusal.Status != 422 {

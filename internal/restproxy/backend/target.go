@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"barnabas/client"
@@ -28,6 +29,7 @@ type Target struct {
 	compacted               bool
 	maxBeforeMs, maxAfterMs int64
 	expires                 time.Time
+	writable                atomic.Bool // the caller is known to have Write
 }
 
 // Check returns why the broker would refuse a record's key or timestamp, or nil.
