@@ -38,7 +38,9 @@
 // # Security
 //
 // TestSecureClients has six libraries log in to one node by each mechanism, with a right and a
-// wrong secret. TestSecureNodeShowsNoSecret searches a node's output for planted secrets.
+// wrong secret. TestSecureNodeShowsNoSecret searches a node's output for planted secrets, and
+// TestSecureServicesShowNoSecret that of the HTTP services. TestSecureCommandWritesClientProperties
+// gives the files of barnabas secure to Java and librdkafka.
 //
 // # This project's own client
 //
