@@ -35,7 +35,9 @@ func (l *Log) rollAt(base kafka.Offset, now kafka.TimestampMs) error {
 	}
 	// If everything is durable already, or is about to be, no later flush covers
 	// what has just been written.
+	snapshot := unsynced
 	if max(l.recoveryPoint, l.flushing) >= base {
+		snapshot = synced
 		if err := l.syncSegment(old); err != nil {
 			return err
 		}
@@ -51,7 +53,7 @@ func (l *Log) rollAt(base kafka.Offset, now kafka.TimestampMs) error {
 	l.segments = append(slices.Clip(l.segments), newSegment(base))
 	l.act = l.emptyActive(base, now)
 	l.producers.mapEnd = base
-	return l.takeSnapshot(unsynced)
+	return l.takeSnapshot(snapshot)
 }
 
 // takeBack removes the files of a segment that could not be begun. The old one goes
