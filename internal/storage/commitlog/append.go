@@ -162,6 +162,13 @@ func (l *Log) admit(r *run, from origin, b record.Batch, guard Guard) Appended {
 	}
 	r.state = l.stagedProducer(r, h.ProducerID)
 	if from == originClient {
+		if r.state.mayBeForgotten(h) {
+			if l.recall(h, r.before.size) != nil {
+				refused.Err = kafka.ErrKafkaStorageError
+				return refused
+			}
+			r.state = l.stagedProducer(r, h.ProducerID)
+		}
 		if m, found := r.state.duplicate(h); found {
 			return Appended{Base: m.firstOffset(), Last: m.lastOffset, Duplicate: true, Timestamp: m.timestamp}
 		}

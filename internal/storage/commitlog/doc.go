@@ -79,6 +79,7 @@
 //	index.go            entries and search of offset and time index
 //	txnindex.go         the transaction index
 //	producer.go         one producer: sequences, epochs, its transaction
+//	producer_recall.go  its earlier batches, which a snapshot leaves out
 //	producers.go        all of them
 //	verification.go     first batches of transactions, which the coordinator has to know of
 //	producer_snapshot.go the snapshot file's format

@@ -37,6 +37,7 @@ type producer struct {
 	coordinatorEpoch int32
 	epoch            kafka.ProducerEpoch
 	count            int8 // batches that are remembered, oldest first
+	partial          bool // the log may have earlier batches than those: see recall
 	batches          [keptBatches]batchMeta
 }
 
@@ -149,7 +150,7 @@ func (p *producer) addData(h *record.Header, base kafka.Offset) (began bool) {
 func (p *producer) setEpoch(epoch kafka.ProducerEpoch) {
 	if epoch != p.epoch {
 		p.epoch = epoch
-		p.count = 0
+		p.count, p.partial = 0, false
 	}
 }
 

@@ -129,6 +129,7 @@ func (l *Log) restoreProducers(snapshot []byte, now kafka.TimestampMs) error {
 		if p.expired(now, c) {
 			return
 		}
+		p.partial = true
 		ps.put(p)
 		if p.txnStart >= 0 {
 			ps.begin(p.id, p.txnStart)

@@ -1,0 +1,79 @@
+package commitlog
+
+import (
+	"testing"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/record"
+)
+
+// The fault runner found duplicates after a kill of all nodes during a split
+// (-seed 5 -script kill-all+split,power-cut-all+loss+isolate, repeated).
+func TestRetriesAreRecognizedAfterASnapshot(t *testing.T) {
+	for name, reload := range map[string]func(*fixture){
+		"kill":       func(fx *fixture) { fx.kill(0) },
+		"clean stop": (*fixture).restart,
+		"truncation to a segment's base": func(fx *fixture) {
+			end := fx.log.LogEnd()
+			must(fx.t, fx.log.Roll(fx.now))
+			fx.fill(end+1, 10)
+			_, err := fx.log.TruncateTo(end, fx.now)
+			must(fx.t, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fx := newFixture(t)
+			sent := func(i int) record.Batch { return batch(2, fx.now, producerOpt(7, 3, int32(2*i))) }
+			var first []Appended
+			for i := range keptBatches + 1 {
+				first = append(first, fx.append(sent(i), batch(2, fx.now, producerOpt(8, 3, int32(2*i))))[0])
+				fx.fill(fx.log.LogEnd()+100, 10)
+				if i == 2 {
+					must(t, fx.log.Roll(fx.now))
+				}
+			}
+			reload(fx)
+			// The first retry shares a write with a batch that is not in the file yet.
+			for _, i := range []int{3, 1, 2, 4, 5} {
+				got := fx.append(batch(1, fx.now), sent(i))[1]
+				if !got.Duplicate || got.Base != first[i].Base || got.Last != first[i].Last {
+					t.Errorf("retry of batch %d: got %+v, want a duplicate of %+v", i, got, first[i])
+				}
+			}
+			if got := fx.try(sent(0))[0]; got.Err != kafka.ErrOutOfOrderSequenceNumber {
+				t.Errorf("retry of the sixth last batch: got %+v", got)
+			}
+			if got := fx.append(sent(keptBatches + 1))[0]; got.Duplicate {
+				t.Errorf("the next batch: got %+v", got)
+			}
+		})
+	}
+}
+
+func TestSearchForARetryIsBoundedAndNotRepeated(t *testing.T) {
+	fx := newFixture(t)
+	fx.append(batch(1, fx.now, producerOpt(7, 0, 0)))
+	fx.fill(2*recallHeaders, 1)
+	fx.append(batch(1, fx.now, producerOpt(7, 0, 1)))
+	fx.restart()
+	retry := batch(1, fx.now, producerOpt(7, 0, 0))
+	if got := fx.try(retry)[0]; got.Err != kafka.ErrOutOfOrderSequenceNumber {
+		t.Errorf("got %+v", got)
+	}
+	if p, h := fx.log.producers.get(7), retry.Header(); p.mayBeForgotten(&h) {
+		t.Error("another retry would search again")
+	}
+}
+
+func TestSnapshotOfARollSurvivesWhenAllIsFlushed(t *testing.T) {
+	fx := newFixture(t)
+	fx.append(batch(1, fx.now, producerOpt(7, 0, 0)))
+	must(t, fx.log.Flush(1))
+	must(t, fx.log.Roll(fx.now))
+	fx.append(batch(1, fx.now, producerOpt(7, 0, 1)))
+	must(t, fx.log.Flush(2))
+	fx.crash(fx.mem.Crash(), 2)
+	if len(fx.report.BadSnapshots) > 0 {
+		t.Errorf("the power cut has destroyed %v", fx.report.BadSnapshots)
+	}
+}
