@@ -1,0 +1,19 @@
+// Package doctor examines a cluster from where it runs, and says what is unhealthy and what to
+// do about it. It changes nothing. It uses ordinary Kafka requests, so it works with any KRaft
+// cluster; only the damage check needs the admin listeners of Barnabas nodes.
+//
+// Questions about the whole cluster go to a bootstrap address, never to an advertised one, so
+// the report is complete even if every advertised address is wrong. A check that cannot run
+// says so in a finding. Texts in a report can come from the cluster, and are not escaped.
+//
+// Files:
+//
+//	doctor.go        Run and its Report
+//	dial.go          why a connection fails, and which protocol an address speaks
+//	listeners.go     advertised addresses, and who responds there
+//	quorum.go        the metadata quorum
+//	partitions.go    brokers, partitions, log directories and balance
+//	moves.go         reassignments and throttles
+//	transactions.go  hanging transactions
+//	metrics.go       damage and certificates, from the admin listeners
+package doctor

@@ -1,0 +1,173 @@
+package doctor
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// metricRule makes a finding of each node that reports a value above 0.
+type metricRule struct {
+	name            string
+	severity        Severity
+	problem, action string
+}
+
+func metricRules() []metricRule {
+	return []metricRule{
+		{"kafka_server_replicafetchermanager_failedpartitionscount", Warning, "Followers that cannot apply what their leader sends", "The node's log names each partition and the error."},
+	}
+}
+
+const (
+	certificateMetric = "barnabas_tls_certificate_expiry_timestamp_seconds"
+	certificateNotice = 14 * 24 * time.Hour
+	maxMetricsBytes   = 64 << 20
+)
+
+// sample is one line of a node's metrics.
+type sample struct {
+	labels string // with the braces
+	value  float64
+}
+
+// checkMetrics reads the admin listeners. Apache Kafka has none and is skipped.
+func (e *exam) checkMetrics(ctx context.Context) {
+	ids := slices.Sorted(maps.Keys(e.nodes))
+	failures := make([]string, len(ids))
+	inParallel(ids, func(i int, id int32) {
+		listener, isBarnabas := e.nodes[id].settings[adminListenerKey]
+		if !isBarnabas {
+			return
+		}
+		samples, err := e.scrape(ctx, id, listener.Value)
+		if err != nil {
+			failures[i] = fmt.Sprintf("node %d: %v", id, err)
+		}
+		e.judgeMetrics(id, samples, time.Now())
+	})
+	e.addList(Note, slices.DeleteFunc(failures, func(s string) bool { return s == "" }), "Nodes whose damage and certificates were not checked, because their admin listener cannot be read",
+		"Run doctor on the node, or bind barnabas.admin.listener to an address that is reachable from here. --admin-config sets TLS and a login.")
+}
+
+func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time) {
+	for _, rule := range metricRules() {
+		total := 0.0
+		var examples []string
+		for _, s := range samples[rule.name] {
+			if total += s.value; s.value > 0 {
+				examples = append(examples, fmt.Sprintf("%s%s %.0f", rule.name, s.labels, s.value))
+			}
+		}
+		if total > 0 {
+			e.add(rule.severity, fmt.Sprintf("Node %d: %s: %.0f.", id, rule.problem, total), rule.action, examples...)
+		}
+	}
+	for _, s := range samples[certificateMetric] {
+		severity, verb, expiry := Warning, "expires", time.Unix(int64(s.value), 0).UTC()
+		if expiry.Before(now) {
+			severity, verb = Critical, "expired"
+		}
+		if expiry.Sub(now) < certificateNotice {
+			e.add(severity, fmt.Sprintf("Node %d: a certificate %s on %s.", id, verb, expiry.Format(time.DateOnly)), "Replace the store's file; the node loads it without a restart.", s.labels)
+		}
+	}
+}
+
+// adminAddress returns where this machine reaches a node's admin listener.
+func adminAddress(listener, nodeHost string) (string, error) {
+	host, port, err := net.SplitHostPort(listener)
+	if err != nil {
+		return "", errors.New("it is turned off")
+	}
+	if ip, _ := netip.ParseAddr(host); host == "" || ip.IsUnspecified() {
+		host = nodeHost
+	}
+	return net.JoinHostPort(host, port), nil
+}
+
+// isThisMachine reports whether a host has an address of this machine.
+func isThisMachine(ctx context.Context, host string) bool {
+	resolved, _ := net.DefaultResolver.LookupIP(ctx, "ip", host) // no address is not this machine
+	own, _ := net.InterfaceAddrs()
+	return slices.ContainsFunc(resolved, net.IP.IsLoopback) || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && slices.ContainsFunc(resolved, network.IP.Equal)
+	})
+}
+
+// scrape returns the metrics of a node, by name.
+func (e *exam) scrape(ctx context.Context, id int32, listener string) (map[string][]sample, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
+	defer cancel()
+	address, err := adminAddress(listener, e.nodes[id].host)
+	if err != nil {
+		return nil, err
+	}
+	target, transport := url.URL{Scheme: "http", Host: address, Path: "/metrics"}, &http.Transport{DisableKeepAlives: true}
+	if isLoopback(target.Hostname()) && !isThisMachine(ctx, e.nodes[id].host) {
+		return nil, fmt.Errorf("it is bound to %s on %s", listener, e.nodes[id].host)
+	}
+	if e.AdminTLS != nil {
+		target.Scheme, transport.TLSClientConfig = "https", e.AdminTLS(target.Hostname())
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	if user, password, ok := strings.Cut(e.AdminLogin, ":"); ok {
+		req.SetBasicAuth(user, password)
+	}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := parseMetrics(io.LimitReader(resp.Body, maxMetricsBytes))
+	if err := cmp.Or(err, resp.Body.Close()); err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s responds with status %d", address, resp.StatusCode)
+	}
+	info := samples[nodeInfoMetric]
+	if len(info) != 1 || !strings.Contains(info[0].labels, fmt.Sprintf(`node_id="%d"`, id)) || !strings.Contains(info[0].labels, strconv.Quote(e.state.ClusterID)) {
+		return nil, fmt.Errorf("from here, %s leads to another node", address)
+	}
+	return samples, nil
+}
+
+const nodeInfoMetric = "barnabas_node_info"
+
+// parseMetrics keeps the samples of Prometheus's text format that a check uses.
+func parseMetrics(text io.Reader) (map[string][]sample, error) {
+	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil}
+	for _, rule := range metricRules() {
+		samples[rule.name] = nil
+	}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(nil, 1<<20)
+	for lines.Scan() {
+		line := lines.Text()
+		nameEnd, valueStart := strings.IndexAny(line, "{ "), strings.LastIndexByte(line, ' ')
+		if valueStart < 0 {
+			continue
+		}
+		list, wanted := samples[line[:nameEnd]]
+		if value, err := strconv.ParseFloat(line[valueStart+1:], 64); wanted && err == nil {
+			samples[line[:nameEnd]] = append(list, sample{line[nameEnd:valueStart], value})
+		}
+	}
+	return samples, lines.Err()
+}

@@ -1,0 +1,170 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/balance"
+	"barnabas/internal/balance/plan"
+)
+
+func (e *exam) checkBrokers(context.Context) {
+	replicas := map[int32]int{}
+	for _, p := range e.state.Partitions {
+		for _, id := range p.Replicas {
+			replicas[id]++
+		}
+	}
+	for _, b := range e.state.Brokers {
+		switch {
+		case b.Live:
+		case replicas[b.ID] == 0:
+			e.add(Warning, fmt.Sprintf("Broker %d is fenced. It holds no replicas, but can be given those of new topics.", b.ID),
+				fmt.Sprintf("Start it, or remove it for good with barnabas cluster unregister --id %d.", b.ID))
+		default:
+			e.add(Warning, fmt.Sprintf("Broker %d is down, fenced or unregistered. Replicas on it: %d.", b.ID, replicas[b.ID]),
+				fmt.Sprintf("Start it; if it runs, /readyz on its admin listener shows what it waits for. If it will not return, run barnabas cluster drain %d.", b.ID))
+		}
+	}
+}
+
+const minISRKey = "min.insync.replicas"
+
+func (e *exam) checkPartitions(ctx context.Context) {
+	var err error
+	if !e.leaderless {
+		if err := e.state.ReadReassignments(ctx, e.bootstrap); err != nil {
+			e.skipped("running reassignments", err)
+		} else {
+			e.knowsMoves = true
+		}
+	}
+	e.topics, err = balance.ReadSettings(ctx, e.bootstrap, kmsg.ConfigResourceTypeTopic, e.state.Topics(), minISRKey, balance.LeaderReplicasKey, balance.FollowerReplicasKey)
+	if err != nil {
+		e.skipped("min.insync.replicas and the throttles of topics", err)
+	}
+	e.judgePartitions()
+}
+
+func (e *exam) judgePartitions() {
+	var offline, underMin, under, atMin, single []string
+	for _, p := range e.state.Partitions {
+		minISR, _ := strconv.Atoi(e.topics[p.Topic][minISRKey].Value) // 0 if unknown
+		factor := len(p.Replicas) - len(p.Adding)
+		minISR = min(minISR, factor) // as brokers apply it
+		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) })
+		lacks := func() string { return fmt.Sprintf("%s (not in sync: %v)", p.TopicPartition, missing) }
+		switch {
+		case p.Leader < 0:
+			offline = append(offline, fmt.Sprintf("%s (replicas: %v)", p.TopicPartition, p.Replicas))
+		case len(p.ISR) < minISR:
+			underMin = append(underMin, lacks())
+		case len(missing) > 0 && len(p.ISR) == minISR:
+			atMin = append(atMin, lacks())
+		case len(missing) > 0:
+			under = append(under, lacks())
+		}
+		if p.Partition == 0 && factor == 1 && len(e.state.Brokers) > 1 {
+			single = append(single, p.Topic)
+		}
+	}
+	const restore = "Start the brokers that are not in sync. If one runs, it is catching up, throttled, or has a slow, full or failed disk."
+	e.addList(Critical, offline, "Partitions without a leader, which cannot be read or written",
+		"Start the brokers that hold them, or repair their log directories. As a last resort, barnabas leader-election --election-type unclean elects a replica that may lack records.")
+	e.addList(Critical, underMin, "Partitions below min.insync.replicas, which reject writes with acks=all", restore)
+	e.addList(Warning, atMin, "Under-replicated partitions that reject writes with acks=all if one more replica fails", restore)
+	e.addList(Warning, under, "Under-replicated partitions", restore)
+	e.addList(Note, single, "Topics with one replica, which are lost with one disk", "Raise their replication factor with barnabas reassign-partitions.")
+}
+
+func (e *exam) checkDisks(ctx context.Context) {
+	e.state.ReadLogDirs(ctx, e.brokers())
+	e.judgeDisks()
+}
+
+// A volume is nearly full below these percentages of free space.
+const (
+	freeWarning  = 10
+	freeCritical = 2
+)
+
+func (e *exam) judgeDisks() {
+	for _, b := range e.state.Brokers {
+		if isDenied(b.DirsErr) {
+			e.skipped("log directories", b.DirsErr)
+			return
+		} else if b.DirsErr != nil {
+			e.skipped(fmt.Sprintf("the log directories of broker %d", b.ID), b.DirsErr)
+		}
+		for _, d := range b.Dirs {
+			subject := fmt.Sprintf("The log directory %s of broker %d", d.Path, b.ID)
+			switch {
+			case d.Offline:
+				e.add(Critical, subject+" is offline.", "The broker's first ERROR line with this path names the failure. Stop the broker, repair or replace the disk, and start it; it copies the replicas again.")
+			case d.Total > 0 && d.Usable >= 0 && d.Usable < d.Total/100*freeWarning:
+				severity := Warning
+				if d.Usable < d.Total/100*freeCritical {
+					severity = Critical
+				}
+				e.add(severity, fmt.Sprintf("%s is nearly full: %s of %s are free.", subject, balance.FormatBytes(d.Usable), balance.FormatBytes(d.Total)),
+					"barnabas log-dirs --describe lists the sizes. Lower the retention of large topics, add space, or add a broker and run barnabas cluster rebalance.")
+			}
+		}
+	}
+}
+
+// checkBalance reports what a rebalance would improve, so it never asks for the impossible.
+func (e *exam) checkBalance(context.Context) {
+	if slices.ContainsFunc(e.state.Brokers, func(b balance.Broker) bool { return !b.Live }) ||
+		slices.ContainsFunc(e.state.Partitions, func(p balance.Partition) bool { return p.Moving() }) {
+		e.add(Note, "Not checked while a broker is down or a reassignment runs: racks and balance.", "Run doctor again afterwards.")
+		return
+	}
+	goal := balance.Goal{SizeTolerance: balance.DefaultSizeTolerance}
+	p, err := e.state.Plan(goal)
+	if errors.Is(err, balance.ErrMixedRacks) {
+		e.add(Warning, "Some brokers have a broker.rack and others have none, so replicas cannot be placed by rack.", "Set broker.rack on all brokers.")
+		goal.IgnoreRacks = true
+		p, err = e.state.Plan(goal)
+	}
+	if err != nil {
+		e.skipped("racks and balance", err)
+		return
+	}
+	const rebalance = "barnabas cluster rebalance shows the moves that correct this."
+	var crowded, uneven, misled []string
+	for _, partition := range p.RackRepairs {
+		crowded = append(crowded, fmt.Sprintf("%s (replicas: %v)", partition, partition.Replicas))
+	}
+	for _, b := range p.Brokers {
+		if isUneven(b) {
+			uneven = append(uneven, fmt.Sprintf("broker %d has %s; its share is %s", b.ID, describeLoad(b.Before), describeLoad(b.After)))
+		}
+	}
+	for i := range e.state.Partitions {
+		if p := &e.state.Partitions[i]; p.NeedsElection() {
+			misled = append(misled, p.String())
+		}
+	}
+	e.addList(Warning, crowded, "Partitions that have more replicas in one rack than necessary", rebalance)
+	e.addList(Warning, uneven, "Brokers that hold much more or less than their share", rebalance)
+	e.addList(Note, misled, "Partitions that are not led by their preferred replica",
+		"The controller corrects this within minutes unless auto.leader.rebalance.enable is false; barnabas cluster rebalance does it now.")
+}
+
+// isUneven tolerates a fifth, and the few replicas by which random placement differs.
+func isUneven(b plan.BrokerChange) bool {
+	const countSlack = 5
+	differs := func(is, share, slack int64) bool { return max(is-share, share-is) > max(slack, share/5) }
+	return differs(int64(b.Before.Replicas), int64(b.After.Replicas), countSlack) ||
+		differs(int64(b.Before.Leaders), int64(b.After.Leaders), countSlack) || differs(b.Before.Bytes, b.After.Bytes, balance.SizeSlack)
+}
+
+func describeLoad(l plan.Load) string {
+	return fmt.Sprintf("%d replicas, %d preferred leaders, %s", l.Replicas, l.Leaders, balance.FormatBytes(l.Bytes))
+}
