@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/acls"
+	"barnabas/internal/cli/tools/checkup"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/connectors"
@@ -28,6 +29,7 @@ import (
 	"barnabas/internal/cli/tools/perf"
 	"barnabas/internal/cli/tools/quorum"
 	"barnabas/internal/cli/tools/reassign"
+	"barnabas/internal/cli/tools/rebalance"
 	"barnabas/internal/cli/tools/records"
 	"barnabas/internal/cli/tools/tokens"
 	"barnabas/internal/cli/tools/topics"
@@ -90,7 +92,8 @@ func commands() []command {
 		{"Consumer groups", "groups", "kafka-groups", "list groups of all types; why GROUP: explain its rebalances and lag", waits("groups", groups.Groups)},
 		{"Consumer groups", "streams-application-reset", "kafka-streams-application-reset", "reset a Streams application's offsets and delete its internal topics", waits("streams-application-reset", groups.StreamsReset)},
 		{"Transactions", "transactions", "kafka-transactions", "list, describe and abort transactions; find hanging ones", waits("transactions", transactions.Transactions)},
-		{"Cluster", "cluster", "kafka-cluster", "show the cluster id and endpoints; unregister a node", waits("cluster", cluster.Cluster)},
+		{"Cluster", "doctor", "", "check a cluster and its addresses, and say what to do", waits("doctor", checkup.Doctor)},
+		{"Cluster", "cluster", "kafka-cluster", "rebalance; drain BROKER; show the cluster id and endpoints; unregister a node", clusterCommand},
 		{"Cluster", "broker-api-versions", "kafka-broker-api-versions", "list the API versions that each broker supports", waits("broker-api-versions", cluster.BrokerAPIVersions)},
 		{"Cluster", "features", "kafka-features", "describe and change feature levels", waits("features", features.Features)},
 		{"Cluster", "metadata-quorum", "kafka-metadata-quorum", "describe the controller quorum; add and remove controllers", waits("metadata-quorum", quorum.MetadataQuorum)},
@@ -121,6 +124,15 @@ func waits(name string, f func([]string, tool.IO) int) func(context.Context, []s
 		return exitCode(ctx, f(args, tool.IO{Context: ctx, Stdin: s.Stdin, Progress: line.Set,
 			Stdout: whileWanted{ctx, line.Before(s.Stdout)}, Stderr: whileWanted{ctx, line.Before(s.Stderr)}}))
 	}
+}
+
+// clusterCommand runs rebalance and drain without the progress line, which would overwrite
+// their question. They print their own progress, and a last message when they are stopped.
+func clusterCommand(ctx context.Context, args []string, s Streams) int {
+	if len(args) > 0 && slices.Contains(rebalance.Commands(), args[0]) {
+		return direct(rebalance.Run)(ctx, args, s)
+	}
+	return waits("cluster", cluster.Cluster)(ctx, args, s)
 }
 
 // whileWanted drops what is written after the end of its context.

@@ -52,12 +52,12 @@ func TestFlagsAreApaches(t *testing.T) {
 		}
 	}
 	for _, c := range completions() {
-		if slices.Contains([]string{"server", "dev", "secure", "completion", "schema-registry", "rest-proxy", "console", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect"}, c.Name) {
+		if slices.Contains([]string{"server", "dev", "doctor", "secure", "completion", "schema-registry", "rest-proxy", "console", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect"}, c.Name) {
 			continue
 		}
 		compare(c.Name, c)
 		for _, sub := range c.Commands {
-			if sub.Name == "why" {
+			if slices.Contains([]string{"why", "rebalance", "drain"}, sub.Name) {
 				continue // a command that Apache's tools do not have
 			}
 			compare(c.Name+" "+sub.Name, sub)

@@ -5,6 +5,7 @@ import (
 	"barnabas/internal/cli/completion"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tools/acls"
+	"barnabas/internal/cli/tools/checkup"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/connectors"
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/cli/tools/perf"
 	"barnabas/internal/cli/tools/quorum"
 	"barnabas/internal/cli/tools/reassign"
+	"barnabas/internal/cli/tools/rebalance"
 	"barnabas/internal/cli/tools/records"
 	"barnabas/internal/cli/tools/tokens"
 	"barnabas/internal/cli/tools/topics"
@@ -32,7 +34,7 @@ func Completion() map[string]completion.Command {
 		"log-dirs": cluster.LogDirsOptions(), "broker-api-versions": cluster.BrokerAPIVersionsOptions(), "consumer-perf-test": perf.ConsumerOptions(),
 		"e2e-latency": perf.E2ELatencyOptions(), "reassign-partitions": reassign.ReassignOptions(), "leader-election": reassign.LeaderElectionOptions(),
 		"replica-verification": reassign.ReplicaVerificationOptions(), "streams-application-reset": groups.StreamsResetOptions(),
-		"delegation-tokens": tokens.Options(),
+		"delegation-tokens": tokens.Options(), "doctor": checkup.Options(),
 	} {
 		out[name] = completion.OfSet(set)
 	}
@@ -47,6 +49,12 @@ func Completion() map[string]completion.Command {
 		why.Name = "why"
 		c.Commands = append(c.Commands, why)
 		out[name] = c
+	}
+	for _, name := range rebalance.Commands() {
+		c, sub := out["cluster"], completion.OfSet(rebalance.Options(name))
+		sub.Name = name
+		c.Commands = append(c.Commands, sub)
+		out["cluster"] = c
 	}
 	connect := completion.OfSet(connectors.Options())
 	for _, name := range connectors.Commands() {

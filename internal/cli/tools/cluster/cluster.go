@@ -58,7 +58,7 @@ const (
 	helpFenced          = "  --include-fenced-brokers\n                        also list fenced brokers; needs --bootstrap-server\n"
 	helpClusterCommands = `
 
-Describes a cluster and unregisters nodes.
+Describes and balances a cluster, and unregisters nodes.
 
 commands:
   cluster-id            print the id of the cluster
@@ -67,6 +67,8 @@ commands:
                         unregister a controller that has been removed
   list-endpoints        list the nodes and their endpoints
   api-versions          list the API versions that each node supports
+  rebalance             even out replicas, bytes and leaders
+  drain BROKER          move all replicas off a broker
 `
 )
 

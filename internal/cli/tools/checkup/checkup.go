@@ -1,0 +1,114 @@
+package checkup
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/credentials/tlsconfig"
+	"barnabas/internal/doctor"
+)
+
+// The exit codes. A mistake on the command line is 1, as for every tool.
+const (
+	exitWarning  = 2
+	exitCritical = 3
+)
+
+// Options returns the options of doctor.
+func Options() *options.Set {
+	set := options.New(
+		options.Option{Name: "bootstrap-server", Argument: options.Required, Value: "server to connect to", Help: "REQUIRED: Brokers to connect to, as host:port, separated by commas."},
+		options.Option{Name: "command-config", Argument: options.Required, Value: "command config property file", Help: "Properties for the admin client."},
+		options.Option{Name: "admin-config", Argument: options.Required, Value: "file",
+			Help: "Properties for admin listeners: basic.auth.user.info=USER:PASSWORD, and ssl.* keys, any of which selects HTTPS."},
+		options.Option{Name: "timeout", Argument: options.Required, Value: "ms", Default: "10000", Help: "The time for each connection and request."},
+		options.Option{Name: "json", Help: "The same as -o json."},
+		tool.OutputOption,
+	)
+	set.About = "Usage: barnabas doctor --bootstrap-server HOST:PORT [--json]\n\n" +
+		"Dials every advertised address, checks the cluster, and says what to do. It changes nothing.\n" +
+		"The exit code is 0 for a healthy cluster, 2 for warnings, and 3 for critical problems."
+	return set
+}
+
+// Doctor runs the command.
+func Doctor(args []string, o tool.IO) int {
+	set := Options()
+	if done, exit := tool.Parse(set, args, o, ""); done {
+		return exit
+	}
+	asJSON, formatErr := tool.WantsJSON(set.Get("o"), set.Has("o"))
+	timeout, err := tool.MillisecondsOption(set, "timeout")
+	if err == nil && timeout == 0 {
+		err = errors.New("--timeout must be positive")
+	} else if len(set.Rest()) > 0 {
+		err = fmt.Errorf("unexpected argument %q", set.Rest()[0])
+	}
+	if err := errors.Join(err, formatErr, tool.MissingArgument(set, "bootstrap-server")); err != nil {
+		return tool.UsageExit(set, o, err)
+	}
+	settings := doctor.Options{Timeout: timeout}
+	if err := readAccess(set, &settings); err != nil {
+		return tool.Exit(o, err)
+	}
+	a, err := tool.NewAdmin(o, tool.TargetOf(set))
+	if err != nil {
+		return tool.Exit(o, err)
+	}
+	defer a.Done()
+	o.Progressf("checking the cluster")
+	report := doctor.Run(o.Context, a.Conn, settings)
+	if !asJSON && !set.Has("json") {
+		printReport(o, report)
+	} else if err := tool.PrintJSON(o, report); err != nil {
+		return tool.Exit(o, err)
+	}
+	return map[doctor.Severity]int{doctor.Warning: exitWarning, doctor.Critical: exitCritical}[report.Status]
+}
+
+func readAccess(set *options.Set, settings *doctor.Options) error {
+	client, err := tool.ReadProperties(set.Get("command-config"), nil)
+	if err != nil {
+		return err
+	}
+	admin, err := tool.ReadProperties(set.Get("admin-config"), nil)
+	if err != nil {
+		return fmt.Errorf("--admin-config: %w", err)
+	}
+	settings.SecurityProtocol, settings.AdminLogin = strings.TrimSpace(client["security.protocol"]), admin["basic.auth.user.info"]
+	for key := range admin {
+		if strings.HasPrefix(key, "ssl.") {
+			loaded, err := tlsconfig.Load(admin)
+			if err != nil {
+				return fmt.Errorf("--admin-config: %w", err)
+			}
+			settings.AdminTLS = loaded.Client
+			break
+		}
+	}
+	return nil
+}
+
+func printReport(o tool.IO, r *doctor.Report) {
+	if r.ClusterID != "" {
+		o.Printf("Cluster %s. Brokers: %d. Partitions: %d. Addresses dialed: %d.\n", tool.Printable(r.ClusterID), r.Brokers, r.Partitions, r.Addresses)
+	}
+	o.Printf("Checks: %s.\n\n", strings.Join(r.Checks, ", "))
+	counts := map[doctor.Severity]int{}
+	for _, f := range r.Findings {
+		counts[f.Severity]++
+		o.Printf("%s %s: %s\n", strings.ToUpper(string(f.Severity)), f.Check, tool.Printable(f.Problem))
+		for _, example := range f.Examples {
+			o.Printf("    %s\n", tool.Printable(example))
+		}
+		o.Printf("  What to do: %s\n\n", tool.Printable(f.Action))
+	}
+	if r.Status == doctor.OK {
+		o.Printf("No problems found.\n")
+	} else {
+		o.Printf("Critical problems: %d. Warnings: %d.\n", counts[doctor.Critical], counts[doctor.Warning])
+	}
+}
