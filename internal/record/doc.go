@@ -41,5 +41,5 @@
 //	builder.go   Builder
 //	control.go   control records
 //	codec.go     codecs; gzip.go, snappy.go, lz4.go (xxh32.go), zstd.go: their streams
-//	validate.go  what a leader checks before it appends
+//	validate.go  what a leader checks before it appends; validate_plain.go: its usual case
 package record

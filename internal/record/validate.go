@@ -265,8 +265,22 @@ func (o *ValidateOptions) appendTime() kafka.TimestampMs {
 	return kafka.NoTimestamp
 }
 
+// outOfRange says whether a producer's timestamp is too old or too far ahead.
+func (o *ValidateOptions) outOfRange(timestamp kafka.TimestampMs) bool {
+	age := o.Now - timestamp
+	return age > o.TimestampBeforeMaxMs || -age > o.TimestampAfterMaxMs
+}
+
 // walk goes over the records where they are.
 func (v *validator) walk() *Refusal {
+	if v.acceptPlain() {
+		return nil
+	}
+	return v.walkAny()
+}
+
+// walkAny is walk for any batch.
+func (v *validator) walkAny() *Refusal {
 	w := &v.walker
 	w.Reset(v.batch)
 	for i := int32(0); w.Next(); i++ {
@@ -287,7 +301,7 @@ func (v *validator) checkRecord(i int32, offset kafka.Offset, timestamp kafka.Ti
 		return
 	}
 	if o.TimestampType == CreateTime && timestamp != kafka.NoTimestamp {
-		if age := o.Now - timestamp; age > o.TimestampBeforeMaxMs || -age > o.TimestampAfterMaxMs {
+		if o.outOfRange(timestamp) {
 			v.timeError(i, fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
 				timestamp, offset, o.Now-o.TimestampBeforeMaxMs, o.Now+o.TimestampAfterMaxMs))
 			return
