@@ -31,7 +31,7 @@ type sessionState struct {
 type slotState struct {
 	partition *Partition // nil: not found yet
 	watch     purgatory.Watch
-	tail      commitlog.Position // where the last answer ended, if at the end of the log
+	tail      commitlog.Position // where the next read probably begins
 	report    followerReport
 }
 

@@ -50,7 +50,8 @@ type Slice struct {
 	FirstSize   int
 	// Segment is the base offset of the segment.
 	Segment kafka.Offset
-	// End is where the reader will go on if the slice reaches UpTo or was trimmed; else zero.
+	// End is where the reader will go on if the slice reaches UpTo or was trimmed. If the slice has
+	// little more than one batch, it is a guess; else zero.
 	End Position
 }
 
@@ -120,6 +121,9 @@ func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, foun
 	}
 	if atEnd && first.pos+slice.Length == limit {
 		slice.End = Position{segment: v.segment, Position: limit, Offset: r.UpTo}
+	} else if size := int64(first.size); size <= slice.Length && slice.Length < 2*size {
+		// The next batch is probably cut, so the reader will ask for it.
+		slice.End = Position{segment: v.segment, Position: first.pos + size, Offset: first.last + 1}
 	}
 	if r.TrimLast && first.pos+slice.Length < limit {
 		v.trimLast(f, first, &slice)
