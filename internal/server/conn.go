@@ -172,6 +172,8 @@ func newConn(s *Server, l *listener, t transport, clientIP netip.Addr) *Conn {
 // serve is the connection's goroutine.
 func (c *Conn) serve() {
 	defer c.reportPanic()
+	c.server.awake.Add(1)
+	defer c.server.awake.Add(-1)
 	if !c.loop() {
 		c.finish()
 	}

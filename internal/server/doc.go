@@ -20,7 +20,8 @@
 // one per connection, until the queue is written.
 //
 // A connection that has been quiet for a second lets its goroutine go; a sentinel
-// watches the sockets of such connections and starts a new one.
+// watches the sockets of such connections and starts a new one. In a crowd of
+// connections, new ones do so at once.
 //
 // # Authentication
 //
@@ -100,6 +101,7 @@
 //	sleep.go      connections without a goroutine; sentinel_linux.go, sentinel_other.go
 //	transport.go  transport: what a connection needs from a socket
 //	tcp.go        the plain one; tcp_linux.go, tcp_other.go
+//	socket_raw.go, socket_plain.go  its system calls
 //	tls.go        the one with TLS; tls_guard.go bounds its memory before authentication
 //	authentication.go  who a client is, and what it may send before that is known
 //	sasl.go       SaslHandshake, SaslAuthenticate and re-authentication

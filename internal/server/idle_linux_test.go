@@ -180,3 +180,20 @@ func TestSleepAndWorkInTurn(t *testing.T) {
 	mu.Unlock()
 	eventually(t, "all are gone", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
 }
+
+func TestNewConnectionsInACrowdSleepAtOnce(t *testing.T) {
+	const connections = 3 * crowd
+	s := start(t, echoAll, func(o *Options) { o.sleepAfter = time.Hour })
+	for range connections - 1 {
+		fd := rawClient(t, s, frame(1, metadata()))
+		defer func() { _ = unix.Close(fd) }()
+	}
+	c := s.dial(t)
+	eventually(t, "all but the first ones sleep", func() bool { return asleep(s) >= connections-crowd })
+	for i := range int32(2 * youngReads) {
+		c.send(frame(i, metadata()))
+		if id, _ := c.receive(); id != i {
+			t.Fatalf("response to %d, want %d", id, i)
+		}
+	}
+}

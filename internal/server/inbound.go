@@ -24,8 +24,10 @@ type inbound struct {
 	r, w    int             // buffer[r:w] is unread
 	stash   []byte          // instead of a buffer: few bytes that wait, charged with their length
 	drain   int             // size of the next buffer
+	peak    int             // the most that the buffer has held since the socket was last empty
 	largest int             // the last frame that was larger, with its length
 	arrived time.Time
+	left    bool // leaves has said true since the last bytes arrived
 }
 
 // pending is what was read and is not yet a request.
@@ -78,7 +80,7 @@ func (in *inbound) pass(frame []byte) {
 // filled notes n bytes more. A read that took all the room asks for larger ones.
 func (in *inbound) filled(n int, at time.Time) {
 	in.w += n
-	in.arrived = at
+	in.arrived, in.peak, in.left = at, max(in.peak, in.w), false
 	if in.w == len(in.buffer.Bytes()) && in.frameSize() <= firstRead {
 		in.drain = min(2*in.drain, max(firstRead, in.conn.server.options.DrainOnceBytes))
 	}
@@ -150,9 +152,10 @@ func (in *inbound) idle() {
 	}
 	pending := in.pending()
 	have := int64(len(in.buffer.Bytes()))
-	if in.w < in.drain/4 {
+	if 0 < in.peak && in.peak < in.drain/4 {
 		in.drain = max(firstRead, in.drain/2)
 	}
+	in.peak = 0
 	switch keep := int64(len(pending)); {
 	case keep == 0:
 		in.drop()

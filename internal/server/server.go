@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/base/budget"
@@ -28,6 +29,7 @@ type Server struct {
 	closing   chan struct{}  // closed when the server stops accepting
 	running   sync.WaitGroup // connections, and goroutines that are not theirs
 	sentinel  *sentinel      // nil where there is none
+	awake     atomic.Int32   // connections that have a goroutine
 
 	expectations [kmsg.MaxKey + 1]expectation // by key of a request
 

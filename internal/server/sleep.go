@@ -14,6 +14,24 @@ import (
 // A sleeping connection counts as parked, has no request and no answer, and
 // whoever takes the mark asleep away owns what its goroutine owned.
 
+// When many clients connect at once, waiting for the janitor would take a stack for each. So with
+// more than crowd goroutines, a connection sleeps as soon as its socket is empty, until it has
+// shown with youngReads reads that it is busy.
+const (
+	crowd      = 128
+	youngReads = 16
+)
+
+// leaves implements lender. It says true once for each arrival, since trySleep may fail.
+func (in *inbound) leaves() bool {
+	c := in.conn
+	if c.drain >= youngReads || in.left || c.server.sentinel == nil || c.server.awake.Load() <= crowd {
+		return false
+	}
+	in.left = true
+	return true
+}
+
 // trySleep lets the connection sleep, if nothing is going on; then the goroutine
 // must end without another look at the connection.
 func (c *Conn) trySleep() bool {

@@ -88,13 +88,15 @@ func (t *tcp) tryRead(fd uintptr) bool {
 		return true
 	}
 	for {
-		n, err := unix.Read(int(fd), buf)
+		n, err := readSocket(int(fd), buf)
 		switch {
 		case err == unix.EINTR:
 			continue
 		case err == unix.EAGAIN:
-			t.lender.idle()
-			return false
+			if t.lender.idle(); !t.lender.leaves() {
+				return false
+			}
+			t.readErr = errInterrupted
 		case err != nil:
 			t.readErr = err
 		case n == 0:
@@ -161,7 +163,7 @@ func (t *tcp) writeOnce(fd int) (int64, error) {
 	var n int
 	var err error
 	if len(t.bufs) == 1 {
-		n, err = unix.SendmsgN(fd, t.bufs[0], nil, nil, t.flags)
+		n, err = writeSocket(fd, t.bufs[0], t.flags)
 	} else {
 		n, err = unix.SendmsgBuffers(fd, t.bufs, nil, nil, t.flags)
 	}

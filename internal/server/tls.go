@@ -204,7 +204,10 @@ func (t *tlsTransport) open(fd int) bool {
 		switch {
 		case err == errWouldBlock:
 			if t.buffered = false; t.readN == 0 && fd >= 0 {
-				t.lender.idle()
+				if t.lender.idle(); t.lender.leaves() {
+					t.readErr = errInterrupted
+					return true
+				}
 			}
 			return t.readN > 0
 		case err != nil && t.readN > 0:

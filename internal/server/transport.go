@@ -18,6 +18,8 @@ type lender interface {
 	lend() []byte
 	// idle is called when nothing can be read at present.
 	idle()
+	// leaves is asked after idle. If true, the read ends with errInterrupted instead of waiting.
+	leaves() bool
 }
 
 // patience says whether a call may wait for the client.
