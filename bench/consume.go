@@ -11,7 +11,7 @@ type consumeLoad struct {
 	fetch  int
 	goal   table.Goal // for CPU per GB
 	secure bool
-	floor  bool // compare with the bare server too
+	floor  floor
 }
 
 func (c consumeLoad) run(s *side) (outcome, error) {

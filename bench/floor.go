@@ -25,6 +25,15 @@ const bareVariable = "BENCH_BARE_SERVER"
 // the machine's speed drifts by more than they differ.
 const turns = 10
 
+// floor says whether a workload also runs on the bare server, and with which Fetch responses.
+type floor string
+
+const (
+	noFloor       floor = ""
+	leastFloor    floor = "least"
+	completeFloor floor = "complete"
+)
+
 var nearBare = table.Goal{RatioAtMost: 1.3}
 
 func serveBare(dir string) error {
@@ -33,7 +42,7 @@ func serveBare(dir string) error {
 		return err
 	}
 	fmt.Println(l.Addr())
-	return bare.Serve(l, dir)
+	return bare.Serve(l, dir, floor(os.Args[1]) == completeFloor)
 }
 
 // bareServer is a process of package bare.
@@ -42,12 +51,12 @@ type bareServer struct {
 	process      *exec.Cmd
 }
 
-func (s *side) startBare() (*bareServer, error) {
+func (s *side) startBare(kind floor) (*bareServer, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	b := &bareServer{process: exec.Command(self)}
+	b := &bareServer{process: exec.Command(self, string(kind))}
 	if b.dir, err = os.MkdirTemp(s.root, "bare-"); err != nil {
 		return nil, err
 	}
@@ -83,16 +92,16 @@ type target struct {
 // preparer warms a server up and returns one turn of the load.
 type preparer func(target) (turn func() (load.Result, error), err error)
 
-// measureInTurns measures a load on n. If floor is set and n is Barnabas, the bare server
+// measureInTurns measures a load on n. If there is a floor and n is Barnabas, the bare server
 // runs the same load in between, and bareCost is its CPU seconds per GB.
-func (s *side) measureInTurns(n *kit.Node, floor bool, prepare preparer) (total load.Result, cost proc.Cost, bareCost float64, err error) {
+func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total load.Result, cost proc.Cost, bareCost float64, err error) {
 	turn, err := prepare(target{n.Address(), func() (load.Topic, error) {
 		return load.CreateTopic(n.Address(), s.topicName(), connections, nil)
 	}})
 	if err != nil {
 		return total, cost, 0, err
 	}
-	if !floor || !s.ours {
+	if kind == noFloor || !s.ours {
 		total, cost, err = measure(s, n, func() (sum load.Result, err error) {
 			for i := 0; i < turns && err == nil; i++ {
 				err = addTurn(&sum, turn)
@@ -101,7 +110,7 @@ func (s *side) measureInTurns(n *kit.Node, floor bool, prepare preparer) (total 
 		})
 		return total, cost, 0, err
 	}
-	b, err := s.startBare()
+	b, err := s.startBare(kind)
 	if err != nil {
 		return total, cost, 0, err
 	}

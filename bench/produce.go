@@ -24,7 +24,7 @@ type produceLoad struct {
 	acks   int16
 	goal   table.Goal // for CPU per GB
 	secure bool
-	floor  bool // compare with the bare server too
+	floor  floor
 }
 
 // run warms the server up with the same load on another topic, then measures.

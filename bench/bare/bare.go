@@ -5,7 +5,8 @@
 // pwritev and sends prepared responses with one write. For Fetch it sends a prepared header and
 // calls sendfile. It decodes only the first request of a connection and expects the others to have
 // the same layout. It has no index, no limits and no errors, and its Fetch responses lack their last
-// three bytes, which would take another system call.
+// three bytes, which would take another system call. To measure what they cost, it can also send
+// complete responses, with pread and one write; no way with sendfile was cheaper at 16 KiB.
 package bare
 
 import (
@@ -31,13 +32,15 @@ type partition struct {
 
 type server struct {
 	dir        string
+	complete   bool
 	mu         sync.Mutex
 	partitions map[string]*partition
 }
 
-// Serve serves the listener with files in dir until a connection fails.
-func Serve(l net.Listener, dir string) error {
-	s := &server{dir: dir, partitions: map[string]*partition{}}
+// Serve serves the listener with files in dir until a connection fails. complete asks for
+// complete Fetch responses.
+func Serve(l net.Listener, dir string, complete bool) error {
+	s := &server{dir: dir, complete: complete, partitions: map[string]*partition{}}
 	failed := make(chan error, 1)
 	for {
 		c, err := l.Accept()

@@ -10,14 +10,14 @@ import (
 )
 
 func TestLoadsReadWhatTheyWrote(t *testing.T) {
-	for _, size := range []int{16 << 10, 1 << 20} {
+	for i, size := range []int{16 << 10, 16 << 10, 1 << 20} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = l.Close() })
 		dir := t.TempDir()
-		go func() { _ = Serve(l, dir) }()
+		go func() { _ = Serve(l, dir, i == 1) }()
 		topic := load.Topic{ID: [16]byte{0: 7, 15: 9}, Partitions: 1}
 		written, err := load.Produce{Address: l.Addr().String(), Topic: topic, Connections: 1, InFlight: 5, Requests: 20,
 			BatchBytes: size, RecordBytes: 100, Acks: 1}.Run()

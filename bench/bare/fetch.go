@@ -32,20 +32,37 @@ func (s *server) fetch(c *net.TCPConn, first *kmsg.FetchRequest, request []byte)
 		return err
 	}
 	out := &sender{file: int(p.file.Fd())}
-	send := out.send
+	send, whole := out.send, make([]byte, 0, int(most)+2*len(header))
 	for {
 		out.position = int64(binary.BigEndian.Uint64(request[offsetAt:])) / p.batchCount * p.batch
 		out.left = min(most, p.size-out.position)
 		header = binary.AppendUvarint(header[:fixed], uint64(out.left+1))
-		binary.BigEndian.PutUint32(header, uint32(int64(len(header))-4+out.left))
-		out.header = header
-		if err := errors.Join(raw.Write(send), out.err); err != nil {
+		if s.complete {
+			whole = append(whole[:0], header...)[:len(header)+int(out.left)+trailer]
+			err = p.sendWhole(c, whole, len(header), out.position)
+		} else {
+			binary.BigEndian.PutUint32(header, uint32(int64(len(header))-4+out.left))
+			out.header = header
+			err = errors.Join(raw.Write(send), out.err)
+		}
+		if err != nil {
 			return err
 		}
 		if _, err := io.ReadFull(c, request); err != nil {
 			return err
 		}
 	}
+}
+
+// sendWhole completes a response that has its header, and sends it with one write.
+func (p *partition) sendWhole(c net.Conn, response []byte, header int, position int64) error {
+	binary.BigEndian.PutUint32(response, uint32(len(response)-4))
+	clear(response[len(response)-trailer:])
+	if _, err := p.file.ReadAt(response[header:len(response)-trailer], position); err != nil {
+		return err
+	}
+	_, err := c.Write(response)
+	return err
 }
 
 // sender is a response on its way: a header, then a range of a file.
