@@ -36,6 +36,8 @@
 //	os.go        the real file system
 //	os_linux.go  what only Linux has: pwritev, fdatasync, fallocate
 //	os_other.go  the same by slower means
+//	volume.go    Volume: one sync for a whole file system
+//	volume_linux.go  the same with syncfs
 //	shared.go    Shared and Slot: files that are held and shared
 //	cache.go     Cache: the bound on open files
 //	mem.go       Mem: the file system in memory
