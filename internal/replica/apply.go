@@ -2,6 +2,7 @@ package replica
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -121,7 +122,13 @@ type change struct {
 // one.
 const atOnce = 32
 
-func (m *Manager) inParallel(n int, do func(i int)) {
+// busyWorkers is atOnce for work that rarely waits for the disk. More threads than processors
+// only contend for the kernel's lock on the log directory.
+func busyWorkers() int { return min(atOnce, runtime.GOMAXPROCS(0)) }
+
+func (m *Manager) inParallel(n int, do func(i int)) { m.onWorkers(atOnce, n, do) }
+
+func (m *Manager) onWorkers(limit, n int, do func(i int)) {
 	if n <= 1 || m.env.scheduler != nil {
 		for i := range n {
 			do(i)
@@ -130,7 +137,7 @@ func (m *Manager) inParallel(n int, do func(i int)) {
 	}
 	var next atomic.Int64
 	var workers sync.WaitGroup
-	for range min(n, atOnce) {
+	for range min(n, limit) {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
 				do(int(i))

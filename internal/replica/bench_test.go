@@ -41,6 +41,9 @@ func (r rooted) SetModTime(path string, at time.Time) error {
 	return r.OS.SetModTime(r.root+path, at)
 }
 func (r rooted) SyncDir(path string) error { return r.OS.SyncDir(r.root + path) }
+func (r rooted) OpenVolume(dir string) (vfs.Volume, error) {
+	return vfs.OpenVolume(r.OS, r.root+dir)
+}
 
 // batch16K is a batch of 16 KB of 100-byte records.
 func batch16K(o record.BatchOptions) []byte {

@@ -19,9 +19,6 @@ import (
 // directory's gate, so that reads get through while the disk syncs.
 const flushesAtOnce = 32
 
-// topicIDsAtOnce bounds the partition.metadata files being written in one log directory.
-const topicIDsAtOnce = 16
-
 // Dir is one log directory, with the goroutines that sync its logs.
 type Dir struct {
 	*logmanager.Dir
@@ -38,7 +35,7 @@ func (m *Manager) openDirs() error {
 	m.startCheck.done, m.startCheck.pending = make(chan struct{}), map[*Partition]bool{}
 	var dirs []*logmanager.Dir
 	for _, o := range m.opts.Dirs {
-		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce, m.env.scheduler), topicIDs: newExecutor(topicIDsAtOnce, m.env.scheduler)}
+		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce, m.env.scheduler), topicIDs: newExecutor(1, m.env.scheduler)}
 		d.Dir = logmanager.New(logmanager.Options{
 			Path: o.Path, ID: o.ID, Failed: o.Failed, Sequential: m.env.scheduler != nil,
 			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow},

@@ -317,13 +317,11 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	}
 	// A few replicas share their syncs. Many would keep the metadata waiting for the disk.
 	many := len(replicas) > atOnce
-	m.inParallel(len(replicas), func(i int) {
-		if many {
-			m.create(replicas[i].part, (*Dir).createDeferred)
-		} else {
-			m.create(replicas[i].part, (*Dir).Create)
-		}
-	})
+	if many {
+		m.onWorkers(busyWorkers(), len(replicas), func(i int) { m.create(replicas[i].part, (*Dir).createDeferred) })
+	} else {
+		m.inParallel(len(replicas), func(i int) { m.create(replicas[i].part, (*Dir).Create) })
+	}
 	for _, d := range m.dirs {
 		if d.Online() {
 			// The names of the new folders.
@@ -334,10 +332,23 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 	}
 	for _, r := range replicas {
 		m.tellDirectory(r.part, r.reg, img)
-		if d := r.part.role.Load().dir; many && d != nil {
-			d.topicIDs.submit(workers.Func(func() { d.WriteTopicID(r.part.storedIn(d)) }))
+	}
+	if many {
+		for _, d := range m.dirs {
+			d.writeTopicIDsLater(replicas)
 		}
 	}
+}
+
+// writeTopicIDsLater completes createDeferred for the new replicas of d.
+func (d *Dir) writeTopicIDsLater(replicas []newReplica) {
+	var here []logmanager.Replica
+	for _, r := range replicas {
+		if r.part.role.Load().dir == d {
+			here = append(here, r.part.storedIn(d))
+		}
+	}
+	d.topicIDs.submit(workers.Func(func() { d.WriteTopicIDs(here...) }))
 }
 
 // createDeferred creates a log without a sync. Its partition.metadata follows in the

@@ -36,6 +36,7 @@
 //  9. The epoch file may lack epochs that begin at or above the checkpointed recovery
 //     point, which recovery finds in the batches. It never has an epoch that is newer
 //     than a batch at or above that epoch's start offset.
+//  10. partition.metadata is durable before the log first changes (Options.TopicID).
 //
 // An idle log costs no descriptor and three objects that the garbage collector
 // looks at: Log, Snapshot and one segment.
@@ -62,6 +63,7 @@
 //	active.go           the active segment; the rules for indexes and rolls
 //	roll.go             a new segment
 //	flush.go            flush, checkpoint, close
+//	batched_sync.go     closing and partition.metadata in steps, for many logs at once
 //	truncate.go         truncation; Garbage
 //	retention.go        which old segments go
 //	sealed.go           sealed segments as a cleaning sees them

@@ -1,7 +1,6 @@
 package commitlog
 
 import (
-	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -30,12 +29,24 @@ const (
 var segmentSuffixes = [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix}
 
 // fileName is the name of a file that belongs to an offset.
-func fileName(base kafka.Offset, suffix string) string { return fmt.Sprintf("%020d", base) + suffix }
+func fileName(base kafka.Offset, suffix string) string {
+	digits := paddedOffset(base)
+	return string(digits[:]) + suffix
+}
+
+// paddedOffset formats an offset, which is not negative, with leading zeros.
+func paddedOffset(o kafka.Offset) (digits [20]byte) {
+	for i, rest := len(digits)-1, uint64(o); i >= 0; i, rest = i-1, rest/10 {
+		digits[i] = '0' + byte(rest%10)
+	}
+	return digits
+}
 
 func joinPath(dir, name string) string { return dir + string(filepath.Separator) + name }
 
 func filePath(dir string, base kafka.Offset, suffix string) string {
-	return joinPath(dir, fileName(base, suffix))
+	digits := paddedOffset(base)
+	return dir + string(filepath.Separator) + string(digits[:]) + suffix
 }
 
 // parseName splits a file name into offset and suffix. ok is false for names that

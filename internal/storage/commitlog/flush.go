@@ -207,7 +207,7 @@ func (l *Log) close() error {
 	if err := l.WriteTopicID(); err != nil {
 		return err
 	}
-	if !l.dirty && !l.epochsDirty && l.producers.mapEnd <= l.producers.snapEnd {
+	if !l.NeedsClose() {
 		return nil
 	}
 	if err := l.act.finish(l.env, l.dir, l.active()); err != nil {

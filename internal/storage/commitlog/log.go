@@ -51,7 +51,7 @@ type Log struct {
 	failed       error        // why the log takes no more calls
 	held, hidden bool         // between Hold and Publish; something has changed since
 
-	unwrittenID *kafka.UUID // the topic id, as long as partition.metadata is not durable
+	unwrittenID *unwrittenID // nil once partition.metadata is durable
 
 	first [1]*segment // what segments is at first: one object less per idle log
 }

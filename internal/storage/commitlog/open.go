@@ -17,8 +17,8 @@ import (
 func Open(o Options) (*Log, OpenReport, error) {
 	l := &Log{env: o.Env, dir: o.Dir, start: o.LogStart, recoveryPoint: o.RecoveryPoint}
 	l.config.Store(o.Config)
-	if id := o.TopicID; !id.IsZero() {
-		l.unwrittenID = &id
+	if !o.TopicID.IsZero() {
+		l.unwrittenID = &unwrittenID{content: encodePartitionMetadata(o.TopicID)}
 	}
 	ld := loader{Log: l, o: o}
 	if err := ld.load(); err != nil {

@@ -16,7 +16,11 @@ const partitionMetadataName = "partition.metadata"
 // WritePartitionMetadata writes the topic id into a replica's folder. It is done
 // before the first append.
 func WritePartitionMetadata(fsys vfs.FS, dir string, topicID kafka.UUID) error {
-	return vfs.WriteFileAtomic(fsys, joinPath(dir, partitionMetadataName), fmt.Appendf(nil, "version: 0\ntopic_id: %s", topicID))
+	return vfs.WriteFileAtomic(fsys, joinPath(dir, partitionMetadataName), encodePartitionMetadata(topicID))
+}
+
+func encodePartitionMetadata(topicID kafka.UUID) []byte {
+	return []byte("version: 0\ntopic_id: " + topicID.String())
 }
 
 // WriteTopicID writes the partition.metadata that Options.TopicID left for later. It does
@@ -25,7 +29,8 @@ func (l *Log) WriteTopicID() error {
 	if l.failed != nil || l.unwrittenID == nil {
 		return l.failed
 	}
-	err := WritePartitionMetadata(l.env.FS, l.dir, *l.unwrittenID)
+	l.unwrittenID.steps = 0 // the temporary file of StepTopicID is replaced
+	err := vfs.WriteFileAtomic(l.env.FS, joinPath(l.dir, partitionMetadataName), l.unwrittenID.content)
 	switch {
 	case err == nil:
 		l.unwrittenID = nil

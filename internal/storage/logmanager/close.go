@@ -1,7 +1,7 @@
 package logmanager
 
 import (
-	"sync"
+	"errors"
 
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
@@ -45,63 +45,59 @@ func (d *Dir) Close(epoch kafka.BrokerEpoch) {
 	d.files.beginCollecting()
 	d.logsClosed = true
 	d.checkpointMu.Unlock()
-	partitions := d.List()
-	queue := make(chan Replica, len(partitions))
-	for _, p := range partitions {
-		queue <- p
-	}
-	close(queue)
-	points := newOffsets()
-	closeQueued := func() {
-		for p := range queue {
-			d.closeLog(p, points)
-		}
-	}
-	var workers sync.WaitGroup
-	for range max(closesAtOnce, d.config().Logs.RecoveryThreadsPerDataDir) {
-		if d.opts.Sequential {
-			closeQueued()
-		} else {
-			workers.Go(closeQueued)
-		}
-	}
-	workers.Wait()
-	d.keep("checkpoint recovery points", func() error { return d.writeCheckpoint(logdir.RecoveryPoints, points.recovery) })
-	d.keep("checkpoint log starts", func() error { return d.writeCheckpoint(logdir.LogStartOffsets, points.logStart) })
+	recovery, logStart := d.closeLogs()
+	d.keep("checkpoint recovery points", func() error { return d.writeCheckpoint(logdir.RecoveryPoints, recovery) })
+	d.keep("checkpoint log starts", func() error { return d.writeCheckpoint(logdir.LogStartOffsets, logStart) })
 	if d.allOpened() && !d.unkept.Load() {
 		d.keep("mark a clean shutdown", func() error { return logdir.WriteCleanShutdown(d.fs, d.path, epoch) })
 	}
 }
 
-// offsets are what closed logs leave for the checkpoints.
-type offsets struct {
-	mu                 sync.Mutex
-	recovery, logStart map[kafka.TopicPartition]kafka.Offset // guarded by mu
+// stoppedLog is the log of a replica that no longer serves.
+type stoppedLog struct {
+	tp      kafka.TopicPartition
+	log     *commitlog.Log
+	flushed kafka.Offset // below it the log was synced before it was closed
 }
 
-func newOffsets() *offsets {
-	return &offsets{recovery: map[kafka.TopicPartition]kafka.Offset{}, logStart: map[kafka.TopicPartition]kafka.Offset{}}
-}
-
-func (d *Dir) closeLog(p Replica, points *offsets) {
-	log, flushed := p.Stop()
-	if log == nil {
-		return
+// closeLogs closes all logs and returns what they leave for the checkpoints.
+func (d *Dir) closeLogs() (recovery, logStart offsetMap) {
+	var logs []stoppedLog
+	changed := 0
+	for _, p := range d.List() {
+		if log, flushed := p.Stop(); log != nil {
+			logs = append(logs, stoppedLog{p.TopicPartition(), log, flushed})
+			if log.NeedsClose() {
+				changed++
+			}
+		}
 	}
-	tp := p.TopicPartition()
-	snap := log.Snapshot()
-	d.keep("close "+tp.String(), log.Close)
-	if !d.Online() {
-		return
+	forEach := func(do func(*commitlog.Log) error) {
+		d.each(len(logs), max(closesAtOnce, d.config().Logs.RecoveryThreadsPerDataDir), func(i int) {
+			d.keep("close "+logs[i].tp.String(), func() error { return do(logs[i].log) })
+		})
 	}
-	recovery := snap.LogEnd()
-	if log.Err() != commitlog.ErrClosed {
-		recovery = flushed // there was no space to close it
+	err := d.inSteps(changed, func(step int) bool {
+		forEach(func(l *commitlog.Log) error { return l.StepClose(step) })
+		return d.Online()
+	})
+	if errors.Is(err, vfs.ErrUnsupported) {
+		forEach((*commitlog.Log).Close)
+	} else {
+		d.keep("sync the volume", func() error { return err })
 	}
-	points.mu.Lock()
-	defer points.mu.Unlock()
-	points.recovery[tp] = recovery
-	if start, ok := CheckpointedStart(snap); ok {
-		points.logStart[tp] = start
+	recovery, logStart = make(offsetMap, len(logs)), offsetMap{}
+	for _, l := range logs {
+		snap := l.log.Snapshot()
+		recovery[l.tp] = snap.LogEnd()
+		if l.log.Err() != commitlog.ErrClosed {
+			// There was no space to close it, so its epoch file may be as the last checkpoint left it.
+			recovery[l.tp] = min(l.flushed, d.files.offset(logdir.RecoveryPoints, l.tp))
+			l.log.Abandon()
+		}
+		if start, ok := CheckpointedStart(snap); ok {
+			logStart[l.tp] = start
+		}
 	}
+	return recovery, logStart
 }

@@ -35,6 +35,7 @@
 //	replica.go             the Replica interface
 //	open.go                opening and creating logs
 //	close.go               clean shutdown
+//	batched_sync.go        syncing the volume instead of many logs; deferred partition.metadata
 //	background.go          periodic chores and checkpoints
 //	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
 //	cleaner_checkpoint.go  how far each partition was compacted

@@ -57,7 +57,7 @@ func (d *Dir) NewFuture(source *Dir, p Replica, o LogOptions) (*Future, error) {
 	} else if taken {
 		return nil, fmt.Errorf("%s already exists", d.Folder(tp))
 	}
-	source.WriteTopicID(p) // a start that finds the copy must recognize the source
+	source.WriteTopicIDs(p) // a start that finds the copy must recognize the source
 	f := &Future{source: source, target: d, replica: p, name: logdir.Mark(tp, logdir.Future, d.opts.NewID())}
 	if err := f.create(o); err != nil {
 		return nil, d.blame(errors.Join(err, vfs.RemoveAll(d.fs, f.path())))

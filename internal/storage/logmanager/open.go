@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logdir"
@@ -23,7 +22,7 @@ type LogOptions struct {
 	Replicated, Compacted bool
 	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
 	Incomplete func(reason string)
-	// DeferTopicID makes Create leave partition.metadata, and its two syncs, to WriteTopicID.
+	// DeferTopicID makes Create leave partition.metadata, and its two syncs, to WriteTopicIDs.
 	DeferTopicID bool
 }
 
@@ -107,22 +106,6 @@ func (d *Dir) Create(o LogOptions) (*commitlog.Log, error) {
 	}
 	log, _, err := d.open(o, co)
 	return log, err
-}
-
-// WriteTopicID writes the partition.metadata that Create has deferred, unless an append has
-// done so. On a full disk it leaves the file to the first append or the shutdown.
-func (d *Dir) WriteTopicID(p Replica) {
-	log, _ := p.Log()
-	if log == nil || d.stopping() {
-		return
-	}
-	var err error
-	p.Locked(log, func() { err = log.WriteTopicID() })
-	if vfs.IsFull(err) {
-		d.Full("create", p.TopicPartition(), err)
-	} else if err != nil {
-		d.Fail("create", p.TopicPartition(), err)
-	}
 }
 
 func (d *Dir) open(o LogOptions, co commitlog.Options) (*commitlog.Log, commitlog.OpenReport, error) {
