@@ -18,11 +18,8 @@ import (
 	"barnabas/test/chaos/workload"
 )
 
-// The limits count from the moment when the last fault of a round has healed.
-const (
-	writableLimit = 15 * time.Second
-	wholeLimit    = 2 * time.Minute
-)
+// wholeLimit counts from the moment when the last fault of a round has healed.
+const wholeLimit = 2 * time.Minute
 
 // attemptLimit bounds one attempt of poll.
 const attemptLimit = 5 * time.Second

@@ -65,7 +65,7 @@ func (r *Report) String() string {
 	writeCounts(&b, r.Faults)
 	fmt.Fprintln(&b, "Operations during the faults:")
 	writeCounts(&b, r.Operations)
-	fmt.Fprintf(&b, "After healing:\n  writable: %s (limit %v)\n  whole:    %s (limit %v)\n", spread(r.Writable), writableLimit, spread(r.Whole), wholeLimit)
+	fmt.Fprintf(&b, "After healing:\n  writable: %s\n  whole:    %s\n", spread(r.Writable), spread(r.Whole))
 	fmt.Fprintln(&b, "Checked:")
 	for _, line := range r.Checked {
 		fmt.Fprintln(&b, " ", line)

@@ -33,6 +33,8 @@ type Options struct {
 	Flush bool
 	// IgnoreBudget allows a Script to lose records, which tests the checks.
 	IgnoreBudget bool
+	// WritableWithin is how soon after healing the cluster must accept writes.
+	WritableWithin time.Duration
 	// Log receives a line for each step.
 	Log io.Writer
 }
@@ -42,6 +44,8 @@ type run struct {
 	*cluster
 	report *Report
 	load   *load
+
+	writableLimit time.Duration
 
 	before   kmsg.DescribeQuorumResponseTopicPartition              // when the cluster was last whole
 	removing *kmsg.DescribeQuorumResponseTopicPartitionReplicaState // a removal of unknown outcome
@@ -59,7 +63,7 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{report: newReport(o.Log)}
+	r := &run{report: newReport(o.Log), writableLimit: o.WritableWithin}
 	if r.cluster, err = newCluster(o, r.report); err != nil {
 		return nil, err
 	}
@@ -200,14 +204,14 @@ func (r *run) inject(ctx context.Context, rd round) (damaged *damage, err error)
 // awaitRecovery measures how long the cluster takes to become writable and whole.
 func (r *run) awaitRecovery(ctx context.Context, damaged *damage) error {
 	healed := time.Now()
-	late := time.AfterFunc(writableLimit, r.saveState)
+	late := time.AfterFunc(r.writableLimit, r.saveState)
 	err := r.require(ctx, "the cluster is not writable", wholeLimit, r.supervised(r.writable))
 	late.Stop()
 	if err != nil {
 		return err
 	}
 	writable := time.Since(healed)
-	if r.report.Writable = append(r.report.Writable, writable); writable > writableLimit {
+	if r.report.Writable = append(r.report.Writable, writable); writable > r.writableLimit {
 		r.report.find("round %d: the cluster was writable only after %v", r.report.Rounds, writable.Round(time.Millisecond))
 	}
 	err = r.require(ctx, "the cluster is not whole", wholeLimit-time.Since(healed), r.supervised(func(ctx context.Context) error {

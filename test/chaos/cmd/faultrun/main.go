@@ -39,6 +39,7 @@ func main() {
 	})
 	flag.BoolVar(&o.Flush, "flush", true, "set flush.messages=1; without it, one node at a time loses power")
 	flag.BoolVar(&o.IgnoreBudget, "ignore-budget", false, "allow a script that loses records, to test the checks")
+	flag.DurationVar(&o.WritableWithin, "writable-within", 15*time.Second, "how soon after healing the cluster must accept writes")
 	flag.StringVar(&o.Dir, "dir", "", "new directory for the nodes' logs (default: a temporary one, kept only after findings)")
 	if flag.Parse(); flag.NArg() > 0 {
 		flag.Usage()

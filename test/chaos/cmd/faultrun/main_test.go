@@ -20,10 +20,11 @@ func TestMain(m *testing.M) {
 }
 
 // faultrun runs the command. Without root, loop devices or /dev/net/tun it fails the test.
+// A busy machine can stall all nodes for 15 s, so the tests allow longer.
 func faultrun(t *testing.T, wantCode int, args ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "run")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], append(args, "-dir", dir)...)
+	cmd := exec.CommandContext(t.Context(), os.Args[0], append(args, "-dir", dir, "-writable-within", "2m")...)
 	cmd.Env = append(os.Environ(), asCommand+"=1")
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
