@@ -21,6 +21,7 @@
 //	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process
 //	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
+//	helm.go     helm
 //	search.go   OpenSearch and Elasticsearch
 //	avro.go     fastavro, a reader of Avro files: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
