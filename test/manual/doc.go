@@ -11,4 +11,6 @@
 // with "barnabas dev" or "barnabas server" runs until the next such block or the end of the
 // page. PID stands for the process id of node 1 of "barnabas dev". A block that begins with
 // sleep runs only with the flag -sleep.
+//
+// With -packages it also installs the packages outside the source tree, and follows the README with each.
 package manual

@@ -25,9 +25,10 @@ var sleep = flag.Bool("sleep", false, "also run the blocks that begin with sleep
 // buildExamples is the command that builds the Streams examples. It runs in the source tree.
 const buildExamples = "go build -o . ./examples/wordcount ./examples/orders\n"
 
-// elsewhere removes the two commands that need the source tree. kit.BuildBarnabas runs
-// the first, and the gate's unit stage runs the second.
-var elsewhere = strings.NewReplacer("go build -o barnabas ./cmd/barnabas\n", "", "go test ./...\n", "")
+// elsewhere removes the commands that need the source tree. kit.BuildBarnabas runs the build,
+// the gate's unit stage the tests, and TestAnotherModuleUsesThePackages the last.
+var elsewhere = strings.NewReplacer("go build -o barnabas ./cmd/barnabas\n", "", "go build -o barnabas ./cmd/barnabas && ", "",
+	"go test ./...\n", "", useModule, "")
 
 var (
 	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
@@ -42,36 +43,39 @@ func TestCommandsOfPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, page := range []string{"README.md", "docs/start/quickstart.md", "docs/streams/quickstart.md", "docs/connect/quickstart.md"} {
-		t.Run(page, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join("..", "..", page))
-			if err != nil {
-				t.Fatal(err)
-			}
-			blocks, err := parsePage(string(text))
-			if err != nil || len(blocks) == 0 {
-				t.Fatalf("%d blocks: %v", len(blocks), err)
-			}
-			r := &reader{t: t, dir: t.TempDir(), stopServer: func() {}}
-			if err := os.Symlink(built.Binary, filepath.Join(r.dir, "barnabas")); err != nil {
-				t.Fatal(err)
-			}
-			defer func() { r.stopServer() }()
-			for _, b := range blocks {
-				b.script = elsewhere.Replace(b.script)
-				if rest, builds := strings.CutPrefix(b.script, buildExamples); builds {
-					b.script = rest
-					r.buildExamples()
-				}
-				if strings.HasPrefix(b.script, "sleep ") && !*sleep {
-					continue
-				}
-				if at := serverCommand.FindStringIndex(b.script); at != nil {
-					r.startServer(b, at[0])
-				} else {
-					r.run(b)
-				}
-			}
-		})
+		t.Run(page, func(t *testing.T) { follow(t, page, built.Binary) })
+	}
+}
+
+// follow runs the blocks of a page with a binary.
+func follow(t *testing.T, page, binary string) {
+	text, err := os.ReadFile(filepath.Join("..", "..", page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks, err := parsePage(string(text))
+	if err != nil || len(blocks) == 0 {
+		t.Fatalf("%d blocks: %v", len(blocks), err)
+	}
+	r := &reader{t: t, dir: t.TempDir(), stopServer: func() {}}
+	if err := os.Symlink(binary, filepath.Join(r.dir, "barnabas")); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { r.stopServer() }()
+	for _, b := range blocks {
+		b.script = elsewhere.Replace(b.script)
+		if rest, builds := strings.CutPrefix(b.script, buildExamples); builds {
+			b.script = rest
+			r.buildExamples()
+		}
+		if strings.HasPrefix(b.script, "sleep ") && !*sleep {
+			continue
+		}
+		if at := serverCommand.FindStringIndex(b.script); at != nil {
+			r.startServer(b, at[0])
+		} else {
+			r.run(b)
+		}
 	}
 }
 

@@ -1,0 +1,128 @@
+package manual
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/test/kit"
+)
+
+var packages = flag.String("packages", "", "test the output of contrib/package/build in this directory, and an installation with go install")
+
+// useModule is the README's instruction for a module that imports Barnabas's packages.
+const useModule = "go mod edit -require=barnabas@v0.0.0 -replace=barnabas=../barnabas\ngo mod tidy\n"
+
+// installDeb installs and purges the package on overlays, which leave the machine as it is.
+const installDeb = `
+mount -t tmpfs none layers
+for dir in etc usr var; do
+  mkdir layers/$dir layers/$dir.work
+  mount -t overlay none -o lowerdir=/$dir,upperdir=layers/$dir,workdir=layers/$dir.work /$dir
+done
+dpkg -i "$PACKAGES"/barnabas_*_"$(dpkg --print-architecture)".deb >installed
+eval "$(grep 'storage format' installed)"
+test "$(stat -c %U /var/lib/barnabas/meta.properties)" = barnabas
+grep -qx 'ExecStart=/usr/bin/barnabas server /etc/barnabas/server.properties' /lib/systemd/system/barnabas.service
+/usr/share/barnabas/bin/kafka-storage.sh info -c /etc/barnabas/server.properties
+cp /usr/bin/barnabas .
+dpkg --purge barnabas
+test ! -e /usr/bin/barnabas -a ! -e /etc/barnabas -a -f /var/lib/barnabas/meta.properties
+`
+
+// bash runs a script in dir and returns its output.
+func bash(t *testing.T, dir, script string) string {
+	t.Helper()
+	root, err := filepath.Abs(filepath.Join("..", ".."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("bash", "-eu", "-o", "pipefail", "-c", script)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "ROOT="+root, "PACKAGES="+*packages, "INSTALL_DEB="+installDeb)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s\n%v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+const unpack = `tar -xzf "$PACKAGES"/barnabas-*-"$(go env GOOS)-$(go env GOARCH)".tar.gz --strip-components=1` + "\n"
+
+func needPackages(t *testing.T) {
+	if *packages == "" {
+		t.Skip("needs -packages")
+	}
+}
+
+func TestInstalledBinariesRunTheTour(t *testing.T) {
+	needPackages(t)
+	bash(t, *packages, "sha256sum --check SHA256SUMS")
+	commit := strings.TrimSpace(bash(t, ".", "git rev-parse --short=12 HEAD"))
+	for name, script := range map[string]string{
+		"archive":    unpack + "bin/kafka-storage.sh random-uuid; ln -s bin/barnabas .",
+		"deb":        `mkdir layers; unshare --mount bash -eu -c "$INSTALL_DEB"`,
+		"go install": `git clone -q "file://$ROOT" source; (cd source; GOBIN=$OLDPWD go install -buildvcs=true ./cmd/barnabas); rm -rf source`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			bash(t, dir, script)
+			if version := bash(t, dir, "./barnabas version"); !strings.Contains(version, "(commit "+commit) {
+				t.Errorf("the version does not name commit %s:\n%s", commit, version)
+			}
+			follow(t, "README.md", filepath.Join(dir, "barnabas"))
+		})
+	}
+}
+
+// runSamples starts the sample configurations on other ports and waits until each is ready.
+const runSamples = `
+trap 'kill $(jobs -p); wait; tail -n 20 *.log' EXIT
+start() { # command, configuration, address of /readyz
+  bin/barnabas $1 config/$2.properties >$2.log 2>&1 &
+  curl --fail --silent --retry 1800 --retry-max-time 180 --retry-delay 1 --retry-all-errors "http://127.0.0.1:$3/readyz"
+}
+id=$(bin/barnabas storage random-uuid)
+bin/barnabas storage format -c config/server.properties -t "$id" --standalone
+bin/barnabas storage format -c config/controller.properties -t "$id" --standalone
+bin/barnabas storage format -c config/broker.properties -t "$id"
+echo barnabas.admin.listener=127.0.0.1:$P9095 >>config/broker.properties
+start server controller $P9096
+start server broker $P9095
+start schema-registry schema-registry $P8081
+start rest-proxy kafka-rest $P8082
+start connect-distributed connect-distributed $P8083
+! grep -E 'WARN.*(key|setting|propert)' *.log
+`
+
+func TestSampleConfigurationsRun(t *testing.T) {
+	needPackages(t)
+	ports := []string{"9092", "9093", "9095", "9096", "8081", "8082", "8083"}
+	free, err := kit.FreePorts(len(ports))
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := unpack
+	for i, port := range ports {
+		script += fmt.Sprintf("P%s=%d; sed -i 's/:%[1]s\\b/:%[2]d/' config/*\n", port, free[i])
+	}
+	bash(t, t.TempDir(), script+runSamples)
+}
+
+func TestAnotherModuleUsesThePackages(t *testing.T) {
+	needPackages(t)
+	if readme := bash(t, ".", `cat "$ROOT/README.md"`); !strings.Contains(readme, useModule) {
+		t.Fatalf("the README does not say:\n%s", useModule)
+	}
+	out := bash(t, t.TempDir(), `git clone -q "file://$ROOT" barnabas
+mkdir shop; cd shop
+cp "$ROOT/test/manual/testdata/shop_test.go" .
+go mod init example.com/shop
+`+useModule+"go test -vet=off -v .")
+	if !strings.Contains(out, "--- PASS: TestOrdersAreShouted") {
+		t.Error(out)
+	}
+}
