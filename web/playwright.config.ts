@@ -3,7 +3,13 @@ import { defineConfig } from '@playwright/test';
 // The timeouts are generous because every wait is for a condition; they matter only on a failure.
 export default defineConfig({
   testDir: 'e2e',
-  testIgnore: process.env.LONG ? [] : ['**/*.long.spec.ts'],
+  // The projects run in this order, so no other test meets the cluster during the failover.
+  projects: process.env.LONG
+    ? [{ name: 'scale', testMatch: 'scale.spec.ts' }]
+    : [
+        { name: 'screens', testIgnore: ['failover.spec.ts', 'scale.spec.ts'] },
+        { name: 'failover', testMatch: 'failover.spec.ts' },
+      ],
   globalSetup: './e2e/setup.ts',
   workers: 1,
   retries: 0,

@@ -132,3 +132,6 @@ export const test = base.extend<{ guards: void }, { secure: Secure }>({
     { scope: 'worker', timeout: 240_000 },
   ],
 });
+
+export const createTopic = (name: string, partitions = 1, args: string[] = []) =>
+  cli('topics', ['--create', '--topic', name, '--partitions', String(partitions), '--replication-factor', '3', ...args]);

@@ -51,6 +51,8 @@ export interface Cluster {
   connect: string;
   console: string;
   dir: string;
+  /** Of the nodes 1, 2 and so on. */
+  pids: number[];
 }
 
 /** Starts barnabas dev on free ports. */
@@ -63,7 +65,14 @@ export async function startDev(dir: string, args: string[]): Promise<{ child: Ch
   };
   return {
     child,
-    cluster: { bootstrap: find('bootstrap'), registry: find('schema-registry'), connect: find('connect'), console: find('console'), dir },
+    cluster: {
+      bootstrap: find('bootstrap'),
+      registry: find('schema-registry'),
+      connect: find('connect'),
+      console: find('console'),
+      dir,
+      pids: [...output.matchAll(/^ +\d +(\d+) +127/gm)].map((match) => Number(match[1])),
+    },
   };
 }
 

@@ -10,38 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/httpd"
 )
 
-const (
-	metadataAge = 500 * time.Millisecond
-	// brokerTimeout bounds a request to one broker, whose part of a result is then left out.
-	brokerTimeout = 4 * time.Second
-)
+// brokerTimeout bounds a request to one broker, whose part of a result is then left out.
+const brokerTimeout = 4 * time.Second
 
-// Metadata returns the live brokers and all topics that the user may describe, both sorted. The
-// result is shared and must not be changed.
-func Metadata(r *Request) (*kmsg.MetadataResponse, error) {
-	return Cached(r, "metadata", metadataAge, func(ctx context.Context) (*kmsg.MetadataResponse, error) { return r.Conn.Metadata(ctx, nil) })
-}
-
-// Topic returns the current metadata of a topic, and never creates it.
-func (s *Session) Topic(ctx context.Context, name string) (t kmsg.MetadataResponseTopic, err error) {
-	if name == "" || len(name) > 249 {
-		return t, httpd.Errorf(400, "A topic name has 1 to 249 characters.")
-	}
-	response, err := s.Conn.Metadata(ctx, []string{name})
-	if err != nil {
-		return t, err
-	}
-	if len(response.Topics) != 1 || response.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code || response.Topics[0].ErrorCode == kerr.InvalidTopicException.Code {
-		return t, httpd.Errorf(404, "There is no topic %q.", name)
-	}
-	return response.Topics[0], kerr.ErrorForCode(response.Topics[0].ErrorCode)
-}
-
-// askBrokers sends each broker its request, once and in parallel. It calls handle for one response
-// at a time.
+// askBrokers sends each broker its request in parallel, and does not wait for one that is down. It
+// calls handle for one response at a time.
 func askBrokers[R kmsg.Request](ctx context.Context, s *Session, requests map[int32]R, handle func(broker int32, response kmsg.Response)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
@@ -51,7 +26,11 @@ func askBrokers[R kmsg.Request](ctx context.Context, s *Session, requests map[in
 	)
 	for id, request := range requests {
 		running.Go(func() {
-			response, failure := s.Conn.Engine.Broker(int(id)).Request(ctx, request)
+			broker := s.Conn.Engine.Broker(int(id))
+			response, failure := broker.Request(ctx, request)
+			if failure != nil && ctx.Err() == nil { // cancelling any request closes the connection that all share
+				response, failure = broker.Request(ctx, request)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err = errors.Join(err, failure); failure == nil {

@@ -11,7 +11,9 @@
 //	route.go     Route, Request and paging
 //	session.go   the clients of one user
 //	cache.go     Cached and State
-//	cluster.go   metadata, offsets and sizes that do not wait for a broker that is down
+//	metadata.go  brokers and topics, from a broker that responds
+//	cluster.go   offsets and sizes that do not wait for a broker that is down
+//	configs.go   the configuration of a topic or a broker
 //	service.go   requests to the schema registry and to Connect
 //	errors.go    Kafka's errors as HTTP errors
 package backend

@@ -12,6 +12,7 @@ export * from './fields';
 export * from './format';
 export * from './layout';
 export * from './router';
+export * from './settings';
 export * from './status';
 export * from './table';
 export * from './theme';

@@ -1,0 +1,21 @@
+// Package messages reads, filters, decodes and produces records for the console.
+//
+// Searches and live tails respond with a stream of JSON objects, one per line.
+//
+// Invariants:
+//
+//  1. A search stops after a bounded number of records, bytes and seconds. It keeps only previews of
+//     the records that it may return, never fetched batches.
+//  2. Every update of a search has a cursor. A search from that cursor repeats and omits nothing.
+//  3. A live tail sends a bounded number of previews per second, and counts what it leaves out.
+//
+// Files:
+//
+//	messages.go   routes, requests and the reader that they share
+//	decode.go     keys, values and headers as text
+//	filter.go     conditions on that text
+//	selection.go  the records that a search returns
+//	search.go     searching forwards and backwards
+//	tail.go       the live tail
+//	produce.go    writing one record
+package messages

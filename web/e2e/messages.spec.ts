@@ -1,0 +1,145 @@
+import { readFile } from 'node:fs/promises';
+import type { Page } from '@playwright/test';
+import { checkScreen, cli, createTopic, expect, produce, stack, test, unique } from './harness';
+
+const WITH_KEYS = ['--reader-property', 'parse.key=true', '--reader-property', 'parse.headers=true'];
+const MARKUP = '<img src=x onerror=alert(1)><script>alert(2)</script>';
+
+const rows = (page: Page) => page.getByRole('table', { name: 'Records' }).locator('tbody tr[aria-rowindex]');
+const progress = (page: Page) => page.getByTestId('scan-progress');
+const consume = (topic: string, count: number, args: string[] = []) =>
+  cli('console-consumer', ['--topic', topic, '--partition', '0', '--offset', 'earliest', '--max-messages', String(count), ...args]);
+
+async function download(page: Page, format: string) {
+  await page.getByRole('button', { name: 'Download', exact: true }).click();
+  await page.getByLabel('File format').selectOption(format);
+  const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Save' }).click()]);
+  return readFile(await file.path(), 'utf8');
+}
+
+test('records are paged, sought by offset and time, and filtered', async ({ page }) => {
+  const topic = unique('orders');
+  const order = (i: number) =>
+    `source:${i % 10 === 0 ? 'app' : 'web'}\tcustomer-${i % 7}\t{"order":${i},"status":"${i % 3 ? 'paid' : 'shipped'}","total":${(i * 7.31).toFixed(2)},"trace":9007199254740993,"items":[{"sku":"A-${i}"}]}`;
+  await createTopic(topic);
+  await produce(
+    topic,
+    Array.from({ length: 100 }, (_, i) => order(i)),
+    WITH_KEYS,
+  );
+  const between = Date.now();
+  await produce(
+    topic,
+    Array.from({ length: 20 }, (_, i) => order(100 + i)),
+    WITH_KEYS,
+  );
+
+  await page.goto(`/topics/${topic}`);
+  await expect(rows(page).first()).toContainText('"order":119');
+  await expect(progress(page)).toContainText('50 records');
+  await checkScreen(page, 'messages');
+  await page.getByRole('button', { name: 'Load more' }).click();
+  await expect(progress(page)).toContainText('100 records');
+
+  await page.getByLabel('Start').selectOption('From offset');
+  await page.getByLabel('Offset', { exact: true }).fill('42');
+  await page.keyboard.press('Enter');
+  await expect(rows(page).first()).toContainText('"order":42');
+
+  await page.getByLabel('Start').selectOption('Oldest');
+  await page.getByLabel('Key', { exact: true }).fill('CUSTOMER-2');
+  await page.getByLabel('Value', { exact: true }).fill('shipped');
+  await page.getByLabel('Header').fill('source=app');
+  await page.keyboard.press('Enter');
+  await expect(rows(page)).toHaveText([/"order":30,/]);
+  await expect(progress(page)).toContainText('120 scanned');
+
+  await page.getByRole('button', { name: 'Open offset 30' }).press('Enter');
+  await page.reload(); // the address has the filters and the open record
+  const dialog = page.getByRole('dialog');
+  await expect(dialog.getByRole('group', { name: 'Value', exact: true })).toContainText('"trace": 9007199254740993');
+  await expect(dialog.getByRole('row', { name: 'source' })).toContainText('app');
+  await checkScreen(page, 'message');
+  await page.keyboard.press('Escape');
+  await expect(rows(page)).toHaveCount(1);
+
+  await page.goto(`/topics/${topic}?from=time&time=${between}&regex=true&value=(`);
+  await expect(page.getByRole('alert')).toContainText('not a regular expression');
+  await page.getByLabel('Value', { exact: true }).fill('"order":\\d*[05],');
+  await page.keyboard.press('Enter');
+  await expect(rows(page)).toHaveText([/:100,/, /:105,/, /:110,/, /:115,/]);
+  await checkScreen(page, 'messages-options');
+});
+
+test('a live tail shows new records, and the form produces text, binary and Avro', async ({ page, request }) => {
+  const topic = unique('sensors');
+  await createTopic(topic);
+  const schema = JSON.stringify({ type: 'record', name: 'Reading', fields: [{ name: 'celsius', type: 'int' }] });
+  const registered = await request.post(`${stack().registry}/subjects/${topic}-value/versions`, { data: { schema } });
+  const { id } = (await registered.json()) as { id: number };
+  await page.goto(`/topics/${topic}?from=live`);
+  await expect(page.getByText('Waiting for records')).toBeVisible();
+  const dialog = page.getByRole('dialog');
+  async function send(format: string, value: string) {
+    await dialog.getByLabel('Value format').selectOption(format);
+    await dialog.getByLabel('Value', { exact: true }).fill(value);
+    await dialog.getByRole('button', { name: 'Send' }).click();
+  }
+  const open = () => page.getByRole('button', { name: 'Produce', exact: true }).click();
+
+  await open();
+  await dialog.getByLabel('Key', { exact: true }).fill('door');
+  await dialog.getByRole('button', { name: 'Add a header' }).click();
+  await dialog.getByLabel('Header 1 name').fill('site');
+  await dialog.getByLabel('Header 1 value').fill('north');
+  await send('Schema registry', '{"celsius":"warm"}');
+  await expect(dialog.getByRole('alert')).toContainText('celsius');
+  await checkScreen(page, 'produce');
+  await send('Schema registry', '{"celsius":21}');
+  await expect(rows(page).first()).toContainText(/door\{"celsius":21\}Avro/);
+  await open();
+  await send('Hex', '00 ff 10');
+  await expect(rows(page).first()).toContainText(/null00ff10Hex/);
+  await rows(page).last().click();
+  await dialog.getByRole('button', { name: 'Produce again' }).click();
+  await send('Text', 'open');
+  await expect(rows(page)).toHaveCount(3);
+  await checkScreen(page, 'messages-live');
+
+  const stored = await consume(topic, 3, ['--formatter-property', 'print.key=true', '--formatter-property', 'print.headers=true']);
+  expect(stored).toContain(`site:north\tdoor\t\0\0\0\0${String.fromCharCode(id)}*\n`);
+  expect(stored).toContain('site:north\tdoor\topen\n');
+});
+
+test('markup stays text, formulas stay text in CSV, and downloads have whole records', async ({ page }) => {
+  const topic = unique('hostile');
+  const large = `${'x'.repeat(10_000)}end`;
+  await createTopic(topic);
+  await produce(
+    topic,
+    [`${MARKUP}:${MARKUP}\t${MARKUP}\t${MARKUP}`, 'h:v\t@SUM(A1)\t=cmd|"/c calc"!A1', 'h:v\t-5\t +1+1', `h:v\t-1+2\t${large}`],
+    WITH_KEYS,
+  );
+  await page.goto(`/topics/${topic}?from=oldest`);
+  await expect(rows(page).first().getByText(MARKUP)).toHaveCount(2);
+  await rows(page).first().click();
+  await expect(page.getByRole('dialog').getByText(MARKUP)).toHaveCount(4);
+  await expect(page.locator('main img, main script, dialog img, dialog script')).toHaveCount(0);
+  await page.keyboard.press('Escape');
+
+  const csv = await download(page, 'csv');
+  expect(csv).toContain(`"'@SUM(A1)","text","'=cmd|""/c calc""!A1"`);
+  expect(csv).toContain(`"-5","text","' +1+1"`);
+  expect(csv).toContain(`"'-1+2","text","${large}"`);
+  const values = (await download(page, 'jsonl'))
+    .trimEnd()
+    .split('\n')
+    .map((line) => (JSON.parse(line) as { value: string }).value);
+  expect(`${values.join('\n')}\n`).toBe(await consume(topic, 4));
+
+  // Kafka allows no markup in a topic's name, but a link can have it.
+  await page.goto(`/topics/${encodeURIComponent(MARKUP)}`);
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText(MARKUP);
+  await expect(page.getByRole('alert')).toContainText(`There is no topic "${MARKUP}"`);
+  await checkScreen(page, 'topic-missing');
+});

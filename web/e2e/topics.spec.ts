@@ -1,0 +1,89 @@
+import { checkScreen, cli, expect, produce, test, unique } from './harness';
+
+test('a topic is created, configured, grown, emptied and deleted', async ({ page }) => {
+  const topic = unique('invoices');
+  const describe = () => cli('topics', ['--describe', '--topic', topic]).catch(String);
+  const dialog = page.getByRole('dialog');
+  const submit = async (name: string) => {
+    await dialog.getByRole('button', { name, exact: true }).click();
+    await expect(dialog).toHaveCount(0);
+  };
+
+  await page.goto('/topics');
+  await page.getByRole('button', { name: 'Create topic' }).click();
+  await dialog.getByLabel('Name').fill('<b>x</b>');
+  await expect(dialog.getByRole('button', { name: 'Create' })).toBeDisabled();
+  await dialog.getByLabel('Name').fill(topic);
+  await dialog.getByLabel('Partitions').fill('2');
+  await dialog.getByLabel('Replication factor').fill('4');
+  await dialog.getByLabel('Retention').selectOption('1 day');
+  await dialog.getByLabel('Other settings').fill('min.insync.replicas=2');
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  await expect(dialog.getByRole('alert')).toContainText('INVALID_REPLICATION_FACTOR');
+  await checkScreen(page, 'topic-create');
+  await dialog.getByLabel('Replication factor').fill('3');
+  await submit('Create');
+  await expect(page.getByText('No records', { exact: true })).toBeVisible();
+  await expect
+    .poll(describe)
+    .toMatch(/PartitionCount: 2\s+ReplicationFactor: 3\s+Configs: (?=.*retention.ms=86400000)(?=.*min.insync.replicas=2)/);
+  await checkScreen(page, 'topic-empty');
+  await produce(topic, ['one', 'two', 'three']);
+
+  await page.getByRole('link', { name: 'Configuration' }).click();
+  await page.getByRole('button', { name: 'Edit retention.ms', exact: true }).click();
+  await dialog.getByLabel('Value').fill('7200000');
+  await submit('Save');
+  await expect.poll(describe).toContain('retention.ms=7200000');
+  await expect(page.getByRole('row', { name: /^retention\.ms/ })).toContainText('2 h');
+  await checkScreen(page, 'topic-configuration');
+
+  await page.getByRole('link', { name: 'Retention' }).click();
+  await expect(page.getByText('older than 2 h (retention.ms)')).toBeVisible();
+  await expect(page.getByRole('table', { name: 'Retention by partition' })).toContainText('retention.ms');
+  await checkScreen(page, 'topic-retention');
+  await page.goBack();
+  await page.getByRole('button', { name: 'Reset retention.ms' }).click();
+  await submit('Reset');
+  await expect.poll(describe).toMatch(/Configs: (?!.*retention.ms)/);
+
+  await page.getByRole('link', { name: 'Partitions' }).click();
+  await page.getByRole('button', { name: 'Add partitions' }).click();
+  await dialog.getByLabel('New number of partitions').fill('5');
+  await submit('Add');
+  await expect.poll(describe).toContain('PartitionCount: 5');
+  await expect(page.getByRole('link', { name: /^Partition \d/ })).toHaveCount(5);
+  await expect(page.getByRole('group', { name: 'Records' })).toHaveText('Records3');
+  await checkScreen(page, 'topic-partitions');
+
+  await page.getByRole('link', { name: 'Topics' }).first().click();
+  await page.getByLabel('Show internal topics').check();
+  await expect(page.getByRole('link', { name: '_schemas' })).toBeVisible();
+  await expect(page.getByRole('row', { name: topic }).getByRole('cell')).toHaveText([
+    topic,
+    'Healthy',
+    'delete',
+    '7 d',
+    '5',
+    '3',
+    '3',
+    /^\d+ B$/,
+  ]);
+  await checkScreen(page, 'topics');
+  await page.getByRole('link', { name: topic }).click();
+
+  await page.getByRole('button', { name: 'Delete records' }).click();
+  await dialog.getByRole('textbox').fill(topic);
+  await submit('Delete');
+  const offsets = (time: string) => cli('get-offsets', ['--topic', topic, '--time', time]);
+  expect(await offsets('earliest')).toBe(await offsets('latest'));
+  await expect(page.getByText('No records', { exact: true })).toBeVisible();
+
+  await page.getByRole('button', { name: 'Delete topic' }).click();
+  await expect(dialog.getByRole('button', { name: 'Delete' })).toBeDisabled();
+  await checkScreen(page, 'topic-delete');
+  await dialog.getByRole('textbox').fill(topic);
+  await submit('Delete');
+  await expect(page).toHaveURL('/topics');
+  await expect.poll(() => cli('topics', ['--list'])).not.toContain(topic);
+});

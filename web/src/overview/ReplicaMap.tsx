@@ -1,0 +1,159 @@
+import { Server } from 'lucide-react';
+import { useState } from 'react';
+import { Badge, Card, formatCount, formatTime, href, Link, navigate, plural, SearchBox } from '../ui';
+import type { Broker, Cluster, Placement } from './types';
+
+const MAX_EVENTS = 6;
+const STATES = { leader: 'Leader', follower: 'In sync', behind: 'Out of sync', offline: 'No leader' };
+
+const nameOf = (p: Placement) => `${p.topic}-${p.partition}`;
+
+function stateOf(p: Placement, broker: number): keyof typeof STATES {
+  return p.leader < 0 ? 'offline' : p.leader === broker ? 'leader' : p.inSync.includes(broker) ? 'follower' : 'behind';
+}
+
+/** Describes what has happened between two states of a cluster. */
+function compare(before: Cluster, after: Cluster) {
+  const events: string[] = [];
+  for (const b of after.brokers) {
+    const was = before.brokers.find(({ id }) => id === b.id)?.online ?? false;
+    if (was !== b.online) events.push(`Broker ${b.id} ${b.online ? 'is online' : 'is down'}`);
+  }
+  const leaders = new Map(before.map.map((p) => [nameOf(p), p.leader]));
+  const moves = new Map<string, string[]>();
+  for (const p of after.map) {
+    const old = leaders.get(nameOf(p)) ?? p.leader;
+    if (old === p.leader) continue;
+    const move =
+      p.leader < 0 ? `lost on broker ${old}` : old < 0 ? `restored on broker ${p.leader}` : `moved from broker ${old} to ${p.leader}`;
+    moves.set(move, [...(moves.get(move) ?? []), nameOf(p)]);
+  }
+  for (const [move, names] of moves)
+    events.push(`Leadership ${move}: ${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`);
+  if (before.underReplicated + before.offline > 0 && after.underReplicated + after.offline === 0) events.push('All replicas are in sync');
+  return { events, moved: [...moves.values()].flat() };
+}
+
+/** Returns the changes since the page was opened, newest first, and the partitions of the last election. */
+function useChanges(cluster: Cluster, time: number) {
+  const [state, setState] = useState({ cluster, moved: new Set<string>(), events: [] as { id: number; time: number; text: string }[] });
+  if (state.cluster !== cluster) {
+    const { events, moved } = compare(state.cluster, cluster);
+    const added = events.map((text, i) => ({ id: (state.events[0]?.id ?? 0) + i + 1, time, text })).reverse();
+    setState({ cluster, moved: moved.length > 0 ? new Set(moved) : state.moved, events: [...added, ...state.events].slice(0, MAX_EVENTS) });
+  }
+  return state;
+}
+
+interface MapProps {
+  cluster: Cluster;
+  /** When the cluster was read. */
+  time: number;
+  controller?: number;
+  filter: string;
+  onFilter: (filter: string) => void;
+}
+
+export function ReplicaMap({ cluster, time, controller, filter, onFilter }: MapProps) {
+  const { events, moved } = useChanges(cluster, time);
+  const [pointed, setPointed] = useState<string>();
+  const racks = [...new Set(cluster.brokers.map((b) => b.rack))].sort();
+  const detail = cluster.map.find((p) => nameOf(p) === pointed);
+  return (
+    <Card title="Leaders and replicas" actions={<SearchBox label="Filter the map by topic" value={filter} onChange={onFilter} />}>
+      <div className="racks">
+        {racks.map((rack) => {
+          const brokers = cluster.brokers.filter((b) => b.rack === rack);
+          const named = racks.some(Boolean);
+          return (
+            <div key={rack} className={named ? 'rack named' : 'rack'} style={{ flexGrow: brokers.length, flexBasis: brokers.length * 260 }}>
+              {named && <h3>{rack === '' ? 'No rack' : rack}</h3>}
+              <div className="rack-brokers">
+                {brokers.map((b) => (
+                  <BrokerBox
+                    key={b.id}
+                    broker={b}
+                    isController={b.id === controller}
+                    map={cluster.map}
+                    moved={moved}
+                    pointed={pointed}
+                    onPoint={setPointed}
+                  />
+                ))}
+              </div>
+            </div>
+          );
+        })}
+      </div>
+      <div className="map-legend">
+        {Object.entries(STATES).map(([state, label]) => (
+          <span key={state}>
+            <i className={`replica ${state}`} />
+            {label}
+          </span>
+        ))}
+        <span className="map-detail">
+          {detail
+            ? `${nameOf(detail)}: leader ${detail.leader < 0 ? 'none' : detail.leader}, replicas ${detail.replicas.join(', ')}, in sync ${detail.inSync.join(', ')}`
+            : cluster.matching > cluster.map.length
+              ? `${cluster.map.length} of ${plural(cluster.matching, 'partition')}, unhealthy ones first`
+              : cluster.matching === 0
+                ? 'No partition to show. Create a topic, or change the filter.'
+                : 'One square for each replica'}
+        </span>
+      </div>
+      <div className="map-events" role="log" aria-label="Changes">
+        {events.map((event) => (
+          <div key={event.id}>
+            <span className="muted">{formatTime(event.time).slice(11)}</span> {event.text}
+          </div>
+        ))}
+      </div>
+    </Card>
+  );
+}
+
+interface BoxProps {
+  broker: Broker;
+  isController: boolean;
+  map: Placement[];
+  moved: Set<string>;
+  pointed?: string;
+  onPoint: (name?: string) => void;
+}
+
+/** The squares are a picture. The counts above them, and each topic's partitions, have the same facts as text. */
+function BrokerBox({ broker, isController, map, moved, pointed, onPoint }: BoxProps) {
+  return (
+    <div className={broker.online ? 'broker' : 'broker down'} role="group" aria-label={`Broker ${broker.id}`}>
+      <div className="broker-title">
+        <Server size={15} aria-hidden />
+        <Link to={href('brokers', broker.id)}>Broker {broker.id}</Link>
+        {!broker.online ? <Badge tone="bad">Down</Badge> : isController && <Badge tone="info">Controller</Badge>}
+        <code className="muted">{broker.address}</code>
+      </div>
+      <div className="broker-counts">
+        {plural(broker.leaders, 'leader')} · {plural(broker.replicas, 'replica')}
+        {broker.outOfSync > 0 && ` · ${formatCount(broker.outOfSync)} out of sync`}
+      </div>
+      <div className="replicas" aria-hidden onMouseLeave={() => onPoint(undefined)}>
+        {map
+          .filter((p) => p.replicas.includes(broker.id))
+          .map((p) => {
+            const name = nameOf(p);
+            const state = stateOf(p, broker.id);
+            return (
+              <i
+                key={name}
+                aria-hidden
+                data-partition={name}
+                className={`replica ${state} ${name === pointed ? 'pointed' : ''} ${state === 'leader' && moved.has(name) ? 'elected' : ''}`}
+                onMouseEnter={() => onPoint(name)}
+                onClick={() => navigate(href('topics', p.topic, 'partitions'))}
+              />
+            );
+          })}
+      </div>
+    </div>
+  );
+}

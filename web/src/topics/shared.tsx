@@ -1,0 +1,48 @@
+import { Badge, formatCount, formatDuration, UNKNOWN } from '../ui';
+
+export interface Summary {
+  name: string;
+  internal: boolean;
+  partitions: number;
+  replicas: number;
+  offline: number;
+  underReplicated: number;
+}
+
+export interface TopicStats {
+  records: number | null;
+  bytes: number | null;
+  cleanupPolicy: string;
+  retentionMs: string;
+}
+
+export interface Partition {
+  id: number;
+  leader: number;
+  replicas: number[];
+  inSync: number[];
+  start: number | null;
+  end: number | null;
+  bytes: number | null;
+}
+
+export type Topic = Summary & TopicStats & { rows: Partition[] };
+
+export const topicPath = (name: string) => `/api/topics/${encodeURIComponent(name)}`;
+
+export function formatRetention(stats?: TopicStats) {
+  if (!stats?.retentionMs) return UNKNOWN;
+  return stats.retentionMs.startsWith('-') || !stats.cleanupPolicy.includes('delete')
+    ? 'Unlimited'
+    : formatDuration(Number(stats.retentionMs));
+}
+
+export function HealthBadges({ topic }: { topic: Summary }) {
+  return (
+    <>
+      {topic.offline > 0 && <Badge tone="bad">{formatCount(topic.offline)} offline</Badge>}
+      {topic.underReplicated > 0 && <Badge tone="warn">{formatCount(topic.underReplicated)} under-replicated</Badge>}
+      {topic.offline + topic.underReplicated === 0 && <Badge tone="ok">Healthy</Badge>}
+    </>
+  );
+}
