@@ -17,4 +17,5 @@
 //	throttle.go  setting, recognizing and removing throttles
 //	run.go       Runner: a plan in bounded batches, with progress
 //	finish.go    verification, preferred elections and cancellation
+//	submit.go    starting moves without waiting for them, for the console
 package balance
