@@ -1,0 +1,88 @@
+package groups
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Finding is a reason why a group makes no progress, with what to do about it.
+type Finding struct {
+	Tone  string `json:"tone"` // "bad", "warn" or "info"
+	Title string `json:"title"`
+	Text  string `json:"text"`
+}
+
+// findings explains a group's state, the gravest first. stuck is how long it has been stuck.
+func findings(g Group, stuck time.Duration) []Finding {
+	all := []Finding{}
+	add := func(tone, title, format string, args ...any) {
+		all = append(all, Finding{tone, title, fmt.Sprintf(format, args...)})
+	}
+	if names := g.partitionsWhere(func(p Partition) bool { return p.Leaderless }); names != "" {
+		add("bad", "Partitions have no leader", "Nobody can read %s. Start the brokers that hold the replicas.", names)
+	}
+	if stuck > 0 {
+		add("bad", "The group is stuck", "It has members and lag, but has committed nothing for at least %s. Check the members that own %s.",
+			stuck.Round(time.Second), g.partitionsWhere(func(p Partition) bool { return orZero(p.Lag) > 0 }))
+	}
+	if names := g.partitionsWhere(func(p Partition) bool { return below(p.Committed, p.Start) }); names != "" {
+		add("warn", "Unread records were deleted", "The committed offset is below the log start offset in %s. Consumers continue where auto.offset.reset says.", names)
+	}
+	if names := g.partitionsWhere(waitsForTransaction); names != "" {
+		add("warn", "An open transaction blocks reading", "A read_committed consumer cannot pass the open transaction in %s. If this lasts, look for it under Transactions.", names)
+	}
+	switch revoking := g.membersWhere(func(m Member) bool { return m.Revoking > 0 }); {
+	case revoking != "":
+		add("warn", "The group is rebalancing", "It waits for %s to give up partitions, which a consumer does in its next poll.", revoking)
+	case g.State == "PreparingRebalance":
+		add("warn", "The group is rebalancing", "It waits for all members to join again, for up to max.poll.interval.ms.")
+	case g.State == "CompletingRebalance":
+		add("warn", "The group is rebalancing", "It waits for its leader to send the assignment.")
+	case g.Type != "Classic" && g.Type != "Consumer":
+		add("info", "Members are not shown", "The console describes classic and consumer groups, and this group is of type %s.", g.Type)
+	case len(g.Members) == 0 && orZero(g.Lag) > 0:
+		add("info", "No consumer is running", "The group has unread records and no members. Start a consumer, unless the application assigns partitions itself.")
+	case g.State == "Stable" && g.Protocol == "consumer":
+		if idle := g.membersWhere(func(m Member) bool { return len(m.Assignment) == 0 }); idle != "" {
+			add("info", "Members are idle", "No partition is assigned to %s. A group uses at most one member for each partition.", idle)
+		}
+	}
+	return all
+}
+
+func below(a, b *int64) bool { return a != nil && b != nil && *a < *b }
+
+// waitsForTransaction reports whether the group has read exactly up to an open transaction. Its
+// offset can be one less, because the marker of the previous transaction takes an offset.
+func waitsForTransaction(p Partition) bool {
+	return below(p.LastStable, p.End) && p.Committed != nil && (*p.Committed == *p.LastStable || *p.Committed == *p.LastStable-1)
+}
+
+func (g Group) partitionsWhere(is func(Partition) bool) string {
+	var names []string
+	for _, p := range g.Partitions {
+		if is(p) {
+			names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+		}
+	}
+	return firstFew(names)
+}
+
+func (g Group) membersWhere(is func(Member) bool) string {
+	var names []string
+	for _, m := range g.Members {
+		if is(m) {
+			names = append(names, fmt.Sprintf("%s (%s)", m.ClientID, m.Host))
+		}
+	}
+	return firstFew(names)
+}
+
+func firstFew(names []string) string {
+	const shown = 3
+	if len(names) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return strings.Join(names, ", ")
+}

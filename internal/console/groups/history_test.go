@@ -1,0 +1,91 @@
+package groups
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOnlyAGroupWithMembersLagAndNoCommitsIsStuck(t *testing.T) {
+	waiting := progress{committed: 5, lag: 3, active: true}
+	for _, c := range []struct {
+		first, second progress
+		stuck         bool
+	}{
+		{waiting, progress{5, 9, true}, true},
+		{waiting, progress{6, 9, true}, false},
+		{waiting, progress{5, 9, false}, false},
+		{progress{5, 0, true}, waiting, false}, // the records may have just arrived
+		{progress{5, 3, false}, waiting, false},
+	} {
+		var h history
+		start := time.Unix(1000, 0)
+		h.record("g", start, c.first)
+		if early := h.record("g", start.Add(stuckAfter-time.Second), c.first); early != 0 {
+			t.Errorf("%+v is stuck after %s", c, early)
+		}
+		if got := h.record("g", start.Add(stuckAfter), c.second); (got > 0) != c.stuck {
+			t.Errorf("%+v: stuck for %s", c, got)
+		}
+	}
+}
+
+func TestHistoryIsBoundedAndCoversTheWholeTime(t *testing.T) {
+	var h history
+	now := time.Unix(1000, 0)
+	for i := range 5000 {
+		if now = now.Add(sampleInterval); i == 2500 {
+			now = now.Add(maxGap)
+		}
+		h.record("g", now, progress{lag: int64(i)})
+	}
+	s := h.series("g")
+	if last := len(s.Lag) - 1; last != maxSamples || *s.Lag[0] != 0 || *s.Lag[last] != 4999 || !slices.Contains(s.Lag, nil) || !slices.IsSorted(s.Times) {
+		t.Fatalf("%d values at %v", len(s.Lag), s.Times)
+	}
+	for i := range s.Times[1:] {
+		if s.Times[i+1]-s.Times[i] > 400 {
+			t.Errorf("no sample between %v and %v", s.Times[i], s.Times[i+1])
+		}
+	}
+	for i := range 2 * maxTracked {
+		h.record(fmt.Sprint(i), now, progress{})
+	}
+	h.reserve("opened")
+	if h.record("opened", now, progress{}); len(h.tracks) != maxTracked || len(h.series("opened").Lag) != 1 {
+		t.Errorf("%d groups are tracked, and the opened one has %v", len(h.tracks), h.series("opened"))
+	}
+	if h.record("later", now.Add(2*maxGap), progress{}); len(h.tracks) != 1 {
+		t.Errorf("%d groups remain that nobody looks at", len(h.tracks)-1)
+	}
+}
+
+func TestFindings(t *testing.T) {
+	at := func(committed, start, stable, end int64) []Partition {
+		return []Partition{{Topic: "t", Committed: &committed, Start: &start, LastStable: &stable, End: &end, Lag: new(end - committed)}}
+	}
+	busy := Member{ClientID: "a", Assignment: map[string][]int32{"t": {0}}}
+	for want, g := range map[string]Group{
+		"":                                   {Members: []Member{busy}, Partitions: at(2, 0, 7, 9)},
+		"Partitions have no leader":          {Partitions: []Partition{{Leaderless: true}}},
+		"Unread records were deleted":        {Partitions: at(2, 5, 9, 9)},
+		"An open transaction blocks reading": {Partitions: at(7, 0, 7, 9)},
+		"The group is rebalancing":           {Members: []Member{{Revoking: 1}}},
+		"No consumer is running":             {Lag: new(int64(1))},
+		"Members are idle":                   {Members: []Member{busy, {}}},
+	} {
+		g.Type, g.State, g.Protocol = "Consumer", "Stable", "consumer"
+		var titles []string
+		for _, f := range findings(g, 0) {
+			titles = append(titles, f.Title)
+		}
+		if got := strings.Join(titles, "; "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if got := findings(Group{Type: "Classic", Members: []Member{busy}, Partitions: at(2, 0, 9, 9)}, time.Minute); len(got) != 1 || !strings.Contains(got[0].Text, "1m0s. Check the members that own t-0") {
+		t.Errorf("a stuck group: %v", got)
+	}
+}
