@@ -1,0 +1,204 @@
+import { Pause, Play, RotateCw, Square, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import {
+  api,
+  Button,
+  Card,
+  Code,
+  Confirm,
+  Empty,
+  ErrorNotice,
+  href,
+  Link,
+  Loaded,
+  navigate,
+  Notice,
+  Page,
+  plural,
+  Stat,
+  Stats,
+  Table,
+  Tabs,
+  UNKNOWN,
+  useAction,
+  useGet,
+  useParams,
+  useSession,
+} from '../ui';
+import { ConnectorForm } from './ConnectorForm';
+import { capitalized, CLASS_KEY, type Config, shortClass, State, stateTone } from './model';
+
+interface Instance {
+  id: number;
+  state: string;
+  worker_id: string;
+  trace: string;
+}
+
+interface Connector {
+  type: string;
+  connector: Instance;
+  tasks: Instance[];
+  config: Config;
+  topics: string[];
+}
+
+type Act = (action: { action: string; task?: number }) => void;
+
+const SHOWN_TRACES = 10;
+
+export function ConnectorPage() {
+  const { name = '', tab = 'status' } = useParams();
+  const { readOnly } = useSession();
+  const [deleting, setDeleting] = useState(false);
+  const query = useGet<Connector>('/api/connectors/describe', { name }, { every: 1000 });
+  const action = useAction((body: Parameters<Act>[0]) => api('POST', '/api/connectors/action', { params: { name }, body }), {
+    done: 'The workers have accepted the request.',
+  });
+  const state = query.data?.connector.state;
+  const halted = state === 'PAUSED' || state === 'STOPPED';
+  return (
+    <Page
+      title={name}
+      crumbs={[{ label: 'Connectors', to: '/connectors' }]}
+      actions={
+        state && (
+          <>
+            <Button icon={halted ? Play : Pause} writes onClick={() => action.mutate({ action: halted ? 'resume' : 'pause' })}>
+              {halted ? 'Resume' : 'Pause'}
+            </Button>
+            <Button icon={Square} writes disabled={state === 'STOPPED'} onClick={() => action.mutate({ action: 'stop' })}>
+              Stop
+            </Button>
+            <Button icon={RotateCw} writes onClick={() => action.mutate({ action: 'restart' })}>
+              Restart
+            </Button>
+            <Button icon={Trash2} kind="danger" writes onClick={() => setDeleting(true)}>
+              Delete connector
+            </Button>
+          </>
+        )
+      }
+    >
+      <ErrorNotice error={action.error} />
+      <Loaded query={query}>
+        {(c) => (
+          <>
+            <Stats>
+              <Stat label="State" value={capitalized(c.connector.state)} tone={stateTone(c.connector.state)} />
+              <Stat
+                label="Running tasks"
+                value={`${c.tasks.filter((t) => t.state === 'RUNNING').length} of ${c.tasks.length}`}
+                tone={c.tasks.some((t) => t.state === 'FAILED') ? 'bad' : undefined}
+              />
+              <Stat label="Type" value={capitalized(c.type)} hint={shortClass(c.config[CLASS_KEY] ?? '')} />
+              <Stat label="Worker" value={c.connector.worker_id || UNKNOWN} />
+            </Stats>
+            <Tabs
+              current={tab}
+              tabs={[
+                { id: 'status', label: 'Status', to: href('connectors', name) },
+                { id: 'config', label: 'Configuration', to: href('connectors', name, 'config') },
+              ]}
+            />
+            {tab !== 'config' ? (
+              <Status connector={c} act={action.mutate} />
+            ) : readOnly ? (
+              <Code label="Configuration" json>
+                {JSON.stringify(c.config)}
+              </Code>
+            ) : (
+              <ConnectorForm existing={name} initial={c.config} />
+            )}
+          </>
+        )}
+      </Loaded>
+      {deleting && (
+        <Confirm
+          title="Delete connector"
+          confirm="Delete"
+          typed={name}
+          done="The connector was deleted."
+          onClose={() => setDeleting(false)}
+          onConfirm={async () => {
+            await api('DELETE', '/api/connectors', { params: { name } });
+            navigate('/connectors');
+          }}
+        >
+          Its tasks stop and its configuration is deleted. Its topics and offsets stay, so a new connector with this name continues where it
+          ended.
+        </Confirm>
+      )}
+    </Page>
+  );
+}
+
+function Status({ connector: c, act }: { connector: Connector; act: Act }) {
+  const failures = [{ ...c.connector, label: 'the connector' }, ...c.tasks.map((t) => ({ ...t, label: `task ${t.id}` }))].filter(
+    (i) => i.state === 'FAILED',
+  );
+  return (
+    <>
+      {failures.length > 0 && (
+        <Notice
+          tone="bad"
+          title={
+            c.connector.state === 'FAILED' ? 'The connector has failed' : `${plural(failures.length, 'task has', 'tasks have')} failed`
+          }
+          action={
+            <Button icon={RotateCw} writes onClick={() => act({ action: 'restart-failed' })}>
+              Restart failed
+            </Button>
+          }
+        >
+          Connect does not restart after a failure. Remove the cause and restart, or correct the configuration.
+        </Notice>
+      )}
+      {failures.slice(0, SHOWN_TRACES).map((f) => (
+        <Card key={f.label} title={`Failure of ${f.label}`}>
+          <Code label={`Failure of ${f.label}`}>{f.trace || 'The worker reports no cause. Its log has it.'}</Code>
+        </Card>
+      ))}
+      <Card flush title="Tasks">
+        <Table
+          label="Tasks"
+          rows={c.tasks}
+          rowKey={(t) => t.id}
+          columns={[
+            { header: 'Task', width: 100, sort: (t) => t.id, cell: (t) => t.id },
+            { header: 'State', sort: (t) => t.state, cell: (t) => <State state={t.state} /> },
+            { header: 'Worker', sort: (t) => t.worker_id, cell: (t) => t.worker_id },
+            {
+              header: '',
+              right: true,
+              cell: (t) => (
+                <Button
+                  kind="ghost"
+                  icon={RotateCw}
+                  label={`Restart task ${t.id}`}
+                  writes
+                  onClick={() => act({ action: 'restart-task', task: t.id })}
+                />
+              ),
+            },
+          ]}
+          empty={
+            <Empty title="No tasks">
+              {c.connector.state === 'STOPPED'
+                ? 'Resume the connector to start its tasks.'
+                : 'Tasks appear when the connector has started and has work to do.'}
+            </Empty>
+          }
+        />
+      </Card>
+      {c.topics.length > 0 && (
+        <Table
+          label="Topics"
+          rows={c.topics}
+          rowKey={(topic) => topic}
+          columns={[{ header: 'Topics that it has used', cell: (topic) => <Link to={href('topics', topic)}>{topic}</Link> }]}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,16 @@
+import { Badge, type Tone } from '../ui';
+
+export type Config = Record<string, string>;
+
+export const CLASS_KEY = 'connector.class';
+
+const TONES: Record<string, Tone> = { RUNNING: 'ok', FAILED: 'bad', PAUSED: 'warn', RESTARTING: 'info' };
+
+export const stateTone = (state: string) => TONES[state] ?? 'neutral';
+
+export const capitalized = (word: string) => word.charAt(0).toUpperCase() + word.slice(1).toLowerCase();
+
+export const State = ({ state }: { state: string }) => <Badge tone={stateTone(state)}>{capitalized(state)}</Badge>;
+
+/** A class without its Java package. */
+export const shortClass = (name: string) => name.slice(name.lastIndexOf('.') + 1);

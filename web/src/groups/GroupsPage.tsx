@@ -1,0 +1,144 @@
+import { X } from 'lucide-react';
+import {
+  Badge,
+  Button,
+  Empty,
+  formatCount,
+  href,
+  Link,
+  Loaded,
+  Notice,
+  Page,
+  type Paged,
+  SearchBox,
+  SelectField,
+  Stat,
+  Stats,
+  Table,
+  Toolbar,
+  UNKNOWN,
+  useGet,
+  usePaging,
+  useSearch,
+} from '../ui';
+import { protocolOf, State } from './model';
+
+interface Row {
+  id: string;
+  type: string;
+  protocol: string;
+  state: string;
+  members: number | null;
+  lag: number | null;
+  stuck: boolean;
+  topics: string[];
+  topicCount: number;
+}
+
+interface List extends Paged<Row> {
+  states: Record<string, number>;
+  stuck: number;
+  lag: number;
+  pageOnly: boolean;
+  warning: string;
+}
+
+const STATES = ['Stable', 'Empty', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
+
+function Figures({ list: { states, stuck, lag, pageOnly } }: { list: List }) {
+  const count = (names: string[]) => names.reduce((sum, name) => sum + (states[name] ?? 0), 0);
+  const rebalancing = count(STATES.slice(2));
+  return (
+    <Stats>
+      <Stat label="Groups" value={formatCount(count(Object.keys(states)))} />
+      <Stat label="Stable" value={formatCount(count(['Stable']))} />
+      <Stat label="Rebalancing" value={formatCount(rebalancing)} tone={rebalancing > 0 ? 'warn' : undefined} />
+      <Stat label="Stuck" value={pageOnly ? UNKNOWN : formatCount(stuck)} tone={stuck > 0 ? 'bad' : undefined} />
+      <Stat label="Total lag" value={pageOnly ? UNKNOWN : formatCount(lag)} />
+    </Stats>
+  );
+}
+
+const Topics = ({ row }: { row: Row }) => (
+  <>
+    {row.topics.map((topic, i) => (
+      <span key={topic}>
+        {i > 0 && ', '}
+        <Link to={href('topics', topic)}>{topic}</Link>
+      </span>
+    ))}
+    {row.topicCount > row.topics.length && <span className="muted"> and {formatCount(row.topicCount - row.topics.length)} more</span>}
+  </>
+);
+
+export function GroupsPage() {
+  const [q, setQ] = useSearch('q');
+  const [state, setState] = useSearch('state');
+  const [topic, setTopic] = useSearch('topic');
+  const paging = usePaging();
+  const query = useGet<List>('/api/groups', { ...paging.params, q, state, topic }, { every: 3000, keep: true });
+  return (
+    <Page title="Consumer groups">
+      {query.data && <Figures list={query.data} />}
+      <Toolbar>
+        <SearchBox label="Search groups and topics" value={q} onChange={setQ} />
+        <SelectField label="State" value={state} onChange={setState} options={[{ value: '', label: 'All' }, ...STATES]} />
+        {topic && (
+          <Button icon={X} title="Remove this filter" onClick={() => setTopic('')}>
+            Topic: {topic}
+          </Button>
+        )}
+      </Toolbar>
+      <Loaded query={query}>
+        {(list) => (
+          <>
+            {list.warning && (
+              <Notice tone="warn" title="Some groups or figures are missing">
+                {list.warning}
+              </Notice>
+            )}
+            {list.pageOnly && (
+              <Notice>
+                The cluster has so many groups that members, topics and lag are read only for this page, and cannot be sorted or searched.
+              </Notice>
+            )}
+            <Table
+              label="Groups"
+              rows={list.rows}
+              rowKey={(g) => g.id}
+              paging={paging}
+              total={list.total}
+              columns={[
+                { header: 'Group', sortKey: 'id', cell: (g) => <Link to={href('groups', g.id)}>{g.id || '(empty id)'}</Link> },
+                {
+                  header: 'State',
+                  sortKey: 'state',
+                  cell: (g) => (
+                    <span className="nowrap">
+                      <State state={g.state} />
+                      {g.stuck && <Badge tone="bad">Stuck</Badge>}
+                    </span>
+                  ),
+                },
+                { header: 'Protocol', sortKey: 'type', cell: protocolOf },
+                { header: 'Topics', cell: (g) => <Topics row={g} /> },
+                { header: 'Members', sortKey: list.pageOnly ? undefined : 'members', right: true, cell: (g) => formatCount(g.members) },
+                { header: 'Lag', sortKey: list.pageOnly ? undefined : 'lag', right: true, cell: (g) => formatCount(g.lag) },
+              ]}
+              empty={
+                q || state || topic ? (
+                  <Empty title="No group matches">Change the search or the filters.</Empty>
+                ) : (
+                  <Empty title="No consumer groups">
+                    A group appears when a consumer with a group.id starts, such as{' '}
+                    <code>barnabas console-consumer --topic NAME --group readers</code>. Only groups that you may describe are listed.
+                  </Empty>
+                )
+              }
+            />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}

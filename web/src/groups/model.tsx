@@ -1,0 +1,67 @@
+import { Badge, type Tone } from '../ui';
+
+export interface Member {
+  id: string;
+  instanceId: string;
+  clientId: string;
+  host: string;
+  assignment: Record<string, number[]>;
+  lag: number;
+  revoking: number;
+}
+
+export interface Partition {
+  topic: string;
+  partition: number;
+  committed: number | null;
+  end: number | null;
+  lag: number | null;
+  /** An index into the members, or -1. */
+  member: number;
+  leaderless: boolean;
+}
+
+export interface Group {
+  id: string;
+  type: string;
+  protocol: string;
+  state: string;
+  assignor: string;
+  epoch: number;
+  coordinator: number;
+  lag: number | null;
+  members: Member[];
+  partitions: Partition[];
+  partitionCount: number;
+  topics: string[];
+  history: { times: number[]; lag: (number | null)[] };
+  findings: { tone: Tone; title: string; text: string }[];
+}
+
+export interface Rebalance {
+  began: string;
+  tookSeconds: number;
+  cause: string;
+  member: string;
+  client: string;
+  reason: string;
+  lost: string[] | null;
+  lostCount: number;
+  generation: number;
+  members: number;
+  outcome: string;
+}
+
+export interface Why {
+  rebalances: Rebalance[];
+  stuck: { topic: string; partition: number; stillSeconds: number }[];
+  unavailable: string;
+}
+
+export const stateTone = (state: string): Tone => (state === 'Stable' ? 'ok' : ['Empty', 'Dead', ''].includes(state) ? 'neutral' : 'warn');
+
+export const State = ({ state }: { state: string }) => <Badge tone={stateTone(state)}>{state || 'Unknown'}</Badge>;
+
+/** The value of group.protocol, with the kind of application if it is not a consumer. */
+export const protocolOf = ({ type, protocol }: { type: string; protocol: string }) =>
+  type === 'Classic' && protocol !== '' && protocol !== 'consumer' ? `classic (${protocol})` : type.toLowerCase();
