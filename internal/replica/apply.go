@@ -84,6 +84,7 @@ func (m *Manager) applyChanges(d *image.Delta) {
 	defaults := m.newSettings(m.config(), "", nil)
 	var made []newReplica
 	var changed []change
+	renamed := map[*Dir]bool{}
 	for c := range d.Partitions() {
 		here := c.New != nil && slices.Contains(c.New.Replicas, m.env.self)
 		part := m.Partition(c.Topic.Name, c.Number)
@@ -99,7 +100,12 @@ func (m *Manager) applyChanges(d *image.Delta) {
 			changed = append(changed, change{part, registrationFrom(c.New)})
 			m.directoryAssigned(part, c.Old, c.New, d.New)
 		case part != nil:
-			m.drop(part)
+			renamed[m.drop(part)] = true
+		}
+	}
+	for _, dir := range m.dirs {
+		if renamed[dir] {
+			dir.SyncNames()
 		}
 	}
 	m.createAll(made, d.New)
@@ -246,15 +252,16 @@ func (m *Manager) unhost(p *Partition) {
 	}
 }
 
-// drop ends a replica and has its folder deleted after a while.
-func (m *Manager) drop(p *Partition) {
+// drop ends a replica and has its folder deleted after a while. It returns the log directory
+// whose names the caller has to sync, or nil.
+func (m *Manager) drop(p *Partition) (unsynced *Dir) {
 	m.unhost(p)
 	m.cancelMove(p)
 	m.withdrawals.remove(p)
 	d := p.role.Load().dir
 	log := p.leave(stopped)
 	if d == nil {
-		return
+		return nil
 	}
 	d.Remove(p.stored())
 	m.cleaners.Forget(p.stored())
@@ -266,12 +273,13 @@ func (m *Manager) drop(p *Partition) {
 		} else {
 			m.retireUnmade(p, d)
 		}
-		return
+		return nil
 	}
 	p.mu.Lock()
 	log.Abandon()
 	p.mu.Unlock()
-	m.retireFolder(p, d)
+	d.DeleteFolderUnsynced(p.id.TopicPartition(), p.role.Load().settings.topic.FileDeleteDelay)
+	return d
 }
 
 // awaitPredecessor returns when no dropped replica of that name uses its directory any

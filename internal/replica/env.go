@@ -25,6 +25,7 @@ type env struct {
 	fetchers  *fetcher.Pool
 	alter     *alterSender
 	followers *followers
+	unsettled unsettledLeaders
 	log       *slog.Logger
 	lag       time.Duration       // replica.lag.time.max.ms
 	flushed   func(time.Duration) // Options.Flushed

@@ -20,6 +20,7 @@ type fetchRead struct {
 	// available is what counts towards the bytes that the client waits for: also
 	// what did not fit.
 	available int64
+	misfits   int  // partitions whose next batch did not fit into the response
 	unknown   int  // entries that are refused without a partition
 	final     bool // something besides enough bytes that ends the wait
 
@@ -61,6 +62,13 @@ func (r *fetchRead) release() {
 func (r *fetchRead) enough(f *Fetch) bool {
 	return r.final || r.available >= int64(f.minBytes) || r.unknown == f.session.Len()
 }
+
+// maxMisfits is how many partitions are read in vain before a response counts as full. Without
+// it, catching up on many partitions would read each of them for every response.
+const maxMisfits = 16
+
+// full reports whether the remaining partitions are left for the next fetch.
+func (r *fetchRead) full(f *Fetch) bool { return r.misfits >= maxMisfits && r.enough(f) }
 
 // readDirty reads every partition of the session that may have something, in
 // order, within the limits of the request.
@@ -213,7 +221,7 @@ func (m *Manager) readLog(f *Fetch, e *readEntry, r *role, limit int) (done bool
 			return false
 		}
 		upTo := f.readEnd(snap)
-		if e.delay > 0 || f.Throttle > 0 {
+		if e.delay > 0 || f.Throttle > 0 || f.read.full(f) {
 			return e.slot.FetchOffset >= upTo
 		}
 		err := e.read(f, snap, upTo, limit)
@@ -281,6 +289,9 @@ func (e *readEntry) read(f *Fetch, snap *commitlog.Snapshot, upTo kafka.Offset, 
 	}
 	if slice.Length < int64(slice.FirstSize) {
 		f.read.available += int64(min(slice.FirstSize, partitionMax)) - slice.Length
+		if slice.FirstSize <= partitionMax {
+			f.read.misfits++
+		}
 		partial := slice.Length > 0
 		slice.Release()
 		if slice = (commitlog.Slice{}); partial {

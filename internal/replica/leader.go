@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,7 +57,8 @@ func (m *Manager) observeBrokers(d *image.Delta) {
 	if !slices.ContainsFunc(d.Brokers, func(id kafka.BrokerID) bool { return id != m.env.self }) {
 		return
 	}
-	for _, p := range m.tryEachLeader((*Partition).syncBrokersLocked) {
+	led := slices.DeleteFunc(m.all(), func(p *Partition) bool { return p.role.Load().code != kafka.ErrNone })
+	for _, p := range m.tryEach(led, func(p *Partition) { p.changeLeader((*Partition).syncBrokersLocked) }) {
 		p.mu.Lock()
 		p.changeLeader((*Partition).syncBrokersLocked)
 	}
@@ -65,9 +67,13 @@ func (m *Manager) observeBrokers(d *image.Delta) {
 // CheckISR proposes to remove the followers that have lagged for longer than
 // replica.lag.time.max.ms from the ISRs of the partitions led here. The manager calls it
 // every half of that time. It does not wait for appends, so a disk that hangs does not stop
-// the checks of partitions on other disks.
+// the checks of partitions on other disks. It does not visit idle partitions.
 func (m *Manager) CheckISR() {
-	busy := m.tryEachLeader((*Partition).tickLocked)
+	busy := m.tryEach(m.env.unsettled.take(), func(p *Partition) {
+		p.unsettled = false // advanceLocked lists it again unless it is idle
+		p.changeLeader((*Partition).tickLocked)
+	})
+	m.env.unsettled.add(busy...)
 	if len(busy) > 0 && !m.isrCheck.waiting.Swap(true) {
 		m.env.answers.submit(&busyCheck{&m.isrCheck, busy})
 	}
@@ -75,16 +81,35 @@ func (m *Manager) CheckISR() {
 
 func (p *Partition) tickLocked() { p.leader.Tick(p.env.now()) }
 
-// tryEachLeader calls changeLeader for each partition that is led here, and returns those
-// whose append lock was taken. The proposals that follow go out in one request.
-func (m *Manager) tryEachLeader(changeLocked func(*Partition)) (busy []*Partition) {
-	led := slices.DeleteFunc(m.all(), func(p *Partition) bool { return p.role.Load().code != kafka.ErrNone })
+// unsettledLeaders lists the partitions that have led without being idle (isr.Leader.Idle) since
+// their last check. Each is listed at most once.
+type unsettledLeaders struct {
+	mu   sync.Mutex
+	list []*Partition // guarded by mu
+}
+
+func (u *unsettledLeaders) add(partitions ...*Partition) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.list = append(u.list, partitions...)
+}
+
+func (u *unsettledLeaders) take() (list []*Partition) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	list, u.list = u.list, nil
+	return list
+}
+
+// tryEach calls change, which releases the append lock, for each partition whose lock is free,
+// and returns the others. The proposals that follow go out in one request.
+func (m *Manager) tryEach(led []*Partition, change func(*Partition)) (busy []*Partition) {
 	slices.SortFunc(led, bySeq)
 	m.env.alter.hold()
 	defer m.env.alter.release()
 	for _, p := range led {
 		if p.mu.TryLock() {
-			p.changeLeader(changeLocked)
+			change(p)
 		} else {
 			busy = append(busy, p)
 		}
@@ -146,6 +171,9 @@ func (p *Partition) followerFetched(checked *role, q isr.Fetch, e *effects) (rep
 	r := p.role.Load()
 	if p.leader == nil || r.leaderEpoch != checked.leaderEpoch {
 		return report, verdict, false
+	}
+	if !p.unsettled {
+		p.leader.MarkCaughtUp(q.Time) // no check has done so while the partition was idle
 	}
 	switch verdict = p.leader.Fetched(q); verdict {
 	case isr.NotReplica, isr.StaleBroker:

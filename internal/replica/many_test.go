@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
@@ -155,5 +156,68 @@ func TestFailedSyncOfTheVolume(t *testing.T) {
 		if marked, err := vfs.Exists(disk, "/data/.kafka_cleanshutdown"); marked || err != nil {
 			t.Errorf("marked as clean: %v, %v", marked, err)
 		}
+	})
+}
+
+func TestFullResponseDoesNotReadTheRemainingPartitions(t *testing.T) {
+	disk := vfs.NewMem(nil)
+	n := newNode(t, map[string]vfs.FS{"/data": disk}).start()
+	defer n.close()
+	n.create("t", manyPartitions)
+	n.writeEach()
+	var all []from
+	for p := range int32(manyPartitions) {
+		all = append(all, from{topic: "t", partition: p})
+	}
+	size := len(batch(1, nil))
+	before := disk.Count(vfs.OpRead)
+	f := n.fetch(fetchOptions{maxBytes: int32(2*size + 10)}, all...)
+	if reads := disk.Count(vfs.OpRead) - before; reads > 2+maxMisfits {
+		t.Errorf("%d reads for a response of two batches", reads)
+	}
+	defer f.answer.Release()
+	for i, p := range f.answer.Response.Topics[0].Partitions {
+		if has := f.answer.Records[i].Length > 0; has != (i < 2) || p.ErrorCode != 0 || p.HighWatermark != 1 {
+			t.Errorf("partition %d: records %v, %+v", i, has, p)
+		}
+	}
+}
+
+func TestDeletionOfManyPartitionsSyncsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem(nil)
+		n := newNode(t, map[string]vfs.FS{"/data": disk}).start()
+		defer n.close()
+		n.create("t", manyPartitions)
+		synctest.Wait()
+		if syncs := countSyncs(disk, func() { n.remove("t") }); syncs != 1 {
+			t.Errorf("%d syncs", syncs)
+		}
+		if there, err := vfs.Exists(disk.Crash(), "/data/t-0"); there || err != nil {
+			t.Errorf("the replica is back after a power cut: %v, %v", there, err)
+		}
+	})
+}
+
+func TestISRCheckSkipsIdlePartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		listed := func() int {
+			n.m.CheckISR()
+			list := n.m.env.unsettled.take()
+			n.m.env.unsettled.add(list...)
+			return len(list)
+		}
+		expect(t, "before the followers have fetched", listed(), 1)
+		n.puller(2).pull(a0(0))
+		n.puller(3).pull(a0(0))
+		expect(t, "when idle", listed(), 0)
+		time.Sleep(time.Hour)
+		n.produce(1, put{"a", 0, batch(1, nil)}).must(t, 0)
+		n.puller(2).pull(a0(1))
+		expect(t, "after an append", listed(), 1)
+		expect(t, "proposals at once", n.proposals(), "")
+		time.Sleep(2 * n.config.Replication.LagTimeMax)
+		expect(t, "proposals after the lag time", n.proposals(), "0:[1 2]")
 	})
 }

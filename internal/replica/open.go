@@ -323,12 +323,7 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 		m.inParallel(len(replicas), func(i int) { m.create(replicas[i].part, (*Dir).Create) })
 	}
 	for _, d := range m.dirs {
-		if d.Online() {
-			// The names of the new folders.
-			if err := d.FS().SyncDir(d.Path()); err != nil {
-				d.fail("sync the directory", kafka.TopicPartition{}, err)
-			}
-		}
+		d.SyncNames()
 	}
 	for _, r := range replicas {
 		m.tellDirectory(r.part, r.reg, img)

@@ -43,6 +43,8 @@ type Partition struct {
 	reportsAsked uint32
 	// newLeader says that the followers of this leadership are still to be hurried.
 	newLeader bool
+	// unsettled says that the partition is in env.unsettled.
+	unsettled bool
 	// unannounced counts bytes appended since the high watermark last moved.
 	unannounced int64
 	appended    bool // since the log was last checkpointed
@@ -225,6 +227,10 @@ func (p *Partition) advanceLocked(r *role, e *effects) {
 	}
 	next := p.leader.LocalEnd(counted)
 	p.belowMin.Store(p.leader.BelowMinISR())
+	if !p.unsettled && p.leader.Replicas() > 1 && !p.leader.Idle() {
+		p.unsettled = true
+		p.env.unsettled.add(p)
+	}
 	if !e.propose {
 		e.proposal, e.propose = p.leader.Proposal()
 	}

@@ -107,7 +107,11 @@ func (m *Manager) Stats() Stats {
 func (m *Manager) all() []*Partition {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	var out []*Partition
+	count := 0
+	for _, t := range m.topics {
+		count += t.count
+	}
+	out := make([]*Partition, 0, count)
 	for _, t := range m.topics {
 		for _, p := range t.partitions {
 			if p != nil {

@@ -131,6 +131,17 @@ func (l *Leader) Tick(now time.Time) {
 	}
 }
 
+// Idle reports whether time alone changes nothing, so that Tick need not be called before
+// another method has been: the ISR has the whole log, and no proposal is pending.
+func (l *Leader) Idle() bool {
+	for i := range l.followers {
+		if f := &l.followers[i]; f.logEnd < l.localEnd && l.InSync(f.id) {
+			return false
+		}
+	}
+	return l.pending == nil && (l.highWatermark >= l.localEnd || l.BelowMinISR())
+}
+
 // SetBroker sets the state of a replica's broker.
 func (l *Leader) SetBroker(id kafka.BrokerID, b Broker) {
 	if f := l.follower(id); f != nil {

@@ -100,7 +100,7 @@ func (d *Dir) checkpointRecovery() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
 	d.files.beginCollecting()
-	offsets := map[kafka.TopicPartition]kafka.Offset{}
+	offsets := make(offsetMap, d.Count())
 	for _, p := range d.List() {
 		synced, ok, err := p.CheckpointLog()
 		if err != nil {
@@ -169,7 +169,7 @@ func (d *Dir) checkpointHighWatermarks() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
 	d.files.beginCollecting()
-	offsets := map[kafka.TopicPartition]kafka.Offset{}
+	offsets := make(offsetMap, d.Count())
 	for _, p := range d.List() {
 		if log, _ := p.Log(); log != nil {
 			offsets[p.TopicPartition()] = log.Snapshot().HighWatermark()

@@ -75,6 +75,7 @@ type Dir struct {
 	sorted     []Replica                // partitions in order, nil after a change; guarded by mu
 	unopened   int                      // logs of the start that are not open yet; guarded by mu
 	deletions  []deletion               // guarded by mu
+	renamed    []deletion               // they wait for SyncNames; guarded by mu
 	// startWaits are told when the log starts have been written; one task does
 	// that as long as keepingStarts. Guarded by mu.
 	startWaits    []func(error)
@@ -298,6 +299,38 @@ func (d *Dir) DeleteFolder(tp kafka.TopicPartition, delay time.Duration) {
 	if err := d.deleteNamed(tp, logdir.Name(tp), delay); err != nil {
 		d.Fail("delete", tp, err)
 	}
+}
+
+// DeleteFolderUnsynced is DeleteFolder for one of many replicas. The new name becomes durable
+// with the next SyncNames, and nothing is removed before that.
+func (d *Dir) DeleteFolderUnsynced(tp kafka.TopicPartition, delay time.Duration) {
+	name := logdir.Mark(tp, logdir.Deleted, d.opts.NewID())
+	switch err := d.fs.Rename(d.Folder(tp), filepath.Join(d.path, name)); {
+	case vfs.IsFull(err):
+		d.DeleteFolder(tp, delay)
+	case err != nil:
+		d.Fail("delete", tp, err)
+	default:
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.renamed = append(d.renamed, deletion{folder: name, at: d.now().Add(delay)})
+	}
+}
+
+// SyncNames makes the names of the replicas' directories durable.
+func (d *Dir) SyncNames() {
+	d.mu.Lock()
+	renamed := d.renamed
+	d.renamed = nil
+	d.mu.Unlock()
+	if !d.Online() {
+		return
+	}
+	if err := d.fs.SyncDir(d.path); err != nil {
+		d.Fail("sync the directory", kafka.TopicPartition{}, err)
+		return
+	}
+	d.deleteLater(renamed...)
 }
 
 func (d *Dir) deleteNamed(tp kafka.TopicPartition, folder string, delay time.Duration) error {
