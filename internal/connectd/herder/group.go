@@ -197,7 +197,7 @@ func (l *loop) applyAssignment(a assign.Assignment, generation int32, version as
 	}
 	l.update(func(v *view) {
 		v.stable, v.problem, v.term, v.owners = len(a.Revoked) == 0, problem, term, owners
-		v.leaderURL, v.generation, v.signed, v.configOffset = a.LeaderURL, generation, version == assign.V2 || l.Group.RequireSignatures, a.ConfigOffset
+		v.leaderURL, v.generation, v.signed, v.configOffset = a.LeaderURL, generation, version == assign.V2 || l.Group != nil && l.Group.RequireSignatures, a.ConfigOffset
 	})
 	select {
 	case <-l.ready:
