@@ -140,7 +140,7 @@ func parseCheckpointLine(line string) (tp kafka.TopicPartition, offset kafka.Off
 // WriteCheckpoint replaces a checkpoint of a log directory, in order of topic and
 // partition.
 func WriteCheckpoint(fsys vfs.FS, dir string, c Checkpoint, offsets map[kafka.TopicPartition]kafka.Offset) error {
-	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, string(c)), formatCheckpoint(offsets))
+	return WriteSealed(fsys, filepath.Join(dir, string(c)), formatCheckpoint(offsets))
 }
 
 func formatCheckpoint(offsets map[kafka.TopicPartition]kafka.Offset) []byte {

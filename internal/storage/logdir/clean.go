@@ -59,5 +59,5 @@ func TakeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 // WriteCleanShutdown sets the mark. All logs of the directory are closed and
 // synced, and its checkpoints written.
 func WriteCleanShutdown(fsys vfs.FS, dir string, epoch kafka.BrokerEpoch) error {
-	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, CleanShutdownFile), fmt.Appendf(nil, `{"version":0,"brokerEpoch":%d}`, epoch))
+	return WriteSealed(fsys, filepath.Join(dir, CleanShutdownFile), fmt.Appendf(nil, `{"version":0,"brokerEpoch":%d}`, epoch))
 }

@@ -34,5 +34,7 @@
 //	meta.go        meta.properties of version 0 and 1; do directories fit together
 //	checkpoint.go  the four offset checkpoints
 //	clean.go       .kafka_cleanshutdown
+//	seal.go        checksums in extended attributes; seal_unix.go, seal_other.go the system calls
+//	repair.go      restoring and scrubbing these files
 //	lock.go        .lock; lock_linux.go, lock_other.go the system's part
 package logdir

@@ -98,7 +98,7 @@ func WriteMeta(fsys vfs.FS, dir string, m Meta, now time.Time) error {
 	if !m.DirectoryID.IsZero() {
 		props["directory.id"] = m.DirectoryID.String()
 	}
-	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, MetaFile), properties.Store(props, now))
+	return WriteSealed(fsys, filepath.Join(dir, MetaFile), properties.Store(props, now))
 }
 
 // VerifyMeta says whether formatted directories belong to one node with this id
