@@ -66,6 +66,7 @@
 //	stats.go          counters for metrics
 //	features.go       levels of features
 //	partitions.go     changes of partitions when a broker comes or goes
+//	lost_disk.go      the last known leader, when that broker has lost its disk
 //	topics_*.go       create, delete, more partitions; assignments.go: replicas of new ones
 //	alterpartition.go the ISR that leaders tell
 //	directories.go    in which directory replicas lie

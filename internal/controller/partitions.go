@@ -37,11 +37,13 @@ type passing struct {
 	gone kafka.BrokerID // leaves ISR and leadership
 	come kafka.BrokerID // may lead from now on
 	lost kafka.BrokerID // may have lost data: leaves ISR, ELR and leadership
+	// replaced are the directories of lost that it has come back without.
+	replaced []kafka.UUID
 }
 
-func gone(id kafka.BrokerID) passing { return passing{id, kafka.NoBroker, kafka.NoBroker} }
-func come(id kafka.BrokerID) passing { return passing{kafka.NoBroker, id, kafka.NoBroker} }
-func lost(id kafka.BrokerID) passing { return passing{kafka.NoBroker, kafka.NoBroker, id} }
+func gone(id kafka.BrokerID) passing { return passing{id, kafka.NoBroker, kafka.NoBroker, nil} }
+func come(id kafka.BrokerID) passing { return passing{kafka.NoBroker, id, kafka.NoBroker, nil} }
+func lost(id kafka.BrokerID) passing { return passing{kafka.NoBroker, kafka.NoBroker, id, nil} }
 
 // passingRecords returns the changes of the partitions that concern picks.
 func (a *active) passingRecords(who passing, concerns func(*image.Partition) bool) (records []metarec.Message) {
@@ -73,6 +75,11 @@ func (a *active) passingRecord(who passing, topic *image.Topic, number int32, p 
 	}
 	change.UncleanShutdown = who.lost
 	change.ISR = election.Without(p.ISR, who.gone, who.lost)
+	if at := (partitionID{topic.ID, number}); who.lostReplica(p) {
+		change.Successor = a.successor(at, p, who.lost)
+	} else {
+		a.noteLeaver(at, p, max(who.gone, who.lost))
+	}
 	return change.Record()
 }
 
@@ -127,11 +134,14 @@ func (a *active) drain(b *image.Broker) (records []metarec.Message) {
 
 // cleanUp returns the records that take the last incarnation of a broker out of
 // ISRs; after an unclean stop it may have lost data, and is not eligible either.
-func (a *active) cleanUp(id kafka.BrokerID, clean bool) []metarec.Message {
+func (a *active) cleanUp(id kafka.BrokerID, clean bool, replaced []kafka.UUID) []metarec.Message {
+	a.forgetDeletedLeavers()
 	if clean || !a.image.Features.ELREnabled() {
 		return a.passingRecords(gone(id), inISR(id))
 	}
-	return append(a.passingRecords(lost(id), inISR(id)), a.passingRecords(lost(id), inELR(id))...)
+	who := lost(id)
+	who.replaced = replaced
+	return slices.Concat(a.passingRecords(who, inISR(id)), a.passingRecords(who, inELR(id)), a.disownRecords(who))
 }
 
 func registrationChange(b *image.Broker) *metarec.BrokerRegistrationChangeRecord {

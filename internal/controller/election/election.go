@@ -54,6 +54,9 @@ type Change struct {
 	Kind     Kind
 	// UncleanShutdown is a broker that may have lost data: it is not eligible.
 	UncleanShutdown kafka.BrokerID
+	// Successor, if not nil, replaces the last known leader, which has lost its replica.
+	// It has one broker or none.
+	Successor []kafka.BrokerID
 	// MovedBroker's replica now lies in MovedTo.
 	MovedBroker kafka.BrokerID
 	MovedTo     kafka.UUID
@@ -151,7 +154,7 @@ func (t *target) findLeader() (leader kafka.BrokerID, unclean bool) {
 		return t.replicas[i], false
 	}
 	if t.lastKnownLeaderMayLead() {
-		return t.Current.LastKnownELR[0], true
+		return t.lastKnownLeader()[0], true
 	}
 	if t.Kind == Unclean {
 		if i := slices.IndexFunc(t.replicas, t.Acceptable); i >= 0 {
