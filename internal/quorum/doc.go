@@ -35,6 +35,8 @@
 //     claims a record that a power cut could take.
 //  8. The recovery point is stored nowhere and responses carry copies of the log's bytes,
 //     so a truncation outdates neither a checkpoint nor a response in flight.
+//  9. Batches are verified before they are applied or sent. Damaged records leave the log
+//     only after a snapshot has them, or after recovery-state says where the log ended.
 //
 // Files on disk, all in <metadata.log.dir>/__cluster_metadata-0, are those of
 // Apache Kafka 4.4; folders of metadata.version 3.3 to 4.4 are opened:
@@ -44,6 +46,8 @@
 //	<end offset>-<epoch>.checkpoint     snapshots; 0-0 is what formatting writes
 //	….checkpoint.part, .deleted         left-overs, removed by Open
 //	quorum-state                        the election state, JSON, version 0 or 1
+//	recovery-state                      only while the node recovers from a loss; not Apache Kafka's
+//	*.cut                               damaged records that were set aside
 //	partition.metadata                  the topic id
 //
 // Files of the package:
@@ -52,6 +56,12 @@
 //	settings.go       defaults, and the machine's configuration
 //	status.go         Status and Leader
 //	open.go           Open: recovery of log, snapshots and voters
+//	scan.go           checking segments; telling damage from a torn write
+//	epoch_file.go     checking leader-epoch-checkpoint against the batches
+//	salvage.go        damage that Open finds
+//	recovery.go       lost votes and records: recovery-state
+//	scrub.go          finding damage while the node runs
+//	repair.go         repairing it; verified reads
 //	loop.go           the loop and its step; shutdown
 //	effects.go        carrying out the machine's effects
 //	log_view.go       the log as the machine sees it

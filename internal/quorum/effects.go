@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/metadata/metarec"
 	"barnabas/internal/peer"
 	"barnabas/internal/raft"
+	"barnabas/internal/storage/logdir"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,11 +19,14 @@ func (q *Quorum) applyAll() error {
 			return err
 		}
 	}
-	return nil
+	return q.storeRecovery()
 }
 
 // apply carries effects out in order.
 func (q *Quorum) apply(effects []raft.Effect) error {
+	if err := q.storeRecovery(); err != nil {
+		return err
+	}
 	for i, e := range effects {
 		var err error
 		switch e := e.(type) {
@@ -54,6 +58,8 @@ func (q *Quorum) apply(effects []raft.Effect) error {
 			err = q.truncate(e.Offset)
 		case raft.StoreSnapshot:
 			err = q.storeSnapshot(e)
+		case raft.RenewDirectory:
+			err = q.renewDirectory()
 		case raft.Warn:
 			q.logLimited(slog.LevelWarn, e.Message, "", "detail", e.Detail)
 			q.problem = e.Message + ": " + e.Detail
@@ -69,7 +75,13 @@ func (q *Quorum) persist(s raft.ElectionState) error {
 	q.mu.Lock()
 	members := q.history.membership()
 	q.mu.Unlock()
-	if err := writeElection(q.opts.FS, q.electionPath(), s, members.KRaftVersion, members.Voters); err != nil {
+	if q.recovery.Blank && !q.recoveryOnDisk {
+		if err := q.writeRecovery(); err != nil {
+			return err
+		}
+	}
+	q.electionBytes = formatElection(s, members.KRaftVersion, members.Voters)
+	if err := logdir.WriteSealed(q.opts.FS, q.electionPath(), q.electionBytes); err != nil {
 		return fmt.Errorf("election state of epoch %d: %w", s.Epoch, err)
 	}
 	return nil

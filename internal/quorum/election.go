@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strconv"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
 )
@@ -23,23 +21,6 @@ type electionFile struct {
 	VotedID          *int32  `json:"votedId"`
 	VotedDirectoryID *string `json:"votedDirectoryId"`
 	DataVersion      *int16  `json:"data_version"`
-}
-
-// readElection reads quorum-state; a file that is not there is a node that has
-// never taken part.
-func readElection(fsys vfs.FS, path string) (raft.ElectionState, error) {
-	data, err := vfs.ReadFile(fsys, path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return raft.InitialElection(), nil
-	}
-	if err != nil {
-		return raft.ElectionState{}, err
-	}
-	state, err := parseElection(data)
-	if err != nil {
-		return raft.ElectionState{}, fmt.Errorf("%s: %w", path, err)
-	}
-	return state, nil
 }
 
 // parseElection reads either version. Fields that are not known are ignored, as
@@ -112,10 +93,4 @@ func formatElection(s raft.ElectionState, kraftVersion int16, voters raft.VoterS
 		b = append(b, '}')
 	}
 	return append(b, `],"data_version":0}`...)
-}
-
-// writeElection makes the state durable. It costs two fsyncs: of the file, and of
-// the directory that the rename changes.
-func writeElection(fsys vfs.FS, path string, s raft.ElectionState, kraftVersion int16, voters raft.VoterSet) error {
-	return vfs.WriteFileAtomic(fsys, path, formatElection(s, kraftVersion, voters))
 }

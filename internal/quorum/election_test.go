@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
 )
@@ -33,15 +32,8 @@ func TestElectionStateIsWrittenAsApacheDoes(t *testing.T) {
 
 func TestElectionStateKeepsTheVote(t *testing.T) {
 	voted := raft.ElectionState{Epoch: 7, LeaderID: kafka.NoBroker, Voted: raft.ReplicaKey{ID: 3, Directory: kafka.UUID{5}}}
-	fsys := vfs.NewMem(nil)
-	if err := fsys.MkdirAll("d"); err != nil {
-		t.Fatal(err)
-	}
 	for kraftVersion := range int16(2) {
-		if err := writeElection(fsys, "d/quorum-state", voted, kraftVersion, nil); err != nil {
-			t.Fatal(err)
-		}
-		got, err := readElection(fsys, "d/quorum-state")
+		got, err := parseElection(formatElection(voted, kraftVersion, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,9 +44,6 @@ func TestElectionStateKeepsTheVote(t *testing.T) {
 		if got != want {
 			t.Errorf("kraft.version %d: wrote %+v, read %+v", kraftVersion, want, got)
 		}
-	}
-	if got, err := readElection(fsys, "d/missing"); err != nil || got != raft.InitialElection() {
-		t.Errorf("a missing file reads as %+v, %v", got, err)
 	}
 }
 

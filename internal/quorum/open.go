@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"strings"
 
@@ -27,13 +28,14 @@ const (
 // Nothing is written by others meanwhile: the caller holds the lock of the directory.
 func Open(o Options) (*Quorum, error) {
 	q := &Quorum{
-		opts:       o.withDefaults(),
-		changes:    map[uint64]*incoming{},
-		handedOver: make(chan struct{}),
-		dir:        filepath.Join(o.Dir, folderName),
-		wake:       make(chan struct{}, 1),
-		closing:    make(chan struct{}),
-		done:       make(chan struct{}),
+		opts:        o.withDefaults(),
+		changes:     map[uint64]*incoming{},
+		handedOver:  make(chan struct{}),
+		dir:         filepath.Join(o.Dir, folderName),
+		wake:        make(chan struct{}, 1),
+		scrubWanted: make(chan struct{}, 1),
+		closing:     make(chan struct{}),
+		done:        make(chan struct{}),
 	}
 	if err := q.open(); err != nil {
 		if q.log != nil {
@@ -57,6 +59,16 @@ func (q *Quorum) open() error {
 		return err
 	}
 	q.snapshots = snapshots
+	if err := q.readRecovery(); err != nil {
+		return err
+	}
+	election, invalid, err := q.loadElection()
+	if err != nil {
+		return err
+	}
+	if err := q.salvage(election.Epoch); err != nil {
+		return err
+	}
 	if err := q.openLog(); err != nil {
 		return err
 	}
@@ -69,7 +81,11 @@ func (q *Quorum) open() error {
 	if err := q.learn(); err != nil {
 		return err
 	}
-	return q.makeMachine()
+	q.judgeElection(election, invalid, q.history.membership())
+	if election.Epoch == kafka.NoLeaderEpoch {
+		election = raft.InitialElection()
+	}
+	return q.makeMachine(election)
 }
 
 // openLog recovers the log. Apache Kafka scans this log at every start, however it
@@ -152,11 +168,7 @@ func (q *Quorum) matchSnapshots() error {
 			return err
 		}
 	}
-	start := q.log.LogStart()
-	if start > 0 && (!ok || latest.EndOffset < start) {
-		return fmt.Errorf("it starts at offset %d, but no snapshot reaches that far: the earlier records are lost", start)
-	}
-	return q.snapshots.remove(q.snapshots.dropBelow(start))
+	return q.snapshots.remove(q.snapshots.dropBelow(q.log.LogStart()))
 }
 
 // aheadOfLog reports whether the log does not continue the snapshot. That is so after a
@@ -170,18 +182,17 @@ func (q *Quorum) aheadOfLog(id SnapshotID) bool {
 	return id.EndOffset > log.LogEnd() || epoch != kafka.NoLeaderEpoch && epoch != id.Epoch
 }
 
-// nameTopic writes the file that names the topic, unless it is there.
+// nameTopic writes the file that names the topic, unless it is there and right.
 func (q *Quorum) nameTopic() error {
 	id, found, err := commitlog.ReadPartitionMetadata(q.opts.FS, q.dir)
-	switch {
-	case err != nil:
+	if errors.As(err, new(*fs.PathError)) || err == nil && id == kafka.MetadataTopicID {
 		return err
-	case !found:
-		return commitlog.WritePartitionMetadata(q.opts.FS, q.dir, kafka.MetadataTopicID)
-	case id != kafka.MetadataTopicID:
-		return fmt.Errorf("partition.metadata names the topic id %s, not that of the metadata log, %s", id, kafka.MetadataTopicID)
 	}
-	return nil
+	damaged := found || err != nil
+	if err = commitlog.WritePartitionMetadata(q.opts.FS, q.dir, kafka.MetadataTopicID); err == nil && damaged {
+		q.repaired(KindIndex, filepath.Join(q.dir, "partition.metadata"), "rewritten with the topic id of the metadata log")
+	}
+	return err
 }
 
 // learn collects what the latest snapshot and the log behind it say of
@@ -191,7 +202,9 @@ func (q *Quorum) learn() error {
 	from := q.log.LogStart()
 	if n := len(q.snapshots.ids); n > 0 {
 		id := q.snapshots.ids[n-1]
-		if err := q.snapshots.withSnapshot(id, q.history.learnSnapshot); err != nil {
+		// The first leader copies the voters of the snapshot 0-0 into the log.
+		err := q.snapshots.withSnapshot(id, q.history.learnSnapshot)
+		if needless := id == bootstrapID() && q.log.LogEnd() > 0 && errors.Is(err, ErrBadSnapshot); err != nil && !needless {
 			return err
 		}
 		from = id.EndOffset
@@ -229,13 +242,13 @@ func (q *Quorum) cutHole(end kafka.Offset) error {
 	return q.discard(garbage)
 }
 
-func (q *Quorum) makeMachine() error {
-	election, err := readElection(q.opts.FS, q.electionPath())
-	if err != nil {
+func (q *Quorum) makeMachine(election raft.ElectionState) (err error) {
+	members, config := q.history.membership(), q.opts.machineConfig(logView{q})
+	config.Recovery, config.Bootstrap = q.recovery.Recovery, append(config.Bootstrap, q.recovery.Peers...)
+	if q.machine, err = raft.New(config, election, members); err != nil {
 		return err
 	}
-	members := q.history.membership()
-	if q.machine, err = raft.New(q.opts.machineConfig(logView{q}), election, members); err != nil {
+	if err := q.beginRecovery(); err != nil {
 		return err
 	}
 	q.delivered = kafka.NoOffset
@@ -260,6 +273,9 @@ func (q *Quorum) readLog(from, upTo kafka.Offset, use func([]record.Batch) error
 			return from, err
 		}
 		batches, err := splitBatches(raw, upTo)
+		if err == nil {
+			_, err = checkRead(q.log.Snapshot(), from, batches)
+		}
 		if err != nil {
 			return from, fmt.Errorf("offset %d: %w", from, err)
 		}
@@ -312,7 +328,10 @@ func splitBatches(raw []byte, upTo kafka.Offset) ([]record.Batch, error) {
 
 // discard removes files that the log no longer knows. Nobody reads the metadata
 // log but this package, and whoever has a file open keeps it.
-func (q *Quorum) discard(g commitlog.Garbage) error { return g.Remove(q.opts.FS) }
+func (q *Quorum) discard(g commitlog.Garbage) error {
+	defer q.filesVersion.Add(1)
+	return g.Remove(q.opts.FS)
+}
 
 // retention is what the options say of it.
 func (o *Options) retention() retention {

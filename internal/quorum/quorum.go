@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/base/vfs"
@@ -44,6 +45,22 @@ type Options struct {
 	Random func(n int64) int64
 	// Wake, if set, is called whenever Step has new work. It must not block or call Step.
 	Wake func()
+
+	// Clustered, if set, reports whether the configuration names another controller. Open
+	// calls it only after it has found damage.
+	Clustered func() bool
+	// ReplaceOwnEntry lets a node that the voter set lists at its address with another
+	// directory id replace that entry, without auto-join.
+	ReplaceOwnEntry bool
+	// RenewDirectory, if set, gives Dir a new directory id, durably. A dynamic voter that has
+	// lost its log or its votes calls it from the loop.
+	RenewDirectory func() (kafka.UUID, error)
+	// WantSnapshot asks for a snapshot of all that the listener has been given, to replace
+	// damaged files. Bootstrapped reports whether that includes a metadata.version. Repaired
+	// counts a repair. All three may be nil and must not block.
+	WantSnapshot func()
+	Bootstrapped func() bool
+	Repaired     func(Kind)
 
 	SegmentBytes int           // metadata.log.segment.bytes
 	SegmentAge   time.Duration // metadata.log.segment.ms
@@ -148,6 +165,15 @@ type Quorum struct {
 	limiter   logLimiter
 	problem   string // see Status.Problem
 
+	electionBytes  []byte // what quorum-state should have; nil until there is one
+	recovery       recoveryFile
+	recoveryOnDisk bool
+	openedBlank    bool
+
+	// filesVersion grows after files were truncated, replaced or removed.
+	filesVersion atomic.Uint64
+	scrubWanted  chan struct{}
+
 	mu           sync.Mutex     // guards all below
 	inbox        []func() error // responses and decisions of the node
 	requests     []*incoming    // of other nodes, oldest first
@@ -159,8 +185,9 @@ type Quorum struct {
 	upgrade      upgrade
 	history      history
 	snapshots    *snapshotSet
-	cleanDue     bool  // snapshots and log are to be held against retention
-	space        space // what the disk had when it was last written
+	damaged      map[string]damage // by path; only the loop changes it
+	cleanDue     bool              // snapshots and log are to be held against retention
+	space        space             // what the disk had when it was last written
 	// retryAt is when, without space, the next try is due.
 	retryAt   time.Time
 	reserving bool  // the loop is to try to reserve space

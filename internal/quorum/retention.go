@@ -21,11 +21,18 @@ func (q *Quorum) clean() error {
 	if !due {
 		return nil
 	}
+	if len(q.damaged) > 0 {
+		return q.purge() // retention could remove the only intact copy of some records
+	}
 	n, err := set.surplus(q.opts.retention(), q.log.Snapshot().Size(), q.opts.Now())
 	if err != nil || n == 0 {
 		return err
 	}
-	oldest := set.ids[n].EndOffset
+	return q.dropBelow(set.ids[n].EndOffset)
+}
+
+// dropBelow removes the log and the snapshots below the end of a snapshot.
+func (q *Quorum) dropBelow(oldest kafka.Offset) error {
 	if err := q.log.IncrementLogStart(oldest); err != nil {
 		return err
 	}
@@ -33,7 +40,7 @@ func (q *Quorum) clean() error {
 	if err != nil {
 		return err
 	}
-	q.opts.Logger.Info("deleted old segments and snapshots of the metadata log", "start", oldest, "snapshots", n, "files", len(garbage.Files))
+	q.opts.Logger.Info("deleted old segments and snapshots of the metadata log", "start", oldest, "files", len(garbage.Files))
 	return errors.Join(q.discard(garbage), q.forget(oldest))
 }
 
@@ -43,5 +50,6 @@ func (q *Quorum) forget(start kafka.Offset) error {
 	q.history.forgetBelow(start)
 	dropped := q.snapshots.dropBelow(start)
 	q.mu.Unlock()
+	defer q.filesVersion.Add(1)
 	return q.snapshots.remove(dropped)
 }

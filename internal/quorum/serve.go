@@ -157,7 +157,7 @@ func (q *Quorum) hasNews(in *incoming, resp raft.Response) bool {
 // of file descriptors, so it is not fatal; if it persists, the voters elect another leader.
 func (q *Quorum) completeFetch(in *incoming, resp raft.Response) {
 	if from, end := in.request.Position.Offset, q.log.LogEnd(); resp.ServesRecords() && from < end {
-		raw, err := q.readPortion(from, end, responseLimit(in.request.MaxBytes))
+		raw, err := q.readVerified(from, responseLimit(in.request.MaxBytes))
 		if err != nil {
 			q.logLimited(slog.LevelError, "the metadata log cannot be read for a replica", "", "offset", from, "replica", in.request.From.ID, "error", err)
 			resp.Err = kafka.ErrUnknownServerError

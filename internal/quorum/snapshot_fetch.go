@@ -3,7 +3,6 @@ package quorum
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
@@ -78,21 +77,15 @@ func verifySnapshot(fsys vfs.FS, path string, id SnapshotID, h *history) (err er
 	if err := h.learnSnapshot(r); err != nil {
 		return err
 	}
-	for {
-		b, err := r.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err == nil && !b.IsControl() {
-			err = eachRecord(b, func(rec *record.Record) error {
-				_, _, err := metarec.Decode(rec.Value)
-				return err
-			})
-		}
-		if err != nil {
+	return r.skim(func(b record.Batch) error {
+		if err := r.checkEpoch(b); err != nil || b.IsControl() {
 			return err
 		}
-	}
+		return eachRecord(b, func(rec *record.Record) error {
+			_, _, err := metarec.Decode(rec.Value)
+			return err
+		})
+	})
 }
 
 // installSnapshot replaces the log with the verified download. The snapshot gets its name
@@ -146,8 +139,12 @@ func (q *Quorum) discardDownload() {
 func (q *Quorum) readChunkInto(resp *raft.Response, r raft.Request) {
 	id := snapshotAt(r.Position)
 	q.mu.Lock()
-	found := id != bootstrapID() && q.snapshots.has(id)
+	_, damaged := q.damaged[q.snapshots.path(id)]
+	found := id != bootstrapID() && q.snapshots.has(id) && !damaged
 	q.mu.Unlock()
+	if found && r.SnapshotAt == 0 {
+		q.wantScrub() // the receiver verifies the file, but cannot report that it is damaged
+	}
 	if !found {
 		resp.Err = kafka.ErrSnapshotNotFound
 		return

@@ -21,7 +21,7 @@ type SnapshotWriter struct {
 // CreateSnapshot begins a snapshot of what the log holds below id.EndOffset: an
 // offset that is committed, in the log, and the start of a batch, after a record
 // of epoch id.Epoch. lastContained is the append time of that record. If there is
-// such a snapshot already, the error is ErrSnapshotExists itself.
+// such a snapshot already and it is not known to be damaged, the error is ErrSnapshotExists itself.
 func (q *Quorum) CreateSnapshot(id SnapshotID, lastContained kafka.TimestampMs) (*SnapshotWriter, error) {
 	head, err := q.snapshotHead(id)
 	if err == ErrSnapshotExists {
@@ -43,10 +43,13 @@ func (q *Quorum) snapshotHead(id SnapshotID) (snapshotHead, error) {
 	q.mu.Lock()
 	hw := q.status.HighWatermark
 	exists := q.snapshots.has(id)
+	_, damaged := q.damaged[q.snapshots.path(id)]
 	kraftVersion, voters := q.history.before(id.EndOffset)
 	q.mu.Unlock()
 	log := q.log.Snapshot()
 	switch {
+	case exists && damaged:
+		return snapshotHead{kraftVersion: kraftVersion, voters: voters}, nil
 	case exists:
 		return snapshotHead{}, ErrSnapshotExists
 	case id.EndOffset > hw:
@@ -91,7 +94,11 @@ func (w *SnapshotWriter) Finish() error {
 	w.q.snapshots.add(w.file.id)
 	w.q.cleanDue = true
 	w.q.mu.Unlock()
-	w.q.signal()
+	w.q.submit(func() error {
+		w.q.filesVersion.Add(1)
+		w.q.resolve(w.q.snapshots.path(w.file.id), "rewritten from memory")
+		return w.q.purge()
+	})
 	w.q.opts.Logger.Info("metadata snapshot written", "snapshot", w.file.id.String(), "bytes", w.file.pos)
 	return nil
 }

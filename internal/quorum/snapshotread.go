@@ -139,5 +139,29 @@ func (r *SnapshotReader) read() (record.Batch, error) {
 	return b, nil
 }
 
+// skim reads the remaining batches, which checks them, and shows them to visit if it is not nil.
+func (r *SnapshotReader) skim(visit func(record.Batch) error) error {
+	for {
+		b, err := r.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil && visit != nil {
+			err = visit(b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// checkEpoch checks the one field of a batch that neither the checksum covers nor a reader needs.
+func (r *SnapshotReader) checkEpoch(b record.Batch) error {
+	if b.LeaderEpoch() != r.id.Epoch {
+		return fmt.Errorf("%w: the batch at offset %d has leader epoch %d", ErrBadSnapshot, b.BaseOffset(), b.LeaderEpoch())
+	}
+	return nil
+}
+
 // Close closes the file.
 func (r *SnapshotReader) Close() error { return r.file.Close() }

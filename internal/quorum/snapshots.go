@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
@@ -79,7 +80,7 @@ func (s *snapshotSet) dropBelow(offset kafka.Offset) []SnapshotID {
 // remove removes the files of snapshots.
 func (s *snapshotSet) remove(ids []SnapshotID) error {
 	for _, id := range ids {
-		if err := s.fsys.Remove(s.path(id)); err != nil {
+		if err := s.fsys.Remove(s.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -124,6 +125,9 @@ func (s *snapshotSet) olderThan(id SnapshotID, age time.Duration, now time.Time)
 		return false, nil
 	}
 	r, err := s.open(id)
+	if errors.Is(err, ErrBadSnapshot) {
+		return true, nil // it is of no use
+	}
 	if err != nil {
 		return false, err
 	}

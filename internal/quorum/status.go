@@ -1,6 +1,8 @@
 package quorum
 
 import (
+	"cmp"
+
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
 	"barnabas/internal/storage/commitlog"
@@ -33,11 +35,16 @@ type Status struct {
 	// ChangingVoters says that the latest voter set is not known to be committed.
 	ChangingVoters bool
 	Observers      int // that the leader tracks; 0 on other nodes
+
+	// Recovering says that this node has lost votes or records and has not got them back yet.
+	Recovering bool
+	// DamagedFiles counts the files that a scrub has found damaged and that are not repaired.
+	DamagedFiles int
 }
 
 // SoleVoter reports whether the node with that id is the only voter.
 func (s Status) SoleVoter(id kafka.BrokerID) bool {
-	return len(s.Voters) == 1 && s.Voters[0].ID == id && s.IsVoter
+	return len(s.Voters) == 1 && s.Voters[0].ID == id && s.IsVoter && !s.Recovering
 }
 
 // State is the role under the name that Apache Kafka's current-state metric gives it.
@@ -57,6 +64,7 @@ func (q *Quorum) Status() Status {
 	defer q.mu.Unlock()
 	s := q.status
 	s.LogStart, s.LogEnd = q.log.Snapshot().LogStart(), q.next
+	s.DamagedFiles = len(q.damaged)
 	return s
 }
 
@@ -78,12 +86,15 @@ func (q *Quorum) publish() {
 	s := Status{
 		Role: m.Role(), Epoch: m.Epoch(), LeaderID: m.LeaderID(), LeaderAddress: m.LeaderAddress(), Voted: m.Voted(),
 		LogEndEpoch: logView{q}.End().Epoch, HighWatermark: m.HighWatermark(), LeaderHighWatermark: m.LeaderHighWatermark(),
-		IsVoter: m.IsVoter(), Observers: m.Observers(),
+		IsVoter: m.IsVoter(), Observers: m.Observers(), Recovering: m.Recovery().Restricted(),
 	}
 	if s.LeaderID != kafka.NoBroker {
 		q.problem = ""
 	}
 	s.Problem = q.problem
+	if s.Recovering && s.LeaderID == kafka.NoBroker && !q.opts.BrokerOnly {
+		s.Problem = "this node cannot vote as usual while " + q.recoveryPath() + " exists: " + cmp.Or(q.recovery.Cause, "it is new or has lost its disk")
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	members := q.history.membership()

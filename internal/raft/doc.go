@@ -31,6 +31,8 @@
 //	R7  The latest voter set in the log is in force. A leader changes it by one voter
 //	    at a time, after the previous change and a record of its epoch are committed.
 //	R8  The epoch rises by this node's own decision only after a majority of pre-votes.
+//	R9  A node that may have forgotten a vote or an acknowledged record grants no vote
+//	    that it would have denied with its memory intact, and does not campaign.
 //
 // Files:
 //
@@ -45,4 +47,5 @@
 //	leader.go    fetches served, the high watermark, check-quorum
 //	resign.go    resignation and graceful shutdown
 //	voters.go    adding, removing and updating voters; auto-join
+//	recovery.go  a node that has lost its votes or records
 package raft

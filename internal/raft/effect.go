@@ -60,6 +60,10 @@ type StoreSnapshot struct {
 	Last  bool
 }
 
+// RenewDirectory gives the directory of the log a new id, durably. The owner then calls
+// DirectoryRenewed.
+type RenewDirectory struct{}
+
 // Warn logs that a peer's response was rejected or that the leader resigned.
 // Message is a constant, so that the owner can limit the rate by it.
 type Warn struct{ Message, Detail string }
@@ -72,4 +76,5 @@ func (AppendVoters) effect()     {}
 func (Replicate) effect()        {}
 func (Truncate) effect()         {}
 func (StoreSnapshot) effect()    {}
+func (RenewDirectory) effect()   {}
 func (Warn) effect()             {}

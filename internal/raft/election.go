@@ -55,7 +55,7 @@ func (m *Machine) stagger() time.Duration {
 // mayCampaign is true for a voter, and for a former voter until its removal is known to
 // be committed: it may have the only log that can win (R7).
 func (m *Machine) mayCampaign() bool {
-	if m.stop != nil || m.cfg.BrokerOnly || m.election.Epoch >= maxEpoch-1 {
+	if m.stop != nil || m.cfg.BrokerOnly || m.recovery.Restricted() || m.election.Epoch >= maxEpoch-1 {
 		return false
 	}
 	return m.IsVoter() || m.members.Previous.Contains(m.cfg.Self.ReplicaKey) && m.hw <= m.members.Offset
@@ -97,12 +97,21 @@ func (m *Machine) requestVotes(now time.Time) {
 }
 
 func (m *Machine) receiveVote(now time.Time, l *link, r Response) {
+	if m.role == Candidate && now.After(m.deadline) {
+		return // the voter may have lost its disk since, and recovered (R9)
+	}
 	if r.Err == kafka.ErrNone && r.Granted && r.Epoch == m.election.Epoch {
 		m.count(now, l.to, granted)
 		return
 	}
 	m.backOff(now, l)
-	if !m.observe(now, r, r.LeaderID == l.to) {
+	switch {
+	case m.observe(now, r, r.LeaderID == l.to):
+	case m.recovery.Blank && r.Err == kafka.ErrNone && !r.Granted:
+		// A pre-vote is denied only by a voter with a leader or a longer log.
+		m.sawHistory()
+		m.campaign(now)
+	default:
 		m.count(now, l.to, denied)
 	}
 }
@@ -113,7 +122,9 @@ func (m *Machine) count(now time.Time, voter kafka.BrokerID, a answer) {
 	set := m.members.Voters
 	yes := m.ballot.voters(set, granted)
 	switch {
+	case m.role == Prospective && !m.mayFound():
 	case len(yes) >= set.majority() && m.role == Prospective:
+		m.recovery.Blank = false
 		m.persist(ElectionState{Epoch: m.election.Epoch + 1, LeaderID: kafka.NoBroker, Voted: m.cfg.Self.ReplicaKey})
 		m.askVoters(now, Candidate)
 	case len(yes) >= set.majority():
@@ -176,6 +187,10 @@ func (m *Machine) handleVote(now time.Time, r Request) Response {
 		return m.respond(code)
 	}
 	m.heardFrom(r.From.ID)
+	if m.recovery.Blank && last.Offset > 0 {
+		m.sawHistory()
+		m.campaign(now)
+	}
 	if r.Epoch > m.election.Epoch {
 		m.enterEpoch(now, r.Epoch)
 	}
@@ -196,7 +211,7 @@ func (m *Machine) grantPreVote(now time.Time, r Request) bool {
 		m.loseLeader(now, m.stagger())
 	}
 	order := r.Position.Compare(m.cfg.Log.End())
-	if m.hasLiveLeader() || order < 0 {
+	if m.hasLiveLeader() || !m.mayVoteFor(r.Position) {
 		return false
 	}
 	// Two campaigns at once would split the vote, so this node holds its own back. If
@@ -217,11 +232,12 @@ func (m *Machine) grantPreVote(now time.Time, r Request) bool {
 func (m *Machine) grantVote(now time.Time, r Request) bool {
 	e := m.election
 	if e.LeaderID != kafka.NoBroker || e.Voted.ID != kafka.NoBroker {
-		return e.votedFor(r.From.ReplicaKey)
+		return e.votedFor(r.From.ReplicaKey) && !m.recovery.Forgot
 	}
-	if r.Position.Compare(m.cfg.Log.End()) < 0 {
+	if !m.mayVoteFor(r.Position) {
 		return false
 	}
+	m.recovery.Blank = false
 	m.persist(ElectionState{Epoch: e.Epoch, LeaderID: kafka.NoBroker, Voted: r.From.ReplicaKey})
 	m.enter(Unattached, now.Add(m.electionTimeout()))
 	return true

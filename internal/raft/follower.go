@@ -21,7 +21,8 @@ type followState struct {
 	fetched bool // the leader has responded to a fetch
 	lost    bool // the leader seems to be gone; the deadline was moved forward
 
-	reportedHW kafka.Offset // in the response that is being replicated
+	reportedHW  kafka.Offset // in the response that is being replicated
+	established bool         // that response had a high watermark
 
 	snapshot     Position // being fetched, or NoPosition
 	snapshotAt   int64
@@ -81,8 +82,12 @@ func (m *Machine) fetch(now time.Time) {
 		r.Kind, r.Position, r.SnapshotAt, r.MaxBytes = FetchSnapshot, f.snapshot, f.snapshotAt, m.cfg.FetchSnapshotMaxBytes
 	} else {
 		r.Position, r.HighWatermark, r.MaxBytes = m.cfg.Log.End(), m.hw, m.cfg.FetchMaxBytes
+		m.recovery.counted = m.recovery.named
 		if f.fetched && !f.lost {
 			r.Wait = min(maxFetchWait, m.cfg.FetchTimeout/4)
+		}
+		if m.recovery.Forgot {
+			r.Wait = min(r.Wait, m.cfg.RetryBackoff) // the recovery ends with a response
 		}
 	}
 	m.send(now, l, m.election.LeaderID, r)
@@ -138,7 +143,7 @@ func (m *Machine) receiveFetch(now time.Time, l *link, r Response) {
 	case r.Snapshot != NoPosition():
 		m.startSnapshot(now, r)
 	default:
-		m.follow.reportedHW = r.HighWatermark
+		m.follow.reportedHW, m.follow.established = r.HighWatermark, r.HighWatermark >= 0
 		m.leaderHW = max(m.leaderHW, r.HighWatermark)
 		m.emit(Replicate{r.Bytes})
 	}
@@ -161,6 +166,7 @@ func (m *Machine) Replicated() {
 	if reported := m.follow.reportedHW; reported >= 0 {
 		m.hw = max(m.committed(), min(reported, m.cfg.Log.End().Offset))
 	}
+	m.finishRecovery()
 }
 
 // Reject reports that the leader's batches or snapshot could not be stored. The

@@ -62,7 +62,11 @@ func (m *Machine) send(now time.Time, l *link, to kafka.BrokerID, r Request) {
 
 // request starts a request of this node in the current epoch.
 func (m *Machine) request(kind Kind) Request {
-	return Request{Kind: kind, From: m.cfg.Self, To: NoReplica(), Epoch: m.election.Epoch}
+	r := Request{Kind: kind, From: m.cfg.Self, To: NoReplica(), Epoch: m.election.Epoch}
+	if kind == Fetch && m.anonymous() {
+		r.From = Voter{ReplicaKey: NoReplica()}
+	}
+	return r
 }
 
 // backOff delays the next request. The delay grows slowly, so that a short outage such
@@ -121,6 +125,8 @@ func (m *Machine) Receive(now time.Time, id uint64, r Response) {
 		m.receiveFetch(now, l, r)
 	case BeginEpoch, EndEpoch:
 		m.receiveAnnouncement(now, l, r)
+	case survey:
+		m.receiveSurvey(now, l, r)
 	case APIVersions:
 		m.receiveAPIVersions(now, r)
 	default:

@@ -43,6 +43,11 @@ type Config struct {
 	// Bootstrap are addresses at which to look for the leader, besides the voters'.
 	Bootstrap []string
 	AutoJoin  bool
+	// ReplaceOwnEntry is auto-join only for a node that the voter set lists at this
+	// node's address with another directory id.
+	ReplaceOwnEntry bool
+	// Recovery is what the node may have forgotten when it starts.
+	Recovery Recovery
 
 	ElectionTimeout    time.Duration
 	ElectionBackoffMax time.Duration
@@ -77,6 +82,7 @@ type Machine struct {
 	stop     *stopState  // set by Stop
 	lostRuns int         // elections lost since a leader was last known
 	joined   bool        // auto-join is done: this process has been a voter
+	recovery recoveryState
 
 	links  []*link
 	lastID uint64
@@ -91,6 +97,7 @@ type epochState struct {
 	ended     bool       // the leader said that it no longer leads
 	yielded   bool       // this node has delayed its campaign for another's
 	reported  bool       // the leader has accepted this node's UpdateVoter
+	timedOut  bool       // a round of pre-votes has ended without a decision
 }
 
 // New returns a machine that waits for Start. The whole log must be durable by the
@@ -98,6 +105,7 @@ type epochState struct {
 // find a leader.
 func New(cfg Config, election ElectionState, members Membership) (*Machine, error) {
 	m := &Machine{cfg: cfg, election: election, members: members, hw: kafka.NoOffset, leaderHW: kafka.NoOffset}
+	m.recovery = recoveryState{Recovery: cfg.Recovery, surveyed: map[kafka.BrokerID]bool{}}
 	self := cfg.Self
 	listed, isListed := members.Voters.ByID(self.ID)
 	switch {
@@ -116,6 +124,8 @@ func New(cfg Config, election ElectionState, members Membership) (*Machine, erro
 // Start takes up the persisted state. A voter asks for pre-votes at once: that
 // disturbs no leader, and finds the leader if there is one.
 func (m *Machine) Start(now time.Time) {
+	m.recovery.since = now
+	m.finishRecovery()
 	last := m.cfg.Log.End().Epoch
 	if m.election.Epoch < last {
 		// quorum-state was lost or is older than the log (R2).
@@ -145,6 +155,7 @@ func (m *Machine) Tick(now time.Time) time.Time {
 		m.tickLeader(now)
 	}
 	if m.role != Leader && !m.deadline.IsZero() && m.due(now, m.deadline) {
+		m.epoch.timedOut = m.epoch.timedOut || m.role == Prospective
 		m.campaign(now)
 	}
 	switch m.role {
@@ -156,6 +167,7 @@ func (m *Machine) Tick(now time.Time) time.Time {
 	case Candidate:
 		m.requestVotes(now)
 	case Follower:
+		m.tickRecovery(now)
 		m.fetch(now)
 		m.maintainMembership(now)
 	case Resigned:
@@ -232,8 +244,11 @@ func (m *Machine) IsVoter() bool {
 	return !m.cfg.BrokerOnly && m.members.Voters.Contains(m.cfg.Self.ReplicaKey)
 }
 
-// SoleVoter reports whether this node is the only voter.
-func (m *Machine) SoleVoter() bool { return len(m.members.Voters) == 1 && m.IsVoter() }
+// SoleVoter reports whether this node is the only voter. A node that has lost records may
+// have lost those that added the others.
+func (m *Machine) SoleVoter() bool {
+	return len(m.members.Voters) == 1 && m.IsVoter() && !m.recovery.Restricted()
+}
 
 func (m *Machine) emit(e Effect) { m.out = append(m.out, e) }
 
@@ -277,6 +292,7 @@ func (m *Machine) enterEpoch(now time.Time, epoch kafka.LeaderEpoch) {
 
 // followLeader accepts leader for the epoch, which is not below the current one.
 func (m *Machine) followLeader(now time.Time, epoch kafka.LeaderEpoch, leader kafka.BrokerID, endpoints []Endpoint) {
+	m.sawHistory()
 	m.persist(ElectionState{Epoch: epoch, LeaderID: leader, Voted: NoReplica()})
 	if len(endpoints) > 0 {
 		m.epoch.endpoints = endpoints

@@ -20,12 +20,14 @@ const (
 	RemoveVoter
 	UpdateVoter
 	APIVersions // asks a future voter which levels of kraft.version it supports
+
+	survey // names the link of a Fetch that only asks for a voter's epoch
 )
 
 // String is the name of the Kafka API.
 func (k Kind) String() string {
 	return [...]string{"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "Fetch", "FetchSnapshot",
-		"AddRaftVoter", "RemoveRaftVoter", "UpdateRaftVoter", "ApiVersions"}[k]
+		"AddRaftVoter", "RemoveRaftVoter", "UpdateRaftVoter", "ApiVersions", "Fetch"}[k]
 }
 
 // Request is a request between replicas, independent of its wire version.

@@ -235,20 +235,25 @@ func (m *Machine) UpgradeVoters() (VoterSet, error) {
 // maintainMembership has a controller that has caught up correct its entry in the voter
 // set, or join the set if auto-join is enabled.
 func (m *Machine) maintainMembership(now time.Time) {
-	if m.cfg.BrokerOnly || m.stop != nil || !m.hasLiveLeader() || m.hw == kafka.NoOffset || m.hw < m.leaderHW {
+	if m.cfg.BrokerOnly || m.stop != nil || m.recovery.Restricted() || !m.hasLiveLeader() || m.hw == kafka.NoOffset || m.hw < m.leaderHW {
 		return
 	}
 	self := m.cfg.Self
 	listed, isListed := m.members.Voters.ByID(self.ID)
 	static := m.members.KRaftVersion == KRaftVersion0
+	if m.cfg.ReplaceOwnEntry && isListed && !m.IsVoter() && m.address(listed.Endpoints) == m.address(self.Endpoints) {
+		// This process has the address, so the listed voter is not running.
+		m.recovery.Rejoin, m.joined = true, false
+	}
 	r := m.request(UpdateVoter)
 	switch {
 	case m.IsVoter():
 		m.joined = m.joined || m.hw > m.members.Offset
+		m.recovery.Rejoin = m.recovery.Rejoin && !m.joined
 		if static && m.epoch.reported || !static && listed.Equal(self) {
 			return
 		}
-	case static || !m.cfg.AutoJoin || m.joined:
+	case static || !m.cfg.AutoJoin && !m.recovery.Rejoin || m.joined:
 		return
 	case isListed:
 		// The entry is that of this node's previous disk.

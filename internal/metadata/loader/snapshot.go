@@ -51,6 +51,18 @@ func (l *Loader) judge(img *image.Image) {
 	signal(l.wakeSnapshot)
 }
 
+// RequestSnapshot makes a snapshot of what is loaded due, unless one is being written or the
+// image is inside a batch.
+func (l *Loader) RequestSnapshot(reason string) {
+	img := l.loaded.Load()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.opts.CreateSnapshot != nil && img.Position.Aligned && img.Features.MetadataVersion != 0 && !l.writing {
+		l.due, l.dueReason, l.bytes, l.since = img, reason, 0, l.opts.Now()
+		signal(l.wakeSnapshot)
+	}
+}
+
 // WriteSnapshot writes the snapshot that is due and says whether one was. A failure is
 // logged, once until a snapshot succeeds; the next one is due when enough has come
 // again. Calls come one at a time.

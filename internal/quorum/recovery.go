@@ -1,0 +1,195 @@
+package quorum
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/raft"
+	"barnabas/internal/storage/logdir"
+)
+
+// recoveryFileName is a file that Apache Kafka neither has nor reads. It exists while a node
+// recovers from a loss, so that a restart does not lift its restrictions.
+const recoveryFileName = "recovery-state"
+
+// recoveryFile is the content of that file.
+type recoveryFile struct {
+	raft.Recovery
+	Cause string `json:",omitempty"`
+	// Peers are addresses of voters that only the lost records may have named.
+	Peers []string `json:",omitempty"`
+}
+
+func (q *Quorum) recoveryPath() string { return filepath.Join(q.dir, recoveryFileName) }
+
+func (q *Quorum) readRecovery() error {
+	if _, err := logdir.Restore(q.opts.FS, q.recoveryPath(), json.Valid); err != nil {
+		return err
+	}
+	text, err := vfs.ReadFile(q.opts.FS, q.recoveryPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if json.Unmarshal(text, &q.recovery) != nil {
+		q.forgetState(recoveryFileName + " is damaged")
+	}
+	q.recoveryOnDisk = true
+	return nil
+}
+
+func (q *Quorum) writeRecovery() error {
+	text, err := json.Marshal(q.recovery)
+	if err != nil {
+		return err
+	}
+	q.recoveryOnDisk = true
+	return logdir.WriteSealed(q.opts.FS, q.recoveryPath(), text)
+}
+
+// forgetState notes that the node has certainly lost its votes or its log.
+func (q *Quorum) forgetState(cause string) {
+	if !q.opts.BrokerOnly {
+		q.recovery.Blank, q.recovery.Forgot, q.recovery.Retire, q.recovery.Cause = false, true, q.opts.RenewDirectory != nil, cause
+	}
+}
+
+// loadElection reads quorum-state, and undoes damage if its seal allows that. The epoch is
+// kafka.NoLeaderEpoch if the file is missing or invalid; invalid then says which.
+func (q *Quorum) loadElection() (state raft.ElectionState, invalid, err error) {
+	verdict, err := logdir.Restore(q.opts.FS, q.electionPath(), validElection)
+	if err != nil {
+		return state, nil, err
+	}
+	if verdict == logdir.Restored {
+		q.repaired(KindQuorumState, q.electionPath(), "restored from its seal")
+	}
+	data, err := vfs.ReadFile(q.opts.FS, q.electionPath())
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return state, nil, err
+	case verdict == logdir.Damaged:
+		invalid = errors.New("it does not match its seal")
+	default:
+		if state, invalid = parseElection(data); invalid == nil {
+			q.electionBytes = data
+			return state, nil, nil
+		}
+	}
+	return raft.ElectionState{Epoch: kafka.NoLeaderEpoch}, invalid, nil
+}
+
+func validElection(data []byte) bool {
+	_, err := parseElection(data)
+	return err == nil
+}
+
+// judgeElection decides what a missing, invalid or outdated quorum-state means for the node.
+func (q *Quorum) judgeElection(state raft.ElectionState, invalid error, members raft.Membership) {
+	end := logView{q}.End()
+	isVoter := !q.opts.BrokerOnly && members.Voters.Contains(raft.ReplicaKey{ID: q.opts.NodeID, Directory: q.opts.DirectoryID})
+	switch {
+	case invalid != nil && (q.opts.BrokerOnly || isVoter && len(members.Voters) == 1 && !q.recovery.Restricted()):
+		q.repaired(KindQuorumState, q.electionPath(), fmt.Sprintf("%v; no other node depends on this one's votes, so the epoch is taken from the log", invalid))
+	case isVoter && len(members.Voters) == 1 && !q.recovery.Restricted():
+	case invalid != nil:
+		q.forgetState(fmt.Sprintf("%s is damaged: %v", electionFileName, invalid))
+	case end.Offset > 0 && state.Epoch < end.Epoch:
+		q.forgetState(electionFileName + " is missing or older than the log")
+	case state.Epoch >= 0 || q.recovery.Recovery != raft.Recovery{}:
+	case isVoter:
+		q.recovery.Blank, q.openedBlank = true, true
+	case len(members.Voters) == 0 && len(q.snapshots.ids) == 0:
+		q.forgetState("the directory of the metadata log is empty")
+	}
+}
+
+// beginRecovery makes what Open has found durable. A Blank voter needs no file until it writes
+// quorum-state, since the next start would find it Blank again.
+func (q *Quorum) beginRecovery() error {
+	if !q.recovery.Restricted() {
+		return nil
+	}
+	q.logRestricted()
+	return q.writeRecovery()
+}
+
+func (q *Quorum) logRestricted() {
+	switch r := q.recovery; {
+	case r.Cause == "":
+		q.opts.Logger.Info("this voter is new to the metadata quorum or has lost its disk; it does not vote until it has caught up and has reached the other voters")
+	case r.Forgot:
+		q.opts.Logger.Error("this node has lost state of the metadata quorum; it does not vote until it has recovered from the leader", "cause", r.Cause, "dir", q.dir)
+	default:
+		q.opts.Logger.Error("damaged metadata was set aside and is fetched again; until then this node votes as if it still had it", "cause", r.Cause, "dir", q.dir)
+	}
+}
+
+// storeRecovery makes a change of the machine's Recovery durable.
+func (q *Quorum) storeRecovery() error {
+	before, now := q.recovery, q.machine.Recovery()
+	if now == before.Recovery {
+		return nil
+	}
+	q.recovery.Recovery = now
+	if before.Blank && !now.Blank && !now.Forgot {
+		q.openedBlank = false // it takes part in the first election, so it is new
+	}
+	switch {
+	case now.Restricted() && !before.Restricted():
+		q.logRestricted()
+	case now.Restricted() || !before.Restricted():
+	case before.Cause == "":
+		q.opts.Logger.Info("this node has caught up with the metadata quorum", "voter", q.machine.IsVoter())
+	case before.Forgot:
+		q.repaired(KindQuorumState, q.dir, before.Cause+"; recovered from the leader")
+	default:
+		q.repaired(KindLog, q.dir, before.Cause+"; fetched again from the leader")
+	}
+	if now != (raft.Recovery{}) {
+		return q.writeRecovery()
+	}
+	if q.recovery = (recoveryFile{}); !q.recoveryOnDisk {
+		return nil
+	}
+	q.recoveryOnDisk = false
+	if err := q.opts.FS.Remove(q.recoveryPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return q.opts.FS.SyncDir(q.dir)
+}
+
+func (q *Quorum) renewDirectory() error {
+	if q.opts.RenewDirectory == nil {
+		return errors.New("the directory of the metadata log needs a new id, and this node cannot give it one")
+	}
+	id, err := q.opts.RenewDirectory()
+	if err != nil {
+		return fmt.Errorf("giving the directory a new id: %w", err)
+	}
+	return q.takeDirectoryID(id)
+}
+
+// OpenedBlank reports whether Open found a voter without any state, and the quorum had its first
+// election without it. Such a voter is late or has lost its disk. Only the listener may ask.
+func (q *Quorum) OpenedBlank() bool { return q.openedBlank }
+
+// DirectoryRenewed makes a voter that the node knows to have lost its disk go on under the new,
+// durable id of its directory.
+func (q *Quorum) DirectoryRenewed(id kafka.UUID) {
+	q.submit(func() error { return q.takeDirectoryID(id) })
+}
+
+func (q *Quorum) takeDirectoryID(id kafka.UUID) error {
+	q.opts.Logger.Warn("this voter has lost its votes or its log, so it takes a new directory id and replaces its entry in the voter set", "old", q.opts.DirectoryID.String(), "new", id.String())
+	q.machine.DirectoryRenewed(id)
+	return q.storeRecovery()
+}

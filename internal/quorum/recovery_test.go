@@ -1,0 +1,210 @@
+package quorum
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/raft"
+)
+
+// files lists the node's files of the metadata log that have the suffix and are not empty.
+func (m *member) files(suffix string) (paths []string) {
+	dir := filepath.Join(testDir, folderName)
+	entries, err := m.disk.ReadDir(dir)
+	if err != nil {
+		m.c.t.Fatal(err)
+	}
+	for _, e := range entries {
+		if path := filepath.Join(dir, e.Name); strings.HasSuffix(e.Name, suffix) && len(m.read(path)) > 0 {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+func (m *member) read(path string) []byte {
+	data, err := vfs.ReadFile(m.disk, path)
+	if err != nil {
+		m.c.t.Fatal(err)
+	}
+	return data
+}
+
+// flip inverts a bit of a file in place, durably.
+func (m *member) flip(path string, bit int) {
+	data := m.read(path)
+	bit %= 8 * len(data)
+	if err := m.disk.Chmod(path, 0o600); err != nil {
+		m.c.t.Fatal(err)
+	}
+	f, err := m.disk.Open(path, vfs.ReadWrite)
+	if err == nil {
+		_, err = f.WriteAt([]byte{data[bit/8] ^ 1<<(bit%8)}, int64(bit/8))
+	}
+	if err != nil || f.Sync() != nil || f.Close() != nil {
+		m.c.t.Fatalf("flipping a bit of %s: %v", path, err)
+	}
+}
+
+func (m *member) remove(suffix string) {
+	for _, path := range m.files(suffix) {
+		if err := m.disk.Remove(path); err != nil {
+			m.c.t.Fatal(err)
+		}
+	}
+}
+
+func (c *cluster) awaitRecovered(m *member) {
+	c.t.Helper()
+	c.await("recovery", 20*time.Second, func() bool { return !m.q.Status().Recovering && slices.Equal(m.f.all, c.values) })
+}
+
+// losses are the ways in which a stopped voter forgets what it has acknowledged.
+var losses = map[string]func(*member){
+	"disk":         func(m *member) { m.format(m.c.voters) },
+	"log":          func(m *member) { m.remove(".log") },
+	"quorum-state": func(m *member) { m.remove(electionFileName) },
+	"first batch":  func(m *member) { m.flip(m.files(".log")[0], 8*70) },
+	"last batch":   func(m *member) { path := m.files(".log")[0]; m.flip(path, 8*(len(m.read(path))-9)) },
+}
+
+// A record is on the leader and on one follower. If that follower forgets it and then votes for
+// the third voter, the record is lost.
+func TestAVoterThatHasForgottenElectsNoShorterLog(t *testing.T) {
+	for name, lose := range losses {
+		for _, static := range []bool{true, false} {
+			c := newCluster(t, 1, 3, func(c *cluster) { c.static = static })
+			leader := c.awaitLeader(5 * time.Second)
+			forgetful, behind := c.others(leader)[0], c.others(leader)[1]
+			leader.commit(2, forgetful, behind)
+			behind.crash()
+			leader.commit(2, forgetful)
+			leader.crash()
+			forgetful.crash()
+			lose(forgetful)
+			behind.start()
+			for range 2 { // a restart does not lift the restriction
+				forgetful.start()
+				if c.runUntil(10*time.Second, func() bool { return behind.leads() || forgetful.leads() }) {
+					t.Fatalf("%s, static %v: a leader was elected without the last commit\n%s", name, static, c)
+				}
+				forgetful.crash()
+			}
+			forgetful.start()
+			leader.start()
+			c.awaitLeader(10*time.Second).commit(1, c.members...)
+			c.awaitRecovered(forgetful)
+			// Now its vote counts again.
+			leader.crash()
+			c.awaitLeader(10*time.Second).commit(1, forgetful, behind)
+			if len(c.values) != 6 || len(forgetful.files(recoveryFileName)) > 0 {
+				t.Errorf("%s, static %v: %d records, files %v", name, static, len(c.values), forgetful.files(""))
+			}
+		}
+	}
+}
+
+func TestADamagedVoterStillElectsACompleteLog(t *testing.T) {
+	c := newCluster(t, 2, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	damaged, healthy := c.others(leader)[0], c.others(leader)[1]
+	leader.commit(4, damaged, healthy)
+	leader.crash()
+	damaged.crash()
+	losses["first batch"](damaged)
+	damaged.start()
+	if next := c.awaitLeader(10 * time.Second); next != healthy {
+		t.Fatalf("node %d leads", next.id)
+	}
+	c.awaitRecovered(damaged)
+}
+
+// The wiped voter may have voted for the absent one in a later epoch, so its acknowledgements
+// must not keep the old leader going.
+func TestAWipedVoterAcknowledgesNothingUntilItHasReachedTheOthers(t *testing.T) {
+	c := newCluster(t, 3, 3, staticVoters)
+	leader := c.awaitLeader(5 * time.Second)
+	wiped, absent := c.others(leader)[0], c.others(leader)[1]
+	leader.commit(2, wiped, absent)
+	c.isolate(absent)
+	wiped.crash()
+	losses["disk"](wiped)
+	wiped.start()
+	if err := leader.write(1); err != nil {
+		t.Fatal(err)
+	}
+	if c.run(10 * time.Second); len(c.values) != 2 || !wiped.q.Status().Recovering {
+		t.Fatalf("%d records are committed\n%s", len(c.values), c)
+	}
+	c.drop = nil
+	c.awaitLeader(10*time.Second).commit(1, c.members...)
+	c.awaitRecovered(wiped)
+}
+
+func TestAWipedVoterOfFiveRecoversWhileAnotherIsDown(t *testing.T) {
+	c := newCluster(t, 4, 5, staticVoters)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(2, c.members...)
+	wiped, down := c.others(leader)[0], c.others(leader)[1]
+	down.crash()
+	wiped.crash()
+	losses["disk"](wiped)
+	wiped.start()
+	c.awaitRecovered(wiped)
+}
+
+func TestTwoWipedVotersDoNotFoundTheQuorumAgain(t *testing.T) {
+	for seed := range uint64(10) {
+		c := newCluster(t, seed, 3, staticVoters)
+		c.awaitLeader(5*time.Second).commit(2, c.members...)
+		for _, m := range c.members {
+			m.crash()
+		}
+		for _, m := range c.members[:2] {
+			losses["disk"](m)
+		}
+		for _, m := range c.members {
+			m.start()
+		}
+		if c.runUntil(10*time.Second, func() bool { return slices.ContainsFunc(c.members, (*member).leads) }) {
+			t.Fatalf("seed %d: a leader was elected\n%s", seed, c)
+		}
+		// The documented way out: an operator lets them vote for the survivor.
+		for _, m := range c.members[:2] {
+			m.crash()
+			m.remove(recoveryFileName)
+		}
+		c.members[0].start()
+		if leader := c.awaitLeader(10 * time.Second); leader != c.members[2] {
+			t.Fatalf("seed %d: node %d leads", seed, leader.id)
+		}
+	}
+}
+
+func TestADynamicVoterThatHasLostStateReturnsUnderANewDirectoryID(t *testing.T) {
+	for _, name := range []string{"log", "quorum-state"} {
+		c := newCluster(t, 5, 3)
+		leader := c.awaitLeader(5 * time.Second)
+		leader.commit(2, c.members...)
+		m := c.others(leader)[0]
+		old := m.key()
+		c.tweak = func(o *Options) {
+			o.RenewDirectory = func() (kafka.UUID, error) { m.directory[2]++; return m.directory, nil }
+		}
+		m.crash()
+		losses[name](m)
+		m.start()
+		c.await("the removal of the old entry", 10*time.Second, func() bool { return len(leader.q.Status().Voters) == 2 })
+		m.crash()
+		m.start()
+		c.await("the new entry", 10*time.Second, func() bool { return m.q.Status().IsVoter && len(m.files(recoveryFileName)) == 0 })
+		if voters := leader.q.Status().Voters; voters.Contains(old) || !voters.Contains(m.key()) || m.q.Status().Role != raft.Follower {
+			t.Errorf("%s: voters %s", name, voters)
+		}
+	}
+}
