@@ -140,3 +140,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} records behind the metadata log"
+      - alert: KafkaMetadataDamaged
+        expr: barnabas_metadata_damaged_files > 0 or barnabas_quorum_recovering > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged or lost metadata that it cannot repair; see its log"
+      - alert: KafkaMetadataRepaired
+        expr: barnabas_metadata_repairs_total > 0 unless barnabas_metadata_repairs_total offset 1h == barnabas_metadata_repairs_total
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired a damaged file of kind {{ $labels.kind }}; check its disk"

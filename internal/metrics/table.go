@@ -180,6 +180,9 @@ const (
 	QuorumVoters
 	QuorumObservers
 	QuorumVoterChange
+	QuorumRecovering
+	MetadataDamagedFiles
+	MetadataRepairs
 	MetadataOffset
 	MetadataTimestamp
 	MetadataLag
@@ -341,23 +344,26 @@ var table = [idCount]Metric{
 	UncleanablePartitions: {"kafka_log_logcleanermanager_uncleanable_partitions_count", Gauge, "logDirectory", "Partitions that compaction skips because it cannot read them. The log has the reason.", "kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count,logDirectory=*"},
 	UncleanableBytes:      {"kafka_log_logcleanermanager_uncleanable_bytes", Gauge, "logDirectory", "Bytes in partitions that compaction skips.", "kafka.log:type=LogCleanerManager,name=uncleanable-bytes,logDirectory=*"},
 
-	QuorumEpoch:         {"kafka_server_raft_metrics_current_epoch", Gauge, "", "Epoch of the metadata quorum.", "kafka.server:type=raft-metrics: current-epoch"},
-	QuorumLeader:        {"kafka_server_raft_metrics_current_leader", Gauge, "", "Leader of the metadata quorum; -1 if unknown.", "kafka.server:type=raft-metrics: current-leader"},
-	QuorumHighWatermark: {"kafka_server_raft_metrics_high_watermark", Gauge, "", "Offset below which the metadata log is committed; -1 if unknown.", "kafka.server:type=raft-metrics: high-watermark"},
-	QuorumLogEnd:        {"kafka_server_raft_metrics_log_end_offset", Gauge, "", "End offset of the metadata log.", "kafka.server:type=raft-metrics: log-end-offset"},
-	QuorumLogStart:      {"barnabas_quorum_log_start_offset", Gauge, "", "Start offset of the metadata log. A snapshot covers earlier records.", ""},
-	QuorumLogEndEpoch:   {"kafka_server_raft_metrics_log_end_epoch", Gauge, "", "Epoch of the last record of the metadata log.", "kafka.server:type=raft-metrics: log-end-epoch"},
-	QuorumState:         {"kafka_server_raft_metrics_current_state", Gauge, "state", "Always 1; the label is leader, follower, observer, candidate, prospective, prospective-voted, unattached, unattached-voted or resigned.", "kafka.server:type=raft-metrics: current-state"},
-	QuorumVote:          {"kafka_server_raft_metrics_current_vote", Gauge, "", "The node that has this node's vote while the epoch has no known leader; otherwise -1.", "kafka.server:type=raft-metrics: current-vote"},
-	QuorumVoters:        {"kafka_server_raft_metrics_number_of_voters", Gauge, "", "Voters of the metadata quorum.", "kafka.server:type=raft-metrics: number-of-voters"},
-	QuorumObservers:     {"kafka_server_raft_metrics_number_of_observers", Gauge, "", "Observers that have fetched from this leader lately; 0 on other nodes.", "kafka.server:type=raft-metrics: number-of-observers"},
-	QuorumVoterChange:   {"kafka_server_raft_metrics_uncommitted_voter_change", Gauge, "", "1 while a change of the voters is not committed.", "kafka.server:type=raft-metrics: uncommitted-voter-change"},
-	MetadataOffset:      {"kafka_server_broker_metadata_metrics_last_applied_record_offset", Gauge, "", "Offset of the last metadata record that this node has applied.", "kafka.server:type=broker-metadata-metrics: last-applied-record-offset"},
-	MetadataTimestamp:   {"kafka_server_broker_metadata_metrics_last_applied_record_timestamp", Gauge, "", "Timestamp of the last applied metadata record, in Unix milliseconds.", "kafka.server:type=broker-metadata-metrics: last-applied-record-timestamp"},
-	MetadataLag:         {"barnabas_metadata_lag", Gauge, "", "Committed metadata records that this node has not applied yet.", "kafka.server:type=broker-metadata-metrics: last-applied-record-lag-ms (a time)"},
-	MetadataVersion:     {"kafka_server_metadataloader_currentmetadataversion", Gauge, "", "Level of metadata.version.", "kafka.server:type=MetadataLoader,name=CurrentMetadataVersion"},
-	FeatureLevel:        {"kafka_server_metadataloader_finalizedlevel", Gauge, "featureName", "Finalized level of a feature.", "kafka.server:type=MetadataLoader,name=FinalizedLevel,featureName=*"},
-	MetadataController:  {"kafka_server_metadataloader_currentcontrollerid", Gauge, "", "The active controller as this node knows it; -1 if unknown.", "kafka.server:type=MetadataLoader,name=CurrentControllerId"},
+	QuorumEpoch:          {"kafka_server_raft_metrics_current_epoch", Gauge, "", "Epoch of the metadata quorum.", "kafka.server:type=raft-metrics: current-epoch"},
+	QuorumLeader:         {"kafka_server_raft_metrics_current_leader", Gauge, "", "Leader of the metadata quorum; -1 if unknown.", "kafka.server:type=raft-metrics: current-leader"},
+	QuorumHighWatermark:  {"kafka_server_raft_metrics_high_watermark", Gauge, "", "Offset below which the metadata log is committed; -1 if unknown.", "kafka.server:type=raft-metrics: high-watermark"},
+	QuorumLogEnd:         {"kafka_server_raft_metrics_log_end_offset", Gauge, "", "End offset of the metadata log.", "kafka.server:type=raft-metrics: log-end-offset"},
+	QuorumLogStart:       {"barnabas_quorum_log_start_offset", Gauge, "", "Start offset of the metadata log. A snapshot covers earlier records.", ""},
+	QuorumLogEndEpoch:    {"kafka_server_raft_metrics_log_end_epoch", Gauge, "", "Epoch of the last record of the metadata log.", "kafka.server:type=raft-metrics: log-end-epoch"},
+	QuorumState:          {"kafka_server_raft_metrics_current_state", Gauge, "state", "Always 1; the label is leader, follower, observer, candidate, prospective, prospective-voted, unattached, unattached-voted or resigned.", "kafka.server:type=raft-metrics: current-state"},
+	QuorumVote:           {"kafka_server_raft_metrics_current_vote", Gauge, "", "The node that has this node's vote while the epoch has no known leader; otherwise -1.", "kafka.server:type=raft-metrics: current-vote"},
+	QuorumVoters:         {"kafka_server_raft_metrics_number_of_voters", Gauge, "", "Voters of the metadata quorum.", "kafka.server:type=raft-metrics: number-of-voters"},
+	QuorumObservers:      {"kafka_server_raft_metrics_number_of_observers", Gauge, "", "Observers that have fetched from this leader lately; 0 on other nodes.", "kafka.server:type=raft-metrics: number-of-observers"},
+	QuorumVoterChange:    {"kafka_server_raft_metrics_uncommitted_voter_change", Gauge, "", "1 while a change of the voters is not committed.", "kafka.server:type=raft-metrics: uncommitted-voter-change"},
+	QuorumRecovering:     {"barnabas_quorum_recovering", Gauge, "", "1 while this node has lost votes or metadata records and has not recovered them from the leader.", ""},
+	MetadataDamagedFiles: {"barnabas_metadata_damaged_files", Gauge, "", "Files of the metadata log that are damaged and not repaired yet.", ""},
+	MetadataRepairs:      {"barnabas_metadata_repairs_total", Counter, "kind", "Damaged files of the metadata log and of the log directories that were repaired.", ""},
+	MetadataOffset:       {"kafka_server_broker_metadata_metrics_last_applied_record_offset", Gauge, "", "Offset of the last metadata record that this node has applied.", "kafka.server:type=broker-metadata-metrics: last-applied-record-offset"},
+	MetadataTimestamp:    {"kafka_server_broker_metadata_metrics_last_applied_record_timestamp", Gauge, "", "Timestamp of the last applied metadata record, in Unix milliseconds.", "kafka.server:type=broker-metadata-metrics: last-applied-record-timestamp"},
+	MetadataLag:          {"barnabas_metadata_lag", Gauge, "", "Committed metadata records that this node has not applied yet.", "kafka.server:type=broker-metadata-metrics: last-applied-record-lag-ms (a time)"},
+	MetadataVersion:      {"kafka_server_metadataloader_currentmetadataversion", Gauge, "", "Level of metadata.version.", "kafka.server:type=MetadataLoader,name=CurrentMetadataVersion"},
+	FeatureLevel:         {"kafka_server_metadataloader_finalizedlevel", Gauge, "featureName", "Finalized level of a feature.", "kafka.server:type=MetadataLoader,name=FinalizedLevel,featureName=*"},
+	MetadataController:   {"kafka_server_metadataloader_currentcontrollerid", Gauge, "", "The active controller as this node knows it; -1 if unknown.", "kafka.server:type=MetadataLoader,name=CurrentControllerId"},
 
 	ACLCount:             {"barnabas_authorizer_acls", Gauge, "", "ACLs that this node enforces. Absent without an authorizer.", "kafka.server:type=plugins,config=authorizer.class.name: acls-total-count"},
 	AuthorizationDenials: {"barnabas_authorizer_denials_total", Counter, "resource_type", "Denied checks that failed a request or a part of it. Resources left out of a list are not counted.", "kafka.server:type=plugins,config=authorizer.class.name: authorization-denied-rate-per-minute"},

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"barnabas/internal/base/vfs"
@@ -40,6 +41,9 @@ type directories struct {
 	newFS     func() vfs.FS
 	log       *slog.Logger
 	failure   error // of the last one that has failed
+	repairs   repairCounts
+	// metaMu guards meta and its file once the node runs.
+	metaMu sync.Mutex
 }
 
 // ownFS is the file system of one log directory, with a gate of its own.
@@ -125,6 +129,9 @@ func (d *directories) lock(path string, create bool, c *config.Broker) error {
 		return d.fail(dir, c, "lock it", err)
 	}
 	dir.lock = lock
+	if err := d.restoreFiles(dir, c.Node.ID); err != nil {
+		return d.fail(dir, c, "check its files", err)
+	}
 	return nil
 }
 

@@ -33,6 +33,7 @@
 //	node.go, stop.go        Node: assembly, start, stop, failure
 //	dirs.go, format.go      log directories: lock, check, automatic format
 //	metadata_log.go         the quorum, the loader and the controller's log
+//	repair_metadata.go      scrub and repair of the metadata log and the log directories' own files
 //	descriptors.go          the budget of file descriptors
 //	security.go             TLS and SASL of the listeners, and their stores
 //	security_status.go      the warning about open listeners, and the metrics of authentication

@@ -202,7 +202,7 @@ func (d *directories) initialVoters(o Options, peers peer.Options) (raft.VoterSe
 		}
 		known := slices.ContainsFunc(running.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return kafka.BrokerID(b.NodeID) == c.Node.ID })
 		if known || len(o.Cluster.InitialControllers) == 1 && len(running.Brokers) > 0 {
-			d.log.Warn("this controller was part of the cluster and has lost its metadata log; it joins as an observer with a new directory id. Replace its old voter entry with 'barnabas metadata-quorum remove-controller' and 'add-controller', or set controller.quorum.auto.join.enable", "reported_by", address)
+			d.log.Warn("this controller was part of the cluster and has lost its metadata log; it joins as an observer with a new directory id. It replaces its old voter entry unless controller.quorum.auto.join.enable is false or its address has changed; then use 'barnabas metadata-quorum remove-controller' and 'add-controller'", "reported_by", address)
 			return nil, nil
 		}
 	}

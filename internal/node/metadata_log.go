@@ -93,7 +93,7 @@ func createSnapshot(q *quorum.Quorum) func(image.Position) (loader.SnapshotWrite
 	}
 }
 
-func (n *shared) openQuorum() error {
+func (n *Node) openQuorum() error {
 	c := n.config
 	metadataDir := n.dirs.find(c.Node.MetadataLogDir)
 	var err error
@@ -105,18 +105,28 @@ func (n *shared) openQuorum() error {
 		StaticVoters: quorum.StaticVoters(c.Quorum, c.Network.ControllerListenerNames[0]),
 		SegmentBytes: c.MetadataLog.SegmentBytes, SegmentAge: c.MetadataLog.Segment,
 		MaxRetentionBytes: c.MetadataLog.MaxRetentionBytes, MaxRetention: c.MetadataLog.MaxRetention,
-		Now: n.clock.Now, Fatal: n.fatal, Logger: n.log.With("part", "quorum"),
+		Clustered:       func() bool { _, other := c.OtherController(); return other },
+		ReplaceOwnEntry: n.autoFormat && !c.IsSet("controller.quorum.auto.join.enable"),
+		RenewDirectory:  func() (kafka.UUID, error) { return n.dirs.renewID(metadataDir, n.clock.Now()) },
+		WantSnapshot:    func() { n.loader.RequestSnapshot("a damaged file") },
+		Bootstrapped:    func() bool { return n.loader.Loaded().Features.MetadataVersion != 0 },
+		Repaired:        n.dirs.repairs.add,
+		Now:             n.clock.Now, Fatal: n.fatal, Logger: n.log.With("part", "quorum"),
 	})
 	return err
 }
 
 // loaderOptions are those of the metadata loader, without publishers.
-func (n *shared) loaderOptions() loader.Options {
+func (n *Node) loaderOptions() loader.Options {
 	c := n.config
 	return loader.Options{
 		CaughtUp: func(next kafka.Offset) bool {
 			hw := n.quorum.Status().LeaderHighWatermark
-			return hw != kafka.NoOffset && next >= hw
+			if hw == kafka.NoOffset || next < hw {
+				return false
+			}
+			n.checkIdentity()
+			return true
 		},
 		CreateSnapshot: createSnapshot(n.quorum),
 		SnapshotBytes:  c.MetadataLog.MaxRecordBytesBetweenSnapshot, SnapshotAge: c.MetadataLog.MaxSnapshotInterval,

@@ -68,6 +68,7 @@ type Options struct {
 // shared is what the broker and the controller of a node have in common.
 type shared struct {
 	config      *config.Broker
+	autoFormat  bool
 	budget      int64 // Options.RequestBudget
 	acls        authorization
 	log         *slog.Logger
@@ -138,7 +139,7 @@ func Start(o Options) (*Node, error) {
 	n := &Node{shared: &shared{
 		config: o.Config, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
-		budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+		autoFormat: o.AutoFormat, budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
 	n.acls = n.newAuthorization(o)
 	n.descriptors = divideDescriptors(cmp.Or(o.Descriptors, vfs.DescriptorLimit()))
@@ -179,6 +180,7 @@ func Start(o Options) (*Node, error) {
 		n.controller.server.Start()
 	}
 	n.tasks.Go(n.limitStart)
+	n.tasks.Go(n.scrubMetadata)
 	n.watchStores()
 	n.warnOfOpenListeners()
 	return n, nil

@@ -23,7 +23,7 @@ func (n *Node) readiness() admin.Readiness {
 		return r
 	case !isClosed(n.serving):
 	case n.broker == nil:
-		r.State, r.Ready = "serving", n.hasController()
+		r.State, r.Ready = "serving", n.hasController() && !n.quorum.Status().Recovering
 	case !isClosed(n.broker.replicas.Recovered()):
 		r.State = "recovering"
 	case n.broker.fenced():
@@ -47,6 +47,8 @@ func (n *Node) waitingFor() string {
 		return text
 	case n.Image().Features.MetadataVersion == 0:
 		return fmt.Sprintf("the metadata log, which is loaded up to offset %d", n.loader.Loaded().Position.Offset)
+	case n.broker == nil && n.quorum.Status().Recovering:
+		return "the recovery of this voter, which needs the leader's log and a response from the other voters"
 	case n.broker == nil:
 		return ""
 	}
