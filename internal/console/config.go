@@ -52,7 +52,8 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		s.Fail(errors.New("name the cluster with --bootstrap-server or bootstrap.servers"))
 	}
 	c.backend = backend.Config{Client: clients, Log: log, ReadOnly: s.Bool("read.only", false), Scans: make(chan struct{}, s.Int("scans.max", 16, 1, 1024)),
-		Registry: readEndpoint(s, "schema.registry.", s.Text("schema.registry.url", "")), Connect: readEndpoint(s, "connect.", s.Text("connect.url", ""))}
+		ScanRecords: s.Int("scan.max.records", 1_000_000, 1000, 1<<40),
+		Registry:    readEndpoint(s, "schema.registry.", s.Text("schema.registry.url", "")), Connect: readEndpoint(s, "connect.", s.Text("connect.url", ""))}
 	if len(s.Peek("admin.listener.")) > 0 {
 		secure := len(s.Peek("admin.listener.ssl.")) > 0
 		e := readEndpoint(s, "admin.listener.", "https://broker") // the brokers report the real addresses

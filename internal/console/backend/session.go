@@ -28,7 +28,9 @@ type Config struct {
 	ReadOnly       bool
 	// Scans has one element for each scan or live tail in progress.
 	Scans chan struct{}
-	Log   *slog.Logger
+	// ScanRecords bounds the records that one search reads.
+	ScanRecords int64
+	Log         *slog.Logger
 }
 
 // Login is the identity of a user who has signed in. The zero value is the console's own.
@@ -47,6 +49,7 @@ type Session struct {
 	// User is empty if the console has no sign-in.
 	User              string
 	ReadOnly          bool
+	ScanRecords       int64
 	Registry, Connect *Service
 	// AdminTLS is nil if the brokers' admin listeners use HTTP.
 	AdminTLS           *tls.Config
@@ -67,7 +70,7 @@ type Session struct {
 
 // Open creates a session. It does not wait for the cluster.
 func Open(c Config, login Login) (s *Session, err error) {
-	s = &Session{User: login.User, ReadOnly: c.ReadOnly, config: c, options: []client.Option{client.Logger(c.Log)},
+	s = &Session{User: login.User, ReadOnly: c.ReadOnly, ScanRecords: c.ScanRecords, config: c, options: []client.Option{client.Logger(c.Log)},
 		AdminTLS: c.AdminListeners.TLS, AdminAuthorization: c.AdminListeners.Authorization,
 		cache: map[string]*cacheEntry{}, states: map[reflect.Type]any{}}
 	if login.SASL != nil {

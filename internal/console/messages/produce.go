@@ -54,7 +54,7 @@ func produce(r *backend.Request) (any, error) {
 	encode := func(part string, in input) []byte {
 		data, failure := in.encode(r)
 		if failure != nil && err == nil {
-			err = httpd.Errorf(400, "The %s cannot be encoded as %s: %v", part, in.Format, failure)
+			err = httpd.Errorf(400, "The %s cannot be encoded: %v", part, failure)
 		}
 		return data
 	}

@@ -12,10 +12,9 @@ import (
 )
 
 const (
-	// One search stops at the first of these.
-	maxScannedRecords = 1_000_000
-	maxScannedBytes   = 512 << 20
-	maxScanTime       = 15 * time.Second
+	// One search stops at the first of these, or at scan.max.records.
+	maxScannedBytes = 512 << 20
+	maxScanTime     = 15 * time.Second
 
 	updateInterval = 250 * time.Millisecond
 
@@ -49,8 +48,9 @@ type window struct {
 
 type searcher struct {
 	*reader
-	spans     []*span
-	selection *selection
+	spans      []*span
+	selection  *selection
+	maxRecords int64
 	// report sends progress, and lastReport is when it last did.
 	report     func() error
 	lastReport time.Time
@@ -69,7 +69,7 @@ func search(r *backend.Request) (any, error) {
 		return nil, err
 	}
 	defer rd.close()
-	s := &searcher{reader: rd, selection: newSelection(rd.Limit, q.From == "" || q.From == "newest")}
+	s := &searcher{reader: rd, maxRecords: r.ScanRecords, selection: newSelection(rd.Limit, q.From == "" || q.From == "newest")}
 	// A short wait keeps a fetch at the end of one partition from delaying the next window.
 	if err := errors.Join(s.plan(r), rd.connect(r, client.Properties{"fetch.max.wait.ms": "20", "max.partition.fetch.bytes": "262144", "max.poll.records": "10000"})); err != nil {
 		return nil, err
@@ -238,6 +238,14 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 	for err == nil && len(open) > 0 {
 		var records client.Records
 		records, err = s.consumer.Poll(ctx)
+		next := records.NextOffsets()
+		// The position also moves past transaction markers and compacted offsets.
+		completeIfPassed := func(p client.TopicPartition) {
+			if w := open[p]; w != nil && next[p].Offset >= w.to {
+				complete(w)
+				leave(w)
+			}
+		}
 		for p, list := range records.Partitions() {
 			for _, record := range list {
 				w := open[p]
@@ -251,13 +259,10 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 					leave(w)
 				}
 			}
+			completeIfPassed(p) // before the next partition can use up the budget
 		}
-		// The position also moves past transaction markers and compacted offsets.
-		for p, next := range records.NextOffsets() {
-			if w := open[p]; w != nil && next.Offset >= w.to {
-				complete(w)
-				leave(w)
-			}
+		for p := range next {
+			completeIfPassed(p)
 		}
 		if err == nil && time.Since(s.lastReport) >= updateInterval {
 			err, s.lastReport = s.report(), time.Now()
@@ -267,7 +272,7 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 }
 
 func (s *searcher) checkBudget(ctx context.Context) error {
-	if s.progress.Scanned >= maxScannedRecords || s.progress.Bytes >= maxScannedBytes {
+	if s.progress.Scanned >= s.maxRecords || s.progress.Bytes >= maxScannedBytes {
 		return errBudget
 	}
 	return ctx.Err()

@@ -161,7 +161,7 @@ function QueryForm({ applied, partitions, onApply }: { applied: Form; partitions
   const text = (name: keyof Form) => ({ value: form[name], onChange: (value: string) => setTyped({ ...typed, [name]: value }) });
   const choice = (name: keyof Form) => ({ value: form[name], onChange: (value: string) => submit({ [name]: value }) });
   const flag = (name: keyof Form) => ({ checked: form[name] !== '', onChange: (on: boolean) => submit({ [name]: on ? 'true' : '' }) });
-  const placeholder = form.regex ? 'Regular expression' : 'Contains';
+  const placeholder = form.regex ? 'Matches' : 'Contains';
   return (
     <Card>
       <form

@@ -79,9 +79,10 @@ export function TopicPage() {
             <div className="topic-tabs">
               <Tabs current={tab} tabs={Object.entries(TABS).map(([id, label]) => ({ id, label, to: href('topics', name, id) }))} />
               <nav aria-label="Related" className="related">
-                <Link to={`/groups?topic=${q}`}>Its groups</Link>
-                {registry && <Link to={`/schemas?q=${q}`}>Its schemas</Link>}
-                <Link to={`/acls?q=${q}`}>Its ACLs</Link>
+<span className="muted">Related:</span>
+                <Link to={`/groups?topic=${q}`}>Consumers</Link>
+                {registry && <Link to={`/schemas?q=${q}`}>Subjects</Link>}
+                <Link to={`/acls?q=${q}`}>Permissions</Link>
               </nav>
             </div>
             {tab === 'messages' && <Messages key={emptied} topic={name} partitions={topic.partitions} />}
