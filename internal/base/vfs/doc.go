@@ -38,6 +38,7 @@
 //	os_other.go  the same by slower means
 //	volume.go    Volume: one sync for a whole file system
 //	volume_linux.go  the same with syncfs
+//	uncached.go  Uncached: reads that bypass the page cache
 //	shared.go    Shared and Slot: files that are held and shared
 //	cache.go     Cache: the bound on open files
 //	mem.go       Mem: the file system in memory

@@ -17,3 +17,13 @@ func preallocate(fd int, off, n int64) error {
 	}
 	return err
 }
+
+// setDirect turns direct I/O on or off for a descriptor that has no other status flag.
+func setDirect(fd int, on bool) error {
+	flags := 0
+	if on {
+		flags = unix.O_DIRECT
+	}
+	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, flags)
+	return err
+}

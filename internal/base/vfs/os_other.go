@@ -10,3 +10,5 @@ func pwritev(fd int, bufs [][]byte, off int64) (int, error) { return unix.Pwrite
 func fdatasync(fd int) error { return unix.Fsync(fd) }
 
 func preallocate(int, int64, int64) error { return ErrUnsupported }
+
+func setDirect(int, bool) error { return ErrUnsupported }

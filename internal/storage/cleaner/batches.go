@@ -31,7 +31,7 @@ type batches struct {
 	at      int64 // position of the entry that next returned
 	pos     int64 // where the next one begins
 	size    int64
-	offset  kafka.Offset // the next entry does not end before it
+	offset  kafka.Offset // the next entry does not begin before it
 	limit   kafka.Offset // nor at or behind this
 	step    int          // how much is read at once; an entry that is larger is read whole
 	pace    func(int) error
@@ -77,7 +77,7 @@ func (b *batches) next() (h record.Header, entry []byte, err error) {
 	if err := record.Verify(entry); err != nil {
 		return h, nil, b.corrupt(err)
 	}
-	if last := h.LastOffset(); last < b.offset || last < h.BaseOffset || last >= b.limit {
+	if last := h.LastOffset(); h.BaseOffset < b.offset || last < h.BaseOffset || last >= b.limit {
 		return h, nil, b.corrupt(fmt.Errorf("offsets [%d, %d] of a batch, expected some of [%d, %d)", h.BaseOffset, last, b.offset, b.limit))
 	}
 	b.offset = h.NextOffset()

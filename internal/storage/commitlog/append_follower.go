@@ -26,6 +26,17 @@ type Followed struct {
 // know yet. ErrOffsetOutOfOrder refuses batches below the log's end, the errors of
 // package record those that are damaged; then nothing is appended.
 func (l *Log) AppendFollower(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw []byte) (Followed, error) {
+	return l.appendFollower(epoch, now, raw, nil)
+}
+
+// AppendFetched is AppendFollower for a response of a partition's leader, whose high watermark
+// is leaderHigh. It also refuses, with ErrDamaged, base offsets and leader epochs that cannot be
+// right, and may leave the last of several batches to be fetched again.
+func (l *Log) AppendFetched(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw []byte, leaderHigh kafka.Offset) (Followed, error) {
+	return l.appendFollower(epoch, now, raw, &leaderHigh)
+}
+
+func (l *Log) appendFollower(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw []byte, leaderHigh *kafka.Offset) (Followed, error) {
 	done := Followed{Base: kafka.NoOffset, Last: kafka.NoOffset, MaxTimestamp: kafka.NoTimestamp}
 	if err := l.change(); err != nil {
 		return done, err
@@ -34,6 +45,11 @@ func (l *Log) AppendFollower(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw
 	defer l.env.putRun(r)
 	if err := l.checkFollowed(r, epoch, raw); err != nil || len(r.headers) == 0 {
 		return done, err
+	}
+	if leaderHigh != nil {
+		if err := l.screen(r, *leaderHigh); err != nil {
+			return done, err
+		}
 	}
 	if err := l.dropEmptyEpochs(); err != nil {
 		return done, err

@@ -37,6 +37,8 @@
 //     point, which recovery finds in the batches. It never has an epoch that is newer
 //     than a batch at or above that epoch's start offset.
 //  10. partition.metadata is durable before the log first changes (Options.TopicID).
+//  11. A read returns no byte of a range that is marked as damaged. A mark ends only with its
+//     segment, or with a check that finds the bytes good.
 //
 // An idle log costs no descriptor and three objects that the garbage collector
 // looks at: Log, Snapshot and one segment.
@@ -93,5 +95,12 @@
 //	open_leftovers.go   .deleted, .cleaned and .swap files
 //	recover.go          recovery after a crash
 //	verifier.go         whole batches, checked from front to back
+//	check.go            a check of a log that is in use
+//	check_segment.go    the damaged ranges of one segment file
+//	check_indexes.go    offset, time and transaction index against the batches
+//	check_epochs.go     leader epochs against the batches; rebuilding them
+//	damage.go           marks of damage; keeping it from readers and followers
+//	repair.go           segments written again with batches of another replica
+//	repair_files.go     producer snapshots and partition.metadata written again
 //	scratch.go          reused memory
 package commitlog

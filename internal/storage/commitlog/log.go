@@ -18,6 +18,8 @@ type Log struct {
 	config atomic.Pointer[Config]
 	// broken is set before the files are let go without having been synced.
 	broken atomic.Bool
+	// irregularEpochs says that no history describes the epochs of the batches, so they are not compared.
+	irregularEpochs atomic.Bool
 
 	// The rest is guarded by the owner's lock.
 	env      *Env
@@ -33,6 +35,8 @@ type Log struct {
 
 	producers producers
 	snapshots []kafka.Offset // the producer snapshots in the folder, in order
+	// The producer state was read from the files for offsets within this range.
+	replayedFrom, replayedTo kafka.Offset
 
 	truncations uint64       // counts them, so that a flush under way notices
 	flushing    kafka.Offset // the highest offset that a flush was begun for

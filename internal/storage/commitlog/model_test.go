@@ -414,6 +414,7 @@ func (m *model) stepCrash() {
 
 // check compares the log with the model.
 func (m *model) check() {
+	expectHealthy(m.rt, m.log)
 	s := m.log.Snapshot()
 	if s.LogStart() != m.start || s.LogEnd() != m.end || s.HighWatermark() != max(m.high, m.start) {
 		m.fatalf("start %d, end %d, high watermark %d; want %d, %d, %d", s.LogStart(), s.LogEnd(), s.HighWatermark(), m.start, m.end, m.high)

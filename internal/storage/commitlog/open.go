@@ -287,7 +287,14 @@ func (ld *loader) walkToEnd() (end kafka.Offset, whole bool, err error) {
 	for sc.next() {
 		end = sc.header.NextOffset()
 	}
-	return end, sc.pos == v.size, sc.err
+	// A clean stop checkpoints the log end. Another end may come from a damaged header.
+	if whole = sc.pos == v.size; !whole || sc.err != nil || end == ld.o.RecoveryPoint || ld.o.RecoveryPoint == 0 {
+		return end, whole, sc.err
+	}
+	check := newVerifier(f, v.segment.base, v.size)
+	check.noGapFrom = ld.o.RecoveryPoint
+	damage, err := check.checkAll(nil)
+	return end, len(damage) == 0, err
 }
 
 // reset removes everything: the log ends below the start that was checkpointed,

@@ -15,6 +15,9 @@ type Env struct {
 	// Random returns a number in [0, n), for the jitter of time-based rolls. Nil
 	// means no jitter.
 	Random func(n int64) int64
+	// Suspect, which may be nil, is called when a read finds that the files of the log in dir
+	// contradict each other near an offset, or at an unknown one (-1). It must not block.
+	Suspect func(dir string, near kafka.Offset)
 
 	runs   sync.Pool
 	blocks sync.Pool
@@ -88,6 +91,10 @@ type Options struct {
 	Adjoining     bool
 	AdjoiningFrom kafka.Offset
 
+	// Replicated says that other replicas have the log's records. Recovery then cuts off a last
+	// batch above the recovery point that follows a gap, since its base offset may be damaged.
+	Replicated bool
+
 	// Progress, which may be nil, is called as recovery advances.
 	Progress func(Progress)
 }
@@ -133,8 +140,8 @@ type Cut struct {
 	Kept []string
 }
 
-// Damage is a range of bad bytes below the recovery point. They were left as they
-// are: what follows them is good.
+// Damage is a range of bad bytes that a check has found, or recovery below the recovery
+// point. They were left as they are: what follows them is good.
 type Damage struct {
 	Segment kafka.Offset
 	From    int64 // positions in the segment
@@ -142,4 +149,11 @@ type Damage struct {
 	// Offsets of the records that cannot be read, [FirstLost, LastLost].
 	FirstLost, LastLost kafka.Offset
 	Reason              string
+	// Unreadable says that the disk reported errors while the segment was read.
+	Unreadable bool
+	// EpochOnly says that the range is one intact batch whose leader epoch is in doubt.
+	EpochOnly bool
+
+	epoch kafka.LeaderEpoch // of that batch
+	crc   uint32
 }

@@ -40,6 +40,7 @@ func (l *Log) replayProducers(upTo kafka.Offset) error {
 	if upTo <= ps.mapEnd {
 		return nil
 	}
+	l.noteReplayed(ps.mapEnd, upTo)
 	last := len(l.segments) - 1
 	for i := max(0, floorSegment(l.segments, ps.mapEnd)); i <= last && l.segments[i].base < upTo; i++ {
 		from := max(l.segments[i].base, ps.mapEnd, l.start)

@@ -1,6 +1,8 @@
 package commitlog
 
 import (
+	"errors"
+	"fmt"
 	"io"
 
 	"barnabas/internal/base/vfs"
@@ -21,6 +23,9 @@ type ReadRequest struct {
 	// ForResponse says that a client decides how long the slice is kept. Its file may then
 	// have no descriptor, and fail with vfs.ErrRevoked once the segment has left the log.
 	ForResponse bool
+	// CheckEpoch refuses a first batch whose leader epoch contradicts the history, and ends the
+	// slice with that epoch.
+	CheckEpoch bool
 	// Hint is where the reader's last slice ended (Slice.End). It saves the search
 	// if From is there, and is ignored if it is not. The zero Hint is none.
 	Hint Position
@@ -65,7 +70,7 @@ func (s *Slice) Release() {
 
 // Read finds a slice. kafka.ErrOffsetOutOfRange refuses an offset outside the log;
 // ErrStale asks for a new snapshot. An offset at or above UpTo gives an empty
-// slice.
+// slice. A slice ends before marked damage, and ErrDamaged refuses an offset in it.
 func (s *Snapshot) Read(r ReadRequest) (Slice, error) {
 	if r.From < s.start || r.From > s.end {
 		return Slice{}, kafka.ErrOffsetOutOfRange
@@ -101,7 +106,7 @@ func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, foun
 			slice.File = v.lend(f)
 		}
 	}()
-	first, found, err := v.first(f, r)
+	first, found, err := s.firstIntact(v, f, &r)
 	if err != nil || !found {
 		return Slice{}, false, err
 	}
@@ -161,7 +166,7 @@ func (v *view) trimLast(f io.ReaderAt, first place, slice *Slice) {
 }
 
 // first finds the entry to begin with.
-func (v *view) first(f *vfs.Shared, r ReadRequest) (place, bool, error) {
+func (v *view) first(f io.ReaderAt, r ReadRequest) (place, bool, error) {
 	if r.Hint.segment == v.segment && r.Hint.Offset == r.From {
 		if at, ok := v.entryAt(f, r.Hint.Position); ok && at.base <= r.From && r.From <= at.last {
 			return at, true, nil
@@ -189,7 +194,7 @@ func (v *view) entryAt(f io.ReaderAt, pos int64) (place, bool) {
 	if err != nil || pos+int64(h.Size) > v.size {
 		return place{}, false
 	}
-	return place{pos: pos, size: h.Size, base: h.BaseOffset, last: h.LastOffset()}, true
+	return placeOf(pos, &h), true
 }
 
 // limit is the position in segment i up to which offsets below upTo lie, or any
@@ -275,6 +280,10 @@ func (s *Snapshot) abortedFrom(i int, from, upTo kafka.Offset, out []AbortedTxn)
 			return !done
 		})
 		f.Release()
+		if errors.Is(err, errBadTxnIndex) {
+			v.suspect(kafka.NoOffset)
+			err = fmt.Errorf("%w: %w", ErrDamaged, err)
+		}
 		if err := v.check(err); err != nil {
 			return out, err
 		}

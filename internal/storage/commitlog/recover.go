@@ -147,6 +147,8 @@ func (ld *loader) recoverSegment(i int) (*Cut, error) {
 	v.gapless = ld.o.Gapless && !ld.o.Clean
 	if i+1 < len(ld.segments) {
 		v.limit = ld.segments[i+1].base
+	} else if ld.o.Replicated && (!ld.o.Clean || ld.o.RecoveryPoint > 0) {
+		v.noGapFrom = ld.o.RecoveryPoint
 	}
 	cut, err := ld.scan(i, v, &r)
 	if err == nil && cut == nil && (v.gapless || ld.o.Adjoining && !ld.o.Clean) {
@@ -301,6 +303,7 @@ func (ld *loader) judge(i int, v *verifier, bad *badBytes) (resume int64, cut *C
 	}
 	if next >= 0 && (i < ld.trusted || next > v.next && next <= ld.o.RecoveryPoint) {
 		d.LastLost = max(next-1, d.FirstLost)
+		ld.noteReplayed(d.FirstLost, next)
 		ld.report.Damages = append(ld.report.Damages, d)
 		return resume, nil, nil
 	}

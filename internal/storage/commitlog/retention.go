@@ -73,7 +73,7 @@ func (s *Snapshot) Removable(behind Removal, doomed Doomed) (Removal, error) {
 		if info.LargestTimestamp, err = s.largestTimestamp(&v, i); err != nil {
 			return behind, err
 		}
-		if !doomed(info) {
+		if !doomed(info) || s.understatesAge(&v, i) {
 			break
 		}
 		r = Removal{Start: info.End, Segments: i + 1, Bytes: r.Bytes + info.Size, all: info.Active}

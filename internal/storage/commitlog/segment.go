@@ -41,6 +41,9 @@ type segment struct {
 	// shown to readers before the files get their names (swap.go).
 	swapping atomic.Bool
 
+	// damage holds the damaged ranges that are known, in order; nil: none.
+	damage atomic.Pointer[[]Damage]
+
 	// size is written once, before the snapshot that shows the segment as sealed.
 	size int64
 

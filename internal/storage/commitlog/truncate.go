@@ -216,7 +216,7 @@ func (l *Log) rename(removed []*segment, g *Garbage) error {
 // share them.
 func (l *Log) cutActive(o kafka.Offset, now kafka.TimestampMs) error {
 	v := l.activeView()
-	at, found, err := v.seek(o)
+	at, found, kept, err := v.seekCut(o)
 	if err != nil {
 		return err
 	}
@@ -236,6 +236,7 @@ func (l *Log) cutActive(o kafka.Offset, now kafka.TimestampMs) error {
 	a.sinceIndex = 0
 	s := newSegment(v.segment.base)
 	s.hasTxnIndex.Store(v.segment.hasTxnIndex.Load())
+	s.setDamage(kept, 0)
 	l.segments = append(slices.Clone(l.segments[:len(l.segments)-1]), s)
 	return l.findMaxTimestamp()
 }
@@ -293,6 +294,9 @@ func (l *Log) findMaxTimestamp() error {
 		if h := &sc.header; h.MaxTimestamp > a.maxTimestamp {
 			a.maxTimestamp, a.maxOffset = h.MaxTimestamp, h.LastOffset()
 		}
+	}
+	if isBadEntry(sc.err) {
+		return nil // a check finds the damage, and the repair makes the indexes again
 	}
 	return sc.err
 }

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"io"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
 )
@@ -23,6 +22,8 @@ type badBytes struct {
 	pos    int64
 	size   int // what the header claims, 0 if there is none
 	reason string
+	// misplaced says that the size bytes are intact batches with a wrong offset.
+	misplaced bool
 }
 
 func (b *badBytes) Error() string { return fmt.Sprintf("position %d: %s", b.pos, b.reason) }
@@ -31,22 +32,24 @@ func (b *badBytes) Error() string { return fmt.Sprintf("position %d: %s", b.pos,
 // It never holds more than a chunk of it, whatever a batch claims of its size,
 // except for entries of old formats and control batches.
 type verifier struct {
-	f    vfs.File
+	f    io.ReaderAt
 	base kafka.Offset // of the segment
 	// gapless refuses batches that leave a gap behind the one before.
 	gapless bool
 	// limit is the base offset of the next segment, or -1.
 	limit kafka.Offset
-	pos   int64
-	size  int64 // of the file
-	next  kafka.Offset
+	// noGapFrom refuses a gap before the last batch if that batch reaches this offset; -1: never.
+	noGapFrom kafka.Offset
+	pos       int64
+	size      int64 // of the file
+	next      kafka.Offset
 
 	buf   []byte
 	start int64 // file position of buf[0]
 }
 
-func newVerifier(f vfs.File, base kafka.Offset, size int64) *verifier {
-	return &verifier{f: f, base: base, size: size, next: base, limit: kafka.NoOffset}
+func newVerifier(f io.ReaderAt, base kafka.Offset, size int64) *verifier {
+	return &verifier{f: f, base: base, size: size, next: base, limit: kafka.NoOffset, noGapFrom: kafka.NoOffset}
 }
 
 // window returns n bytes at a position, read a chunk at a time.
@@ -77,17 +80,19 @@ func (v *verifier) batch() (h record.Header, marker *record.EndTxnMarker, err er
 	if v.pos == v.size {
 		return h, nil, io.EOF
 	}
-	h, err = v.check(v.pos, v.next)
+	if h, err = v.check(v.pos, v.next); err == nil {
+		err = v.checkOffsets(&h)
+	}
 	if err != nil {
 		return h, nil, err
 	}
 	switch {
 	case v.gapless && h.BaseOffset > v.next && v.pos > 0:
-		return h, nil, &badBytes{v.pos, 0, fmt.Sprintf("offset %d, expected %d", h.BaseOffset, v.next)}
+		return h, nil, &badBytes{pos: v.pos, size: 0, reason: fmt.Sprintf("offset %d, expected %d", h.BaseOffset, v.next)}
 	case h.LastOffset()-v.base > maxRelativeOffset:
-		return h, nil, &badBytes{v.pos, 0, fmt.Sprintf("offset %d does not fit into segment %d", h.LastOffset(), v.base)}
+		return h, nil, &badBytes{pos: v.pos, size: 0, reason: fmt.Sprintf("offset %d does not fit into segment %d", h.LastOffset(), v.base)}
 	case v.limit >= 0 && h.LastOffset() >= v.limit:
-		return h, nil, &badBytes{v.pos, 0, fmt.Sprintf("offset %d belongs to the next segment", h.LastOffset())}
+		return h, nil, &badBytes{pos: v.pos, size: 0, reason: fmt.Sprintf("offset %d belongs to the next segment", h.LastOffset())}
 	}
 	if h.HasProducer() && h.Attributes.IsControl() {
 		entry, err := v.window(v.pos, h.Size)
@@ -95,7 +100,7 @@ func (v *verifier) batch() (h record.Header, marker *record.EndTxnMarker, err er
 			return h, nil, err
 		}
 		if marker, err = markerOf(&h, entry); err != nil {
-			return h, nil, &badBytes{v.pos, h.Size, err.Error()}
+			return h, nil, &badBytes{pos: v.pos, size: h.Size, reason: err.Error()}
 		}
 	}
 	v.pos += int64(h.Size)
@@ -113,13 +118,13 @@ func (v *verifier) check(pos int64, next kafka.Offset) (record.Header, error) {
 	h, err := record.ParseHeader(b)
 	switch {
 	case errors.Is(err, record.ErrShort):
-		return h, &badBytes{pos, 0, "the file ends inside a header"}
+		return h, &badBytes{pos: pos, size: 0, reason: "the file ends inside a header"}
 	case err != nil:
-		return h, &badBytes{pos, 0, err.Error()}
+		return h, &badBytes{pos: pos, size: 0, reason: err.Error()}
 	case pos+int64(h.Size) > v.size:
-		return h, &badBytes{pos, h.Size, fmt.Sprintf("the file ends inside a batch of %d bytes", h.Size)}
+		return h, &badBytes{pos: pos, size: h.Size, reason: fmt.Sprintf("the file ends inside a batch of %d bytes", h.Size)}
 	case h.LastOffset() < next || h.LastOffset() < h.BaseOffset:
-		return h, &badBytes{pos, h.Size, fmt.Sprintf("offsets [%d, %d], expected %d or more", h.BaseOffset, h.LastOffset(), next)}
+		return h, &badBytes{pos: pos, size: h.Size, reason: fmt.Sprintf("offsets [%d, %d], expected %d or more", h.BaseOffset, h.LastOffset(), next)}
 	}
 	if h.Magic < record.MagicV2 || h.Size <= verifyChunk {
 		return h, v.checkWhole(pos, &h)
@@ -133,7 +138,7 @@ func (v *verifier) checkWhole(pos int64, h *record.Header) error {
 		return err
 	}
 	if err := record.Verify(entry); err != nil {
-		return &badBytes{pos, h.Size, err.Error()}
+		return &badBytes{pos: pos, size: h.Size, reason: err.Error()}
 	}
 	return nil
 }
@@ -151,7 +156,7 @@ func (v *verifier) checkChunks(pos int64, h *record.Header) error {
 		at += int64(len(b))
 	}
 	if sum != h.CRC {
-		return &badBytes{pos, h.Size, fmt.Sprintf("%v: stored %d, computed %d", record.ErrBadCRC, h.CRC, sum)}
+		return &badBytes{pos: pos, size: h.Size, reason: fmt.Sprintf("%v: stored %d, computed %d", record.ErrBadCRC, h.CRC, sum)}
 	}
 	return nil
 }

@@ -48,6 +48,8 @@ type place struct {
 	pos        int64
 	size       int
 	base, last kafka.Offset
+	epoch      kafka.LeaderEpoch
+	legacy     bool // of a format without leader epochs
 }
 
 // seek finds the entry that holds target, or the first one behind it. found is
@@ -94,7 +96,7 @@ func (v *view) walk(f io.ReaderAt, from int64, target kafka.Offset) (at place, f
 	defer sc.close()
 	for sc.next() {
 		if h := &sc.header; h.LastOffset() >= target {
-			return place{pos: sc.at, size: h.Size, base: h.BaseOffset, last: h.LastOffset()}, true, nil
+			return placeOf(sc.at, h), true, nil
 		}
 	}
 	return place{}, false, sc.err

@@ -1,0 +1,195 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/record"
+)
+
+// epochCheck compares the leader epochs of a segment's batches with the history. Neither has
+// a checksum. Several batches in a row that differ prove the history wrong. One alone counts
+// as damaged until another replica has shown which of the two is right.
+type epochCheck struct {
+	snap    *Snapshot
+	segment kafka.Offset
+	trust   bool
+
+	next kafka.Offset // after the previous batch
+	run  int          // batches in a row that differ
+	last Damage       // describes the previous batch
+
+	damage     []Damage
+	badHistory bool
+}
+
+func (c *epochCheck) visit(pos int64, h *record.Header) {
+	first := c.next
+	if pos != c.last.To {
+		first = h.BaseOffset // the offsets before it belong to a damaged range
+	}
+	c.next = h.NextOffset()
+	want := c.snap.expectedEpoch(h.BaseOffset, h.LastOffset(), h.LeaderEpoch)
+	switch {
+	case want == h.LeaderEpoch || h.Magic < record.MagicV2:
+		c.endRun()
+	case want < 0 || c.trust:
+		c.endRun()
+		c.badHistory = true
+	default:
+		c.run++
+	}
+	c.last = Damage{
+		Segment: c.segment, From: pos, To: pos + int64(h.Size), FirstLost: first, LastLost: h.LastOffset(),
+		EpochOnly: true, epoch: h.LeaderEpoch, crc: h.CRC,
+	}
+}
+
+func (c *epochCheck) endRun() {
+	if c.run == 1 {
+		c.last.Reason = fmt.Sprintf("leader epoch %d, but the history has %d", c.last.epoch, c.snap.epochs.at(c.last.LastLost))
+		c.damage = append(c.damage, c.last)
+	}
+	c.badHistory = c.badHistory || c.run > 1
+	c.run = 0
+}
+
+// finish also catches a last batch whose wrong epoch recovery has copied into the history.
+func (c *epochCheck) finish(current kafka.LeaderEpoch) {
+	agrees := c.run == 0
+	c.endRun()
+	if agrees && !c.trust && current >= 0 && c.last.epoch > current && !c.snap.log.irregularEpochs.Load() {
+		c.last.Reason = fmt.Sprintf("leader epoch %d, but the partition is in epoch %d", c.last.epoch, current)
+		c.damage = append(c.damage, c.last)
+	}
+}
+
+// expectedEpoch is the epoch that the history has for a batch, or own if the history does not
+// apply to it.
+func (s *Snapshot) expectedEpoch(base, last kafka.Offset, own kafka.LeaderEpoch) kafka.LeaderEpoch {
+	n := len(s.epochs)
+	switch {
+	case n > 0 && s.epochs[n-1].epoch == own && base >= s.epochs[n-1].start:
+		return own
+	case last < s.start || s.log.irregularEpochs.Load():
+		return own
+	}
+	if first := s.epochs.search(max(base, s.start)); first != own {
+		return first
+	}
+	return s.epochs.search(last)
+}
+
+// after is the index of the first epoch that begins above o.
+func (e epochs) after(o kafka.Offset) int {
+	return sort.Search(len(e), func(i int) bool { return e[i].start > o })
+}
+
+// search is at in logarithmic time.
+func (e epochs) search(o kafka.Offset) kafka.LeaderEpoch {
+	if i := e.after(o); i > 0 {
+		return e[i-1].epoch
+	}
+	return kafka.NoLeaderEpoch
+}
+
+// epochHistory collects the history from batches. It leaves out a single batch whose epoch does
+// not fit between those of its neighbors.
+type epochHistory struct {
+	epochs   epochs
+	pending  *epochEntry    // the previous batch, if its epoch differs from the one before
+	outliers []kafka.Offset // the first batches that were left out
+	falls    bool           // the epochs go down for good
+}
+
+const maxOutliers = 64
+
+func (e *epochHistory) visit(h *record.Header) {
+	if h.Magic < record.MagicV2 {
+		e.falls = e.falls || len(e.epochs) > 0
+		e.epochs, e.pending = nil, nil
+		return
+	}
+	if p := e.pending; p != nil {
+		e.pending = nil
+		switch latest := e.epochs.latest(); {
+		case latest <= h.LeaderEpoch && (p.epoch < latest || p.epoch > h.LeaderEpoch):
+			e.outliers = append(e.outliers[:min(len(e.outliers), maxOutliers-1)], p.start)
+		case p.epoch < latest:
+			e.falls = true
+		default:
+			e.epochs = append(e.epochs, *p)
+		}
+	}
+	if h.LeaderEpoch != e.epochs.latest() {
+		e.pending = &epochEntry{h.LeaderEpoch, h.BaseOffset}
+	}
+}
+
+// RebuildEpochs replaces the leader epoch history by the one that a whole check has read from
+// the batches, and reports whether that changed it. current is the partition's leader epoch.
+// confirmed are ranges whose batch has the same epoch on another replica. If no history can
+// describe those, epochs are not compared any more.
+func (l *Log) RebuildEpochs(f *Findings, current kafka.LeaderEpoch, confirmed []Damage) (changed bool, err error) {
+	if err := l.change(); err != nil {
+		return false, err
+	}
+	if !f.Whole || f.last == nil || f.last.gone.Load() {
+		return false, ErrStale
+	}
+	h := f.history
+	if p := h.pending; p != nil && p.epoch > h.epochs.latest() && p.epoch <= current {
+		h.epochs = append(slices.Clip(h.epochs), *p)
+	} else if p != nil {
+		h.outliers = append(slices.Clip(h.outliers), p.start)
+	}
+	next := h.epochs
+	if e := l.epochs.at(f.end); f.end < l.end && e > next.latest() && e <= current {
+		next, _ = next.assign(e, f.end)
+	}
+	for _, e := range l.epochs {
+		if e.start >= f.end && e.epoch > next.latest() && e.epoch <= current {
+			next, _ = next.assign(e.epoch, e.start)
+		}
+	}
+	isOutlier := func(d Damage) bool {
+		return slices.ContainsFunc(h.outliers, func(o kafka.Offset) bool { return d.FirstLost <= o && o <= d.LastLost })
+	}
+	if h.falls || slices.ContainsFunc(confirmed, isOutlier) {
+		l.irregularEpochs.Store(true)
+	}
+	if next, _ = next.truncateStart(l.start); h.falls || slices.Equal(next, l.epochs) {
+		return false, nil
+	}
+	defer l.publish()
+	return true, l.setEpochs(next)
+}
+
+// RepairEpochFile compares leader-epoch-checkpoint with the history in memory, and writes it
+// again if they differ in more than what the file may lack (invariant 9).
+func (l *Log) RepairEpochFile() (repaired bool, err error) {
+	if err := l.usable(); err != nil {
+		return false, err
+	}
+	stored, err := readEpochs(l.env.FS, l.dir)
+	if err != nil && !errors.Is(err, errBadEpochs) {
+		return false, err
+	}
+	written := func(e epochs) epochs {
+		end := l.end
+		if l.newEpochs {
+			end = min(end, l.newEpochsFrom)
+		}
+		e, _ = e.truncateStart(l.start)
+		e, _ = e.truncateEnd(end)
+		return e
+	}
+	if err == nil && slices.Equal(written(stored), written(l.epochs)) {
+		return false, nil
+	}
+	damaged := err != nil || !l.epochsDirty // else an earlier write has failed
+	return damaged, l.setEpochs(l.epochs)
+}

@@ -1,0 +1,232 @@
+package commitlog
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"syscall"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
+	"barnabas/internal/record"
+)
+
+// BadIndex names index files of one segment that do not match its batches.
+type BadIndex struct {
+	Files []string
+
+	segment    *segment
+	aborted    []AbortedTxn // the right transaction index below abortedEnd
+	abortedEnd kafka.Offset // 0: the transaction index is not among Files
+}
+
+// Segment is the base offset of the segment.
+func (b *BadIndex) Segment() kafka.Offset { return b.segment.base }
+
+// indexCheck compares the indexes of a segment with its batches. It accepts any choice of
+// entries, because that depends on index.interval.bytes and on restarts, but each entry must be true.
+type indexCheck struct {
+	base, end kafka.Offset
+	active    bool
+	// The entries that no batch has matched yet.
+	offsets, times, aborted []byte
+	// claimedMax is what the log takes for the segment's largest timestamp.
+	claimedMax, max                  kafka.TimestampMs
+	badOffsets, badTimes, badAborted bool
+}
+
+// readIndexes reads the index entries that the snapshot counts for a segment.
+func (s *Snapshot) readIndexes(v *view, pace func(int) error) (c *indexCheck, err error) {
+	c = &indexCheck{base: v.segment.base, end: v.end(), active: !v.sealed, claimedMax: s.maxTimestamp, max: kafka.NoTimestamp}
+	if v.segment.swapping.Load() {
+		return nil, ErrStale
+	}
+	if v.sealed || v.indexFile > 0 {
+		if c.offsets, c.badOffsets, err = v.readIndex(indexSuffix, byOffset(), v.indexFile, pace); err != nil {
+			return nil, err
+		}
+	}
+	if v.sealed || v.timeFile > 0 {
+		if c.times, c.badTimes, err = v.readIndex(timeIndexSuffix, byTimestamp(), v.timeFile, pace); err != nil {
+			return nil, err
+		}
+	}
+	for _, e := range v.index {
+		c.offsets = e.appendTo(c.offsets)
+	}
+	for _, e := range v.time {
+		c.times = e.appendTo(c.times)
+	}
+	if v.sealed {
+		c.claimedMax = kafka.NoTimestamp
+		if n := len(c.times); n > 0 {
+			c.claimedMax = parseTimeEntry(c.times[n-timeEntrySize:]).timestamp
+		}
+	}
+	if v.segment.hasTxnIndex.Load() {
+		c.aborted, err = vfs.ReadFile(v.env.FS, filePath(v.dir, c.base, txnIndexSuffix))
+		if c.badAborted = isLost(err); c.badAborted {
+			err = nil
+		}
+	}
+	return c, err
+}
+
+// isLost reports whether an error of a read means that the file's content is gone.
+func isLost(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF)
+}
+
+// readIndex returns the entries of an index file: all of a sealed segment, else the first count.
+func (v *view) readIndex(suffix string, key indexKey, count int32, pace func(int) error) (entries []byte, lost bool, err error) {
+	f, err := v.env.FS.Open(filePath(v.dir, v.segment.base, suffix), vfs.Read)
+	if err == nil {
+		n := int(count)
+		if v.sealed {
+			n, err = validEntries(f, key)
+		}
+		if err == nil {
+			// A segment has fewer batches than this, so a larger file is wrong in its first part too.
+			entries = make([]byte, min(int64(n), v.size/record.MinHeaderSize+1)*int64(key.size))
+			err = pace(len(entries))
+		}
+		if err == nil && len(entries) > 0 {
+			_, err = f.ReadAt(entries, 0)
+		}
+		err = errors.Join(err, f.Close())
+	}
+	if isLost(err) {
+		return nil, true, nil
+	}
+	return entries, false, err
+}
+
+func (c *indexCheck) visit(pos int64, h *record.Header) {
+	rel := uint32(h.LastOffset() - c.base)
+	if len(c.offsets) > 0 && parseOffsetEntry(c.offsets) == (offsetEntry{rel, uint32(pos)}) {
+		c.offsets = c.offsets[offsetEntrySize:]
+	}
+	if h.MaxTimestamp <= c.max {
+		return
+	}
+	c.max = h.MaxTimestamp
+	if len(c.times) > 0 && parseTimeEntry(c.times) == (timeEntry{c.max, rel}) {
+		c.times = c.times[timeEntrySize:]
+	}
+}
+
+// finish names the offset and time index if they are wrong.
+func (c *indexCheck) finish() (files []string) {
+	if c.badOffsets || len(c.offsets) > 0 {
+		files = append(files, fileName(c.base, indexSuffix))
+	}
+	if c.badTimes || len(c.times) > 0 || c.claimedMax != c.max {
+		files = append(files, fileName(c.base, timeIndexSuffix))
+	}
+	return files
+}
+
+// matchesAborted compares the transaction index with the abort markers of the segment.
+func (c *indexCheck) matchesAborted(markers []abortMarker) bool {
+	stored := c.aborted
+	for i := range markers {
+		m := &markers[i]
+		if len(stored) >= txnEntrySize {
+			if t, err := parseAbortedTxn(stored); err == nil && t.LastOffset == m.LastOffset {
+				if !m.allows(t) {
+					return false
+				}
+				stored = stored[txnEntrySize:]
+				continue
+			}
+		}
+		if m.hasRecords {
+			return false
+		}
+	}
+	if c.badAborted || len(stored) < txnEntrySize {
+		return !c.badAborted
+	}
+	// The file of the active segment is read after the snapshot was taken.
+	t, err := parseAbortedTxn(stored)
+	return err == nil && c.active && t.LastOffset >= c.end
+}
+
+// abortMarker is a marker that may have an entry in the transaction index. AbortedTxn is that
+// entry as far as the batches that are left tell it.
+type abortMarker struct {
+	AbortedTxn
+	hasRecords bool         // so it needs an entry
+	previous   kafka.Offset // the producer's marker before it, or -1
+	wholeFrom  kafka.Offset // batches below it may have been deleted or compacted away
+}
+
+func (m *abortMarker) allows(t AbortedTxn) bool {
+	fits := func(stored, replayed kafka.Offset) bool {
+		return stored == replayed || stored >= 0 && stored < min(replayed, m.wholeFrom)
+	}
+	return t.ProducerID == m.ProducerID && t.FirstOffset > m.previous && fits(t.LastStableOffset, m.LastStableOffset) &&
+		fits(t.FirstOffset, m.FirstOffset) && (m.hasRecords || t.FirstOffset < m.wholeFrom)
+}
+
+// txnReplay follows the transactions of a log from its first batch on. Unlike producers it
+// ignores batches that compaction has emptied, whose markers may be gone.
+type txnReplay struct {
+	next, wholeFrom kafka.Offset
+	open            map[kafka.ProducerID]kafka.Offset
+	ended           map[kafka.ProducerID]kafka.Offset
+	aborted         []abortMarker
+}
+
+func newTxnReplay(start kafka.Offset) txnReplay { return txnReplay{next: start, wholeFrom: start} }
+
+func (r *txnReplay) visit(h *record.Header, marker *record.EndTxnMarker) {
+	if h.BaseOffset > r.next {
+		r.wholeFrom = h.BaseOffset
+	}
+	if r.next = h.NextOffset(); h.Count == 0 {
+		r.wholeFrom = r.next
+	}
+	if !h.Attributes.IsTransactional() || !h.HasProducer() {
+		return
+	}
+	if r.open == nil {
+		r.open, r.ended = map[kafka.ProducerID]kafka.Offset{}, map[kafka.ProducerID]kafka.Offset{}
+	}
+	first, open := r.open[h.ProducerID]
+	if !h.Attributes.IsControl() {
+		if !open && h.Count > 0 {
+			r.open[h.ProducerID] = h.BaseOffset
+		}
+		return
+	}
+	delete(r.open, h.ProducerID)
+	if marker == nil || !marker.Commit {
+		m := abortMarker{hasRecords: open && marker != nil, previous: kafka.NoOffset, wholeFrom: r.wholeFrom}
+		if !open {
+			first = h.BaseOffset
+		}
+		if o, ok := r.ended[h.ProducerID]; ok {
+			m.previous = o
+		}
+		m.AbortedTxn = AbortedTxn{ProducerID: h.ProducerID, FirstOffset: first, LastOffset: h.BaseOffset, LastStableOffset: r.next}
+		for _, o := range r.open {
+			m.LastStableOffset = min(m.LastStableOffset, o)
+		}
+		r.aborted = append(r.aborted, m)
+	}
+	if len(r.ended) >= maxProducers {
+		clear(r.ended) // only makes the comparison more lenient
+	}
+	r.ended[h.ProducerID] = h.BaseOffset
+}
+
+// entries are the transaction index for the markers in r.aborted.
+func (r *txnReplay) entries() (out []AbortedTxn) {
+	for i := range r.aborted {
+		if r.aborted[i].hasRecords {
+			out = append(out, r.aborted[i].AbortedTxn)
+		}
+	}
+	return out
+}

@@ -1,0 +1,115 @@
+package commitlog
+
+import (
+	"fmt"
+	"io"
+
+	"barnabas/internal/kafka"
+	"barnabas/internal/record"
+)
+
+// SegmentFile is a segment's log file and the offsets that it may hold.
+type SegmentFile struct {
+	File io.ReaderAt
+	Size int64
+	// Base is the segment's base offset. End is that of the next segment or the log end, or
+	// kafka.NoOffset if it is not known.
+	Base, End kafka.Offset
+}
+
+// CheckSegment reads a segment file and returns its damaged ranges in order. It checks the
+// length, magic, CRC and offsets of every batch. visit, which may be nil, is called for each
+// good batch; marker is set if the batch ends a transaction. The error is that of a read.
+//
+// Leader epochs need the log's history, so Log.Check compares them.
+func CheckSegment(f SegmentFile, visit func(pos int64, h *record.Header, marker *record.EndTxnMarker)) ([]Damage, error) {
+	v := newVerifier(f.File, f.Base, f.Size)
+	v.limit = f.End
+	return v.checkAll(visit)
+}
+
+func (v *verifier) checkAll(visit func(int64, *record.Header, *record.EndTxnMarker)) (found []Damage, err error) {
+	var open *Damage // the range that no good batch has ended yet
+	var h record.Header
+	for {
+		pos := v.pos
+		var marker *record.EndTxnMarker
+		if h, marker, err = v.batch(); err == nil {
+			if open != nil {
+				open.To, open.LastLost = pos, h.BaseOffset-1
+				found, open = append(found, *open), nil
+			}
+			if visit != nil {
+				visit(pos, &h, marker)
+			}
+			continue
+		}
+		bad := asBadBytes(err)
+		if bad == nil && (err != io.EOF || pos < v.size) {
+			return nil, err
+		}
+		if bad == nil {
+			break
+		}
+		if open == nil {
+			open = &Damage{Segment: v.base, From: pos, FirstLost: v.next, Reason: bad.reason}
+		}
+		if v.pos, err = v.skip(bad); err != nil {
+			return nil, err
+		}
+	}
+	if open != nil {
+		open.To, open.LastLost = v.size, max(v.limit, v.next)-1
+		found = append(found, *open)
+	}
+	return found, nil
+}
+
+// skip returns the position of the next intact batch after bad bytes, or the file's size.
+func (v *verifier) skip(bad *badBytes) (int64, error) {
+	if bad.misplaced {
+		return bad.pos + int64(bad.size), nil
+	}
+	pos, _, ok, err := v.resync(&badBytes{pos: bad.pos + 1, size: bad.size - 1})
+	if !ok {
+		pos = v.size
+	}
+	return pos, err
+}
+
+// checkOffsets checks the base offset of an intact batch at v.pos, which the CRC does not
+// cover. A base offset that has grown leaves a gap before the batch and overlaps the next one.
+func (v *verifier) checkOffsets(h *record.Header) error {
+	bad := func(size int, format string, args ...any) error {
+		return &badBytes{pos: v.pos, size: size, reason: fmt.Sprintf(format, args...), misplaced: true}
+	}
+	after := v.pos + int64(h.Size)
+	switch {
+	case h.BaseOffset == v.next:
+		return nil
+	case h.BaseOffset < v.next:
+		return bad(h.Size, "offset %d, expected %d or more", h.BaseOffset, v.next)
+	case after == v.size && v.noGapFrom >= 0 && h.LastOffset() >= v.noGapFrom && h.Magic >= record.MagicV2:
+		return bad(h.Size, "the last batch has offset %d, expected %d", h.BaseOffset, v.next)
+	case after+record.HeaderSize > v.size:
+		return nil
+	}
+	b, err := v.window(after, record.HeaderSize)
+	if err != nil {
+		return err
+	}
+	next, err := record.ParseHeader(b)
+	if err != nil || next.BaseOffset < v.next || next.BaseOffset > h.LastOffset() {
+		return nil
+	}
+	if _, err := v.check(after, v.next); isBadBytes(err) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	size := h.Size
+	if next.BaseOffset != v.next+kafka.Offset(h.LastOffsetDelta)+1 && (v.limit < 0 || h.LastOffset() < v.limit) {
+		size += next.Size // in a compacted log either of the two may be wrong
+	}
+	return bad(size, "offsets [%d, %d] overlap the next batch at offset %d", h.BaseOffset, h.LastOffset(), next.BaseOffset)
+}
