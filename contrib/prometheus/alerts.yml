@@ -116,6 +116,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.request }} fails with {{ $labels.error }}"
+      - alert: KafkaDamagedPartitions
+        expr: barnabas_log_damaged_partitions > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas have damaged records and no healthy copy was found"
+      - alert: KafkaFilesRepaired
+        expr: increase(barnabas_log_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "damaged files ({{ $labels.kind }}) were repaired; check the disk"
       - alert: KafkaCompactionSetAside
         expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
         for: 10m

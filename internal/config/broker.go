@@ -179,6 +179,11 @@ type Logs struct {
 	DirFailureTimeout             time.Duration `key:"log.dir.failure.timeout.ms"`
 	RecoveryThreadsPerDataDir     int           `key:"num.recovery.threads.per.data.dir"`
 
+	// The background check for damage.
+	ScrubEnable         bool          `key:"barnabas.scrub.enable"`
+	ScrubInterval       time.Duration `key:"barnabas.scrub.interval.ms"`
+	ScrubBytesPerSecond int64         `key:"barnabas.scrub.bytes.per.second"`
+
 	// Moves between log directories. MoveThreads is 0 if it is not set.
 	MoveThreads        int           `key:"num.replica.alter.log.dirs.threads"`
 	MoveBytesPerSecond int64         `key:"replica.alter.log.dirs.io.max.bytes.per.second"`

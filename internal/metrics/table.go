@@ -167,6 +167,10 @@ const (
 	CleanerMaxDelay
 	UncleanablePartitions
 	UncleanableBytes
+	ScrubBytes
+	ScrubPasses
+	DamagedPartitions
+	LogRepairs
 
 	// The metadata log, and what it says.
 	QuorumEpoch
@@ -343,6 +347,10 @@ var table = [idCount]Metric{
 	CleanerMaxDelay:       {"kafka_log_logcleaner_max_compaction_delay_secs", Gauge, "", "The most seconds by which a log exceeds max.compaction.lag.ms.", "kafka.log:type=LogCleaner,name=max-compaction-delay-secs"},
 	UncleanablePartitions: {"kafka_log_logcleanermanager_uncleanable_partitions_count", Gauge, "logDirectory", "Partitions that compaction skips because it cannot read them. The log has the reason.", "kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count,logDirectory=*"},
 	UncleanableBytes:      {"kafka_log_logcleanermanager_uncleanable_bytes", Gauge, "logDirectory", "Bytes in partitions that compaction skips.", "kafka.log:type=LogCleanerManager,name=uncleanable-bytes,logDirectory=*"},
+	ScrubBytes:            {"barnabas_log_scrub_bytes_total", Counter, "", "Bytes read to check and repair partition logs.", ""},
+	ScrubPasses:           {"barnabas_log_scrub_passes_total", Counter, "", "Complete background checks of a log directory.", ""},
+	DamagedPartitions:     {"barnabas_log_damaged_partitions", Gauge, "", "Replicas on this broker with damaged records that are not repaired yet. The log has the offsets.", ""},
+	LogRepairs:            {"barnabas_log_repairs_total", Counter, "kind", "Damaged files of partitions that were repaired: segment, index, producer_snapshot, leader_epochs or partition_metadata.", ""},
 
 	QuorumEpoch:          {"kafka_server_raft_metrics_current_epoch", Gauge, "", "Epoch of the metadata quorum.", "kafka.server:type=raft-metrics: current-epoch"},
 	QuorumLeader:         {"kafka_server_raft_metrics_current_leader", Gauge, "", "Leader of the metadata quorum; -1 if unknown.", "kafka.server:type=raft-metrics: current-leader"},

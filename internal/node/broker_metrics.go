@@ -10,7 +10,7 @@ import (
 func (n *broker) metricSources() []metrics.Source {
 	return []metrics.Source{
 		n.tellState, n.tellReplicas, n.tellGroups, n.tellTransactions, n.tellHoldups, n.tellDirectories, n.tellRecovery,
-		n.tellTelemetry, n.tellGroupLag,
+		n.tellTelemetry, n.tellGroupLag, n.reportRepairs,
 	}
 }
 
@@ -90,6 +90,16 @@ func (n *broker) tellReplicas(s *metrics.Scrape) {
 	}
 	s.Set(metrics.DirectoriesOffline, float64(offline))
 	s.Set(metrics.DirectoriesCordoned, float64(cordoned))
+}
+
+func (n *broker) reportRepairs(s *metrics.Scrape) {
+	st := n.replicas.RepairStats()
+	s.Set(metrics.ScrubBytes, float64(st.BytesChecked))
+	s.Set(metrics.ScrubPasses, float64(st.Passes))
+	s.Set(metrics.DamagedPartitions, float64(st.Damaged))
+	for kind, count := range st.Repairs {
+		s.Set(metrics.LogRepairs, float64(count), replica.RepairKind(kind).String())
+	}
 }
 
 func (n *broker) tellDirectories(s *metrics.Scrape) {

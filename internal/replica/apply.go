@@ -26,6 +26,7 @@ func (m *Manager) Apply(d *image.Delta) {
 	} else {
 		m.started = true
 		m.applyFirst(d.New)
+		m.startScrub()
 	}
 	if own := m.opts.BrokerEpoch(); own != kafka.NoBrokerEpoch {
 		if b := d.New.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {

@@ -152,7 +152,7 @@ func TestDamagedPartitionIsSetAside(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	n.close()
-	if got := strings.Count(n.logs.String(), "is marked uncleanable until the next start"); got != 1 {
+	if got := strings.Count(n.logs.String(), "is marked uncleanable"); got != 1 {
 		t.Errorf("said %d times\n%s", got, n.logs)
 	}
 }

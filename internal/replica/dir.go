@@ -38,7 +38,7 @@ func (m *Manager) openDirs() error {
 		d := &Dir{metadata: o.Metadata, m: m, flushes: newExecutor(flushesAtOnce, m.env.scheduler), topicIDs: newExecutor(1, m.env.scheduler)}
 		d.Dir = logmanager.New(logmanager.Options{
 			Path: o.Path, ID: o.ID, Failed: o.Failed, Sequential: m.env.scheduler != nil,
-			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow},
+			Logs:   &commitlog.Env{FS: o.FS, Files: m.opts.Files, Random: m.env.drawBelow, Suspect: m.suspectLog},
 			Config: m.config, Now: m.env.now, NewID: m.env.drawUUID, Log: m.env.log, Stop: m.stop,
 			TimedFlush: m.timedFlush.Load, EverySecond: d.restoreWithdrawn,
 			Go:        func(f func()) { d.flushes.submit(workers.Func(f)) },

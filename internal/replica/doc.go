@@ -57,6 +57,8 @@
 //   - A log directory's checkpoints and deletions: its background goroutine.
 //   - What is written in the place of a log's segments: the cleaner thread that took
 //     the partition; putting it in place takes the append lock.
+//   - Repairs: one goroutine, which keeps the cleaner away while it replaces segments
+//     (docs/design/repair.md).
 //   - A fetch: the goroutine that has claimed it; a session: its fetch.
 //
 // # Invariants
@@ -117,5 +119,11 @@
 //	logdirs.go             DescribeLogDirs
 //	opentxn.go             which transactions hold up committed records
 //	explain.go             why old records are there; package why has the reasons
+//	scrub.go               the background check of each log directory
+//	damage.go              damage that reads, followers and the start come across
+//	repair_queue.go        the partitions that wait for a check or a repair; metrics
+//	repair.go              one partition's repair: checks, handover, derived files
+//	repair_segment.go      replacing a segment
+//	repair_fetch.go        fetching a range from another replica
 //	stats.go               numbers
 package replica

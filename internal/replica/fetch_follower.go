@@ -131,6 +131,9 @@ func (m *Manager) reportFollower(f *Fetch, e *readEntry, r *role, woken *purgato
 	if e.out.DivergingEpoch.Epoch >= 0 {
 		return false
 	}
+	if v.report == (followerReport{}) {
+		part.suspectRefetch(r, f.replica, e.slot.FetchOffset)
+	}
 	var changed effects
 	report, verdict, leading := part.followerFetched(r, isr.Fetch{
 		Replica: f.replica, Epoch: f.replicaEpoch, Offset: e.slot.FetchOffset, LogStart: e.slot.LogStartOffset, Time: f.received,

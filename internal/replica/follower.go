@@ -130,7 +130,7 @@ func (f *following) append(in fetcher.Fetched) (kafka.Offset, error) {
 	r.log.Hold()
 	if len(in.Records) > 0 {
 		sealed := r.log.SealedEnd()
-		done, err = r.log.AppendFollower(f.leaderEpoch, p.env.now().UnixMilli(), in.Records)
+		done, err = r.log.AppendFetched(f.leaderEpoch, p.env.now().UnixMilli(), in.Records, in.HighWatermark)
 		if done.Batches > 0 {
 			p.appendedLocked(r, sealed, int64(done.Bytes), &e)
 		} else if h, headerErr := record.ParseHeader(in.Records); err == nil && headerErr == nil && h.LeaderEpoch > f.leaderEpoch {

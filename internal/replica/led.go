@@ -103,7 +103,8 @@ func (l *Led) AppendMarker(m kafka.Marker) (end, highWatermark kafka.Offset, cod
 
 // Read reads whole entries from the first one that holds from or a later offset, up
 // to the end of the log: what fits into buf, and at least one, for which it makes
-// a larger buffer. The last entry may be cut.
+// a larger buffer. The last entry may be cut. ErrReplicaNotAvailable says that the entries
+// are damaged and another replica may repair them.
 func (l *Led) Read(from kafka.Offset, buf []byte) ([]byte, error) {
 	for range staleLimit {
 		r := l.p.role.Load()
@@ -115,7 +116,12 @@ func (l *Led) Read(from kafka.Offset, buf []byte) ([]byte, error) {
 		if err == nil {
 			buf, err = readSlice(&slice, buf)
 		}
+		if err == nil {
+			buf, err = checkLoaded(snap, from, buf)
+		}
 		switch {
+		case errors.Is(err, commitlog.ErrDamaged) && l.p.damagedCode() == kafka.ErrKafkaStorageError:
+			return nil, errors.Join(kafka.ErrReplicaNotAvailable, err)
 		case err == nil:
 			return buf, nil
 		case errors.Is(err, commitlog.ErrStale):

@@ -98,6 +98,7 @@ type Manager struct {
 	moves       moves
 	withdrawals withdrawals
 	startCheck  startCheck
+	repairs     repairQueue
 	// droppedEarly are the replicas that were dropped while their logs were being opened at
 	// the start. It is owned by the caller of Apply.
 	droppedEarly map[kafka.TopicPartition]*Partition
@@ -141,6 +142,7 @@ func Open(o Options) (*Manager, error) {
 		stop: make(chan struct{}), recovered: make(chan struct{}),
 	}
 	m.sessions = fetchsession.NewCache[sessionState, slotState](o.Config.Fetch.SessionCacheSize, func() uint32 { return uint32(e.draw()) })
+	m.repairs.wake, m.repairs.jobs = make(chan struct{}, 1), map[*Partition]*repairJob{}
 	m.broker.Store(o.Config)
 	m.image.Store(image.Empty())
 	m.openFetchers()

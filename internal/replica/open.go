@@ -118,7 +118,7 @@ func (d *Dir) sort(img *image.Image) (work []*Partition) {
 // claim finds out whose the folder of a live replica is.
 func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, error) {
 	folder := d.Folder(tp)
-	id, ok, err := commitlog.ReadPartitionMetadata(d.FS(), folder)
+	id, ok, err := d.readTopicID(tp, img)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (d *Dir) assignedCopy(p *Partition, img *image.Image) *Dir {
 		if other == d || other.ID() != assigned || !other.Online() {
 			continue
 		}
-		id, ok, err := commitlog.ReadPartitionMetadata(other.FS(), other.Folder(p.id.TopicPartition()))
+		id, ok, err := other.readTopicID(p.id.TopicPartition(), img)
 		if err != nil {
 			other.fail("scan directories", p.id.TopicPartition(), err)
 		} else if ok && id == p.id.ID {
@@ -255,6 +255,7 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 		o.Replicated, o.Compacted = len(reg.Replicas) > 1, p.role.Load().settings.topic.Compact
 	}
 	o.Incomplete = func(reason string) { d.m.replicaIncomplete(p, reason) }
+	o.Opened = func(log *commitlog.Log, r *commitlog.OpenReport) { d.m.logOpened(p, log, r) }
 	o.Progress = func(now commitlog.Progress) {
 		c := &d.m.progress
 		c.segments.Add(int64(now.Segments - last.Segments))

@@ -174,6 +174,9 @@ func (p *Partition) readFailed(r *role, err error) kafka.ErrorCode {
 	if errors.Is(err, vfs.ErrRevoked) {
 		return kafka.ErrNotLeaderOrFollower // the log was truncated under the reader
 	}
+	if errors.Is(err, commitlog.ErrDamaged) {
+		return p.damagedCode() // the repair logs it
+	}
 	if !isDiskError(err) {
 		p.env.log.Error("cannot read a log", "partition", p.id.TopicPartition().String(), "error", err)
 		return kafka.ErrCorruptMessage

@@ -20,6 +20,11 @@ type cutFunc func(*commitlog.Log, kafka.Offset, kafka.TimestampMs) (commitlog.Ga
 func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs) (commitlog.Garbage, error) {
 	if snap := log.Snapshot(); o > snap.LogStart() && o < snap.LogEnd() {
 		first, err := snap.Read(commitlog.ReadRequest{From: o, UpTo: snap.LogEnd()})
+		for _, d := range snap.Damage() {
+			if d.FirstLost <= o && o <= d.LastLost {
+				return log.TruncateTo(d.FirstLost, now)
+			}
+		}
 		if err != nil {
 			return commitlog.Garbage{}, err
 		}
@@ -49,6 +54,10 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 	}
 	before := r.log.Snapshot()
 	garbage, err := cut(r.log, to, p.env.now().UnixMilli())
+	if errors.Is(err, commitlog.ErrDamaged) && r.log.Usable() {
+		p.mu.Unlock()
+		return err // the fetcher tries again, and by then a check has marked the damage
+	}
 	if err == nil {
 		p.flushed.Store(int64(r.log.RecoveryPoint()))
 		p.flushWanted = min(p.flushWanted, r.log.LogEnd())

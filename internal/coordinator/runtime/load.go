@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/timeline"
+	"barnabas/internal/base/wheel"
 	"barnabas/internal/coordinator/machine"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
@@ -46,8 +47,15 @@ func (l *load[M]) run() {
 	begun := l.s.r.o.Now()
 	err := l.read(begun)
 	l.took = l.s.r.o.Now().Sub(begun)
+	if errors.Is(err, kafka.ErrReplicaNotAvailable) {
+		l.s.r.o.Wheel.Schedule(new(wheel.Timer), l.s.r.o.Now().Add(repairWait), func() { l.end(errNotOpen) })
+		return
+	}
 	l.end(err)
 }
+
+// repairWait is the pause before a log is loaded again whose damage is being repaired.
+const repairWait = 500 * time.Millisecond
 
 // end leaves the load to the shard's executor. One that was cancelled is nobody's any
 // more: it must not take the place of its successor, which may have ended before it.

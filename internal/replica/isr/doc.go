@@ -27,5 +27,6 @@
 //	leader.go    state, the high watermark, registrations
 //	follower.go  what is known about one follower; expanding and shrinking; the
 //	             low watermark; the preferred read replica
+//	refetch.go   a follower that asks for the same records again
 //	proposal.go  proposals and their answers
 package isr

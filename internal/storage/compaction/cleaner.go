@@ -209,6 +209,9 @@ func (c *Scheduler) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) boo
 	}
 	topic := next.topic
 	t := &cleaningTarget{c: c, candidate: next}
+	if err := t.checkTxnIndexes(); err != nil {
+		return c.failed(next, err)
+	}
 	begun := c.opts.Now()
 	dirty, stats, err := cleaner.Clean(t, next.bounds, cleaner.Config{
 		SegmentBytes: int64(topic.SegmentBytes), IndexBytes: int64(topic.SegmentIndexBytes),
@@ -238,7 +241,7 @@ func (c *Scheduler) take() (best candidate, ok bool) {
 	for _, d := range c.opts.Dirs {
 		for _, p := range d.List() {
 			x, compacted := newCandidate(d, p)
-			if !compacted || c.isAside(p) || d.Moving(p) {
+			if !compacted || c.isAside(p) || d.Moving(p) || len(x.log.Snapshot().Damage()) > 0 {
 				continue
 			}
 			var err error
@@ -358,7 +361,7 @@ func (c *Scheduler) note(p logmanager.Replica, s cleaner.Stats, at time.Time, to
 }
 
 // failed takes in an error, and says whether the thread goes on at once. What the log
-// is to blame for sets it aside until the next start; an error of the system is the
+// is to blame for sets it aside until a repair or a restart; an error of the system is the
 // directory's, but for a full disk: nothing is lost by cleaning later.
 func (c *Scheduler) failed(x candidate, err error) bool {
 	if !x.current() || isRetry(err) {
@@ -389,7 +392,10 @@ func (c *Scheduler) failed(x candidate, err error) bool {
 	h := c.history(x.part)
 	h.aside, h.small = err.Error(), small
 	c.mu.Unlock()
-	c.opts.Log.Error("a log cannot be compacted and is marked uncleanable until the next start", "partition", tp.String(), "dir", x.dir.Path(), "reason", err)
+	if !small {
+		x.log.Snapshot().Suspect(kafka.NoOffset)
+	}
+	c.opts.Log.Error("a log cannot be compacted and is marked uncleanable until it is repaired or the broker restarts", "partition", tp.String(), "dir", x.dir.Path(), "reason", err)
 	return true
 }
 

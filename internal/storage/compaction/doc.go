@@ -14,4 +14,5 @@
 //	cleaner.go         Scheduler: threads, the choice of a partition, errors
 //	cleaner_target.go  a replica as a cleaning sees it; the limit of bytes per second
 //	cleaner_status.go  status and statistics
+//	damage.go          keeping the cleaner from damaged logs and from repairs
 package compaction

@@ -22,6 +22,8 @@ type LogOptions struct {
 	Replicated, Compacted bool
 	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
 	Incomplete func(reason string)
+	// Opened, if not nil, is called by Reopen with what it found, before the log is used.
+	Opened func(*commitlog.Log, *commitlog.OpenReport)
 	// DeferTopicID makes Create leave partition.metadata, and its two syncs, to WriteTopicIDs.
 	DeferTopicID bool
 }
@@ -58,6 +60,7 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 		Dir:           d.Folder(tp),
 		Adjoining:     o.Replicated && (gapsBelow > 0 || !o.Compacted),
 		AdjoiningFrom: gapsBelow,
+		Replicated:    o.Replicated,
 		Clean:         d.clean.Clean,
 		RecoveryPoint: synced,
 		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
@@ -76,6 +79,9 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 			log.Abandon()
 			return nil, err
 		}
+	}
+	if o.Opened != nil {
+		o.Opened(log, &report)
 	}
 	return log, nil
 }
