@@ -22,7 +22,7 @@ const (
 )
 
 // settings shorten the timeouts below the length of a fault, and make segments roll,
-// indexes fill, the cleaner run and snapshots appear within seconds.
+// indexes fill, the cleaner and the scrub run, and snapshots appear within seconds.
 const settings = `process.roles=broker,controller
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
 controller.listener.names=CONTROLLER
@@ -42,6 +42,7 @@ group.consumer.session.timeout.ms=6000
 transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
 offsets.topic.num.partitions=3
 transaction.state.log.num.partitions=3
+barnabas.scrub.interval.ms=3000
 log.roll.ms=20000
 log.index.interval.bytes=512
 log.cleaner.backoff.ms=2000

@@ -2,13 +2,19 @@ package runner
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/test/chaos/workload"
 )
@@ -34,6 +40,7 @@ func fileKinds() []fileKind {
 		{name: "checkpoint", pattern: "*-checkpoint"},
 		{name: "meta-properties", pattern: "meta.properties"},
 		{name: "metadata-log", pattern: "*/*.log", metadata: true},
+		{name: "metadata-index", pattern: "*/*index", metadata: true},
 		{name: "metadata-snapshot", pattern: "*/*.checkpoint", metadata: true},
 		{name: "quorum-state", pattern: "*/quorum-state", metadata: true},
 	}
@@ -53,43 +60,89 @@ func (k fileKind) files(dir string) ([]string, error) {
 // damage is a flipped bit.
 type damage struct {
 	file    string
-	at      int64
+	bit     int
 	damaged []byte // the file up to and including the changed byte
 }
 
-// flip stops a node, cleanly or not, flips one bit of one file and starts the node.
+// flip changes one bit of one file, while the node runs or after a stop or a kill.
 func (k fileKind) flip(in *injection) error {
-	n, signal := in.node, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[in.rng.IntN(2)]
+	n := in.node
+	if in.rng.IntN(2) == 0 {
+		return k.flipOne(in, func(file string) string { return n.roleFor(in.ctx, file) })
+	}
+	signal := []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[in.rng.IntN(2)]
 	if err := n.stop(signal); err != nil {
 		return err
 	}
-	files, err := k.files(n.DataDir())
+	return errors.Join(k.flipOne(in, func(string) string { return signal.String() + " node" }), n.start())
+}
+
+func (k fileKind) flipOne(in *injection, roleFor func(file string) string) error {
+	dir := in.node.DataDir()
+	files, err := k.files(dir)
 	if err != nil {
 		return err
 	}
-	if len(files) == 0 {
-		in.missed = true
-		in.logf("node %d has no such file", n.id)
-		return n.start()
+	for _, i := range in.rng.Perm(len(files)) {
+		role := roleFor(files[i])
+		if in.damage, err = flipBit(files[i], in.rng); err != nil {
+			return err
+		}
+		if d := in.damage; d != nil {
+			in.logf("node %d (%s): bit %d of byte %d in %s", in.node.id, role, d.bit, len(d.damaged)-1, strings.TrimPrefix(d.file, dir+"/"))
+			in.report.count(in.report.Flips, role)
+			return nil
+		}
 	}
-	file := files[in.rng.IntN(len(files))]
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return err
+	in.missed = true
+	in.logf("node %d has no such file", in.node.id)
+	return nil
+}
+
+// flipBit changes a file in place. It returns no damage if the file has just been removed
+// or emptied.
+func flipBit(file string, rng *rand.Rand) (_ *damage, err error) {
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
-	at, bit := in.rng.IntN(len(content)), in.rng.IntN(8)
+	defer func() { err = errors.Join(err, f.Close()) }()
+	content, err := io.ReadAll(f)
+	if err != nil || len(content) == 0 {
+		return nil, err
+	}
+	at, bit := rng.IntN(len(content)), rng.IntN(8)
 	content[at] ^= 1 << bit
-	in.logf("node %d (%s): bit %d of byte %d of %d in %s", n.id, signal, bit, at, len(content), strings.TrimPrefix(file, n.DataDir()+"/"))
-	f, err := os.OpenFile(file, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
 	_, err = f.WriteAt(content[at:at+1], int64(at))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
+	return &damage{file: file, bit: bit, damaged: content[:at+1]}, errors.Join(err, f.Sync())
+}
+
+// roleFor returns what a running node is to the log that a file belongs to.
+func (n *node) roleFor(ctx context.Context, file string) string {
+	parent := filepath.Base(filepath.Dir(file))
+	if parent == metadataDir {
+		return "controller"
 	}
-	in.damage = &damage{file: file, at: int64(at), damaged: content[:at+1]}
-	return n.start()
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	resp, err := request[*kmsg.MetadataResponse](ctx, n.Address(), kmsg.NewPtrMetadataRequest())
+	if err != nil {
+		return "broker"
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			switch {
+			case fmt.Sprint(*t.Topic, "-", p.Partition) != parent:
+			case p.Leader == n.ID:
+				return "leader"
+			default:
+				return "follower"
+			}
+		}
+	}
+	return "broker"
 }
 
 // repaired returns an error while the file still starts with the damaged bytes.
@@ -99,7 +152,7 @@ func (d *damage) repaired() error {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
 	case bytes.HasPrefix(content, d.damaged):
-		return fmt.Errorf("byte %d of %s is not repaired", d.at, d.file)
+		return fmt.Errorf("byte %d of %s is not repaired", len(d.damaged)-1, d.file)
 	}
 	return err
 }

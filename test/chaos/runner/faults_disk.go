@@ -100,6 +100,7 @@ func failCall(in *injection) error {
 	strace := exec.CommandContext(ctx, "strace", "-f", "-qq", "-Z", "-e", "signal=none", "-e", "trace="+calls,
 		"-e", fmt.Sprintf("inject=%s:error=EIO:when=%d", calls, 1+in.rng.IntN(3)), "-p", strconv.Itoa(in.node.pid()))
 	strace.Cancel = func() error { return strace.Process.Signal(syscall.SIGTERM) }
+	strace.WaitDelay = time.Second // strace can hang when it detaches from a process that exits
 	out, err := strace.CombinedOutput()
 	injected := bytes.Count(out, []byte("(INJECTED)"))
 	if err != nil && ctx.Err() == nil && injected == 0 {

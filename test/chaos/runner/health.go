@@ -1,12 +1,14 @@
 package runner
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -82,6 +84,9 @@ func (r *run) writable(ctx context.Context) (err error) {
 func (r *run) whole(ctx context.Context) error {
 	for _, n := range r.nodes {
 		err := n.ready(ctx)
+		if err == nil && r.repairing {
+			err = n.undamaged(ctx)
+		}
 		if err == nil {
 			n.directory, err = n.directoryID()
 		}
@@ -109,6 +114,20 @@ func (r *run) whole(ctx context.Context) error {
 	}
 	r.before = quorum
 	return nil
+}
+
+// damageGauge matches a metric that reports damage or a voter that has not recovered.
+var damageGauge = regexp.MustCompile(`(?m)^barnabas_\w*(damaged_\w+|quorum_recovering)(\{.*\})? [1-9].*$`)
+
+// undamaged returns an error while the node knows of damage that it has not repaired.
+func (n *node) undamaged(ctx context.Context) error {
+	metrics, err := n.get(ctx, "/metrics")
+	for _, line := range damageGauge.FindAll(metrics, -1) {
+		if !bytes.Contains(line, []byte("_total")) {
+			return fmt.Errorf("node %d reports %s", n.id, line)
+		}
+	}
+	return err
 }
 
 // quorum returns the active controller's description of the quorum.

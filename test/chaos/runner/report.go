@@ -15,17 +15,19 @@ type Report struct {
 	Rounds int
 	// Faults counts by kind the faults that took effect, Operations the acknowledged requests.
 	Faults, Operations map[string]int
+	// Flips counts the flipped bits by the role or the state of their node.
+	Flips map[string]int
 	// Writable and Whole have, for each round, the time from healing to that state.
 	Writable, Whole []time.Duration
 	// Checked describes the final checks, and Findings every broken promise.
 	Checked, Findings []string
 
-	mu  sync.Mutex // guards log, Faults, Operations, Checked and Findings
+	mu  sync.Mutex // guards log, Faults, Operations, Flips, Checked and Findings
 	log io.Writer
 }
 
 func newReport(log io.Writer) *Report {
-	return &Report{Faults: map[string]int{}, Operations: map[string]int{}, log: log}
+	return &Report{Faults: map[string]int{}, Operations: map[string]int{}, Flips: map[string]int{}, log: log}
 }
 
 // logf writes a line with the time, in the zone of the nodes' logs.
@@ -63,6 +65,10 @@ func (r *Report) String() string {
 	}
 	fmt.Fprintf(&b, "Tried %d faults of %d kinds in %d rounds:\n", total, len(r.Faults), r.Rounds)
 	writeCounts(&b, r.Faults)
+	if len(r.Flips) > 0 {
+		fmt.Fprintln(&b, "Bits were flipped on a:")
+		writeCounts(&b, r.Flips)
+	}
 	fmt.Fprintln(&b, "Operations during the faults:")
 	writeCounts(&b, r.Operations)
 	fmt.Fprintf(&b, "After healing:\n  writable: %s\n  whole:    %s\n", spread(r.Writable), spread(r.Whole))

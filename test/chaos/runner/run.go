@@ -46,6 +46,7 @@ type run struct {
 	load   *load
 
 	writableLimit time.Duration
+	repairing     bool // the round has destroyed synced bytes
 
 	before   kmsg.DescribeQuorumResponseTopicPartition              // when the cluster was last whole
 	removing *kmsg.DescribeQuorumResponseTopicPartitionReplicaState // a removal of unknown outcome
@@ -124,6 +125,7 @@ func (r *run) play(ctx context.Context, o Options, rounds iter.Seq[round]) error
 		}
 		r.report.Rounds++
 		r.report.logf("round %d: %s", r.report.Rounds, rd)
+		r.repairing = rd.has(losesSynced)
 		damaged, err := r.inject(ctx, rd)
 		if err == nil {
 			err = r.awaitRecovery(recovery, damaged)
