@@ -15,6 +15,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/console/consoletest"
+	"barnabas/internal/registry/registrytest"
 	"barnabas/kafkatest"
 )
 
@@ -251,6 +252,29 @@ func TestSearchStopsAtItsBudgetAndContinues(t *testing.T) {
 		got := values(searchAll(t, c, query))
 		if slices.Sort(got); len(got) != 30 || len(slices.Compact(got)) != 30 {
 			t.Errorf("%s: found %v", from, got)
+		}
+	}
+}
+
+func TestRegistryFormatsAreProducedDecodedAndFiltered(t *testing.T) {
+	t.Parallel()
+	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	registry, _ := registrytest.Start(t, addr)
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr, "schema.registry.url": registry})
+	for format, schema := range map[string]object{
+		"avro":       {"schema": `{"type":"record","name":"R","fields":[{"name":"kind","type":"string"}]}`},
+		"protobuf":   {"schemaType": "PROTOBUF", "schema": `syntax = "proto3"; message R { string kind = 1; }`},
+		"jsonschema": {"schemaType": "JSON", "schema": `{"type":"object"}`},
+	} {
+		body, err := json.Marshal(schema)
+		check(t, err)
+		response, err := c.HTTP.Post(registry+"/subjects/"+format+"/versions", "application/json", bytes.NewReader(body))
+		check(t, err)
+		check(t, response.Body.Close())
+		text := `{"kind":"` + format + `"}`
+		c.Must("POST", "/api/topics/t/records", object{"key": object{"format": "registry", "subject": format, "text": text}}, nil)
+		if found := search(t, c, object{"key": text}).Messages; len(found) != 1 || found[0].Key.Format != format {
+			t.Errorf("%s: found %+v", format, found)
 		}
 	}
 }
