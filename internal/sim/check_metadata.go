@@ -62,7 +62,9 @@ func (c *metadataChecker) refresh(p *process) {
 		c.w.fail(LogMatching, "metadata: node %d: %v", p.id, err)
 	}
 	if len(lost) > 0 {
-		if reopened {
+		if reopened && p.forgetful {
+			c.w.counts["damaged metadata set aside"]++
+		} else if reopened {
 			c.checkLost(p.id, lost[:lost.search(p.syncedMetadata)])
 		} else {
 			c.w.counts["metadata log truncated"]++
@@ -78,6 +80,9 @@ func (c *metadataChecker) check(p *process) {
 	s := p.quorum.Status()
 	if s.Epoch < c.epochs[p.id] && p.stepped {
 		c.w.fail(DurableElection, "node %d is in epoch %d after epoch %d", p.id, s.Epoch, c.epochs[p.id])
+	}
+	if !s.Recovering && s.HighWatermark != kafka.NoOffset && s.HighWatermark >= s.LeaderHighWatermark {
+		p.forgetful = false
 	}
 	c.epochs[p.id] = max(s.Epoch, c.epochs[p.id])
 	if s.Voted.ID != kafka.NoBroker && s.Epoch > 0 {
@@ -130,7 +135,7 @@ func (c *metadataChecker) checkMajority(p *process, e entry) {
 	for _, voters := range []raft.VoterSet{p.quorum.Status().Voters, c.voters} {
 		holders := 0
 		for _, v := range voters {
-			if c.w.nodes[v.ID-1].metadataLog.holds(e) {
+			if n := c.w.nodes[v.ID-1]; n.forgetful || n.metadataLog.holds(e) {
 				holders++
 			}
 		}

@@ -21,6 +21,7 @@
 //	channel.go         a broker's requests to the active controller
 //	producer.go        the load
 //	faults.go          crashes, freezes, cuts, administrative changes, the fault budget
+//	damage.go          flipped bits and lost files of the metadata log
 //	mirror.go          the checkers' copy of one log
 //	history.go         the invariants, and the checks common to all logs
 //	check_metadata.go  the checks of the quorum

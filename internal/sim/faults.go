@@ -124,6 +124,9 @@ func (w *world) cutPower(n *node) {
 
 func (w *world) startLater(n *node) {
 	w.after(w.outage(), nil, func() {
+		if w.MetadataDamage && w.faulty {
+			w.damageMetadata(n)
+		}
 		w.note("start", n.id)
 		if n.start(); w.chance(0.15) {
 			w.after(0, nil, func() { w.crashNode(n) })

@@ -37,6 +37,8 @@ type node struct {
 	// unclean says that the broker has crashed and is not back in all its ISRs yet, and
 	// lostBytes that such a crash was a power cut.
 	unclean, lostBytes bool
+	// forgetful says that the node has not recovered from damageMetadata yet.
+	forgetful bool
 
 	metadataLog mirror
 	// syncedMetadata is where the metadata log ended after the quorum's last step, or when it

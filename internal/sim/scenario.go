@@ -37,6 +37,8 @@ type Scenario struct {
 
 	// KillsAreFree lets brokers be killed beyond the guarantee of KIP-966; see mayStopUncleanly.
 	KillsAreFree bool
+	// MetadataDamage damages the metadata of stopped nodes. It needs three or more static voters.
+	MetadataDamage bool
 }
 
 // NewScenario draws the scenario of a seed.
