@@ -27,7 +27,6 @@ const (
 	metadataScrubPause = 15 * time.Second
 	// metadataRepairPause is the shortest time between passes that the quorum asks for.
 	metadataRepairPause = 250 * time.Millisecond
-	metadataScrubRate   = 16 << 20 // bytes per second
 )
 
 // repairCounts counts repaired files by kind.
@@ -130,15 +129,21 @@ func (n *Node) checkIdentity() {
 var errScrubStopped = errors.New("the node is stopping")
 
 // scrubMetadata checks the files of the metadata log and of the log directories until the node
-// stops.
+// stops. With the scrub disabled it only repairs what a read has found.
 func (n *Node) scrubMetadata() {
+	interval := n.config.Logs.ScrubInterval
 	for pause := firstMetadataScrub; ; {
-		due, cancel := n.after(pause)
+		due, cancel := n.after(min(pause, interval))
+		if !n.config.Logs.ScrubEnable {
+			due = nil
+		}
 		select {
 		case <-due:
 			n.scrubDirectories()
 		case <-n.quorum.ScrubWanted():
 		case <-n.stop:
+			cancel()
+			return
 		}
 		cancel()
 		reading, err := n.scrubQuorum()
@@ -156,7 +161,7 @@ func (n *Node) scrubMetadata() {
 func (n *Node) scrubQuorum() (reading time.Duration, err error) {
 	var owed time.Duration
 	err = n.quorum.Scrub(func(bytes int) error {
-		owed += time.Duration(int64(bytes) * int64(time.Second) / metadataScrubRate)
+		owed += time.Duration(int64(bytes) * int64(time.Second) / n.config.Logs.ScrubBytesPerSecond)
 		if owed >= 20*time.Millisecond {
 			n.sleep(owed)
 			reading, owed = reading+owed, 0

@@ -77,6 +77,8 @@ type logScan struct {
 	dir  string
 	// pace, if set, is called with the size of each batch. Its error ends the scan.
 	pace func(bytes int) error
+	// uncached, if set, makes the scan see the disk instead of the page cache.
+	uncached *vfs.Uncached
 	// visit is called for each intact batch, which it must not keep.
 	visit func(place, record.Batch)
 
@@ -91,11 +93,16 @@ type logScan struct {
 func (s *logScan) openEnded() bool { return len(s.flaws) > 0 && !s.joined }
 
 func (s *logScan) segment(seg segmentFile) (err error) {
-	f, err := s.fsys.Open(segmentPath(s.dir, seg.base, ".log"), vfs.Read)
+	file, err := s.fsys.Open(segmentPath(s.dir, seg.base, ".log"), vfs.Read)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
+	defer func() { err = errors.Join(err, file.Close()) }()
+	var f io.ReaderAt = file
+	if s.uncached != nil {
+		s.uncached.Use(file)
+		f = s.uncached
+	}
 	at := place{seg.base, 0, seg.base}
 	if n := len(s.flaws); s.openEnded() && s.flaws[n-1].resume.offset == kafka.NoOffset {
 		s.flaws[n-1].resume = at
@@ -209,7 +216,7 @@ func opensEpoch(b record.Batch) (opens bool) {
 }
 
 // examine finds the next intact batch after a bad one, and tells damage from a torn write.
-func examine(f vfs.File, at place, size int64) (flaw, error) {
+func examine(f io.ReaderAt, at place, size int64) (flaw, error) {
 	rest := make([]byte, min(size-at.pos, 3*MaxBatchBytes))
 	if _, err := f.ReadAt(rest, at.pos); err != nil {
 		return flaw{}, err

@@ -73,7 +73,7 @@ func (q *Quorum) wantScrub() {
 
 func (p *scrubPass) run(snapshots []SnapshotID) error {
 	q := p.q
-	p.scan = logScan{fsys: q.opts.FS, dir: q.dir, pace: p.pace}
+	p.scan = logScan{fsys: q.opts.FS, dir: q.dir, pace: p.pace, uncached: new(vfs.Uncached)}
 	active := segmentFile{p.log.SegmentBase(p.log.LogEnd()), p.log.Size()}
 	var segments []segmentFile
 	p.log.SealedSizes(func(base, _ kafka.Offset, size int64) {
@@ -90,6 +90,9 @@ func (p *scrubPass) run(snapshots []SnapshotID) error {
 	}
 	for _, id := range snapshots {
 		err := q.snapshots.withSnapshot(id, func(r *SnapshotReader) error {
+			if err := r.rereadUncached(p.scan.uncached); err != nil {
+				return err
+			}
 			return r.skim(func(b record.Batch) error { return errors.Join(r.checkEpoch(b), p.pace(b.Size())) })
 		})
 		if errors.Is(err, ErrBadSnapshot) || errors.Is(err, fs.ErrNotExist) {

@@ -18,6 +18,7 @@ var ErrBadSnapshot = errors.New("damaged snapshot")
 type SnapshotReader struct {
 	id     SnapshotID
 	file   vfs.File
+	source io.ReaderAt // reads file
 	size   int64
 	pos    int64
 	next   kafka.Offset // the base offset that the next batch must have
@@ -33,7 +34,7 @@ func openSnapshot(fsys vfs.FS, path string, id SnapshotID) (*SnapshotReader, err
 	if err != nil {
 		return nil, err
 	}
-	r := &SnapshotReader{id: id, file: f}
+	r := &SnapshotReader{id: id, file: f, source: f}
 	if err := r.readHeader(); err != nil {
 		return nil, errors.Join(fmt.Errorf("snapshot %s: %w", path, err), f.Close())
 	}
@@ -111,7 +112,7 @@ func (r *SnapshotReader) read() (record.Batch, error) {
 		return nil, bad("it ends inside a batch")
 	}
 	var head [record.HeaderSize]byte
-	if _, err := r.file.ReadAt(head[:], r.pos); err != nil {
+	if _, err := r.source.ReadAt(head[:], r.pos); err != nil {
 		return nil, err
 	}
 	h, err := record.ParseHeader(head[:])
@@ -122,7 +123,7 @@ func (r *SnapshotReader) read() (record.Batch, error) {
 		return nil, bad("it ends inside a batch")
 	}
 	buf := make([]byte, h.Size)
-	if _, err := r.file.ReadAt(buf, r.pos); err != nil {
+	if _, err := r.source.ReadAt(buf, r.pos); err != nil {
 		return nil, err
 	}
 	b, _, err := record.Next(buf)
@@ -137,6 +138,13 @@ func (r *SnapshotReader) read() (record.Batch, error) {
 	}
 	r.pos, r.next = r.pos+int64(h.Size), b.NextOffset()
 	return b, nil
+}
+
+// rereadUncached starts a reader that was just opened again, past the page cache.
+func (r *SnapshotReader) rereadUncached(u *vfs.Uncached) error {
+	u.Use(r.file)
+	r.source, r.pos, r.next = u, 0, 0
+	return r.readHeader()
 }
 
 // skim reads the remaining batches, which checks them, and shows them to visit if it is not nil.
