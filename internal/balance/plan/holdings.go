@@ -60,17 +60,15 @@ func (h *holdings) put(unit, to int32) {
 // with many units a small sample is good enough, and the time matters.
 const (
 	smallBroker = 512
-	sampleSize  = 8
+	sampleSize  = 4
 )
 
-// search returns a movable unit of a broker that matches, or -1.
-func (h *holdings) search(broker int32, matches func(unit int32) bool, better func(unit, than int32) bool) int32 {
-	units, best := h.movable[broker], int32(-1)
+// search returns one of a broker's units that matches, or -1.
+func (h *holdings) search(broker int32, units []int32, matches func(unit int32) bool, better func(unit, than int32) bool) int32 {
+	best := int32(-1)
 	for left := len(units); left > 0; left-- {
-		if h.cursor[broker]++; h.cursor[broker] >= len(units) {
-			h.cursor[broker] = 0
-		}
-		switch unit := units[h.cursor[broker]]; {
+		h.cursor[broker]++
+		switch unit := units[h.cursor[broker]%len(units)]; {
 		case !matches(unit):
 		case best < 0 && len(units) > smallBroker:
 			best, left = unit, min(left, sampleSize)

@@ -8,6 +8,9 @@ type leaders struct {
 	*holdings
 	r     *replicas
 	steps [][]stepCounts // by the brokers from and to
+	// candidates has, for each count in steps, the partitions that it counts and some that it
+	// counted earlier. The last is tried first.
+	candidates [][][3][]int32
 }
 
 func newLeaders(r *replicas) *leaders {
@@ -18,11 +21,14 @@ func newLeaders(r *replicas) *leaders {
 	l := &leaders{holdings: newHoldings(first, len(r.brokers)), r: r}
 	for range r.brokers {
 		l.steps = append(l.steps, make([]stepCounts, len(r.brokers)))
+		l.candidates = append(l.candidates, make([][3][]int32, len(r.brokers)))
 	}
 	l.list(l.canMove)
-	for p := range int32(len(first)) {
-		if l.canMove(p) {
-			l.countSteps(p, 1)
+	for _, reassigned := range []bool{false, true} { // changing one that is reassigned anyway adds no move
+		for _, p := range slices.Concat(l.movable...) {
+			if l.isReassigned(p) == reassigned {
+				l.countSteps(p, 1)
+			}
 		}
 	}
 	return l
@@ -32,7 +38,11 @@ func (l *leaders) canMove(p int32) bool {
 	if l.r.partitions[p].Pinned || l.r.brokers[l.at[p]].Role != Active {
 		return false
 	}
-	return !l.r.options.OnlyDrain || !slices.Equal(l.r.current(int(p)), l.r.original(int(p)))
+	return !l.r.options.OnlyDrain || l.isReassigned(p)
+}
+
+func (l *leaders) isReassigned(p int32) bool {
+	return !slices.Equal(l.r.current(int(p)), l.r.original(int(p)))
 }
 
 // cost is the cost of making a broker the partition's preferred leader.
@@ -48,20 +58,25 @@ func (l *leaders) cost(p, to int32) int {
 
 func (l *leaders) countSteps(p, sign int32) {
 	for _, b := range l.r.current(int(p)) {
-		if b != l.at[p] {
-			l.steps[l.at[p]][b][l.cost(p, b)+1] += sign
+		from, i := l.at[p], l.cost(p, b)+1
+		if b == from {
+			continue
+		}
+		if l.steps[from][b][i] += sign; sign > 0 {
+			l.candidates[from][b][i] = append(l.candidates[from][b][i], p)
 		}
 	}
 }
 
 func (l *leaders) cheapest(from, to int32) (cost int, ok bool) { return l.steps[from][to].cheapest() }
 
-// find prefers a partition that is reassigned anyway.
 func (l *leaders) find(from, to int32, cost int) int32 {
-	moves := func(p int32) bool { return !slices.Equal(l.r.current(int(p)), l.r.original(int(p))) }
-	return l.search(from,
-		func(p int32) bool { return slices.Contains(l.r.current(int(p)), to) && l.cost(p, to) == cost },
-		func(p, than int32) bool { return moves(p) && !moves(than) })
+	for list := &l.candidates[from][to][cost+1]; len(*list) > 0; *list = (*list)[:len(*list)-1] {
+		if p := (*list)[len(*list)-1]; l.at[p] == from {
+			return p
+		}
+	}
+	return -1
 }
 
 func (l *leaders) move(p, to int32) {

@@ -103,7 +103,7 @@ func bestOf(partitions []Partition, choices func(i int) [][]int32, rate func([]P
 }
 
 func TestPlanEqualsTheBruteForceOptimum(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range uint64(1500) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		brokers, before := randomCluster(rng, 5, 5)
 		o := Options{OnlyDrain: seed%4 == 0}

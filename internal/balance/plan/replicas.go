@@ -28,6 +28,11 @@ type replicas struct {
 	// the brokers that have or had the partition. A move therefore updates a few counts, and
 	// not one for each broker.
 	toRack, toBroker [][]stepCounts
+	// Steps that cost less than 1 are rare, so their units are listed. copied has, by broker, the
+	// units that were moved to it. returning has, by from, to and cost plus 1, those whose
+	// partition was on the second broker before the plan. Both keep outdated entries.
+	copied    [][]int32
+	returning [][][2][]int32
 }
 
 func newReplicas(brokers []Broker, partitions []Partition, o Options) (*replicas, error) {
@@ -58,6 +63,7 @@ func newReplicas(brokers []Broker, partitions []Partition, o Options) (*replicas
 		r.first = append(r.first, int32(len(r.was)))
 	}
 	r.holdings = newHoldings(slices.Clone(r.was), len(brokers))
+	r.copied = make([][]int32, len(brokers))
 	r.countTopics()
 	return r, nil
 }
@@ -175,6 +181,7 @@ func (r *replicas) place(unit, to int32) {
 		counts[to]++
 	}
 	r.put(unit, to)
+	r.copied[to] = append(r.copied[to], unit)
 }
 
 // keepsSpread reports whether a replica can go to a rack without changing how evenly its
@@ -202,6 +209,7 @@ func (r *replicas) index() {
 	for range r.brokers {
 		r.toRack = append(r.toRack, make([]stepCounts, r.racks))
 		r.toBroker = append(r.toBroker, make([]stepCounts, len(r.brokers)))
+		r.returning = append(r.returning, make([][2][]int32, len(r.brokers)))
 	}
 	for p := range r.partitions {
 		r.countSteps(p, 1)
@@ -231,6 +239,9 @@ func (r *replicas) countSteps(p int, sign int32) {
 			if r.canStep(unit, b) {
 				r.toBroker[from][b][toNew] -= sign
 				r.toBroker[from][b][toNew-1] += sign
+				if sign > 0 {
+					r.returning[from][b][toNew-1] = append(r.returning[from][b][toNew-1], unit)
+				}
 			}
 		}
 	}
@@ -244,14 +255,29 @@ func (r *replicas) cheapest(from, to int32) (cost int, ok bool) {
 // find prefers the topic that is most uneven between the two brokers, and then the size that
 // evens out their bytes along with their counts.
 func (r *replicas) find(from, to int32, cost int) int32 {
+	matches := func(unit int32) bool {
+		return r.at[unit] == from && r.copies(unit, to)-r.copies(unit, from) == cost && r.canStep(unit, to)
+	}
+	units := r.movable[from]
+	if cost < 1 {
+		for list := &r.returning[from][to][cost+1]; len(*list) > 0; *list = (*list)[:len(*list)-1] {
+			if unit := (*list)[len(*list)-1]; matches(unit) {
+				return unit
+			}
+		}
+		if units = r.copied[from]; cost < 0 {
+			return -1
+		}
+	}
+	if least, ok := r.cheapest(from, to); !ok || least > cost {
+		return -1
+	}
 	ideal := (r.bytes[from] - r.bytes[to]) / int64(max(r.count[from]-r.count[to], 2))
 	surplus := func(unit int32) int32 { return r.ofTopic(unit, from) - r.ofTopic(unit, to) }
 	misfit := func(unit int32) int64 { return max(r.size(unit)-ideal, ideal-r.size(unit)) }
-	return r.search(from,
-		func(unit int32) bool { return r.copies(unit, to)-r.copies(unit, from) == cost && r.canStep(unit, to) },
-		func(unit, than int32) bool {
-			return cmp.Or(cmp.Compare(surplus(than), surplus(unit)), cmp.Compare(misfit(unit), misfit(than))) < 0
-		})
+	return r.search(from, units, matches, func(unit, than int32) bool {
+		return cmp.Or(cmp.Compare(surplus(than), surplus(unit)), cmp.Compare(misfit(unit), misfit(than))) < 0
+	})
 }
 
 func (r *replicas) move(unit, to int32) {
