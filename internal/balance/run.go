@@ -119,23 +119,8 @@ func (r *Runner) Read(ctx context.Context) (s *State, err error) {
 	return s, err
 }
 
-// readTopics lists the reassignments before and after it reads the partitions. One that ended
-// in between would otherwise look like a partition with a higher replication factor.
 func (r *Runner) readTopics(ctx context.Context, topics []string) (*State, error) {
-	before, err := r.Admin.ListPartitionReassignments(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s, err := ReadState(ctx, r.anyBroker(), topics)
-	if err != nil {
-		return nil, err
-	}
-	for tp, running := range before {
-		if p := s.Partition(tp); p != nil && slices.Equal(p.Replicas, running.Replicas) {
-			p.Adding, p.Removing = running.Adding, running.Removing
-		}
-	}
-	return s, s.ReadReassignments(ctx, r.anyBroker())
+	return ReadStateWithReassignments(ctx, r.anyBroker(), topics)
 }
 
 // run is one execution of a plan.

@@ -63,7 +63,7 @@ type State struct {
 }
 
 // ReadState reads the brokers and the partitions of some topics, or with nil of all topics,
-// from any broker. It lists the reassignments only if ReadReassignments is called too.
+// from any broker. It needs no controller, and does not know which partitions move.
 func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*State, error) {
 	m, err := adminconn.MetadataRequest(topics).RequestWith(ctx, broker)
 	if err != nil {
@@ -71,7 +71,7 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 	}
 	s := &State{ClusterID: text(m.ClusterID)}
 	for _, b := range m.Brokers {
-		s.addBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: true})
+		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: true})
 	}
 	for _, t := range m.Topics {
 		for _, p := range t.Partitions {
@@ -91,30 +91,58 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 		return nil, err
 	}
 	for _, b := range cluster.Brokers {
-		s.addBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: !b.IsFenced})
+		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: !b.IsFenced})
 	}
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
-			s.addBroker(Broker{Node: client.Node{ID: id}})
+			s.AddBroker(Broker{Node: client.Node{ID: id}})
 		}
 	}
 	return s, nil
 }
 
-// ReadReassignments adds the running reassignments, which need an active controller.
-func (s *State) ReadReassignments(ctx context.Context, broker kmsg.Requestor) error {
-	r, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
+// ReadStateWithReassignments is ReadState with the running reassignments, which need an active
+// controller. It lists them before and after it reads the partitions. One that ended in between
+// would otherwise look like a partition with more replicas, some of them out of sync.
+func ReadStateWithReassignments(ctx context.Context, broker kmsg.Requestor, topics []string) (*State, error) {
+	before, err := listReassignments(ctx, broker)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, t := range r.Topics {
-		for _, running := range t.Partitions {
-			if p := s.Partition(client.TopicPartition{Topic: t.Topic, Partition: running.Partition}); p != nil {
-				p.Replicas, p.Adding, p.Removing = running.Replicas, running.AddingReplicas, running.RemovingReplicas
-			}
+	s, err := ReadState(ctx, broker, topics)
+	if err != nil {
+		return nil, err
+	}
+	after, err := listReassignments(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	for tp, r := range before {
+		if p := s.Partition(tp); p != nil && slices.Equal(p.Replicas, r.Replicas) {
+			p.Adding, p.Removing = r.Adding, r.Removing
 		}
 	}
-	return adminconn.ResponseError(r.ErrorCode, r.ErrorMessage)
+	for tp, r := range after {
+		if p := s.Partition(tp); p != nil {
+			p.Replicas, p.Adding, p.Removing = r.Replicas, r.Adding, r.Removing
+		}
+	}
+	return s, nil
+}
+
+func listReassignments(ctx context.Context, broker kmsg.Requestor) (reassignments, error) {
+	r, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	running := reassignments{}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			running[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = client.PartitionReassignment{
+				Replicas: p.Replicas, Adding: p.AddingReplicas, Removing: p.RemovingReplicas}
+		}
+	}
+	return running, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage)
 }
 
 func text(s *string) string {
@@ -132,7 +160,8 @@ func (s *State) findBroker(id int32) (int, bool) {
 	return slices.BinarySearchFunc(s.Brokers, id, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
 }
 
-func (s *State) addBroker(b Broker) {
+// AddBroker adds a broker unless the state has one with its id.
+func (s *State) AddBroker(b Broker) {
 	if i, found := s.findBroker(b.ID); !found {
 		s.Brokers = slices.Insert(s.Brokers, i, b)
 	}

@@ -144,11 +144,13 @@ func isDenied(err error) bool {
 }
 
 // skipped reports that something could not be checked. It is a warning, since the cluster may
-// be the cause, unless the user lacks a permission.
+// be the cause, unless the user lacks a permission or the broker a request.
 func (e *exam) skipped(what string, err error) {
 	if isDenied(err) {
 		e.add(Note, fmt.Sprintf("Not checked, for lack of a permission: %s.", what),
 			"Use a principal with Describe and DescribeConfigs on the cluster and on all topics; hanging transactions also need Read on the topics.")
+	} else if errors.Is(err, kerr.UnsupportedVersion) {
+		e.add(Note, fmt.Sprintf("Not checked, because the broker is too old: %s.", what), "Upgrade the broker to have it checked.")
 	} else {
 		e.add(Warning, fmt.Sprintf("Not checked: %s (%v).", what, err), "Solve the other problems first, or allow more time with --timeout.")
 	}
@@ -183,7 +185,8 @@ func (e *exam) connect(address string, anonymous bool) kmsg.Requestor {
 		}
 		ctx, cancel := context.WithTimeout(ctx, e.Timeout)
 		defer cancel()
-		return client.SeedBrokers()[0].Request(ctx, req)
+		resp, err := client.SeedBrokers()[0].Request(ctx, req)
+		return resp, adminconn.Unsupported(req, err)
 	})
 }
 

@@ -152,6 +152,12 @@ func TestSecurityMismatches(t *testing.T) {
 	connect(t, client.Properties{"security.protocol": "SSL"}, kafkatest.Start(t).Addr()).expect(Critical, "expects PLAINTEXT, and this client uses SSL")
 }
 
+func TestAnOffsetsTopicThatCannotBeCreated(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t, kafkatest.Config(offsetsFactorKey, "3"))
+	connect(t, nil, n.Addr()).expect(Critical, "Consumer groups cannot work: __consumer_offsets needs 3 brokers")
+}
+
 func TestFailuresOfNodes(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.StartCluster(t, 3, kafkatest.Topic("two", 1), kafkatest.Topic("three", 1, "min.insync.replicas=3"))

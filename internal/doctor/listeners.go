@@ -92,6 +92,9 @@ const (
 	adminListenerKey  = "barnabas.admin.listener"
 	transactionMaxKey = "transaction.max.timeout.ms"
 
+	offsetsFactorKey      = "offsets.topic.replication.factor"
+	transactionsFactorKey = "transaction.state.log.replication.factor"
+
 	fixAdvertised = "Set advertised.listeners on that node to an address that leads to it and to no other node, and restart it."
 )
 
@@ -109,7 +112,7 @@ func (e *exam) verify(ctx context.Context, id int32, address, subject string, ro
 	// No response names its sender, but a node describes only its own configuration.
 	name := strconv.Itoa(int(id))
 	settings, err := balance.ReadSettings(ctx, route, kmsg.ConfigResourceTypeBroker, []string{name},
-		advertisedKey, protocolMapKey, adminListenerKey, transactionMaxKey, balance.LeaderRateKey, balance.FollowerRateKey)
+		advertisedKey, protocolMapKey, adminListenerKey, transactionMaxKey, offsetsFactorKey, transactionsFactorKey, balance.LeaderRateKey, balance.FollowerRateKey)
 	if errors.Is(err, kerr.InvalidRequest) {
 		other := "another node"
 		if m := regexp.MustCompile(`expected (\d+)`).FindStringSubmatch(err.Error()); m != nil {

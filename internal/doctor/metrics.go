@@ -27,6 +27,12 @@ type metricRule struct {
 
 func metricRules() []metricRule {
 	return []metricRule{
+		{"barnabas_log_damaged_partitions", Critical, "Replicas with damaged records that are not repaired yet",
+			"The node repairs them from a healthy replica, so start the other replicas' brokers. Its log has the offsets. Without a healthy copy, restore the segment from a backup."},
+		{"barnabas_metadata_damaged_files", Critical, "Damaged files of the metadata log that are not repaired yet", "The node's log names them. Keep the other voters running, and check its disk."},
+		{"barnabas_quorum_recovering", Warning, "Voters that lost metadata and cannot vote yet", "It votes again when it has caught up and reached the other voters. Keep all of them running."},
+		{"barnabas_log_repairs_total", Note, "Damaged files of partitions that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
+		{"barnabas_metadata_repairs_total", Note, "Damaged metadata files that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
 		{"kafka_server_replicafetchermanager_failedpartitionscount", Warning, "Followers that cannot apply what their leader sends", "The node's log names each partition and the error."},
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/balance"
 	"barnabas/internal/balance/plan"
 )
@@ -31,6 +32,23 @@ func (e *exam) checkBrokers(context.Context) {
 				fmt.Sprintf("Start it; if it runs, /readyz on its admin listener shows what it waits for. If it will not return, run barnabas cluster drain %d.", b.ID))
 		}
 	}
+	e.checkInternalTopic(Critical, "__consumer_offsets", offsetsFactorKey, "Consumer groups")
+	e.checkInternalTopic(Note, "__transaction_state", transactionsFactorKey, "Transactions")
+}
+
+// checkInternalTopic finds a coordinator's topic that is missing and needs more brokers than the
+// cluster has. Clients then only see a coordinator that never becomes available.
+func (e *exam) checkInternalTopic(severity Severity, topic, key, users string) {
+	for _, b := range e.state.Brokers {
+		if e.nodes[b.ID] == nil || e.state.Partition(client.TopicPartition{Topic: topic}) != nil {
+			continue
+		}
+		if factor, err := strconv.Atoi(e.nodes[b.ID].settings[key].Value); err == nil && factor > len(e.state.Brokers) {
+			e.add(severity, fmt.Sprintf("%s cannot work: %s needs %d brokers to be created, and the cluster has %d.", users, topic, factor, len(e.state.Brokers)),
+				"Start more brokers, or lower "+key+" and restart.")
+			return
+		}
+	}
 }
 
 const minISRKey = "min.insync.replicas"
@@ -38,10 +56,10 @@ const minISRKey = "min.insync.replicas"
 func (e *exam) checkPartitions(ctx context.Context) {
 	var err error
 	if !e.leaderless {
-		if err := e.state.ReadReassignments(ctx, e.bootstrap); err != nil {
+		if now, err := balance.ReadStateWithReassignments(ctx, e.bootstrap, nil); err != nil {
 			e.skipped("running reassignments", err)
 		} else {
-			e.knowsMoves = true
+			e.state.Partitions, e.knowsMoves = now.Partitions, true
 		}
 	}
 	e.topics, err = balance.ReadSettings(ctx, e.bootstrap, kmsg.ConfigResourceTypeTopic, e.state.Topics(), minISRKey, balance.LeaderReplicasKey, balance.FollowerReplicasKey)
@@ -152,7 +170,7 @@ func (e *exam) checkBalance(context.Context) {
 		}
 	}
 	e.addList(Warning, crowded, "Partitions that have more replicas in one rack than necessary", rebalance)
-	e.addList(Warning, uneven, "Brokers that hold much more or less than their share", rebalance)
+	e.addList(Warning, uneven, "Brokers that hold much more or less than their share", rebalance+" If you drained a broker to remove it, stop and unregister it instead.")
 	e.addList(Note, misled, "Partitions that are not led by their preferred replica",
 		"The controller corrects this within minutes unless auto.leader.rebalance.enable is false; barnabas cluster rebalance does it now.")
 }

@@ -80,7 +80,7 @@ func (e *exam) judgeQuorum(q kmsg.DescribeQuorumResponseTopicPartition) {
 		}
 		if slices.ContainsFunc(q.Observers, func(o quorumReplica) bool { return o.ReplicaID == v.ReplicaID && lag(o) == "" }) {
 			e.add(Warning, fmt.Sprintf("Voter %d runs as an observer with another directory id, as after the loss of its disk. %s", v.ReplicaID, margin),
-				"Replace its entry with barnabas metadata-quorum remove-controller and add-controller; describe --replication shows both directory ids.")
+				"If it does not replace its old entry by itself within a minute, use barnabas metadata-quorum remove-controller and add-controller; describe --replication shows both directory ids.")
 		} else {
 			e.add(Warning, fmt.Sprintf("Voter %d %s. %s", v.ReplicaID, lag(v), margin),
 				"Start it, or check its log, its metadata disk and its connection to the leader. Stop no other voter until it has caught up.")

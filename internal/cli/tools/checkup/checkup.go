@@ -106,7 +106,9 @@ func printReport(o tool.IO, r *doctor.Report) {
 		}
 		o.Printf("  What to do: %s\n\n", tool.Printable(f.Action))
 	}
-	if r.Status == doctor.OK {
+	if r.Status == doctor.OK && len(r.Findings) > 0 {
+		o.Printf("No problems found. Notes: %d.\n", len(r.Findings))
+	} else if r.Status == doctor.OK {
 		o.Printf("No problems found.\n")
 	} else {
 		o.Printf("Critical problems: %d. Warnings: %d.\n", counts[doctor.Critical], counts[doctor.Warning])

@@ -103,8 +103,8 @@ func (c *command) printMoves(p *plan.Plan) {
 	}
 	c.printTable(rows)
 	if p.Copies > 0 {
-		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes at least %s.\n", counted(p.Copies, "replica"),
-			balance.FormatBytes(p.Bytes), balance.FormatBytes(c.runner.Rate), time.Duration(min(busiest/c.runner.Rate, 1<<32))*time.Second)
+		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes about %s or more.\n", counted(p.Copies, "replica"),
+			balance.FormatBytes(p.Bytes), balance.FormatBytes(c.runner.Rate), time.Duration(min(busiest/c.runner.Rate+1, 1<<32))*time.Second)
 	}
 	if reorders > 0 {
 		c.o.Printf("Partitions that only change their preferred leader: %d.\n", reorders)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/client"
 	"barnabas/internal/balance"
 	"barnabas/internal/balance/plan"
 	"barnabas/internal/cli/options"
@@ -126,7 +127,7 @@ func (c *command) run() error {
 		}
 		return err
 	}
-	s, p, err := c.plan()
+	s, p, err := c.plan(nil)
 	if err != nil {
 		return err
 	}
@@ -144,10 +145,15 @@ func (c *command) run() error {
 	return err
 }
 
-func (c *command) plan() (*balance.State, *plan.Plan, error) {
+// plan reads the cluster and plans. The brokers in known existed earlier in this call: an
+// unregistered broker disappears with its last replica.
+func (c *command) plan(known []int32) (*balance.State, *plan.Plan, error) {
 	s, err := c.runner.Read(c.o.Context)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, id := range known {
+		s.AddBroker(balance.Broker{Node: client.Node{ID: id}})
 	}
 	p, err := s.Plan(c.goal)
 	if errors.Is(err, balance.ErrMixedRacks) {
@@ -232,7 +238,7 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 		if len(c.goal.Drain) == 0 {
 			return nil
 		}
-		if s, p, err = c.plan(); err != nil {
+		if s, p, err = c.plan(slices.Concat(c.goal.Drain, c.goal.Exclude)); err != nil {
 			return err
 		}
 		if len(p.Moves) == 0 || round == drainRounds {
@@ -259,7 +265,10 @@ func (c *command) checkEmpty(s *balance.State) error {
 			return tool.WithHint(fmt.Errorf("broker %d still holds %s of topics that are not listed for this user", id, counted(n, "replica")),
 				"The command needs Describe on all topics. If a topic was just deleted, run it again.")
 		}
-		c.o.Printf("Broker %d holds no replicas. It can receive those of new topics until it is stopped and unregistered: barnabas cluster unregister --id %[1]d\n", id)
+		c.o.Printf("Broker %d holds no replicas.\n", id)
+		if s.Broker(id).Host != "" {
+			c.o.Printf("It can receive those of new topics until it is stopped and unregistered: barnabas cluster unregister --id %d\n", id)
+		}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/balance"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/reassign"
@@ -73,6 +74,13 @@ func (c *testCluster) await(what string, condition func() bool) {
 			c.t.Fatalf("timed out waiting for %s", what)
 		}
 	}
+}
+
+func (c *testCluster) awaitState(what string, condition func(*balance.State) bool) {
+	c.await(what, func() bool {
+		s, err := balance.ReadState(c.t.Context(), adminconn.Route(c.admin.Conn.Any), nil)
+		return err == nil && condition(s)
+	})
 }
 
 // awaitMetadata waits until the brokers have applied all changes so far, by making one more.
@@ -186,6 +194,10 @@ func TestDrainResumesAfterAFailoverAndLeavesOtherThrottles(t *testing.T) {
 	must(t, controller.Crash())
 	must(t, controller.Restart())
 	c.awaitMetadata(1, 2, 3)
+	c.awaitState("the ISRs", func(s *balance.State) bool {
+		return len(s.LiveIDs()) == 3 && !slices.ContainsFunc(s.Partitions, func(p balance.Partition) bool { return len(p.ISR) < 2 })
+	})
+	c.awaitMetadata(1, 2, 3)
 	c.expect("drain 1 --execute", "", 0, "running already, and are awaited: 2", "Reassigned 6 partitions", "Broker 1 holds no replicas")
 	c.expectLoads(map[int32][2]int{1: {}, 2: {6, 3}, 3: {6, 3}})
 	if left := c.throttles(); !slices.Equal(left, foreign) {
@@ -218,8 +230,12 @@ func TestADeadBrokerIsDrainedButNotRebalanced(t *testing.T) {
 	c.expect("drain 1 2", "", 1, "too few brokers remain")
 	c.expect("drain 9", "", 1, "broker 9 is not registered")
 	must(t, c.Node(1).Stop())
+	c.awaitState("the fencing", func(s *balance.State) bool { return !s.IsLive(1) })
 	c.awaitMetadata(2, 3)
 	c.expect("rebalance --execute", "", 1, "broker 1 is down and holds 6 replicas", "cluster drain 1")
+	_, err := c.admin.Conn.Any(t.Context(), &kmsg.UnregisterBrokerRequest{BrokerID: 1})
+	must(t, err)
+	c.awaitMetadata(2, 3)
 	c.expect("drain 1 --execute", "", 0, "draining, down", "Broker 1 holds no replicas")
 	c.expectLoads(map[int32][2]int{2: {6, 3}, 3: {6, 3}})
 }
