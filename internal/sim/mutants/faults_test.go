@@ -43,8 +43,8 @@ var mutants = []mutant{
 	},
 	{
 		"a follower commits its whole log", 2, "raft/follower.go",
-		"m.follow.reportedHW = r.HighWatermark",
-		"m.follow.reportedHW = r.HighWatermark\nif PLANTED { m.follow.reportedHW = math.MaxInt64 }",
+		"m.follow.reportedHW, m.follow.established = r.HighWatermark, r.HighWatermark >= 0",
+		"m.follow.reportedHW, m.follow.established = r.HighWatermark, r.HighWatermark >= 0\nif PLANTED { m.follow.reportedHW = math.MaxInt64 }",
 	},
 	{
 		"a removed voter never campaigns", 6, "raft/election.go",
@@ -113,8 +113,8 @@ var mutants = []mutant{
 	},
 	{
 		"every restart counts as clean", 37, "controller/broker_register.go",
-		"records := a.cleanUp(record.BrokerID, clean)",
-		"records := a.cleanUp(record.BrokerID, clean || PLANTED)",
+		"records := a.cleanUp(record.BrokerID, clean,",
+		"records := a.cleanUp(record.BrokerID, clean || PLANTED,",
 	},
 	{
 		"a stale ISR proposal is accepted", 124, "controller/alterpartition.go",
