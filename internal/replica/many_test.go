@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
+	"barnabas/internal/metadata/image"
 	"barnabas/internal/record"
 	"barnabas/internal/storage/commitlog"
 )
@@ -219,5 +220,44 @@ func TestISRCheckSkipsIdlePartitions(t *testing.T) {
 		expect(t, "proposals at once", n.proposals(), "")
 		time.Sleep(2 * n.config.Replication.LagTimeMax)
 		expect(t, "proposals after the lag time", n.proposals(), "0:[1 2]")
+	})
+}
+
+// stallingFS blocks the opening of one file until release is closed.
+type stallingFS struct {
+	vfs.FS
+	path    string
+	release chan struct{}
+}
+
+func (s stallingFS) Open(path string, mode vfs.Mode) (vfs.File, error) {
+	if path == s.path {
+		<-s.release
+	}
+	return s.FS.Open(path, mode)
+}
+
+func TestSmallLogsDoNotWaitForTheRecoveryOfALargeOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem(nil)
+		n := newNode(t, map[string]vfs.FS{"/data": disk}).start()
+		n.create("t", 2*atOnce)
+		n.produce(-1, put{"t", 0, batch(smallLog/10, nil)}).must(t, 0)
+		n.close()
+		if err := disk.Remove("/data/.kafka_cleanshutdown"); err != nil {
+			t.Fatal(err)
+		}
+		stalling := stallingFS{disk, "/data/t-0/00000000000000000000.log", make(chan struct{})}
+		again := newNode(t, map[string]vfs.FS{"/data": stalling}, "num.recovery.threads.per.data.dir=1")
+		if err := again.open(); err != nil {
+			t.Fatal(err)
+		}
+		defer again.close()
+		again.m.Apply(image.Diff(image.Empty(), n.img))
+		synctest.Wait()
+		open := again.m.Progress().LogsOpen
+		close(stalling.release)
+		<-again.m.Recovered()
+		expect(t, "logs open during and after the scan", [2]int64{open, again.m.Progress().LogsOpen}, [2]int64{2*atOnce - 1, 2 * atOnce})
 	})
 }

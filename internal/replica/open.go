@@ -45,8 +45,7 @@ func (m *Manager) Progress() Progress {
 func (m *Manager) Recovered() <-chan struct{} { return m.recovered }
 
 // openFound gives each folder that was there at the start its meaning, and begins
-// to open the logs, as many at once in each directory as
-// num.recovery.threads.per.data.dir says, more where nothing has to be scanned.
+// to open the logs.
 func (m *Manager) openFound(img *image.Image) {
 	work := make([][]*Partition, len(m.dirs))
 	for i, d := range m.dirs {
@@ -64,23 +63,7 @@ func (m *Manager) openFound(img *image.Image) {
 	}
 	var opened sync.WaitGroup
 	for i, d := range m.dirs {
-		work := work[i]
-		queue := make(chan *Partition, len(work))
-		for _, p := range work {
-			queue <- p
-		}
-		close(queue)
-		threads := m.config().Logs.RecoveryThreadsPerDataDir
-		if d.CleanShutdown().Clean {
-			threads = atOnce
-		}
-		for range min(len(work), max(1, threads)) {
-			opened.Go(func() {
-				for p := range queue {
-					d.openStarted(p)
-				}
-			})
-		}
+		d.openAll(work[i], &opened)
 		m.loops.Go(d.Background)
 	}
 	m.loops.Go(m.cleaners.Run)
@@ -94,15 +77,70 @@ func (m *Manager) openFound(img *image.Image) {
 	})
 }
 
+// smallLog is the size up to which the recovery of a log is mostly waiting for small reads.
+const smallLog = 256 << 10
+
+// openAll begins to open logs: atOnce of those that need no long scan, and of the others as
+// many as num.recovery.threads.per.data.dir says.
+func (d *Dir) openAll(work []*Partition, opened *sync.WaitGroup) {
+	if d.CleanShutdown().Clean {
+		opened.Go(func() { d.m.inParallel(len(work), func(i int) { d.openStarted(work[i]) }) })
+		return
+	}
+	scans := make(chan *Partition, len(work))
+	opened.Go(func() {
+		defer close(scans)
+		if len(work) <= atOnce {
+			for _, p := range work {
+				scans <- p
+			}
+			return
+		}
+		d.m.inParallel(len(work), func(i int) {
+			if d.m.stopping() {
+				return
+			}
+			// An error is met again, and handled, when the log is opened.
+			if small, _ := d.SegmentsWithin(d.Folder(work[i].id.TopicPartition()), smallLog); small {
+				d.openStarted(work[i])
+			} else {
+				scans <- work[i]
+			}
+		})
+	})
+	for range min(len(work), max(1, d.m.config().Logs.RecoveryThreadsPerDataDir)) {
+		opened.Go(func() {
+			for p := range scans {
+				d.openStarted(p)
+			}
+		})
+	}
+}
+
+// foundTopicID is the outcome of readTopicID.
+type foundTopicID struct {
+	id    kafka.UUID
+	found bool
+	err   error
+}
+
 // sort finds the partition of each folder. Folders that belong to none are
 // renamed or left alone, as Apache does.
 func (d *Dir) sort(img *image.Image) (work []*Partition) {
-	for _, f := range d.Found() {
+	// After a reboot each file is a read from the disk, so many are read at once.
+	folders := d.Found()
+	ids := make([]foundTopicID, len(folders))
+	d.m.inParallel(len(folders), func(i int) {
+		if read := &ids[i]; folders[i].Kind == logdir.Live {
+			read.id, read.found, read.err = d.readTopicID(folders[i].TopicPartition, img)
+		}
+	})
+	for i, f := range folders {
 		switch f.Kind {
 		case logdir.Deleted:
 			d.DeleteRetired(f.Name, d.m.newSettings(d.m.config(), "", nil).topic.FileDeleteDelay)
 		case logdir.Live:
-			p, err := d.claim(f.TopicPartition, img)
+			p, err := d.claim(f.TopicPartition, ids[i], img)
 			if err != nil {
 				d.fail("scan directories", f.TopicPartition, err)
 				return nil
@@ -116,17 +154,17 @@ func (d *Dir) sort(img *image.Image) (work []*Partition) {
 }
 
 // claim finds out whose the folder of a live replica is.
-func (d *Dir) claim(tp kafka.TopicPartition, img *image.Image) (*Partition, error) {
+func (d *Dir) claim(tp kafka.TopicPartition, read foundTopicID, img *image.Image) (*Partition, error) {
 	folder := d.Folder(tp)
-	id, ok, err := d.readTopicID(tp, img)
-	if err != nil {
-		return nil, err
+	id, ok := read.id, read.found
+	if read.err != nil {
+		return nil, read.err
 	}
 	p := d.m.Partition(tp.Topic, tp.Partition)
 	if !ok && p != nil {
 		// A crash between making the folder and naming its topic leaves an empty
 		// one, which is as good as none. The replica is created in it again.
-		if empty, err := d.EmptyFolder(folder); err != nil || empty {
+		if empty, err := d.SegmentsWithin(folder, 0); err != nil || empty {
 			d.m.moves.prefer(tp, d)
 			return nil, err
 		}

@@ -130,8 +130,8 @@ func (d *Dir) makeFolder(folder string, id kafka.UUID) error {
 	return commitlog.WritePartitionMetadata(d.fs, folder, id)
 }
 
-// EmptyFolder says whether nothing was ever appended in a folder.
-func (d *Dir) EmptyFolder(folder string) (bool, error) {
+// SegmentsWithin reports whether the segments in a replica's directory have at most so many bytes.
+func (d *Dir) SegmentsWithin(folder string, bytes int64) (bool, error) {
 	entries, err := d.fs.ReadDir(folder)
 	if err != nil {
 		return false, err
@@ -141,7 +141,7 @@ func (d *Dir) EmptyFolder(folder string) (bool, error) {
 			continue
 		}
 		info, err := d.fs.Stat(filepath.Join(folder, e.Name))
-		if err != nil || info.Size > 0 {
+		if bytes -= info.Size; err != nil || bytes < 0 {
 			return false, err
 		}
 	}
