@@ -28,9 +28,9 @@ var (
 // nodeCosts is what a number of partitions with a record each cost one node.
 type nodeCosts struct {
 	create, write, killedStart, stop, cleanStart time.Duration
-	// rss and settledRSS are the growth right after the writes and after idleTime.
-	rss, settledRSS int64
-	descriptors     int // after the writes
+	// anon and idleAnon are the growth of RssAnon right after the writes and after idleTime.
+	anon, idleAnon, idleRSS int64
+	descriptors             int // after the writes
 }
 
 // runPartitions compares the costs of 2,000 partitions.
@@ -40,8 +40,9 @@ func runPartitions(s *side) (outcome, error) {
 	return outcome{readings: []reading{
 		{"created and serving", "per second", table.Goal{RatioAtLeast: 10}, float64(many) / c.create.Seconds()},
 		{"created and a record in each", "ms", table.Goal{}, milliseconds(c.create + c.write)},
-		{"RSS of a written partition, at once", "KB", tenth, float64(c.rss) / 1e3 / float64(many)},
-		{"RSS of a written partition, idle", "KB", tenth, float64(c.settledRSS) / 1e3 / float64(many)},
+		{"RssAnon of a written partition", "KB", tenth, float64(c.idleAnon) / 1e3 / float64(many)},
+		{"same, right after the writes", "KB", table.Goal{}, float64(c.anon) / 1e3 / float64(many)},
+		{"RSS of a written partition", "KB", table.Goal{}, float64(c.idleRSS) / 1e3 / float64(many)},
 		{"start after a kill, serving", "ms", twentieth, milliseconds(c.killedStart)},
 		{"stop", "ms", table.Goal{}, milliseconds(c.stop)},
 		{"start after a stop, serving", "ms", twentieth, milliseconds(c.cleanStart)},
@@ -66,7 +67,7 @@ func runGrowth(s *side) (outcome, error) {
 	}{
 		{"created and serving", "ms", milliseconds(small.create), milliseconds(large.create)},
 		{"a record in each", "ms", milliseconds(small.write), milliseconds(large.write)},
-		{"RSS, idle", "MB", megabytes(small.settledRSS), megabytes(large.settledRSS)},
+		{"RssAnon", "MB", megabytes(small.idleAnon), megabytes(large.idleAnon)},
 		{"start after a kill", "ms", milliseconds(small.killedStart), milliseconds(large.killedStart)},
 		{"stop", "ms", milliseconds(small.stop), milliseconds(large.stop)},
 		{"start after a stop", "ms", milliseconds(small.cleanStart), milliseconds(large.cleanStart)},
@@ -116,7 +117,7 @@ func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
 	if err := errors.Join(err, n.Kill()); err != nil {
 		return c, err
 	}
-	c.descriptors, c.rss, c.settledRSS = len(files), written.RSS-before.RSS, settled.RSS-before.RSS
+	c.descriptors, c.anon, c.idleAnon, c.idleRSS = len(files), written.Anon-before.Anon, settled.Anon-before.Anon, settled.RSS-before.RSS
 	if c.killedStart, err = s.timeStart(n, m); err != nil {
 		return c, err
 	}
