@@ -35,7 +35,7 @@ type nodeCosts struct {
 
 // runPartitions compares the costs of 2,000 partitions.
 func runPartitions(s *side) (outcome, error) {
-	many := s.pick(2_000, 500)
+	many := s.pick(2_000, 200)
 	c, err := s.measurePartitions(many)
 	return outcome{readings: []reading{
 		{"created and serving", "per second", table.Goal{RatioAtLeast: 10}, float64(many) / c.create.Seconds()},
@@ -54,7 +54,7 @@ func runGrowth(s *side) (outcome, error) {
 	if !s.ours {
 		return outcome{}, nil
 	}
-	many := s.pick(100_000, 10_000)
+	many := s.pick(100_000, 2_000)
 	small, err := s.measurePartitions(many / 10)
 	if err != nil {
 		return outcome{}, err

@@ -32,7 +32,7 @@ type scaleRun struct {
 }
 
 // runClusterPartitions measures three nodes with 10,000 partitions of three replicas. If Apache
-// Kafka exceeds partitionsLimit, the outcome has the readings up to that point.
+// Kafka exceeds partitionsLimit or fails, the outcome has the readings up to that point.
 func runClusterPartitions(s *side) (_ outcome, err error) {
 	syscall.Sync()
 	deadline := time.Now().Add(partitionsLimit)
@@ -42,9 +42,10 @@ func runClusterPartitions(s *side) (_ outcome, err error) {
 	}
 	// The directories stay until the run ends; see measurePartitions.
 	defer func() { s.cluster, err = nil, errors.Join(err, c.Kill()) }()
-	r := &scaleRun{side: s, c: c, count: s.pick(10_000, 300), many: &load.Many{Addresses: c.Addresses(), Deadline: deadline}}
+	r := &scaleRun{side: s, c: c, count: s.pick(10_000, 60), many: &load.Many{Addresses: c.Addresses(), Deadline: deadline}}
 	for _, step := range []func() error{r.create, r.idle, r.failOver, r.refill} {
-		if err := step(); errors.Is(err, load.ErrDeadline) && !s.ours {
+		if err := step(); err != nil && !s.ours {
+			logf("%s did not finish: %v", s.name, err)
 			r.unfinished = true
 			break
 		} else if err != nil {
@@ -78,10 +79,11 @@ func (r *scaleRun) create() error {
 
 // idle lets the work of the creation end, and then watches the nodes do nothing.
 func (r *scaleRun) idle() error {
+	span := time.Duration(r.pick(10, 2)) * time.Second
 	syscall.Sync()
-	time.Sleep(idleTime)
+	time.Sleep(span)
 	_, cost, err := r.window(nil, func() (load.Result, error) {
-		time.Sleep(idleTime)
+		time.Sleep(span)
 		return load.Result{}, nil
 	})
 	if err != nil {

@@ -28,7 +28,7 @@ type outcome struct {
 	bare     float64 // the first reading on the bare server, or 0
 	noisy    bool    // others disturbed it, or the load could not be kept up
 	skipped  string  // why there is nothing
-	// unfinished says that the server exceeded a time limit, so later readings are missing.
+	// unfinished says that the server failed or exceeded a time limit, so later readings are missing.
 	unfinished bool
 }
 
