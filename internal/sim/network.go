@@ -103,7 +103,7 @@ func (c *call) send(req kmsg.Request) {
 		return
 	}
 	key, version, frame := req.Key(), req.GetVersion(), req.AppendTo(nil)
-	w.mix(frame)
+	w.mix(c.to.port, frame)
 	deliver := func(respond func(kmsg.Response, error)) {
 		decoded := kmsg.RequestForKey(key)
 		decoded.SetVersion(version)
@@ -144,7 +144,7 @@ func (c *call) serve(l link, server *process, req kmsg.Request, respond func(kms
 		server.refreshMirrors()
 		resp.SetVersion(req.GetVersion())
 		frame, decoded := resp.AppendTo(nil), req.ResponseKind()
-		w.mix(frame)
+		w.mix(c.to.port, frame)
 		w.must(decoded.ReadFrom(frame))
 		if w.trace != nil {
 			w.tracef("%d<%d %s", l.from, l.to, describe(decoded))

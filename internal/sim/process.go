@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"syscall"
@@ -65,7 +66,7 @@ func (p *process) open() {
 	p.quorum, err = quorum.Open(quorum.Options{
 		FS: p.disk, Dir: dataDir, NodeID: p.id, DirectoryID: p.directory, ClusterID: clusterID, BrokerOnly: !p.isController,
 		Config: c.Quorum, ListenerName: controllerListener, Endpoints: p.endpoints(), StaticVoters: quorum.StaticVoters(c.Quorum, controllerListener),
-		SegmentBytes: 1500, SegmentAge: time.Hour, MaxRetentionBytes: 2000, MaxRetention: -1,
+		SegmentBytes: cmp.Or(w.MetadataSegmentBytes, 1500), SegmentAge: time.Hour, MaxRetentionBytes: 2000, MaxRetention: -1,
 		Transport: quorumTransport{p}, Now: w.now, Random: w.random.Int64N, Wake: p.wakeQuorum, Fatal: p.fatal, Logger: p.log,
 	})
 	if err != nil {

@@ -26,6 +26,8 @@ type Scenario struct {
 	Rebalance         bool // auto.leader.rebalance.enable
 	FetchBytes        int  // the most that one fetch of either kind of log returns
 	SnapshotBytes     int  // of metadata log between snapshots
+	// MetadataSegmentBytes bounds a segment of the metadata log, and so a batch; 0 means 1,500.
+	MetadataSegmentBytes int
 
 	// Loss and Duplication are the shares of messages affected, and Stall is the share of
 	// messages and background tasks that take up to seconds.

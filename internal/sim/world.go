@@ -52,6 +52,8 @@ type world struct {
 	events  uint64 // scheduled so far
 	digest  uint32
 	counts  map[string]int
+	// onMessage, if not nil, is given the size of each request and response.
+	onMessage func(port, bytes int)
 
 	nodes     []*node // by id - 1
 	cuts      map[link]int
@@ -65,12 +67,7 @@ type world struct {
 // waits for the cluster to recover. If trace is not nil, it gets the faults, the messages and
 // the log lines of all nodes.
 func Run(s Scenario, trace io.Writer) (result Result) {
-	var key [32]byte
-	binary.BigEndian.PutUint64(key[:], s.Seed)
-	w := &world{
-		Scenario: s, random: rand.New(rand.NewPCG(s.Seed, 1)), entropy: rand.NewChaCha8(key), trace: trace,
-		start: time.UnixMilli(1_800_000_000_000), counts: map[string]int{}, cuts: map[link]int{},
-	}
+	w := newWorld(s, trace)
 	defer func() {
 		result = Result{Digest: w.digest, Counts: w.counts}
 		switch v := recover().(type) {
@@ -81,12 +78,22 @@ func Run(s Scenario, trace io.Writer) (result Result) {
 			result.Violation = &Violation{NoFailure, w.elapsed, fmt.Sprintf("panic: %v\n%s", v, debug.Stack())}
 		}
 	}()
-	w.metadata, w.records = newMetadataChecker(w), newRecordChecker(w)
 	w.formCluster()
 	w.startProducers()
 	w.injectFaults()
 	w.awaitRecovery()
 	return result
+}
+
+func newWorld(s Scenario, trace io.Writer) *world {
+	var key [32]byte
+	binary.BigEndian.PutUint64(key[:], s.Seed)
+	w := &world{
+		Scenario: s, random: rand.New(rand.NewPCG(s.Seed, 1)), entropy: rand.NewChaCha8(key), trace: trace,
+		start: time.UnixMilli(1_800_000_000_000), counts: map[string]int{}, cuts: map[link]int{},
+	}
+	w.metadata, w.records = newMetadataChecker(w), newRecordChecker(w)
+	return w
 }
 
 // fail ends the run.
@@ -115,7 +122,13 @@ func (w *world) note(what string, about ...any) {
 
 func (w *world) now() time.Time { return w.start.Add(w.elapsed) }
 
-func (w *world) mix(b []byte) { w.digest = crc32.Update(w.digest, crc32.IEEETable, b) }
+// mix takes in a message to or from a listener's port.
+func (w *world) mix(port int, frame []byte) {
+	w.digest = crc32.Update(w.digest, crc32.IEEETable, frame)
+	if w.onMessage != nil {
+		w.onMessage(port, len(frame))
+	}
+}
 
 // chance is true in the given share of calls while faults are injected.
 func (w *world) chance(share float64) bool { return w.faulty && w.random.Float64() < share }
