@@ -46,6 +46,9 @@ func newLoad(address string, report *Report) *load {
 		table: &workload.Table{Address: address, Topic: "table"}, churn: &workload.Churn{Address: address}}
 	l.pipelines = []*workload.Pipeline{workload.NewPipeline(address, "classic-", logf), workload.NewPipeline(address, "consumer-", logf)}
 	l.pipelines[1].Options = []kgo.Opt{kgo.ServerSideBalancer()}
+	for _, p := range l.pipelines {
+		p.ConfirmCoordinator = true
+	}
 	return l
 }
 

@@ -27,10 +27,11 @@ func (w *Pipeline) ask(ctx context.Context, client, group string, cl *kgo.Client
 	req.Groups = append(req.Groups, asked)
 	for {
 		e := history.Event{Kind: history.Committed, Client: client, Group: group, Outcome: history.OK, Begun: w.now()}
-		resp, err := req.RequestWith(ctx, cl)
-		if err != nil {
-			return err
+		shard := cl.RequestSharded(ctx, req)[0]
+		if shard.Err != nil {
+			return shard.Err
 		}
+		resp := shard.Resp.(*kmsg.OffsetFetchResponse)
 		e.Ended = w.now()
 		if err := kerr.ErrorForCode(resp.Groups[0].ErrorCode); err != nil {
 			return err
@@ -40,6 +41,11 @@ func (w *Pipeline) ask(ctx context.Context, client, group string, cl *kgo.Client
 			refused = errors.Join(refused, kerr.ErrorForCode(p.ErrorCode))
 			e.Offsets = append(e.Offsets, history.Position{Partition: history.Partition{Topic: w.Inputs, Index: p.Partition}, Offset: p.Offset})
 		}
+		if refused == nil && w.ConfirmCoordinator {
+			if err := w.confirm(ctx, cl, shard.Meta.NodeID, group); err != nil {
+				return err
+			}
+		}
 		if refused == nil {
 			w.History.Add(e)
 			return nil
@@ -48,6 +54,27 @@ func (w *Pipeline) ask(ctx context.Context, client, group string, cl *kgo.Client
 			return refused
 		}
 	}
+}
+
+// confirm returns nil if a broker can still write to the partition of __consumer_offsets that
+// holds a group. It commits an offset for another group with the same Java hash code.
+func (w *Pipeline) confirm(ctx context.Context, cl *kgo.Client, broker int32, group string) error {
+	topics, err := kadm.NewClient(cl).ListTopics(ctx, w.Inputs)
+	if err != nil {
+		return err
+	}
+	twin := []byte(group)
+	twin[len(twin)-2]++
+	twin[len(twin)-1] -= 31
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = string(twin)
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: w.Inputs, TopicID: topics[w.Inputs].ID,
+		Partitions: []kmsg.OffsetCommitRequestTopicPartition{kmsg.NewOffsetCommitRequestTopicPartition()}}}
+	resp, err := req.RequestWith(ctx, cl.Broker(int(broker)))
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 // Observe asks all the time, until the context ends.

@@ -27,7 +27,11 @@ type Pipeline struct {
 	History                *history.History
 	Began                  time.Time // the zero of the history's clock
 	Options                []kgo.Opt // of the members of the group
-	Logf                   func(format string, args ...any)
+	// ConfirmCoordinator records a group's offsets only if the broker that returned them can
+	// still commit. A coordinator that is cut off serves old offsets until it learns of its
+	// successor, and Kafka promises nothing else to a client outside the group.
+	ConfirmCoordinator bool
+	Logf               func(format string, args ...any)
 
 	Sent     atomic.Int64 // inputs that were acknowledged
 	Consumed atomic.Int64 // inputs in committed transactions
