@@ -26,6 +26,9 @@ const wholeLimit = 2 * time.Minute
 // attemptLimit bounds one attempt of poll.
 const attemptLimit = 5 * time.Second
 
+// scrapeLimit bounds a request for a node's metrics.
+const scrapeLimit = 30 * time.Second
+
 // poll calls try until it succeeds, and returns its last error after limit.
 func poll(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
 	for deadline := time.Now().Add(limit); ; workload.Sleep(ctx, 200*time.Millisecond) {
@@ -84,9 +87,6 @@ func (r *run) writable(ctx context.Context) (err error) {
 func (r *run) whole(ctx context.Context) error {
 	for _, n := range r.nodes {
 		err := n.ready(ctx)
-		if err == nil && r.repairing {
-			err = n.undamaged(ctx)
-		}
 		if err == nil {
 			n.directory, err = n.directoryID()
 		}
@@ -113,7 +113,13 @@ func (r *run) whole(ctx context.Context) error {
 		}
 	}
 	r.before = quorum
-	return nil
+	if !r.repairing {
+		return nil
+	}
+	// A scrape costs more than all the rest, so it comes last and has a limit of its own.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), scrapeLimit)
+	defer cancel()
+	return r.eachNode(func(n *node) error { return n.undamaged(ctx) })
 }
 
 // damageGauge matches a metric that reports damage or a voter that has not recovered.
