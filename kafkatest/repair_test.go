@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/credentials/jaas"
 )
 
 // bitFlip names a bit in a file of partition 0 of the topic with its name.
@@ -359,4 +361,23 @@ func TestCoordinatorLoadsAfterARepair(t *testing.T) {
 		got, err := admin.FetchOffsets(ctx, "g")
 		return err == nil && got["a"][0].At == 42
 	})
+}
+
+// The brokers authenticate as a user that may replicate but not read the topic.
+func TestRepairNeedsNoReadPermission(t *testing.T) {
+	c := StartCluster(t, 3, repairOptions(smallTopic("a"),
+		Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+		Config("sasl.enabled.mechanisms", "PLAIN"), Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+		Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+" required username=broker password=p user_broker=p;"),
+		Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		Config("super.users", "User:ANONYMOUS"), Config("allow.everyone.if.no.acl.found", "true"))...)
+	cl, ctx := clusterClient(t, c, kgo.SASL(plain.Auth{User: "broker", Pass: "p"}.AsMechanism())), testContext(t)
+	must(t, cl.ProduceSync(ctx, &kgo.Record{Topic: "a", Value: []byte("some value")}).FirstErr())
+	_, err := kadm.NewClient(cl).CreateACLs(ctx, kadm.NewACLs().Topics("a").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:other").Operations(kadm.OpRead))
+	must(t, err)
+	awaitTrue(t, "all brokers have the ACL", func() bool { return metric(t, "barnabas_authorizer_acls", c.nodes...) == 3 })
+	leader := c.Node(c.Leader("a", 0))
+	want := logBytes(leader, "a")
+	bitFlips[0].apply(t, leader, "a")
+	awaitLogs(t, c, "a", want)
 }
