@@ -314,6 +314,24 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 	produce(t, n, "a", "three")
 }
 
+func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
+	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"))...)
+	produce(t, n, "batch", "zero", "one", "two")
+	produce(t, n, "history", "zero")
+	must(t, n.Stop())
+	bitFlip{suffix: ".log", at: 72 + 14, mask: 1}.apply(t, n, "batch")
+	gone := bitFlip{suffix: "leader-epoch-checkpoint", at: 4, mask: 1}.apply(t, n, "history")
+	must(t, n.Restart())
+	awaitTrue(t, "the history is rebuilt", gone)
+	awaitTrue(t, "the checks have ended", func() bool {
+		before, passes := metric(t, "barnabas_log_scrub_bytes_total", n), metric(t, "barnabas_log_scrub_passes_total", n)
+		return passes > 2 && metric(t, "barnabas_log_damaged_partitions", n) == 1 && metric(t, "barnabas_log_scrub_bytes_total", n) == before
+	})
+	if got := consume(t, n, "history", 1); got[0] != "zero" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // Node 1 has the old value of a key whose tombstone is damaged, and the others have dropped both.
 func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
 	c := StartCluster(t, 3, repairOptions(

@@ -24,6 +24,8 @@ const (
 	// for the same log. It bounds the cost of reads that keep asking for checks.
 	checkPause    = 20
 	maxCheckPause = time.Minute
+	// maxChecks bounds the checks of the whole log in one attempt.
+	maxChecks = 6
 )
 
 var (
@@ -91,12 +93,15 @@ func (r *repair) attempt() error {
 	if err := r.checkSuspects(); err != nil {
 		return err
 	}
-	for {
+	for checks := 0; ; checks++ {
 		if err := r.repairBatches(); err != nil {
 			return err
 		}
 		if !r.work.whole {
 			break
+		}
+		if checks == maxChecks {
+			return errors.New("each check after a repair finds damage again")
 		}
 		o := r.m.checkOptions(r.p, r.pace)
 		o.TrustEpochs = r.trustEpochs
@@ -176,8 +181,8 @@ func (r *repair) setDamage(damage []commitlog.Damage) {
 // repairBatches repairs all marked damage, segment by segment.
 func (r *repair) repairBatches() error {
 	damage := r.log.Snapshot().Damage()
-	if r.trustEpochs && onlyEpochs(damage) {
-		return nil // the check that follows removes these marks
+	if r.trustEpochs && onlyEpochs(damage) || r.work.whole && len(damage) == 0 {
+		return nil // the check that follows decides
 	}
 	if r.setDamage(damage); len(damage) == 0 {
 		return nil
@@ -187,6 +192,7 @@ func (r *repair) repairBatches() error {
 	}
 	peers := r.m.peersOf(r.p, r.pace)
 	defer peers.close()
+	// Without another replica, only the neighboring batches can say whether the history is wrong.
 	if len(peers) == 0 && onlyEpochs(damage) && !r.triedHistory {
 		r.triedHistory, r.trustEpochs, r.work.whole = true, true, true
 		return nil
@@ -268,7 +274,7 @@ func (r *repair) rebuildEpochs() error {
 	// A check that trusted the batches may have let a wrong one pass.
 	r.work.whole = r.work.whole || r.trustEpochs
 	r.trustEpochs, r.confirmed = false, nil
-	if !found.BadEpochs {
+	if !found.BadEpochs && len(confirmed) == 0 {
 		return nil
 	}
 	found.BadEpochs = false

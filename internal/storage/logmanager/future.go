@@ -120,7 +120,7 @@ func (f *Future) Copy(source *commitlog.Log, maxBytes int) (bytes int, caughtUp 
 			return 0, false, err
 		}
 	}
-	copied, err := f.log.AppendFollower(math.MaxInt32, f.now(), raw)
+	copied, err := f.log.AppendFetched(math.MaxInt32, f.now(), raw, snap.LogEnd())
 	if err == nil {
 		err = f.follow(snap)
 	}
