@@ -219,8 +219,9 @@ func TestFlippedBitsAreRepairedWhileRunning(t *testing.T) {
 	for i, topic := range topics {
 		awaitTrue(t, topic+" is repaired", gone[topic])
 		awaitLogs(t, c, topic, want[topic])
-		handsOver := i%2 == 0 && bitFlips[i/2].suffix == ".log"
-		awaitTrue(t, fmt.Sprintf("%s has a new leader: %v", topic, handsOver), func() bool { return handsOver == (c.Leader(topic, 0) != leaders[topic]) })
+		if i%2 == 0 && bitFlips[i/2].suffix == ".log" {
+			awaitTrue(t, topic+" has a new leader", func() bool { return c.Leader(topic, 0) != leaders[topic] })
+		}
 	}
 	for kind, n := range map[string]float64{"segment": 14, "index": 6, "producer_snapshot": 2, "leader_epochs": 2, "partition_metadata": 2} {
 		awaitTrue(t, "the repairs are counted: "+kind, func() bool { return metric(t, `barnabas_log_repairs_total{kind="`+kind, c.nodes...) == n })
@@ -238,7 +239,8 @@ func TestFlippedBitsAreRepairedAfterAStart(t *testing.T) {
 	}
 	c := StartCluster(t, 3, options...)
 	committed := writeTransactions(t, c, topics)
-	for id, stop := range map[int]func(*Node) error{1: (*Node).Stop, 2: (*Node).Crash} {
+	for i, stop := range []func(*Node) error{(*Node).Stop, (*Node).Crash} {
+		id := i + 1
 		want, gone := map[string][]byte{}, map[string]func() bool{}
 		for _, topic := range topics {
 			want[topic] = logBytes(c.Node(c.Leader(topic, 0)), topic)

@@ -140,6 +140,7 @@ func TestCleaningAgreesWithTheModel(t *testing.T) {
 					t.Fatalf("after a restart %s, before %s", after, before)
 				}
 				r.check(r.log.Snapshot(), true)
+				r.expectUndamaged()
 				r.now += 300
 			}
 		})

@@ -347,7 +347,7 @@ func TestDamagedTimeIndexDoesNotExpireASegment(t *testing.T) {
 
 func TestRepairSurvivesAPowerCutAtEachStep(t *testing.T) {
 	good := sampleLog(t)
-	for _, name := range good.names(logSuffix) {
+	for n, name := range slices.Repeat(good.names(logSuffix), 2) {
 		fx := good.clone(nil)
 		fx.flip(name, 8*200)
 		damaged := fx.joined(logSuffix)
@@ -355,7 +355,11 @@ func TestRepairSurvivesAPowerCutAtEachStep(t *testing.T) {
 		fx.env.FS = &stepFS{FS: fx.mem, step: func() {
 			disks = append(disks, fx.mem.Crash(), fx.mem.CrashTorn(uint64(len(disks))), fx.mem.CrashTorn(uint64(len(disks)+1)))
 		}}
-		fx.repair(logSource{good.log})
+		if n < 3 {
+			fx.repair(logSource{good.log})
+		} else {
+			fx.swapIn(fx.sealFor(fx.log.SealedEnd()).RewriteSealed(logSource{good.log}))
+		}
 		for i, disk := range append(disks, fx.mem.Crash()) {
 			after := &fixture{t: flipT{t, fmt.Sprintf("%s, disk %d: ", name, i)}, mem: disk, env: testEnv(disk), config: fx.config, now: fx.now}
 			after.open(Options{RecoveryPoint: good.log.LogEnd(), Replicated: true})

@@ -174,6 +174,7 @@ func TestGoldenFolders(t *testing.T) {
 			g.checkTimes(t)
 			g.checkProducers(t)
 			g.checkCommitted(t)
+			expectHealthy(t, g.log)
 		})
 	}
 }
