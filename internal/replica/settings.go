@@ -35,6 +35,7 @@ func newSettings(t config.Topic, p *config.Producers) *settings {
 			IndexBytes:           t.SegmentIndexBytes,
 			IndexIntervalBytes:   t.IndexIntervalBytes,
 			Preallocate:          t.Preallocate,
+			Compacted:            t.Compact,
 			MaxDecompressedBytes: t.MaxDecompressedMessageBytes,
 			ProducerExpirationMs: p.IDExpiration.Milliseconds(),
 			VerifyTransactions:   p.VerifyTransactions,

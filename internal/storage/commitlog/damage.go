@@ -244,8 +244,9 @@ func (l *Log) screen(r *run, leaderHigh kafka.Offset) error {
 	case last.Magic < record.MagicV2:
 	case n > 1 && (last.BaseOffset != all[n-2].NextOffset() || last.LeaderEpoch != all[n-2].LeaderEpoch):
 		r.headers = all[:n-1]
-	case n == 1 && leaderHigh >= l.end && last.BaseOffset > leaderHigh:
-		// Compaction leaves gaps only below the high watermark.
+	case n == 1 && leaderHigh >= l.end && last.BaseOffset > leaderHigh && !l.config.Load().Compacted:
+		// Earlier compaction has left gaps only below the high watermark. A compacted log is exempt:
+		// a restarted leader's high watermark is that of a checkpoint, and may need this follower to rise.
 		return fmt.Errorf("%w on the leader: a gap from offset %d to %d above its high watermark", ErrDamaged, l.end, last.BaseOffset)
 	}
 	return nil

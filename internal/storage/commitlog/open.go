@@ -292,7 +292,9 @@ func (ld *loader) walkToEnd() (end kafka.Offset, whole bool, err error) {
 		return end, whole, sc.err
 	}
 	check := newVerifier(f, v.segment.base, v.size)
-	check.noGapFrom = ld.o.RecoveryPoint
+	if !ld.o.Config.Compacted {
+		check.noGapFrom = ld.o.RecoveryPoint
+	}
 	damage, err := check.checkAll(nil)
 	return end, len(damage) == 0, err
 }

@@ -32,6 +32,9 @@ type Config struct {
 	IndexBytes         int   // segment.index.bytes
 	IndexIntervalBytes int   // index.interval.bytes
 	Preallocate        bool  // preallocate
+	// Compacted says that cleanup.policy includes compact. A gap between two batches then proves
+	// no damage, wherever it is: a follower copies gaps before any checkpoint covers them.
+	Compacted bool
 	// ReserveAhead is how many bytes of disk space are kept reserved behind the log's
 	// end, so that it can still be written when the disk is full; 0 is none.
 	ReserveAhead int64
@@ -92,7 +95,8 @@ type Options struct {
 	AdjoiningFrom kafka.Offset
 
 	// Replicated says that other replicas have the log's records. Recovery then cuts off a last
-	// batch above the recovery point that follows a gap, since its base offset may be damaged.
+	// batch above the recovery point that follows a gap, since its base offset may be damaged,
+	// unless the log is compacted.
 	Replicated bool
 
 	// Progress, which may be nil, is called as recovery advances.

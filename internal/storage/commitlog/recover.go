@@ -147,7 +147,7 @@ func (ld *loader) recoverSegment(i int) (*Cut, error) {
 	v.gapless = ld.o.Gapless && !ld.o.Clean
 	if i+1 < len(ld.segments) {
 		v.limit = ld.segments[i+1].base
-	} else if ld.o.Replicated && (!ld.o.Clean || ld.o.RecoveryPoint > 0) {
+	} else if ld.o.Replicated && !ld.o.Config.Compacted && (!ld.o.Clean || ld.o.RecoveryPoint > 0) {
 		v.noGapFrom = ld.o.RecoveryPoint
 	}
 	cut, err := ld.scan(i, v, &r)

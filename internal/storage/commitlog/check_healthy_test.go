@@ -1,0 +1,41 @@
+package commitlog
+
+import (
+	"slices"
+	"testing"
+
+	"barnabas/internal/kafka"
+)
+
+// fetched is a batch of one record as a leader sends it.
+func fetched(fx *fixture, o kafka.Offset, epoch kafka.LeaderEpoch) []byte {
+	b := batch(1, fx.now)
+	b.SetBaseOffset(o)
+	b.SetLeaderEpoch(epoch)
+	return b
+}
+
+func compacted(c *Config) { c.Compacted = true }
+
+// With flush.messages=1 the batch was acknowledged, although the checkpoint is older.
+func TestRecoveryKeepsALastBatchAfterAGapOfCompaction(t *testing.T) {
+	for _, clean := range []bool{false, true} {
+		fx := newFixture(t, compacted)
+		_, err := fx.log.AppendFollower(0, fx.now, slices.Concat(fetched(fx, 0, 0), fetched(fx, 99, 0)))
+		must(t, err)
+		must(t, fx.log.Close())
+		fx.open(Options{Clean: clean, Replicated: true, RecoveryPoint: 1})
+		if end := fx.log.LogEnd(); end != 100 || !clean && len(fx.report.Cuts) > 0 {
+			t.Errorf("clean %v: the log ends at %d, cuts %+v", clean, end, fx.report.Cuts)
+		}
+	}
+}
+
+// A leader that has lost its checkpoint cannot raise the high watermark below min.insync.replicas,
+// so a follower that waited for it would never join.
+func TestFollowerCopiesAGapOfCompactionAboveTheHighWatermark(t *testing.T) {
+	fx := newFixture(t, compacted)
+	if done, err := fx.log.AppendFetched(0, fx.now, fetched(fx, 99, 0), 0); err != nil || done.Last != 99 {
+		t.Errorf("appended %+v, %v", done, err)
+	}
+}
