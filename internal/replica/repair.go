@@ -271,6 +271,9 @@ func (r *repair) rebuildEpochs() error {
 	if found == nil {
 		return nil
 	}
+	if found.BadEpochs && !r.m.env.registered.Load() {
+		return errRepairWaits // the partition's epoch may be older than the log
+	}
 	// A check that trusted the batches may have let a wrong one pass.
 	r.work.whole = r.work.whole || r.trustEpochs
 	r.trustEpochs, r.confirmed = false, nil

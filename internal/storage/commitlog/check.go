@@ -55,6 +55,8 @@ type logCheck struct {
 	o    CheckOptions
 	out  Findings
 	txns txnReplay
+	// epoch is that of the last batch in the segments checked so far.
+	epoch kafka.LeaderEpoch
 }
 
 // Check reads all batches that the log has now and compares the indexes and the leader epoch
@@ -112,7 +114,7 @@ func (k *logCheck) segment(s *Snapshot, i int) error {
 		return v.check(err)
 	}
 	epochs := epochCheck{snap: s, segment: v.segment.base, next: v.segment.base, trust: k.o.TrustEpochs}
-	k.txns.aborted = nil
+	epochs.last.epoch, k.txns.aborted = k.epoch, nil
 	damage, err := k.scan(&v, func(pos int64, h *record.Header, marker *record.EndTxnMarker) {
 		indexes.visit(pos, h)
 		epochs.visit(pos, h)
@@ -123,6 +125,7 @@ func (k *logCheck) segment(s *Snapshot, i int) error {
 		return err
 	}
 	epochs.finish(k.o.MaxEpoch())
+	k.epoch = epochs.last.epoch
 	damage = append(damage, epochs.damage...)
 	slices.SortFunc(damage, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
 	k.out.BadEpochs = k.out.BadEpochs || epochs.badHistory

@@ -21,6 +21,8 @@ type epochCheck struct {
 	next kafka.Offset // after the previous batch
 	run  int          // batches in a row that differ
 	last Damage       // describes the previous batch
+	// repeats says that the previous batch has the epoch of the one before it.
+	repeats bool
 
 	damage     []Damage
 	badHistory bool
@@ -42,6 +44,7 @@ func (c *epochCheck) visit(pos int64, h *record.Header) {
 	default:
 		c.run++
 	}
+	c.repeats = h.LeaderEpoch == c.last.epoch
 	c.last = Damage{
 		Segment: c.segment, From: pos, To: pos + int64(h.Size), FirstLost: first, LastLost: h.LastOffset(),
 		EpochOnly: true, epoch: h.LeaderEpoch, crc: h.CRC,
@@ -57,11 +60,12 @@ func (c *epochCheck) endRun() {
 	c.run = 0
 }
 
-// finish also catches a last batch whose wrong epoch recovery has copied into the history.
+// finish also catches a last batch of the log whose wrong epoch recovery has copied into the
+// history. Several batches above the current epoch mean that the metadata is older than the log.
 func (c *epochCheck) finish(current kafka.LeaderEpoch) {
-	agrees := c.run == 0
+	alone := c.run == 0 && !c.repeats && c.last.To > 0 && c.next == c.snap.end
 	c.endRun()
-	if agrees && !c.trust && current >= 0 && c.last.epoch > current && !c.snap.log.irregularEpochs.Load() {
+	if alone && !c.trust && current >= 0 && c.last.epoch > current && !c.snap.log.irregularEpochs.Load() {
 		c.last.Reason = fmt.Sprintf("leader epoch %d, but the partition is in epoch %d", c.last.epoch, current)
 		c.damage = append(c.damage, c.last)
 	}
@@ -145,6 +149,9 @@ func (l *Log) RebuildEpochs(f *Findings, current kafka.LeaderEpoch, confirmed []
 		h.epochs = append(slices.Clip(h.epochs), *p)
 	} else if p != nil {
 		h.outliers = append(slices.Clip(h.outliers), p.start)
+	}
+	if h.epochs.latest() > current {
+		h.falls = true // with the next append
 	}
 	next := h.epochs
 	if e := l.epochs.at(f.end); f.end < l.end && e > next.latest() && e <= current {

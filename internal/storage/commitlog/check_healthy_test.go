@@ -39,3 +39,35 @@ func TestFollowerCopiesAGapOfCompactionAboveTheHighWatermark(t *testing.T) {
 		t.Errorf("appended %+v, %v", done, err)
 	}
 }
+
+// The metadata is older than the log after a restore from a backup.
+func TestEpochsAboveThePartitionsAreNotDamage(t *testing.T) {
+	const current = 3
+	for _, leads := range []bool{false, true} {
+		fx := newFixture(t)
+		for o := range kafka.Offset(4) {
+			_, err := fx.log.AppendFollower(5, fx.now, fetched(fx, o, 5))
+			must(t, err)
+			if o == 0 || o == 2 {
+				must(t, fx.log.Roll(fx.now))
+			}
+		}
+		if leads {
+			must(t, fx.log.AssignEpoch(current))
+		}
+		before := fx.log.epochs
+		f, err := new(Checker).Check(fx.log, checkOptions(current))
+		must(t, err)
+		if d := fx.log.Snapshot().Damage(); len(d) > 0 {
+			t.Fatalf("leads %v: damage %+v", leads, d)
+		}
+		if f.BadEpochs {
+			_, err = fx.log.RebuildEpochs(&f, current, nil)
+			must(t, err)
+		}
+		if !slices.Equal(fx.log.epochs, before) {
+			t.Errorf("leads %v: epochs %v, want %v", leads, fx.log.epochs, before)
+		}
+		expectHealthy(t, fx.log)
+	}
+}
