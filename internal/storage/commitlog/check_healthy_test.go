@@ -71,3 +71,35 @@ func TestEpochsAboveThePartitionsAreNotDamage(t *testing.T) {
 		expectHealthy(t, fx.log)
 	}
 }
+
+// Before 4.0, a follower of Apache Kafka indexes each fetch response once: the position of its
+// first batch with the offset of its last.
+func TestOffsetIndexOfKafka3IsNotDamage(t *testing.T) {
+	size := uint32(len(batch(1, 0)))
+	for _, c := range []struct {
+		name    string
+		entries []offsetEntry
+		bad     bool
+	}{
+		{"three responses", []offsetEntry{{3, size}, {4, 4 * size}, {7, 5 * size}}, false},
+		{"one wrong offset", []offsetEntry{{3, size}, {4, 4 * size}}, true},
+		{"an offset before its position", []offsetEntry{{3, size}, {5, 4 * size}, {6, 7 * size}}, true},
+		{"a position inside a batch", []offsetEntry{{3, size}, {5, 4 * size}, {7, 6*size + 1}}, true},
+		{"overlapping responses", []offsetEntry{{3, size}, {5, 2 * size}, {7, 6 * size}}, true},
+	} {
+		fx := newFixture(t)
+		for range 8 {
+			fx.append(batch(1, fx.now))
+		}
+		must(t, fx.log.Roll(fx.now))
+		var index []byte
+		for _, e := range c.entries {
+			index = e.appendTo(index)
+		}
+		fx.overwrite(fileName(0, indexSuffix), 0, index)
+		fx.restart()
+		if f, err := new(Checker).Check(fx.log, checkOptions(0)); err != nil || c.bad != (len(f.Indexes) > 0) {
+			t.Errorf("%s: %+v, %v", c.name, f.Indexes, err)
+		}
+	}
+}

@@ -33,6 +33,10 @@ type indexCheck struct {
 	// claimedMax is what the log takes for the segment's largest timestamp.
 	claimedMax, max                  kafka.TimestampMs
 	badOffsets, badTimes, badAborted bool
+	// loose counts the offset entries that name a later batch than the one at their position, as
+	// followers of Apache Kafka before 4.0 write them. awaited is that offset until its batch comes.
+	loose   int
+	awaited uint32
 }
 
 // readIndexes reads the index entries that the snapshot counts for a segment.
@@ -103,9 +107,7 @@ func (v *view) readIndex(suffix string, key indexKey, count int32, pace func(int
 
 func (c *indexCheck) visit(pos int64, h *record.Header) {
 	rel := uint32(h.LastOffset() - c.base)
-	if len(c.offsets) > 0 && parseOffsetEntry(c.offsets) == (offsetEntry{rel, uint32(pos)}) {
-		c.offsets = c.offsets[offsetEntrySize:]
-	}
+	c.visitOffset(uint32(pos), rel)
 	if h.MaxTimestamp <= c.max {
 		return
 	}
@@ -115,9 +117,28 @@ func (c *indexCheck) visit(pos int64, h *record.Header) {
 	}
 }
 
+func (c *indexCheck) visitOffset(pos, rel uint32) {
+	if c.awaited > 0 {
+		if c.awaited == rel {
+			c.awaited = 0
+		}
+		return
+	}
+	if len(c.offsets) == 0 {
+		return
+	}
+	if e := parseOffsetEntry(c.offsets); e.pos == pos && e.rel >= rel {
+		c.offsets = c.offsets[offsetEntrySize:]
+		if e.rel > rel {
+			c.loose, c.awaited = c.loose+1, e.rel
+		}
+	}
+}
+
 // finish names the offset and time index if they are wrong.
 func (c *indexCheck) finish() (files []string) {
-	if c.badOffsets || len(c.offsets) > 0 {
+	// A single loose entry is more likely a flipped bit than another broker's rule.
+	if c.badOffsets || len(c.offsets) > 0 || c.awaited > 0 || c.loose == 1 {
 		files = append(files, fileName(c.base, indexSuffix))
 	}
 	if c.badTimes || len(c.times) > 0 || c.claimedMax != c.max {
