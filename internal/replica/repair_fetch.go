@@ -85,7 +85,11 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 	if b := m.image.Load().Cluster.Broker(r.id); b == nil || b.Fenced {
 		return nil, errors.New("it is offline")
 	}
-	if r.asFollower && from >= r.p.highWatermark() {
+	role := r.p.role.Load()
+	if role.log == nil {
+		return nil, errors.New("the local replica has stopped")
+	}
+	if r.asFollower && from >= role.log.Snapshot().HighWatermark() {
 		return nil, errors.New("the records are not committed yet") // the fetch would acknowledge others
 	}
 	if r.client == nil {
@@ -104,7 +108,7 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 		case <-ctx.Done():
 		}
 	}()
-	response, err := r.client.DoInto(ctx, r.request(from), &r.buffer)
+	response, err := r.client.DoInto(ctx, r.request(role, from), &r.buffer)
 	if err != nil {
 		return nil, err
 	}
@@ -125,13 +129,12 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 	return in.RecordBatches, nil
 }
 
-func (r *peerReplica) request(from kafka.Offset) *kmsg.FetchRequest {
+func (r *peerReplica) request(role *role, from kafka.Offset) *kmsg.FetchRequest {
 	m, q := r.m, kmsg.NewPtrFetchRequest()
 	q.Version, q.ReplicaID, q.SessionEpoch = 13, int32(debugReplica), -1
 	q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(repairFetchWait.Milliseconds()), 1, repairFetchBytes
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.id.Partition, int64(from), repairFetchBytes
-	role := r.p.role.Load()
 	part.CurrentLeaderEpoch = int32(role.leaderEpoch)
 	if r.asFollower {
 		q.ReplicaID, part.LogStartOffset = int32(m.env.self), int64(role.log.Snapshot().LogStart())
