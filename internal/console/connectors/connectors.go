@@ -93,13 +93,14 @@ type info struct {
 
 // Row is a connector in the list.
 type Row struct {
-	Name    string `json:"name"`
-	Type    string `json:"type"`
-	Class   string `json:"class"`
-	State   string `json:"state"`
-	Tasks   int    `json:"tasks"`
-	Running int    `json:"running"`
-	Failed  int    `json:"failed"`
+	Name       string `json:"name"`
+	Type       string `json:"type"`
+	Class      string `json:"class"`
+	State      string `json:"state"`
+	Tasks      int    `json:"tasks"`
+	Running    int    `json:"running"`
+	Restarting int    `json:"restarting"`
+	Failed     int    `json:"failed"`
 }
 
 // List is a page of connectors, with figures of all.
@@ -129,6 +130,8 @@ func list(r *backend.Request) (any, error) {
 			switch task.State {
 			case "RUNNING":
 				row.Running++
+			case "RESTARTING":
+				row.Restarting++
 			case "FAILED":
 				row.Failed++
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -144,7 +145,7 @@ func membersOf(d client.GroupDescription, owners map[client.TopicPartition]int) 
 	})
 	members := make([]Member, len(d.Members))
 	for i, m := range d.Members {
-		members[i] = Member{ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Assignment: map[string][]int32{}}
+		members[i] = Member{ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: strings.TrimPrefix(m.Host, "/"), Assignment: map[string][]int32{}}
 		keeps := map[client.TopicPartition]bool{}
 		for _, p := range m.TargetAssignment {
 			keeps[p] = true

@@ -176,6 +176,7 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
                     field={f}
                     value={config[f.name] ?? ''}
                     errors={errorsOf(f)}
+                    stored={initial[f.name] === HIDDEN && f.name in config}
                     locked={f.name === 'name' && existing !== undefined}
                     onChange={(value) => set(f.name, value)}
                   />
@@ -227,10 +228,12 @@ interface KeyFieldProps {
   value: string;
   errors: string[];
   locked: boolean;
+  /** The worker has a secret for this key, which an empty field keeps. */
+  stored: boolean;
   onChange: (value: string) => void;
 }
 
-function KeyField({ field, value, errors, locked, onChange }: KeyFieldProps) {
+function KeyField({ field, value, errors, locked, stored, onChange }: KeyFieldProps) {
   const common = {
     label: field.required ? `${field.name} *` : field.name,
     required: field.required,
@@ -249,14 +252,17 @@ function KeyField({ field, value, errors, locked, onChange }: KeyFieldProps) {
       />
     );
   }
-  if (value === HIDDEN || field.secret)
+  if (stored)
     return (
       <TextField
         {...common}
         type="password"
-        hint={value === HIDDEN ? `A secret is stored. Replace the whole value to change it. ${field.documentation}` : field.documentation}
+        placeholder="Stored secret, unchanged"
+        value={value === HIDDEN ? '' : value}
+        onChange={(text) => onChange(text || HIDDEN)}
       />
     );
+  if (field.secret) return <TextField {...common} type="password" />;
   // A single line would drop the line breaks of a query or a certificate.
   if (value.includes('\n')) return <TextArea {...common} />;
   return (

@@ -134,9 +134,10 @@ export function ConnectorPage() {
 }
 
 function Status({ connector: c, act }: { connector: Connector; act: Act }) {
-  const failures = [{ ...c.connector, label: 'the connector' }, ...c.tasks.map((t) => ({ ...t, label: `task ${t.id}` }))].filter(
-    (i) => i.state === 'FAILED',
-  );
+  const instances = [{ ...c.connector, label: 'the connector' }, ...c.tasks.map((t) => ({ ...t, label: `task ${t.id}` }))];
+  const failures = instances.filter((i) => i.state === 'FAILED');
+  // Barnabas's worker restarts a task by itself after a failure that may pass, and reports its cause.
+  const retrying = instances.filter((i) => i.state === 'RESTARTING' && i.trace !== '');
   return (
     <>
       {failures.length > 0 && (
@@ -151,10 +152,15 @@ function Status({ connector: c, act }: { connector: Connector; act: Act }) {
             </Button>
           }
         >
-          Connect does not restart after a failure. Remove the cause and restart, or correct the configuration.
+          The worker does not try again by itself. Remove the cause and restart, or correct the configuration.
         </Notice>
       )}
-      {failures.slice(0, SHOWN_TRACES).map((f) => (
+      {retrying.length > 0 && (
+        <Notice tone="warn" title={`The worker keeps restarting ${retrying.map((i) => i.label).join(', ')}`}>
+          The failure may pass by itself. If it does not, remove the cause or correct the configuration.
+        </Notice>
+      )}
+      {[...failures, ...retrying].slice(0, SHOWN_TRACES).map((f) => (
         <Card key={f.label} title={`Failure of ${f.label}`}>
           <Code label={`Failure of ${f.label}`}>{f.trace || 'The worker reports no cause. Its log has it.'}</Code>
         </Card>

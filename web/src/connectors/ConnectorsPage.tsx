@@ -31,6 +31,7 @@ interface Row {
   state: string;
   tasks: number;
   running: number;
+  restarting: number;
   failed: number;
 }
 
@@ -109,6 +110,7 @@ function Connectors() {
                 right: true,
                 cell: (c) => (
                   <>
+                    {c.restarting > 0 && <Badge tone="warn">{c.restarting} restarting</Badge>}
                     {c.failed > 0 && <Badge tone="bad">{c.failed} failed</Badge>} {c.running} of {c.tasks}
                   </>
                 ),

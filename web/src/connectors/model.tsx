@@ -4,7 +4,7 @@ export type Config = Record<string, string>;
 
 export const CLASS_KEY = 'connector.class';
 
-const TONES: Record<string, Tone> = { RUNNING: 'ok', FAILED: 'bad', PAUSED: 'warn', RESTARTING: 'info' };
+const TONES: Record<string, Tone> = { RUNNING: 'ok', FAILED: 'bad', PAUSED: 'warn', RESTARTING: 'warn' };
 
 export const stateTone = (state: string) => TONES[state] ?? 'neutral';
 

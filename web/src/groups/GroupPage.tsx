@@ -238,7 +238,7 @@ function Assignment({ member }: { member: Member }) {
       {topics.length === 0 && <span className="muted">none</span>}
       {topics.slice(0, SHOWN_TOPICS).map(([topic, partitions]) => (
         <div key={topic}>
-          <Link to={href('topics', topic)}>{topic}</Link> {ranges(partitions)}
+          <Link to={href('topics', topic)}>{topic}</Link>: {ranges(partitions)}
         </div>
       ))}
       {topics.length > SHOWN_TOPICS && <div className="muted">and {plural(topics.length - SHOWN_TOPICS, 'more topic')}</div>}

@@ -177,7 +177,8 @@ function HangingSearch() {
           onConfirm={() => api('POST', '/api/transactions/hanging/abort', { body: aborting })}
         >
           An abort marker is written to {aborting.topic}-{aborting.partition}. Consumers with read_committed never see the records of
-          producer {aborting.producerId} from offset {aborting.firstOffset} on.
+          producer {aborting.producerId} from offset {aborting.firstOffset} on. Go on only if you may describe all transactional ids: a live
+          transaction that you cannot see looks like a hanging one.
         </Confirm>
       )}
     </>
