@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/console/reassignments"
 	"barnabas/kafkatest"
 )
@@ -18,10 +19,17 @@ func TestAThrottledMoveShowsProgressAndIsCancelledWithItsThrottle(t *testing.T) 
 	r.check(r.admin.CreateTopics(t.Context(), client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "-1"}}))
 	value := make([]byte, 500_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
-	r.write(r.engine(), "t", 16, value)
+	engine := r.engine()
+	for id := 1; id <= 3; id++ { // A plan reads the metadata of any broker.
+		r.Until("the topic on each broker", func() bool {
+			m, err := adminconn.MetadataRequest(nil).RequestWith(t.Context(), engine.Broker(id))
+			return err == nil && len(m.Topics) == 1
+		})
+	}
+	r.write(engine, "t", 16, value)
 	const path = "/api/reassignments"
 	var p reassignments.Plan
-	r.Until("the topic", func() bool { return r.Do("POST", path+"/plan", reassignments.Goal{Topic: "t"}, &p) == 200 })
+	r.Must("POST", path+"/plan", reassignments.Goal{Topic: "t"}, &p)
 	source := p.Moves[0].From[0]
 	if r.Must("POST", path+"/plan", reassignments.Goal{Drain: []int32{source}}, &p); p.Total != 1 || slices.Contains(p.Moves[0].To, source) {
 		t.Fatalf("%s", r.Body)

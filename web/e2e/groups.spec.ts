@@ -1,0 +1,87 @@
+import { checkScreen, cli, expect, produce, stack, startCli, test, unique } from './harness';
+
+const records = (n: number) => Array.from({ length: n }, (_, i) => `record ${i}`);
+
+/** The committed offset of partition 0, as the command-line tool reports it. */
+async function committed(group: string, topic: string) {
+  const described = await cli('consumer-groups', ['--describe', '--group', group]);
+  return new RegExp(`${topic} +0 +(\\d+)`).exec(described)?.[1];
+}
+
+for (const protocol of ['classic', 'consumer']) {
+  test(`a ${protocol} group shows its members, its lag and why it rebalanced`, async ({ page }) => {
+    const topic = unique('payments');
+    const group = unique(`<img src=x>/${protocol}`);
+    await cli('topics', ['--create', '--topic', topic, '--partitions', '1']);
+    await produce(topic, records(25));
+    await cli('consumer-groups', ['--reset-offsets', '--group', group, '--topic', topic, '--to-offset', '5', '--execute']);
+    const properties = [`group.protocol=${protocol}`, 'client.id=<b>billing</b>', 'enable.auto.commit=false'];
+    startCli('console-consumer', ['--topic', topic, '--group', group, ...properties.flatMap((p) => ['--command-property', p])]);
+
+    await page.goto(`/groups?topic=${topic}`);
+    await page.getByRole('link', { name: group }).press('Enter');
+    await expect(page.getByRole('heading', { level: 1 })).toHaveText(group);
+    await expect(page.getByRole('group', { name: 'State' })).toContainText('Stable');
+    await expect(page.getByRole('group', { name: 'Protocol' })).toContainText(protocol);
+    await expect(page.getByRole('row', { name: topic }).getByRole('cell')).toContainText([topic, '0', '<b>billing</b>', '5', '25', '20']);
+    if (protocol === 'consumer') {
+      await produce(topic, records(10));
+      await expect(page.getByRole('figure', { name: 'Lag over time' })).toContainText('Unread records 30');
+      await checkScreen(page, 'group-partitions');
+    }
+
+    await page.getByRole('link', { name: 'Members' }).click();
+    await expect(page.getByRole('row', { name: '<b>billing</b>' })).toContainText(`${topic}: 0`);
+    if (protocol === 'classic') await checkScreen(page, 'group-members');
+    await page.getByRole('link', { name: 'Rebalances' }).click();
+    await page.reload();
+    await expect(page.getByRole('row', { name: 'A member joined' }).last()).toContainText('<b>billing</b>');
+    if (protocol === 'classic') await checkScreen(page, 'group-rebalances');
+
+    await page.getByRole('button', { name: 'Reset offsets' }).click();
+    await expect(page.getByRole('dialog')).toContainText('Stop its consumers first');
+    await expect(page.getByRole('button', { name: 'Apply' })).toBeDisabled();
+  });
+}
+
+test('offsets are reset after a preview, and a group is deleted after a confirmation', async ({ page }) => {
+  const [topic, group] = [unique('orders'), unique('shipping')];
+  await cli('topics', ['--create', '--topic', topic, '--partitions', '1']);
+  await produce(topic, records(40));
+  await cli('consumer-groups', ['--reset-offsets', '--group', group, '--topic', topic, '--to-offset', '30', '--execute']);
+
+  await page.goto(`${stack().readOnly}/groups/${group}`);
+  await expect(page.getByRole('button', { name: 'Delete group' })).toBeDisabled();
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await expect(page.getByRole('dialog')).toContainText('reads 30 records again');
+  await expect(page.getByRole('button', { name: 'Apply' })).toBeDisabled();
+
+  await page.goto('/groups');
+  await expect(page.getByRole('table', { name: 'Groups' })).toBeVisible();
+  await checkScreen(page, 'groups');
+  await page.keyboard.press('/');
+  await page.keyboard.type(group);
+  await expect(page).toHaveURL(`/groups?q=${group}`);
+  await expect(page.getByRole('row', { name: group }).getByRole('cell')).toHaveText([group, 'Empty', 'classic', topic, '0', '10']);
+  await page.getByRole('link', { name: group }).click();
+  await expect(page.getByText('No consumer is running')).toBeVisible();
+
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await page.getByLabel('Reset to').selectOption('shift');
+  await page.getByLabel('Records', { exact: true }).fill('-12');
+  await expect(page.getByRole('table', { name: 'Preview' }).getByRole('cell')).toHaveText([topic, '0', '30', '18', '22']);
+  await checkScreen(page, 'group-reset');
+  expect(await committed(group, topic)).toBe('30');
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  expect(await committed(group, topic)).toBe('18');
+
+  await page.getByRole('button', { name: 'Delete group' }).click();
+  await expect(page.getByRole('button', { name: 'Delete', exact: true })).toBeDisabled();
+  await page.keyboard.type(group);
+  await page.keyboard.press('Enter');
+  await expect(page).toHaveURL('/groups');
+  expect(await cli('consumer-groups', ['--list'])).not.toContain(group);
+  await page.goto(`/groups/${group}`);
+  await expect(page.getByRole('alert')).toContainText('There is no group');
+});
