@@ -26,6 +26,7 @@ type config struct {
 	http    httpd.Config
 	backend backend.Config
 	signIn  signInConfig
+	log     *slog.Logger
 }
 
 // signInConfig is the configuration of authentication.method=KAFKA.
@@ -44,14 +45,14 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	maps.Copy(defaults, properties)
 	s := httpd.NewSettings(defaults)
 	s.Refuse("access.control.allow.origin", "the console serves only its own pages")
-	c := config{http: httpd.ReadConfigWith(s, DefaultPort, "KAFKA")}
+	c := config{log: log, http: httpd.ReadConfigWith(s, DefaultPort, "KAFKA")}
 	c.http.Headers, c.http.AlwaysCheckHost = setSecurityHeaders, true
 	clients := client.Properties{"client.id": s.Text("client.id", "barnabas-console")}
 	maps.Copy(clients, s.Prefixed("client."))
 	if clients["bootstrap.servers"] = s.Text("bootstrap.servers", clients["bootstrap.servers"]); clients["bootstrap.servers"] == "" {
 		s.Fail(errors.New("name the cluster with --bootstrap-server or bootstrap.servers"))
 	}
-	c.backend = backend.Config{Client: clients, Log: log, ReadOnly: s.Bool("read.only", false), Scans: make(chan struct{}, s.Int("scans.max", 16, 1, 1024)),
+	c.backend = backend.Config{Client: clients, Log: withoutRepeats(log), ReadOnly: s.Bool("read.only", false), Scans: make(chan struct{}, s.Int("scans.max", 16, 1, 1024)),
 		ScanRecords: s.Int("scan.max.records", 1_000_000, 1000, 1<<40),
 		Registry:    readEndpoint(s, "schema.registry.", s.Text("schema.registry.url", "")), Connect: readEndpoint(s, "connect.", s.Text("connect.url", ""))}
 	if len(s.Peek("admin.listener.")) > 0 {

@@ -110,7 +110,7 @@ func (c *console) serve(route backend.Route, r *httpd.Request) (result any, err 
 	}
 	if err = backend.HTTPError(err); route.Changes() {
 		session.DropCache()
-		c.config.backend.Log.Info("change requested", "user", session.User, "client", r.RemoteAddr, "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
+		c.config.log.Info("change requested", "user", session.User, "client", r.RemoteAddr, "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
 	}
 	return result, err
 }

@@ -17,4 +17,5 @@
 //	config.go    the properties
 //	sessions.go  the bounded table of users who have signed in
 //	signin.go    signing in and out
+//	client_log.go  the log of the Kafka clients, without repeats
 package console

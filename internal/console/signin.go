@@ -73,7 +73,7 @@ func (c *console) signIn(r *httpd.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := c.config.backend.Log.With("user", user.User, "client", r.RemoteAddr)
+	log := c.config.log.With("user", user.User, "client", r.RemoteAddr)
 	if refusal := c.sessions.verify(r.Context(), user); refusal != nil {
 		log.Warn("sign-in failed", "error", refusal)
 		return nil, refusal

@@ -53,7 +53,11 @@ test('a page of another origin can neither use the API nor frame the console', a
       // The browser hides the response from the page, so its status is read from the network.
       const network = await context.newCDPSession(page);
       await network.send('Network.enable');
-      const status = new Promise((resolve) => network.once('Network.responseReceivedExtraInfo', (event) => resolve(event.statusCode)));
+      const status = new Promise((resolve) =>
+        network.on('Network.responseReceivedExtraInfo', ({ headers, statusCode }) => {
+          if ('Content-Security-Policy' in headers) resolve(statusCode); // not the other site's icon
+        }),
+      );
       await page.evaluate(([url, options]) => fetch(url, { ...options, mode: 'no-cors' }).catch(() => {}), [
         `${target}/api/topics`,
         init,

@@ -30,7 +30,8 @@ type Config struct {
 	Scans chan struct{}
 	// ScanRecords bounds the records that one search reads.
 	ScanRecords int64
-	Log         *slog.Logger
+	// Log is for the Kafka clients.
+	Log *slog.Logger
 }
 
 // Login is the identity of a user who has signed in. The zero value is the console's own.

@@ -137,7 +137,14 @@ function RateChart({
           unreported ? (
             <Empty title="The brokers report no sizes">This needs the permission to describe the cluster.</Empty>
           ) : (
-            <Chart label={`${title} per second`} times={samples.map((s) => s.timeMs / 1000)} series={series} format={format} height={140} />
+            <Chart
+              label={`${title} per second`}
+              times={samples.map((s) => s.timeMs / 1000)}
+              series={series}
+              format={format}
+              height={140}
+              binary={field === 'bytes'}
+            />
           )
         }
       </Loaded>

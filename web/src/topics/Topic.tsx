@@ -79,7 +79,7 @@ export function TopicPage() {
             <div className="topic-tabs">
               <Tabs current={tab} tabs={Object.entries(TABS).map(([id, label]) => ({ id, label, to: href('topics', name, id) }))} />
               <nav aria-label="Related" className="related">
-<span className="muted">Related:</span>
+                <span className="muted">Related:</span>
                 <Link to={`/groups?topic=${q}`}>Consumers</Link>
                 {registry && <Link to={`/schemas?q=${q}`}>Subjects</Link>}
                 <Link to={`/acls?q=${q}`}>Permissions</Link>

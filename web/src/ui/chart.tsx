@@ -11,14 +11,17 @@ interface ChartProps {
   series: { label: string; values: (number | null)[] }[];
   format?: (value: number) => string;
   height?: number;
+  /** Puts the grid lines at powers of two, for bytes. */
+  binary?: boolean;
 }
 
 const COLORS = ['#6366f1', '#0d9f8f', '#e08a0b', '#e0529c', '#0ea5e9', '#84a80f', '#a855f7', '#8b93a5'];
+const POWERS_OF_TWO = Array.from({ length: 50 }, (_, i) => 2 ** i);
 const MIN_SECONDS = 30;
 const clock = (seconds: number) => formatTime(seconds * 1000).slice(11);
 
 /** A time series. The legend shows the values under the pointer, or else the latest. */
-export function Chart({ label, times, series, format = formatCount, height = 170 }: ChartProps) {
+export function Chart({ label, times, series, format = formatCount, height = 170, binary }: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(null);
   const formatter = useRef(format);
@@ -46,6 +49,7 @@ export function Chart({ label, times, series, format = formatCount, height = 170
           { ...axis, grid: { show: false }, size: 26, space: 90, values: (_, ticks) => ticks.map(clock) },
           {
             ...axis,
+            ...(binary && { incrs: POWERS_OF_TWO }),
             grid: { stroke: style.getPropertyValue('--border'), width: 1 },
             size: (_, values) => 14 + 6.5 * Math.max(3, ...(values ?? []).map((text) => text.length)),
             values: (_, ticks) => ticks.map((tick) => formatter.current(tick)),
@@ -55,7 +59,7 @@ export function Chart({ label, times, series, format = formatCount, height = 170
           {},
           ...Array.from({ length: count }, (_, i) => {
             const color = COLORS[i % COLORS.length];
-            return { stroke: color, fill: `${color}14`, width: 1.75, points: { show: false } };
+            return { stroke: color, fill: count === 1 ? `${color}1f` : undefined, width: 1.75, points: { show: false } };
           }),
         ],
       },
@@ -69,7 +73,7 @@ export function Chart({ label, times, series, format = formatCount, height = 170
       observer.disconnect();
       chart.destroy();
     };
-  }, [theme, count, height]);
+  }, [theme, count, height, binary]);
 
   useEffect(() => {
     formatter.current = format;
