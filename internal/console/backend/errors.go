@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/httpd"
 	"barnabas/internal/registryclient"
 )
@@ -41,8 +42,13 @@ func HTTPError(err error) error {
 	case code > 0:
 		status = 400
 	}
-	if code > 0 && !strings.Contains(err.Error(), name) {
-		return httpd.Errorf(status, "%v (%s)", err, name)
+	text := err.Error()
+	// A broker's own message replaces the general description of its code.
+	if explained, ok := errors.AsType[*adminconn.Error](err); ok && explained.Message != "" {
+		text = strings.Replace(text, explained.Error(), explained.Message, 1)
 	}
-	return httpd.Errorf(status, "%v", err)
+	if code > 0 && !strings.Contains(text, name) {
+		text += " (" + name + ")"
+	}
+	return httpd.Errorf(status, "%s", text)
 }

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { Badge, Card, formatCount, formatTime, href, Link, navigate, plural, SearchBox } from '../ui';
 import type { Broker, Cluster, Placement } from './types';
 
-const MAX_EVENTS = 6;
+const MAX_EVENTS = 12;
 const STATES = { leader: 'Leader', follower: 'In sync', behind: 'Out of sync', offline: 'No leader' };
 
 const nameOf = (p: Placement) => `${p.topic}-${p.partition}`;

@@ -67,7 +67,7 @@ export function Sidebar({ items }: { items: NavItem[] }) {
         <Dialog
           title="Keyboard shortcuts"
           onClose={() => setHelp(false)}
-          footer={<a href="/assets/licenses.txt">Licences of the libraries</a>}
+          footer={<a href="/assets/licenses.txt">Licenses of the libraries</a>}
         >
           <Facts
             items={[

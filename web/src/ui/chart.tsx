@@ -83,7 +83,7 @@ export function Chart({ label, times, series, format = formatCount, height = 170
   const at = pointed ?? times.length - 1;
   return (
     <figure className="chart" aria-label={label}>
-      <div ref={box} style={{ height }} />
+      <div ref={box} style={{ height, visibility: times.length < 2 ? 'hidden' : undefined }} />
       {times.length < 2 && <div className="chart-waiting">Collecting samples…</div>}
       <figcaption>
         {series.map((s, i) => (

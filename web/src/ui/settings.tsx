@@ -31,9 +31,10 @@ export function readableValue(name: string, value: string) {
 }
 
 function Value({ name, value }: { name: string; value: string }) {
+  const readable = readableValue(name, value);
   return (
     <>
-      <code>{value}</code> <span className="muted nowrap">{readableValue(name, value)}</span>
+      <code>{value}</code> {readable && <span className="muted nowrap">({readable})</span>}
     </>
   );
 }

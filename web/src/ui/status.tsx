@@ -45,6 +45,7 @@ function advice(error: Error) {
   if (error.status === 0) return 'Check that barnabas console or barnabas dev is still running.';
   if (error.status === 403 && !error.message.includes('read-only'))
     return 'Ask an administrator for the permission, or sign in as another user.';
+  if (error.status === 404 && error.message.startsWith('There is no ')) return 'Check the name, or go back to the list.';
   if (error.status === 502 || error.status === 503) return 'Check that the servers are running and that the console can reach them.';
   return undefined;
 }
