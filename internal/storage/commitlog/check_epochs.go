@@ -195,6 +195,9 @@ func (l *Log) RepairEpochFile() (repaired bool, err error) {
 		return e
 	}
 	if err == nil && slices.Equal(written(stored), written(l.epochs)) {
+		if stored.after(l.end) < len(stored) {
+			return false, l.setEpochs(l.epochs) // a crash leaves epochs above the log end too
+		}
 		return false, nil
 	}
 	damaged := err != nil || !l.epochsDirty // else an earlier write has failed

@@ -450,3 +450,15 @@ func TestTruncationKeepsAndDropsMarks(t *testing.T) {
 		fx.expectSameAs(good)
 	}
 }
+
+func TestEpochAboveTheLogEndLeavesTheFile(t *testing.T) {
+	good := sampleLog(t)
+	fx := good.clone(func(fx *fixture) {
+		text := append(slices.Clone(good.log.epochs), epochEntry{sampleEpoch + 1, good.log.LogEnd() + 1}).encode()
+		must(t, vfs.WriteFileAtomic(fx.mem, testDir+"/"+epochFileName, text))
+	})
+	expectHealthy(t, fx.log)
+	if got := fx.file(epochFileName); !bytes.Equal(got, good.file(epochFileName)) {
+		t.Errorf("the file has %q", got)
+	}
+}
