@@ -25,7 +25,10 @@ func (r *repair) repairSegment(damage []commitlog.Damage, peers peerReplicas) er
 			return fmt.Errorf("no healthy copy of offsets [%d, %d]: %w", d.FirstLost, d.LastLost, err)
 		}
 		if !exact {
-			return r.replaceCompacted(damage, from)
+			if err := r.replaceCompacted(from); err != nil {
+				return fmt.Errorf("copy the compacted log from broker %d: %w", from.id, err)
+			}
+			return r.segmentRepaired(damage, []kafka.BrokerID{from.id})
 		}
 		if from != nil && !slices.Contains(sources, from.id) {
 			sources = append(sources, from.id)
@@ -85,23 +88,17 @@ func (r *repair) findCopy(d commitlog.Damage, peers peerReplicas) (_ commitlog.P
 }
 
 // replaceCompacted replaces all records of a compacted log by those of one replica.
-func (r *repair) replaceCompacted(damage []commitlog.Damage, from *peerReplica) error {
-	d := r.replica.dir
-	err := r.replace(kafka.NoOffset, func(s *commitlog.Snapshot) (*commitlog.Replacement, error) {
-		truncations := d.Truncations(r.replica)
+func (r *repair) replaceCompacted(from commitlog.Source) error {
+	return r.replace(kafka.NoOffset, func(s *commitlog.Snapshot) (*commitlog.Replacement, error) {
 		next, err := s.RewriteSealed(from)
 		if err != nil {
-			return nil, fmt.Errorf("copy the compacted log from broker %d: %w", from.id, err)
+			return nil, err
 		}
-		if err := d.SetCleaned(r.replica, s.LogStart(), truncations); err != nil {
+		if err := r.replica.dir.MarkDirty(r.p.id.TopicPartition(), s.LogStart()); err != nil {
 			return nil, errors.Join(err, next.Discard())
 		}
 		return next, nil
 	})
-	if err != nil {
-		return err
-	}
-	return r.segmentRepaired(damage, []kafka.BrokerID{from.id})
 }
 
 // segmentRepaired brings up to date what may have been derived from the damaged bytes.
@@ -154,7 +151,13 @@ func (r *repair) replace(segment kafka.Offset, write func(*commitlog.Snapshot) (
 		return err
 	}
 	var old commitlog.Garbage
-	if err := r.locked(func() (err error) { old, err = r.log.EndSwap(next); return err }); err != nil {
+	err = r.locked(func() (err error) {
+		if old, err = r.log.EndSwap(next); err == nil && segment < 0 {
+			d.CopyAgain(r.replica, r.log.LogStart()) // a move must not mix the old log and the new one
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if err := next.SyncSwap(); err != nil {

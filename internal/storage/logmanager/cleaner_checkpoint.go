@@ -25,6 +25,12 @@ func (d *Dir) SetCleaned(p Replica, o kafka.Offset, truncations uint64) error {
 	return d.checkpointCleaned()
 }
 
+// MarkDirty durably lowers the cleaner offset of a partition to its log start. Unlike SetCleaned,
+// it is not skipped after a truncation or on a full disk. The caller keeps the cleaner away.
+func (d *Dir) MarkDirty(tp kafka.TopicPartition, start kafka.Offset) error {
+	return d.lower(tp, limits{logdir.CleanerOffsets: start})
+}
+
 // MoveCleaned notes it in memory. It is false for a partition that has left or
 // was truncated since.
 func (d *Dir) MoveCleaned(p Replica, o kafka.Offset, truncations uint64) bool {

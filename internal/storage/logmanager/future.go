@@ -92,6 +92,12 @@ const notTruncated kafka.Offset = math.MaxInt64
 // Moving says whether a Future of the replica exists.
 func (d *Dir) Moving(p Replica) bool { return d.state(p).moving }
 
+// CopyAgain makes the Future of a replica, if it has one, drop what it has from an offset on. The
+// caller has replaced those batches and still holds the append lock.
+func (d *Dir) CopyAgain(p Replica, from kafka.Offset) {
+	d.update(p, func(s *replicaState) { s.truncatedTo = min(s.truncatedTo, from) })
+}
+
 // Copy appends the next batches of the source log, about maxBytes of them and at least one,
 // and follows its truncations, log start and high watermark. caughtUp says that the copy
 // ends where the source ended when Copy looked.
