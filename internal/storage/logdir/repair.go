@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"barnabas/internal/base/vfs"
@@ -21,7 +22,7 @@ func RestoreMeta(fsys vfs.FS, dir string, node kafka.BrokerID) (bool, error) {
 	renumbered := func(stored, original []byte) bool {
 		now, _ := parseMeta(stored)
 		before, _ := parseMeta(original)
-		return now.NodeID == node && before.NodeID != node
+		return original != nil && now.NodeID == node && before.NodeID != node
 	}
 	verdict, err := restore(fsys, filepath.Join(dir, MetaFile), valid, renumbered)
 	return verdict == Restored, err
@@ -55,11 +56,19 @@ func RestoreCleanShutdown(fsys vfs.FS, dir string) (bool, error) {
 // RestoreCheckpoint undoes damage to a checkpoint before it is read. If the verdict is
 // Damaged, it has emptied the file: no offsets are safe, and wrong ones can delete records.
 func RestoreCheckpoint(fsys vfs.FS, dir string, c Checkpoint) (Verdict, error) {
-	verdict, err := Restore(fsys, filepath.Join(dir, string(c)), validCheckpoint)
+	verdict, err := restore(fsys, filepath.Join(dir, string(c)), validCheckpoint, editedCheckpoint)
 	if err == nil && verdict == Damaged {
 		err = WriteCheckpoint(fsys, dir, c, nil)
 	}
 	return verdict, err
+}
+
+// editedCheckpoint takes text that differs in more than one bit for an edit. A changed offset
+// differs in few bits, and so does a backup that is copied over the file, which keeps its seal.
+// Bringing back a later log start offset would delete the restored records.
+func editedCheckpoint(stored, original []byte) bool {
+	binary := func(b byte) bool { return b != '\n' && (b < ' ' || b > '~') }
+	return !slices.ContainsFunc(stored, binary) && (original == nil || differingBits(stored, original) > 1)
 }
 
 func validCheckpoint(text []byte) bool {
@@ -71,7 +80,7 @@ func validCheckpoint(text []byte) bool {
 // did. A missing entry equals offset 0, and a missing file is left missing.
 func ScrubCheckpoint(fsys vfs.FS, dir string, c Checkpoint, want map[kafka.TopicPartition]kafka.Offset) (bool, error) {
 	path := filepath.Join(dir, string(c))
-	verdict, err := Restore(fsys, path, validCheckpoint)
+	verdict, err := restore(fsys, path, validCheckpoint, editedCheckpoint)
 	if err != nil {
 		return false, err
 	}

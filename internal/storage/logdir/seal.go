@@ -95,7 +95,8 @@ func Restore(fsys vfs.FS, path string, valid func([]byte) bool) (Verdict, error)
 	return restore(fsys, path, valid, func([]byte, []byte) bool { return false })
 }
 
-// restore is Restore with a further test for an edit.
+// restore is Restore with a further test for an edit that keeps the size and leaves the file
+// valid. original is nil if it is unknown.
 func restore(fsys vfs.FS, path string, valid func([]byte) bool, edited func(stored, original []byte) bool) (_ Verdict, err error) {
 	stored, err := vfs.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,7 +126,7 @@ func restore(fsys vfs.FS, path string, valid func([]byte) bool, edited func(stor
 	}
 	resized := !sealed || int(binary.BigEndian.Uint32(seal)) != len(stored)
 	switch {
-	case valid(stored) && (resized || known && (differingBits(stored, original) > maxDamagedBits || edited(stored, original))):
+	case valid(stored) && (resized || known && differingBits(stored, original) > maxDamagedBits || edited(stored, original)):
 		if len(stored) > 0 || sealed {
 			setSeal(f, stored)
 		}
@@ -163,7 +164,10 @@ func sealedContent(seal, stored []byte) ([]byte, bool) {
 	}
 	content = bytes.Clone(stored)
 	content[bit/8] ^= 1 << (bit % 8)
-	return content, bytes.Equal(header, sealHeader(content))
+	if !bytes.Equal(header, sealHeader(content)) {
+		return nil, false
+	}
+	return content, true
 }
 
 // FlippedBit finds the one bit whose inversion gives data the CRC-32C want. Bit n is bit n%8

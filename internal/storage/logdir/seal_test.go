@@ -78,7 +78,7 @@ func TestALargeCheckpointIsRestoredOrEmptied(t *testing.T) {
 		digits  string
 		want    Verdict
 		entries int
-	}{{"9000", Restored, 200}, {"9100", Damaged, 0}} {
+	}{{"9000", Restored, 200}, {"9x00", Damaged, 0}} {
 		if err := WriteCheckpoint(fsys, dir, LogStartOffsets, offsets); err != nil {
 			t.Fatal(err)
 		}
@@ -86,6 +86,25 @@ func TestALargeCheckpointIsRestoredOrEmptied(t *testing.T) {
 		verdict, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
 		if got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets); err != nil || verdict != c.want || len(got) != c.entries || !covers(offsets, got) {
 			t.Errorf("%s: verdict %d, %d entries, %v", c.digits, verdict, len(got), err)
+		}
+	}
+}
+
+func TestAnOffsetThatWasEditedInPlaceStays(t *testing.T) {
+	for _, partitions := range []int32{1, 200} {
+		fsys, dir, _ := sealedDir(t)
+		offsets := map[kafka.TopicPartition]kafka.Offset{}
+		for i := range partitions {
+			offsets[kafka.TopicPartition{Topic: "orders", Partition: i}] = 2000
+		}
+		if err := WriteCheckpoint(fsys, dir, LogStartOffsets, offsets); err != nil {
+			t.Fatal(err)
+		}
+		overwrite(t, filepath.Join(dir, string(LogStartOffsets)), replacing("2000", "1000"))
+		verdict, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
+		got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets)
+		if first := got[kafka.TopicPartition{Topic: "orders"}]; err != nil || verdict != Unchanged || first != 1000 {
+			t.Errorf("%d partitions: verdict %d, offset %d, %v", partitions, verdict, first, err)
 		}
 	}
 }
