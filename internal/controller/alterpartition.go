@@ -116,6 +116,9 @@ func (a *active) alterPartition(from kafka.BrokerID, topic *image.Topic, want pr
 	if rules.unclean {
 		change.Kind = election.Unclean
 	}
+	for _, id := range election.Without(p.ISR, want.isr...) {
+		a.noteLeaver(partitionID{topic.ID, want.number}, p, id)
+	}
 	record := change.Record()
 	if record != nil && record.Leader != metarec.NoLeaderChange && record.Leader != from {
 		// The ISR ended a reassignment that removes the leader: it must fetch the

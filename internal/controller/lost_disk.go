@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"maps"
 	"slices"
 
 	"barnabas/internal/kafka"
@@ -19,8 +18,8 @@ type partitionID struct {
 	number int32
 }
 
-// leavers are the last two brokers that left a partition's ISR or ELR, the latest first.
-type leavers [2]kafka.BrokerID
+// leavers are the brokers that have left a partition's ISR or ELR, each once, the latest first.
+type leavers []kafka.BrokerID
 
 // noteLeaver remembers a broker that leaves a partition's ISR or ELR.
 func (a *active) noteLeaver(at partitionID, p *image.Partition, id kafka.BrokerID) {
@@ -30,16 +29,21 @@ func (a *active) noteLeaver(at partitionID, p *image.Partition, id kafka.BrokerI
 	if a.leavers == nil {
 		a.leavers = map[partitionID]leavers{}
 	}
-	if last, ok := a.leavers[at]; !ok {
-		a.leavers[at] = leavers{id, kafka.NoBroker}
-	} else if last[0] != id {
-		a.leavers[at] = leavers{id, last[0]}
-	}
+	earlier := slices.DeleteFunc(a.leavers[at], func(b kafka.BrokerID) bool { return b == id || !slices.Contains(p.Replicas, b) })
+	a.leavers[at] = slices.Insert(earlier, 0, id)
 }
 
-// forgetDeletedLeavers bounds the leavers by the partitions that exist.
-func (a *active) forgetDeletedLeavers() {
-	maps.DeleteFunc(a.leavers, func(at partitionID, _ leavers) bool { return a.image.Topics.ByID(at.topic) == nil })
+// pruneLeavers removes the partitions that no longer exist, and the replicas that a broker has
+// lost: an empty one must not succeed another.
+func (a *active) pruneLeavers(who passing) {
+	for at, last := range a.leavers {
+		switch p := a.image.Topics.Partition(at.topic, at.number); {
+		case p == nil:
+			delete(a.leavers, at)
+		case who.lostReplica(p):
+			a.leavers[at] = slices.DeleteFunc(last, func(b kafka.BrokerID) bool { return b == who.lost })
+		}
+	}
 }
 
 // replacedDirectories returns the directories of a broker's last registration that it has
@@ -61,20 +65,10 @@ func (who passing) lostReplica(p *image.Partition) bool {
 // successor returns the last known leader that replaces a broker with a lost replica: one broker,
 // or an empty list. It is nil if the broker neither is nor becomes the last known leader.
 func (a *active) successor(at partitionID, p *image.Partition, id kafka.BrokerID) []kafka.BrokerID {
-	candidates := slices.Concat(p.ISR, p.ELR())
-	if last, ok := a.leavers[at]; ok {
-		candidates = append(candidates, last[:]...)
-		for i := range last {
-			if last[i] == id {
-				last[i] = kafka.NoBroker
-			}
-		}
-		a.leavers[at] = last
-	}
 	if p.Leader != id && !slices.Contains(p.LastKnownELR(), id) {
 		return nil
 	}
-	for _, c := range candidates {
+	for _, c := range slices.Concat(p.ISR, p.ELR(), []kafka.BrokerID(a.leavers[at])) {
 		if c != id && slices.Contains(p.Replicas, c) {
 			return []kafka.BrokerID{c}
 		}

@@ -135,12 +135,12 @@ func (a *active) drain(b *image.Broker) (records []metarec.Message) {
 // cleanUp returns the records that take the last incarnation of a broker out of
 // ISRs; after an unclean stop it may have lost data, and is not eligible either.
 func (a *active) cleanUp(id kafka.BrokerID, clean bool, replaced []kafka.UUID) []metarec.Message {
-	a.forgetDeletedLeavers()
+	who := lost(id)
+	who.replaced = replaced
+	a.pruneLeavers(who)
 	if clean || !a.image.Features.ELREnabled() {
 		return a.passingRecords(gone(id), inISR(id))
 	}
-	who := lost(id)
-	who.replaced = replaced
 	return slices.Concat(a.passingRecords(who, inISR(id)), a.passingRecords(who, inELR(id)), a.disownRecords(who))
 }
 
