@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/rand"
 	"errors"
 
 	"barnabas/internal/controller"
@@ -97,6 +98,9 @@ func (n *Node) openQuorum() error {
 	c := n.config
 	metadataDir := n.dirs.find(c.Node.MetadataLogDir)
 	var err error
+	if n.dirs.nextID, err = kafka.RandomUUID(rand.Reader); err != nil {
+		return err
+	}
 	n.quorum, err = quorum.Open(quorum.Options{
 		FS: metadataDir.fs, Dir: metadataDir.path, NodeID: c.Node.ID, DirectoryID: metadataDir.meta.DirectoryID,
 		ClusterID: n.dirs.clusterID, BrokerOnly: !c.Node.IsController, Config: c.Quorum, Peer: n.peers,

@@ -87,9 +87,9 @@ func (n *broker) brokerDirectories() (all, cordoned []kafka.UUID) {
 		if !d.Online() {
 			continue
 		}
-		all = append(all, d.ID())
+		all = append(all, n.directoryIDs(d)...)
 		if slices.Contains(now, d.Path()) || slices.Contains(now, "*") {
-			cordoned = append(cordoned, d.ID())
+			cordoned = append(cordoned, n.directoryIDs(d)...)
 		}
 	}
 	return all, cordoned

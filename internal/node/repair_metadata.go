@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/rand"
 	"errors"
 	"path/filepath"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
 	"barnabas/internal/quorum"
+	"barnabas/internal/replica"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -87,16 +87,22 @@ func (d *directories) restoreFiles(dir *directory, node kafka.BrokerID) error {
 	return err
 }
 
-// renewID gives a directory a new id, durably.
+// renewID durably gives the directory of the metadata log the id nextID.
 func (d *directories) renewID(dir *directory, now time.Time) (kafka.UUID, error) {
-	id, err := kafka.RandomUUID(rand.Reader)
-	if err != nil {
-		return id, err
-	}
 	d.metaMu.Lock()
 	defer d.metaMu.Unlock()
-	dir.meta.DirectoryID = id
-	return id, logdir.WriteMeta(dir.fs, dir.path, dir.meta, now)
+	dir.meta.DirectoryID = d.nextID
+	return d.nextID, logdir.WriteMeta(dir.fs, dir.path, dir.meta, now)
+}
+
+// directoryIDs returns the ids under which the broker registers a log directory. If the voter is
+// about to renew the id, the replicas keep the old one until the next start. Without the new id
+// in this registration, the controller would then take the directory for a replaced disk.
+func (n *broker) directoryIDs(d *replica.Dir) []kafka.UUID {
+	if d.Path() == n.config.Node.MetadataLogDir && n.quorum.MayRenewDirectory() && n.kraftVersion() > 0 && d.ID() != n.dirs.nextID {
+		return []kafka.UUID{d.ID(), n.dirs.nextID}
+	}
+	return []kafka.UUID{d.ID()}
 }
 
 // checkIdentity runs before the first image is published. An initial controller that started
@@ -106,7 +112,11 @@ func (d *directories) renewID(dir *directory, now time.Time) (kafka.UUID, error)
 func (n *Node) checkIdentity() {
 	cluster, id := n.loader.Loaded().Cluster, n.config.Node.ID
 	_, registered := cluster.Controllers.Get(id)
-	if !n.quorum.OpenedBlank() || n.kraftVersion() == 0 || !registered && cluster.Broker(id) == nil {
+	if !n.quorum.OpenedBlank() {
+		return
+	}
+	if n.kraftVersion() == 0 || !registered && cluster.Broker(id) == nil {
+		n.quorum.IdentityChecked()
 		return
 	}
 	dir := n.dirs.find(n.config.Node.MetadataLogDir)
@@ -116,6 +126,7 @@ func (n *Node) checkIdentity() {
 		return
 	}
 	n.quorum.DirectoryRenewed(directory)
+	n.quorum.IdentityChecked()
 	if n.broker == nil {
 		return
 	}

@@ -107,3 +107,23 @@ func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
 		t.Errorf("meta.properties has %+v, %v", meta, err)
 	}
 }
+
+// A directory id that is new in a registration would make the controller give up the replicas.
+func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
+	p := newPlan(t, 3, combined, combined, combined)
+	nodes := p.start(1, 2, 3)
+	nodes[3].stop()
+	if err := os.Remove(filepath.Join(p.dirs[3], "__cluster_metadata-0", "quorum-state")); err != nil {
+		t.Fatal(err)
+	}
+	old, _ := p.cluster.InitialControllers.ByID(3)
+	n := p.start(3)[3]
+	eventually(t, "the node is a voter under a new id", func() bool {
+		s := n.quorum.Status()
+		return s.IsVoter && !s.Voters.Contains(old.ReplicaKey)
+	})
+	meta, err := logdir.ReadMeta(ownFS(), p.dirs[3])
+	if b := n.Image().Cluster.Broker(3); err != nil || !b.HasDirectory(old.Directory) || !b.HasDirectory(meta.DirectoryID) {
+		t.Errorf("the broker is registered with %v; meta.properties has %s, %v", b.Directories, meta.DirectoryID, err)
+	}
+}

@@ -169,6 +169,7 @@ type Quorum struct {
 	recovery       recoveryFile
 	recoveryOnDisk bool
 	openedBlank    bool
+	openedRetiring bool // constant after Open
 
 	// filesVersion grows after files were truncated, replaced or removed.
 	filesVersion atomic.Uint64

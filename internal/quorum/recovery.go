@@ -23,6 +23,9 @@ type recoveryFile struct {
 	Cause string `json:",omitempty"`
 	// Peers are addresses of voters that only the lost records may have named.
 	Peers []string `json:",omitempty"`
+	// OpenedBlank says that the voter began without any state, and that the node has yet to
+	// check whether the cluster knew it before.
+	OpenedBlank bool `json:",omitempty"`
 }
 
 func (q *Quorum) recoveryPath() string { return filepath.Join(q.dir, recoveryFileName) }
@@ -106,7 +109,7 @@ func (q *Quorum) judgeElection(state raft.ElectionState, invalid error, members 
 		q.forgetState(electionFileName + " is missing or older than the log")
 	case state.Epoch >= 0 || q.recovery.Recovery != raft.Recovery{}:
 	case isVoter:
-		q.recovery.Blank, q.openedBlank = true, true
+		q.recovery.Blank, q.recovery.OpenedBlank = true, true
 	case len(members.Voters) == 0 && len(q.snapshots.ids) == 0:
 		q.forgetState("the directory of the metadata log is empty")
 	}
@@ -115,6 +118,7 @@ func (q *Quorum) judgeElection(state raft.ElectionState, invalid error, members 
 // beginRecovery makes what Open has found durable. A Blank voter needs no file until it writes
 // quorum-state, since the next start would find it Blank again.
 func (q *Quorum) beginRecovery() error {
+	q.openedBlank, q.openedRetiring = q.recovery.OpenedBlank, q.recovery.Retire
 	if !q.recovery.Restricted() {
 		return nil
 	}
@@ -141,7 +145,7 @@ func (q *Quorum) storeRecovery() error {
 	}
 	q.recovery.Recovery = now
 	if before.Blank && !now.Blank && !now.Forgot {
-		q.openedBlank = false // it takes part in the first election, so it is new
+		q.openedBlank, q.recovery.OpenedBlank = false, false // it takes part in the first election, so it is new
 	}
 	switch {
 	case now.Restricted() && !before.Restricted():
@@ -178,9 +182,27 @@ func (q *Quorum) renewDirectory() error {
 	return q.takeDirectoryID(id)
 }
 
-// OpenedBlank reports whether Open found a voter without any state, and the quorum had its first
-// election without it. Such a voter is late or has lost its disk. Only the listener may ask.
+// OpenedBlank reports whether this or an earlier Open found a voter without any state, and the
+// quorum had its first election without it. Such a voter is late or has lost its disk. Only the
+// listener may ask.
 func (q *Quorum) OpenedBlank() bool { return q.openedBlank }
+
+// IdentityChecked reports that the node has acted on OpenedBlank, so later starts do not.
+func (q *Quorum) IdentityChecked() {
+	q.submit(func() error {
+		if !q.recovery.OpenedBlank {
+			return nil
+		}
+		if q.recovery.OpenedBlank = false; !q.recoveryOnDisk {
+			return nil
+		}
+		return q.writeRecovery()
+	})
+}
+
+// MayRenewDirectory reports whether Open found a loss after which a dynamic voter calls
+// Options.RenewDirectory.
+func (q *Quorum) MayRenewDirectory() bool { return q.openedRetiring }
 
 // DirectoryRenewed makes a voter that the node knows to have lost its disk go on under the new,
 // durable id of its directory.

@@ -208,3 +208,25 @@ func TestADynamicVoterThatHasLostStateReturnsUnderANewDirectoryID(t *testing.T) 
 		}
 	}
 }
+
+// The node compares a blank voter with the metadata only after it has caught up.
+func TestAWipedVoterIsKnownAsBlankUntilItsIdentityIsChecked(t *testing.T) {
+	c := newCluster(t, 6, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(2, c.members...)
+	wiped := c.others(leader)[0]
+	leader.crash()
+	wiped.crash()
+	losses["disk"](wiped)
+	wiped.start()
+	c.await("a sign of the other voter's log", 10*time.Second, func() bool { return wiped.q.Status().Recovering })
+	for _, want := range []bool{true, false} {
+		wiped.crash()
+		wiped.start()
+		if wiped.q.OpenedBlank() != want || !wiped.q.Status().Recovering {
+			t.Fatalf("blank %v, want %v\n%s", wiped.q.OpenedBlank(), want, c)
+		}
+		wiped.q.IdentityChecked()
+		c.run(20 * time.Millisecond)
+	}
+}

@@ -139,6 +139,6 @@ func (m *Machine) finishRecovery() {
 // DirectoryRenewed reports the directory id that RenewDirectory has made durable. Under it
 // the node has never promised anything.
 func (m *Machine) DirectoryRenewed(id kafka.UUID) {
-	m.recovery.Recovery = Recovery{Rejoin: m.IsVoter()}
+	m.recovery.Recovery = Recovery{Rejoin: m.recovery.Rejoin || m.IsVoter()}
 	m.cfg.Self.Directory, m.joined = id, false
 }
