@@ -38,8 +38,8 @@ func TestDiffIgnoresSpacingAndKeepsDigits(t *testing.T) {
 func TestLargeSchemasGiveBoundedResults(t *testing.T) {
 	var a, b strings.Builder
 	for i := range 50000 {
-		a.WriteString(fmt.Sprintln("a", i))
-		b.WriteString(fmt.Sprintln("b", i))
+		fmt.Fprintln(&a, "a", i)
+		fmt.Fprintln(&b, "b", i)
 	}
 	if d := diff(a.String(), b.String()); len(d.Lines) != maxDiffLines || d.Added != 50000 || d.Omitted != 100000-maxDiffLines {
 		t.Errorf("%d lines, %d added, %d omitted", len(d.Lines), d.Added, d.Omitted)

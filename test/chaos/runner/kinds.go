@@ -6,8 +6,8 @@ import "slices"
 type effect int
 
 const (
-	// disturbs leaves all processes alive.
-	disturbs effect = iota
+	// The zero effect leaves all processes alive.
+	_ effect = iota
 	// stops ends a process, perhaps uncleanly, and loses no bytes.
 	stops
 	// losesUnsynced also loses the bytes that were not synced.
