@@ -46,7 +46,10 @@ func (r *Request) Reserve(bytes int64) error {
 func (r *Request) MaxBodyBytes() int64 { return r.server.config.MaxBodyBytes }
 
 // ReadBody returns the whole body.
-func (r *Request) ReadBody() ([]byte, error) {
+func (r *Request) ReadBody() ([]byte, error) { return r.ReadBodyInto(nil) }
+
+// ReadBodyInto is ReadBody that uses the memory of buffer if the announced body fits into it.
+func (r *Request) ReadBodyInto(buffer []byte) ([]byte, error) {
 	limit := r.MaxBodyBytes()
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
 		return nil, Errorf(415, "Compressed request bodies are not supported.")
@@ -56,6 +59,12 @@ func (r *Request) ReadBody() ([]byte, error) {
 		expected = r.ContentLength
 	}
 	var body []byte
+	if expected <= min(limit, firstRead) && expected < int64(cap(buffer)) {
+		if err := r.Reserve(expected); err != nil {
+			return nil, err
+		}
+		body = buffer[:0]
+	}
 	for expected <= limit && int64(len(body)) <= limit {
 		if len(body) == cap(body) {
 			// One spare byte shows the end of the body, or that it is too long.

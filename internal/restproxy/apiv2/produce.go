@@ -57,7 +57,7 @@ type batch struct {
 	schemas [2]*registryclient.Schema // of keys and values
 	entries []entry
 	encoder backend.Encoder
-	out     []byte // the response
+	buffer  []byte // the request until its records are encoded, and then the response
 
 	remaining atomic.Int32 // records without a result, plus one while they are being sent
 	done      chan struct{}
@@ -71,7 +71,7 @@ const maxReusedRecords = 1000
 
 // release makes a batch available again. The producer must hold none of its records.
 func (b *batch) release() {
-	if cap(b.entries) > maxReusedRecords || cap(b.out) > 128*maxReusedRecords {
+	if cap(b.entries) > maxReusedRecords || cap(b.buffer) > 128*maxReusedRecords {
 		return
 	}
 	for i := range b.entries {
@@ -121,10 +121,11 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 			b.format = f
 		}
 	}
-	body, err := r.ReadBody()
+	body, err := r.ReadBodyInto(b.buffer)
 	if err != nil {
 		return nil, err
 	}
+	b.buffer = body
 	if !backend.IsTopicName(b.topic) {
 		return nil, client.ErrUnknownTopic
 	}
@@ -271,7 +272,7 @@ func (a *API) send(ctx context.Context, b *batch) error {
 }
 
 func (b *batch) response() []byte {
-	out := append(slices.Grow(b.out[:0], 72*len(b.entries)+64), `{"offsets":[`...)
+	out := append(slices.Grow(b.buffer[:0], 72*len(b.entries)+64), `{"offsets":[`...)
 	for i := range b.entries {
 		if i > 0 {
 			out = append(out, ',')
@@ -299,6 +300,6 @@ func (b *batch) response() []byte {
 			out = append(out, "null"...)
 		}
 	}
-	b.out = append(out, '}')
-	return b.out
+	b.buffer = append(out, '}')
+	return b.buffer
 }

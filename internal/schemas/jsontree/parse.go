@@ -189,38 +189,46 @@ func (p *Parser) accept(c byte) bool {
 	return false
 }
 
-func (p *Parser) digits() bool {
-	start := p.pos
-	for p.pos < len(p.text) && p.text[p.pos]-'0' <= 9 {
-		p.pos++
-	}
-	return p.pos > start
-}
-
 // maxNumberBytes keeps exact arithmetic on numbers cheap.
 const maxNumberBytes = 1000
 
-func (p *Parser) scanNumber() bool {
-	p.accept('-')
-	if !p.accept('0') && !p.digits() || p.accept('.') && !p.digits() {
-		return false
+// skipNumber returns the end of the number at text[i:], and whether there is one.
+func skipNumber(text string, i int) (end int, ok bool) {
+	if i < len(text) && text[i] == '-' {
+		i++
 	}
-	if !p.accept('e') && !p.accept('E') {
-		return true
+	if i < len(text) && text[i] == '0' {
+		i, ok = i+1, true
+	} else {
+		i, ok = skipDigits(text, i)
 	}
-	if !p.accept('+') {
-		p.accept('-')
+	if ok && i < len(text) && text[i] == '.' {
+		i, ok = skipDigits(text, i+1)
 	}
-	return p.digits()
+	if !ok || i >= len(text) || text[i]|0x20 != 'e' {
+		return i, ok
+	}
+	if i++; i < len(text) && (text[i] == '+' || text[i] == '-') {
+		i++
+	}
+	return skipDigits(text, i)
+}
+
+func skipDigits(text string, start int) (end int, ok bool) {
+	end = start
+	for end < len(text) && text[end]-'0' <= 9 {
+		end++
+	}
+	return end, end > start
 }
 
 func (p *Parser) number() error {
 	start := p.pos
-	if !p.scanNumber() {
-		p.pos = start
+	end, ok := skipNumber(p.text, start)
+	if !ok {
 		return p.expected("a value")
 	}
-	if p.pos-start > maxNumberBytes {
+	if p.pos = end; end-start > maxNumberBytes {
 		return fmt.Errorf("the number at byte %d is longer than %d characters", start, maxNumberBytes)
 	}
 	p.add(Number, p.text[start:p.pos])
@@ -301,6 +309,6 @@ func codeUnit(s string) (rune, bool) {
 
 // IsNumber reports whether text is exactly one JSON number.
 func IsNumber(text string) bool {
-	p := Parser{text: text}
-	return p.scanNumber() && p.pos == len(text) && len(text) <= maxNumberBytes
+	end, ok := skipNumber(text, 0)
+	return ok && end == len(text) && len(text) <= maxNumberBytes
 }

@@ -57,11 +57,11 @@ func skipCanonical(text string, i, depth int) int {
 	case 'n':
 		return skipLiteral(text, i, "null")
 	}
-	number := Parser{text: text, pos: i}
-	if !number.scanNumber() || number.pos-i > maxNumberBytes {
+	end, ok := skipNumber(text, i)
+	if !ok || end-i > maxNumberBytes {
 		return 0
 	}
-	return number.pos
+	return end
 }
 
 func skipLiteral(text string, i int, literal string) int {
