@@ -116,7 +116,7 @@ func describe(r *backend.Request) (any, error) {
 	h := backend.State[history](r.Session)
 	if p, known := progressOf(committed, ends, leaders); known {
 		h.reserve(g.ID)
-		p.active = len(g.Members) > 0
+		p.active = owesProgress(d.Members, committed, ends)
 		g.Lag, stuck = &p.lag, h.record(g.ID, time.Now(), p)
 	}
 	g.History, g.Findings, g.PartitionCount = h.series(g.ID), findings(g, stuck), len(g.Partitions)

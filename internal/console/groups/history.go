@@ -21,7 +21,7 @@ const (
 // progress is the position of a group, summed over its partitions.
 type progress struct {
 	committed, lag int64
-	active         bool // the group has members
+	active         bool // see owesProgress
 }
 
 type sample struct {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/client"
 )
 
 func TestOnlyAGroupWithMembersLagAndNoCommitsIsStuck(t *testing.T) {
@@ -87,5 +89,22 @@ func TestFindings(t *testing.T) {
 	}
 	if got := findings(Group{Type: "Classic", Members: []Member{busy}, Partitions: at(2, 0, 9, 9)}, time.Minute); len(got) != 1 || !strings.Contains(got[0].Text, "1m0s. Check the members that own t-0") {
 		t.Errorf("a stuck group: %v", got)
+	}
+}
+
+func TestLagInATopicThatNoMemberReadsIsNotOwed(t *testing.T) {
+	current, former := client.TopicPartition{Topic: "current"}, client.TopicPartition{Topic: "former"}
+	committed, reader := client.Offsets{current: client.At(5), former: client.At(1)}, []client.MemberDescription{{Assignment: []client.TopicPartition{current}}}
+	for name, c := range map[string]struct {
+		members []client.MemberDescription
+		end     int64
+		want    bool
+	}{
+		"caught up": {reader, 5, false}, "behind": {reader, 6, true}, "no members": {nil, 6, false},
+		"rebalancing": {[]client.MemberDescription{{}}, 5, true},
+	} {
+		if got := owesProgress(c.members, committed, offsetMap{current: c.end, former: 9}); got != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
 	}
 }

@@ -185,7 +185,7 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 		row.Topics = topicsOf(committed[row.ID], d.Members)
 		row.TopicCount = len(row.Topics)
 		if p, known := progressOf(committed[row.ID], ends, s.leaders); known {
-			p.active = len(d.Members) > 0
+			p.active = owesProgress(d.Members, committed[row.ID], ends)
 			row.Lag, row.Stuck = &p.lag, s.history.record(row.ID, now, p) > 0
 		}
 	}
