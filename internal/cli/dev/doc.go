@@ -1,7 +1,7 @@
 // Package dev implements barnabas dev: a cluster on the loopback interface whose nodes
 // are barnabas server child processes. It knows a node only as an operator does, by its
-// command line, its output and its exit status. A schema registry and a REST proxy run inside
-// its own process.
+// command line, its output and its exit status. A schema registry, a REST proxy, a Connect
+// worker and the console run inside its own process.
 //
 // The cluster's directory holds:
 //
@@ -10,7 +10,7 @@
 //	node-N/server.log          the node's log; server.log.1 is that of the previous run
 //	node-N/data-M/             the node's log directories
 //	security/                  with --secure, the files of package secure
-//	NAME.log                   the log of schema-registry and of rest-proxy
+//	NAME.log                   the log of each service
 //
 // Invariants:
 //
