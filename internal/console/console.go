@@ -100,6 +100,8 @@ func (c *console) serve(route backend.Route, r *httpd.Request) (result any, err 
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeout(ctx, backend.Timeout)
 		defer stop()
+	} else if c.sessions != nil {
+		c.sessions.watch(ctx, keyOf(r))
 	}
 	original := r.Request
 	r.Request = original.WithContext(ctx)
@@ -110,7 +112,11 @@ func (c *console) serve(route backend.Route, r *httpd.Request) (result any, err 
 	}
 	if err = backend.HTTPError(err); route.Changes() {
 		session.DropCache()
-		c.config.log.Info("change requested", "user", session.User, "client", r.RemoteAddr, "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
+		user := session.User
+		if c.config.http.Authentication.Users != nil {
+			user, _, _ = r.BasicAuth()
+		}
+		c.config.log.Info("change requested", "user", user, "client", r.RemoteAddr, "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
 	}
 	return result, err
 }

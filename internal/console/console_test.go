@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -208,7 +210,7 @@ func TestSessionsEnd(t *testing.T) {
 
 func TestChangedPasswordEndsTheSession(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	node := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"),
 		kafkatest.Config("listener.name.plaintext.scram-sha-512.sasl.jaas.config", jaas.ScramModule+" required;"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`))
@@ -228,7 +230,26 @@ func TestChangedPasswordEndsTheSession(t *testing.T) {
 	setPassword("old")
 	c.Until("the user to exist", func() bool { return c.Do("POST", "/api/session", object{"user": "bob", "password": "old"}, nil) == 204 })
 	c.Must("GET", "/api/topics", nil, nil)
+	// This session makes no request after it has started a live tail.
+	silent := c.Browser()
+	silent.Must("POST", "/api/session", object{"user": "bob", "password": "old"}, nil)
+	silent.HTTP.Timeout = time.Minute
+	tail, err := silent.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tail.Body.Close() }()
+	// A record shows that the tail's connections are open, and those outlive the password.
+	c.Must("POST", "/api/topics/t/records", object{"value": object{"format": "text", "text": "connected"}}, nil)
+	for lines := bufio.NewScanner(tail.Body); !strings.Contains(lines.Text(), "connected"); {
+		if !lines.Scan() {
+			t.Fatalf("the live tail has ended early: %v", lines.Err())
+		}
+	}
 	setPassword("new")
+	if rest, err := io.ReadAll(tail.Body); err != nil || !strings.Contains(string(rest), `"end":"error"`) {
+		t.Errorf("a live tail after the change: %.200s, %v", rest, err)
+	}
 	c.Until("the session to end", func() bool { return c.Do("GET", "/api/topics", nil, nil) == 401 })
 }
 

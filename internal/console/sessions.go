@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// maxLogins bounds the logins in progress.
-	maxLogins = 16
+	// maxLogins bounds the sign-ins in progress.
+	maxLogins    = 16
+	loginTimeout = 10 * time.Second
 	// maxSessionsPerUser keeps one user from filling the table. The oldest session gives way.
 	maxSessionsPerUser = 8
 )
@@ -67,7 +68,12 @@ func keyOf(r *httpd.Request) (key sessionKey) {
 
 // find returns the session of a request, or an error with status 401.
 func (ss *sessions) find(r *httpd.Request) (*backend.Session, error) {
-	key, now := keyOf(r), time.Now()
+	return ss.use(r.Context(), keyOf(r))
+}
+
+// use marks a session as in use, and checks its credentials again if that is due.
+func (ss *sessions) use(ctx context.Context, key sessionKey) (*backend.Session, error) {
+	now := time.Now()
 	ss.mu.Lock()
 	s := ss.byKey[key]
 	if s == nil || ss.expired(s, now) {
@@ -82,7 +88,7 @@ func (ss *sessions) find(r *httpd.Request) (*backend.Session, error) {
 	if recheck {
 		// The check outlives its request, so a client cannot avoid it by disconnecting. A cluster that
 		// is down ends no session.
-		if refusal := ss.verify(context.WithoutCancel(r.Context()), s.login); refusal != nil && refusal.Code == 401 {
+		if refusal := ss.verify(context.WithoutCancel(ctx), s.login); refusal != nil && refusal.Code == 401 {
 			ss.remove(key)
 			return nil, refusal
 		}
@@ -90,13 +96,33 @@ func (ss *sessions) find(r *httpd.Request) (*backend.Session, error) {
 	return s.session, nil
 }
 
+// watch repeats use until ctx ends, because a stream can outlast authentication.cache.ms without
+// any other request. A refusal ends the session, and with it the stream.
+func (ss *sessions) watch(ctx context.Context, key sessionKey) {
+	ss.background.Go(func() {
+		ticker := time.NewTicker(time.Second)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-ticker.C:
+			}
+			if _, err := ss.use(ctx, key); err != nil {
+				return
+			}
+		}
+	})
+}
+
 func (ss *sessions) expired(s *signedIn, now time.Time) bool {
 	return now.Sub(s.lastUse) > ss.config.signIn.idle || now.Sub(s.started) > ss.config.signIn.lifetime
 }
 
-// verify logs in on a new connection, because open ones outlive a change of the password.
-func (ss *sessions) verify(ctx context.Context, login backend.Login) *httpd.Error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+// verifyNew is verify for a sign-in, which waits for one of maxLogins slots. The checks of existing
+// sessions take none, so that a flood of sign-ins cannot keep a revoked session alive.
+func (ss *sessions) verifyNew(ctx context.Context, login backend.Login) *httpd.Error {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	select {
 	case ss.logins <- struct{}{}:
@@ -104,6 +130,13 @@ func (ss *sessions) verify(ctx context.Context, login backend.Login) *httpd.Erro
 	case <-ctx.Done():
 		return httpd.Errorf(503, "Too many sign-ins are in progress; try again.")
 	}
+	return ss.verify(ctx, login)
+}
+
+// verify logs in on a new connection, because open ones outlive a change of the password.
+func (ss *sessions) verify(ctx context.Context, login backend.Login) *httpd.Error {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
 	admin, err := client.NewAdmin(ss.config.backend.Client, client.Logger(ss.config.backend.Log), login.SASL)
 	if err == nil {
 		_, err = admin.DescribeCluster(ctx)
@@ -129,7 +162,7 @@ func (ss *sessions) add(login backend.Login) (cookie string, err error) {
 	for key, s := range ss.byKey {
 		if ss.expired(s, now) {
 			ss.removeLocked(key)
-		} else if s.login.User == login.User {
+		} else if sameUser(s.login, login) {
 			if own++; own == 1 || s.lastUse.Before(ss.byKey[oldest].lastUse) {
 				oldest = key
 			}

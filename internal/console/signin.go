@@ -20,6 +20,9 @@ import (
 // maxCredentialBytes bounds the body of a sign-in, which anybody can send.
 const maxCredentialBytes = 32 << 10
 
+// unnamedUser is the name that is shown for a token without a readable subject.
+const unnamedUser = "token"
+
 // sessionInfo is what the application needs before it shows a page.
 type sessionInfo struct {
 	// Mechanism is the SASL mechanism with which users sign in, or empty.
@@ -74,7 +77,7 @@ func (c *console) signIn(r *httpd.Request) (any, error) {
 		return nil, err
 	}
 	log := c.config.log.With("user", user.User, "client", r.RemoteAddr)
-	if refusal := c.sessions.verify(r.Context(), user); refusal != nil {
+	if refusal := c.sessions.verifyNew(r.Context(), user); refusal != nil {
 		log.Warn("sign-in failed", "error", refusal)
 		return nil, refusal
 	}
@@ -133,5 +136,10 @@ func tokenSubject(token string) string {
 			claims.Sub = ""
 		}
 	}
-	return cmp.Or(claims.Sub, "token")
+	return cmp.Or(claims.Sub, unnamedUser)
+}
+
+// sameUser tells tokens without a subject apart by their text, since they may be of different users.
+func sameUser(a, b backend.Login) bool {
+	return a.User == b.User && (a.User != unnamedUser || a.Authorization == b.Authorization)
 }

@@ -151,7 +151,7 @@ func (s *Session) NewProducer() (*client.Producer, error) {
 	return client.NewProducer(p, s.options...)
 }
 
-// StartScan takes one of the console's slots for reading records. A user who has signed in gets at
+// StartScan takes one of the console's slots for reading records. A session that has signed in gets at
 // most half of them.
 func (s *Session) StartScan() (done func(), err error) {
 	s.mu.Lock()
