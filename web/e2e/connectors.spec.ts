@@ -44,8 +44,14 @@ test('a connector is created from its form, repaired, edited, paused and deleted
   await page.getByRole('link', { name: 'Configuration' }).click();
   await expect(key('vault.password')).toHaveAttribute('type', 'password');
   await page.getByRole('searchbox').fill('errors.tolerance');
+  const validated = page.waitForRequest('**/api/connectors/validate?*');
+  await page.clock.install();
+  await key('errors.tolerance').fill('al');
+  await page.clock.runFor(1000);
   await key('errors.tolerance').fill('all');
   await page.getByRole('button', { name: 'Save and restart tasks' }).click();
+  // With a stored secret, the first validation is that of the saved configuration.
+  expect((await validated).postDataJSON()).toMatchObject({ 'errors.tolerance': 'all' });
   await expect(page.getByRole('table', { name: 'Tasks' })).toBeVisible();
   expect(await (await worker('/config')).json()).toMatchObject({ 'errors.tolerance': 'all', 'vault.password': '[hidden]' });
 

@@ -117,7 +117,7 @@ test('markup stays text, formulas stay text in CSV, and downloads have whole rec
   await createTopic(topic);
   await produce(
     topic,
-    [`${MARKUP}:${MARKUP}\t${MARKUP}\t${MARKUP}`, 'h:v\t@SUM(A1)\t=cmd|"/c calc"!A1', 'h:v\t-5\t +1+1', `h:v\t-1+2\t${large}`],
+    [`${MARKUP}:${MARKUP}\t${MARKUP}\t${MARKUP}`, 'h:v\t@SUM(A1)\t=cmd|"/c calc"!A1', 'h:v\t-5\t +1+1;=2', `h:v\t-1+2\t${large}`],
     WITH_KEYS,
   );
   await page.goto(`/topics/${topic}?from=oldest`);
@@ -129,7 +129,7 @@ test('markup stays text, formulas stay text in CSV, and downloads have whole rec
 
   const csv = await download(page, 'csv');
   expect(csv).toContain(`"'@SUM(A1)","text","'=cmd|""/c calc""!A1"`);
-  expect(csv).toContain(`"-5","text","' +1+1"`);
+  expect(csv).toContain(`"-5","text","' +1+1;'=2"`);
   expect(csv).toContain(`"'-1+2","text","${large}"`);
   const values = (await download(page, 'jsonl'))
     .trimEnd()

@@ -89,6 +89,8 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
   const [attempted, setAttempted] = useState(existing !== undefined);
   const [settled, setSettled] = useState(config);
   useEffect(() => {
+    // A plugin may connect in order to validate, and a stored secret must not reach a half-typed host.
+    if (Object.values(config).some((value) => value.includes(HIDDEN))) return;
     const timer = setTimeout(() => setSettled(config), VALIDATION_DELAY_MS);
     return () => clearTimeout(timer);
   }, [config]);
@@ -132,6 +134,7 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
       onSubmit={(event) => {
         event.preventDefault();
         setAttempted(true);
+        setSettled(config);
         save.mutate();
       }}
     >

@@ -32,7 +32,8 @@ export function emptyDraft(topic: string): Draft {
 
 /** A value with a schema stays editable, as JSON. Everything else keeps its bytes. */
 export function draftOf(topic: string, m: Message): Draft {
-  const exact = ({ format, text, raw }: Datum): Input => (raw === undefined ? { format, text } : { format: 'base64', text: raw });
+  const exact = ({ format, text, raw }: Datum): Input =>
+    raw === undefined ? { format: FORMATS.some(({ value }) => value === format) ? format : 'text', text } : { format: 'base64', text: raw };
   const editable = m.value.schemaId !== undefined && !m.headers.some((h) => h.name === '__value_schema_id');
   return {
     partition: String(m.partition),

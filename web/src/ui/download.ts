@@ -8,10 +8,12 @@ export function download(name: string, parts: BlobPart[]) {
 
 // A spreadsheet runs a cell that starts with one of these characters, even if it is quoted.
 const formula = /^(\s*[=+\-@＝＋－＠]|[\t\r\n])/;
+// A spreadsheet that splits at semicolons or tabs misreads the quotes, and starts new cells inside a text.
+const innerFormula = /[;\t\r\n](?=[ "]*[=+\-@＝＋－＠])/g;
 const number = /^-\d+(\.\d+)?$/;
 
 function csvCell(text: string) {
-  return `"${formula.test(text) && !number.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`;
+  return `"${formula.test(text) && !number.test(text) ? "'" : ''}${text.replace(innerFormula, "$&'").replaceAll('"', '""')}"`;
 }
 
 /** Downloads rows as CSV. A cell that could be a formula gets a leading apostrophe. */

@@ -7,7 +7,13 @@ let lastId = 0;
 /** Reports a success for a few seconds. */
 export function toast(text: string) {
   const id = ++lastId;
-  store.set([...store.get().slice(-2), { id, text }]);
+  store.set([
+    ...store
+      .get()
+      .filter((t) => t.text !== text)
+      .slice(-2),
+    { id, text },
+  ]);
   setTimeout(() => store.set(store.get().filter((t) => t.id !== id)), 5000);
 }
 
