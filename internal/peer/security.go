@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"barnabas/internal/kafka"
@@ -102,6 +103,17 @@ func rejectedByTLS(err error) bool {
 type tlsConn struct{ *tls.Conn }
 
 func (c tlsConn) Close() error { return c.NetConn().Close() }
+
+// Write returns the server's alert instead of the reset that follows it, if there is one.
+func (c tlsConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		if _, alert := c.Read(make([]byte, 1)); rejectedByTLS(alert) { // a reset socket does not block
+			return n, alert
+		}
+	}
+	return n, err
+}
 
 // dial opens a connection, with its TLS handshake if there is one.
 func (c *Client) dial(ctx context.Context) (net.Conn, error) {
