@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -316,8 +318,22 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 	produce(t, n, "a", "three")
 }
 
+// lineWatch notes that a log line has had a text.
+type lineWatch struct {
+	text string
+	seen atomic.Bool
+}
+
+func (w *lineWatch) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(w.text)) {
+		w.seen.Store(true)
+	}
+	return len(line), nil
+}
+
 func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
-	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"))...)
+	givenUp := &lineWatch{text: "no healthy copy of offsets [1, 1]"}
+	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"), Logger(slog.New(slog.NewTextHandler(givenUp, nil))))...)
 	produce(t, n, "batch", "zero", "one", "two")
 	produce(t, n, "history", "zero")
 	must(t, n.Stop())
@@ -325,10 +341,8 @@ func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
 	gone := bitFlip{suffix: "leader-epoch-checkpoint", at: 4, mask: 1}.apply(t, n, "history")
 	must(t, n.Restart())
 	awaitTrue(t, "the history is rebuilt", gone)
-	awaitTrue(t, "the checks have ended", func() bool {
-		before, passes := metric(t, "barnabas_log_scrub_bytes_total", n), metric(t, "barnabas_log_scrub_passes_total", n)
-		return passes > 2 && metric(t, "barnabas_log_damaged_partitions", n) == 1 && metric(t, "barnabas_log_scrub_bytes_total", n) == before
-	})
+	awaitTrue(t, "the attempt to repair the batch has ended", givenUp.seen.Load)
+	awaitTrue(t, "only the batch is damaged", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
 	if got := consume(t, n, "history", 1); got[0] != "zero" {
 		t.Errorf("got %q", got)
 	}
