@@ -51,6 +51,9 @@ func (t *flushTask) Run() {
 	flushed := r.log.RecoveryPoint()
 	p.flushed.Store(int64(flushed))
 	p.lastFlush = p.env.now()
+	if r.phase == online {
+		r.log.MarkChanged()
+	}
 	p.flushEndedLocked()
 	if p.flushWanted = min(p.flushWanted, r.log.LogEnd()); p.flushWanted > flushed {
 		p.wantFlushLocked(p.flushWanted, &e)

@@ -99,6 +99,8 @@ type Manager struct {
 	withdrawals withdrawals
 	startCheck  startCheck
 	repairs     repairQueue
+	// searchingTxns is held by OpenTransactions.
+	searchingTxns sync.Mutex
 	// droppedEarly are the replicas that were dropped while their logs were being opened at
 	// the start. It is owned by the caller of Apply.
 	droppedEarly map[kafka.TopicPartition]*Partition

@@ -151,6 +151,7 @@ func (mv *move) swap() (moved bool, err error) {
 	next := *r
 	next.log, next.dir = log, mv.target
 	p.role.Store(&next)
+	mv.target.Watch(p.stored(), log)
 	r.log.Abandon() // its readers find it stale and come back to the new role
 	err = mv.future.Commit(p.storedIn(mv.target), r.settings.topic.FileDeleteDelay)
 	// The new log is synced to its end. A flush finds that out and completes what waits for it.

@@ -3,6 +3,7 @@ package replica
 import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/logmanager"
 )
 
 // OpenTransaction is the oldest transaction that is open in a partition. Consumers that
@@ -12,12 +13,22 @@ type OpenTransaction struct {
 	commitlog.ProducerState
 }
 
-// OpenTransactions gives one for each partition led here in which there is one.
+// OpenTransactions gives one for each partition led here in which there is one. It visits only
+// the partitions that had one at the last call or have changed since.
 func (m *Manager) OpenTransactions() []OpenTransaction {
+	m.searchingTxns.Lock()
+	defer m.searchingTxns.Unlock()
 	var out []OpenTransaction
-	for _, p := range m.all() {
-		if s, ok := p.openTransaction(); ok {
-			out = append(out, OpenTransaction{p.id.TopicPartition(), s})
+	for _, d := range m.dirs {
+		for _, due := range d.Due(logmanager.JobTransactions) {
+			r, ok := due.(storedReplica)
+			if !ok || r.p.role.Load().dir != d {
+				continue
+			}
+			if s, ok := r.p.openTransaction(); ok {
+				out = append(out, OpenTransaction{r.TopicPartition(), s})
+				d.Revisit(logmanager.JobTransactions, due)
+			}
 		}
 	}
 	return out

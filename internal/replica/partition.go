@@ -245,7 +245,6 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 		return
 	}
 	e.highWatermark, e.moved = r.log.SetHighWatermark(next), true
-	r.dir.HighWatermarkMoved()
 	e.marked, e.bytes = true, p.unannounced
 	if stable < before && r.log.LastStableOffset() > stable {
 		// The end of a transaction lets readers of committed data see more than

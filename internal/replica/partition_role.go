@@ -49,6 +49,7 @@ func (p *Partition) assume(next role) {
 	p.role.Store(&next)
 	p.followLocked(&next)
 	if err == nil && next.phase == online {
+		next.log.MarkChanged()
 		p.advanceLocked(&next, &e)
 		if next.settings.flushEach && next.log.LogEnd() > p.flushedOffset() {
 			// What a crash left unsynced is not counted before it is synced.
@@ -107,6 +108,7 @@ func (p *Partition) opened(log *commitlog.Log) bool {
 	next := *old
 	next.phase, next.log = online, log
 	log.SetConfig(next.settings.log)
+	next.dir.Watch(p.stored(), log)
 	p.flushed.Store(int64(log.RecoveryPoint()))
 	p.lastFlush = p.env.now()
 	// Nobody may see an open log that is not led yet: to a coordinator that waits
@@ -124,6 +126,7 @@ func (p *Partition) configure(s *settings) {
 	p.role.Store(&next)
 	if next.phase == online {
 		next.log.SetConfig(s.log)
+		next.log.MarkChanged()
 		if p.leader != nil {
 			p.leader.SetMinISR(s.topic.MinInsyncReplicas)
 		}

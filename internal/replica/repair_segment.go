@@ -94,7 +94,7 @@ func (r *repair) replaceCompacted(from commitlog.Source) error {
 		if err != nil {
 			return nil, err
 		}
-		if err := r.replica.dir.MarkDirty(r.p.id.TopicPartition(), s.LogStart()); err != nil {
+		if err := r.replica.dir.MarkDirty(r.replica, s.LogStart()); err != nil {
 			return nil, errors.Join(err, next.Discard())
 		}
 		return next, nil

@@ -106,19 +106,22 @@ func (s storedReplica) Flush(upTo kafka.Offset) kafka.Offset {
 }
 
 // FlushDue implements logmanager.Replica.
-func (s storedReplica) FlushDue(now time.Time) {
+func (s storedReplica) FlushDue(now time.Time) (next time.Time) {
 	p := s.p
 	every, ok := p.role.Load().settings.flushInterval()
 	if !ok {
-		return
+		return next
 	}
 	var e effects
 	p.mu.Lock()
-	if r := p.role.Load(); r.phase == online && now.Sub(p.lastFlush) >= every && r.log.LogEnd() > p.flushedOffset() {
-		p.wantFlushLocked(r.log.LogEnd(), &e)
+	if r := p.role.Load(); r.phase == online && r.log.LogEnd() > p.flushedOffset() {
+		if next = p.lastFlush.Add(every); !now.Before(next) {
+			p.wantFlushLocked(r.log.LogEnd(), &e)
+		}
 	}
 	p.mu.Unlock()
 	p.settleNow(e)
+	return next
 }
 
 // Abandon implements logmanager.Replica.

@@ -60,6 +60,7 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 	}
 	if err == nil {
 		p.flushed.Store(int64(r.log.RecoveryPoint()))
+		r.log.MarkChanged()
 		p.flushWanted = min(p.flushWanted, r.log.LogEnd())
 		p.unannounced, p.appended = 0, true
 		err = p.truncatedLocked(r, garbage)

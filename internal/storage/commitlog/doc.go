@@ -59,6 +59,7 @@
 //
 //	options.go          what is given to Open, and what it reports
 //	log.go              Log: its state, high watermark, log start
+//	changes.go          the bit by which an owner finds the logs that have changed
 //	append.go           appends of a leader: check, stage, write, commit
 //	append_marker.go    transaction markers
 //	append_follower.go  appends of a follower

@@ -55,6 +55,9 @@ type Log struct {
 	failed       error        // why the log takes no more calls
 	held, hidden bool         // between Hold and Publish; something has changed since
 
+	changeBit  uint8          // of changeWord
+	changeWord *atomic.Uint64 // ReportChanges; nil: nobody watches
+
 	unwrittenID *unwrittenID // nil once partition.metadata is durable
 
 	first [1]*segment // what segments is at first: one object less per idle log
@@ -125,6 +128,7 @@ func (l *Log) publish() {
 		sealedBytes: l.sealedBytes,
 	}
 	l.snap.Store(s)
+	l.MarkChanged()
 }
 
 // LogStart is the first offset that may be read.
@@ -270,8 +274,12 @@ func (l *Log) HasOpenTxn(id kafka.ProducerID, epoch kafka.ProducerEpoch) bool {
 // ProducerCount is the number of producers whose state is kept.
 func (l *Log) ProducerCount() int { return len(l.producers.list) }
 
-// ExpireProducers forgets producers that have been silent too long.
-func (l *Log) ExpireProducers(now kafka.TimestampMs) { l.producers.expire(now, l.config.Load()) }
+// ExpireProducers forgets producers that have been silent too long. It returns when the next one
+// expires unless the log changes, or math.MaxInt64.
+func (l *Log) ExpireProducers(now kafka.TimestampMs) (next kafka.TimestampMs) {
+	l.producers.expire(now, l.config.Load())
+	return l.producers.nextExpiry(l.config.Load())
+}
 
 // Config is the configuration in force.
 func (l *Log) Config() *Config { return l.config.Load() }

@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"barnabas/internal/kafka"
@@ -118,6 +119,23 @@ func (ps *producers) expire(now kafka.TimestampMs, c *Config) {
 		ps.reindex()
 	}
 	ps.expireVerifying(now, c)
+}
+
+// nextExpiry is the earliest time at which expire has something to forget, or math.MaxInt64.
+func (ps *producers) nextExpiry(c *Config) kafka.TimestampMs {
+	oldest := kafka.TimestampMs(math.MaxInt64)
+	for i := range ps.list {
+		if p := &ps.list[i]; p.txnStart < 0 {
+			oldest = min(oldest, p.lastTimestamp)
+		}
+	}
+	for _, entry := range ps.verifying {
+		oldest = min(oldest, entry.since)
+	}
+	if oldest > math.MaxInt64-c.ProducerExpirationMs {
+		return math.MaxInt64
+	}
+	return oldest + c.ProducerExpirationMs
 }
 
 // forgetOldest leaves three quarters of maxProducers, but forgets none with an open

@@ -35,6 +35,7 @@ func (l *Log) BeginVerification(now kafka.TimestampMs, v Verification) (g Guard,
 	if l.HasOpenTxn(v.ProducerID, v.ProducerEpoch) {
 		return NoGuard, true
 	}
+	l.MarkChanged()
 	return l.producers.verify(now, v), false
 }
 

@@ -31,12 +31,17 @@ type Options struct {
 type Scheduler struct {
 	opts Options
 	pace pacer
+	// choosing is held by the thread that looks for a partition, across reads of the logs.
+	choosing sync.Mutex
 
 	mu      sync.Mutex
 	running []bool                                  // guarded by mu; which threads there are
 	busy    map[kafka.TopicPartition]bool           // guarded by mu; being cleaned
 	logs    map[logmanager.Replica]*cleaningHistory // guarded by mu
-	total   Stats                                   // guarded by mu
+	// settled has the dirty ratios, if not zero, of the logs that cannot become due unless they
+	// change. Guarded by mu.
+	settled map[logmanager.Replica]float64
+	total   Stats // guarded by mu
 }
 
 // cleaningHistory is what is known of the cleanings of a partition.
@@ -71,7 +76,7 @@ type Stats struct {
 
 // New returns a Scheduler that does nothing until Run.
 func New(o Options) *Scheduler {
-	return &Scheduler{opts: o, busy: map[kafka.TopicPartition]bool{}, logs: map[logmanager.Replica]*cleaningHistory{}}
+	return &Scheduler{opts: o, busy: map[kafka.TopicPartition]bool{}, logs: map[logmanager.Replica]*cleaningHistory{}, settled: map[logmanager.Replica]float64{}}
 }
 
 // Run keeps as many threads at work as the configuration asks for, until the node
@@ -235,18 +240,15 @@ func (c *Scheduler) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) boo
 
 // take chooses the dirtiest of the partitions that are due, and marks it busy.
 func (c *Scheduler) take() (best candidate, ok bool) {
+	c.choosing.Lock()
+	defer c.choosing.Unlock()
 	now := c.opts.Now().UnixMilli()
 	maxRatio, maxDelay := 0.0, int64(0)
 	var due []candidate
 	for _, d := range c.opts.Dirs {
-		for _, p := range d.List() {
-			x, compacted := newCandidate(d, p)
-			if !compacted || c.isAside(p) || d.Moving(p) || len(x.log.Snapshot().Damage()) > 0 {
-				continue
-			}
-			var err error
-			if x.bounds, err = c.measure(x, now); err != nil {
-				c.failed(x, err)
+		for _, p := range d.Due(logmanager.JobCompaction) {
+			x, measured := c.visit(d, p, now)
+			if !measured {
 				continue
 			}
 			maxRatio, maxDelay = max(maxRatio, x.bounds.Ratio()), max(maxDelay, x.bounds.DelayMs)
@@ -257,6 +259,9 @@ func (c *Scheduler) take() (best candidate, ok bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, ratio := range c.settled {
+		maxRatio = max(maxRatio, ratio)
+	}
 	c.total.MaxDirtyRatio, c.total.MaxCompactionDelay = maxRatio, time.Duration(maxDelay)*time.Millisecond
 	for _, x := range due {
 		if !c.busy[x.part.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
@@ -267,6 +272,42 @@ func (c *Scheduler) take() (best candidate, ok bool) {
 		c.busy[best.part.TopicPartition()] = true
 	}
 	return best, ok
+}
+
+// visit measures a log that may be cleaned. The next choice visits it again unless only a change
+// of the log can make it due.
+func (c *Scheduler) visit(d *logmanager.Dir, p logmanager.Replica, now kafka.TimestampMs) (x candidate, measured bool) {
+	c.mu.Lock()
+	delete(c.settled, p)
+	c.mu.Unlock()
+	x, compacted := newCandidate(d, p)
+	if !compacted {
+		return x, false
+	}
+	if snap := x.log.Snapshot(); !c.isAside(p) && !d.Moving(p) && len(snap.Damage()) == 0 {
+		var err error
+		if x.bounds, err = c.measure(x, now); err != nil {
+			c.failed(x, err)
+		}
+		measured = err == nil
+	}
+	if !measured || x.bounds.Due(x.topic.MinCleanableDirtyRatio) || x.ages() {
+		d.Revisit(logmanager.JobCompaction, p)
+	} else if ratio := x.bounds.Ratio(); ratio > 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if d.Has(p) { // Forget follows the removal
+			c.settled[p] = ratio
+		}
+	}
+	return x, measured
+}
+
+// ages reports whether the log has dirty sealed segments to which a compaction lag applies.
+func (x *candidate) ages() bool {
+	snap := x.log.Snapshot()
+	lags := x.topic.MinCompactionLagMs > 0 || x.topic.MaxCompactionLagMs != math.MaxInt64
+	return lags && x.bounds.FirstDirty < snap.SegmentBase(snap.LogEnd())
 }
 
 // measure says what of a partition can be cleaned. A checkpoint that cannot be right
@@ -339,6 +380,7 @@ func (c *Scheduler) Forget(p logmanager.Replica) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.logs, p)
+	delete(c.settled, p)
 }
 
 // note adds a run to the numbers.

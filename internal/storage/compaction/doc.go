@@ -7,7 +7,8 @@
 // effect when its log is truncated, moved or deleted.
 //
 // Scheduler.mu guards the scheduler's state and is never held across I/O or a call that
-// takes an append lock. One thread at a time works on a partition.
+// takes an append lock. One thread at a time works on a partition, and one chooses the next.
+// A choice visits only the logs that have changed, are due, or can become due as time passes.
 //
 // Files:
 //

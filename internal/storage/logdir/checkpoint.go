@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -140,22 +138,32 @@ func parseCheckpointLine(line string) (tp kafka.TopicPartition, offset kafka.Off
 // WriteCheckpoint replaces a checkpoint of a log directory, in order of topic and
 // partition.
 func WriteCheckpoint(fsys vfs.FS, dir string, c Checkpoint, offsets map[kafka.TopicPartition]kafka.Offset) error {
-	return WriteSealed(fsys, filepath.Join(dir, string(c)), formatCheckpoint(offsets))
+	_, err := WriteEntries(fsys, dir, c, SortedEntries(offsets))
+	return err
 }
 
-func formatCheckpoint(offsets map[kafka.TopicPartition]kafka.Offset) []byte {
-	partitions := slices.SortedFunc(maps.Keys(offsets), kafka.TopicPartition.Compare)
-	b := make([]byte, 0, 16+32*len(partitions))
+// WriteEntries is WriteCheckpoint for entries that are in order. It returns the file's size.
+func WriteEntries(fsys vfs.FS, dir string, c Checkpoint, entries Entries) (size int64, err error) {
+	text := formatCheckpoint(entries)
+	return int64(len(text)), WriteSealed(fsys, filepath.Join(dir, string(c)), text)
+}
+
+func formatCheckpoint(entries Entries) []byte {
+	size := 16
+	for _, e := range entries {
+		size += len(e.Partition.Topic) + 16
+	}
+	b := make([]byte, 0, size)
 	b = strconv.AppendInt(b, checkpointVersion, 10)
 	b = append(b, '\n')
-	b = strconv.AppendInt(b, int64(len(partitions)), 10)
+	b = strconv.AppendInt(b, int64(len(entries)), 10)
 	b = append(b, '\n')
-	for _, tp := range partitions {
-		b = append(b, tp.Topic...)
+	for _, e := range entries {
+		b = append(b, e.Partition.Topic...)
 		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(tp.Partition), 10)
+		b = strconv.AppendInt(b, int64(e.Partition.Partition), 10)
 		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(offsets[tp]), 10)
+		b = strconv.AppendInt(b, int64(e.Offset), 10)
 		b = append(b, '\n')
 	}
 	return b

@@ -33,6 +33,7 @@
 //	scan.go        which folder of a log directory is what
 //	meta.go        meta.properties of version 0 and 1; do directories fit together
 //	checkpoint.go  the four offset checkpoints
+//	entries.go     their content as a sorted list
 //	clean.go       .kafka_cleanshutdown
 //	seal.go        checksums in extended attributes; seal_unix.go, seal_other.go the system calls
 //	repair.go      restoring and scrubbing these files

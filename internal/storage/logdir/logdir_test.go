@@ -172,7 +172,7 @@ func FuzzParseCheckpoint(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := parseCheckpoint("cp", string(formatCheckpoint(offsets)))
+		again, err := parseCheckpoint("cp", string(formatCheckpoint(SortedEntries(offsets))))
 		if err != nil || !maps.Equal(again, offsets) {
 			t.Fatalf("%v became %v, %v", offsets, again, err)
 		}

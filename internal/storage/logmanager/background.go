@@ -99,18 +99,46 @@ func (d *Dir) RunChores(now time.Time) (wake time.Time) {
 func (d *Dir) checkpointRecovery() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
+	return d.checkpoint(logdir.RecoveryPoints, jobRecoveryPoints, Replica.CheckpointLog)
+}
+
+// checkpoint updates a file with the offsets of the replicas that have changed. offsetOf returns
+// kafka.NoOffset for a replica that needs no entry, and false for one without a log. The caller
+// holds checkpointMu.
+//
+// After a replica has left, it visits all of them to drop the other entries. It waits with that
+// until all logs of the start are open, because a crash must find their entries again.
+func (d *Dir) checkpoint(c logdir.Checkpoint, job Job, offsetOf func(Replica) (kafka.Offset, bool, error)) (err error) {
+	s := keepOthers
+	d.mu.Lock()
+	if d.unopened == 0 && !d.swept[c] {
+		s, d.swept[c] = replaceAll, true
+	}
+	d.mu.Unlock()
 	d.files.beginCollecting()
-	offsets := make(offsetMap, d.Count())
-	for _, p := range d.List() {
-		synced, ok, err := p.CheckpointLog()
+	replicas := d.Due(job)
+	if s == replaceAll {
+		replicas = d.List()
+	}
+	defer func() {
+		if err != nil {
+			d.Revisit(job, replicas...)
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			delete(d.swept, c)
+		}
+	}()
+	collected := make(logdir.Entries, 0, len(replicas))
+	for _, p := range replicas {
+		offset, ok, err := offsetOf(p)
 		if err != nil {
 			return err
 		}
 		if ok {
-			offsets[p.TopicPartition()] = synced
+			collected = append(collected, logdir.Entry{Partition: p.TopicPartition(), Offset: offset})
 		}
 	}
-	return d.writeCheckpoint(logdir.RecoveryPoints, offsets)
+	return d.files.writeCollected(c, collected, s)
 }
 
 // CheckpointSynced makes sure that the recovery point checkpoint of a replica covers the
@@ -129,23 +157,23 @@ func (d *Dir) CheckpointSynced(p Replica, upTo kafka.Offset) error {
 func (d *Dir) checkpointLogStarts() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
-	d.files.beginCollecting()
 	if d.logsClosed {
 		return nil
 	}
-	offsets := map[kafka.TopicPartition]kafka.Offset{}
-	for _, p := range d.List() {
-		if log, _ := p.Log(); log != nil {
-			start, ok := CheckpointedStart(log.Snapshot())
-			if due := d.state(p).startDue; due > 0 && due >= start {
-				start, ok = due, true
-			}
-			if ok {
-				offsets[p.TopicPartition()] = start
-			}
+	return d.checkpoint(logdir.LogStartOffsets, jobLogStarts, func(p Replica) (kafka.Offset, bool, error) {
+		log, _ := p.Log()
+		if log == nil {
+			return 0, false, nil
 		}
-	}
-	return d.writeCheckpoint(logdir.LogStartOffsets, offsets)
+		start, ok := CheckpointedStart(log.Snapshot())
+		if due := d.state(p).startDue; due > 0 && due >= start {
+			return due, true, nil
+		}
+		if !ok {
+			start = kafka.NoOffset
+		}
+		return start, true, nil
+	})
 }
 
 // CheckpointedStart gives the log start if the folder does not tell it.
@@ -154,41 +182,17 @@ func CheckpointedStart(snap *commitlog.Snapshot) (kafka.Offset, bool) {
 	return start, start > 0 && snap.SegmentBase(start-1) != kafka.NoOffset
 }
 
-// HighWatermarkMoved makes the next checkpoint of high watermarks write its file.
-func (d *Dir) HighWatermarkMoved() {
-	if !d.highMoved.Load() {
-		d.highMoved.Store(true)
-	}
-}
-
 // checkpointHighWatermarks writes the high watermarks if one has moved.
 func (d *Dir) checkpointHighWatermarks() error {
-	if !d.highMoved.Swap(false) {
-		return nil
-	}
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
-	d.files.beginCollecting()
-	offsets := make(offsetMap, d.Count())
-	for _, p := range d.List() {
-		if log, _ := p.Log(); log != nil {
-			offsets[p.TopicPartition()] = log.Snapshot().HighWatermark()
+	return d.checkpoint(logdir.HighWatermarks, jobHighWatermarks, func(p Replica) (kafka.Offset, bool, error) {
+		log, _ := p.Log()
+		if log == nil {
+			return 0, false, nil
 		}
-	}
-	err := d.writeCheckpoint(logdir.HighWatermarks, offsets)
-	if err != nil {
-		d.highMoved.Store(true)
-	}
-	return err
-}
-
-// writeCheckpoint keeps the entries of logs that are not open yet: a crash before
-// they are must find them again.
-func (d *Dir) writeCheckpoint(c logdir.Checkpoint, offsets map[kafka.TopicPartition]kafka.Offset) error {
-	if !d.allOpened() {
-		d.files.addMissing(c, offsets)
-	}
-	return d.files.writeCollected(c, offsets)
+		return log.Snapshot().HighWatermark(), true, nil
+	})
 }
 
 // flushDue starts the syncs that flush.ms asks for.
@@ -196,16 +200,18 @@ func (d *Dir) flushDue(now time.Time) {
 	if !d.opts.TimedFlush() {
 		return
 	}
-	for _, p := range d.List() {
-		p.FlushDue(now)
+	for _, p := range d.dueAt(jobFlush, now.UnixMilli()) {
+		if next := p.FlushDue(now); !next.IsZero() {
+			d.revisitAt(jobFlush, p, next.UnixMilli())
+		}
 	}
 }
 
 // expireProducers forgets producers that were silent for too long.
 func (d *Dir) expireProducers(now time.Time) {
-	for _, p := range d.List() {
+	for _, p := range d.dueAt(jobProducers, now.UnixMilli()) {
 		if log, _ := p.Log(); log != nil {
-			p.Locked(log, func() { log.ExpireProducers(now.UnixMilli()) })
+			p.Locked(log, func() { d.revisitAt(jobProducers, p, log.ExpireProducers(now.UnixMilli())) })
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"barnabas/internal/base/vfs"
@@ -26,7 +27,10 @@ type checkpointFiles struct {
 	path string
 
 	mu      sync.Mutex
-	written map[logdir.Checkpoint]offsetMap // guarded by mu
+	written map[logdir.Checkpoint]logdir.Entries // guarded by mu
+	// sizes are those of the files that this process has written and that say what written
+	// says. Guarded by mu.
+	sizes map[logdir.Checkpoint]int64
 	// lowered holds the limits set since beginCollecting. Offsets that were collected
 	// before a truncation must not undo it. Guarded by mu.
 	lowered map[kafka.TopicPartition]limits
@@ -49,6 +53,8 @@ func (d *Dir) Truncated(p Replica, snap *commitlog.Snapshot) error {
 	d.update(p, func(s *replicaState) {
 		s.truncations, s.startDue, s.truncatedTo = s.truncations+1, 0, min(s.truncatedTo, end)
 	})
+	defer d.Revisit(JobCompaction, p)
+	d.Revisit(jobLogStarts, p)
 	return d.lower(p.TopicPartition(), limits{
 		logdir.RecoveryPoints: end, logdir.HighWatermarks: end,
 		logdir.LogStartOffsets: snap.LogStart(),
@@ -86,18 +92,7 @@ func (d *Dir) Forget(partitions ...kafka.TopicPartition) error {
 func (f *checkpointFiles) offset(c logdir.Checkpoint, tp kafka.TopicPartition) kafka.Offset {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.written[c][tp]
-}
-
-// addMissing copies the entries of a file that offsets lacks.
-func (f *checkpointFiles) addMissing(c logdir.Checkpoint, offsets offsetMap) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for tp, offset := range f.written[c] {
-		if _, ok := offsets[tp]; !ok {
-			offsets[tp] = offset
-		}
-	}
+	return max(f.written[c].Offset(tp), 0)
 }
 
 // beginCollecting precedes the reading of offsets for writeCollected.
@@ -108,27 +103,67 @@ func (f *checkpointFiles) beginCollecting() {
 	maps.DeleteFunc(f.adopted, func(_ kafka.TopicPartition, released bool) bool { return released })
 }
 
-// writeCollected replaces a file and takes ownership of offsets.
-func (f *checkpointFiles) writeCollected(c logdir.Checkpoint, offsets offsetMap) error {
+// scope says what becomes of the entries that a collection does not name.
+type scope bool
+
+const (
+	keepOthers scope = false
+	replaceAll scope = true
+)
+
+// writeCollected brings a file up to date with collected, which it may change. An entry with
+// kafka.NoOffset stands for none. A file that already has the content is not written.
+func (f *checkpointFiles) writeCollected(c logdir.Checkpoint, collected logdir.Entries, s scope) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for tp := range f.adopted {
-		if _, ok := offsets[tp]; !ok {
-			if offset, ok := f.written[c][tp]; ok {
-				offsets[tp] = offset
+	for tp, to := range f.lowered {
+		i, found := collected.Find(tp)
+		if limit, ok := to[c]; ok && found {
+			collected[i].Offset = min(collected[i].Offset, limit)
+		}
+	}
+	var next logdir.Entries
+	var changed bool
+	if s == keepOthers {
+		next, changed = f.written[c].With(collected)
+	} else {
+		next, _ = logdir.Entries(nil).With(collected)
+		adopted := offsetMap{}
+		for tp := range f.adopted {
+			if _, found := next.Find(tp); !found {
+				adopted[tp] = f.written[c].Offset(tp)
 			}
 		}
+		next, _ = next.With(logdir.SortedEntries(adopted))
+		changed = !slices.Equal(next, f.written[c])
 	}
-	for tp, to := range f.lowered {
-		if limit, ok := to[c]; ok && offsets[tp] > limit {
-			offsets[tp] = limit
+	if changed || !f.inPlaceLocked(c) {
+		if err := f.writeLocked(c, next); err != nil {
+			return err
 		}
 	}
-	if err := logdir.WriteCheckpoint(f.fs, f.path, c, offsets); err != nil {
-		return err
-	}
-	f.written[c] = offsets
+	f.written[c] = next
 	return nil
+}
+
+// inPlaceLocked reports whether the file that was last written is still there. If it is not, or
+// the disk has failed, the write that follows restores it or finds the error.
+func (f *checkpointFiles) inPlaceLocked(c logdir.Checkpoint) bool {
+	size, known := f.sizes[c]
+	if !known {
+		return false
+	}
+	info, err := f.fs.Stat(filepath.Join(f.path, string(c)))
+	return err == nil && info.Size == size
+}
+
+func (f *checkpointFiles) writeLocked(c logdir.Checkpoint, entries logdir.Entries) error {
+	delete(f.sizes, c)
+	size, err := logdir.WriteEntries(f.fs, f.path, c, entries)
+	if err == nil {
+		f.sizes[c] = size
+	}
+	return err
 }
 
 func (f *checkpointFiles) lower(tp kafka.TopicPartition, to limits) error {
@@ -138,8 +173,9 @@ func (f *checkpointFiles) lower(tp kafka.TopicPartition, to limits) error {
 		f.lowered = map[kafka.TopicPartition]limits{}
 	}
 	for _, c := range logdir.Checkpoints() {
-		if limit, ok := to[c]; ok && f.written[c][tp] > limit {
-			f.written[c][tp] = limit
+		i, found := f.written[c].Find(tp)
+		if limit, ok := to[c]; ok && found && f.written[c][i].Offset > limit {
+			f.written[c][i].Offset = limit
 			if err := f.rewriteLocked(c); err != nil {
 				return err
 			}
@@ -168,15 +204,20 @@ func (f *checkpointFiles) adopt(tp kafka.TopicPartition, points limits) error {
 		if !ok {
 			continue
 		}
-		if f.written[c] == nil {
-			f.written[c] = offsetMap{}
-		}
-		f.written[c][tp] = offset
-		if err := logdir.WriteCheckpoint(f.fs, f.path, c, f.written[c]); err != nil {
+		f.written[c], _ = f.written[c].With(logdir.Entries{{Partition: tp, Offset: offset}})
+		if err := f.writeLocked(c, f.written[c]); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// release ends adopt. If the replica has not come, the next checkpoints drop its entries.
+func (d *Dir) release(tp kafka.TopicPartition) {
+	d.files.release(tp)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.swept)
 }
 
 func (f *checkpointFiles) release(tp kafka.TopicPartition) {
@@ -197,7 +238,7 @@ func (f *checkpointFiles) exceeds(tp kafka.TopicPartition, to limits) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for c, limit := range to {
-		if f.written[c][tp] > limit {
+		if f.written[c].Offset(tp) > limit {
 			return true
 		}
 	}
@@ -209,9 +250,15 @@ func (f *checkpointFiles) forget(partitions []kafka.TopicPartition) error {
 	defer f.mu.Unlock()
 	for _, c := range logdir.Checkpoints() {
 		changed := false
+		gone := offsetMap{}
 		for _, tp := range partitions {
-			changed = changed || f.written[c][tp] > 0
-			delete(f.written[c], tp)
+			if i, found := f.written[c].Find(tp); found {
+				gone[tp], changed = kafka.NoOffset, changed || f.written[c][i].Offset > 0
+			}
+		}
+		if len(gone) > 0 {
+			f.written[c], _ = f.written[c].With(logdir.SortedEntries(gone))
+			delete(f.sizes, c)
 		}
 		if changed {
 			if err := f.rewriteLocked(c); err != nil {
@@ -225,7 +272,7 @@ func (f *checkpointFiles) forget(partitions []kafka.TopicPartition) error {
 // rewriteLocked writes entries that must not stay as they are. On a full disk it removes
 // the file instead, which needs no space: without it the next start recovers or cleans more.
 func (f *checkpointFiles) rewriteLocked(c logdir.Checkpoint) error {
-	err := logdir.WriteCheckpoint(f.fs, f.path, c, f.written[c])
+	err := f.writeLocked(c, f.written[c])
 	if !vfs.IsFull(err) {
 		return err
 	}

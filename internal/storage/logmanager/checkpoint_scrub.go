@@ -23,7 +23,7 @@ func (d *Dir) ScrubCheckpoints() (repaired []logdir.Checkpoint, err error) {
 func (f *checkpointFiles) scrub(c logdir.Checkpoint) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return logdir.ScrubCheckpoint(f.fs, f.path, c, f.written[c])
+	return logdir.ScrubCheckpoint(f.fs, f.path, c, f.written[c].Map())
 }
 
 // SetID replaces the directory's id. It must precede the first use of ID.

@@ -27,8 +27,9 @@ func (d *Dir) SetCleaned(p Replica, o kafka.Offset, truncations uint64) error {
 
 // MarkDirty durably lowers the cleaner offset of a partition to its log start. Unlike SetCleaned,
 // it is not skipped after a truncation or on a full disk. The caller keeps the cleaner away.
-func (d *Dir) MarkDirty(tp kafka.TopicPartition, start kafka.Offset) error {
-	return d.lower(tp, limits{logdir.CleanerOffsets: start})
+func (d *Dir) MarkDirty(p Replica, start kafka.Offset) error {
+	defer d.Revisit(JobCompaction, p)
+	return d.lower(p.TopicPartition(), limits{logdir.CleanerOffsets: start})
 }
 
 // MoveCleaned notes it in memory. It is false for a partition that has left or
@@ -36,11 +37,12 @@ func (d *Dir) MarkDirty(tp kafka.TopicPartition, start kafka.Offset) error {
 func (d *Dir) MoveCleaned(p Replica, o kafka.Offset, truncations uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s, here := d.partitions[p]; !here || s.truncations != truncations {
+	if _, here := d.agenda.slots[p]; !here || d.states[p].truncations != truncations {
 		return false
 	}
 	d.cleaned[p.TopicPartition()] = o
 	d.cleanedMoved = true
+	d.agenda.revisit(JobCompaction, p)
 	return true
 }
 
@@ -53,18 +55,19 @@ func (d *Dir) checkpointCleaned() error {
 	d.mu.Lock()
 	moved := d.cleanedMoved
 	d.cleanedMoved = false
-	if moved && d.unopened == 0 {
+	if moved && d.unopened == 0 && !d.swept[logdir.CleanerOffsets] {
+		d.swept[logdir.CleanerOffsets] = true
 		d.dropStrangersLocked()
 	}
-	var offsets offsetMap
+	var offsets logdir.Entries
 	if moved {
-		offsets = maps.Clone(d.cleaned)
+		offsets = logdir.SortedEntries(d.cleaned)
 	}
 	d.mu.Unlock()
 	if !moved {
 		return nil
 	}
-	err := d.files.writeCollected(logdir.CleanerOffsets, offsets)
+	err := d.files.writeCollected(logdir.CleanerOffsets, offsets, replaceAll)
 	if vfs.IsFull(err) {
 		// Nothing is lost: what the file does not say is cleaned once more.
 		d.mu.Lock()
@@ -78,7 +81,7 @@ func (d *Dir) checkpointCleaned() error {
 // dropStrangersLocked forgets the offsets of partitions that are no longer here.
 func (d *Dir) dropStrangersLocked() {
 	here := map[kafka.TopicPartition]bool{}
-	for p := range d.partitions {
+	for p := range d.agenda.slots {
 		here[p.TopicPartition()] = true
 	}
 	maps.DeleteFunc(d.cleaned, func(tp kafka.TopicPartition, _ kafka.Offset) bool { return !here[tp] })

@@ -38,7 +38,6 @@ const closesAtOnce = 32
 // Close closes the directory's logs, a few at once, and writes the checkpoints and the
 // mark of a clean shutdown. Background has returned.
 func (d *Dir) Close(epoch kafka.BrokerEpoch) {
-	d.highMoved.Store(true)
 	d.keep("checkpoint high watermarks", d.checkpointHighWatermarks)
 	d.keep("checkpoint cleaner offsets", d.checkpointCleaned)
 	d.checkpointMu.Lock()
@@ -46,8 +45,12 @@ func (d *Dir) Close(epoch kafka.BrokerEpoch) {
 	d.logsClosed = true
 	d.checkpointMu.Unlock()
 	recovery, logStart := d.closeLogs()
-	d.keep("checkpoint recovery points", func() error { return d.writeCheckpoint(logdir.RecoveryPoints, recovery) })
-	d.keep("checkpoint log starts", func() error { return d.writeCheckpoint(logdir.LogStartOffsets, logStart) })
+	scope := replaceAll
+	if !d.allOpened() {
+		scope = keepOthers // the next start needs the entries of the logs that were never opened
+	}
+	d.keep("checkpoint recovery points", func() error { return d.files.writeCollected(logdir.RecoveryPoints, recovery, scope) })
+	d.keep("checkpoint log starts", func() error { return d.files.writeCollected(logdir.LogStartOffsets, logStart, scope) })
 	if d.allOpened() && !d.unkept.Load() {
 		d.keep("mark a clean shutdown", func() error { return logdir.WriteCleanShutdown(d.fs, d.path, epoch) })
 	}
@@ -61,7 +64,7 @@ type stoppedLog struct {
 }
 
 // closeLogs closes all logs and returns what they leave for the checkpoints.
-func (d *Dir) closeLogs() (recovery, logStart offsetMap) {
+func (d *Dir) closeLogs() (recovery, logStart logdir.Entries) {
 	var logs []stoppedLog
 	changed := 0
 	for _, p := range d.List() {
@@ -86,17 +89,18 @@ func (d *Dir) closeLogs() (recovery, logStart offsetMap) {
 	} else {
 		d.keep("sync the volume", func() error { return err })
 	}
-	recovery, logStart = make(offsetMap, len(logs)), offsetMap{}
+	recovery = make(logdir.Entries, 0, len(logs))
 	for _, l := range logs {
 		snap := l.log.Snapshot()
-		recovery[l.tp] = snap.LogEnd()
+		synced := snap.LogEnd()
 		if l.log.Err() != commitlog.ErrClosed {
 			// There was no space to close it, so its epoch file may be as the last checkpoint left it.
-			recovery[l.tp] = min(l.flushed, d.files.offset(logdir.RecoveryPoints, l.tp))
+			synced = min(l.flushed, d.files.offset(logdir.RecoveryPoints, l.tp))
 			l.log.Abandon()
 		}
+		recovery = append(recovery, logdir.Entry{Partition: l.tp, Offset: synced})
 		if start, ok := CheckpointedStart(snap); ok {
-			logStart[l.tp] = start
+			logStart = append(logStart, logdir.Entry{Partition: l.tp, Offset: start})
 		}
 	}
 	return recovery, logStart

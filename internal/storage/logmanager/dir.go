@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -66,16 +65,18 @@ type Dir struct {
 
 	fullLogged atomic.Int64 // when a lack of space was last logged, in ms
 
-	failed    atomic.Bool
-	unkept    atomic.Bool // a stop could not write all for lack of space
-	highMoved atomic.Bool // a high watermark moved since the last checkpoint
+	failed atomic.Bool
+	unkept atomic.Bool // a stop could not write all for lack of space
 
-	mu         sync.Mutex
-	partitions map[Replica]replicaState // guarded by mu
-	sorted     []Replica                // partitions in order, nil after a change; guarded by mu
-	unopened   int                      // logs of the start that are not open yet; guarded by mu
-	deletions  []deletion               // guarded by mu
-	renamed    []deletion               // they wait for SyncNames; guarded by mu
+	mu     sync.Mutex
+	agenda agenda                   // the replicas; guarded by mu
+	states map[Replica]replicaState // those that are not zero; guarded by mu
+	// swept has the checkpoints that are known to have no entries of replicas that have left.
+	// Guarded by mu.
+	swept     map[logdir.Checkpoint]bool
+	unopened  int        // logs of the start that are not open yet; guarded by mu
+	deletions []deletion // guarded by mu
+	renamed   []deletion // they wait for SyncNames; guarded by mu
 	// startWaits are told when the log starts have been written; one task does
 	// that as long as keepingStarts. Guarded by mu.
 	startWaits    []func(error)
@@ -116,10 +117,10 @@ type replicaState struct {
 func New(o Options) *Dir {
 	d := &Dir{
 		path: o.Path, id: o.ID, fs: o.Logs.FS, config: o.Config, now: o.Now, log: o.Log, opts: o,
-		partitions: map[Replica]replicaState{}, cleaned: offsetMap{},
+		agenda: newAgenda(), states: map[Replica]replicaState{}, swept: map[logdir.Checkpoint]bool{}, cleaned: offsetMap{},
 		clean: logdir.CleanShutdown{BrokerEpoch: kafka.NoBrokerEpoch},
 	}
-	d.files = checkpointFiles{fs: d.fs, path: d.path, written: map[logdir.Checkpoint]offsetMap{}}
+	d.files = checkpointFiles{fs: d.fs, path: d.path, written: map[logdir.Checkpoint]logdir.Entries{}, sizes: map[logdir.Checkpoint]int64{}}
 	d.failed.Store(o.Failed)
 	return d
 }
@@ -184,11 +185,13 @@ func (d *Dir) Read() (err error) {
 		return err
 	}
 	for _, c := range logdir.Checkpoints() {
-		if d.files.written[c], err = d.readCheckpoint(c); err != nil {
+		offsets, err := d.readCheckpoint(c)
+		if err != nil {
 			return err
 		}
+		d.files.written[c] = logdir.SortedEntries(offsets)
 	}
-	maps.Copy(d.cleaned, d.files.written[logdir.CleanerOffsets])
+	d.cleaned = d.files.written[logdir.CleanerOffsets].Map()
 	d.clean, err = logdir.TakeCleanShutdown(d.fs, d.path)
 	return err
 }
@@ -208,7 +211,8 @@ func (d *Dir) readCheckpoint(c logdir.Checkpoint) (map[kafka.TopicPartition]kafk
 func (d *Dir) Add(p Replica) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.partitions[p], d.sorted = replicaState{}, nil
+	d.agenda.add(p)
+	delete(d.states, p)
 }
 
 // Remove ends that, and drops the replica's cleaner offset, so that another one of its
@@ -216,37 +220,43 @@ func (d *Dir) Add(p Replica) {
 func (d *Dir) Remove(p Replica) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.partitions, p)
-	d.sorted = nil
+	d.agenda.remove(p)
+	delete(d.states, p)
+	clear(d.swept)
 	if _, ok := d.cleaned[p.TopicPartition()]; ok {
 		delete(d.cleaned, p.TopicPartition())
 		d.cleanedMoved = true
 	}
 }
 
-// List gives the partitions as they are now, in order. The caller must not change the slice.
+// List returns all replicas, in order. Periodic work uses Due instead.
 func (d *Dir) List() []Replica {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.sorted == nil {
-		d.sorted = slices.SortedFunc(maps.Keys(d.partitions), func(a, b Replica) int { return a.TopicPartition().Compare(b.TopicPartition()) })
-	}
-	return d.sorted
+	all := slices.Clone(d.agenda.replicas)
+	d.mu.Unlock()
+	all = slices.DeleteFunc(all, func(p Replica) bool { return p == nil })
+	slices.SortFunc(all, byPartition)
+	return all
 }
 
 func (d *Dir) state(p Replica) replicaState {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.partitions[p]
+	return d.states[p]
 }
 
 // update changes the state of a replica that is still in the directory.
 func (d *Dir) update(p Replica, change func(*replicaState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s, ok := d.partitions[p]; ok {
-		change(&s)
-		d.partitions[p] = s
+	if _, ok := d.agenda.slots[p]; !ok {
+		return
+	}
+	s := d.states[p]
+	if change(&s); s == (replicaState{}) {
+		delete(d.states, p)
+	} else {
+		d.states[p] = s
 	}
 }
 
@@ -254,7 +264,7 @@ func (d *Dir) update(p Replica, change func(*replicaState)) {
 func (d *Dir) Count() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.partitions)
+	return len(d.agenda.slots)
 }
 
 // Fail takes the directory out of service after an error of the disk: whatever

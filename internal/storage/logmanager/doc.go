@@ -6,6 +6,7 @@
 //	err := d.Read()                  // directories, checkpoints, clean-shutdown mark
 //	d.Add(replica)
 //	log, err := d.Reopen(o)          // or d.Forget and d.Create
+//	d.Watch(replica, log)
 //	go d.Background()                // or d.RunChores(now) on the owner's clock
 //	err := d.Truncated(replica, log.Snapshot())
 //	d.Close(epoch)
@@ -28,11 +29,14 @@
 //  4. A full disk leaves the directory online. Any other disk error takes it offline until
 //     the next start.
 //  5. A clean-shutdown mark is written only if every log was opened and closed without error.
+//  6. A job visits a replica after each change of its log or role. It skips the others, unless it
+//     has asked to visit them again.
 //
 // # Files
 //
 //	dir.go                 Dir: its replicas, failure, delayed deletion
 //	replica.go             the Replica interface
+//	agenda.go              which replicas each periodic job has to visit
 //	open.go                opening and creating logs
 //	close.go               clean shutdown
 //	batched_sync.go        syncing the volume instead of many logs; deferred partition.metadata

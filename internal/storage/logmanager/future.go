@@ -239,7 +239,7 @@ func (f *Future) Commit(moved Replica, deleteDelay time.Duration) error {
 		f.target.MoveCleaned(moved, min(cleaned, f.log.SealedEnd()), f.target.Truncations(moved))
 	}
 	f.source.Remove(f.replica)
-	f.target.files.release(tp)
+	f.target.release(tp)
 	return f.source.deleteNamed(tp, logdir.Name(tp), deleteDelay)
 }
 
@@ -247,7 +247,7 @@ func (f *Future) Commit(moved Replica, deleteDelay time.Duration) error {
 func (f *Future) Discard() {
 	f.log.Abandon()
 	f.source.update(f.replica, func(s *replicaState) { s.moving = false })
-	f.target.files.release(f.replica.TopicPartition())
+	f.target.release(f.replica.TopicPartition())
 	f.target.DeleteFuture(f.replica.TopicPartition(), f.name)
 }
 

@@ -25,8 +25,9 @@ type Replica interface {
 	// Flush starts a sync of the offsets below upTo unless they are synced. It returns the
 	// offset below which everything is synced now.
 	Flush(upTo kafka.Offset) kafka.Offset
-	// FlushDue starts a sync if flush.ms has passed since the last one.
-	FlushDue(now time.Time)
+	// FlushDue starts a sync if flush.ms has passed since the last one. It returns when it has to
+	// be called again if the replica does not change, or the zero time.
+	FlushDue(now time.Time) (next time.Time)
 	// Abandon takes the replica offline and closes its files without writing.
 	Abandon()
 	// Stop ends the replica's service and hands over its log, or nil if it has none, with
@@ -44,6 +45,6 @@ func Usable(p Replica, log *commitlog.Log) (usable bool) {
 func (d *Dir) Has(p Replica) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, ok := d.partitions[p]
+	_, ok := d.agenda.slots[p]
 	return ok
 }

@@ -20,6 +20,8 @@ type removal struct {
 	truncations uint64 // when it was planned
 	what        commitlog.Removal
 	rules       []removed
+	// unsettled says that the next check may find more, even if the log does not change.
+	unsettled bool
 }
 
 // removed is what one rule takes.
@@ -50,6 +52,7 @@ func (d *Dir) retain(now time.Time) error {
 				s.startDue = r.what.Start
 			}
 		})
+		d.Revisit(jobLogStarts, r.part)
 	}
 	if err := d.checkpointLogStarts(); err != nil && !vfs.IsFull(err) {
 		return err
@@ -67,18 +70,26 @@ func (d *Dir) retain(now time.Time) error {
 // planRetention finds out what is due, and when, as a timestamp, the next segment
 // will be by its age; 0 if none ever is.
 func (d *Dir) planRetention(now time.Time) (due []removal, next kafka.TimestampMs) {
-	for _, p := range d.List() {
+	for _, p := range d.dueAt(jobRetention, now.UnixMilli()) {
 		r, at, err := d.planRemoval(p, now.UnixMilli())
 		d.retentionFailed(p, r.log, err, now)
+		if err != nil || r.unsettled {
+			d.Revisit(jobRetention, p)
+		}
 		if err != nil {
 			continue
 		}
 		if r.what.Segments > 0 {
 			due = append(due, r)
 		}
-		if at > 0 && (next == 0 || at < next) {
-			next = at
+		if at > 0 {
+			d.revisitAt(jobRetention, p, at)
 		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if next = d.agenda.jobs[jobRetention].nextVisit(); next == never {
+		next = 0
 	}
 	return due, next
 }
@@ -124,7 +135,7 @@ func (d *Dir) planRemoval(p Replica, now kafka.TimestampMs) (out removal, next k
 			return out, next, err
 		}
 	}
-	return removal{}, 0, nil // it changes as fast as it is looked at: the next check will see
+	return removal{unsettled: true}, 0, nil // it changes as fast as it is looked at: the next check will see
 }
 
 // plan applies the rules in Apache's order.
@@ -157,7 +168,12 @@ func (r *removal) plan(snap *commitlog.Snapshot, now kafka.TimestampMs) (next ka
 }
 
 func (r *removal) apply(snap *commitlog.Snapshot, doomed commitlog.Doomed, why func() string) error {
-	what, err := snap.Removable(r.what, doomed)
+	what, err := snap.Removable(r.what, func(s commitlog.SegmentInfo) bool {
+		// The log keeps a segment that a rule dooms while its index is in doubt.
+		due := doomed(s)
+		r.unsettled = r.unsettled || due
+		return due
+	})
 	if err != nil {
 		return err
 	}
@@ -187,6 +203,7 @@ func (d *Dir) carryOut(r removal, now time.Time) error {
 		return err
 	}
 	d.update(p, func(s *replicaState) { s.startDue = 0 })
+	d.Revisit(jobLogStarts, p)
 	d.deleteLater(deletion{files: g, at: now.Add(r.topic.FileDeleteDelay)})
 	for _, x := range r.rules {
 		d.deletedSegments.Add(int64(x.segments))
