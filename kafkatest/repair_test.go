@@ -415,3 +415,36 @@ func TestRepairNeedsNoReadPermission(t *testing.T) {
 	bitFlips[0].apply(t, leader, "a")
 	awaitLogs(t, c, "a", want)
 }
+
+func setPolicy(t *testing.T, cl *kgo.Client, topic, policy string) {
+	t.Helper()
+	altered, err := kadm.NewClient(cl).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "cleanup.policy", Value: &policy}}, topic)
+	must(t, err)
+	must(t, altered[0].Err)
+}
+
+// Without the index, the aborted value would count as the latest of its key.
+func TestCleanerWaitsForTheRepairOfALostTransactionIndex(t *testing.T) {
+	n := Start(t, repairOptions(smallTopic("a", "min.cleanable.dirty.ratio=0"), Config("barnabas.scrub.enable", "false"), Config("log.cleaner.backoff.ms", "20"))...)
+	cl, ctx := newClient(t, n, kgo.TransactionalID("writer"), kgo.ProducerBatchCompression(kgo.NoCompression())), testContext(t)
+	filler := "filler=" + strings.Repeat("x", 700)
+	for _, pair := range []string{"key=first", "key=committed", "key=aborted", filler, filler} {
+		key, value, _ := strings.Cut(pair, "=")
+		must(t, cl.BeginTransaction())
+		must(t, cl.ProduceSync(ctx, &kgo.Record{Topic: "a", Key: []byte(key), Value: []byte(value)}).FirstErr())
+		must(t, cl.EndTransaction(ctx, value != "aborted"))
+	}
+	must(t, n.Stop())
+	paths, _ := partitionFiles(n, "a", ".txnindex")
+	must(t, n.options.memory.Remove(paths[0]))
+	must(t, n.Restart())
+	setPolicy(t, cl, "a", "compact")
+	var left []byte
+	awaitTrue(t, "the log is compacted", func() bool {
+		left = logBytes(n, "a")
+		return metric(t, "barnabas_cleaner_runs_total", n) > 0 && bytes.Equal(left, logBytes(n, "a"))
+	})
+	if !bytes.Contains(left, []byte("committed")) || bytes.Contains(left, []byte("aborted")) {
+		t.Errorf("the log has %q", left)
+	}
+}

@@ -33,6 +33,9 @@ type Config struct {
 	DeleteRetentionMs int64 // delete.retention.ms
 	MaxRecordSize     int   // max.decompressed.message.bytes
 	BufferBytes       int   // of one read (log.cleaner.io.buffer.size)
+	// CheckTxnIndexes, which may be nil, is called before each transactional batch is judged.
+	// An error ends the cleaning. A log whose indexes are all lost shows its transactions only so.
+	CheckTxnIndexes func() error
 }
 
 // Stats is what a cleaning did.
@@ -95,6 +98,15 @@ type cleaning struct {
 	txns   *transactions
 }
 
+// nextBatch returns the next batch of the open segment.
+func (c *cleaning) nextBatch() (h record.Header, entry []byte, err error) {
+	h, entry, err = c.in.next()
+	if err == nil && h.Attributes.IsTransactional() && c.config.CheckTxnIndexes != nil {
+		err = c.config.CheckTxnIndexes()
+	}
+	return h, entry, err
+}
+
 // mapKeys reads the dirty part into the map, as far as it has room, and returns the
 // last offset that the map knows of.
 func (c *cleaning) mapKeys() (latest kafka.Offset, err error) {
@@ -149,7 +161,7 @@ func (c *cleaning) mapSegment(i int, s commitlog.SealedSegment, txns *transactio
 	it.MaxRecordSize = c.config.MaxRecordSize
 	defer it.Close()
 	for latest = before; ; {
-		h, entry, err := c.in.next()
+		h, entry, err := c.nextBatch()
 		if err == io.EOF {
 			return latest, false, nil
 		}
@@ -325,7 +337,7 @@ func (c *cleaning) cleanSegment(i int, s commitlog.SealedSegment, r *commitlog.R
 	defer f.Release()
 	c.in.open(f, &s, 0)
 	for {
-		h, entry, err := c.in.next()
+		h, entry, err := c.nextBatch()
 		if err == io.EOF {
 			return nil
 		}

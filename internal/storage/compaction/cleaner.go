@@ -214,14 +214,17 @@ func (c *Scheduler) cleanOne(keys *cleaner.OffsetMap, broker *config.Broker) boo
 	}
 	topic := next.topic
 	t := &cleaningTarget{c: c, candidate: next}
-	if err := t.checkTxnIndexes(); err != nil {
-		return c.failed(next, err)
+	checkTxnIndexes := sync.OnceValue(t.checkTxnIndexes)
+	if t.Snapshot().HasTxnIndex() {
+		if err := checkTxnIndexes(); err != nil {
+			return c.failed(next, err)
+		}
 	}
 	begun := c.opts.Now()
 	dirty, stats, err := cleaner.Clean(t, next.bounds, cleaner.Config{
 		SegmentBytes: int64(topic.SegmentBytes), IndexBytes: int64(topic.SegmentIndexBytes),
 		DeleteRetentionMs: topic.DeleteRetentionMs, MaxRecordSize: topic.MaxDecompressedMessageBytes,
-		BufferBytes: broker.Cleaner.IOBufferBytes / broker.Cleaner.Threads / 2,
+		BufferBytes: broker.Cleaner.IOBufferBytes / broker.Cleaner.Threads / 2, CheckTxnIndexes: checkTxnIndexes,
 	}, keys, begun.UnixMilli())
 	ended := c.opts.Now()
 	c.note(next.part, stats, ended, ended.Sub(begun), err)

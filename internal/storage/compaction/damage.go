@@ -18,15 +18,13 @@ func (c *Scheduler) Reserve(p logmanager.Replica) (release func(), ok bool) {
 	return func() { c.release(p) }, true
 }
 
-// checkTxnIndexes compares the transaction indexes with the batches before a cleaning. They have
-// no checksum, and a wrong entry would make the cleaner remove committed records for good.
+// checkTxnIndexes compares the transaction indexes with the batches for a cleaning. They have no
+// checksum, and a wrong or missing entry would make the cleaner remove committed records for good.
+// A check that is not whole has not compared all of them, so the cleaning waits for the next.
 func (t *cleaningTarget) checkTxnIndexes() error {
-	if !t.Snapshot().HasTxnIndex() {
-		return nil
-	}
 	var checker commitlog.Checker
 	found, err := checker.Check(t.log, commitlog.CheckOptions{Pace: t.Pace, MaxEpoch: func() kafka.LeaderEpoch { return kafka.NoLeaderEpoch }})
-	if snap := t.Snapshot(); err == nil && (len(found.Indexes) > 0 || len(snap.Damage()) > 0) {
+	if snap := t.Snapshot(); err == nil && (!found.Whole || len(found.Indexes) > 0 || len(snap.Damage()) > 0) {
 		snap.Suspect(kafka.NoOffset)
 		return errCleaningStopped
 	}
