@@ -160,6 +160,27 @@ func TestFailedSyncOfTheVolume(t *testing.T) {
 	})
 }
 
+// noVolumeFS cannot open its volume.
+type noVolumeFS struct{ *vfs.Mem }
+
+func (noVolumeFS) OpenVolume(string) (vfs.Volume, error) { return nil, syscall.EACCES }
+
+func TestShutdownIsCleanWithoutTheVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem(nil)
+		n := newNode(t, map[string]vfs.FS{"/data": noVolumeFS{disk}}).start()
+		n.create("t", manyPartitions)
+		synctest.Wait()
+		n.writeEach()
+		n.close()
+		n = n.restartOn(disk.Crash())
+		defer n.close()
+		if got := n.m.PreviousEpoch(); got != 5 {
+			t.Errorf("previous epoch %d", got)
+		}
+	})
+}
+
 func TestFullResponseDoesNotReadTheRemainingPartitions(t *testing.T) {
 	disk := vfs.NewMem(nil)
 	n := newNode(t, map[string]vfs.FS{"/data": disk}).start()

@@ -41,7 +41,10 @@ func (d *Dir) inSteps(logs int, step func(int) bool) (err error) {
 	}
 	volume, err := vfs.OpenVolume(d.fs, d.path)
 	if err != nil {
-		return err
+		if !errors.Is(err, vfs.ErrUnsupported) {
+			d.log.Warn("cannot open the volume of a log directory; its files are synced one by one", "dir", d.path, "error", err)
+		}
+		return vfs.ErrUnsupported
 	}
 	defer func() { err = errors.Join(err, volume.Close()) }()
 	for i := 0; step(i) && i < commitlog.SyncSteps-1; i++ {
