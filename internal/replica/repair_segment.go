@@ -109,7 +109,7 @@ func (r *repair) segmentRepaired(damage []commitlog.Damage, sources []kafka.Brok
 	if slices.ContainsFunc(damage, func(d commitlog.Damage) bool { return d.EpochOnly }) {
 		r.trustEpochs, r.work.whole = true, true
 	}
-	r.work.found = nil
+	r.work.whole, r.work.found = r.work.whole || r.log.Snapshot().TxnsInDoubt(), nil
 	for i := range damage {
 		reloaded := false
 		err := r.locked(func() (err error) {

@@ -63,6 +63,15 @@ type logCheck struct {
 // history with them. It replaces the damage marks of each segment that it has read. ErrStale
 // says that the log was closed or keeps changing.
 func (c *Checker) Check(l *Log, o CheckOptions) (Findings, error) {
+	doubts := l.txnDoubts.Load()
+	found, err := c.checkLog(l, o)
+	if err == nil && found.Whole {
+		l.settleTxnDoubts(doubts, found.Indexes)
+	}
+	return found, err
+}
+
+func (c *Checker) checkLog(l *Log, o CheckOptions) (Findings, error) {
 	k := logCheck{Checker: c, o: o}
 	end := l.Snapshot().end
 	for from, stale := kafka.Offset(0), 0; from < end; {

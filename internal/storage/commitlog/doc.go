@@ -101,6 +101,7 @@
 //	check_indexes.go    offset, time and transaction index against the batches
 //	check_epochs.go     leader epochs against the batches; rebuilding them
 //	damage.go           marks of damage; keeping it from readers and followers
+//	txn_doubts.go       offsets for which the transaction indexes may be wrong
 //	repair.go           segments written again with batches of another replica
 //	repair_files.go     producer snapshots and partition.metadata written again
 //	scratch.go          reused memory

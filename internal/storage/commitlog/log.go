@@ -20,6 +20,8 @@ type Log struct {
 	broken atomic.Bool
 	// irregularEpochs says that no history describes the epochs of the batches, so they are not compared.
 	irregularEpochs atomic.Bool
+	// txnDoubts are the offsets that readers of committed records are refused; nil: none.
+	txnDoubts atomic.Pointer[[]txnDoubt]
 
 	// The rest is guarded by the owner's lock.
 	env      *Env

@@ -235,6 +235,10 @@ func (s *Snapshot) AbortedTxns(from kafka.Offset, slice Slice, out []AbortedTxn)
 	if err != nil {
 		return out, err
 	}
+	if err := s.txnDoubtIn(from, upTo); err != nil {
+		s.Suspect(kafka.NoOffset)
+		return out, err
+	}
 	return s.abortedFrom(i, from, upTo, out)
 }
 

@@ -208,10 +208,16 @@ func (s *Snapshot) copySegment(r *Replacement, v *view, patches []Patch, pace fu
 	for {
 		pos := in.pos
 		if len(patches) > 0 && patches[0].From == pos {
-			p := &patches[0]
-			got, err := s.copyRange(&p.Damage, p.Source, func(entry []byte, _ *record.Header) error { return r.Append(entry) })
+			p, transactional := &patches[0], false
+			got, err := s.copyRange(&p.Damage, p.Source, func(entry []byte, h *record.Header) error {
+				transactional = transactional || h.Attributes.IsTransactional()
+				return r.Append(entry)
+			})
 			if err != nil {
 				return err
+			}
+			if transactional {
+				r.repairedTxns = append(r.repairedTxns, p.Damage)
 			}
 			if s.NeedsSource(&p.Damage) && got != p.Copy {
 				return fmt.Errorf("%w: it changed during the repair", ErrBadCopy)

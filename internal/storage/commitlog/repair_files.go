@@ -83,7 +83,7 @@ func (l *Log) PutSnapshot(r RebuiltSnapshot) (written bool, err error) {
 // ReloadProducers builds the producer state again after batches from an offset on were repaired,
 // if Open or a truncation may have read it from their damaged bytes. It reports whether it did.
 func (l *Log) ReloadProducers(d *Damage, now kafka.TimestampMs) (bool, error) {
-	if d.LastLost < l.replayedFrom || d.FirstLost >= l.replayedTo || d.EpochOnly {
+	if !l.wasReplayed(d) {
 		return false, nil
 	}
 	if err := l.change(); err != nil {

@@ -30,6 +30,8 @@ type Replacement struct {
 	old     []*segment
 	end     kafka.Offset // where the last of them ends
 	outputs []*output
+	// repairedTxns are the damaged ranges that it fills with transactional batches.
+	repairedTxns []Damage
 }
 
 // output is one of the new segments.

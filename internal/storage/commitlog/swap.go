@@ -57,6 +57,11 @@ func (l *Log) EndSwap(r *Replacement) (g Garbage, err error) {
 		return g, ErrStale
 	}
 	l.swap = nil
+	for i := range r.repairedTxns {
+		if d := &r.repairedTxns[i]; l.wasReplayed(d) {
+			l.doubtTxns(d.FirstLost, d.LastLost)
+		}
+	}
 	l.showSwapped(r)
 	if err := l.endSwap(r, &g); err != nil {
 		return g, l.fail(err)
