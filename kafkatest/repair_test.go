@@ -348,29 +348,45 @@ func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
 	}
 }
 
-// Node 1 has the old value of a key whose tombstone is damaged, and the others have dropped both.
+// Node 1 has not compacted, and the others have dropped a key with its tombstone. The key must not
+// come back, whichever replica is damaged and whatever the policy is by now.
 func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
-	c := StartCluster(t, 3, repairOptions(
-		smallTopic("a", "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0"),
-		Config("log.cleaner.backoff.ms", "20"), NodeConfig(1, "log.cleaner.backoff.ms", "3600000"))...)
-	cl, written := clusterClient(t, c, kgo.DefaultProduceTopic("a"), kgo.ProducerBatchCompression(kgo.NoCompression())), 0
-	write := func(key string, value []byte) {
-		must(t, cl.ProduceSync(testContext(t), &kgo.Record{Key: []byte(key), Value: value}).FirstErr())
+	cases := []struct {
+		topic, policy, text string
+		damaged             int
+	}{{"a", "compact", "deleted", 1}, {"b", "delete", "deleted", 1}, {"c", "delete", "kept", 2}}
+	options := repairOptions(Config("log.cleaner.backoff.ms", "20"), NodeConfig(1, "log.cleaner.backoff.ms", "3600000"))
+	for _, x := range cases {
+		options = append(options, smallTopic(x.topic, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0"))
 	}
-	write("deleted", []byte("old"))
-	write("kept", []byte("for ever"))
-	write("deleted", nil)
-	has := func(id int, text string) bool { return bytes.Contains(logBytes(c.Node(id), "a"), []byte(text)) }
-	awaitTrue(t, "the key is compacted away", func() bool {
-		write("filler", bytes.Repeat([]byte{'x'}, 300))
-		written++
-		return written > 5 && !has(2, "deleted") && !has(3, "deleted")
-	})
-	at := bytes.LastIndex(logBytes(c.Node(1), "a"), []byte("deleted"))
-	bitFlip{suffix: ".log", at: at, mask: 1}.apply(t, c.Node(1), "a")
-	awaitTrue(t, "the log is repaired", func() bool { return metric(t, `barnabas_log_repairs_total{kind="segment`, c.Node(1)) == 1 })
-	if has(1, "eleted") || !has(1, "for ever") {
-		t.Errorf("node 1 has %q", logBytes(c.Node(1), "a"))
+	c := StartCluster(t, 3, options...)
+	cl := clusterClient(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for _, x := range cases {
+		written := 0
+		write := func(key string, value []byte) {
+			must(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: x.topic, Key: []byte(key), Value: value}).FirstErr())
+		}
+		write("deleted", []byte("old"))
+		write("kept", []byte("for ever"))
+		write("deleted", nil)
+		has := func(id int, text string) bool { return bytes.Contains(logBytes(c.Node(id), x.topic), []byte(text)) }
+		awaitTrue(t, "the key is compacted away", func() bool {
+			write("filler", bytes.Repeat([]byte{'x'}, 300))
+			written++
+			return written > 5 && !has(2, "deleted") && !has(3, "deleted")
+		})
+		n := c.Node(x.damaged)
+		setPolicy(t, cl, x.topic, x.policy)
+		if x.damaged == 2 {
+			must(t, c.Node(3).Stop()) // which leaves the copy that was not compacted
+			must(t, n.Restart())      // which ends a cleaning that is under way
+		}
+		repairs := metric(t, `barnabas_log_repairs_total{kind="segment`, n)
+		bitFlip{suffix: ".log", at: bytes.LastIndex(logBytes(n, x.topic), []byte(x.text)), mask: 1}.apply(t, n, x.topic)
+		awaitTrue(t, x.topic+" is repaired", func() bool { return metric(t, `barnabas_log_repairs_total{kind="segment`, n) == repairs+1 })
+		if got := logBytes(n, x.topic); bytes.Count(got, []byte("eleted"))%2 != 0 || x.damaged == 1 && has(1, "eleted") || !has(x.damaged, "for ever") {
+			t.Errorf("topic %s: node %d has %q", x.topic, x.damaged, got)
+		}
 	}
 }
 

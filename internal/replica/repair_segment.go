@@ -52,7 +52,7 @@ func (r *repair) repairSegment(damage []commitlog.Damage, peers peerReplicas) er
 	return r.segmentRepaired(damage, sources)
 }
 
-// findCopy looks for a replica with a good copy of a range. exact is false if the log is compacted
+// findCopy looks for a replica with a good copy of a range. exact is false if the log was compacted
 // and the only good copies were compacted to another degree.
 func (r *repair) findCopy(d commitlog.Damage, peers peerReplicas) (_ commitlog.Patch, from *peerReplica, exact bool, _ error) {
 	snap, patch := r.log.Snapshot(), commitlog.Patch{Damage: d}
@@ -62,7 +62,7 @@ func (r *repair) findCopy(d commitlog.Damage, peers peerReplicas) (_ commitlog.P
 	if len(peers) == 0 {
 		return patch, nil, false, errNoOtherReplica
 	}
-	_, topic := r.replica.Log()
+	compacted := r.wasCompacted(d.FirstLost)
 	var usable []*peerReplica
 	var reasons []error
 	for _, peer := range peers {
@@ -70,10 +70,10 @@ func (r *repair) findCopy(d commitlog.Damage, peers peerReplicas) (_ commitlog.P
 		switch {
 		case err != nil:
 			reasons = append(reasons, fmt.Errorf("broker %d: %w", peer.id, err))
-		case c.SameSize || c.Gapless && !topic.Compact:
+		case c.SameSize || c.Gapless && !compacted:
 			patch.Source, patch.Copy = peer, c
 			return patch, peer, true, nil
-		case topic.Compact:
+		case compacted || snap.SourceShowsCompaction(&d, peer):
 			usable = append(usable, peer)
 		default:
 			reasons = append(reasons, fmt.Errorf("broker %d lacks some of them", peer.id))
@@ -85,6 +85,13 @@ func (r *repair) findCopy(d commitlog.Damage, peers peerReplicas) (_ commitlog.P
 	// Another one each time, in case one has damage elsewhere in its log.
 	r.refills++
 	return patch, usable[(r.refills-1)%len(usable)], false, nil
+}
+
+// wasCompacted reports whether compaction may have removed local records at or above an offset.
+func (r *repair) wasCompacted(from kafka.Offset) bool {
+	_, topic := r.replica.Log()
+	cleaned, _ := r.replica.dir.CleanedOffset(r.p.id.TopicPartition())
+	return topic.Compact || cleaned > from || r.log.Snapshot().ShowsCompaction(from)
 }
 
 // replaceCompacted replaces all records of a compacted log by those of one replica.

@@ -47,7 +47,7 @@ func (l *Log) appendFollower(epoch kafka.LeaderEpoch, now kafka.TimestampMs, raw
 		return done, err
 	}
 	if leaderHigh != nil {
-		if err := l.screen(r, *leaderHigh); err != nil {
+		if err := l.screen(r, epoch, *leaderHigh); err != nil {
 			return done, err
 		}
 	}

@@ -177,6 +177,9 @@ func (k *logCheck) scan(v *view, visit func(int64, *record.Header, *record.EndTx
 	verify.limit, verify.buf = v.end(), k.buf[:0]
 	damage, err := verify.checkAll(visit)
 	k.buf = verify.buf
+	if err == nil {
+		v.segment.compacted.Store(verify.signs.any())
+	}
 	for i := range damage {
 		if in.unreadable != nil {
 			damage[i].Unreadable = true

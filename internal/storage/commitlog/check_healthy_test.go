@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -34,9 +35,36 @@ func TestRecoveryKeepsALastBatchAfterAGapOfCompaction(t *testing.T) {
 // A leader that has lost its checkpoint cannot raise the high watermark below min.insync.replicas,
 // so a follower that waited for it would never join.
 func TestFollowerCopiesAGapOfCompactionAboveTheHighWatermark(t *testing.T) {
-	fx := newFixture(t, compacted)
-	if done, err := fx.log.AppendFetched(0, fx.now, fetched(fx, 99, 0), 0); err != nil || done.Last != 99 {
-		t.Errorf("appended %+v, %v", done, err)
+	for _, fx := range []*fixture{newFixture(t, compacted), newFixture(t)} { // it is compacted, or it was
+		for _, o := range []kafka.Offset{50, 99} {
+			if done, err := fx.log.AppendFetched(1, fx.now, fetched(fx, o, 0), fx.log.LogEnd()); err != nil || done.Last != o {
+				t.Errorf("appended %+v, %v", done, err)
+			}
+		}
+		_, err := fx.log.AppendFetched(1, fx.now, fetched(fx, 100, 1), 100)
+		must(t, err)
+		if _, err := fx.log.AppendFetched(1, fx.now, fetched(fx, 105, 1), 102); !errors.Is(err, ErrDamaged) {
+			t.Errorf("a gap that the leader cannot have compacted: %v", err)
+		}
+	}
+}
+
+func TestRecoveryKeepsALastBatchOfALogThatWasCompacted(t *testing.T) {
+	for _, roll := range []bool{false, true} {
+		fx := newFixture(t)
+		_, err := fx.log.AppendFollower(0, fx.now, slices.Concat(fetched(fx, 0, 0), fetched(fx, 50, 0)))
+		must(t, err)
+		if roll {
+			must(t, fx.log.Roll(fx.now))
+		}
+		_, err = fx.log.AppendFollower(0, fx.now, fetched(fx, 99, 0))
+		must(t, err)
+		fx.log.Abandon()
+		fx.open(Options{Replicated: true, Adjoining: true, AdjoiningFrom: 1, RecoveryPoint: 1})
+		if end := fx.log.LogEnd(); end != 100 {
+			t.Errorf("roll %v: the log ends at %d, cuts %+v", roll, end, fx.report.Cuts)
+		}
+		expectHealthy(t, fx.log)
 	}
 }
 

@@ -225,7 +225,7 @@ func (s *Snapshot) understatesAge(v *view, i int) bool {
 // screen guards a follower against wrong base offsets and leader epochs in r.headers, which the
 // CRC does not cover. Only the next batch shows that one is wrong. So a last batch that follows a
 // gap or has a new epoch is left for the next fetch, in which it comes first.
-func (l *Log) screen(r *run, leaderHigh kafka.Offset) error {
+func (l *Log) screen(r *run, current kafka.LeaderEpoch, leaderHigh kafka.Offset) error {
 	all := r.headers
 	n := len(all)
 	before := kafka.NoLeaderEpoch
@@ -244,8 +244,8 @@ func (l *Log) screen(r *run, leaderHigh kafka.Offset) error {
 	case last.Magic < record.MagicV2:
 	case n > 1 && (last.BaseOffset != all[n-2].NextOffset() || last.LeaderEpoch != all[n-2].LeaderEpoch):
 		r.headers = all[:n-1]
-	case n == 1 && leaderHigh >= l.end && last.BaseOffset > leaderHigh && !l.config.Load().Compacted:
-		// Earlier compaction has left gaps only below the high watermark. A compacted log is exempt:
+	case n == 1 && leaderHigh >= l.end && last.BaseOffset > leaderHigh && last.LeaderEpoch == current && before == current:
+		// Compaction leaves gaps only below the high watermark. That proves nothing of earlier epochs:
 		// a restarted leader's high watermark is that of a checkpoint, and may need this follower to rise.
 		return fmt.Errorf("%w on the leader: a gap from offset %d to %d above its high watermark", ErrDamaged, l.end, last.BaseOffset)
 	}

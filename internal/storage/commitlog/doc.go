@@ -100,6 +100,7 @@
 //	check_segment.go    the damaged ranges of one segment file
 //	check_indexes.go    offset, time and transaction index against the batches
 //	check_epochs.go     leader epochs against the batches; rebuilding them
+//	compaction_signs.go what batches show of an earlier compaction
 //	damage.go           marks of damage; keeping it from readers and followers
 //	txn_doubts.go       offsets for which the transaction indexes may be wrong
 //	repair.go           segments written again with batches of another replica

@@ -96,7 +96,7 @@ type Options struct {
 
 	// Replicated says that other replicas have the log's records. Recovery then cuts off a last
 	// batch above the recovery point that follows a gap, since its base offset may be damaged,
-	// unless the log is compacted.
+	// unless the log is compacted or the scanned batches show that it was.
 	Replicated bool
 
 	// Progress, which may be nil, is called as recovery advances.

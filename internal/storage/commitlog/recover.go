@@ -144,13 +144,14 @@ func (ld *loader) recoverSegment(i int) (*Cut, error) {
 	defer f.Release()
 	r := recovered{act: ld.emptyActive(s.base, ld.o.Now)}
 	v := newVerifier(f, s.base, s.size)
-	v.gapless = ld.o.Gapless && !ld.o.Clean
+	v.gapless, v.signs = ld.o.Gapless && !ld.o.Clean, ld.signs
 	if i+1 < len(ld.segments) {
 		v.limit = ld.segments[i+1].base
 	} else if ld.o.Replicated && !ld.o.Config.Compacted && (!ld.o.Clean || ld.o.RecoveryPoint > 0) {
 		v.noGapFrom = ld.o.RecoveryPoint
 	}
 	cut, err := ld.scan(i, v, &r)
+	ld.signs = v.signs
 	if err == nil && cut == nil && (v.gapless || ld.o.Adjoining && !ld.o.Clean) {
 		cut, err = ld.gapBehind(i, v)
 	}

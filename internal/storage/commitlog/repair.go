@@ -28,7 +28,7 @@ type Copy struct {
 	// SameSize says that its batches are as large as the damaged range. Compaction only removes
 	// records, so it has removed the same ones on both replicas.
 	SameSize bool
-	// Gapless says that it has every offset of the range from the log start on.
+	// Gapless says that it has every record of the range from the log start on.
 	Gapless bool
 	// Confirms says that the batch of a range that is EpochOnly has the same epoch there.
 	Confirms bool
@@ -67,7 +67,7 @@ func (s *Snapshot) copyRange(d *Damage, src Source, take func([]byte, *record.He
 			if err := take(raw[:h.Size], h); err != nil {
 				return c, err
 			}
-			c.Gapless = c.Gapless && (h.BaseOffset <= next || h.Magic < record.MagicV2)
+			c.Gapless = c.Gapless && (h.BaseOffset <= next || h.Magic < record.MagicV2) && !isRewritten(h)
 			c.Confirms = d.EpochOnly && h.LeaderEpoch == d.epoch
 			size, raw, next, least = size+int64(h.Size), raw[h.Size:], h.NextOffset(), h.NextOffset()
 		}

@@ -54,6 +54,9 @@ type segment struct {
 	maxTimestampOffset        atomic.Int64
 	hasTxnIndex               atomic.Bool
 
+	// compacted says that the last check saw the effects of compaction in the segment.
+	compacted atomic.Bool
+
 	// firstTimestamp is that of the first batch, noTimestampYet: not read yet.
 	firstTimestamp atomic.Int64
 	// modified is when the records were appended, as the file says; 0: ask the file.

@@ -38,11 +38,15 @@ type verifier struct {
 	gapless bool
 	// limit is the base offset of the next segment, or -1.
 	limit kafka.Offset
-	// noGapFrom refuses a gap before the last batch if that batch reaches this offset; -1: never.
+	// noGapFrom refuses a gap before the last batch if that batch reaches this offset, unless
+	// the batches show that the log was compacted; -1: never.
 	noGapFrom kafka.Offset
 	pos       int64
 	size      int64 // of the file
 	next      kafka.Offset
+
+	signs   compactionSigns
+	goodEnd int64 // the position after the last good batch
 
 	buf   []byte
 	start int64 // file position of buf[0]
@@ -103,8 +107,12 @@ func (v *verifier) batch() (h record.Header, marker *record.EndTxnMarker, err er
 			return h, nil, &badBytes{pos: v.pos, size: h.Size, reason: err.Error()}
 		}
 	}
+	if v.pos != v.goodEnd {
+		v.next = h.BaseOffset // the offsets before it are those of the bad bytes
+	}
+	v.signs.visit(&h, v.next)
 	v.pos += int64(h.Size)
-	v.next = h.NextOffset()
+	v.next, v.goodEnd = h.NextOffset(), v.pos
 	return h, marker, nil
 }
 
