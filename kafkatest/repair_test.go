@@ -2,6 +2,7 @@ package kafkatest
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -259,6 +260,41 @@ func TestFlippedBitsAreRepairedAfterAStart(t *testing.T) {
 			awaitLogs(t, c, topic, want[topic])
 		}
 		awaitFullISR(t, c, topics...)
+	}
+	expectCommitted(t, c, topics, committed)
+}
+
+// The indexes of the first topic still name the lost batches. For the others only a replica can.
+func TestLostBatchesOfASealedSegmentAreRepaired(t *testing.T) {
+	topics := []string{"tail", "tail-and-index", "segment"}
+	options := repairOptions()
+	for _, topic := range topics {
+		options = append(options, Topic(topic, 1, "internal.segment.bytes=400"))
+	}
+	c := StartCluster(t, 3, options...)
+	committed := writeTransactions(t, c, topics)
+	n, want := c.Node(1), map[string][]byte{}
+	for _, topic := range topics {
+		want[topic] = logBytes(c.Node(c.Leader(topic, 0)), topic)
+		awaitLogs(t, c, topic, want[topic])
+	}
+	must(t, n.Stop())
+	for _, topic := range topics {
+		paths, contents := partitionFiles(n, topic, ".log")
+		second, firstBatch := strings.TrimSuffix(paths[1], ".log"), 12+binary.BigEndian.Uint32(contents[1][8:])
+		must(t, vfs.WriteFile(n.options.memory, paths[1], contents[1][:firstBatch]))
+		switch topic {
+		case "tail-and-index":
+			must(t, n.options.memory.Remove(second+".index"))
+		case "segment":
+			must(t, n.options.memory.Remove(paths[1]))
+		}
+	}
+	must(t, n.Restart())
+	for _, topic := range topics {
+		awaitLogs(t, c, topic, want[topic])
+		aborted := func(n *Node) []byte { _, all := partitionFiles(n, topic, ".txnindex"); return slices.Concat(all...) }
+		awaitTrue(t, topic+" has its transaction index", func() bool { return bytes.Equal(aborted(n), aborted(c.Node(2))) })
 	}
 	expectCommitted(t, c, topics, committed)
 }

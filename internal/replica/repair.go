@@ -32,6 +32,8 @@ var (
 	// errRepairWaits asks for another attempt soon, without a backoff.
 	errRepairWaits = errors.New("the repair waits")
 	errLogBusy     = errors.New("the log is being compacted")
+	// errGapsOpen asks for another attempt after a backoff. No damage is known, so it is not logged.
+	errGapsOpen = errors.New("a replica could not be asked about a gap")
 )
 
 // repair is one attempt of a job on one open log.
@@ -75,7 +77,7 @@ func (m *Manager) runRepair(j *repairJob) {
 // failed takes the directory offline for an error of the disk, and otherwise alerts once.
 func (r *repair) failed(err error) {
 	tp := r.p.id.TopicPartition()
-	if log, _ := r.replica.Log(); log != r.log || r.m.stopping() || errors.Is(err, commitlog.ErrStale) {
+	if log, _ := r.replica.Log(); log != r.log || r.m.stopping() || errors.Is(err, commitlog.ErrStale) || errors.Is(err, errGapsOpen) {
 		return
 	}
 	if isDiskError(err) && !vfs.IsFull(err) || !logmanager.Usable(r.replica, r.log) {
@@ -93,6 +95,7 @@ func (r *repair) attempt() error {
 	if err := r.checkSuspects(); err != nil {
 		return err
 	}
+	r.checkGaps()
 	for checks := 0; ; checks++ {
 		if err := r.repairBatches(); err != nil {
 			return err
@@ -122,10 +125,41 @@ func (r *repair) attempt() error {
 	if err := r.rebuildIndexes(); err != nil {
 		return err
 	}
-	if err := r.rebuildSnapshots(); err != nil || !r.work.whole {
+	switch err := r.rebuildSnapshots(); {
+	case err != nil:
 		return err
+	case r.work.whole:
+		return errRepairWaits
+	case len(r.work.gaps) > 0 && r.backoff < maxRepairBackoff: // after that, the next pass asks again
+		return errGapsOpen
 	}
-	return errRepairWaits
+	return nil
+}
+
+// checkGaps marks the gaps between segments for which another replica has every record. It keeps
+// those about which a replica could not be asked.
+func (r *repair) checkGaps() {
+	if len(r.work.gaps) == 0 {
+		return
+	}
+	peers := r.m.peersOf(r.p, r.pace)
+	defer peers.close()
+	r.work.gaps = slices.DeleteFunc(r.work.gaps, func(gap commitlog.Damage) (settled bool) {
+		snap := r.log.Snapshot()
+		if !snap.NeedsSource(&gap) || r.wasCompacted(gap.FirstLost) {
+			return true
+		}
+		settled = true
+		for _, peer := range peers {
+			c, err := snap.TryCopy(&gap, peer)
+			if err == nil && c.Gapless {
+				snap.MarkMissing(gap)
+				return true
+			}
+			settled = settled && err == nil
+		}
+		return settled
+	})
 }
 
 // readError hides that an error is the disk's. A check that cannot read does not take the

@@ -71,6 +71,7 @@ type repairWork struct {
 	whole     bool                // check the whole log
 	found     *commitlog.Findings // rebuild these files
 	snapshots bool                // rebuild damaged producer snapshots
+	gaps      []commitlog.Damage  // ask the other replicas for these offsets
 }
 
 // maxSuspects is how many offsets of one log wait for a check. A read that fails asks again.
@@ -164,6 +165,9 @@ func (q *repairQueue) next(now time.Time) (first *repairJob, wait time.Duration)
 	w.whole, w.snapshots = w.whole || asked.whole, w.snapshots || asked.snapshots
 	if asked.found != nil {
 		w.found = asked.found
+	}
+	if asked.gaps != nil {
+		w.gaps = asked.gaps
 	}
 	return first, 0
 }

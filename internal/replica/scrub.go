@@ -113,6 +113,9 @@ func (m *Manager) scrub(s storedReplica, log *commitlog.Log, checker *commitlog.
 	if found.BadEpochs || len(found.Indexes) > 0 {
 		m.repairs.request(p, func(w *repairWork) { w.found = &found })
 	}
+	if len(found.Gaps) > 0 {
+		m.repairs.request(p, func(w *repairWork) { w.gaps = found.Gaps })
+	}
 	for _, o := range snapshots {
 		if damaged, err := log.Snapshot().SnapshotDamaged(o); err != nil {
 			return err

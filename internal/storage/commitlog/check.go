@@ -36,6 +36,9 @@ type Findings struct {
 	// Whole says that the check saw every batch from the first segment on, and all were good.
 	// Only then can the transaction indexes and the history be rebuilt from it.
 	Whole bool
+	// Gaps are offsets between two segments that a log without signs of compaction lacks. Only
+	// another replica can show that they were lost (Snapshot.MarkMissing).
+	Gaps []Damage
 
 	history epochHistory
 	last    *segment
@@ -67,6 +70,9 @@ func (c *Checker) Check(l *Log, o CheckOptions) (Findings, error) {
 	found, err := c.checkLog(l, o)
 	if err == nil && found.Whole {
 		l.settleTxnDoubts(doubts, found.Indexes)
+	}
+	if l.config.Load().Compacted || l.Snapshot().ShowsCompaction(0) {
+		found.Gaps = nil
 	}
 	return found, err
 }
@@ -133,13 +139,24 @@ func (k *logCheck) segment(s *Snapshot, i int) error {
 	if err := v.check(err); err != nil {
 		return err
 	}
+	if gap, ok := s.tailGap(&v, epochs.next, damage); ok {
+		if indexes.namesBatchIn(&gap) || slices.Contains(v.segment.marks(), gap) {
+			damage = append(damage, gap)
+		} else if !slices.Contains(k.out.Gaps, gap) {
+			k.out.Gaps = append(k.out.Gaps, gap)
+		}
+	}
 	epochs.finish(k.o.MaxEpoch())
 	k.epoch = epochs.last.epoch
 	damage = append(damage, epochs.damage...)
 	slices.SortFunc(damage, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
 	k.out.BadEpochs = k.out.BadEpochs || epochs.badHistory
 	k.out.last, k.out.end = v.segment, v.end()
-	v.segment.setDamage(damage, v.size)
+	checked := v.size
+	if v.sealed {
+		checked++ // a gap at its end too
+	}
+	v.segment.setDamage(damage, checked)
 	if len(damage) > 0 {
 		k.out.Whole = false
 		if k.o.Damaged != nil {

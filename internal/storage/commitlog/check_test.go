@@ -26,7 +26,7 @@ func expectHealthy(t tb, l *Log) {
 	f, err := new(Checker).Check(l, checkOptions(kafka.NoLeaderEpoch))
 	must(t, err)
 	s := l.Snapshot()
-	if len(f.Indexes) > 0 || f.BadEpochs || len(s.Damage()) > 0 {
+	if len(f.Indexes) > 0 || f.BadEpochs || len(s.Damage()) > 0 || s.TxnsInDoubt() {
 		t.Fatalf("findings in a healthy log: %+v, damage %+v", f, s.Damage())
 	}
 	for _, o := range l.SnapshotOffsets() {

@@ -82,6 +82,9 @@ func (s *Snapshot) firstIntact(v *view, f io.ReaderAt, r *ReadRequest) (at place
 		if isBadEntry(err) || err == nil && (!found || at.base > r.From) {
 			at, found, err = v.seekChecked(f, 0, r.From)
 		}
+		if err == nil && !found && v.sealed {
+			err = v.checkTail(r.From)
+		}
 	}
 	if !found || !r.CheckEpoch || at.legacy {
 		return at, found, err
@@ -102,7 +105,7 @@ func (v *view) seekBetween(f io.ReaderAt, marks []Damage, target kafka.Offset) (
 	var from int64
 	for i := range marks {
 		d := &marks[i]
-		if max(target, v.segment.base) < d.FirstLost || d.From >= v.size {
+		if max(target, v.segment.base) < d.FirstLost || d.From >= v.size && !v.sealed {
 			v.size = min(v.size, d.From)
 			break
 		}

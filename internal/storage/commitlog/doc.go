@@ -99,6 +99,7 @@
 //	check.go            a check of a log that is in use
 //	check_segment.go    the damaged ranges of one segment file
 //	check_indexes.go    offset, time and transaction index against the batches
+//	check_tail.go       batches that are missing between two segments
 //	check_epochs.go     leader epochs against the batches; rebuilding them
 //	compaction_signs.go what batches show of an earlier compaction
 //	damage.go           marks of damage; keeping it from readers and followers

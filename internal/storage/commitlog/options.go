@@ -157,6 +157,8 @@ type Damage struct {
 	Unreadable bool
 	// EpochOnly says that the range is one intact batch whose leader epoch is in doubt.
 	EpochOnly bool
+	// Missing says that the range has no bytes: the file ends before its batches.
+	Missing bool
 
 	epoch kafka.LeaderEpoch // of that batch
 	crc   uint32

@@ -152,6 +152,9 @@ func (ld *loader) recoverSegment(i int) (*Cut, error) {
 	}
 	cut, err := ld.scan(i, v, &r)
 	ld.signs = v.signs
+	if v.next < v.limit {
+		ld.noteReplayed(v.next, v.limit) // batches may be missing there
+	}
 	if err == nil && cut == nil && (v.gapless || ld.o.Adjoining && !ld.o.Clean) {
 		cut, err = ld.gapBehind(i, v)
 	}

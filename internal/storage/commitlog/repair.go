@@ -72,7 +72,7 @@ func (s *Snapshot) copyRange(d *Damage, src Source, take func([]byte, *record.He
 			size, raw, next, least = size+int64(h.Size), raw[h.Size:], h.NextOffset(), h.NextOffset()
 		}
 	}
-	c.SameSize = size == d.To-d.From
+	c.SameSize = size == d.To-d.From && !d.Missing
 	return c, nil
 }
 

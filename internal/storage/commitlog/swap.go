@@ -58,7 +58,9 @@ func (l *Log) EndSwap(r *Replacement) (g Garbage, err error) {
 	}
 	l.swap = nil
 	for i := range r.repairedTxns {
-		if d := &r.repairedTxns[i]; l.wasReplayed(d) {
+		if d := &r.repairedTxns[i]; d.Missing {
+			l.doubtTxns(0, d.LastLost) // the index entries of their markers may have gone with them
+		} else if l.wasReplayed(d) {
 			l.doubtTxns(d.FirstLost, d.LastLost)
 		}
 	}
