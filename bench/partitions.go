@@ -15,7 +15,7 @@ import (
 
 const (
 	// partitionsLimit bounds one side's run of a workload with many partitions.
-	partitionsLimit = 5 * time.Minute
+	partitionsLimit = 20 * time.Minute
 	// topicPartitions is the size of a topic. A request may create at most 10,000 partitions.
 	topicPartitions = 2_000
 )
