@@ -7,11 +7,27 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/kafka"
 )
+
+// Rebalance is a rebalance as the coordinator reports it.
+type Rebalance struct {
+	Began       time.Time `json:"began"`
+	TookSeconds float64   `json:"tookSeconds"`
+	Cause       string    `json:"cause"`
+	Member      string    `json:"member"`
+	Client      string    `json:"client"`
+	Reason      string    `json:"reason"`
+	Lost        []string  `json:"lost"`
+	LostCount   int       `json:"lostCount"`
+	Generation  int32     `json:"generation"`
+	Members     int       `json:"members"`
+	Outcome     string    `json:"outcome"`
+}
 
 // Group asks the group's coordinator. It is derived from the metadata, because
 // FindCoordinator would create __consumer_offsets in a cluster that has no groups.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 
 	"barnabas/client"
 	"barnabas/internal/adminops/whyclient"
@@ -13,26 +12,11 @@ import (
 
 // Why holds a group's recent rebalances, newest first.
 type Why struct {
-	Rebalances []Rebalance `json:"rebalances"`
+	Rebalances []whyclient.Rebalance `json:"rebalances"`
 	// Stuck lists the partitions whose committed offset the coordinator has seen stand still.
 	Stuck []StuckPartition `json:"stuck"`
 	// Unavailable says why the coordinator gave no report.
 	Unavailable string `json:"unavailable"`
-}
-
-// Rebalance is a rebalance as the coordinator reports it.
-type Rebalance struct {
-	Began       time.Time `json:"began"`
-	TookSeconds float64   `json:"tookSeconds"`
-	Cause       string    `json:"cause"`
-	Member      string    `json:"member"`
-	Client      string    `json:"client"`
-	Reason      string    `json:"reason"`
-	Lost        []string  `json:"lost"`
-	LostCount   int       `json:"lostCount"`
-	Generation  int32     `json:"generation"`
-	Members     int       `json:"members"`
-	Outcome     string    `json:"outcome"`
 }
 
 // StuckPartition is a partition as the coordinator reports it.
@@ -49,7 +33,7 @@ func why(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := Why{Rebalances: []Rebalance{}, Stuck: []StuckPartition{}}
+	out := Why{Rebalances: []whyclient.Rebalance{}, Stuck: []StuckPartition{}}
 	if d.Coordinator < 0 {
 		out.Unavailable = "Only classic and consumer groups have a history of rebalances."
 		return out, nil
@@ -62,8 +46,8 @@ func why(r *backend.Request) (any, error) {
 	defer cancel()
 	page, err := whyclient.New(ctx, r.Conn, whyclient.ConsoleAccess(r.AdminTLS, r.AdminAuthorization)).GroupAt(d.Coordinator, d.GroupID)
 	var report struct {
-		Rebalances []Rebalance      `json:"rebalances"`
-		Partitions []StuckPartition `json:"partitions"`
+		Rebalances []whyclient.Rebalance `json:"rebalances"`
+		Partitions []StuckPartition      `json:"partitions"`
 	}
 	if err == nil {
 		err = json.Unmarshal(page, &report)

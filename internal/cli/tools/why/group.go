@@ -12,22 +12,10 @@ import (
 
 // GroupReport is what became of a group lately.
 type GroupReport struct {
-	Group      string `json:"group"`
-	State      string `json:"state"`
-	Members    int    `json:"members"`
-	Rebalances []struct {
-		Began       time.Time `json:"began"`
-		TookSeconds float64   `json:"tookSeconds"`
-		Cause       string    `json:"cause"`
-		Member      string    `json:"member"`
-		Client      string    `json:"client"`
-		Reason      string    `json:"reason"`
-		Lost        []string  `json:"lost"`
-		LostCount   int       `json:"lostCount"`
-		Generation  int32     `json:"generation"`
-		Members     int       `json:"members"`
-		Outcome     string    `json:"outcome"`
-	} `json:"rebalances"`
+	Group      string                `json:"group"`
+	State      string                `json:"state"`
+	Members    int                   `json:"members"`
+	Rebalances []whyclient.Rebalance `json:"rebalances"`
 	Partitions []struct {
 		Topic         string  `json:"topic"`
 		Partition     int32   `json:"partition"`
