@@ -193,6 +193,10 @@ func (b *Broker) serve(c *server.Conn, run []*server.Request, delay time.Duratio
 		return
 	}
 	for _, r := range run {
+		if r.Header.Key == int16(kmsg.Fetch) { // called directly, so that the call stays on the stack
+			b.fetch(&call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors, delay: delay})
+			continue
+		}
 		b.functions[r.Header.Key](b, &call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors, delay: delay})
 	}
 }

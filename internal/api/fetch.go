@@ -1,13 +1,13 @@
 package api
 
 import (
+	"slices"
 	"sync"
 
 	"barnabas/internal/kafka"
 	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -19,7 +19,8 @@ type fetchCall struct {
 	call call
 	// follower is set if a replica fetches, which has CLUSTER_ACTION.
 	follower bool
-	meter    quota.Meter // of a consumer with a quota
+	meter    quota.Meter     // of a consumer with a quota
+	records  [8]server.Piece // scratch
 }
 
 var fetchCalls = sync.Pool{New: func() any { return new(fetchCall) }}
@@ -97,19 +98,32 @@ func (f *fetchCall) Fetched(_ *replica.Fetch, a *replica.FetchAnswer) {
 	if f.meter.Limited() || f.call.delay > 0 {
 		a.Response.ThrottleMillis = f.meterResponse(a)
 	}
-	f.b.errors.count(request.Header.Key, &a.Response)
-	var records []server.Piece
-	if len(a.Records) > 0 {
-		records = make([]server.Piece, len(a.Records))
-		for i, s := range a.Records {
-			records[i] = server.Piece{File: s.File, Off: s.Position, N: s.Length}
-		}
+	f.countErrors(&a.Response)
+	records := slices.Grow(f.records[:0], len(a.Records))
+	for i := range a.Records {
+		s := &a.Records[i]
+		records = append(records, server.Piece{File: s.File, Off: s.Position, N: s.Length})
 	}
-	pieces := wire.FetchPieces(&a.Response, records)
+	pieces := request.FetchEncoder().Pieces(&a.Response, records)
+	clear(f.records[:min(len(records), len(f.records))])
 	f.Reset()
 	f.b, f.call, f.meter = nil, call{}, quota.Meter{}
 	fetchCalls.Put(f)
 	request.Reply(pieces...)
+}
+
+// countErrors is errorCounter.count without reflection.
+func (f *fetchCall) countErrors(resp *kmsg.FetchResponse) {
+	if resp.ErrorCode != 0 {
+		f.b.errors.add(int16(kmsg.Fetch), resp.ErrorCode)
+	}
+	for i := range resp.Topics {
+		for j := range resp.Topics[i].Partitions {
+			if code := resp.Topics[i].Partitions[j].ErrorCode; code != 0 {
+				f.b.errors.add(int16(kmsg.Fetch), code)
+			}
+		}
+	}
 }
 
 // adapt replaces what clients of the request's version do not know, and adds the

@@ -53,6 +53,7 @@ type Conn struct {
 	drain         uint32 // counts the reads
 	room          int    // requests that may still be read
 	run           []*Request
+	fetch         *reusedFetch
 
 	out outbound // owned by whoever set writing
 

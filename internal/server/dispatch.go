@@ -160,6 +160,15 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 	if err != nil {
 		return nil, err
 	}
+	if r := c.parseSmallFetch(&h, body); r != nil {
+		if !take(r.charge) {
+			return nil, errShort
+		}
+		r.reused.users.Store(2)
+		r.Header, r.API, r.Arrived, r.Size, r.conn, r.drain = h, api, c.in.arrived, len(frame), c, c.drain
+		c.clientID = h.ClientID
+		return r, nil
+	}
 	m, err := c.listener.options.Served.Measure(&h, body)
 	if err != nil {
 		return nil, err

@@ -57,7 +57,8 @@
 //
 // The bytes of a Produce request live in a pooled buffer that is given back at
 // Ordered or Reply, whichever comes first: its Msg must not be touched after
-// that. Other requests own their memory.
+// that. A small Fetch request and its Msg are reused after the response. Other requests own
+// their memory.
 //
 // At most maxUnanswered requests and maxQueued bytes of answers wait in a
 // connection before it stops reading.
@@ -93,6 +94,7 @@
 //	inbound.go    the buffer it reads into, frames
 //	dispatch.go   frames to runs of requests: header, admission, decoding
 //	request.go    Request: Ordered, Reply and the others
+//	fetch.go      the memory that a connection reuses for Fetch requests and responses
 //	queue.go      the order of answers, who writes
 //	outbound.go   pieces to bytes on the socket
 //	file_send.go  sendfile, its fallback, and whose fault an error is

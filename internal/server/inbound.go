@@ -159,7 +159,9 @@ func (in *inbound) idle() {
 	switch keep := int64(len(pending)); {
 	case keep == 0:
 		in.drop()
-		in.conn.run = nil
+		if cap(in.conn.run) > 1 {
+			in.conn.run = nil
+		}
 	case keep <= have/4 && in.buffer.Unique():
 		in.stash = append([]byte(nil), pending...)
 		in.buffer.Release()

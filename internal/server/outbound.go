@@ -32,6 +32,7 @@ type outbound struct {
 	fatal    bool  // after them the connection closes
 
 	vecs  [][]byte        // to be sent now
+	first [1][]byte       // the memory of vecs while there is only one
 	chunk *bufpool.Buffer // holds those of them that were joined
 	slow  bool            // the socket was full: the chunk is charged
 	file  Piece           // to be sent now, after vecs
@@ -48,6 +49,9 @@ func (o *outbound) add(r *Request) {
 	o.bytes += r.bytes
 	o.pieces = append(o.pieces, Piece{Bytes: r.head[:r.headLen]})
 	o.pieces = append(o.pieces, r.pieces...)
+	if r.reused != nil {
+		clear(r.pieces) // or the encoder would keep files and large responses alive
+	}
 	r.pieces, r.Msg = nil, nil // what it was is not needed to write the answer
 }
 
@@ -224,13 +228,16 @@ func (o *outbound) releaseChunk() {
 		o.chunk = nil
 	}
 	if len(o.vecs) == 0 {
-		o.vecs = nil
+		o.first[0], o.vecs = nil, o.first[:0]
 	}
 }
 
 // reset forgets a batch that has left, and returns its bytes in memory.
 func (o *outbound) reset() (bytes int64) {
 	bytes = o.bytes
+	for _, r := range o.requests {
+		r.doneWith()
+	}
 	clear(o.requests)
 	clear(o.pieces)
 	o.requests, o.pieces, o.next, o.bytes, o.slow = o.requests[:0], o.pieces[:0], 0, 0, false

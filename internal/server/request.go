@@ -30,7 +30,8 @@ type Request struct {
 	charge int64           // taken from the budget until ordered
 	drain  uint32          // the drain that it came with
 	served time.Time
-	bare   bool // a SASL message without a header, as is its response
+	reused *reusedFetch // nil unless the request is part of one
+	bare   bool         // a SASL message without a header, as is its response
 
 	// guarded by conn.mu
 	next     *Request
@@ -137,4 +138,5 @@ func (r *Request) release() {
 		r.buffer = nil
 	}
 	r.conn.account.Return(r.charge)
+	r.doneWith()
 }

@@ -48,6 +48,7 @@ func (c *Conn) trySleep() bool {
 		return false
 	}
 	c.out.shrink() // nobody writes
+	c.run, c.fetch = nil, nil
 	c.asleep, c.parked = true, true
 	c.mu.Unlock()
 	// From here on the connection may be woken or closed by others.

@@ -28,6 +28,7 @@
 //     and version, and the figure is at most three times the truth.
 //  2. Pieces of a Fetch answer, joined, are the bytes that kmsg writes.
 //  3. The response header of ApiVersions is always version 0.
+//  4. What SmallFetch accepts, Measure accepts too, and kmsg decodes to the same value.
 //
 // Files:
 //
@@ -37,6 +38,7 @@
 //	measure.go      the walk over a body
 //	header.go       request and response headers
 //	decode.go       body to kmsg struct
+//	small_fetch.go  the same for small Fetch requests, into reused memory
 //	piece.go        Piece: a part of an answer, in memory or in a file
 //	fetch.go        a Fetch answer as pieces
 //	apiversions.go  what ApiVersions answers

@@ -15,18 +15,42 @@ const (
 	fetchTopicIDs  = 13
 )
 
-// FetchPieces cuts a Fetch answer into pieces: all that is not records in memory,
+// FetchEncoderKeeps is the most memory that a FetchEncoder keeps for the next response.
+const FetchEncoderKeeps = keptBytes + keptPieces*48
+
+const keptBytes, keptPieces = 1 << 10, 17
+
+// FetchEncoder encodes Fetch responses, and reuses the memory of small ones. The zero value is
+// ready for use.
+type FetchEncoder struct {
+	bytes  []byte
+	pieces []Piece
+}
+
+// Pieces cuts a Fetch answer into pieces: all that is not records in memory,
 // and the records as they are given, one piece for each partition in the order of
 // resp.Topics and their Partitions. The RecordBatches of resp are not looked at;
 // a partition without records has an empty piece. Unknown tags are not written.
-// The pieces take over the files of records.
-func FetchPieces(resp *kmsg.FetchResponse, records []Piece) []Piece {
+// The pieces take over the files of records, and are valid until the next call.
+func (e *FetchEncoder) Pieces(resp *kmsg.FetchResponse, records []Piece) []Piece {
 	w := fetchWriter{version: resp.Version, flexible: resp.Version >= fetchFlexible, records: records}
-	w.bytes = make([]byte, 0, fetchSize(resp))
-	w.pieces = make([]Piece, 0, 2*len(records)+1)
+	w.bytes = reuse(&e.bytes, fetchSize(resp), keptBytes)
+	w.pieces = reuse(&e.pieces, 2*len(records)+1, keptPieces)
 	w.response(resp)
 	w.cut()
 	return w.pieces
+}
+
+// reuse returns an empty slice with capacity n, and keeps it if n is at most limit.
+func reuse[T any](kept *[]T, n, limit int) []T {
+	if n <= cap(*kept) {
+		return *kept
+	}
+	s := make([]T, 0, n)
+	if n <= limit {
+		*kept = s
+	}
+	return s
 }
 
 // fetchSize is about what the answer takes in memory.

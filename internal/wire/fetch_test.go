@@ -95,12 +95,13 @@ func randomFetch(r *rand.Rand, version int16, f *vfs.Shared, data []byte) (*kmsg
 
 // TestFetchPiecesJoinedAreTheCodecsBytes holds invariant 2.
 func TestFetchPiecesJoinedAreTheCodecsBytes(t *testing.T) {
+	var encoder FetchEncoder
 	r := rand.New(rand.NewPCG(3, 4))
 	f, data := recordsFile(t, r)
 	for version := int16(4); version <= 18; version++ {
 		for range 100 {
 			resp, records := randomFetch(r, version, f, data)
-			pieces := FetchPieces(resp, records)
+			pieces := encoder.Pieces(resp, records)
 			var got []byte
 			for i := range pieces {
 				p := &pieces[i]
@@ -137,6 +138,6 @@ func BenchmarkFetchPieces(b *testing.B) {
 	records := []Piece{{Bytes: make([]byte, 100)}}
 	b.ReportAllocs()
 	for b.Loop() {
-		FetchPieces(resp, records)
+		new(FetchEncoder).Pieces(resp, records)
 	}
 }
