@@ -22,7 +22,7 @@
 //     before or after a read, has found nothing and asks for a new snapshot
 //     (ErrStale). So a descriptor or a position never serves other bytes than
 //     those that were promised. A slice that was handed out before its segment was
-//     cut is revoked (vfs.ErrRevoked).
+//     cut is revoked (vfs.ErrRevoked), unless it is a copy in memory.
 //  5. Readers see a shorter log before the files are shortened.
 //  6. Below the recovery point everything has been synced: logs, indexes of sealed
 //     segments, names. Indexes of the segment in which it lies may be behind;
@@ -77,6 +77,7 @@
 //	read.go             reads by offset; aborted transactions
 //	lookup.go           lookups by timestamp
 //	read_unheld.go      slices beyond the descriptor budget
+//	read_ahead.go       small slices of a sequential reader, served from memory
 //	view.go             a segment as a reader sees it: search by index and walk
 //	scanner.go          walks over headers
 //	segment.go          the segment and its files

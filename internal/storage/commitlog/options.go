@@ -19,8 +19,9 @@ type Env struct {
 	// contradict each other near an offset, or at an unknown one (-1). It must not block.
 	Suspect func(dir string, near kafka.Offset)
 
-	runs   sync.Pool
-	blocks sync.Pool
+	runs    sync.Pool
+	blocks  sync.Pool
+	windows windows
 }
 
 // Config is the part of a topic's configuration that a log obeys. A Config is

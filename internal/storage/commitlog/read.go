@@ -37,6 +37,7 @@ type ReadRequest struct {
 // record, which a client can make look like a header.
 type Position struct {
 	segment  *segment
+	window   *window // what was read ahead for the reader, or nil
 	Position int64
 	Offset   kafka.Offset
 }
@@ -56,7 +57,7 @@ type Slice struct {
 	// Segment is the base offset of the segment.
 	Segment kafka.Offset
 	// End is where the reader will go on if the slice reaches UpTo or was trimmed. If the slice has
-	// little more than one batch, it is a guess; else zero.
+	// little more than one batch or was read ahead, it is a guess; else it has no offset.
 	End Position
 }
 
@@ -95,14 +96,15 @@ func (s *Snapshot) Read(r ReadRequest) (Slice, error) {
 }
 
 func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, found bool, err error) {
-	f, err := v.hold(logSuffix)
+	f, err := v.holdFor(&r)
 	if err != nil {
 		return Slice{}, false, err
 	}
 	defer func() {
-		if slice.File == nil {
+		switch {
+		case slice.File == nil && f != nil:
 			f.Release()
-		} else if r.ForResponse {
+		case slice.File != nil && r.ForResponse:
 			slice.File = v.lend(f)
 		}
 	}()
@@ -132,6 +134,9 @@ func (s *Snapshot) readSegment(v *view, i int, r ReadRequest) (slice Slice, foun
 	}
 	if r.TrimLast && first.pos+slice.Length < limit {
 		v.trimLast(f, first, &slice)
+	}
+	if f, err = v.readAhead(f, &r, &slice, limit); err != nil {
+		return Slice{}, false, err
 	}
 	slice.File = f
 	if err := v.check(nil); err != nil {
