@@ -35,6 +35,7 @@
 //	gate.go      Gate
 //	os.go        the real file system
 //	os_linux.go  what only Linux has: pwritev, fdatasync, fallocate
+//	path_linux.go  opening files and listing directories with few allocations
 //	os_other.go  the same by slower means
 //	volume.go    Volume: one sync for a whole file system
 //	volume_linux.go  the same with syncfs

@@ -51,15 +51,20 @@ func (o *OS) Open(path string, mode Mode) (File, error) {
 	}
 	o.gate.Enter()
 	defer o.gate.Leave()
+	fd, err := openRetrying(path, openFlags[mode])
+	if err != nil {
+		return nil, err
+	}
+	f := &osFile{gate: o.gate, path: path}
+	f.fd.Store(int64(fd))
+	return f, nil
+}
+
+// openRetrying opens a descriptor, again after EINTR.
+func openRetrying(path string, flags int) (fd int, err error) {
 	for {
-		fd, err := unix.Open(path, openFlags[mode]|unix.O_CLOEXEC, 0o666)
-		if err == nil {
-			f := &osFile{gate: o.gate, path: path}
-			f.fd.Store(int64(fd))
-			return f, nil
-		}
-		if err != unix.EINTR {
-			return nil, pathError("open", path, err)
+		if fd, err = openPath(path, flags|unix.O_CLOEXEC); err != unix.EINTR {
+			return fd, pathError("open", path, err)
 		}
 	}
 }
@@ -79,6 +84,17 @@ func (o *OS) Stat(path string) (Info, error) {
 func (o *OS) ReadDir(path string) ([]Entry, error) {
 	o.gate.Enter()
 	defer o.gate.Leave()
+	entries, err := listDir(path)
+	for i, e := range entries {
+		if e.Link {
+			target, err := os.Stat(filepath.Join(path, e.Name))
+			entries[i].Dir = err == nil && target.IsDir()
+		}
+	}
+	return entries, err
+}
+
+func listDirPortably(path string) ([]Entry, error) {
 	list, err := os.ReadDir(path)
 	if err != nil {
 		return nil, err
@@ -86,10 +102,6 @@ func (o *OS) ReadDir(path string) ([]Entry, error) {
 	entries := make([]Entry, len(list))
 	for i, e := range list {
 		entries[i] = Entry{Name: e.Name(), Dir: e.IsDir(), Link: e.Type()&fs.ModeSymlink != 0}
-		if entries[i].Link {
-			target, err := os.Stat(filepath.Join(path, e.Name()))
-			entries[i].Dir = err == nil && target.IsDir()
-		}
 	}
 	return entries, nil
 }
@@ -98,6 +110,9 @@ func (o *OS) ReadDir(path string) ([]Entry, error) {
 func (o *OS) Rename(oldPath, newPath string) error {
 	o.gate.Enter()
 	defer o.gate.Leave()
+	if renameToFreeName(oldPath, newPath) {
+		return nil
+	}
 	err := os.Rename(oldPath, newPath)
 	if link := (*os.LinkError)(nil); errors.As(err, &link) {
 		return pathError("rename", oldPath, link.Err)
@@ -151,11 +166,11 @@ func (o *OS) Space(path string) (total, usable int64, err error) {
 func (o *OS) SyncDir(path string) error {
 	o.gate.Enter()
 	defer o.gate.Leave()
-	d, err := os.Open(path)
+	fd, err := openRetrying(path, unix.O_RDONLY)
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return syncAndClose(fd, path)
 }
 
 // osFile is a descriptor. fd becomes -1 when it is closed, so that a call after

@@ -2,10 +2,27 @@
 
 package vfs
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 // pwritev writes the first buffer; the caller comes back for the others.
 func pwritev(fd int, bufs [][]byte, off int64) (int, error) { return unix.Pwrite(fd, bufs[0], off) }
+
+func openPath(path string, flags int) (fd int, err error) { return unix.Open(path, flags, 0o666) }
+
+func listDir(path string) ([]Entry, error) { return listDirPortably(path) }
+
+func renameToFreeName(string, string) bool { return false }
+
+// syncAndClose leaves the choice of the system call to package os.
+func syncAndClose(fd int, path string) error {
+	d := os.NewFile(uintptr(fd), path)
+	return errors.Join(d.Sync(), d.Close())
+}
 
 func fdatasync(fd int) error { return unix.Fsync(fd) }
 
