@@ -25,9 +25,13 @@ const (
 	// startupTime is when the code that only starts the process has usually run.
 	startupTime = time.Second
 
-	quietCheck = 4 * time.Second
-	quietBytes = 2 << 20 // allocated in quietCheck by a node that is quiet
-	worthwhile = 8 << 20 // that can be given back
+	quietCheck = 2 * time.Second
+	quietBytes = 1 << 20 // allocated in quietCheck by a node that is quiet
+
+	// Giving memory back costs two collections, whose time grows with the live heap. It is done for
+	// at least worthwhile bytes, and for at least one part in worthwhilePart of the live heap.
+	worthwhile     = 1 << 20
+	worthwhilePart = 8
 )
 
 // percentFor is GOGC for a heap of so many living bytes.
@@ -103,6 +107,7 @@ func (k *keeper) watch() {
 		case <-tick.C:
 		}
 		if q.giveBack(readMemory()) {
+			runtime.GC() // a sync.Pool keeps its buffers until the second collection
 			debug.FreeOSMemory()
 		}
 	}
@@ -122,7 +127,7 @@ func (q *quiet) giveBack(now memory) bool {
 		q.told = false
 		return false
 	}
-	if q.told || now.spare() < worthwhile {
+	if q.told || now.spare() < max(worthwhile, now.live/worthwhilePart) {
 		return false
 	}
 	q.told = true

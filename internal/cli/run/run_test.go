@@ -203,8 +203,9 @@ func TestMemoryIsGivenBackOnceWhenQuiet(t *testing.T) {
 		{memory{allocated: 101 * mb, live: 3 * mb, objects: 51 * mb, free: 20 * mb}, true},  // quiet now
 		{memory{allocated: 102 * mb, live: 3 * mb, objects: 52 * mb, free: 20 * mb}, false}, // still: once is enough
 		{memory{allocated: 200 * mb, live: 3 * mb, objects: 52 * mb, free: 20 * mb}, false}, // busy
-		{memory{allocated: 201 * mb, live: 3 * mb, objects: 4 * mb, free: 5 * mb}, false},   // quiet, but there is nothing to give
-		{memory{allocated: 202 * mb, live: 3 * mb, objects: 8 * mb, free: 5 * mb}, true},    // now there is
+		{memory{allocated: 201 * mb, live: 3 * mb, objects: 3 * mb, free: mb / 2}, false},   // quiet, but there is nothing to give
+		{memory{allocated: 202 * mb, live: 80 * mb, objects: 84 * mb, free: 5 * mb}, false}, // too little for a large heap
+		{memory{allocated: 203 * mb, live: 3 * mb, objects: 4 * mb, free: mb}, true},        // enough for a small one
 	} {
 		if got := q.giveBack(step.memory); got != step.want {
 			t.Errorf("step %d: %v", i, got)
