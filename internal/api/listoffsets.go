@@ -18,6 +18,7 @@ func (b *Broker) listOffsets(c *call) {
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		may := c.mayTopic(kmsg.ACLOperationDescribe, t.Topic)
+		a.asked = len(t.Partitions)
 		for j := range t.Partitions {
 			q := &t.Partitions[j]
 			tp := kafka.TopicPartition{Topic: t.Topic, Partition: q.Partition}
@@ -49,6 +50,7 @@ func (b *Broker) listOffsets(c *call) {
 type offsetsAnswer struct {
 	resp   *kmsg.ListOffsetsResponse
 	topics map[string]int // where they stand in the answer
+	asked  int            // partitions of the topic that is being answered
 }
 
 func (a *offsetsAnswer) add(topic string, p kmsg.ListOffsetsResponseTopicPartition) {
@@ -59,7 +61,7 @@ func (a *offsetsAnswer) add(topic string, p kmsg.ListOffsetsResponseTopicPartiti
 		}
 		at = len(a.resp.Topics)
 		a.topics[topic] = at
-		a.resp.Topics = append(a.resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: topic})
+		a.resp.Topics = append(a.resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, 0, a.asked)})
 	}
 	t := &a.resp.Topics[at]
 	t.Partitions = append(t.Partitions, p)
@@ -87,7 +89,11 @@ func knowsTimestamp(version int16, timestamp kafka.TimestampMs) bool {
 
 // countPartitions says how often the request names each partition.
 func countPartitions(req *kmsg.ListOffsetsRequest) map[kafka.TopicPartition]int {
-	n := map[kafka.TopicPartition]int{}
+	total := 0
+	for i := range req.Topics {
+		total += len(req.Topics[i].Partitions)
+	}
+	n := make(map[kafka.TopicPartition]int, total)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
 			n[kafka.TopicPartition{Topic: req.Topics[i].Topic, Partition: req.Topics[i].Partitions[j].Partition}]++

@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/kafka"
@@ -130,12 +131,13 @@ func (c *Controller) write(a *active, d decision) *refusal {
 
 func (c *Controller) append(a *active, d decision) (kafka.Offset, error) {
 	frames := make([][]byte, len(d.records))
+	var frame []byte
 	for i, m := range d.records {
-		frame, err := metarec.Encode(nil, m, metarec.VersionAt(m, a.version))
-		if err != nil {
+		var err error
+		if frame, err = metarec.Encode(frame[:0], m, metarec.VersionAt(m, a.version)); err != nil {
 			panic(fmt.Sprintf("BUG: controller: %T cannot be written at metadata.version %v: %v", m, a.version, err))
 		}
-		frames[i] = frame
+		frames[i] = slices.Clone(frame)
 	}
 	return c.o.Log.Append(Records{Epoch: a.epoch, Next: a.next, Frames: frames, Divisible: d.divisible, Growing: d.growing})
 }

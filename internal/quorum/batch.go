@@ -54,6 +54,11 @@ func fitting(frames [][]byte) int {
 func dataBatch(frames [][]byte, opts record.BatchOptions, now kafka.TimestampMs) (record.Batch, error) {
 	var b record.Builder
 	b.Reset(opts)
+	size := 0
+	for _, f := range frames {
+		size += len(f) + recordOverhead
+	}
+	b.Grow(size)
 	for _, f := range frames {
 		b.Append(record.Record{Timestamp: now, Value: f})
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"barnabas/internal/kafka"
 )
@@ -73,6 +74,9 @@ func (b *Builder) Reset(opts BatchOptions) {
 		b.enc, b.err = newEncoder(opts.Compression, &b.out)
 	}
 }
+
+// Grow makes room for n more bytes of records.
+func (b *Builder) Grow(n int) { b.out.b = slices.Grow(b.out.b, n) }
 
 // drop gives back the encoder of a batch that is not going to be built.
 func (b *Builder) drop() {

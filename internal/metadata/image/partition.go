@@ -133,7 +133,8 @@ func (p *Partition) setRare(r rareLists) {
 	case len(r.adding)+len(r.removing)+len(r.elr)+len(r.lastKnownELR) == 0:
 		p.rare = nil
 	case p.rare == nil || !r.equal(p.rare):
-		p.rare = &r
+		kept := r // &r would put r on the heap in every call
+		p.rare = &kept
 	}
 }
 

@@ -72,8 +72,8 @@ type Topic struct {
 	owner  *immut.Owner
 }
 
-// chunk is a run of up to 64 partitions, what a change of one of them copies. It is no
-// longer than its last partition needs.
+// chunk is a run of up to 64 partitions, what a change of one of them copies. It ends
+// with its last partition.
 type chunk struct {
 	owner *immut.Owner
 	parts []Partition
@@ -122,6 +122,9 @@ func (t *Topic) place(o *immut.Owner, id int32) *Partition {
 	i, j := int(id)/chunkSize, int(id)%chunkSize
 	for len(t.chunks) <= i {
 		t.chunks = append(t.chunks, &chunk{owner: o})
+	}
+	if c := t.chunks[i]; i > 0 && c.parts == nil && c.owner == o {
+		c.parts = make([]Partition, 0, chunkSize) // a large topic's chunks are not grown in steps
 	}
 	t.chunks[i] = t.chunks[i].grow(o, j+1)
 	return &t.chunks[i].parts[j]
