@@ -18,6 +18,7 @@ import (
 type env struct {
 	self      kafka.BrokerID
 	now       func() time.Time
+	begun     time.Time // when the Manager was opened
 	random    io.Reader
 	wheel     *wheel.Wheel
 	answers   *executor // answers that timers or many wake-ups bring

@@ -50,7 +50,7 @@ func (t *flushTask) Run() {
 	r = p.role.Load()
 	flushed := r.log.RecoveryPoint()
 	p.flushed.Store(int64(flushed))
-	p.lastFlush = p.env.now()
+	p.lastFlush = p.env.now().Sub(p.env.begun)
 	if r.phase == online {
 		r.log.MarkChanged()
 	}

@@ -134,7 +134,7 @@ type hostedTopic struct {
 // which the metadata log lies.
 func Open(o Options) (*Manager, error) {
 	e := &env{
-		self: o.ID, now: o.Now, random: o.Random, wheel: o.Wheel, log: o.Log,
+		self: o.ID, now: o.Now, begun: o.Now(), random: o.Random, wheel: o.Wheel, log: o.Log,
 		scheduler: o.Scheduler, answers: newExecutor(answersAtOnce, o.Scheduler), lag: o.Config.Replication.LagTimeMax, flushed: o.Flushed,
 	}
 	e.followers = newFollowers(o.Config)

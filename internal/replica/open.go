@@ -376,7 +376,7 @@ func (m *Manager) createAll(replicas []newReplica, img *image.Image) {
 
 // writeTopicIDsLater completes createDeferred for the new replicas of d.
 func (d *Dir) writeTopicIDsLater(replicas []newReplica) {
-	var here []logmanager.Replica
+	here := make([]logmanager.Replica, 0, len(replicas))
 	for _, r := range replicas {
 		if r.part.role.Load().dir == d {
 			here = append(here, r.part.storedIn(d))
@@ -395,7 +395,7 @@ func (d *Dir) createDeferred(o logmanager.LogOptions) (*commitlog.Log, error) {
 // forgetEarlier drops what the checkpoints say of earlier replicas with the names of the new
 // ones, with one write for all of them.
 func (d *Dir) forgetEarlier(replicas []newReplica) {
-	var names []kafka.TopicPartition
+	names := make([]kafka.TopicPartition, 0, len(replicas))
 	for _, r := range replicas {
 		if r.part.role.Load().dir == d {
 			names = append(names, r.part.id.TopicPartition())

@@ -39,26 +39,29 @@ type Partition struct {
 	wanted registration
 	// leader is nil while this node does not lead.
 	leader *isr.Leader
+	// following is nil while this node does not follow another.
+	following *following
+	// reopening is not nil while the log is being opened at the start, and is closed afterwards.
+	reopening chan struct{}
+	// unannounced counts bytes appended since the high watermark last moved.
+	unannounced int64
+	flushWanted kafka.Offset
+	flushEnded  chan struct{} // closed when a flush ends, made by who waits for it
+	lastFlush   time.Duration // since env.begun
+
+	// The small fields are adjacent, because a broker has many partitions.
+
 	// reportsAsked is the value of reportsDue for which followers' sessions were marked.
 	reportsAsked uint32
 	// newLeader says that the followers of this leadership are still to be hurried.
 	newLeader bool
 	// unsettled says that the partition is in env.unsettled.
 	unsettled bool
-	// unannounced counts bytes appended since the high watermark last moved.
-	unannounced int64
-	appended    bool // since the log was last checkpointed
-	flushWanted kafka.Offset
-	flushing    bool          // a flush is under way or on its way
-	flushEnded  chan struct{} // closed when a flush ends, made by who waits for it
-	lastFlush   time.Time
-	// following is nil while this node does not follow another.
-	following *following
+	appended  bool // since the log was last checkpointed
+	flushing  bool // a flush is under way or on its way
 	// withdrawn stops fetching while the disk is full, so that the leader does not take the
 	// replica back into the ISR.
 	withdrawn bool
-	// reopening is not nil while the log is being opened at the start, and is closed afterwards.
-	reopening chan struct{}
 }
 
 // phase is where a replica is in its life here.
@@ -73,18 +76,18 @@ const (
 
 // role is what a replica is at one moment. It is immutable.
 type role struct {
-	phase    phase
 	log      *commitlog.Log // nil while opening
 	dir      *Dir
 	settings *settings
 
+	epochStart     kafka.Offset // where the epoch of this leader begins
 	leaderID       kafka.BrokerID
 	leaderEpoch    kafka.LeaderEpoch
 	partitionEpoch kafka.PartitionEpoch
-	epochStart     kafka.Offset // where the epoch of this leader begins
 	// code is ErrNone while this node serves clients as the leader, and else
 	// what they are told.
-	code kafka.ErrorCode
+	code  kafka.ErrorCode
+	phase phase
 }
 
 // ID names the partition.

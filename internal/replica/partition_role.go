@@ -110,7 +110,7 @@ func (p *Partition) opened(log *commitlog.Log) bool {
 	log.SetConfig(next.settings.log)
 	next.dir.Watch(p.stored(), log)
 	p.flushed.Store(int64(log.RecoveryPoint()))
-	p.lastFlush = p.env.now()
+	p.lastFlush = p.env.now().Sub(p.env.begun)
 	// Nobody may see an open log that is not led yet: to a coordinator that waits
 	// for it, its leadership would look like one that is over.
 	p.assume(next)

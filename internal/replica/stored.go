@@ -115,7 +115,7 @@ func (s storedReplica) FlushDue(now time.Time) (next time.Time) {
 	var e effects
 	p.mu.Lock()
 	if r := p.role.Load(); r.phase == online && r.log.LogEnd() > p.flushedOffset() {
-		if next = p.lastFlush.Add(every); !now.Before(next) {
+		if next = p.env.begun.Add(p.lastFlush).Add(every); !now.Before(next) {
 			p.wantFlushLocked(r.log.LogEnd(), &e)
 		}
 	}

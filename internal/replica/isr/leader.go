@@ -31,7 +31,6 @@ type Start struct {
 
 // Leader is the view of the leader of one partition in one leader epoch.
 type Leader struct {
-	local         kafka.BrokerID
 	localEnd      kafka.Offset
 	epochStart    kafka.Offset
 	highWatermark kafka.Offset
@@ -41,12 +40,13 @@ type Leader struct {
 
 	isr            []kafka.BrokerID // committed; never written in place
 	followers      []follower       // the assignment without the leader
+	local          kafka.BrokerID
 	leaderEpoch    kafka.LeaderEpoch
 	partitionEpoch kafka.PartitionEpoch
 	recovery       kafka.LeaderRecoveryState
 
-	pending *Proposal // sent or about to be
 	unsent  bool      // pending was not taken yet
+	pending *Proposal // sent or about to be
 }
 
 // NewLeader begins a leader epoch. Followers of the ISR count as caught up at

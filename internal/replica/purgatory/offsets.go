@@ -2,6 +2,7 @@ package purgatory
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"barnabas/internal/kafka"
 )
@@ -16,19 +17,31 @@ type Waiter interface {
 type OffsetWait struct {
 	waiter     Waiter
 	offset     kafka.Offset
-	queue      *Offsets // guarded by queue's mu; nil: not waiting
+	queue      *offsetList // guarded by queue's mu; nil: not waiting
 	next, prev *OffsetWait
 }
 
-// Offsets is a queue of waits, ordered by offset. The zero value is ready.
-type Offsets struct {
+// Offsets is a queue of waits, ordered by offset. The zero value is ready. It takes one word
+// until its first wait, because most queues of most partitions never have one.
+type Offsets struct{ list atomic.Pointer[offsetList] }
+
+// loadOrCreate returns what p points to, after making it if p is nil.
+func loadOrCreate[T any](p *atomic.Pointer[T]) *T {
+	if p.Load() == nil {
+		p.CompareAndSwap(nil, new(T))
+	}
+	return p.Load()
+}
+
+type offsetList struct {
 	mu         sync.Mutex
 	head, tail *OffsetWait
 }
 
 // Add queues w until offset is reached. The caller looks at the offset once more
 // afterwards, and completes w itself if Remove still gives it back (P3).
-func (q *Offsets) Add(w *OffsetWait, waiter Waiter, offset kafka.Offset) {
+func (o *Offsets) Add(w *OffsetWait, waiter Waiter, offset kafka.Offset) {
+	q := loadOrCreate(&o.list)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	w.waiter, w.offset, w.queue = waiter, offset, q
@@ -53,7 +66,11 @@ func (q *Offsets) Add(w *OffsetWait, waiter Waiter, offset kafka.Offset) {
 
 // Remove takes w out and says whether it still waited: then it is the caller's
 // to complete (P1).
-func (q *Offsets) Remove(w *OffsetWait) bool {
+func (o *Offsets) Remove(w *OffsetWait) bool {
+	q := o.list.Load()
+	if q == nil {
+		return false
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if w.queue != q {
@@ -74,7 +91,11 @@ func (q *Offsets) Remove(w *OffsetWait) bool {
 }
 
 // Reached takes out every wait for an offset up to and including the given one.
-func (q *Offsets) Reached(offset kafka.Offset) Waits {
+func (o *Offsets) Reached(offset kafka.Offset) Waits {
+	q := o.list.Load()
+	if q == nil {
+		return Waits{}
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var out Waits
@@ -85,7 +106,11 @@ func (q *Offsets) Reached(offset kafka.Offset) Waits {
 }
 
 // Drain takes out all waits.
-func (q *Offsets) Drain() Waits {
+func (o *Offsets) Drain() Waits {
+	q := o.list.Load()
+	if q == nil {
+		return Waits{}
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var out Waits
@@ -96,13 +121,17 @@ func (q *Offsets) Drain() Waits {
 }
 
 // Empty says whether nothing waits, without a promise for the next moment.
-func (q *Offsets) Empty() bool {
+func (o *Offsets) Empty() bool {
+	q := o.list.Load()
+	if q == nil {
+		return true
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.head == nil
 }
 
-func (q *Offsets) pop() *OffsetWait {
+func (q *offsetList) pop() *OffsetWait {
 	w := q.head
 	q.head = w.next
 	if q.head == nil {

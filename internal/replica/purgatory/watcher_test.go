@@ -117,7 +117,7 @@ func TestStoppedWatchIsNotMarked(t *testing.T) {
 	watches[2].Stop()
 	watches[1].Stop()
 	change(&part, 1)
-	if got := taken(&s.watcher); len(got) != 0 || part.list != nil {
+	if got := taken(&s.watcher); len(got) != 0 || part.list.Load().list != nil {
 		t.Fatalf("marks %v, list %v after all have stopped", got, part.list)
 	}
 }

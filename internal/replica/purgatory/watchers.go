@@ -11,19 +11,23 @@ type Watch struct {
 	watcher *Watcher
 	word    *atomic.Uint64 // where the mark of its slot is
 	bit     uint64
-	at      int       // guarded by list's mu
-	list    *Watchers // owned by the watcher's owner
+	at      int        // guarded by list's mu
+	list    *watchList // owned by the watcher's owner
 }
 
-// Watchers is a partition's list of who watches it. The zero value is ready.
-type Watchers struct {
+// Watchers is a partition's list of who watches it. The zero value is ready. It takes one word
+// until its first watcher.
+type Watchers struct{ list atomic.Pointer[watchList] }
+
+type watchList struct {
 	n    atomic.Int32 // len(list), to pass by without a lock
 	mu   sync.Mutex
 	list []*Watch
 }
 
 // Add begins watching on behalf of a slot of w. Changes from now on are marked.
-func (l *Watchers) Add(watch *Watch, w *Watcher, slot int) {
+func (ws *Watchers) Add(watch *Watch, w *Watcher, slot int) {
+	l := loadOrCreate(&ws.list)
 	watch.watcher, watch.word, watch.bit, watch.list = w, w.word(slot), 1<<(slot%64), l
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,7 +37,7 @@ func (l *Watchers) Add(watch *Watch, w *Watcher, slot int) {
 }
 
 // Watching says whether the watch is in the list l.
-func (w *Watch) Watching(l *Watchers) bool { return w.list == l }
+func (w *Watch) Watching(l *Watchers) bool { return w.list != nil && w.list == l.list.Load() }
 
 // Stop ends watching; it may be called when nothing is watched.
 func (w *Watch) Stop() {
@@ -58,8 +62,9 @@ func (w *Watch) Stop() {
 // Changed marks the partition at everyone who watches it, where bytes of records
 // became readable (Event: something else that ends a wait), and adds whom this
 // wakes to woken.
-func (l *Watchers) Changed(bytes int64, woken *Woken) {
-	if l.n.Load() == 0 {
+func (ws *Watchers) Changed(bytes int64, woken *Woken) {
+	l := ws.list.Load()
+	if l == nil || l.n.Load() == 0 {
 		return
 	}
 	l.mu.Lock()
@@ -91,4 +96,9 @@ func (l *Woken) Take(yield func(Waker) bool) {
 func (l *Woken) Len() int { return len(l.list) }
 
 // Len is how many watch, for gauges.
-func (l *Watchers) Len() int { return int(l.n.Load()) }
+func (ws *Watchers) Len() int {
+	if l := ws.list.Load(); l != nil {
+		return int(l.n.Load())
+	}
+	return 0
+}

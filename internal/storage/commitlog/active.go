@@ -17,8 +17,8 @@ type active struct {
 
 	// The indexes: entries in the file, and those that are only in memory.
 	indexFile int32
-	index     []offsetEntry
 	timeFile  int32
+	index     []offsetEntry
 	time      []timeEntry
 	lastTime  timeEntry // the last entry of the time index; timestamp -1: none
 

@@ -1,6 +1,8 @@
 package commitlog
 
 import (
+	"strings"
+
 	"barnabas/internal/base/vfs"
 )
 
@@ -25,11 +27,12 @@ func (l *Log) StepTopicID() error {
 		return l.failed
 	}
 	var err error
-	switch path := joinPath(l.dir, partitionMetadataName); id.steps {
+	switch id.steps {
 	case 0:
-		err = writeFile(l.env.FS, path+".tmp", id.content, unsynced)
+		err = writeFile(l.env.FS, joinPath(l.dir, partitionMetadataName+".tmp"), id.content, unsynced)
 	case 1:
-		err = l.env.FS.Rename(path+".tmp", path)
+		tmp := joinPath(l.dir, partitionMetadataName+".tmp")
+		err = l.env.FS.Rename(tmp, strings.TrimSuffix(tmp, ".tmp"))
 	default:
 		l.unwrittenID = nil
 	}

@@ -36,7 +36,7 @@ func TestIdleLogsCostLittle(t *testing.T) {
 	open()
 	each := float64(heap()-before) / n
 	t.Logf("%.0f bytes a log", each)
-	if each > 1500 {
+	if each > 1000 {
 		t.Errorf("an idle log costs %.0f bytes", each)
 	}
 	if env.Files.Open() != 0 {

@@ -40,27 +40,27 @@ type Log struct {
 	// The producer state was read from the files for offsets within this range.
 	replayedFrom, replayedTo kafka.Offset
 
-	truncations uint64       // counts them, so that a flush under way notices
-	flushing    kafka.Offset // the highest offset that a flush was begun for
-	epochsDirty bool         // the file of the epochs is behind
+	truncations   uint64       // counts them, so that a flush under way notices
+	flushing      kafka.Offset // the highest offset that a flush was begun for
+	newEpochsFrom kafka.Offset // see newEpochs
+
+	swap        *Replacement   // cleaned segments that are being put in place
+	failed      error          // why the log takes no more calls
+	unwrittenID *unwrittenID   // nil once partition.metadata is durable
+	changeWord  *atomic.Uint64 // of ReportChanges; nil: nobody watches
+
+	// The fields of one byte are adjacent, which keeps a Log within 512 bytes.
+	changeBit   uint8
+	epochsDirty bool // the file of the epochs is behind
 	// The file lacks the epochs that begin at or above newEpochsFrom, if newEpochs says
 	// so: what it has of those below is right.
-	newEpochs     bool
-	newEpochsFrom kafka.Offset
+	newEpochs bool
 	// staleEpochs says that the file has an epoch without batches that the log has
 	// dropped. Recovery would count batches of older epochs at its offsets as its own.
-	staleEpochs bool
-
-	dirty        bool         // something has been written since Open
-	swap         *Replacement // cleaned segments that are being put in place
-	short        bool         // ReserveAhead could not be kept for lack of space
-	failed       error        // why the log takes no more calls
-	held, hidden bool         // between Hold and Publish; something has changed since
-
-	changeBit  uint8          // of changeWord
-	changeWord *atomic.Uint64 // ReportChanges; nil: nobody watches
-
-	unwrittenID *unwrittenID // nil once partition.metadata is durable
+	staleEpochs  bool
+	dirty        bool // something has been written since Open
+	short        bool // ReserveAhead could not be kept for lack of space
+	held, hidden bool // between Hold and Publish; something has changed since
 
 	first [1]*segment // what segments is at first: one object less per idle log
 }
