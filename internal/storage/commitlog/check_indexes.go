@@ -161,7 +161,7 @@ func (c *indexCheck) matchesAborted(markers []abortMarker) bool {
 				continue
 			}
 		}
-		if m.hasRecords {
+		if m.served.FirstOffset < m.LastOffset && m.hasRecords {
 			return false
 		}
 	}
@@ -180,23 +180,28 @@ type abortMarker struct {
 	hasRecords bool         // so it needs an entry
 	previous   kafka.Offset // the producer's marker before it, or -1
 	wholeFrom  kafka.Offset // batches below it may have been deleted or compacted away
+	// served is the entry without the batches below the log start, which a producer state that
+	// was loaded from the log has not seen.
+	served AbortedTxn
 }
 
 func (m *abortMarker) allows(t AbortedTxn) bool {
-	fits := func(stored, replayed kafka.Offset) bool {
-		return stored == replayed || stored >= 0 && stored < min(replayed, m.wholeFrom)
+	fits := func(stored, replayed, served kafka.Offset) bool {
+		return replayed <= stored && stored <= served || stored >= 0 && stored < min(replayed, m.wholeFrom)
 	}
-	return t.ProducerID == m.ProducerID && t.FirstOffset > m.previous && fits(t.LastStableOffset, m.LastStableOffset) &&
-		fits(t.FirstOffset, m.FirstOffset) && (m.hasRecords || t.FirstOffset < m.wholeFrom)
+	return t.ProducerID == m.ProducerID && t.FirstOffset > m.previous && fits(t.LastStableOffset, m.LastStableOffset, m.served.LastStableOffset) &&
+		fits(t.FirstOffset, m.FirstOffset, m.served.FirstOffset) && (m.hasRecords || t.FirstOffset < m.wholeFrom)
 }
 
 // txnReplay follows the transactions of a log from its first batch on. Unlike producers it
 // ignores batches that compaction has emptied, whose markers may be gone.
 type txnReplay struct {
 	next, wholeFrom kafka.Offset
-	open            map[kafka.ProducerID]kafka.Offset
-	ended           map[kafka.ProducerID]kafka.Offset
-	aborted         []abortMarker
+	logStart        kafka.Offset
+	// open has the first offset of each transaction, and served the first one from logStart on.
+	open, served map[kafka.ProducerID]kafka.Offset
+	ended        map[kafka.ProducerID]kafka.Offset
+	aborted      []abortMarker
 }
 
 func newTxnReplay(start kafka.Offset) txnReplay { return txnReplay{next: start, wholeFrom: start} }
@@ -212,16 +217,21 @@ func (r *txnReplay) visit(h *record.Header, marker *record.EndTxnMarker) {
 		return
 	}
 	if r.open == nil {
-		r.open, r.ended = map[kafka.ProducerID]kafka.Offset{}, map[kafka.ProducerID]kafka.Offset{}
+		r.open, r.served, r.ended = map[kafka.ProducerID]kafka.Offset{}, map[kafka.ProducerID]kafka.Offset{}, map[kafka.ProducerID]kafka.Offset{}
 	}
 	first, open := r.open[h.ProducerID]
+	firstServed, served := r.served[h.ProducerID]
 	if !h.Attributes.IsControl() {
+		if !served && h.Count > 0 && h.LastOffset() >= r.logStart {
+			r.served[h.ProducerID] = h.BaseOffset
+		}
 		if !open && h.Count > 0 {
 			r.open[h.ProducerID] = h.BaseOffset
 		}
 		return
 	}
 	delete(r.open, h.ProducerID)
+	delete(r.served, h.ProducerID)
 	if marker == nil || !marker.Commit {
 		m := abortMarker{hasRecords: open && marker != nil, previous: kafka.NoOffset, wholeFrom: r.wholeFrom}
 		if !open {
@@ -231,6 +241,13 @@ func (r *txnReplay) visit(h *record.Header, marker *record.EndTxnMarker) {
 			m.previous = o
 		}
 		m.AbortedTxn = AbortedTxn{ProducerID: h.ProducerID, FirstOffset: first, LastOffset: h.BaseOffset, LastStableOffset: r.next}
+		if m.served = m.AbortedTxn; !served {
+			firstServed = h.BaseOffset
+		}
+		m.served.FirstOffset = firstServed
+		for _, o := range r.served {
+			m.served.LastStableOffset = min(m.served.LastStableOffset, o)
+		}
 		for _, o := range r.open {
 			m.LastStableOffset = min(m.LastStableOffset, o)
 		}
