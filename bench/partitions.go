@@ -28,6 +28,8 @@ var (
 // nodeCosts is what a number of partitions with a record each cost one node.
 type nodeCosts struct {
 	create, write, killedStart, stop, cleanStart time.Duration
+	// killedReads and cleanReads are the bytes that the starts did not find in the page cache.
+	killedReads, cleanReads int64
 	// anon and idleAnon are the growth of RssAnon right after the writes and after idleTime.
 	anon, idleAnon, idleRSS int64
 	descriptors             int // after the writes
@@ -76,6 +78,15 @@ func runGrowth(s *side) (outcome, error) {
 			reading{r.what, r.unit, table.Goal{}, r.large},
 			reading{r.what + ", growth", "times", table.Goal{OursAtMost: 12}, r.large / r.small})
 	}
+	// The times of two starts compare only if the page cache served both alike.
+	for _, run := range []struct {
+		nodeCosts
+		count int
+	}{{small, many / 10}, {large, many}} {
+		o.readings = append(o.readings,
+			reading{fmt.Sprintf("disk reads after a kill, %d partitions", run.count), "KB each", table.Goal{}, float64(run.killedReads) / 1e3 / float64(run.count)},
+			reading{fmt.Sprintf("disk reads after a stop, %d partitions", run.count), "KB each", table.Goal{}, float64(run.cleanReads) / 1e3 / float64(run.count)})
+	}
 	return o, err
 }
 
@@ -118,7 +129,7 @@ func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
 		return c, err
 	}
 	c.descriptors, c.anon, c.idleAnon, c.idleRSS = len(files), written.Anon-before.Anon, settled.Anon-before.Anon, settled.RSS-before.RSS
-	if c.killedStart, err = s.timeStart(n, m); err != nil {
+	if c.killedStart, c.killedReads, err = s.timeStart(n, m); err != nil {
 		return c, err
 	}
 	began = time.Now()
@@ -126,7 +137,7 @@ func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
 		return c, err
 	}
 	c.stop = time.Since(began)
-	c.cleanStart, err = s.timeStart(n, m)
+	c.cleanStart, c.cleanReads, err = s.timeStart(n, m)
 	logf("%d partitions on %s: created in %v, written in %v, started in %v after a kill, stopped in %v, started in %v",
 		count, s.name, c.create, c.write, c.killedStart, c.stop, c.cleanStart)
 	return c, err
@@ -147,19 +158,23 @@ func (s *side) timed(n *kit.Node, step func() error) (time.Duration, error) {
 	return cost.Wall, err
 }
 
-// timeStart times the start of a node until each partition reports its one record.
-func (s *side) timeStart(n *kit.Node, m *load.Many) (time.Duration, error) {
+// timeStart times the start of a node until each partition reports its one record. It also returns
+// the bytes that Barnabas has read from the disk.
+func (s *side) timeStart(n *kit.Node, m *load.Many) (took time.Duration, diskReads int64, err error) {
 	if err := s.waitQuiet(); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	began := time.Now()
 	window, err := s.startInWindow(n)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	if err := m.WaitServing(1); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	took := time.Since(began)
-	return took, s.closeWindow(window, n)
+	took = time.Since(began)
+	if s.ours {
+		diskReads, err = proc.DiskReads(n.PID())
+	}
+	return took, diskReads, errors.Join(err, s.closeWindow(window, n))
 }

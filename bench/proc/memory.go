@@ -25,6 +25,15 @@ func ReadMemory(pid int) (Memory, error) {
 	return Memory{RSS: fields[0] << 10, Anon: fields[1] << 10, Peak: fields[2] << 10}, nil
 }
 
+// DiskReads returns the bytes that a process has read from disks, not from the page cache.
+func DiskReads(pid int) (int64, error) {
+	fields, err := status(fmt.Sprintf("/proc/%d/io", pid), "read_bytes")
+	if err != nil {
+		return 0, err
+	}
+	return fields[0], nil
+}
+
 // contextSwitches is the sum over the threads that live.
 func contextSwitches(pid int) (int64, error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
