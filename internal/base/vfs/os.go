@@ -131,7 +131,7 @@ func (o *OS) Remove(path string) error {
 func (o *OS) MkdirAll(path string) error {
 	o.gate.Enter()
 	defer o.gate.Leave()
-	if unix.Mkdir(path, 0o777) == nil {
+	if makeNewDir(path) {
 		return nil // the usual case, in one system call
 	}
 	return os.MkdirAll(path, 0o777)

@@ -16,6 +16,8 @@ func openPath(path string, flags int) (fd int, err error) { return unix.Open(pat
 
 func listDir(path string) ([]Entry, error) { return listDirPortably(path) }
 
+func makeNewDir(path string) bool { return unix.Mkdir(path, 0o777) == nil }
+
 func renameToFreeName(string, string) bool { return false }
 
 // syncAndClose leaves the choice of the system call to package os.

@@ -41,6 +41,17 @@ func openPath(path string, flags int) (fd int, err error) {
 	return int(r), nil
 }
 
+// makeNewDir creates a directory whose parent exists, and reports whether it did.
+func makeNewDir(path string) bool {
+	var b pathBuffer
+	if !b.set(path) {
+		return false
+	}
+	cwd := unix.AT_FDCWD
+	_, _, errno := unix.Syscall(unix.SYS_MKDIRAT, uintptr(cwd), uintptr(unsafe.Pointer(&b)), 0o777)
+	return errno == 0
+}
+
 // renameToFreeName renames a file if newPath does not exist, and reports whether it did.
 func renameToFreeName(oldPath, newPath string) bool {
 	var from, to pathBuffer

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
 )
 
 // An owner of many logs can replace their syncs with two syncs of the volume (vfs.Volume). It
@@ -15,8 +16,8 @@ const SyncSteps = 3
 
 // unwrittenID is the topic id of a log whose partition.metadata is not durable yet.
 type unwrittenID struct {
-	content []byte
-	steps   int // of StepTopicID that have succeeded
+	id    kafka.UUID
+	steps int // of StepTopicID that have succeeded
 }
 
 // StepTopicID is WriteTopicID in steps. The log may be used between them, and then writes the
@@ -29,7 +30,7 @@ func (l *Log) StepTopicID() error {
 	var err error
 	switch id.steps {
 	case 0:
-		err = writeFile(l.env.FS, joinPath(l.dir, partitionMetadataName+".tmp"), id.content, unsynced)
+		err = writeFile(l.env.FS, joinPath(l.dir, partitionMetadataName+".tmp"), encodePartitionMetadata(id.id), unsynced)
 	case 1:
 		tmp := joinPath(l.dir, partitionMetadataName+".tmp")
 		err = l.env.FS.Rename(tmp, strings.TrimSuffix(tmp, ".tmp"))

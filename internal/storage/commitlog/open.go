@@ -18,7 +18,7 @@ func Open(o Options) (*Log, OpenReport, error) {
 	l := &Log{env: o.Env, dir: o.Dir, start: o.LogStart, recoveryPoint: o.RecoveryPoint}
 	l.config.Store(o.Config)
 	if !o.TopicID.IsZero() {
-		l.unwrittenID = &unwrittenID{content: encodePartitionMetadata(o.TopicID)}
+		l.unwrittenID = &unwrittenID{id: o.TopicID}
 	}
 	ld := loader{Log: l, o: o}
 	if err := ld.load(); err != nil {

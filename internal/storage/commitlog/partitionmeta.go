@@ -30,7 +30,7 @@ func (l *Log) WriteTopicID() error {
 		return l.failed
 	}
 	l.unwrittenID.steps = 0 // the temporary file of StepTopicID is replaced
-	err := vfs.WriteFileAtomic(l.env.FS, joinPath(l.dir, partitionMetadataName), l.unwrittenID.content)
+	err := WritePartitionMetadata(l.env.FS, l.dir, l.unwrittenID.id)
 	switch {
 	case err == nil:
 		l.unwrittenID = nil
