@@ -189,6 +189,12 @@ func (a *active) finish(env *Env, dir string, s *segment) error {
 // trimFile gives a file exactly size bytes. It creates it if it is not there:
 // Apache takes a segment without an index for a damaged one.
 func trimFile(env *Env, dir string, s *segment, suffix string, size int64) error {
+	if size == 0 {
+		// The index of a small segment is not worth a descriptor. Any error recurs below.
+		if info, err := env.FS.Stat(filePath(dir, s.base, suffix)); err == nil && info.Size == 0 {
+			return nil
+		}
+	}
 	f, err := s.hold(env, dir, suffix, vfs.Create)
 	if err != nil {
 		return err

@@ -48,6 +48,20 @@ func TestRecoveryOfAnIntactLogSyncsNothing(t *testing.T) {
 	}
 }
 
+func TestRecoveryOfASmallLogWritesNothing(t *testing.T) {
+	fx := newFixture(t)
+	fx.append(batch(1, 1234))
+	writes := fx.mem.Count(vfs.OpWrite)
+	fx.kill(0)
+	if n := fx.mem.Count(vfs.OpWrite) - writes; n != 0 {
+		t.Errorf("%d writes after a kill", n)
+	}
+	fx.restart()
+	if got, want := fx.file(fileName(0, timeIndexSuffix)), (timeEntry{timestamp: 1234}).appendTo(nil); string(got) != string(want) {
+		t.Errorf("time index after the next stop: %x, want %x", got, want)
+	}
+}
+
 func TestRecoveredEpochIsOwedToTheNextCheckpoint(t *testing.T) {
 	fx := newFixture(t)
 	must(t, fx.log.AssignEpoch(0))

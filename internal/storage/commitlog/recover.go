@@ -200,6 +200,14 @@ func (ld *loader) finishRecovered(i int, r *recovered, cut *Cut, end kafka.Offse
 	}
 	s.indexEntries.Store(unknown)
 	s.timeEntries.Store(unknown)
+	if ends && cut == nil && !ld.o.Clean && len(a.index) == 0 && ld.emptyIndexes(s) {
+		// The closing entry of the time index stays in memory, like any entry of an active
+		// segment. A start with many small logs would otherwise write a block for each.
+		a.addTime(s.base)
+		a.reserved, s.size = a.size, a.size
+		ld.act, ld.end = *a, end
+		return cutFile(ld.env, ld.dir, s, logSuffix, a.size)
+	}
 	staleIndexes := end == 0 && !ld.emptyIndexes(s)
 	if err := a.finish(ld.env, ld.dir, s); err != nil {
 		return err
