@@ -111,7 +111,8 @@ func (m *Manager) scrub(s storedReplica, log *commitlog.Log, checker *commitlog.
 		return err
 	}
 	if found.BadEpochs || len(found.Indexes) > 0 {
-		m.repairs.request(p, func(w *repairWork) { w.found = &found })
+		kept := found // &found would allocate for a healthy log too
+		m.repairs.request(p, func(w *repairWork) { w.found = &kept })
 	}
 	if len(found.Gaps) > 0 {
 		m.repairs.request(p, func(w *repairWork) { w.gaps = found.Gaps })

@@ -49,6 +49,7 @@ type Findings struct {
 // concurrent use. The zero value is ready.
 type Checker struct {
 	reader vfs.Uncached
+	in     checkedReader // of reader
 	buf    []byte
 }
 
@@ -190,7 +191,8 @@ func (k *logCheck) scan(v *view, visit func(int64, *record.Header, *record.EndTx
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	k.reader.Use(f)
-	in := &checkedReader{r: &k.reader, pace: k.o.Pace}
+	in := &k.in
+	*in = checkedReader{r: &k.reader, pace: k.o.Pace}
 	verify := newVerifier(in, v.segment.base, v.size)
 	verify.limit, verify.buf = v.end(), k.buf[:0]
 	damage, err := verify.checkAll(visit)

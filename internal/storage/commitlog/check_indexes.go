@@ -40,19 +40,19 @@ type indexCheck struct {
 }
 
 // readIndexes reads the index entries that the snapshot counts for a segment.
-func (s *Snapshot) readIndexes(v *view, pace func(int) error) (c *indexCheck, err error) {
-	c = &indexCheck{base: v.segment.base, end: v.end(), active: !v.sealed, claimedMax: s.maxTimestamp, max: kafka.NoTimestamp}
+func (s *Snapshot) readIndexes(v *view, pace func(int) error) (c indexCheck, err error) {
+	c = indexCheck{base: v.segment.base, end: v.end(), active: !v.sealed, claimedMax: s.maxTimestamp, max: kafka.NoTimestamp}
 	if v.segment.swapping.Load() {
-		return nil, ErrStale
+		return c, ErrStale
 	}
 	if v.sealed || v.indexFile > 0 {
 		if c.offsets, c.badOffsets, err = v.readIndex(indexSuffix, byOffset(), v.indexFile, pace); err != nil {
-			return nil, err
+			return c, err
 		}
 	}
 	if v.sealed || v.timeFile > 0 {
 		if c.times, c.badTimes, err = v.readIndex(timeIndexSuffix, byTimestamp(), v.timeFile, pace); err != nil {
-			return nil, err
+			return c, err
 		}
 	}
 	for _, e := range v.index {

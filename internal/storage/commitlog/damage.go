@@ -24,7 +24,8 @@ func (s *segment) setDamage(found []Damage, upTo int64) {
 		s.damage.Store(nil)
 		return
 	}
-	s.damage.Store(&found)
+	marks := found // &found would allocate for a healthy segment too
+	s.damage.Store(&marks)
 }
 
 // marks are the damaged ranges that are known, in order.
