@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/record"
+	"barnabas/internal/replica/isr"
 )
 
 // everySecond makes each periodic job of a log directory run once a second.
@@ -34,6 +36,15 @@ func (n *node) runJobs() (visits []int64, renames int) {
 		visits[job] -= before[job]
 	}
 	return visits, disk.Count(vfs.OpRename) - renamed
+}
+
+// A few more bytes in one of these types would cost every partition the next size class.
+func TestTypesOfEveryPartitionKeepTheirSizeClass(t *testing.T) {
+	for typ, limit := range map[reflect.Type]uintptr{reflect.TypeFor[Partition](): 288, reflect.TypeFor[role](): 48, reflect.TypeFor[isr.Leader](): 144} {
+		if typ.Size() > limit {
+			t.Errorf("%v has %d bytes, more than %d", typ, typ.Size(), limit)
+		}
+	}
 }
 
 func TestPeriodicJobsSkipIdlePartitions(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/replica/isr"
 	"barnabas/internal/replica/purgatory"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/logmanager"
 )
 
 // Partition is one replica that this node hosts.
@@ -30,8 +31,9 @@ type Partition struct {
 	reportsDue atomic.Uint32
 	deleting   atomic.Int32 // deletions that are in startWaits or on their way there
 
-	flushed  atomic.Int64 // kafka.Offset: all below it is synced; written under mu
-	belowMin atomic.Bool  // fewer in sync than min.insync.replicas; written under mu
+	flushed  atomic.Int64    // kafka.Offset: all below it is synced; written under mu
+	belowMin atomic.Bool     // fewer in sync than min.insync.replicas; written under mu
+	slot     logmanager.Slot // owned by the log directory
 
 	mu sync.Mutex // THE append lock: log, and all below
 	// wanted is what the metadata says, which a log that is still being opened

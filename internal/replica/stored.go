@@ -38,6 +38,9 @@ func (p *Partition) truncatedLocked(r *role, g commitlog.Garbage) error {
 // TopicPartition implements logmanager.Replica.
 func (s storedReplica) TopicPartition() kafka.TopicPartition { return s.p.id.TopicPartition() }
 
+// Slot implements logmanager.Replica.
+func (s storedReplica) Slot() *logmanager.Slot { return &s.p.slot }
+
 // Log implements logmanager.Replica.
 func (s storedReplica) Log() (*commitlog.Log, *config.Topic) {
 	r := s.p.role.Load()

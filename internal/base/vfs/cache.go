@@ -104,7 +104,7 @@ func (c *Cache) add(s *Shared) {
 	c.mu.Lock()
 	// Its owner may have dropped it since it was put into the slot.
 	if s.slot.file.Load() == s {
-		s.index = len(c.open)
+		s.index = int32(len(c.open))
 		c.open = append(c.open, s)
 	}
 	var victims []*Shared

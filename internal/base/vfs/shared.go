@@ -23,9 +23,9 @@ type Shared struct {
 	lent atomic.Bool
 
 	// owned by the cache
+	index int32
 	cache *Cache
 	slot  *Slot
-	index int
 }
 
 // NewShared makes a file shared that no cache knows. The caller has the first

@@ -3,6 +3,7 @@ package commitlog
 import (
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"testing"
 
@@ -47,6 +48,17 @@ func TestIdleLogsCostLittle(t *testing.T) {
 		must(t, l.Close())
 	}
 	runtime.KeepAlive(logs)
+}
+
+// A few more bytes in one of these types would cost every partition the next size class.
+func TestTypesOfEveryLogKeepTheirSizeClass(t *testing.T) {
+	for typ, limit := range map[reflect.Type]uintptr{
+		reflect.TypeFor[Log](): 480, reflect.TypeFor[Snapshot](): 192, reflect.TypeFor[segment](): 144, reflect.TypeFor[vfs.Shared](): 48,
+	} {
+		if typ.Size() > limit {
+			t.Errorf("%v has %d bytes, more than %d", typ, typ.Size(), limit)
+		}
+	}
 }
 
 func heap() int64 {

@@ -256,10 +256,10 @@ func (l *Log) Producers(out []ProducerState) []ProducerState {
 // OldestOpenTxn is the producer whose transaction is open since the lowest offset; ok is
 // false if none is open.
 func (l *Log) OldestOpenTxn() (s ProducerState, ok bool) {
-	if len(l.producers.open) == 0 {
+	if len(l.producers.rare().open) == 0 {
 		return s, false
 	}
-	i := l.producers.find(l.producers.open[0].producer)
+	i := l.producers.find(l.producers.rare().open[0].producer)
 	if i < 0 {
 		return s, false
 	}

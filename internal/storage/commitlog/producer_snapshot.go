@@ -58,7 +58,7 @@ func (ps *producers) javaOrder() []int32 {
 		order[i] = int32(i)
 	}
 	buckets := uint32(16)
-	for ps.most > int(buckets)/4*3 {
+	for ps.rare().most > int(buckets)/4*3 {
 		buckets *= 2
 	}
 	bucket := func(id kafka.ProducerID) uint32 {

@@ -33,27 +33,52 @@ const maxProducers = 20_000
 const maxOpenTxns = 20_000
 
 // producers is the state of all producers of a log, and of their transactions.
-// Nothing in it holds a pointer but the maps.
 type producers struct {
-	list  []producer
-	index map[kafka.ProducerID]int32 // nil while there are few
-	most  int                        // the largest number there has been; orders snapshots
-
-	open  []openTxn  // by start
-	ended []endedTxn // by start
-
-	verifying map[kafka.ProducerID]verifying // nil while there are none
-	lastGuard Guard
+	list []producer // without pointers
+	more *rareState // nil until it is needed; use rare and ownRare
 
 	// mapEnd is the offset up to which the state speaks, snapEnd that of the
 	// newest snapshot file.
 	mapEnd, snapEnd kafka.Offset
 }
 
+// rareState is the part of producers that only a log with transactions or with many producers needs.
+type rareState struct {
+	index map[kafka.ProducerID]int32 // nil while there are few
+	most  int                        // the largest number there has been, from mostFrom on; orders snapshots
+
+	open  []openTxn  // by start
+	ended []endedTxn // by start
+
+	verifying map[kafka.ProducerID]verifying // nil while there are none
+	lastGuard Guard
+}
+
+// mostFrom is below the least number of producers that changes the order of a snapshot.
+const mostFrom = 8
+
+var noRareState rareState // shared and never written
+
+// rare returns the rare state for reading.
+func (ps *producers) rare() *rareState {
+	if ps.more == nil {
+		return &noRareState
+	}
+	return ps.more
+}
+
+// ownRare returns the rare state for writing.
+func (ps *producers) ownRare() *rareState {
+	if ps.more == nil {
+		ps.more = new(rareState)
+	}
+	return ps.more
+}
+
 // find returns the place of a producer, or -1.
 func (ps *producers) find(id kafka.ProducerID) int {
-	if ps.index != nil {
-		if i, ok := ps.index[id]; ok {
+	if ps.rare().index != nil {
+		if i, ok := ps.rare().index[id]; ok {
 			return int(i)
 		}
 		return -1
@@ -80,13 +105,15 @@ func (ps *producers) put(p *producer) {
 		ps.list[i] = *p
 		return
 	}
-	if len(ps.list)-len(ps.open) >= maxProducers {
+	if len(ps.list)-len(ps.rare().open) >= maxProducers {
 		ps.forgetOldest()
 	}
 	ps.list = append(ps.list, *p)
-	ps.most = max(ps.most, len(ps.list))
-	if ps.index != nil {
-		ps.index[p.id] = int32(len(ps.list) - 1)
+	if len(ps.list) >= mostFrom {
+		ps.ownRare().most = max(ps.rare().most, len(ps.list))
+	}
+	if ps.rare().index != nil {
+		ps.ownRare().index[p.id] = int32(len(ps.list) - 1)
 		return
 	}
 	if len(ps.list) >= indexFrom {
@@ -95,20 +122,25 @@ func (ps *producers) put(p *producer) {
 }
 
 func (ps *producers) reindex() {
-	ps.index = nil
 	if len(ps.list) < indexFrom {
+		if ps.more != nil {
+			ps.more.index = nil
+		}
 		return
 	}
-	ps.index = make(map[kafka.ProducerID]int32, 2*len(ps.list))
+	ps.ownRare().index = make(map[kafka.ProducerID]int32, 2*len(ps.list))
 	for i := range ps.list {
-		ps.index[ps.list[i].id] = int32(i)
+		ps.ownRare().index[ps.list[i].id] = int32(i)
 	}
 }
 
 // clear forgets everything but how many producers there have been: Java's table
 // does not shrink either.
 func (ps *producers) clear() {
-	*ps = producers{most: ps.most, mapEnd: ps.mapEnd, snapEnd: ps.snapEnd, lastGuard: ps.lastGuard}
+	ps.list = nil
+	if r := ps.more; r != nil {
+		*r = rareState{most: r.most, lastGuard: r.lastGuard}
+	}
 }
 
 // expire forgets producers that have been silent too long.
@@ -129,7 +161,7 @@ func (ps *producers) nextExpiry(c *Config) kafka.TimestampMs {
 			oldest = min(oldest, p.lastTimestamp)
 		}
 	}
-	for _, entry := range ps.verifying {
+	for _, entry := range ps.rare().verifying {
 		oldest = min(oldest, entry.since)
 	}
 	if oldest > math.MaxInt64-c.ProducerExpirationMs {
@@ -160,9 +192,9 @@ func (ps *producers) forgetOldest() {
 
 // begin notes that a transaction has begun.
 func (ps *producers) begin(id kafka.ProducerID, start kafka.Offset) {
-	i, found := slices.BinarySearchFunc(ps.open, start, openTxn.compareStart)
+	i, found := slices.BinarySearchFunc(ps.rare().open, start, openTxn.compareStart)
 	if !found {
-		ps.open = slices.Insert(ps.open, i, openTxn{start, id})
+		ps.ownRare().open = slices.Insert(ps.rare().open, i, openTxn{start, id})
 	}
 }
 
@@ -172,26 +204,26 @@ func (ps *producers) begin(id kafka.ProducerID, start kafka.Offset) {
 // behind the marker.
 func (ps *producers) end(id kafka.ProducerID, start, marker kafka.Offset) (stable kafka.Offset) {
 	stable = marker + 1
-	for _, t := range ps.open {
+	for _, t := range ps.rare().open {
 		if t.producer != id {
 			stable = t.start
 			break
 		}
 	}
-	if i, found := slices.BinarySearchFunc(ps.open, start, openTxn.compareStart); found {
-		ps.open = slices.Delete(ps.open, i, i+1)
+	if i, found := slices.BinarySearchFunc(ps.rare().open, start, openTxn.compareStart); found {
+		ps.ownRare().open = slices.Delete(ps.rare().open, i, i+1)
 	}
-	i, found := slices.BinarySearchFunc(ps.ended, start, func(t endedTxn, o kafka.Offset) int { return int(t.start - o) })
+	i, found := slices.BinarySearchFunc(ps.rare().ended, start, func(t endedTxn, o kafka.Offset) int { return int(t.start - o) })
 	if !found {
-		ps.ended = slices.Insert(ps.ended, i, endedTxn{start, marker})
+		ps.ownRare().ended = slices.Insert(ps.rare().ended, i, endedTxn{start, marker})
 	}
 	return stable
 }
 
 // forgetEnded drops the transactions whose marker is below o.
 func (ps *producers) forgetEnded(o kafka.Offset) {
-	if len(ps.ended) > 0 {
-		ps.ended = slices.DeleteFunc(ps.ended, func(t endedTxn) bool { return t.marker < o })
+	if len(ps.rare().ended) > 0 {
+		ps.ownRare().ended = slices.DeleteFunc(ps.rare().ended, func(t endedTxn) bool { return t.marker < o })
 	}
 }
 
@@ -199,14 +231,14 @@ func (ps *producers) forgetEnded(o kafka.Offset) {
 // or ended above the high watermark; -1 if there is none.
 func (ps *producers) firstUnstable() kafka.Offset {
 	switch {
-	case len(ps.open) == 0 && len(ps.ended) == 0:
+	case len(ps.rare().open) == 0 && len(ps.rare().ended) == 0:
 		return kafka.NoOffset
-	case len(ps.open) == 0:
-		return ps.ended[0].start
-	case len(ps.ended) == 0:
-		return ps.open[0].start
+	case len(ps.rare().open) == 0:
+		return ps.rare().ended[0].start
+	case len(ps.rare().ended) == 0:
+		return ps.rare().open[0].start
 	}
-	return min(ps.open[0].start, ps.ended[0].start)
+	return min(ps.rare().open[0].start, ps.rare().ended[0].start)
 }
 
 // replicate takes over a batch that is in the log already, whatever it says:

@@ -11,7 +11,7 @@ import (
 func (l *Log) rebuildProducers(now kafka.TimestampMs) (bad []string, err error) {
 	ps := &l.producers
 	// Without producers up to here there are none below either.
-	nothing := len(ps.list) == 0 && len(ps.ended) == 0 && ps.mapEnd >= l.end
+	nothing := len(ps.list) == 0 && len(ps.rare().ended) == 0 && ps.mapEnd >= l.end
 	if err := l.removeSnapshots(func(o kafka.Offset) bool { return o > l.end || o <= l.start }); err != nil {
 		return nil, err
 	}

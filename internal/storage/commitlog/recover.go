@@ -316,7 +316,7 @@ func (ld *loader) judge(i int, v *verifier, bad *badBytes) (resume int64, cut *C
 	if next >= 0 && (i < ld.trusted || next > v.next && next <= ld.o.RecoveryPoint) {
 		d.LastLost = max(next-1, d.FirstLost)
 		ld.noteReplayed(d.FirstLost, next)
-		if open := ld.producers.open; len(open) > 0 {
+		if open := ld.producers.rare().open; len(open) > 0 {
 			ld.doubtTxns(open[0].start, d.LastLost) // their markers may be among the bad bytes
 		}
 		ld.report.Damages = append(ld.report.Damages, d)

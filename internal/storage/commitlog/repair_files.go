@@ -57,7 +57,7 @@ func (s *Snapshot) RebuildSnapshot(o kafka.Offset, offsets []kafka.Offset) (Rebu
 		if err := scratch.replaySegment(i, max(from, s.segments[i].base), o); err != nil {
 			return out, err
 		}
-		ps.ended = nil
+		ps.ownRare().ended = nil
 	}
 	out.data = ps.encodeSnapshot()
 	return out, nil

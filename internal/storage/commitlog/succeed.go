@@ -6,7 +6,10 @@ import "maps"
 // what no batch records: a leader epoch in which nothing was appended yet, and the
 // verifications under way, whose guards stay valid.
 func (l *Log) Succeed(old *Log) error {
-	l.producers.verifying, l.producers.lastGuard = maps.Clone(old.producers.verifying), old.producers.lastGuard
+	if from := old.producers.more; from != nil {
+		to := l.producers.ownRare()
+		to.verifying, to.lastGuard = maps.Clone(from.verifying), from.lastGuard
+	}
 	if epoch := old.LatestEpoch(); epoch > l.LatestEpoch() {
 		return l.AssignEpoch(epoch)
 	}

@@ -55,16 +55,16 @@ const maxVerifying = 20_000
 
 // verify gives the producer's guard, a new one if it has none.
 func (ps *producers) verify(now kafka.TimestampMs, v Verification) Guard {
-	entry, known := ps.verifying[v.ProducerID]
+	entry, known := ps.rare().verifying[v.ProducerID]
 	if !known {
-		if len(ps.verifying) >= maxVerifying {
+		if len(ps.rare().verifying) >= maxVerifying {
 			ps.forgetVerifying()
 		}
-		if ps.verifying == nil {
-			ps.verifying = map[kafka.ProducerID]verifying{}
+		if ps.rare().verifying == nil {
+			ps.ownRare().verifying = map[kafka.ProducerID]verifying{}
 		}
-		ps.lastGuard++
-		entry = verifying{guard: ps.lastGuard, since: now, epoch: v.ProducerEpoch, bump: v.EpochBump, lowest: v.Sequence}
+		ps.ownRare().lastGuard++
+		entry = verifying{guard: ps.rare().lastGuard, since: now, epoch: v.ProducerEpoch, bump: v.EpochBump, lowest: v.Sequence}
 	}
 	switch {
 	case v.ProducerEpoch > entry.epoch:
@@ -72,14 +72,14 @@ func (ps *producers) verify(now kafka.TimestampMs, v Verification) Guard {
 	case v.ProducerEpoch == entry.epoch:
 		entry.lowest = min(entry.lowest, v.Sequence)
 	}
-	ps.verifying[v.ProducerID] = entry
+	ps.ownRare().verifying[v.ProducerID] = entry
 	return entry.guard
 }
 
 // forgetVerifying forgets the older half of the producers in verification.
 func (ps *producers) forgetVerifying() {
-	guards := make([]Guard, 0, len(ps.verifying))
-	for _, entry := range ps.verifying {
+	guards := make([]Guard, 0, len(ps.rare().verifying))
+	for _, entry := range ps.rare().verifying {
 		guards = append(guards, entry.guard)
 	}
 	slices.Sort(guards)
@@ -91,13 +91,16 @@ func (ps *producers) expireVerifying(now kafka.TimestampMs, c *Config) {
 }
 
 func (ps *producers) dropVerifying(drop func(verifying) bool) {
-	for id, entry := range ps.verifying {
+	if ps.rare().verifying == nil {
+		return
+	}
+	for id, entry := range ps.rare().verifying {
 		if drop(entry) {
-			delete(ps.verifying, id)
+			delete(ps.rare().verifying, id)
 		}
 	}
-	if len(ps.verifying) == 0 {
-		ps.verifying = nil
+	if len(ps.rare().verifying) == 0 {
+		ps.ownRare().verifying = nil
 	}
 }
 
@@ -106,7 +109,7 @@ func (ps *producers) dropVerifying(drop func(verifying) bool) {
 // batch of that epoch or a later one may be in verification already: it belongs to what
 // follows the marker. (In Apache Kafka it has to be verified anew, by the client.)
 func (ps *producers) voidBy(m kafka.Marker) {
-	if entry, known := ps.verifying[m.ProducerID]; known && m.TransactionVersion >= 2 && entry.epoch >= m.ProducerEpoch {
+	if entry, known := ps.rare().verifying[m.ProducerID]; known && m.TransactionVersion >= 2 && entry.epoch >= m.ProducerEpoch {
 		return
 	}
 	ps.verified(m.ProducerID)
@@ -115,15 +118,18 @@ func (ps *producers) voidBy(m kafka.Marker) {
 // verified says that a transaction of the producer has begun here: what was verified
 // before says nothing about the next one.
 func (ps *producers) verified(id kafka.ProducerID) {
-	if delete(ps.verifying, id); len(ps.verifying) == 0 {
-		ps.verifying = nil
+	if ps.rare().verifying == nil {
+		return
+	}
+	if delete(ps.rare().verifying, id); len(ps.rare().verifying) == 0 {
+		ps.ownRare().verifying = nil
 	}
 }
 
 // checkVerified says why the first batch of a transaction here must not be appended, or
 // ErrNone. p is its producer's state before it.
 func (l *Log) checkVerified(h *record.Header, p *producer, g Guard, sequences bool) kafka.ErrorCode {
-	entry, known := l.producers.verifying[h.ProducerID]
+	entry, known := l.producers.rare().verifying[h.ProducerID]
 	switch {
 	case l.config.Load().VerifyTransactions && (!known || entry.guard != g):
 		return kafka.ErrInvalidTxnState

@@ -30,12 +30,17 @@ const (
 // never is the time of a visit that is not scheduled.
 const never kafka.TimestampMs = math.MaxInt64
 
+// Slot is where a replica keeps its number in a directory, which spares the directory a map of all
+// its replicas. The zero value is free. The two Replicas of a partition that moves may share one.
+type Slot struct{ number atomic.Int32 } // the slot plus one
+
 // agenda numbers the replicas of a directory and keeps one bit for each replica and job. It is
 // guarded by Dir.mu, except for the words of changed.
 type agenda struct {
-	slots    map[Replica]int32
 	replicas []Replica // by slot; nil: free
-	free     []int32
+	// displaced has the slots of the replicas whose Slot another directory held when they came.
+	displaced map[Replica]int32
+	free      []int32
 	// changed has the bits that the logs set. Each word is allocated alone, so that it never moves.
 	changed []*atomic.Uint64
 	jobs    [jobCount]jobAgenda
@@ -52,21 +57,42 @@ type jobAgenda struct {
 }
 
 func newAgenda() agenda {
-	a := agenda{slots: map[Replica]int32{}}
+	a := agenda{displaced: map[Replica]int32{}}
 	for job := range a.jobs {
 		a.jobs[job].earliest = never
 	}
 	return a
 }
 
+// slotOf returns the slot of a replica that is in the directory.
+func (a *agenda) slotOf(p Replica) (slot int32, ok bool) {
+	if slot = p.Slot().number.Load() - 1; slot >= 0 && int(slot) < len(a.replicas) && a.replicas[slot] == p {
+		return slot, true
+	}
+	slot, ok = a.displaced[p]
+	return slot, ok
+}
+
+func (a *agenda) has(p Replica) bool {
+	_, ok := a.slotOf(p)
+	return ok
+}
+
 func (a *agenda) add(p Replica) {
-	if _, ok := a.slots[p]; ok {
+	if a.has(p) {
 		return
 	}
+	slot := a.takeSlot()
+	a.replicas[slot] = p
+	if !p.Slot().number.CompareAndSwap(0, slot+1) {
+		a.displaced[p] = slot
+	}
+}
+
+func (a *agenda) takeSlot() (slot int32) {
 	if n := len(a.free); n > 0 {
-		slot := a.free[n-1]
-		a.free, a.slots[p], a.replicas[slot] = a.free[:n-1], slot, p
-		return
+		slot, a.free = a.free[n-1], a.free[:n-1]
+		return slot
 	}
 	if len(a.replicas)%64 == 0 {
 		a.changed = append(a.changed, new(atomic.Uint64))
@@ -74,17 +100,21 @@ func (a *agenda) add(p Replica) {
 			a.jobs[job].next = append(a.jobs[job].next, 0)
 		}
 	}
-	a.slots[p] = int32(len(a.replicas))
-	a.replicas = append(a.replicas, p)
+	a.replicas = append(a.replicas, nil)
+	return int32(len(a.replicas) - 1)
 }
 
 // remove frees a replica's slot. Its bits may stay set, which costs the next owner one visit.
 func (a *agenda) remove(p Replica) {
-	slot, ok := a.slots[p]
+	slot, ok := a.slotOf(p)
 	if !ok {
 		return
 	}
-	delete(a.slots, p)
+	if _, displaced := a.displaced[p]; displaced {
+		delete(a.displaced, p)
+	} else {
+		p.Slot().number.Store(0)
+	}
 	a.replicas[slot], a.free = nil, append(a.free, slot)
 	for job := range a.jobs {
 		a.jobs[job].unschedule(int(slot))
@@ -92,13 +122,13 @@ func (a *agenda) remove(p Replica) {
 }
 
 func (a *agenda) revisit(job Job, p Replica) {
-	if slot, ok := a.slots[p]; ok {
+	if slot, ok := a.slotOf(p); ok {
 		a.jobs[job].next[slot/64] |= 1 << (slot % 64)
 	}
 }
 
 func (a *agenda) schedule(job Job, p Replica, at kafka.TimestampMs) {
-	slot, ok := a.slots[p]
+	slot, ok := a.slotOf(p)
 	if !ok || at == never {
 		return
 	}
@@ -167,7 +197,7 @@ func (a *agenda) take(job Job, now kafka.TimestampMs) []Replica {
 func (d *Dir) Watch(p Replica, log *commitlog.Log) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if slot, ok := d.agenda.slots[p]; ok {
+	if slot, ok := d.agenda.slotOf(p); ok {
 		log.ReportChanges(d.agenda.changed[slot/64], uint8(slot%64))
 	}
 }

@@ -37,7 +37,7 @@ func (d *Dir) MarkDirty(p Replica, start kafka.Offset) error {
 func (d *Dir) MoveCleaned(p Replica, o kafka.Offset, truncations uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, here := d.agenda.slots[p]; !here || d.states[p].truncations != truncations {
+	if !d.agenda.has(p) || d.states[p].truncations != truncations {
 		return false
 	}
 	d.cleaned[p.TopicPartition()] = o
@@ -81,8 +81,10 @@ func (d *Dir) checkpointCleaned() error {
 // dropStrangersLocked forgets the offsets of partitions that are no longer here.
 func (d *Dir) dropStrangersLocked() {
 	here := map[kafka.TopicPartition]bool{}
-	for p := range d.agenda.slots {
-		here[p.TopicPartition()] = true
+	for _, p := range d.agenda.replicas {
+		if p != nil {
+			here[p.TopicPartition()] = true
+		}
 	}
 	maps.DeleteFunc(d.cleaned, func(tp kafka.TopicPartition, _ kafka.Offset) bool { return !here[tp] })
 }

@@ -249,7 +249,7 @@ func (d *Dir) state(p Replica) replicaState {
 func (d *Dir) update(p Replica, change func(*replicaState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, ok := d.agenda.slots[p]; !ok {
+	if !d.agenda.has(p) {
 		return
 	}
 	s := d.states[p]
@@ -264,7 +264,7 @@ func (d *Dir) update(p Replica, change func(*replicaState)) {
 func (d *Dir) Count() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.agenda.slots)
+	return len(d.agenda.replicas) - len(d.agenda.free)
 }
 
 // Fail takes the directory out of service after an error of the disk: whatever

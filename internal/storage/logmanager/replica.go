@@ -10,9 +10,11 @@ import (
 
 // Replica is what a directory needs from a replica stored in it. The replica owns its log
 // and the append lock. Implementations are comparable, and their methods are called
-// without Dir.mu, except TopicPartition.
+// without Dir.mu, except TopicPartition and Slot.
 type Replica interface {
 	TopicPartition() kafka.TopicPartition
+	// Slot returns the same Slot in every call.
+	Slot() *Slot
 	// Log returns the open log, or nil while there is none, and the topic's configuration.
 	// It takes no lock.
 	Log() (*commitlog.Log, *config.Topic)
@@ -45,6 +47,5 @@ func Usable(p Replica, log *commitlog.Log) (usable bool) {
 func (d *Dir) Has(p Replica) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, ok := d.agenda.slots[p]
-	return ok
+	return d.agenda.has(p)
 }
