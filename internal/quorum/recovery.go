@@ -105,7 +105,7 @@ func (q *Quorum) judgeElection(state raft.ElectionState, invalid error, members 
 	case isVoter && len(members.Voters) == 1 && !q.recovery.Restricted():
 	case invalid != nil:
 		q.forgetState(fmt.Sprintf("%s is damaged: %v", electionFileName, invalid))
-	case end.Offset > 0 && state.Epoch < end.Epoch:
+	case (end.Offset > 0 || q.recovery.Floor != raft.Position{}) && state.Epoch < end.Epoch:
 		q.forgetState(electionFileName + " is missing or older than the log")
 	case state.Epoch >= 0 || q.recovery.Recovery != raft.Recovery{}:
 	case isVoter:
@@ -211,7 +211,7 @@ func (q *Quorum) DirectoryRenewed(id kafka.UUID) {
 }
 
 func (q *Quorum) takeDirectoryID(id kafka.UUID) error {
-	q.opts.Logger.Warn("this voter has lost its votes or its log, so it takes a new directory id and replaces its entry in the voter set", "old", q.opts.DirectoryID.String(), "new", id.String())
+	q.opts.Logger.Warn("this controller has lost its votes or its log, so it takes a new directory id; a voter replaces its entry in the voter set", "old", q.opts.DirectoryID.String(), "new", id.String())
 	q.machine.DirectoryRenewed(id)
 	return q.storeRecovery()
 }

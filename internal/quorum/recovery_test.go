@@ -10,6 +10,8 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kafka"
 	"barnabas/internal/raft"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // files lists the node's files of the metadata log that have the suffix and are not empty.
@@ -193,9 +195,7 @@ func TestADynamicVoterThatHasLostStateReturnsUnderANewDirectoryID(t *testing.T) 
 		leader.commit(2, c.members...)
 		m := c.others(leader)[0]
 		old := m.key()
-		c.tweak = func(o *Options) {
-			o.RenewDirectory = func() (kafka.UUID, error) { m.directory[2]++; return m.directory, nil }
-		}
+		c.tweak = renewing(m)
 		m.crash()
 		losses[name](m)
 		m.start()
@@ -229,4 +229,108 @@ func TestAWipedVoterIsKnownAsBlankUntilItsIdentityIsChecked(t *testing.T) {
 		wiped.q.IdentityChecked()
 		c.run(20 * time.Millisecond)
 	}
+}
+
+func renewing(m *member) func(*Options) {
+	return func(o *Options) {
+		o.RenewDirectory = func() (kafka.UUID, error) { m.directory[2]++; return m.directory, nil }
+	}
+}
+
+// Under its old id it could be added again, or be a voter again because its removal is undone.
+func TestARemovedVoterThatHasLostStateGivesUpItsDirectoryID(t *testing.T) {
+	c := newCluster(t, 7, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(2, c.members...)
+	m := c.others(leader)[0]
+	old := m.key()
+	m.crash()
+	losses["quorum-state"](m)
+	if code := leader.change(raft.RemoveVoter, m); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	c.tweak = renewing(m)
+	m.start()
+	c.awaitRecovered(m)
+	if c.run(5 * time.Second); m.key() == old || len(leader.q.Status().Voters) != 2 {
+		t.Errorf("the node is %s, and the voters are %s", m.key(), leader.q.Status().Voters)
+	}
+}
+
+// The leader sends a voter's removal to that voter alone, and then fails.
+func TestAnUndoneRemovalDoesNotRestoreTheVoteOfAVoterThatHasForgotten(t *testing.T) {
+	for _, renews := range []bool{true, false} {
+		c := newCluster(t, 8, 5)
+		leader := c.awaitLeader(5 * time.Second)
+		leader.commit(2, c.members...)
+		m := c.others(leader)[0]
+		old := m.key()
+		m.crash()
+		losses["quorum-state"](m)
+		cutOff := func(id kafka.BrokerID) bool { return id == leader.id || id == m.id }
+		c.drop = func(from, to kafka.BrokerID) bool { return cutOff(from) != cutOff(to) }
+		leader.handle(encodeRequest(raft.Request{Kind: raft.RemoveVoter, From: raft.Voter{ReplicaKey: old}}, "test"), func(kmsg.Response) {})
+		if c.run(10 * time.Millisecond); renews {
+			c.tweak = renewing(m)
+		}
+		m.start()
+		c.run(time.Second)
+		if s := m.q.Status(); len(s.Voters) != 4 || m.key() == old && !s.Recovering {
+			t.Fatalf("renews %v: the node is free to vote as %s\n%s", renews, old, c)
+		}
+		leader.crash()
+		c.awaitLeader(10 * time.Second)
+		c.drop = nil
+		c.await("the node's return to the voters", 20*time.Second, func() bool { return m.q.Status().IsVoter && !m.q.Status().Recovering })
+		if renews && m.q.Status().Voters.Contains(old) {
+			t.Errorf("the voters are %s", m.q.Status().Voters)
+		}
+	}
+}
+
+// With all records set aside, the empty log no longer shows that there has been a quorum-state.
+func TestAVoterThatHasLostBothItsRecordsAndItsVotesDoesNotVote(t *testing.T) {
+	c := newCluster(t, 9, 3, staticVoters)
+	leader := c.awaitLeader(5 * time.Second)
+	m, healthy := c.others(leader)[0], c.others(leader)[1]
+	leader.commit(4, m, healthy)
+	leader.crash()
+	m.crash()
+	losses["first batch"](m)
+	losses["quorum-state"](m)
+	m.start()
+	if c.runUntil(10*time.Second, healthy.leads) {
+		t.Fatalf("the node has voted\n%s", c)
+	}
+	leader.start()
+	c.awaitRecovered(m)
+}
+
+// Only the lost log says that the founder is no longer the only voter.
+func TestAFounderThatHasLostItsLogDoesNotElectItself(t *testing.T) {
+	c := newCluster(t, 10, 1)
+	founder := c.awaitLeader(5 * time.Second)
+	for range 2 {
+		m := c.addObserver()
+		founder.commit(1, m)
+		if code := founder.change(raft.AddVoter, m); code != kafka.ErrNone {
+			t.Fatal(code)
+		}
+	}
+	founder.commit(1, c.members...)
+	old := founder.key()
+	founder.crash()
+	losses["log"](founder)
+	_, err := Open(Options{FS: founder.disk, Dir: testDir, NodeID: founder.id, DirectoryID: founder.directory, ClusterID: "test", ListenerName: "CONTROLLER", SegmentBytes: 2000, Transport: founder})
+	if err == nil || !strings.Contains(err.Error(), "segments are missing") {
+		t.Fatalf("without the addresses of the other voters: %v", err)
+	}
+	c.voters = c.members[1].q.Status().Voters
+	c.tweak = func(o *Options) {
+		renewing(founder)(o)
+		o.Clustered = func() bool { return true }
+	}
+	founder.start()
+	c.awaitRecovered(founder)
+	c.await("the new entry", 10*time.Second, func() bool { return founder.q.Status().IsVoter && founder.key() != old })
 }

@@ -66,7 +66,12 @@ func (q *Quorum) salvage(epoch kafka.LeaderEpoch) error {
 		}
 		q.repaired(KindIndex, q.epochFilePath(), "rebuilt from the batches")
 	}
-	if len(s.segments) == 0 && epoch >= 0 && !s.emptying && !q.recovery.Restricted() && s.hasPeers() {
+	if len(s.segments) == 0 && epoch >= 0 && !s.emptying && !q.recovery.Restricted() {
+		if !s.hasPeers() {
+			// The lost records may also have added other voters.
+			return errors.New("its segments are missing, and no other node is known to have a copy, so nothing was changed; restore the directory from a backup, " +
+				"or name the other voters in controller.quorum.bootstrap.servers, or give up all metadata after the latest snapshot: remove " + electionFileName)
+		}
 		q.forgetState("the metadata log is missing")
 	}
 	return s.resolve(epoch)

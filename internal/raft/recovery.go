@@ -16,8 +16,8 @@ type Recovery struct {
 	// Forgot marks a node that may have lost votes or acknowledged records. It neither
 	// votes nor campaigns.
 	Forgot bool
-	// Retire makes a Forgot node that turns out to be a dynamic voter take a new
-	// directory id, instead of voting under the old one again.
+	// Retire makes a Forgot node take a new directory id if the voters turn out to be
+	// dynamic, so that it never votes under the old one again.
 	Retire bool
 	// Floor is where the log ended before damaged records were set aside. The node votes
 	// as if it still had them, and does not campaign.
@@ -37,6 +37,7 @@ type recoveryState struct {
 	waited   bool                    // the survey began after every earlier candidacy had ended
 	named    bool                    // a Forgot node may fetch under its own id
 	counted  bool                    // and has sent such a fetch
+	retired  kafka.UUID              // the directory id that this process has given up
 }
 
 // Recovery is what the node has not recovered from yet.
@@ -80,13 +81,14 @@ func (m *Machine) tickRecovery(now time.Time) {
 	case !r.Forgot || r.named:
 	case !m.caughtUp():
 		m.survey(now) // the voters may yet change, so its result does not count
-	case !m.IsVoter():
-		r.Recovery = Recovery{Rejoin: r.Rejoin}
 	case r.Retire && m.members.KRaftVersion >= KRaftVersion1:
-		r.Rejoin = true
+		// Even a node that is no voter now: its old id could return to the voter set.
+		r.Rejoin = r.Rejoin || m.IsVoter()
 		m.emit(RenewDirectory{})
-	default:
+	case m.IsVoter():
 		r.named = m.survey(now)
+	case m.hw > m.members.Offset: // else a new leader may undo its removal
+		r.Recovery = Recovery{Rejoin: r.Rejoin}
 	}
 }
 
@@ -139,6 +141,9 @@ func (m *Machine) finishRecovery() {
 // DirectoryRenewed reports the directory id that RenewDirectory has made durable. Under it
 // the node has never promised anything.
 func (m *Machine) DirectoryRenewed(id kafka.UUID) {
-	m.recovery.Recovery = Recovery{Rejoin: m.recovery.Rejoin || m.IsVoter()}
+	m.recovery.Recovery = Recovery{Rejoin: m.recovery.Rejoin || m.IsVoter() || m.listedAtOwnAddress()}
+	if id != m.cfg.Self.Directory {
+		m.recovery.retired = m.cfg.Self.Directory
+	}
 	m.cfg.Self.Directory, m.joined = id, false
 }

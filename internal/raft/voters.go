@@ -241,8 +241,8 @@ func (m *Machine) maintainMembership(now time.Time) {
 	self := m.cfg.Self
 	listed, isListed := m.members.Voters.ByID(self.ID)
 	static := m.members.KRaftVersion == KRaftVersion0
-	if m.cfg.ReplaceOwnEntry && isListed && !m.IsVoter() && m.address(listed.Endpoints) == m.address(self.Endpoints) {
-		// This process has the address, so the listed voter is not running.
+	if isListed && !m.IsVoter() && (m.cfg.ReplaceOwnEntry && m.listedAtOwnAddress() || listed.Directory == m.recovery.retired) {
+		// This process has the address or had the id, so the listed voter is not running.
 		m.recovery.Rejoin, m.joined = true, false
 	}
 	r := m.request(UpdateVoter)
@@ -264,6 +264,13 @@ func (m *Machine) maintainMembership(now time.Time) {
 	if l := m.ready(now, m.leaderAddress(), r.Kind); l != nil {
 		m.send(now, l, m.election.LeaderID, r)
 	}
+}
+
+// listedAtOwnAddress reports whether the voter set has this node's id at this node's address,
+// with any directory id.
+func (m *Machine) listedAtOwnAddress() bool {
+	listed, isListed := m.members.Voters.ByID(m.cfg.Self.ID)
+	return isListed && m.address(listed.Endpoints) == m.address(m.cfg.Self.Endpoints)
 }
 
 // receiveMembership takes the response to a request of maintainMembership. Even after a
