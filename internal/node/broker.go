@@ -60,6 +60,7 @@ type broker struct {
 	image            atomic.Pointer[image.Image] // as requests see it
 	topics           atomic.Pointer[groupTopics] // as consumer groups see them
 	transactionLevel atomic.Int32                // the finalized level of transaction.version
+	aliases          []kafka.UUID                // further ids of the metadata log's directory; see findAliases
 	unservedLogged   bool                        // the log says that share and streams groups are not served
 }
 

@@ -16,6 +16,7 @@ func (n *broker) startMembership(at membership.Metadata) {
 		return
 	}
 	c := n.config
+	n.findAliases()
 	all, cordoned := n.brokerDirectories()
 	m := membership.New(membership.Options{
 		ID: c.Node.ID, ClusterID: n.dirs.clusterID, Incarnation: n.incarnation, Rack: rack(c.Node.Rack),

@@ -44,8 +44,8 @@ type directories struct {
 	repairs   repairCounts
 	// metaMu guards meta and its file once the node runs.
 	metaMu sync.Mutex
-	// nextID is the id that the directory of the metadata log gets if its voter needs a new one.
-	nextID kafka.UUID
+	// renewal is set before the quorum opens.
+	renewal renewal
 }
 
 // ownFS is the file system of one log directory, with a gate of its own.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/rand"
 	"errors"
 
 	"barnabas/internal/controller"
@@ -98,7 +97,7 @@ func (n *Node) openQuorum() error {
 	c := n.config
 	metadataDir := n.dirs.find(c.Node.MetadataLogDir)
 	var err error
-	if n.dirs.nextID, err = kafka.RandomUUID(rand.Reader); err != nil {
+	if n.dirs.renewal, err = planRenewal(metadataDir); err != nil {
 		return err
 	}
 	n.quorum, err = quorum.Open(quorum.Options{

@@ -9,7 +9,6 @@ import (
 	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
 	"barnabas/internal/quorum"
-	"barnabas/internal/replica"
 	"barnabas/internal/storage/logdir"
 )
 
@@ -85,56 +84,6 @@ func (d *directories) restoreFiles(dir *directory, node kafka.BrokerID) error {
 		d.repaired(kindCheckpoint, dir, logdir.CleanShutdownFile, how)
 	}
 	return err
-}
-
-// renewID durably gives the directory of the metadata log the id nextID.
-func (d *directories) renewID(dir *directory, now time.Time) (kafka.UUID, error) {
-	d.metaMu.Lock()
-	defer d.metaMu.Unlock()
-	dir.meta.DirectoryID = d.nextID
-	return d.nextID, logdir.WriteMeta(dir.fs, dir.path, dir.meta, now)
-}
-
-// directoryIDs returns the ids under which the broker registers a log directory. If the voter is
-// about to renew the id, the replicas keep the old one until the next start. Without the new id
-// in this registration, the controller would then take the directory for a replaced disk.
-func (n *broker) directoryIDs(d *replica.Dir) []kafka.UUID {
-	if d.Path() == n.config.Node.MetadataLogDir && n.quorum.MayRenewDirectory() && n.kraftVersion() > 0 && d.ID() != n.dirs.nextID {
-		return []kafka.UUID{d.ID(), n.dirs.nextID}
-	}
-	return []kafka.UUID{d.ID()}
-}
-
-// checkIdentity runs before the first image is published. An initial controller that started
-// without any state, but is registered in the metadata, has lost its disk and was formatted with
-// its old directory id. Both of its roles need a new one: the voter has forgotten its votes, and
-// the controller must see that the broker's replicas are gone.
-func (n *Node) checkIdentity() {
-	cluster, id := n.loader.Loaded().Cluster, n.config.Node.ID
-	_, registered := cluster.Controllers.Get(id)
-	if !n.quorum.OpenedBlank() {
-		return
-	}
-	if n.kraftVersion() == 0 || !registered && cluster.Broker(id) == nil {
-		n.quorum.IdentityChecked()
-		return
-	}
-	dir := n.dirs.find(n.config.Node.MetadataLogDir)
-	directory, err := n.dirs.renewID(dir, n.clock.Now())
-	if err != nil {
-		n.fatal(err)
-		return
-	}
-	n.quorum.DirectoryRenewed(directory)
-	n.quorum.IdentityChecked()
-	if n.broker == nil {
-		return
-	}
-	for _, d := range n.broker.replicas.Dirs() {
-		if d.Path() == dir.path {
-			d.SetID(directory)
-		}
-	}
 }
 
 var errScrubStopped = errors.New("the node is stopping")

@@ -2,11 +2,14 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"barnabas/internal/kafka"
 	"barnabas/internal/metrics"
 	"barnabas/internal/storage/logdir"
 
@@ -108,22 +111,64 @@ func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
 	}
 }
 
-// A directory id that is new in a registration would make the controller give up the replicas.
+// A registration that has a new directory id in place of an old one would make the controller
+// give up the replicas. The second loss comes while they are still assigned to the first id.
 func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
-	nodes[3].stop()
-	if err := os.Remove(filepath.Join(p.dirs[3], "__cluster_metadata-0", "quorum-state")); err != nil {
+	c, done := nodes[1].client()
+	if _, err := kadm.NewClient(c).CreateTopic(nodes[1].context(), 1, 3, nil, "a"); err != nil {
 		t.Fatal(err)
 	}
-	old, _ := p.cluster.InitialControllers.ByID(3)
-	n := p.start(3)[3]
-	eventually(t, "the node is a voter under a new id", func() bool {
-		s := n.quorum.Status()
-		return s.IsVoter && !s.Voters.Contains(old.ReplicaKey)
-	})
-	meta, err := logdir.ReadMeta(ownFS(), p.dirs[3])
-	if b := n.Image().Cluster.Broker(3); err != nil || !b.HasDirectory(old.Directory) || !b.HasDirectory(meta.DirectoryID) {
-		t.Errorf("the broker is registered with %v; meta.properties has %s, %v", b.Directories, meta.DirectoryID, err)
+	done()
+	n := nodes[3]
+	assigned := func() kafka.UUID {
+		id, _ := n.Image().Topics.ByName("a").Partition(0).Directory(3)
+		return id
+	}
+	nodes[1].produce("a", 0, 10)
+	eventually(t, "the node knows the topic", func() bool { return n.Image().Topics.ByName("a") != nil })
+	// With static voters in its configuration, a node without a metadata log looks like a new voter.
+	var static []string
+	for id := 1; id <= 3; id++ {
+		static = append(static, fmt.Sprintf("%d@%s", id, p.controllers[id]))
+	}
+	for _, lost := range []string{"quorum-state", "quorum-state", ""} {
+		old, _ := n.quorum.Status().Voters.ByID(3)
+		before := assigned()
+		n.stop()
+		if err := os.RemoveAll(filepath.Join(p.dirs[3], "__cluster_metadata-0", lost)); err != nil {
+			t.Fatal(err)
+		}
+		started := p.launch(3, "controller.quorum.voters="+strings.Join(static, ","))
+		t.Cleanup(func() { _ = started.Kill() })
+		n = started
+		n.awaitServing()
+		eventually(t, "the node is a voter under a new id", func() bool {
+			s := n.quorum.Status()
+			return s.IsVoter && !s.ChangingVoters && !s.Voters.Contains(old.ReplicaKey)
+		})
+		meta, err := logdir.ReadMeta(ownFS(), p.dirs[3])
+		if b := n.Image().Cluster.Broker(3); err != nil || !b.HasDirectory(before) || !b.HasDirectory(meta.DirectoryID) {
+			t.Errorf("without %q: the replica was in %s, the broker is registered with %v; meta.properties has %s, %v", lost, before, b.Directories, meta.DirectoryID, err)
+		}
+	}
+	// The next start moves the replica to the new id, and the one after that drops the others.
+	for range 2 {
+		n.stop()
+		n = p.start(3)[3]
+		eventually(t, "the replica is assigned to the new id", func() bool { return assigned() == n.broker.replicas.Dirs()[0].ID() })
+	}
+	if ids := n.Image().Cluster.Broker(3).Directories; len(ids) != 1 {
+		t.Errorf("the broker is registered with %v", ids)
+	}
+	// A crash can come after meta.properties has the new id and before a registration has it.
+	before, dir := assigned(), n.dirs.find(p.dirs[3])
+	n.stop()
+	if _, err := n.dirs.renewID(dir, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	if b := p.start(3)[3].Image().Cluster.Broker(3); len(b.Directories) != 2 || !b.HasDirectory(before) {
+		t.Errorf("the replica was in %s, and the broker is registered with %v", before, b.Directories)
 	}
 }
