@@ -28,7 +28,7 @@ type metadataChecker struct {
 }
 
 type vote struct {
-	voter kafka.BrokerID
+	voter raft.ReplicaKey
 	epoch kafka.LeaderEpoch
 }
 
@@ -81,15 +81,16 @@ func (c *metadataChecker) check(p *process) {
 	if s.Epoch < c.epochs[p.id] && p.stepped {
 		c.w.fail(DurableElection, "node %d is in epoch %d after epoch %d", p.id, s.Epoch, c.epochs[p.id])
 	}
-	if !s.Recovering && s.HighWatermark != kafka.NoOffset && s.HighWatermark >= s.LeaderHighWatermark {
+	rejoined := !p.isController || s.IsVoter && !s.ChangingVoters
+	if rejoined && !s.Recovering && s.HighWatermark != kafka.NoOffset && s.HighWatermark >= s.LeaderHighWatermark {
 		p.forgetful = false
 	}
 	c.epochs[p.id] = max(s.Epoch, c.epochs[p.id])
 	if s.Voted.ID != kafka.NoBroker && s.Epoch > 0 {
-		if before, ok := c.votes[vote{p.id, s.Epoch}]; ok && before.ID != s.Voted.ID {
+		if before, ok := c.votes[vote{p.key(), s.Epoch}]; ok && before.ID != s.Voted.ID {
 			c.w.fail(DurableElection, "node %d has voted for %d and for %d in epoch %d", p.id, before.ID, s.Voted.ID, s.Epoch)
 		}
-		c.votes[vote{p.id, s.Epoch}] = s.Voted
+		c.votes[vote{p.key(), s.Epoch}] = s.Voted
 	}
 	if s.Role != raft.Leader {
 		return

@@ -98,6 +98,13 @@ func (p *process) serveController(req kmsg.Request, conn *connection, local bool
 		c.ElectLeaders(ctx, r, func(r *kmsg.ElectLeadersResponse) { reply(r) })
 	case *kmsg.AlterPartitionAssignmentsRequest:
 		c.AlterPartitionReassignments(ctx, r, func(r *kmsg.AlterPartitionAssignmentsResponse) { reply(r) })
+	case *kmsg.VoteRequest:
+		p.quorum.Handle(req, controllerListener, func(resp kmsg.Response) {
+			if topics := resp.(*kmsg.VoteResponse).Topics; len(topics) > 0 && topics[0].Partitions[0].VoteGranted {
+				p.checkIdentity()
+			}
+			reply(resp)
+		})
 	default:
 		p.quorum.Handle(req, controllerListener, reply)
 	}

@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/kafka"
 )
 
 // damageMetadata makes a node that is about to start lose some of its metadata: a flipped bit in
-// the log or a snapshot, quorum-state, or the whole disk of a controller. The budget is one node
-// until it has recovered.
+// the log or a snapshot, quorum-state, the segments, or the whole disk of a controller. The budget
+// is one node until it has recovered.
 func (w *world) damageMetadata(n *node) {
 	if slices.ContainsFunc(w.nodes, func(other *node) bool { return other.forgetful }) {
 		return
@@ -18,24 +19,53 @@ func (w *world) damageMetadata(n *node) {
 	n.forgetful = true
 	n.disk.Inject(nil)
 	dir := filepath.Join(dataDir, "__cluster_metadata-0")
-	switch kind := w.random.IntN(4); {
+	entries, err := n.disk.ReadDir(dir)
+	w.must(err)
+	hasPromised := w.DynamicVoters && n.isController && n.syncedMetadata > 0
+	switch kind := w.random.IntN(5); {
 	case kind == 0 && !n.isBroker:
 		w.note("disk lost", n.id)
 		n.disk, w.metadata.epochs[n.id] = vfs.NewMem(w.now), 0
 		n.format(nil)
+		n.renewIdentity()
 	case kind == 1:
 		w.note("quorum-state lost", n.id)
-		w.metadata.epochs[n.id] = 0
+		w.metadata.epochs[n.id], n.identityLost = 0, hasPromised
 		_ = n.disk.Remove(filepath.Join(dir, "quorum-state")) // the node may not have written one yet
+		w.must(n.disk.SyncDir(dir))
+	case kind == 2:
+		w.note("metadata log lost", n.id)
+		n.identityLost = hasPromised
+		for _, e := range entries {
+			if strings.Contains(e.Name, ".log") {
+				w.must(n.disk.Remove(filepath.Join(dir, e.Name)))
+			}
+		}
+		w.must(n.disk.SyncDir(dir))
 	default:
-		entries, err := n.disk.ReadDir(dir)
-		w.must(err)
 		entries = slices.DeleteFunc(entries, func(e vfs.Entry) bool {
 			return !strings.HasSuffix(e.Name, ".log") && !strings.HasSuffix(e.Name, ".checkpoint")
 		})
 		if len(entries) > 0 {
 			w.flipBit(n, filepath.Join(dir, pick(w.random, entries...).Name))
 		}
+	}
+}
+
+// renewIdentity gives a dynamic voter a new directory id.
+func (n *node) renewIdentity() kafka.UUID {
+	if n.w.DynamicVoters {
+		n.w.note("new directory id", n.id)
+		n.identity[1]++
+		n.identityLost = false
+	}
+	return n.identity
+}
+
+// checkIdentity is called when the process asks for a vote or grants one.
+func (p *process) checkIdentity() {
+	if p.identityLost && !p.dead {
+		p.w.fail(RetiredNeverVotes, "node %d votes as %s", p.id, p.key())
 	}
 }
 

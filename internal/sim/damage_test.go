@@ -8,10 +8,11 @@ import (
 
 var damageSeeds = flag.Uint64("damage-seeds", 4, "runs of TestDamagedMetadata")
 
+// Even seeds have dynamic voters.
 func TestDamagedMetadata(t *testing.T) {
 	for seed := uint64(1); seed <= *damageSeeds; seed++ {
 		s := NewScenario(seed)
-		s.Voters, s.DynamicVoters, s.Spares, s.Partitions = max(s.Voters, 3), false, 0, 1
+		s.Voters, s.DynamicVoters, s.Spares, s.Partitions = max(s.Voters, 3), seed%2 == 0, 0, 1
 		s.MetadataDamage, s.Duration = true, 10*time.Second
 		if v := Run(s, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", seed, v)

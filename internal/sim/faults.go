@@ -12,7 +12,7 @@ import (
 // injectFaults runs the cluster under faults for the scenario's duration.
 func (w *world) injectFaults() {
 	faults := []func(){w.crash, w.crash, w.crash, w.restart, w.freeze, w.cutLink, w.isolate, w.isolate, w.split, w.blackout, w.electPreferred}
-	if w.DynamicVoters {
+	if w.DynamicVoters && !w.MetadataDamage {
 		faults = append(faults, w.changeVoters, w.changeVoters, w.changeVoters)
 	}
 	if w.Reassignments {

@@ -13,6 +13,7 @@ type Invariant string
 const (
 	OneLeaderPerEpoch   Invariant = "one leader per epoch"
 	DurableElection     Invariant = "epochs and votes are durable"
+	RetiredNeverVotes   Invariant = "a lost identity never votes"
 	LogMatching         Invariant = "log matching"
 	OneHistory          Invariant = "equal replicas below the high watermark"
 	LeaderCompleteness  Invariant = "a leader has all committed records"

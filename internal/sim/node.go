@@ -39,6 +39,10 @@ type node struct {
 	unclean, lostBytes bool
 	// forgetful says that the node has not recovered from damageMetadata yet.
 	forgetful bool
+	// identity is the directory id of the voter. The broker keeps directory when it changes.
+	identity kafka.UUID
+	// identityLost says that a dynamic voter has lost its log or quorum-state under identity.
+	identityLost bool
 
 	metadataLog mirror
 	// syncedMetadata is where the metadata log ended after the quorum's last step, or when it
@@ -60,6 +64,7 @@ func (w *world) formCluster() {
 			isBroker: i < w.Brokers, isController: firstController <= i && i < firstController+controllers,
 			disk: vfs.NewMem(w.now), replicas: make([]mirror, w.Partitions),
 		}
+		n.identity = n.directory
 		if w.nodes = append(w.nodes, n); n.isController && len(voters) < w.Voters {
 			voters = append(voters, raft.Voter{ReplicaKey: n.key(), Endpoints: n.endpoints(), MaxKRaftVersion: 1})
 		}
@@ -72,7 +77,7 @@ func (w *world) formCluster() {
 	w.createTopic()
 }
 
-func (n *node) key() raft.ReplicaKey { return raft.ReplicaKey{ID: n.id, Directory: n.directory} }
+func (n *node) key() raft.ReplicaKey { return raft.ReplicaKey{ID: n.id, Directory: n.identity} }
 
 func (n *node) endpoints() []raft.Endpoint {
 	if !n.isController {

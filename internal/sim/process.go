@@ -64,9 +64,11 @@ func (p *process) open() {
 	p.incarnation, err = kafka.RandomUUID(w.entropy)
 	w.must(err)
 	p.quorum, err = quorum.Open(quorum.Options{
-		FS: p.disk, Dir: dataDir, NodeID: p.id, DirectoryID: p.directory, ClusterID: clusterID, BrokerOnly: !p.isController,
+		FS: p.disk, Dir: dataDir, NodeID: p.id, DirectoryID: p.identity, ClusterID: clusterID, BrokerOnly: !p.isController,
 		Config: c.Quorum, ListenerName: controllerListener, Endpoints: p.endpoints(), StaticVoters: quorum.StaticVoters(c.Quorum, controllerListener),
 		SegmentBytes: cmp.Or(w.MetadataSegmentBytes, 1500), SegmentAge: time.Hour, MaxRetentionBytes: 2000, MaxRetention: -1,
+		Clustered:      func() bool { _, other := c.OtherController(); return other },
+		RenewDirectory: func() (kafka.UUID, error) { return p.renewIdentity(), nil }, ReplaceOwnEntry: w.MetadataDamage && !p.isBroker,
 		Transport: quorumTransport{p}, Now: w.now, Random: w.random.Int64N, Wake: p.wakeQuorum, Fatal: p.fatal, Logger: p.log,
 	})
 	if err != nil {
@@ -150,6 +152,9 @@ func (t quorumTransport) Close() {}
 func (t quorumTransport) Send(address string, req kmsg.Request, timeout time.Duration, done func(kmsg.Response, error)) {
 	w := t.p.w
 	t.p.noteSynced()
+	if _, campaigns := req.(*kmsg.VoteRequest); campaigns {
+		t.p.checkIdentity()
+	}
 	(&call{w: w, from: t.p, to: w.resolve(address), timeout: timeout, done: done}).send(req)
 }
 

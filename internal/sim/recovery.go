@@ -65,6 +65,9 @@ func (w *world) missingNode() string {
 			return fmt.Sprintf("node %d is %s in epoch %d at offset %d; the last leader was %d in epoch %d at offset %d",
 				n.id, s.State(), s.Epoch, p.delivered, w.metadata.latestLeader.id, w.metadata.latestEpoch, w.metadata.committed.end())
 		}
+		if n.forgetful || n.identityLost {
+			return fmt.Sprintf("node %d has not recovered from its loss; it is %s and the voters are %s", n.id, n.key(), s.Voters)
+		}
 		if n.isBroker && (!p.broker.serving || !n.registered() || w.metadata.image().Cluster.Broker(n.id).Fenced) {
 			return fmt.Sprintf("broker %d is not active", n.id)
 		}

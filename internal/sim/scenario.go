@@ -39,7 +39,8 @@ type Scenario struct {
 
 	// KillsAreFree lets brokers be killed beyond the guarantee of KIP-966; see mayStopUncleanly.
 	KillsAreFree bool
-	// MetadataDamage damages the metadata of stopped nodes. It needs three or more static voters.
+	// MetadataDamage damages the metadata of stopped nodes. It needs three or more voters and no
+	// spares, and turns off the changes of voters that an operator makes.
 	MetadataDamage bool
 }
 
