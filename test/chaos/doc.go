@@ -20,6 +20,7 @@
 //	connect_test.go    Kafka Connect
 //	program_test.go    Java and Python programs as processes
 //	cluster_test.go    three nodes; Java, librdkafka (python/transform.py) and franz-go
+//	lost_state_test.go a voter loses its disk, its metadata log or its quorum-state
 //	examples_test.go         the programs in examples as processes; one node; taking over from Java
 //	examples_faults_test.go  three instances of each on three nodes, killed and frozen
 //	examples_load_test.go    their input, and the output that must follow from it

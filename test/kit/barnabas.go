@@ -83,5 +83,6 @@ func (b *Barnabas) start(n *Node) (*Process, error) {
 	if admin == "" {
 		admin = "none"
 	}
-	return startProcess(n.LogFile(), b.Binary, nil, "server", n.Properties(), "--override", "barnabas.admin.listener="+admin)
+	args := []string{"server", n.Properties(), "--override", "barnabas.admin.listener=" + admin}
+	return startProcess(n.LogFile(), b.Binary, nil, append(args, n.ServerArgs...)...)
 }

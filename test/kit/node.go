@@ -18,6 +18,8 @@ type Node struct {
 	Port       int    // clients; 0 without the broker role
 	Controller int    // controller listener; 0 without the controller role
 	Admin      string // admin listener of ours, host:port; "" for none
+	// ServerArgs are further arguments of barnabas server, such as --auto-format.
+	ServerArgs []string
 	flavor     flavor
 	formatArgs []string // of storage format; nil means --standalone
 	proc       *Process
