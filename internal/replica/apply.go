@@ -20,6 +20,9 @@ import (
 // Apply returns. Calls come one at a time, in order.
 func (m *Manager) Apply(d *image.Delta) {
 	m.observeBrokers(d)
+	if m.started && !m.env.registered.Load() {
+		m.noteRegistration(m.image.Load()) // its response may have come after that image
+	}
 	m.image.Store(d.New) // lookups below, and the fetchers that begin, read it there
 	if m.started {
 		m.applyChanges(d)
@@ -28,8 +31,13 @@ func (m *Manager) Apply(d *image.Delta) {
 		m.applyFirst(d.New)
 		m.startScrub()
 	}
+	m.noteRegistration(d.New)
+}
+
+// noteRegistration sets env.registered if an image that has been applied has this process's registration.
+func (m *Manager) noteRegistration(applied *image.Image) {
 	if own := m.opts.BrokerEpoch(); own != kafka.NoBrokerEpoch {
-		if b := d.New.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {
+		if b := applied.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {
 			m.env.registered.Store(true)
 		}
 	}

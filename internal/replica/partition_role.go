@@ -79,7 +79,10 @@ func (p *Partition) assumeLocked(old, next *role) error {
 		p.keepLeadingLocked()
 		return nil
 	}
-	if next.log.LatestEpoch() < next.leaderEpoch {
+	// No batch is newer than current metadata. Recovery has then read a damaged epoch, which
+	// would make the followers truncate their good copies.
+	latest := next.log.LatestEpoch()
+	if latest < next.leaderEpoch || latest > next.leaderEpoch && p.env.registered.Load() && next.log.LatestEpochIsOneBatch() {
 		if err := next.log.AssignEpoch(next.leaderEpoch); err != nil {
 			return err
 		}

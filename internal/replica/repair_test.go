@@ -59,3 +59,37 @@ func TestReplacedCompactedLogIsDirtyAndMovesAgain(t *testing.T) {
 		}
 	})
 }
+
+// With the damaged epoch in its history, the leader would tell followers to truncate that batch.
+func TestLeaderDropsAnEpochThatOnlyADamagedLastBatchHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem(nil)
+		n := newNode(t, map[string]vfs.FS{"/data": disk}).start()
+		n.create("a", 1, "flush.messages=1")
+		one := batch(1, nil)
+		n.produce(AcksAll, put{"a", 0, batch(1, nil)}).must(t, 0)
+		n.produce(AcksAll, put{"a", 0, one}).must(t, 1)
+		after := disk.Crash()
+		n.close()
+		f, err := after.Open("/data/a-0/00000000000000000000.log", vfs.ReadWrite)
+		if err == nil {
+			_, err = f.WriteAt([]byte{1}, int64(len(one))+14)
+		}
+		if err != nil || f.Close() != nil {
+			t.Fatal(err)
+		}
+		next := newNode(t, map[string]vfs.FS{"/data": after})
+		next.img = n.img
+		next.unregistered.Store(true)
+		defer next.start().close()
+		log := next.m.Partition("a", 0).role.Load().log
+		if got := log.Snapshot().LatestEpoch(); got != 256 {
+			t.Errorf("metadata that may be old has changed the latest epoch to %d", got)
+		}
+		next.unregistered.Store(false)
+		next.lead("a", 0, self)
+		if epoch, end := log.Snapshot().EndOffsetForEpoch(0); epoch != 0 || end != 2 {
+			t.Errorf("epoch %d ends at %d", epoch, end)
+		}
+	})
+}

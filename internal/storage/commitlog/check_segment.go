@@ -89,7 +89,7 @@ func (v *verifier) checkOffsets(h *record.Header) error {
 		return nil
 	case h.BaseOffset < v.next:
 		return bad(h.Size, "offset %d, expected %d or more", h.BaseOffset, v.next)
-	case after == v.size && v.noGapFrom >= 0 && h.LastOffset() >= v.noGapFrom && h.Magic >= record.MagicV2 && !v.signs.any() && !isRewritten(h):
+	case after == v.size && v.pos == v.goodEnd && v.noGapFrom >= 0 && h.LastOffset() >= v.noGapFrom && h.Magic >= record.MagicV2 && !v.signs.any() && !isRewritten(h):
 		return bad(h.Size, "the last batch has offset %d, expected %d", h.BaseOffset, v.next)
 	case after+record.HeaderSize > v.size:
 		return nil

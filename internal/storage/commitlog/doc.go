@@ -31,7 +31,8 @@
 //  7. An index is a hint. Whatever it says, a read begins at an entry whose header
 //     says that it is the right one.
 //  8. Recovery cuts only above the recovery point, or where nothing good follows,
-//     and keeps what it cuts off if any of it was good. Segments behind a cut go
+//     but not at a flipped bit below Options.Committed. It keeps what it cuts off if
+//     any of it was good. Segments behind a cut go
 //     before the cut is made, so that an opening which is interrupted is repeated.
 //  9. The epoch file may lack epochs that begin at or above the checkpointed recovery
 //     point, which recovery finds in the batches. It never has an epoch that is newer
@@ -96,6 +97,8 @@
 //	open.go             opening
 //	open_leftovers.go   .deleted, .cleaned and .swap files
 //	recover.go          recovery after a crash
+//	recover_epochs.go   leader epochs that recovery reads from the batches
+//	flipped_bit.go      tells a flipped bit from a torn write
 //	verifier.go         whole batches, checked from front to back
 //	check.go            a check of a log that is in use
 //	check_segment.go    the damaged ranges of one segment file

@@ -45,6 +45,7 @@ type loader struct {
 	names    map[string]bool // files in the folder
 	trusted  int             // segments before this one are below the recovery point
 	progress Progress
+	learning epochLearning
 	signs    compactionSigns // of the segments that were scanned
 	// endState is the producer snapshot at the log end that recovery has not written.
 	endState []byte

@@ -99,6 +99,9 @@ type Options struct {
 	// batch above the recovery point that follows a gap, since its base offset may be damaged,
 	// unless the log is compacted or the scanned batches show that it was.
 	Replicated bool
+	// Committed is the checkpointed high watermark. Below it, recovery of a replicated log leaves
+	// a batch with one flipped bit in place for a repair, as it does below the recovery point.
+	Committed kafka.Offset
 
 	// Progress, which may be nil, is called as recovery advances.
 	Progress func(Progress)
@@ -145,8 +148,8 @@ type Cut struct {
 	Kept []string
 }
 
-// Damage is a range of bad bytes that a check has found, or recovery below the recovery
-// point. They were left as they are: what follows them is good.
+// Damage is a range of bad bytes that a check has found, or that recovery has not cut
+// off. They were left as they are: what follows them is good.
 type Damage struct {
 	Segment kafka.Offset
 	From    int64 // positions in the segment

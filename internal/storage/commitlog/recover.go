@@ -181,6 +181,9 @@ func (ld *loader) gapBehind(i int, v *verifier) (*Cut, error) {
 	if end >= next || end < max(ld.o.RecoveryPoint, ld.o.AdjoiningFrom) {
 		return nil, nil
 	}
+	if found := ld.report.Damages; len(found) > 0 && found[len(found)-1].LastLost == next-1 {
+		return nil, nil // they are those of a damaged batch that stays
+	}
 	cut := &Cut{
 		Segment: v.base, Position: v.size, Offset: end,
 		Reason: fmt.Sprintf("offsets [%d, %d] are missing before the next segment", end, next-1),
@@ -276,16 +279,8 @@ func (ld *loader) learn(i int, r *recovered, h *record.Header, marker *record.En
 	ld.progress.BytesDone += int64(h.Size)
 	ld.tellProgress()
 	r.act.grow(ld.o.Config, ld.segments[i].base, factsOfHeader(h))
-	// The file may say of an epoch that it begins where the log ended before a crash.
-	if h.Magic >= record.MagicV2 && h.LeaderEpoch >= max(0, ld.epochs.latest()) {
-		if next, changed := ld.epochs.assign(h.LeaderEpoch, h.BaseOffset); changed {
-			if !ld.o.Clean && len(next) > len(ld.epochs) && h.BaseOffset >= ld.o.RecoveryPoint {
-				ld.oweEpochsFrom(h.BaseOffset) // invariant 9
-			} else {
-				ld.epochsDirty = true
-			}
-			ld.epochs = next
-		}
+	if h.Magic >= record.MagicV2 {
+		ld.learnEpoch(h.LeaderEpoch, h.BaseOffset)
 	}
 	if aborted := ld.producers.replicate(h, marker); aborted != nil {
 		r.aborted = aborted.appendTo(r.aborted)
@@ -295,7 +290,8 @@ func (ld *loader) learn(i int, r *recovered, h *record.Header, marker *record.En
 // judge decides what to do about bad bytes. Above the recovery point the log ends
 // there, as with Apache. Below it everything has been synced once, and what is
 // good behind the bad bytes stays: the scan goes on at resume, or, if it is
-// negative, in the next segment.
+// negative, in the next segment. The same holds for a flipped bit in a committed
+// batch: should this replica lead next, a cut would spread to all others.
 //
 // Bad bytes that reach over the recovery point are a torn end: what was written
 // last may begin right behind what was synced.
@@ -313,7 +309,17 @@ func (ld *loader) judge(i int, v *verifier, bad *badBytes) (resume int64, cut *C
 	case i < len(ld.segments)-1:
 		next = ld.segments[i+1].base
 	}
-	if next >= 0 && (i < ld.trusted || next > v.next && next <= ld.o.RecoveryPoint) {
+	stays := next >= 0 && (i < ld.trusted || next > v.next && next <= ld.o.RecoveryPoint)
+	if !stays && ld.o.Replicated {
+		end, err := ld.keepFlipped(v, &d, next)
+		if err != nil {
+			return 0, nil, err
+		}
+		if stays = end >= 0; stays && next < 0 {
+			resume, next, v.next = v.size, end, end
+		}
+	}
+	if stays {
 		d.LastLost = max(next-1, d.FirstLost)
 		ld.noteReplayed(d.FirstLost, next)
 		if open := ld.producers.rare().open; len(open) > 0 {

@@ -199,7 +199,6 @@ func (v *verifier) resync(bad *badBytes) (pos int64, h record.Header, ok bool, e
 // nextCandidate finds the next position at which the header of a current batch
 // might begin.
 func (v *verifier) nextCandidate(pos int64) (int64, bool, error) {
-	const magicAt = record.MinHeaderSize - 1
 	for pos+record.HeaderSize <= v.size {
 		n := int(min(verifyChunk, v.size-pos))
 		b, err := v.window(pos, n)

@@ -61,6 +61,7 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 		Adjoining:     o.Replicated && (gapsBelow > 0 || !o.Compacted),
 		AdjoiningFrom: gapsBelow,
 		Replicated:    o.Replicated,
+		Committed:     d.files.offset(logdir.HighWatermarks, tp),
 		Clean:         d.clean.Clean,
 		RecoveryPoint: synced,
 		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
@@ -165,7 +166,7 @@ func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
 		}
 	}
 	for _, x := range r.Damages {
-		log.Error("records below the recovery point cannot be read", "segment", x.Segment, "first_lost", x.FirstLost, "last_lost", x.LastLost, "reason", x.Reason)
+		log.Error("records below the recovery point or the high watermark cannot be read", "segment", x.Segment, "first_lost", x.FirstLost, "last_lost", x.LastLost, "reason", x.Reason)
 	}
 	if r.ResetTo != nil {
 		log.Warn("a log ended below its checkpointed start and was emptied", "offset", *r.ResetTo)
