@@ -334,6 +334,9 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 	bitFlip{suffix: ".log", at: 140, mask: 1}.apply(t, n, "a")
 	damaged := logBytes(n, "a")
 	awaitTrue(t, "the damage is reported", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
+	if last := metric(t, `barnabas_log_damaged_last_offset{partition="0",topic="a"}`, n); last != 1 {
+		t.Errorf("the last damaged offset is %v", last)
+	}
 	cl := newClient(t, n)
 	topics, err := kadm.NewClient(cl).ListTopics(testContext(t), "a")
 	must(t, err)

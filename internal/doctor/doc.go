@@ -16,4 +16,5 @@
 //	moves.go         reassignments and throttles
 //	transactions.go  hanging transactions
 //	metrics.go       damage and certificates, from the admin listeners
+//	damage.go        damaged partitions among those metrics
 package doctor

@@ -121,6 +121,8 @@ func TestWrongAdvertisedAddresses(t *testing.T) {
 		r.target.Store(target)
 		p.expect(Critical, subject+want)
 	}
+	must(t, r.Close())
+	p.expect(Critical, subject+"refuses connections", "The controller counts the broker as live", "does not work: 1. [broker 3]")
 	connect(t, nil, c.Node(1).Addr(), other.Addr()).expect(Critical, "lead to different clusters")
 }
 
@@ -173,10 +175,12 @@ func TestFailuresOfNodes(t *testing.T) {
 	p.expect(Warning, "rebalance or drain has left: 1. [topic two", "catch up: 1. [broker 1: follower.replication.throttled.rate=5000000]")
 
 	must(t, c.Node(3).Stop())
-	p.expect(Critical, "Broker 3 is down", "cannot be read or written: 1. [lost-0", "which reject writes with acks=all: 1. [three-0 (not in sync: [3])]",
+	p.expect(Critical, "Broker 3 is down", "or add a broker and run barnabas cluster drain 3", "cannot be read or written: 1. [lost-0", "which reject writes with acks=all: 1. [three-0 (not in sync: broker 3 is down)]",
 		"one more replica fails: 1. [two-0", "warning quorum: Voter 3", "2 of 3 voters are caught up")
 	must(t, p.admin.AlterPartitionReassignments(t.Context(), map[client.TopicPartition][]int32{{Topic: "moving"}: {3}}, client.ReassignmentOptions{}))
-	p.expect(Critical, "moving-0 moves to broker 3, which is down")
+	if r := p.expect(Critical, "moving-0 moves to broker 3, which is down"); strings.Contains(lines(r), "internal network") {
+		t.Errorf("the listeners of a stopped node are reported:\n%s", lines(r))
+	}
 
 	must(t, c.Node(2).Crash())
 	p.options.Timeout = time.Second

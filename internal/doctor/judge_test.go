@@ -89,11 +89,36 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+func TestDamagedPartitionsAreNamed(t *testing.T) {
+	const count = damagedMetric + " 2\n"
+	for text, want := range map[string][]string{
+		count: {"not repaired yet: 2."},
+		count + damagedOffsetMetric + `{partition="0",topic="one"} 0` + "\n" + damagedOffsetMetric + `{partition="0",topic="two"} 1.2345678e+07`: {
+			"no other replica to repair them from: 1. [one-0 (the last damaged offset is 0)]", "not repaired yet: 1. [two-0 (the last damaged offset is 12345678)]"},
+	} {
+		samples, err := parseMetrics(strings.NewReader(text))
+		must(t, err)
+		e := &exam{state: brokersInRacks("", "")}
+		e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "one"}, Replicas: []int32{1}},
+			{TopicPartition: client.TopicPartition{Topic: "two"}, Replicas: []int32{1, 2}}}
+		e.judgeMetrics(1, samples, time.Unix(0, 0))
+		expectFindings(t, e, want...)
+	}
+}
+
+func TestReplicasThatAreNotInSyncAreExplained(t *testing.T) {
+	e := &exam{state: brokersInRacks("", "", "", "")}
+	e.state.Brokers[3].Live = false
+	e.state.Partitions = []balance.Partition{{Leader: 1, Replicas: []int32{1, 2, 3, 4}, ISR: []int32{1}, Offline: []int32{3, 4}}}
+	e.judgePartitions()
+	expectFindings(t, e, "not in sync: broker 2 runs, broker 3 has a failed or full disk, broker 4 is down")
+}
+
 func FuzzParseMetrics(f *testing.F) {
 	f.Add(nodeInfoMetric + `{node_id="1"} 1`)
 	f.Fuzz(func(t *testing.T, text string) {
 		samples, _ := parseMetrics(strings.NewReader(text)) // a long line is an error
-		if len(samples) != len(metricRules())+2 {
+		if len(samples) != len(metricRules())+4 {
 			t.Errorf("%d names are kept", len(samples))
 		}
 	})

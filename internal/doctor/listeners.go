@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -139,7 +140,13 @@ func (e *exam) checkListeners(ctx context.Context) {
 		n, err := e.verify(ctx, id, address, subject, e.connect(address, false))
 		if err != nil {
 			cause, action := e.explain(ctx, address, err)
-			e.add(Critical, fmt.Sprintf("%s %s.", subject, cause), action+" If the address is wrong, correct advertised.listeners on that broker.")
+			if errors.Is(err, syscall.ECONNREFUSED) {
+				action = "The controller counts the broker as live. Unless it has just stopped, its advertised.listeners is wrong, listeners does not bind " +
+					"this port on this interface, or a container does not publish it. Correct that and restart the broker."
+			} else {
+				action += " If the address is wrong, correct advertised.listeners on that broker."
+			}
+			e.add(Critical, fmt.Sprintf("%s %s. Clients here cannot use the partitions that it leads.", subject, cause), action)
 		}
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -210,6 +217,7 @@ func (e *exam) checkEndpoints(ctx context.Context, endpoints []endpoint) {
 	inParallel(endpoints, func(i int, p endpoint) {
 		subject := fmt.Sprintf("Node %d advertises %s://%s, which", p.node, p.listener, p.address)
 		switch s := e.sniff(ctx, p.address); {
+		case s.dialErr != nil && e.state.Broker(p.node) != nil && !e.state.IsLive(p.node): // the brokers check reports it
 		case s.dialErr != nil:
 			cause, _ := explainDial(s.dialErr)
 			unreachable[i] = subject + " " + cause

@@ -27,8 +27,6 @@ type metricRule struct {
 
 func metricRules() []metricRule {
 	return []metricRule{
-		{"barnabas_log_damaged_partitions", Critical, "Replicas with damaged records that are not repaired yet",
-			"The node repairs them from a healthy replica, so start the other replicas' brokers. Its log has the offsets. Without a healthy copy, restore the segment from a backup."},
 		{"barnabas_metadata_damaged_files", Critical, "Damaged files of the metadata log that are not repaired yet", "The node's log names them. Keep the other voters running, and check its disk."},
 		{"barnabas_quorum_recovering", Warning, "Voters that lost metadata and cannot vote yet", "It votes again when it has caught up and reached the other voters. Keep all of them running."},
 		{"barnabas_log_repairs_total", Note, "Damaged files of partitions that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
@@ -64,11 +62,19 @@ func (e *exam) checkMetrics(ctx context.Context) {
 		}
 		e.judgeMetrics(id, samples, time.Now())
 	})
+	var unreached []string
+	for _, id := range e.state.LiveIDs() {
+		if e.nodes[id] == nil {
+			unreached = append(unreached, fmt.Sprint("broker ", id))
+		}
+	}
+	e.addList(Note, unreached, "Brokers whose disks and damage were not checked, because their advertised address does not work", "Run doctor again when it does.")
 	e.addList(Note, slices.DeleteFunc(failures, func(s string) bool { return s == "" }), "Nodes whose damage and certificates were not checked, because their admin listener cannot be read",
 		"Run doctor on the node, or bind barnabas.admin.listener to an address that is reachable from here. --admin-config sets TLS and a login.")
 }
 
 func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time) {
+	e.judgeDamage(id, samples)
 	for _, rule := range metricRules() {
 		total := 0.0
 		var examples []string
@@ -158,7 +164,7 @@ const nodeInfoMetric = "barnabas_node_info"
 
 // parseMetrics keeps the samples of Prometheus's text format that a check uses.
 func parseMetrics(text io.Reader) (map[string][]sample, error) {
-	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil}
+	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil, damagedMetric: nil, damagedOffsetMetric: nil}
 	for _, rule := range metricRules() {
 		samples[rule.name] = nil
 	}

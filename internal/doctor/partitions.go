@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,10 +16,11 @@ import (
 )
 
 func (e *exam) checkBrokers(context.Context) {
-	replicas := map[int32]int{}
+	replicas, factor := map[int32]int{}, map[int32]int{} // the factor is the largest of a broker's partitions
 	for _, p := range e.state.Partitions {
 		for _, id := range p.Replicas {
 			replicas[id]++
+			factor[id] = max(factor[id], len(p.Target()))
 		}
 	}
 	for _, b := range e.state.Brokers {
@@ -28,8 +30,12 @@ func (e *exam) checkBrokers(context.Context) {
 			e.add(Warning, fmt.Sprintf("Broker %d is fenced. It holds no replicas, but can be given those of new topics.", b.ID),
 				fmt.Sprintf("Start it, or remove it for good with barnabas cluster unregister --id %d.", b.ID))
 		default:
+			drain := "run"
+			if factor[b.ID] > len(e.state.LiveIDs()) {
+				drain = "start a new node with its id, or add a broker and run"
+			}
 			e.add(Warning, fmt.Sprintf("Broker %d is down, fenced or unregistered. Replicas on it: %d.", b.ID, replicas[b.ID]),
-				fmt.Sprintf("Start it; if it runs, /readyz on its admin listener shows what it waits for. If it will not return, run barnabas cluster drain %d.", b.ID))
+				fmt.Sprintf("Start it; if it runs, /readyz on its admin listener shows what it waits for. If it will not return, %s barnabas cluster drain %d.", drain, b.ID))
 		}
 	}
 	e.checkInternalTopic(Critical, "__consumer_offsets", offsetsFactorKey, "Consumer groups")
@@ -76,10 +82,12 @@ func (e *exam) judgePartitions() {
 		factor := len(p.Replicas) - len(p.Adding)
 		minISR = min(minISR, factor) // as brokers apply it
 		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) })
-		lacks := func() string { return fmt.Sprintf("%s (not in sync: %v)", p.TopicPartition, missing) }
+		lacks := func() string {
+			return fmt.Sprintf("%s (not in sync: %s)", p.TopicPartition, e.describeReplicas(&p, missing))
+		}
 		switch {
 		case p.Leader < 0:
-			offline = append(offline, fmt.Sprintf("%s (replicas: %v)", p.TopicPartition, p.Replicas))
+			offline = append(offline, fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)))
 		case len(p.ISR) < minISR:
 			underMin = append(underMin, lacks())
 		case len(missing) > 0 && len(p.ISR) == minISR:
@@ -91,13 +99,28 @@ func (e *exam) judgePartitions() {
 			single = append(single, p.Topic)
 		}
 	}
-	const restore = "Start the brokers that are not in sync. If one runs, it is catching up, throttled, or has a slow, full or failed disk."
+	const restore = "Start the brokers that are down, and repair failed or full disks. A broker that runs is catching up, is throttled, has a slow disk, or cannot reach the leader."
 	e.addList(Critical, offline, "Partitions without a leader, which cannot be read or written",
 		"Start the brokers that hold them, or repair their log directories. As a last resort, barnabas leader-election --election-type unclean elects a replica that may lack records.")
 	e.addList(Critical, underMin, "Partitions below min.insync.replicas, which reject writes with acks=all", restore)
 	e.addList(Warning, atMin, "Under-replicated partitions that reject writes with acks=all if one more replica fails", restore)
 	e.addList(Warning, under, "Under-replicated partitions", restore)
 	e.addList(Note, single, "Topics with one replica, which are lost with one disk", "Raise their replication factor with barnabas reassign-partitions.")
+}
+
+// describeReplicas says of each of these replicas of a partition what state its broker is in.
+func (e *exam) describeReplicas(p *balance.Partition, ids []int32) string {
+	var parts []string
+	for _, id := range ids {
+		state := "runs"
+		if !e.state.IsLive(id) {
+			state = "is down"
+		} else if slices.Contains(p.Offline, id) {
+			state = "has a failed or full disk"
+		}
+		parts = append(parts, fmt.Sprintf("broker %d %s", id, state))
+	}
+	return strings.Join(parts, ", ")
 }
 
 func (e *exam) checkDisks(ctx context.Context) {
@@ -123,7 +146,8 @@ func (e *exam) judgeDisks() {
 			subject := fmt.Sprintf("The log directory %s of broker %d", d.Path, b.ID)
 			switch {
 			case d.Offline:
-				e.add(Critical, subject+" is offline.", "The broker's first ERROR line with this path names the failure. Stop the broker, repair or replace the disk, and start it; it copies the replicas again.")
+				e.add(Critical, subject+" is offline.", "The broker's first ERROR line with this path names the failure. Stop the broker, and repair or replace the disk. "+
+					"Format a new one with barnabas storage format --ignore-formatted. Then start the broker; it copies the partitions that have another replica.")
 			case d.Total > 0 && d.Usable >= 0 && d.Usable < d.Total/100*freeWarning:
 				severity := Warning
 				if d.Usable < d.Total/100*freeCritical {

@@ -170,6 +170,7 @@ const (
 	ScrubBytes
 	ScrubPasses
 	DamagedPartitions
+	DamagedLastOffset
 	LogRepairs
 
 	// The metadata log, and what it says.
@@ -350,6 +351,7 @@ var table = [idCount]Metric{
 	ScrubBytes:            {"barnabas_log_scrub_bytes_total", Counter, "", "Bytes read to check and repair partition logs.", ""},
 	ScrubPasses:           {"barnabas_log_scrub_passes_total", Counter, "", "Complete background checks of a log directory.", ""},
 	DamagedPartitions:     {"barnabas_log_damaged_partitions", Gauge, "", "Replicas on this broker with damaged records that are not repaired yet. The log has the offsets.", ""},
+	DamagedLastOffset:     {"barnabas_log_damaged_last_offset", Gauge, "topic partition", "The highest damaged offset of each of those replicas.", ""},
 	LogRepairs:            {"barnabas_log_repairs_total", Counter, "kind", "Damaged files of partitions that were repaired: segment, index, producer_snapshot, leader_epochs or partition_metadata.", ""},
 
 	QuorumEpoch:          {"kafka_server_raft_metrics_current_epoch", Gauge, "", "Epoch of the metadata quorum.", "kafka.server:type=raft-metrics: current-epoch"},

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strconv"
 	"time"
 
 	"barnabas/internal/metrics"
@@ -96,7 +97,10 @@ func (n *broker) reportRepairs(s *metrics.Scrape) {
 	st := n.replicas.RepairStats()
 	s.Set(metrics.ScrubBytes, float64(st.BytesChecked))
 	s.Set(metrics.ScrubPasses, float64(st.Passes))
-	s.Set(metrics.DamagedPartitions, float64(st.Damaged))
+	s.Set(metrics.DamagedPartitions, float64(len(st.Damaged)))
+	for tp, last := range st.Damaged {
+		s.Set(metrics.DamagedLastOffset, float64(last), tp.Topic, strconv.Itoa(int(tp.Partition)))
+	}
 	for kind, count := range st.Repairs {
 		s.Set(metrics.LogRepairs, float64(count), replica.RepairKind(kind).String())
 	}

@@ -204,6 +204,10 @@ func TestEveryMetricIsTold(t *testing.T) {
 			if family != nil {
 				t.Errorf("%s is reported by a node without security", m.Name)
 			}
+		case metrics.ID(id) == metrics.DamagedLastOffset:
+			if family != nil {
+				t.Errorf("%s is reported by a node without damage", m.Name)
+			}
 		case family == nil:
 			t.Errorf("%s is not told", m.Name)
 		case strings.ToLower(family.GetType().String()) != string(m.Kind):

@@ -196,10 +196,10 @@ func (r *repair) checkSuspects() error {
 
 // setDamage keeps the gauge and the log in step with the marks.
 func (r *repair) setDamage(damage []commitlog.Damage) {
+	r.m.repairs.noteDamage(r.p, damage)
 	switch was := !r.damagedSince.IsZero(); {
 	case len(damage) > 0 && !was:
 		r.damagedSince = time.Now()
-		r.m.repairs.damaged.Add(1)
 		d := &damage[0]
 		r.m.env.log.Error("found damaged records; they are not served until they are repaired", "partition", r.p.id.TopicPartition().String(),
 			"dir", r.replica.dir.Path(), "segment", d.Segment, "position", d.From, "first_offset", d.FirstLost, "last_offset", d.LastLost,
@@ -207,7 +207,6 @@ func (r *repair) setDamage(damage []commitlog.Damage) {
 	case len(damage) == 0 && was:
 		r.endHandover()
 		r.damagedSince, r.alerted, r.handedOver, r.triedHistory = time.Time{}, false, false, false
-		r.m.repairs.damaged.Add(-1)
 		r.m.cleaners.Forget(r.replica) // it may have been marked uncleanable
 	}
 }

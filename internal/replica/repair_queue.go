@@ -33,15 +33,20 @@ func (k RepairKind) String() string {
 // RepairStats are the numbers of the scrub and of repairs since the start.
 type RepairStats struct {
 	BytesChecked, Passes int64
-	// Damaged is the number of replicas that have damaged batches now.
-	Damaged int64
+	// Damaged has the last damaged offset of each replica that has damaged batches now.
+	Damaged map[kafka.TopicPartition]kafka.Offset
 	Repairs [repairKinds]int64
 }
 
-// RepairStats takes no lock.
+// RepairStats takes no lock that is held across I/O.
 func (m *Manager) RepairStats() RepairStats {
 	q := &m.repairs
-	s := RepairStats{BytesChecked: q.bytes.Load(), Passes: q.passes.Load(), Damaged: q.damaged.Load()}
+	s := RepairStats{BytesChecked: q.bytes.Load(), Passes: q.passes.Load(), Damaged: map[kafka.TopicPartition]kafka.Offset{}}
+	q.mu.Lock()
+	for p, last := range q.damaged {
+		s.Damaged[p.id.TopicPartition()] = last
+	}
+	q.mu.Unlock()
 	for k := range s.Repairs {
 		s.Repairs[k] = q.done[k].Load()
 	}
@@ -58,11 +63,26 @@ func (m *Manager) repaired(p *Partition, kind RepairKind, details ...any) {
 type repairQueue struct {
 	wake chan struct{}
 
-	bytes, passes, damaged atomic.Int64
-	done                   [repairKinds]atomic.Int64
+	bytes, passes atomic.Int64
+	done          [repairKinds]atomic.Int64
 
-	mu   sync.Mutex
-	jobs map[*Partition]*repairJob // guarded by mu
+	mu      sync.Mutex
+	jobs    map[*Partition]*repairJob   // guarded by mu
+	damaged map[*Partition]kafka.Offset // the last damaged offsets; guarded by mu
+}
+
+// noteDamage records the marks of a partition for RepairStats.
+func (q *repairQueue) noteDamage(p *Partition, damage []commitlog.Damage) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(damage) == 0 {
+		delete(q.damaged, p)
+		return
+	}
+	if q.damaged == nil {
+		q.damaged = map[*Partition]kafka.Offset{}
+	}
+	q.damaged[p] = damage[len(damage)-1].LastLost
 }
 
 // repairWork is what was asked of a job. Marked damage needs no entry.
