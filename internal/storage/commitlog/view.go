@@ -116,7 +116,14 @@ func (v *view) check(err error) error {
 
 func (v *view) hold(suffix string) (*vfs.Shared, error) {
 	f, err := v.segment.hold(v.env, v.dir, suffix, vfs.ReadWrite)
-	return f, v.check(err)
+	if err != nil {
+		return nil, v.check(err)
+	}
+	if err := v.check(nil); err != nil {
+		f.Release()
+		return nil, err
+	}
+	return f, nil
 }
 
 func isBadEntry(err error) bool {
