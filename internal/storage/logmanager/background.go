@@ -148,6 +148,7 @@ func (d *Dir) CheckpointSynced(p Replica, upTo kafka.Offset) error {
 	if d.files.offset(logdir.RecoveryPoints, p.TopicPartition()) >= upTo {
 		return nil
 	}
+	d.Revisit(jobRecoveryPoints, p) // the flush may not have marked the log as changed yet
 	return d.checkpointRecovery()
 }
 
