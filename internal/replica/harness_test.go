@@ -42,6 +42,8 @@ type node struct {
 	enlist func(Enlistment, func([]kafka.ErrorCode))
 	// flushed is told of syncs, if not nil.
 	flushed func(time.Duration)
+	// now is the Manager's clock; nil: time.Now.
+	now func() time.Time
 	// unregistered takes the broker epoch away, which is 77 otherwise.
 	unregistered atomic.Bool
 
@@ -121,6 +123,9 @@ func (n *node) open() error {
 		Flushed: n.flushed,
 	}
 	o.Random = &lockedReader{r: o.Random}
+	if n.now != nil {
+		o.Now = n.now
+	}
 	for _, path := range strings.Split("/data,/data2,/data3", ",") {
 		fsys, ok := n.disks[path]
 		if !ok {

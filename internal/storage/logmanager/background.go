@@ -67,7 +67,7 @@ func (d *Dir) Background() {
 // of Background, for an owner that drives the clock itself; calls must not overlap.
 func (d *Dir) RunChores(now time.Time) (wake time.Time) {
 	if d.chores == nil {
-		d.chores = d.newChores(d.config())
+		d.chores, d.begun = d.newChores(d.config()), now
 		for i := range d.chores {
 			c := &d.chores[i]
 			if c.next = now.Add(c.every); c.first > 0 {
@@ -196,14 +196,15 @@ func (d *Dir) checkpointHighWatermarks() error {
 	})
 }
 
-// flushDue starts the syncs that flush.ms asks for.
+// flushDue starts the syncs that flush.ms asks for. Its visits are scheduled by the time since
+// d.begun, so that a step of the wall clock delays none.
 func (d *Dir) flushDue(now time.Time) {
 	if !d.opts.TimedFlush() {
 		return
 	}
-	for _, p := range d.dueAt(jobFlush, now.UnixMilli()) {
+	for _, p := range d.dueAt(jobFlush, now.Sub(d.begun).Milliseconds()) {
 		if next := p.FlushDue(now); !next.IsZero() {
-			d.revisitAt(jobFlush, p, next.UnixMilli())
+			d.revisitAt(jobFlush, p, next.Sub(d.begun).Milliseconds())
 		}
 	}
 }

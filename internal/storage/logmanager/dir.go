@@ -57,6 +57,7 @@ type Dir struct {
 	clean  logdir.CleanShutdown // how the last node left it
 	found  []logdir.Folder      // at the start
 	chores []chore              // owned by the caller of RunChores
+	begun  time.Time            // of the first RunChores; owned by its caller
 
 	// What retention has done since the start, when it looks next, and when the
 	// next segment is due by its age (timestamps; 0: never).
