@@ -89,10 +89,10 @@ func (c *Checker) checkLog(l *Log, o CheckOptions) (Findings, error) {
 		i := max(0, floorSegment(s.segments, from))
 		if i == 0 {
 			k.out.Whole, k.out.history, k.txns = true, epochHistory{}, newTxnReplay(s.segments[0].base)
-			k.txns.logStart = s.start
 		} else if s.segments[i-1] != k.out.last {
 			k.out.Whole = false // compacted or truncated meanwhile
 		}
+		k.txns.raiseLogStart(s.start)
 		err := k.segment(s, i)
 		if errors.Is(err, ErrStale) && stale < maxStaleChecks {
 			stale++

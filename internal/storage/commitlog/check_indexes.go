@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"syscall"
 
 	"barnabas/internal/base/vfs"
@@ -205,6 +206,15 @@ type txnReplay struct {
 }
 
 func newTxnReplay(start kafka.Offset) txnReplay { return txnReplay{next: start, wholeFrom: start} }
+
+// raiseLogStart follows a log start that may rise during a check. The producer state can have been
+// loaded again since, without the transactions that began below it.
+func (r *txnReplay) raiseLogStart(start kafka.Offset) {
+	if start > r.logStart {
+		r.logStart = start
+		maps.DeleteFunc(r.served, func(_ kafka.ProducerID, first kafka.Offset) bool { return first < start })
+	}
+}
 
 func (r *txnReplay) visit(h *record.Header, marker *record.EndTxnMarker) {
 	if h.BaseOffset > r.next {

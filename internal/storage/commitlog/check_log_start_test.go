@@ -23,3 +23,28 @@ func TestTransactionsFromBelowTheLogStartAreNoDamage(t *testing.T) {
 		expectHealthy(t, fx.log)
 	}
 }
+
+func TestLogStartThatRisesDuringACheckIsNoDamage(t *testing.T) {
+	fx := newFixture(t)
+	fx.append(batch(2, fx.now, producerOpt(1, 0, 0), inTxn))
+	must(t, fx.log.Roll(fx.now))
+	fx.append(batch(1, fx.now))
+	must(t, fx.log.Roll(fx.now))
+	fx.append(batch(1, fx.now), batch(1, fx.now), batch(1, fx.now))
+	o := checkOptions(kafka.NoLeaderEpoch)
+	o.Pace = func(int) error {
+		if fx.log.LogStart() > 0 {
+			return nil
+		}
+		fx.log.SetHighWatermark(4)
+		must(t, fx.log.IncrementLogStart(4))
+		_, err := fx.log.TruncateTo(5, fx.now)
+		must(t, err)
+		_, err = fx.log.AppendMarker(0, fx.now, record.CreateTime, kafka.Marker{ProducerID: 1})
+		return err
+	}
+	found, err := new(Checker).Check(fx.log, o)
+	if err != nil || !found.Whole || len(found.Indexes) > 0 || fx.log.Snapshot().TxnsInDoubt() {
+		t.Errorf("findings in a healthy log: %+v, %v", found, err)
+	}
+}
