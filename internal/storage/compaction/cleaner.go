@@ -47,9 +47,10 @@ type Scheduler struct {
 // cleaningHistory is what is known of the cleanings of a partition.
 type cleaningHistory struct {
 	last   LastCleaning
-	aside  string // why it is not cleaned any more; "": it is
-	small  bool   // because the map was too small for it
-	warned bool   // of a disk that was full
+	aside  string    // why it is not cleaned any more; "": it is
+	small  bool      // because the map was too small for it
+	warned bool      // of a disk that was full
+	failed time.Time // the last attempt that is to be repeated
 }
 
 // LastCleaning is the last run over a partition since the node was started.
@@ -266,13 +267,28 @@ func (c *Scheduler) take() (best candidate, ok bool) {
 		maxRatio = max(maxRatio, ratio)
 	}
 	c.total.MaxDirtyRatio, c.total.MaxCompactionDelay = maxRatio, time.Duration(maxDelay)*time.Millisecond
-	for _, x := range due {
-		if !c.busy[x.part.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || x.bounds.Ratio() > best.bounds.Ratio()) {
-			best, ok = x, true
-		}
-	}
+	best, ok = c.chooseLocked(due)
 	if ok {
 		c.busy[best.part.TopicPartition()] = true
+	}
+	return best, ok
+}
+
+// yieldBackoffs is for how many times log.cleaner.backoff.ms a log yields to others after a failure.
+const yieldBackoffs = 10
+
+// chooseLocked returns the dirtiest log that is free. One that has just failed comes last, or its
+// attempts would keep all others from being cleaned.
+func (c *Scheduler) chooseLocked(due []candidate) (best candidate, ok bool) {
+	now, yield, bestRank := c.opts.Now(), yieldBackoffs*c.opts.Config().Cleaner.Backoff, 0.0
+	for _, x := range due {
+		rank := x.bounds.Ratio()
+		if h := c.logs[x.part]; h != nil && now.Sub(h.failed) < yield {
+			rank -= 2 // below every ratio
+		}
+		if !c.busy[x.part.TopicPartition()] && !c.isAsideLocked(x.part) && (!ok || rank > bestRank) {
+			best, bestRank, ok = x, rank, true
+		}
 	}
 	return best, ok
 }
@@ -409,7 +425,15 @@ func (c *Scheduler) note(p logmanager.Replica, s cleaner.Stats, at time.Time, to
 // is to blame for sets it aside until a repair or a restart; an error of the system is the
 // directory's, but for a full disk: nothing is lost by cleaning later.
 func (c *Scheduler) failed(x candidate, err error) bool {
-	if !x.current() || isRetry(err) {
+	if !x.current() {
+		return false
+	}
+	c.mu.Lock()
+	if x.dir.Has(x.part) { // Forget follows the removal
+		c.history(x.part).failed = c.opts.Now()
+	}
+	c.mu.Unlock()
+	if isRetry(err) {
 		return false
 	}
 	tp := x.part.TopicPartition()

@@ -38,9 +38,11 @@ func TestPacer(t *testing.T) {
 // idleReplica has a log that is never touched.
 type idleReplica struct {
 	logmanager.Replica
-	log *commitlog.Log
+	log  *commitlog.Log
+	slot logmanager.Slot
 }
 
+func (r *idleReplica) Slot() *logmanager.Slot               { return &r.slot }
 func (r *idleReplica) TopicPartition() kafka.TopicPartition { return kafka.TopicPartition{Topic: "c"} }
 func (r *idleReplica) Log() (*commitlog.Log, *config.Topic) {
 	return r.log, &config.Topic{Compact: true}
@@ -59,4 +61,31 @@ func TestSmallMapOfAnOldConfigurationIsRetried(t *testing.T) {
 			t.Errorf("set aside: %v, want %v", !want, want)
 		}
 	}
+}
+
+func TestFailingLogYieldsToOthers(t *testing.T) {
+	now, broker := time.Unix(1000, 0), &config.Broker{}
+	broker.Cleaner.Backoff = time.Second
+	c := New(Options{Config: func() *config.Broker { return broker }, Now: func() time.Time { return now }})
+	d := logmanager.New(logmanager.Options{Logs: &commitlog.Env{FS: vfs.NewMem(nil)}})
+	var due []candidate
+	for _, clean := range []int64{0, 1} {
+		p := &idleReplica{log: &commitlog.Log{}}
+		d.Add(p)
+		x, _ := newCandidate(d, p)
+		x.bounds = cleaner.Range{CleanBytes: clean, CleanableBytes: 1}
+		due = append(due, x)
+	}
+	expect := func(when string, due []candidate, want int) {
+		t.Helper()
+		if x, ok := c.chooseLocked(due); !ok || x.part != due[want].part {
+			t.Errorf("%s: log %d is not chosen", when, want)
+		}
+	}
+	expect("at first", due, 0)
+	c.failed(due[0], errCleaningStopped)
+	expect("after a failure", due, 1)
+	expect("without another log", due[:1], 0)
+	now = now.Add(yieldBackoffs * time.Second)
+	expect("later", due, 0)
 }
