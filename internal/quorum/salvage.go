@@ -66,15 +66,28 @@ func (q *Quorum) salvage(epoch kafka.LeaderEpoch) error {
 		}
 		q.repaired(KindIndex, q.epochFilePath(), "rebuilt from the batches")
 	}
-	if len(s.segments) == 0 && epoch >= 0 && !s.emptying && !q.recovery.Restricted() {
-		if !s.hasPeers() {
-			// The lost records may also have added other voters.
-			return errors.New("its segments are missing, and no other node is known to have a copy, so nothing was changed; restore the directory from a backup, " +
-				"or name the other voters in controller.quorum.bootstrap.servers, or give up all metadata after the latest snapshot: remove " + electionFileName)
+	if len(s.segments) == 0 && epoch >= 0 && !q.recovery.Restricted() && !q.opts.BrokerOnly {
+		if err := s.judgeMissingSegments(); err != nil {
+			return err
 		}
-		q.forgetState("the metadata log is missing")
 	}
 	return s.resolve(epoch)
+}
+
+// judgeMissingSegments handles a controller that has run before and has no segments. Recovery of
+// the log removes deleted segments and creates an empty one, so the verdict is made durable first.
+func (s *salvage) judgeMissingSegments() error {
+	q := s.q
+	switch {
+	case s.emptying:
+		return vfs.WriteFileAtomic(q.opts.FS, segmentPath(q.dir, s.base.EndOffset, ".log"), nil)
+	case !s.hasPeers():
+		// The lost records may also have added other voters.
+		return errors.New("its segments are missing, and no other node is known to have a copy, so nothing was changed; restore the directory from a backup, " +
+			"or name the other voters in controller.quorum.bootstrap.servers, or give up all metadata after the latest snapshot: remove " + electionFileName)
+	}
+	q.forgetState("the metadata log is missing")
+	return q.writeRecovery()
 }
 
 func (s *salvage) listSegments() error {
