@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -234,6 +235,30 @@ func TestAWipedVoterIsKnownAsBlankUntilItsIdentityIsChecked(t *testing.T) {
 func renewing(m *member) func(*Options) {
 	return func(o *Options) {
 		o.RenewDirectory = func() (kafka.UUID, error) { m.directory[2]++; return m.directory, nil }
+	}
+}
+
+// The new id is durable, but recovery-state does not say so yet.
+func TestAVoterThatCrashesWhileItRenewsItsDirectoryIDStillReturns(t *testing.T) {
+	c := newCluster(t, 11, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(2, c.members...)
+	m := c.others(leader)[0]
+	old := m.key()
+	m.crash()
+	losses["quorum-state"](m)
+	c.tweak = func(o *Options) {
+		o.Fatal = func(error) {}
+		o.RenewDirectory = func() (kafka.UUID, error) { m.directory[2]++; return m.directory, errors.New("power cut") }
+	}
+	m.mayFail = true
+	m.start()
+	c.await("the crash", 10*time.Second, func() bool { return m.q == nil })
+	m.disk, m.mayFail, c.tweak = m.disk.Crash(), false, renewing(m)
+	m.start()
+	c.await("the new entry", 10*time.Second, func() bool { return m.q.Status().IsVoter && len(m.files(recoveryFileName)) == 0 })
+	if voters := leader.q.Status().Voters; len(voters) != 3 || voters.Contains(old) {
+		t.Errorf("the voters are %s", voters)
 	}
 }
 
