@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"slices"
 	"time"
 
@@ -16,11 +17,33 @@ import (
 // controller has assigned replicas. A voter that has lost state needs a new id, but a registration
 // that has a new id in place of an old one tells the controller that the replicas are lost.
 //
-// So if the directory holds replicas, the new id keeps the second half of the old one. The broker
-// recognizes its former ids by that, after any crash, and registers them while they have replicas.
+// So a renewed id names its origin, the id that the disk was formatted with. The broker recognizes
+// its former ids by that, after any crash, and registers them while they have replicas.
 
-// keptFrom is where the part of a directory id begins that a renewal keeps.
-const keptFrom = 8
+// A renewed id consists of random bytes, a checksum of its other bytes, and a hash of the origin.
+// The hashes keep ids that an operator has chosen or edited from being taken for one another.
+const (
+	checksumAt = 5
+	originAt   = 8
+)
+
+func withChecksum(id kafka.UUID) kafka.UUID {
+	clear(id[checksumAt:originAt])
+	sum := sha256.Sum256(id[:])
+	copy(id[checksumAt:originAt], sum[:])
+	return id
+}
+
+func isRenewed(id kafka.UUID) bool { return id == withChecksum(id) }
+
+// origin is the same for an id and for all that have replaced it on the same disk.
+func origin(id kafka.UUID) []byte {
+	if isRenewed(id) {
+		return id[originAt:]
+	}
+	sum := sha256.Sum256(id[:])
+	return sum[:len(id)-originAt]
+}
 
 // renewal is the change of id that the directory of the metadata log may need.
 type renewal struct {
@@ -30,14 +53,17 @@ type renewal struct {
 	underWay bool
 }
 
-func planRenewal(dir *directory) (r renewal, err error) {
+// planRenewal chooses the next id. It has another origin only if the disk may be new, which is so
+// if it has neither replicas nor any state of the voter.
+func planRenewal(dir *directory, blank bool) (r renewal, err error) {
 	entries, err := dir.fs.ReadDir(dir.path)
 	if err != nil {
 		return r, err
 	}
 	r.hasReplicas = slices.ContainsFunc(entries, func(e vfs.Entry) bool { return logName.MatchString(e.Name) && e.Name != "__cluster_metadata-0" })
-	if r.next, err = kafka.RandomUUID(rand.Reader); r.hasReplicas {
-		copy(r.next[keptFrom:], dir.meta.DirectoryID[keptFrom:])
+	if r.next, err = kafka.RandomUUID(rand.Reader); r.hasReplicas || !blank {
+		copy(r.next[originAt:], origin(dir.meta.DirectoryID))
+		r.next = withChecksum(r.next)
 	}
 	return r, err
 }
@@ -54,12 +80,12 @@ func (d *directories) renewID(dir *directory, now time.Time) (kafka.UUID, error)
 // without replicas is left out only if no id is new, because an assignment may still be in flight.
 func formerIDs(img *image.Image, broker kafka.BrokerID, current kafka.UUID, renewing bool) []kafka.UUID {
 	b := img.Cluster.Broker(broker)
-	if b == nil {
+	if b == nil || !isRenewed(current) {
 		return nil
 	}
 	settled := !renewing && b.HasDirectory(current)
 	return slices.DeleteFunc(slices.Clone(b.Directories), func(id kafka.UUID) bool {
-		return id == current || !slices.Equal(id[keptFrom:], current[keptFrom:]) || settled && !hasAssignedReplica(img, broker, id)
+		return id == current || !slices.Equal(origin(id), origin(current)) || settled && !hasAssignedReplica(img, broker, id)
 	})
 }
 
@@ -84,7 +110,10 @@ func (n *broker) findAliases() {
 		}
 		r := n.dirs.renewal
 		renewing := (r.underWay || n.quorum.MayRenewDirectory()) && n.kraftVersion() > 0 && d.ID() != r.next
-		if n.aliases = formerIDs(n.Image(), n.config.Node.ID, d.ID(), renewing); renewing {
+		if r.hasReplicas {
+			n.aliases = formerIDs(n.Image(), n.config.Node.ID, d.ID(), renewing)
+		}
+		if renewing {
 			n.aliases = append(n.aliases, r.next)
 		}
 	}

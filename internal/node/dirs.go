@@ -44,7 +44,7 @@ type directories struct {
 	repairs   repairCounts
 	// metaMu guards meta and its file once the node runs.
 	metaMu sync.Mutex
-	// renewal is set before the quorum opens.
+	// renewal is set before the quorum starts.
 	renewal renewal
 }
 

@@ -97,9 +97,6 @@ func (n *Node) openQuorum() error {
 	c := n.config
 	metadataDir := n.dirs.find(c.Node.MetadataLogDir)
 	var err error
-	if n.dirs.renewal, err = planRenewal(metadataDir); err != nil {
-		return err
-	}
 	n.quorum, err = quorum.Open(quorum.Options{
 		FS: metadataDir.fs, Dir: metadataDir.path, NodeID: c.Node.ID, DirectoryID: metadataDir.meta.DirectoryID,
 		ClusterID: n.dirs.clusterID, BrokerOnly: !c.Node.IsController, Config: c.Quorum, Peer: n.peers,
@@ -116,6 +113,10 @@ func (n *Node) openQuorum() error {
 		Repaired:        n.dirs.repairs.add,
 		Now:             n.clock.Now, Fatal: n.fatal, Logger: n.log.With("part", "quorum"),
 	})
+	if err != nil {
+		return err
+	}
+	n.dirs.renewal, err = planRenewal(metadataDir, n.quorum.OpenedBlank())
 	return err
 }
 

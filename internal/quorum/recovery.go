@@ -183,8 +183,8 @@ func (q *Quorum) renewDirectory() error {
 }
 
 // OpenedBlank reports whether this or an earlier Open found a voter without any state, and the
-// quorum had its first election without it. Such a voter is late or has lost its disk. Only the
-// listener may ask.
+// quorum had its first election without it. Such a voter is late or has lost its disk. After Start,
+// only the listener may ask.
 func (q *Quorum) OpenedBlank() bool { return q.openedBlank }
 
 // IdentityChecked reports that the node has acted on OpenedBlank, so later starts do not.
