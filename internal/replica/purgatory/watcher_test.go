@@ -118,7 +118,7 @@ func TestStoppedWatchIsNotMarked(t *testing.T) {
 	watches[1].Stop()
 	change(&part, 1)
 	if got := taken(&s.watcher); len(got) != 0 || part.list.Load().list != nil {
-		t.Fatalf("marks %v, list %v after all have stopped", got, part.list)
+		t.Fatalf("marks %v, list %v after all have stopped", got, part.list.Load())
 	}
 }
 
