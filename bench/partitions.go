@@ -38,7 +38,7 @@ type nodeCosts struct {
 // runPartitions compares the costs of 2,000 partitions.
 func runPartitions(s *side) (outcome, error) {
 	many := s.pick(2_000, 200)
-	c, err := s.measurePartitions(many)
+	c, err := s.measurePartitions(many, func() {})
 	return outcome{readings: []reading{
 		{"created and serving", "per second", table.Goal{RatioAtLeast: 10}, float64(many) / c.create.Seconds()},
 		{"created and a record in each", "ms", table.Goal{}, milliseconds(c.create + c.write)},
@@ -57,11 +57,11 @@ func runGrowth(s *side) (outcome, error) {
 		return outcome{}, nil
 	}
 	many := s.pick(100_000, 2_000)
-	small, err := s.measurePartitions(many / 10)
+	small, err := s.measurePartitions(many/10, dropPageCache)
 	if err != nil {
 		return outcome{}, err
 	}
-	large, err := s.measurePartitions(many)
+	large, err := s.measurePartitions(many, dropPageCache)
 	o := outcome{readings: []reading{{fmt.Sprintf("descriptors with %d partitions", many), "", table.Goal{OursAtMost: 20_000}, float64(large.descriptors)}}}
 	for _, r := range []struct {
 		what, unit   string
@@ -90,9 +90,18 @@ func runGrowth(s *side) (outcome, error) {
 	return o, err
 }
 
+// dropPageCache makes a start read everything from the disk, as after a reboot. Otherwise a
+// machine that reclaims idle pages would keep the files of a small node and not those of a large one.
+func dropPageCache() {
+	syscall.Sync()
+	if err := os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0); err != nil {
+		logf("the page cache stays as it is, so compare the disk reads of the starts: %v", err)
+	}
+}
+
 // measurePartitions takes a new node through creation, a record in each partition, a kill
 // and a clean stop.
-func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
+func (s *side) measurePartitions(count int, beforeStart func()) (c nodeCosts, err error) {
 	n, err := s.runningWith()
 	if err != nil {
 		return c, err
@@ -129,6 +138,7 @@ func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
 		return c, err
 	}
 	c.descriptors, c.anon, c.idleAnon, c.idleRSS = len(files), written.Anon-before.Anon, settled.Anon-before.Anon, settled.RSS-before.RSS
+	beforeStart()
 	if c.killedStart, c.killedReads, err = s.timeStart(n, m); err != nil {
 		return c, err
 	}
@@ -137,6 +147,7 @@ func (s *side) measurePartitions(count int) (c nodeCosts, err error) {
 		return c, err
 	}
 	c.stop = time.Since(began)
+	beforeStart()
 	c.cleanStart, c.cleanReads, err = s.timeStart(n, m)
 	logf("%d partitions on %s: created in %v, written in %v, started in %v after a kill, stopped in %v, started in %v",
 		count, s.name, c.create, c.write, c.killedStart, c.stop, c.cleanStart)
