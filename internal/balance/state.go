@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -156,8 +157,9 @@ func comparePartitions(a, b client.TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
+// findBroker reads only the ids, because ReadLogDirs changes other fields of the brokers in parallel.
 func (s *State) findBroker(id int32) (int, bool) {
-	return slices.BinarySearchFunc(s.Brokers, id, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
+	return sort.Find(len(s.Brokers), func(i int) int { return cmp.Compare(id, s.Brokers[i].ID) })
 }
 
 // AddBroker adds a broker unless the state has one with its id.
