@@ -52,6 +52,12 @@ func state(epoch kafka.LeaderEpoch, leader kafka.BrokerID, voted ReplicaKey) Ele
 // startNode starts node self of the voters 1 to voters.
 func startNode(t *testing.T, self kafka.BrokerID, voters int, disk ElectionState, log ...kafka.LeaderEpoch) *node {
 	t.Helper()
+	return startRecovering(t, self, voters, disk, Recovery{}, log...)
+}
+
+// startRecovering is startNode for a node that may have lost votes or records.
+func startRecovering(t *testing.T, self kafka.BrokerID, voters int, disk ElectionState, lost Recovery, log ...kafka.LeaderEpoch) *node {
+	t.Helper()
 	n := &node{t: t, now: time.Unix(1000, 0), log: slices.Clone(log), disk: disk}
 	members := Membership{KRaftVersion: 1}
 	for id := range voters {
@@ -61,6 +67,7 @@ func startNode(t *testing.T, self kafka.BrokerID, voters int, disk ElectionState
 	n.Machine, err = New(Config{
 		Self: voter(self), Listener: "C", ElectionTimeout: time.Second, ElectionBackoffMax: time.Second, FetchTimeout: 2 * time.Second,
 		RequestTimeout: 2 * time.Second, RetryBackoff: 20 * time.Millisecond, Log: &n.log, Random: func(n int64) int64 { return n / 2 },
+		Recovery: lost,
 	}, disk, members)
 	if err != nil {
 		t.Fatal(err)
