@@ -288,7 +288,8 @@ func (c *cluster) runUntil(limit time.Duration, done func() bool) bool {
 	}
 }
 
-// step steps the node and checks that an epoch has one leader and the log one history.
+// step steps the node and checks that an epoch has one leader, that only committed records are
+// delivered, and that the log has one history.
 func (m *member) step() {
 	c := m.c
 	seen := len(m.f.all)
@@ -306,6 +307,9 @@ func (m *member) step() {
 			c.t.Fatalf("nodes %d and %d both lead epoch %d", other, m.id, s.Epoch)
 		}
 		c.leaders[s.Epoch] = m.id
+	}
+	if hw := m.q.Status().HighWatermark; m.f.end() > max(hw, 0) {
+		c.t.Fatalf("node %d has delivered records up to offset %d with a high watermark of %d", m.id, m.f.end(), hw)
 	}
 	if all := m.f.all; len(all) != seen {
 		if hasPrefix(all, c.values) {

@@ -1,0 +1,93 @@
+package quorum
+
+import (
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/internal/base/vfs"
+)
+
+// failOn lets one kind of operation fail on the files with a text in their paths.
+func (m *member) failOn(kind vfs.OpKind, text string) {
+	m.mayFail = true
+	m.disk.Inject(func(op vfs.Op) vfs.Fault {
+		if op.Kind == kind && strings.Contains(op.Path, text) {
+			return vfs.Fault{Err: syscall.EIO}
+		}
+		return vfs.Fault{}
+	})
+}
+
+func survivesFailures(c *cluster) {
+	c.tweak = func(o *Options) { o.Fatal = func(error) {} }
+}
+
+func TestANodeThatCannotStoreItsVoteStops(t *testing.T) {
+	c := newCluster(t, 1, 3, survivesFailures)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(1, c.members...)
+	m := c.others(leader)[0]
+	m.failOn(vfs.OpWrite, "quorum-state")
+	leader.crash()
+	c.run(10 * time.Second)
+	if m.q != nil || len(c.leaders) != 1 {
+		t.Errorf("leaders %v\n%s", c.leaders, c)
+	}
+}
+
+func TestANodeThatCannotTruncateItsLogStops(t *testing.T) {
+	c := newCluster(t, 1, 3, survivesFailures)
+	old := c.awaitLeader(5 * time.Second)
+	old.commit(1, c.members...)
+	c.isolate(old)
+	if err := old.write(2); err != nil {
+		t.Fatal(err)
+	}
+	c.awaitLeader(10*time.Second, old).commit(1)
+	old.failOn(vfs.OpReadDir, "")
+	c.drop = nil
+	c.await("failure", 10*time.Second, func() bool { return old.q == nil })
+}
+
+// A killed process leaves records in the page cache, and a fetch from the log's end acknowledges them.
+func TestAVoterSyncsItsLogBeforeItFetches(t *testing.T) {
+	c := newCluster(t, 1, 3, survivesFailures)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(1, c.members...)
+	m := c.others(leader)[0]
+	m.failOn(vfs.OpSync, ".log")
+	leader.commit(1)
+	c.await("failure", time.Second, func() bool { return m.q == nil })
+	m.disk.Inject(nil)
+	m.start()
+	m.step()
+	if all, synced := len(logBatches(t, m.disk)), len(logBatches(t, m.disk.Crash())); synced != all {
+		t.Errorf("%d of %d batches are synced", synced, all)
+	}
+}
+
+func TestRecordsAreDeliveredOnlyOnceAMajorityHasThem(t *testing.T) {
+	c := newCluster(t, 1, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	for range 20 {
+		if err := leader.write(1); err != nil {
+			t.Fatal(err)
+		}
+		c.run(300 * time.Microsecond) // less than a round trip; step compares with the high watermark
+	}
+	leader.commit(1, c.members...)
+}
+
+func TestAResignationForAnEarlierEpochIsIgnored(t *testing.T) {
+	c := newCluster(t, 1, 3)
+	leader := c.awaitLeader(5 * time.Second)
+	before := slices.Clone(leader.f.changes)
+	leader.q.Resign(leader.q.Status().Epoch - 1)
+	c.run(time.Second)
+	if !slices.Equal(leader.f.changes, before) {
+		t.Errorf("%+v", leader.f.changes)
+	}
+}
