@@ -25,5 +25,6 @@ var areas = []area{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "node", faults: nodeFaults},
+	{name: "storage", faults: storageFaults},
 	{name: "clients", faults: clientsFaults},
 }

@@ -1,0 +1,32 @@
+package mutants
+
+var storageFaults = []fault{
+	{
+		name:    "segment_rolled_during_a_flush_not_synced",
+		file:    "internal/storage/commitlog/flush.go",
+		is:      "l.flushing = max(l.flushing, upTo)",
+		becomes: "if !PLANTED { l.flushing = max(l.flushing, upTo) }",
+		test:    "TestAllFilesOfASegmentBelowTheRecoveryPointAreDurable",
+	},
+	{
+		name:    "cleaning_takes_an_empty_value_for_a_tombstone",
+		file:    "internal/storage/cleaner/filter.go",
+		is:      "if r.Value != nil {",
+		becomes: "if r.Value != nil && !(PLANTED && len(r.Value) == 0) {",
+		test:    "TestABatchThatLosesRecordsKeepsEverythingElse",
+	},
+	{
+		name:    "checkpoint_outlives_a_truncation",
+		file:    "internal/storage/logmanager/checkpoint_files.go",
+		is:      "if limit, ok := to[c]; ok && found {",
+		becomes: "if limit, ok := to[c]; ok && found && !PLANTED {",
+		test:    "TestATruncationDuringACheckpointLimitsWhatIsWritten",
+	},
+	{
+		name:    "voter_that_forgot_votes",
+		file:    "internal/kraft/raft/recovery.go",
+		is:      "return !m.recovery.Forgot && end.Compare",
+		becomes: "return (PLANTED || !m.recovery.Forgot) && end.Compare",
+		test:    "TestANodeThatLostVotesOrRecordsNeitherCampaignsNorVotesBelowThem",
+	},
+}
