@@ -1,20 +1,16 @@
 package restproxy_test
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
-	"log/slog"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/internal/services/restproxy"
 	"barnabas/kafkatest"
 )
 
@@ -22,29 +18,31 @@ import (
 // result makes the request "METHOD PATH [BODY]" and returns "STATUS BODY".
 func startAsCaller(t *testing.T, settings ...string) func(login, request string) string {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
-		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("super.users", "User:root;User:ANONYMOUS"),
+	return callsTo(runAsCaller(t, startSecured(t), settings...))
+}
+
+// startSecured starts a node with the topic t, the super user root and the users alice and bob.
+func startSecured(t *testing.T) (addr string) {
+	t.Helper()
+	return kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"), kafkatest.Config("connection.failed.authentication.delay.ms", "0"), kafkatest.Config("super.users", "User:root;User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=r user_root=r user_alice=a user_bob=b;`)).Addr()
-	properties := map[string]string{"listeners": "http://127.0.0.1:0", "bootstrap.servers": addr, "authentication.method": "KAFKA",
+}
+
+// runAsCaller starts a proxy that logs in as its callers. Settings are pairs of a key and a value.
+func runAsCaller(t *testing.T, addr string, settings ...string) (url string) {
+	t.Helper()
+	properties := map[string]string{"bootstrap.servers": addr, "authentication.method": "KAFKA",
 		"client.security.protocol": "SASL_PLAINTEXT", "client.sasl.mechanism": "PLAIN"}
 	for i := 0; i < len(settings); i += 2 {
 		properties[settings[i]] = settings[i+1]
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ready := make(chan string, 1)
-	done := make(chan error, 1)
-	go func() {
-		done <- restproxy.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(urls []string) { ready <- urls[0] }})
-		close(ready)
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-	url := <-ready
+	url, _ = run(t, properties)
+	return url
+}
+
+func callsTo(url string) func(login, request string) string {
 	return func(login, request string) string {
 		words := append(strings.SplitN(request, " ", 3), "")
 		format := "json"

@@ -2,22 +2,17 @@ package restproxy_test
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/internal/services/restproxy"
 	"barnabas/kafkatest"
 )
 
@@ -26,31 +21,8 @@ func start(t *testing.T, settings ...string) (url, cluster string) {
 	t.Helper()
 	addr := kafkatest.Start(t, kafkatest.Topic("t", 1, "max.message.bytes=1000"), kafkatest.Topic("wide", 3), kafkatest.Config("auto.create.topics.enable", "false")).Addr()
 	registry, _ := registrytest.Start(t, addr)
-	properties := map[string]string{"listeners": "http://127.0.0.1:0", "bootstrap.servers": addr, "schema.registry.url": registry, "access.log.enable": "false"}
-	for _, setting := range settings {
-		key, value, _ := strings.Cut(setting, "=")
-		properties[key] = value
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ready := make(chan string, 1)
-	done := make(chan error, 1)
-	go func() {
-		done <- restproxy.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(urls []string) { ready <- urls[0] }})
-		close(ready)
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-	url = <-ready
-	_, clusters := call("GET", url+"/v3/clusters", "-", "")
-	found := regexp.MustCompile(`"self":"[^"]*(/v3/clusters/[^"]+)"`).FindStringSubmatch(clusters)
-	if found == nil {
-		t.Fatalf("the clusters are %s", clusters)
-	}
-	return url, found[1]
+	r := rigOn(t, addr, append([]string{"schema.registry.url=" + registry}, settings...)...)
+	return r.url, r.v3
 }
 
 // open sends a request. format is that of version 2's media types, or "-" for plain JSON.

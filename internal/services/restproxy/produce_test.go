@@ -1,0 +1,190 @@
+package restproxy_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/client"
+)
+
+const maxRecordBytes = 20_000
+
+// randomBytes returns null, no bytes, or up to most bytes.
+func randomBytes(random *rand.Rand, most int) []byte {
+	if n := random.IntN(6); n < 2 {
+		return [][]byte{nil, {}}[n]
+	}
+	data := make([]byte, 1+random.IntN(most))
+	for i := range data {
+		data[i] = byte(random.Uint32())
+	}
+	return data
+}
+
+// report is what a response says of one record. Both versions of the API decode into it.
+type report struct {
+	ID          string
+	Partition   int32
+	PartitionID int32 `json:"partition_id"`
+	Offset      *int64
+	Code        int `json:"error_code"`
+}
+
+// sender writes records through one route, and returns their reports in the order of the records.
+// It removes from the records what the route cannot carry.
+type sender func(r rig, records []client.ProducerRecord) []report
+
+func sendV2(r rig, records []client.ProducerRecord) []report {
+	return sendV2To(r, "/topics/t", records)
+}
+
+// sendV2ToPartition names a partition in the path, which overrides those of the records.
+func sendV2ToPartition(r rig, records []client.ProducerRecord) []report {
+	fixed := int32(len(records) % 3)
+	reports := sendV2To(r, fmt.Sprint("/topics/t/partitions/", fixed), records)
+	for i := range records {
+		records[i].Partition = &fixed
+	}
+	return reports
+}
+
+func sendV2To(r rig, path string, records []client.ProducerRecord) []report {
+	var list []object
+	for i, record := range records {
+		list = append(list, object{"key": record.Key, "value": record.Value, "partition": record.Partition})
+		records[i].Headers = nil
+		records[i].Timestamp = time.Time{}
+	}
+	var response struct{ Offsets []report }
+	check(r.t, json.Unmarshal([]byte(r.must("POST "+path, "binary", object{"records": list})), &response))
+	return response.Offsets
+}
+
+func v3Record(record client.ProducerRecord) object {
+	var headers []object
+	for _, h := range record.Headers {
+		headers = append(headers, object{"name": h.Key, "value": h.Value})
+	}
+	return object{
+		"partition_id": record.Partition, "headers": headers, "timestamp": record.Timestamp.Format(time.RFC3339Nano),
+		"key": object{"type": "BINARY", "data": record.Key}, "value": object{"type": "BINARY", "data": record.Value},
+	}
+}
+
+func sendV3Batch(r rig, records []client.ProducerRecord) []report {
+	var entries []object
+	for i, record := range records {
+		entries = append(entries, v3Record(record))
+		entries[i]["id"] = strconv.Itoa(i)
+	}
+	var response struct{ Successes, Failures []report }
+	check(r.t, json.Unmarshal([]byte(r.must("POST "+r.v3+"/topics/t/records:batch", "-", object{"entries": entries})), &response))
+	reports := make([]report, len(response.Successes)+len(response.Failures))
+	for _, one := range append(response.Successes, response.Failures...) {
+		i, err := strconv.Atoi(one.ID)
+		check(r.t, err)
+		reports[i] = one
+	}
+	return reports
+}
+
+func sendV3Stream(r rig, records []client.ProducerRecord) (reports []report) {
+	var body strings.Builder
+	for _, record := range records {
+		body.WriteString(r.encode(v3Record(record)))
+	}
+	for line := range strings.Lines(r.must("POST "+r.v3+"/topics/t/records", "-", body.String())) {
+		var one report
+		check(r.t, json.Unmarshal([]byte(line), &one))
+		reports = append(reports, one)
+	}
+	return reports
+}
+
+// randomRecords returns records of which some are too large or name no existing partition.
+func randomRecords(random *rand.Rand, n int) []client.ProducerRecord {
+	// The first value fills a block of the encoder exactly.
+	records := []client.ProducerRecord{{Partition: new(int32(0)), Value: make([]byte, 16<<10), Timestamp: time.UnixMilli(1)}}
+	for len(records) < n {
+		record := client.ProducerRecord{
+			Partition: new(random.Int32N(4)), Key: randomBytes(random, 20), Value: randomBytes(random, 3000), Timestamp: time.UnixMilli(1 + random.Int64N(1e12)),
+		}
+		for range random.IntN(4) {
+			record.Headers = append(record.Headers, client.Header{Key: fmt.Sprint(`"}h`, random.IntN(2)), Value: randomBytes(random, 9)})
+		}
+		if random.IntN(8) == 0 {
+			record.Value = make([]byte, 2*maxRecordBytes)
+		}
+		records = append(records, record)
+	}
+	return records
+}
+
+func TestRecordsAreStoredWholeInOrderAndAsReported(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, fmt.Sprint("producer.max.request.size=", maxRecordBytes))
+	random := rand.New(rand.NewPCG(1, 2))
+	var want [3][]client.ProducerRecord
+	for route, send := range []sender{sendV2, sendV2ToPartition, sendV3Batch, sendV3Stream} {
+		for _, n := range []int{30, 7, 20, 3} {
+			records := randomRecords(random, n)
+			reports := send(r, records)
+			if len(reports) != n {
+				t.Fatalf("route %d: %d records have %d reports", route, n, len(reports))
+			}
+			for i, got := range reports {
+				p := *records[i].Partition
+				if p == 3 || len(records[i].Value) > maxRecordBytes {
+					if got.Offset != nil || got.Code < 400 || got.Code == 50003 {
+						t.Fatalf("route %d: record %d can never be written, and has the report %s", route, i, r.encode(got))
+					}
+					continue
+				}
+				if got.Offset == nil || *got.Offset != int64(len(want[p])) || got.Partition+got.PartitionID != p {
+					t.Fatalf("route %d: record %d belongs at %d-%d, and has the report %s", route, i, p, len(want[p]), r.encode(got))
+				}
+				want[p] = append(want[p], records[i])
+			}
+		}
+	}
+	for p, log := range r.stored() {
+		if len(log) != len(want[p]) {
+			t.Fatalf("partition %d has %d records, want %d", p, len(log), len(want[p]))
+		}
+		for i, got := range log {
+			sent := want[p][i]
+			same := r.encode([]any{got.Key, got.Value, append([]client.Header{}, got.Headers...)}) ==
+				r.encode([]any{sent.Key, sent.Value, append([]client.Header{}, sent.Headers...)})
+			if !same || (!sent.Timestamp.IsZero() && !got.Timestamp.Equal(sent.Timestamp)) {
+				t.Fatalf("%d-%d is\n%.300s, want\n%.300s", p, i, r.encode(got), r.encode(sent))
+			}
+		}
+	}
+}
+
+func TestAStreamWritesNoRecordThatItCannotReadWhole(t *testing.T) {
+	t.Parallel()
+	r := startRig(t)
+	for _, bad := range []string{
+		`{"value":{"type":"STRING","data":"cut off`, `{"value":nonsense}`, `[]`, `{"timestamp":"noon"}`, `{"headers":[{"value":"YQ=="}]}`,
+		`{"partition_id":4294967296}`, `{"key":{"type":"BINARY","data":"?"}}`, `{"value":{"type":"STRING","data":1}}`,
+	} {
+		response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", strings.NewReader(`{"partition_id":0}`+bad))
+		check(t, err)
+		body, err := io.ReadAll(response.Body)
+		check(t, err)
+		check(t, response.Body.Close())
+		if lines := strings.Split(string(body), "\r\n"); len(lines) != 3 || !strings.Contains(lines[0], `"offset"`) || !strings.Contains(lines[1], `"error_code":400`) {
+			t.Errorf("%s: got %s", bad, body)
+		}
+	}
+	if logs := r.stored(); len(logs[0]) != 8 || len(logs[1])+len(logs[2]) > 0 {
+		t.Errorf("the topic has %s", r.encode(logs))
+	}
+}
