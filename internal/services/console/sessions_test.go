@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/jaas"
@@ -95,5 +96,36 @@ func TestChangesAreLoggedWithTheBasicUser(t *testing.T) {
 	}})
 	if err != nil || !strings.Contains(log.String(), `"change requested" user=dora`) {
 		t.Errorf("error %v, log:\n%s", err, &log)
+	}
+}
+
+func TestASessionEndsAtEachOfItsLimits(t *testing.T) {
+	t.Parallel()
+	ss := startSessions(t)
+	ss.config.signIn.recheck = time.Hour
+	for name, age := range map[string]func(*signedIn){
+		"idle":     func(s *signedIn) { s.lastUse = s.lastUse.Add(-ss.config.signIn.idle - time.Second) },
+		"lifetime": func(s *signedIn) { s.started = s.started.Add(-ss.config.signIn.lifetime - time.Second) },
+		"recheck":  func(s *signedIn) { s.verified = s.verified.Add(-40 * time.Minute) },
+	} {
+		key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: "former"})
+		var err error
+		// The use in between must not postpone the next check of the password.
+		for i := 0; i < 2 && err == nil; i++ {
+			ss.mu.Lock()
+			age(ss.byKey[key])
+			ss.mu.Unlock()
+			_, err = ss.use(t.Context(), key)
+		}
+		if err == nil {
+			t.Errorf("%s: the session is still valid", name)
+		}
+	}
+}
+
+func TestANameWithAColonIsNotForwardedAsAnotherUsers(t *testing.T) {
+	login, err := credentials{User: "root:a", Password: "b"}.login("PLAIN")
+	if err != nil || login.Authorization != "" {
+		t.Errorf("other services get %q (%v)", login.Authorization, err)
 	}
 }
