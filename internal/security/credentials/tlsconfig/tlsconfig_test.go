@@ -60,3 +60,12 @@ func TestServerChecksEachConnectionAgainstItsTrustStore(t *testing.T) {
 		t.Errorf("client authentication %v, session tickets disabled %v, or other roots", server.ClientAuth, server.SessionTicketsDisabled)
 	}
 }
+
+func TestOnlyTheEnabledProtocolsAreOffered(t *testing.T) {
+	for name, want := range map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13} {
+		c := load(t, map[string]string{"ssl.enabled.protocols": name}).Server(tls.NoClientCert)
+		if c.MinVersion != want || c.MaxVersion != want {
+			t.Errorf("%s: from %x to %x", name, c.MinVersion, c.MaxVersion)
+		}
+	}
+}
