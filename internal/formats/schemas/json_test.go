@@ -123,6 +123,11 @@ func TestJSONSchemaEvolutions(t *testing.T) {
 		{`{'if':{'required':['a']},'then':{'required':['b','c']}}`, `{'if':{'required':['a']},'then':{'required':['b']}}`, `field "c"`},
 		{`{` + in2020 + `'allOf':[` + open(a) + `],'unevaluatedProperties':false}`, `{` + in2020 + `'allOf':[` + open(a+b) + `],'unevaluatedProperties':false}`, `field "b"`},
 		{tree("integer"), tree("number"), `field "v"`},
+		{`{'exclusiveMaximum':9}`, `{'maximum':9}`, "excludes numbers"},
+		{`{'minLength':2}`, `{'minLength':1}`, "minLength 2"},
+		{`{'maxItems':2,'uniqueItems':true}`, `{'maxItems':2}`, "uniqueItems"},
+		{`{'items':[{'type':'string'}],'additionalItems':{'type':'null'}}`, `{'items':[{'type':'string'}]}`, `field "[]"`},
+		{`{'if':{'required':['a']},'else':{'required':['b','c']}}`, `{'if':{'required':['a']},'else':{'required':['b']}}`, `field "c"`},
 	} {
 		narrow := mustParse(t, schemas.JSON, js(c.narrow))
 		wide := mustParse(t, schemas.JSON, js(c.wide))
