@@ -15,6 +15,7 @@ var areas = []area{
 	{name: "mysql", trees: []string{mysqlDir}, faults: mysqlFaults},
 	{name: "iceberg", trees: []string{icebergDir}, faults: icebergFaults},
 	{name: "security", trees: []string{"internal/security"}, faults: securityFaults},
+	{name: "services", faults: servicesFaults},
 	{name: "registry", trees: []string{"internal/services/registry"}, faults: registryFaults},
 	{name: "worker", trees: []string{"internal/connect/worker/task", "internal/connect/worker/offsets"}, faults: workerFaults},
 	{name: "herder", faults: herderFaults, trees: []string{
