@@ -34,6 +34,9 @@ type Option struct {
 	Choices []string
 	// Default is what Value says if the option isn't given; "" is nothing.
 	Default string
+	// ReadsFile marks an option that reads a value @FILE itself. Such a file is expanded
+	// only if it holds further options.
+	ReadsFile bool
 }
 
 func (o *Option) name() string {
@@ -128,7 +131,7 @@ func (t *Tool) Complain(format string, a ...any) error {
 
 // Parse reads the arguments behind the program's name.
 func (t *Tool) Parse(args []string) (*Args, error) {
-	args, err := expandFiles(args)
+	args, err := t.expandFiles(args)
 	if err != nil {
 		return nil, err
 	}
@@ -175,9 +178,9 @@ func (t *Tool) choices() string {
 }
 
 // expandFiles puts the lines of FILE in the place of @FILE.
-func expandFiles(args []string) ([]string, error) {
+func (t *Tool) expandFiles(args []string) ([]string, error) {
 	var out []string
-	for _, a := range args {
+	for i, a := range args {
 		path, isFile := strings.CutPrefix(a, "@")
 		if !isFile {
 			out = append(out, a)
@@ -187,11 +190,24 @@ func expandFiles(args []string) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("arguments in %s: %w", path, err)
 		}
-		if lines := strings.TrimSuffix(string(text), "\n"); lines != "" {
-			out = append(out, strings.Split(lines, "\n")...)
+		content := strings.TrimSuffix(string(text), "\n")
+		lines := strings.Split(content, "\n")
+		if i > 0 && t.readsFile(args[i-1]) && !slices.ContainsFunc(lines, looksLikeOption) {
+			out = append(out, a)
+		} else if content != "" {
+			out = append(out, lines...)
 		}
 	}
 	return out, nil
+}
+
+// readsFile reports whether an argument names, or abbreviates, a command's option with ReadsFile.
+func (t *Tool) readsFile(arg string) bool {
+	return looksLikeOption(arg) && slices.ContainsFunc(t.Commands, func(c Command) bool {
+		return slices.ContainsFunc(c.Options, func(o Option) bool {
+			return o.ReadsFile && (arg == o.Short || strings.HasPrefix(o.Long, arg))
+		})
+	})
 }
 
 // looksLikeOption says whether an argument is an option and not a value. Negative

@@ -18,7 +18,7 @@ func tool() *argparse.Tool {
 			{Name: "format", Usage: usageFormat, Help: usageFormat + helpFormat, Options: []argparse.Option{
 				config,
 				{Long: "--cluster-id", Short: "-t", Required: true},
-				{Long: "--add-scram", Short: "-S", Many: true},
+				{Long: "--add-scram", Short: "-S", Many: true, ReadsFile: true},
 				{Long: "--ignore-formatted", Short: "-g", Flag: true},
 				{Long: "--release-version", Short: "-r"},
 				{Long: "--feature", Short: "-f", Many: true},

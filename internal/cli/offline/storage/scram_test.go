@@ -1,0 +1,37 @@
+package storage
+
+import (
+	"strings"
+	"testing"
+)
+
+const formatStandalone = "format -c /DIR/dyn.properties -s -t MkU3OEVBNTcwNTJENDM2Qk "
+
+func TestEveryUserOfACredentialsFileIsAdded(t *testing.T) {
+	const ann, bob = "SCRAM-SHA-256=[name=ann,password=hunter2]\n", "SCRAM-SHA-512=[name=bob,password=hunter2]\n"
+	for option, file := range map[string]string{
+		"--add-scram ": ann + bob,
+		"--add-scram=": ann + bob,
+		"-S ":          ann + bob,
+		"--add ":       ann + bob,
+		"--add-s ":     ann + "--add-scram\n" + bob, // a file of arguments, as in Apache Kafka's tool
+	} {
+		s := newStage(t)
+		s.write(t, "users", file)
+		output := s.command(t, formatStandalone+option+"@/DIR/users")
+		if !strings.Contains(output, "name='ann'") || !strings.Contains(output, "name='bob'") || strings.Contains(output, "hunter2") {
+			t.Errorf("%s:\n%s", option, output)
+		}
+	}
+}
+
+func TestMistakesInACredentialDoNotPrintThePassword(t *testing.T) {
+	s := newStage(t)
+	s.write(t, "users", "SCRAM-SHA-256=[name=ann,hunter2]\n")
+	for _, argument := range []string{"@/DIR/users", "SCRAM-SHA-256=[name=ann,password=first,hunter2]", "SCRAM-SHA-256=[name=ann,password=hunter2,iterations=1]"} {
+		output := s.command(t, formatStandalone+"--add-scram "+argument)
+		if !strings.Contains(output, "[exit 1]") || strings.Contains(output, "hunter2") {
+			t.Errorf("%s:\n%s", argument, output)
+		}
+	}
+}
