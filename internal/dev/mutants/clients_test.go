@@ -23,4 +23,32 @@ var clientsFaults = []fault{
 		becomes: "if s.AdminTLS != nil || PLANTED {",
 		test:    "TestAUsersPasswordGoesToAdminListenersOnlyOverTLS",
 	},
+	{
+		name:    "failed_offset_lookup_resets_the_position",
+		file:    "client/consumer_position.go",
+		is:      `case failures[p.TopicPartition] != nil:`,
+		becomes: `case !PLANTED && failures[p.TopicPartition] != nil:`,
+		test:    "TestAFailedLookUpIsNeverTakenForAMissingOffset",
+	},
+	{
+		name:    "follower_resets_a_position",
+		file:    "client/consumer_fetch.go",
+		is:      `(broker != p.leader ||`,
+		becomes: `((!PLANTED && broker != p.leader) ||`,
+		test:    "TestOnlyTheCurrentLeaderResetsAPosition",
+	},
+	{
+		name:    "aborted_offsets_committed",
+		file:    "client/transaction_offsets.go",
+		is:      `bool(how)`,
+		becomes: `PLANTED || bool(how)`,
+		test:    "TestRecordsAndOffsetsOfATransactionShareItsOutcome",
+	},
+	{
+		name:    "offsets_reset_without_execute",
+		file:    "internal/cli/tools/groups/consumer_groups_reset.go",
+		is:      `!t.set.Has("execute")`,
+		becomes: `(!PLANTED && !t.set.Has("execute"))`,
+		test:    "TestAResetChangesOnlyTheNamedOffsetsAndOnlyWithExecute",
+	},
 }
