@@ -30,7 +30,7 @@ func TestBasicAuthenticationWithAJAASFile(t *testing.T) {
 	}{
 		{"POST /echo/1", "alice:se:cret", 200}, {"POST /echo/1", "bob:password", 200}, {"POST /echo/1", "carol:c", 403},
 		{"POST /echo/1", "", 401}, {"POST /echo/1", "alice:se", 401}, {"POST /echo/1", "nobody:", 401}, {"POST /echo/1", "bob:MD5:" + md5OfPassword, 401},
-		{"GET /livez", "", 200}, {"GET /readyz", "", 200}, {"GET /metrics", "", 401}, {"GET /nothing", "", 401}, {"GET /nothing", "bob:password", 404},
+		{"GET /livez", "", 200}, {"GET /readyz", "", 200}, {"GET /metrics", "", 401}, {"HEAD /metrics", "", 401}, {"OPTIONS /echo/1", "", 401}, {"GET /nothing", "", 401}, {"GET /nothing", "bob:password", 404},
 		{"POST /echo/open", "", 200}, {"POST /echo/opener", "", 401},
 		{"POST /echo/%6Fpen", "", 200}, {"POST /echo/public/a%2Fb", "", 404}, {"POST /echo/public%2Fprivate", "", 401},
 	} {

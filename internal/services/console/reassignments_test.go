@@ -55,6 +55,8 @@ func TestAThrottledMoveShowsProgressAndIsCancelledWithItsThrottle(t *testing.T) 
 	if s.Copied >= s.Bytes || !slices.Equal(s.Rows[0].Adding, to) {
 		t.Errorf("%s", r.Body)
 	}
+	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{Topic: "t", Partition: 1})
+	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{Topic: "other"})
 	r.Must("POST", path+"/cancel", reassignments.Cancel{Topic: "t"}, nil)
 	r.Until("the end of the throttle", func() bool { return !throttled() && s.Total == 0 })
 	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{All: true})

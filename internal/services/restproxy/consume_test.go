@@ -2,6 +2,7 @@ package restproxy_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -132,16 +133,38 @@ func TestDeliveredRecordsAreCommittedWhenTheirPartitionsAreRevoked(t *testing.T)
 	t.Parallel()
 	r := startRig(t)
 	r.fill(2)
+	for group, subscription := range map[string]string{"list": `{"topics":["t"]}`, "pattern": `{"topic_pattern":"t"}`} {
+		c := r.instance(group, "")
+		r.must("POST "+c+"/subscription", "-", subscription)
+		r.readAll(c, 6)
+		r.must("POST "+c+"/subscription", "-", strings.Replace(subscription, `"t"`, `"other"`, 1))
+		r.until("the new assignment", func() bool {
+			r.read(c, "timeout=20")
+			return strings.Contains(r.must("GET "+c+"/assignments", "-", ""), "other")
+		})
+		if got := r.committed(group); got != [3]int64{2, 2, 2} {
+			t.Errorf("%s: %v is committed", group, got)
+		}
+	}
+}
+
+func TestReadCommittedHidesAbortedRecordsFromReadsAndEvents(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, "consumer.isolation.level=read_committed")
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": r.addr, "transactional.id": "x"})
+	check(t, err)
+	check(t, producer.InitTransactions(t.Context()))
+	check(t, producer.BeginTransaction())
+	_, err = producer.SendSync(t.Context(), client.ProducerRecord{Topic: "t", Partition: new(int32(0)), Value: []byte("aborted")})
+	check(t, errors.Join(err, producer.AbortTransaction(t.Context()), producer.Close()))
+	r.write(client.ProducerRecord{Partition: new(int32(0)), Value: []byte("kept")})
 	c := r.instance("g", "")
-	r.must("POST "+c+"/subscription", "-", `{"topics":["t"]}`)
-	r.readAll(c, 6)
-	r.must("POST "+c+"/subscription", "-", `{"topics":["other"]}`)
-	r.until("the new assignment", func() bool {
-		r.read(c, "timeout=20")
-		return strings.Contains(r.must("GET "+c+"/assignments", "-", ""), "other")
-	})
-	if got := r.committed("g"); got != [3]int64{2, 2, 2} {
-		t.Errorf("%v is committed", got)
+	r.must("POST "+c+"/assignments", "-", allOfT)
+	if got := r.read(c, "timeout=60000"); len(got) != 1 || string(got[0].Value) != "kept" {
+		t.Errorf("a read gets %+v", got)
+	}
+	if got, _ := r.events("from=earliest&format=string", "", 1); len(got) != 1 || !strings.Contains(got[0], "kept") {
+		t.Errorf("a stream gets %s", got)
 	}
 }
 
