@@ -176,7 +176,8 @@ type simulatedReader struct {
 	task *task.Task
 }
 
-func newSimulation(t *testing.T, b *streams.Builder, inputs map[string]int32, coalesce bool) *simulation {
+// newSimulation passes the configuration of each task to changes.
+func newSimulation(t *testing.T, b *streams.Builder, inputs map[string]int32, coalesce bool, changes ...func(task.ID, *task.Config)) *simulation {
 	topology, err := (*graph.Builder)(b).Compile()
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +211,12 @@ func newSimulation(t *testing.T, b *streams.Builder, inputs map[string]int32, co
 					s.readers = append(s.readers, simulatedReader{TopicPartition: at})
 				}
 			}
-			created, err := task.New(task.ID{Subtopology: sub.ID, Partition: p}, &sub.Plan, config, start)
+			id := task.ID{Subtopology: sub.ID, Partition: p}
+			changed := config
+			for _, change := range changes {
+				change(id, &changed)
+			}
+			created, err := task.New(id, &sub.Plan, changed, start)
 			s.check(err)
 			s.tasks = append(s.tasks, created)
 			for i := first; i < len(s.readers); i++ {
@@ -236,7 +242,7 @@ func (s *simulation) send(r client.ProducerRecord) {
 		if r.Partition != nil {
 			at.Partition = *r.Partition
 		}
-		s.pending[at] = append(s.pending[at], &client.Record{Key: r.Key, Value: r.Value, Timestamp: r.Timestamp})
+		s.pending[at] = append(s.pending[at], &client.Record{Key: r.Key, Value: r.Value, Timestamp: r.Timestamp, Headers: r.Headers})
 	}
 }
 
@@ -250,7 +256,10 @@ func (s *simulation) drain(r simulatedReader, limit int) bool {
 	n := min(limit, len(records))
 	s.pending[r.TopicPartition] = records[n:]
 	r.task.Add(r.Topic, records[:n]...)
-	_, err := r.task.Process(n)
+	done, err := r.task.Process(n)
+	for err == nil && done > 0 && r.task.Buffered(r.Topic) > 0 { // a full cache ends a call
+		done, err = r.task.Process(n)
+	}
 	s.check(err)
 	return n > 0
 }

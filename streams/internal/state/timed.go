@@ -32,6 +32,9 @@ type Timed struct {
 	// the tombstones of the keys that were removed.
 	floor []byte
 	key   []byte
+	// scanErr is the error of a scan of the index. First keeps returning it, so a caller that only
+	// looks whether an entry is due can leave it to the next one.
+	scanErr error
 }
 
 // OpenTimed is the OpenLayout of Timed.
@@ -122,15 +125,15 @@ func (s *Timed) unindex(key []byte) error {
 // First returns the key with the smallest time, and the smallest such key. It is nil if the
 // store is empty. The caller may keep the key but must not change it.
 func (s *Timed) First() (key []byte, time int64, err error) {
-	if len(s.head) == 0 && !s.whole {
-		err = s.w.Scan(s.floor, []byte{tagTime + 1}, func(key, _ []byte) bool {
+	if s.scanErr == nil && len(s.head) == 0 && !s.whole {
+		s.scanErr = s.w.Scan(s.floor, []byte{tagTime + 1}, func(key, _ []byte) bool {
 			s.head = append(s.head, bytes.Clone(key))
 			return len(s.head) < headKeys
 		})
-		s.whole = err == nil && len(s.head) < headKeys
+		s.whole = s.scanErr == nil && len(s.head) < headKeys
 	}
-	if err != nil || len(s.head) == 0 {
-		return nil, 0, err
+	if s.scanErr != nil || len(s.head) == 0 {
+		return nil, 0, s.scanErr
 	}
 	return s.head[0][9:], int64(binary.BigEndian.Uint64(s.head[0][1:])), nil
 }
