@@ -2,6 +2,7 @@ package serde_test
 
 import (
 	"encoding/hex"
+	"math"
 	"reflect"
 	"testing"
 
@@ -48,4 +49,12 @@ func FuzzNumbersAcceptOnlyTheirSize(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestJSONReportsWhatItCannotConvert(t *testing.T) {
+	_, encodeErr := serde.JSON[float64]().Append(nil, nil, math.NaN())
+	_, decodeErr := serde.JSON[float64]().Decode(nil, []byte(`"text"`))
+	if encodeErr == nil || decodeErr == nil {
+		t.Errorf("the errors are %v and %v", encodeErr, decodeErr)
+	}
 }

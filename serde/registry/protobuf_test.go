@@ -95,3 +95,21 @@ func TestProtobuf(t *testing.T) {
 	wantEqual(t, must(times.Decode(at, must(times.Append(at, nil, &timestamppb.Timestamp{Seconds: 4})))).GetSeconds(), 4)
 	wantEqual(t, f.subjects(t)[0], "google.protobuf.Timestamp")
 }
+
+func TestEqualMessagesHaveEqualBytesAndDecodeOnlyAsTheirType(t *testing.T) {
+	f := start(t)
+	at := site("orders")
+	order := shopMessage(t, "shop.Order", `{"tags":{"a":"1","b":"2","c":"3","d":"4","e":"5"}}`)
+	orders := registry.Protobuf(f.client(t), order)
+	data := must(orders.Append(at, nil, order))
+	for range 20 {
+		wantEqual(t, string(must(orders.Append(at, []byte("x"), order))), "x"+string(data))
+	}
+
+	// Chain has the short form of the indexes, and those of Line begin with those of Order.
+	for _, name := range []protoreflect.FullName{"shop.Chain", "shop.Order.Line"} {
+		other := shopMessage(t, name, "{}")
+		_, err := orders.Decode(at, must(registry.Protobuf(f.client(t), other).Append(at, nil, other)))
+		wantError(t, err, "indexes", false)
+	}
+}

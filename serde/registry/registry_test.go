@@ -282,3 +282,25 @@ func TestAnUnavailableRegistry(t *testing.T) {
 		wantEqual(t, skipped, 2)
 	}
 }
+
+func TestOneSerdeRegistersEachDestinationAndRemembersNoError(t *testing.T) {
+	f := start(t)
+	c := f.client(t, "max.retries=0")
+	s := must(registry.Avro[any](t.Context(), c, `"int"`))
+	f.fail(http.StatusServiceUnavailable, 100)
+	_, err := s.Append(site("a"), nil, 1)
+	wantError(t, err, "", true)
+	_, err = registry.Avro[any](t.Context(), c, `"shop.User"`, registry.Reference{Name: "shop.User", Subject: "users-value", Version: 1})
+	wantError(t, err, "", true)
+	f.fail(0, 0)
+	for _, at := range []*serde.Site{site("a"), site("b"), {Topic: "a", Key: true}} {
+		must(s.Append(at, nil, 1))
+	}
+	wantEqual(t, f.subjects(t), []string{"a-key", "a-value", "b-value"})
+
+	_, err = s.Append(site("a"), nil, "not a number")
+	wantError(t, err, "", false)
+	data := must(must(registry.JSONSchema[string](t.Context(), c, `{}`)).Append(site("json"), nil, "not a number"))
+	_, err = must(registry.JSONSchema[int](t.Context(), c, "")).Decode(site("json"), data)
+	wantError(t, err, "", false)
+}

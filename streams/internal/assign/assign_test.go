@@ -134,3 +134,18 @@ func TestTheLaterGenerationOwnsAContestedTask(t *testing.T) {
 		t.Errorf("got %+v", result)
 	}
 }
+
+func TestTaskStaysUnlessTheStateOfAnotherMemberIsKnownToBeCurrent(t *testing.T) {
+	for name, changelogEnd := range map[string]int64{"the end is unknown": -1, "the state is of an earlier changelog": end - 1} {
+		tasks := newTasks(0, 2)
+		members := []Member{{Threads: 1, Paused: true}, {Threads: 1, Offsets: map[task.ID]int64{}}}
+		for i, each := range tasks {
+			tasks[i].End = changelogEnd
+			members[0].Active = append(members[0].Active, each.ID)
+			members[1].Offsets[each.ID] = end
+		}
+		if result := Assign(Config{MaxWarmups: 1}, tasks, members); len(result[1].Active) > 0 {
+			t.Errorf("%s: got %+v", name, result)
+		}
+	}
+}

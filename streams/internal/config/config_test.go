@@ -5,8 +5,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/client"
+	"barnabas/streams/internal/task"
 )
 
 func parse(pairs ...string) (c *Config, log string, err error) {
@@ -63,6 +65,46 @@ func TestPropertiesWithoutEffectGetAWarning(t *testing.T) {
 	for _, name := range []string{"rocksdb.config.setter", "default.key.serde", "client.tag.zone", "num.stream.thread"} {
 		if _, log, err := parse(name + "=1"); err != nil || strings.Count(log, name) != 1 {
 			t.Errorf("%s: error %v, log %q", name, err, log)
+		}
+	}
+}
+
+func TestClientsHaveWhatTheGuaranteesNeed(t *testing.T) {
+	for _, guarantee := range []string{"at_least_once", "exactly_once_v2"} {
+		c, _, err := parse("processing.guarantee="+guarantee, "auto.offset.reset=latest")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range []client.Properties{c.RestoreConsumer, c.GlobalConsumer} {
+			if p["isolation.level"] != "read_committed" || p["auto.offset.reset"] != "earliest" || p["allow.auto.create.topics"] != "false" {
+				t.Errorf("%s: state is read with %v", guarantee, p)
+			}
+		}
+	}
+	if c, _, err := parse(); err != nil || c.Consumer["auto.offset.reset"] != "earliest" || c.AdditionalRetention != 24*time.Hour {
+		t.Errorf("the defaults are %+v (%v)", c, err)
+	}
+	if _, _, err := parse("processing.guarantee=exactly_once_v2", "enable.idempotence=false"); err == nil {
+		t.Error("exactly-once without idempotence is accepted")
+	}
+}
+
+func TestRecordIsDroppedOnlyIfTheHandlerSaysSo(t *testing.T) {
+	for _, c := range []struct {
+		handle func(*task.Failure) (skip, deadLetter bool)
+		want   task.Verdict
+	}{
+		{want: task.Verdict{Skip: true, DeadLetterTopic: "dead"}},
+		{handle: func(*task.Failure) (bool, bool) { return false, false }},
+		{handle: func(*task.Failure) (bool, bool) { return true, false }, want: task.Verdict{Skip: true}},
+	} {
+		config, _, err := parse("errors.dead.letter.queue.topic.name=dead")
+		if err != nil {
+			t.Fatal(err)
+		}
+		config.Handle = c.handle
+		if got := config.Handler()(new(task.Failure)); got != c.want {
+			t.Errorf("got %+v, want %+v", got, c.want)
 		}
 	}
 }

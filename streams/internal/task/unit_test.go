@@ -88,3 +88,12 @@ func TestRestorerAppliesTombstonesAndKeepsEmptyValues(t *testing.T) {
 		}
 	}
 }
+
+func TestRestorerKeepsAnEmptyKey(t *testing.T) {
+	r, err := (&StoreSpec{Layout: state.OpenKeyValue}).NewRestorer(state.NewMemory())
+	succeed(t, err)
+	succeed(t, errors.Join(r.Apply(&client.Record{Key: []byte{}, Value: []byte("empty")}), r.Apply(&client.Record{Value: []byte("null")})))
+	if got, err := r.Get([]byte{}); string(got) != "empty" {
+		t.Errorf("got %q (%v)", got, err)
+	}
+}

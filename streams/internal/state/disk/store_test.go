@@ -134,3 +134,22 @@ func TestAfterAPowerCutTheStateMatchesItsCheckpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryCommittedPartitionIsFoundAfterAClose(t *testing.T) {
+	fs := vfs.NewMem()
+	db, err := Open("db", Options{MemoryBytes: 4 << 20, Log: slog.New(slog.DiscardHandler), FS: fs})
+	must(t, err)
+	want := []Partition{{Store: "s", Partition: 0}, {Store: "s", Partition: 1}, {Store: "s1", Partition: 0}}
+	for _, p := range want {
+		s := db.Store(p.Store, p.Partition)
+		must(t, s.Put([]byte("k"), nil))
+		if s.Pending() == 0 {
+			t.Error("a deletion is not pending, so the store would not be committed")
+		}
+		must(t, s.Commit([]byte("c")))
+	}
+	must(t, db.Close())
+	if got, err := open(t, fs).Partitions(); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v (%v)", got, err)
+	}
+}
