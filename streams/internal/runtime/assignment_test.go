@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/groupmember"
+	"barnabas/kafkatest"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/query"
 	"barnabas/streams/internal/state"
@@ -172,4 +174,24 @@ func TestQueriesReadOnlyTasksThatAreAssignedAndRunning(t *testing.T) {
 	if _, err := earlier.Get(nil); !errors.Is(err, query.ErrUnavailable) {
 		t.Errorf("the reader of an earlier task returns %v", err)
 	}
+}
+
+func TestMemberStaysInTheGroupForTheLastCommitsOfItsThreads(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, kafkatest.Start(t).Addr())
+	r.restorer.publishOffsets()
+	var threads sync.WaitGroup
+	threads.Go(func() {
+		for r.plan.Load().rebalancing && r.running.Err() == nil {
+			_, _ = r.thread.waker.poll(r.running, nil, time.Second)
+		}
+		r.stop()
+		p := r.plan.Load()
+		for offset := int64(0); offset < 10 && p.member != nil; offset++ {
+			if err := p.member.Commit(r.working, p.generation, client.Offsets{r.in: client.At(offset)}); err != nil {
+				t.Errorf("a last commit fails: %v", err)
+			}
+		}
+	})
+	check(t, errors.Join(r.coordinate(&threads), r.err))
 }
