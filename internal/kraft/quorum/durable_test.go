@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/kraft/raft"
+	"barnabas/internal/protocol/kafka"
 )
 
 // failOn lets one kind of operation fail on the files with a text in their paths.
@@ -89,5 +91,39 @@ func TestAResignationForAnEarlierEpochIsIgnored(t *testing.T) {
 	c.run(time.Second)
 	if !slices.Equal(leader.f.changes, before) {
 		t.Errorf("%+v", leader.f.changes)
+	}
+}
+
+// With a quorum-state and without the mark, the next start would take it for a voter that has lost nothing.
+func TestAWipedVoterStoresThatItHasForgottenBeforeItStoresAnEpoch(t *testing.T) {
+	c := newCluster(t, 1, 3, survivesFailures)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(1, c.members...)
+	m := c.others(leader)[0]
+	m.crash()
+	losses["disk"](m)
+	m.start()
+	m.failOn(vfs.OpWrite, "recovery-state")
+	c.await("failure", 10*time.Second, func() bool { return m.q == nil })
+	if stored := m.files(electionFileName); len(stored) > 0 {
+		t.Errorf("%s", m.read(stored[0]))
+	}
+}
+
+func TestAVoterChangeThatAFullDiskRefusedIsNotInForce(t *testing.T) {
+	c := newCluster(t, 1, 5)
+	leader := c.awaitLeader(5 * time.Second)
+	leader.commit(1, c.members...)
+	others := c.others(leader)
+	others[0].disk.Inject(func(op vfs.Op) vfs.Fault {
+		if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, ".log") {
+			return vfs.Fault{Err: syscall.ENOSPC}
+		}
+		return vfs.Fault{}
+	})
+	code := leader.change(raft.RemoveVoter, others[1])
+	c.run(time.Second)
+	if voters := others[0].q.Status().Voters; code != kafka.ErrNone || len(voters) != 5 {
+		t.Errorf("%v, voters %s", code, voters)
 	}
 }

@@ -200,3 +200,24 @@ func TestOnlyTheNextChunkOfTheSameSnapshotIsStored(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInstalledSnapshotIsCommitted(t *testing.T) {
+	n := startFollower(t, 2, 1, 1, 1)
+	n.setSnapshot(3, position(3, 1))
+	n.SnapshotInstalled()
+	if n.HighWatermark() != 3 {
+		t.Errorf("high watermark %d", n.HighWatermark())
+	}
+}
+
+func TestAFollowerDoesNotLookForANewLeaderAtTheAddressOfTheOldOne(t *testing.T) {
+	n := startFollower(t, 2, 1)
+	n.fetched(func(r *Response) {
+		r.Err = kafka.ErrFencedLeaderEpoch
+		r.Epoch = 6
+		r.LeaderID = 3
+	})
+	if r := n.last(Fetch, 3).Request; r.Epoch != 6 {
+		t.Errorf("%+v", r)
+	}
+}
