@@ -198,7 +198,7 @@ func (o *FormatOptions) formatDir(dir string) error {
 	} else if meta.DirectoryID, err = kafka.RandomUUID(o.Random); err != nil {
 		return err
 	}
-	if err := makeDir(o.FS, dir); err != nil {
+	if err := MakeDir(o.FS, dir); err != nil {
 		return err
 	}
 	if dir == o.MetadataDir && o.Controller {
@@ -238,8 +238,8 @@ func (o *FormatOptions) writeBootstrap(dir string) error {
 	return w.finish()
 }
 
-// makeDir creates a directory and those above it, durably.
-func makeDir(fsys vfs.FS, dir string) error {
+// MakeDir creates a directory and those above it, durably.
+func MakeDir(fsys vfs.FS, dir string) error {
 	var changed []string
 	for d := filepath.Clean(dir); ; d = filepath.Dir(d) {
 		there, err := vfs.Exists(fsys, d)

@@ -47,7 +47,7 @@ func Open(o Options) (*Log, error) {
 
 func (l *Log) open() error {
 	o := l.opts
-	if err := makeDir(o.FS, l.dir); err != nil {
+	if err := MakeDir(o.FS, l.dir); err != nil {
 		return err
 	}
 	snapshots, err := scanSnapshots(o.FS, l.dir)

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/config"
+	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/storage/logdir"
@@ -144,7 +145,7 @@ func (d *Set) lock(path string, o Options) error {
 	dir := &Dir{path: path, fs: o.NewFS()}
 	d.all = append(d.all, dir)
 	if _, err := dir.fs.Stat(path); errors.Is(err, fs.ErrNotExist) && o.AutoFormat {
-		if err := dir.fs.MkdirAll(path); err != nil {
+		if err := metalog.MakeDir(dir.fs, path); err != nil {
 			return d.fail(dir, c, "make it", err)
 		}
 	}

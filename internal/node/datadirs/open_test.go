@@ -120,3 +120,12 @@ func TestARemovedCleanShutdownMarkStaysRemoved(t *testing.T) {
 		t.Errorf("%+v, %v", mark, err)
 	}
 }
+
+func TestDirectoriesThatWereCreatedForFormattingSurviveAPowerCut(t *testing.T) {
+	disk := formatted(t).Crash()
+	for _, dir := range []string{"/a", "/b", "/meta"} {
+		if _, err := logdir.ReadMeta(disk, dir); err != nil {
+			t.Error(err)
+		}
+	}
+}
