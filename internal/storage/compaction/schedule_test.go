@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -170,5 +171,15 @@ func TestACleaningStaysBelowAStoredRecoveryPointAndStoresHowFarItCame(t *testing
 	horizon, _ := h.DeleteHorizon()
 	if cleaned := s.stored(logdir.CleanerOffsets); cleaned != 6 || h.BaseOffset != 1 || horizon != s.now.UnixMilli()+500 {
 		t.Errorf("cleaned up to %d, the first batch is %+v", cleaned, h)
+	}
+}
+
+func TestACleaningWaitsForTheRepairOfAWrongIndex(t *testing.T) {
+	s := newScheduled(t)
+	s.segment("a", "a")
+	must(t, vfs.WriteFile(s.disk, "/data/c-0/00000000000000000000.timeindex", []byte("twelve bytes")))
+	x, _ := newCandidate(s.dir, s)
+	if err := (&cleaningTarget{c: s.scheduler, candidate: x}).checkTxnIndexes(); !errors.Is(err, errCleaningStopped) {
+		t.Error(err)
 	}
 }

@@ -35,11 +35,12 @@ func TestCheckpointsFollowTheLog(t *testing.T) {
 	p.append(0, 5)
 	p.log.SetHighWatermark(32)
 	must(t, p.log.Flush(33))
-	must(t, d.checkpointRecovery())
+	must(t, d.checkpointLogStarts())
 	q.append(0, 1) // the other jobs still owe p a visit
+	must(t, d.checkpointHighWatermarks())
+	d.expectStored(logdir.HighWatermarks, p, 32)
 	d.checkpointAll()
 	d.expectStored(logdir.RecoveryPoints, p, 33)
-	d.expectStored(logdir.HighWatermarks, p, 32)
 	d.expectStored(logdir.LogStartOffsets, p, 15)
 	d.expectStored(logdir.CleanerOffsets, p, 30)
 }

@@ -58,4 +58,13 @@ func TestAMovedReplicaIsDurableAndEqualToItsSource(t *testing.T) {
 		}
 		target.checkpointAll()
 	}
+
+	// The copy's active segment has records that were compacted only in the source.
+	must(t, source.SetCleaned(p, 20, source.Truncations(p)))
+	moved := &testReplica{dir: target, tp: p.tp, log: log}
+	target.Add(moved)
+	must(t, f.Commit(moved, 0))
+	if cleaned, _ := target.CleanedOffset(p.tp); cleaned > log.SealedEnd() {
+		t.Errorf("cleaner offset %d in an active segment from %d on", cleaned, log.SealedEnd())
+	}
 }

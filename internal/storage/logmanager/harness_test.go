@@ -106,8 +106,8 @@ type testReplica struct {
 	topic config.Topic
 	// incomplete is the reason that Reopen gave.
 	incomplete string
-	// onLock and onCheckpoint run once, before the next Locked and after the next CheckpointLog.
-	onLock, onCheckpoint func()
+	// These run once: before the next Log, before the next Locked, and after the next CheckpointLog.
+	onLog, onLock, onCheckpoint func()
 }
 
 func runOnce(hook *func()) {
@@ -119,11 +119,15 @@ func runOnce(hook *func()) {
 
 func (p *testReplica) TopicPartition() kafka.TopicPartition { return p.tp }
 func (p *testReplica) Slot() *Slot                          { return &p.slot }
-func (p *testReplica) Log() (*commitlog.Log, *config.Topic) { return p.log, &p.topic }
 func (p *testReplica) Flush(kafka.Offset) kafka.Offset      { return p.log.RecoveryPoint() }
 func (p *testReplica) FlushDue(time.Time) time.Time         { return time.Time{} }
 func (p *testReplica) Abandon()                             { p.log.Abandon() }
 func (p *testReplica) Stop() (*commitlog.Log, kafka.Offset) { return p.log, p.log.RecoveryPoint() }
+
+func (p *testReplica) Log() (*commitlog.Log, *config.Topic) {
+	runOnce(&p.onLog)
+	return p.log, &p.topic
+}
 
 func (p *testReplica) Locked(_ *commitlog.Log, do func()) bool {
 	runOnce(&p.onLock)

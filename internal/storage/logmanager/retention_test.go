@@ -50,20 +50,26 @@ func TestRetentionStoresTheLogStartBeforeItRemovesSegments(t *testing.T) {
 }
 
 func TestRetentionPlannedBeforeATruncationRemovesNothing(t *testing.T) {
-	d := newDir(t)
-	p := d.create("a")
-	p.topic = config.Topic{Delete: true, RetentionBytes: -1}
-	p.onLock = func() {
-		p.truncate(5)
-		p.append(1, 25)
-		must(t, p.log.Roll(d.time.UnixMilli()))
-		p.log.SetHighWatermark(30)
-		must(t, p.log.Flush(30))
+	for _, duringThePlan := range []bool{false, true} {
+		d := newDir(t)
+		p := d.create("a")
+		p.topic = config.Topic{Delete: true, RetentionBytes: -1}
+		hook := &p.onLock
+		if duringThePlan {
+			hook = &d.create("b").onLog
+		}
+		*hook = func() {
+			p.truncate(5)
+			p.append(1, 25)
+			must(t, p.log.Roll(d.time.UnixMilli()))
+			p.log.SetHighWatermark(30)
+			must(t, p.log.Flush(30))
+		}
+		must(t, d.retain(d.time.Add(time.Second)))
+		p.expectRange(0, 30)
+		d.checkpointAll()
+		d.crashed().reopen("a").expectRange(0, 30)
 	}
-	must(t, d.retain(d.time.Add(time.Second)))
-	p.expectRange(0, 30)
-	d.checkpointAll()
-	d.crashed().reopen("a").expectRange(0, 30)
 }
 
 // keepFile adds a file of truncated records and returns its path.
