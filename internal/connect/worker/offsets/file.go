@@ -8,15 +8,16 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
+
+	"barnabas/internal/base/vfs"
 )
 
 // File is the Store of a standalone worker. The file is a HashMap of byte arrays in Java's
 // serialization, so that either worker can continue from the other's.
 type File struct {
+	fsys vfs.FS
 	path string
 	// state holds the parsed records. Write changes it only after the file is durable.
 	state memory
@@ -28,9 +29,11 @@ type File struct {
 }
 
 // OpenFile reads the file, if there is one.
-func OpenFile(path string) (*File, error) {
-	f := &File{path: path, records: map[string][]byte{}}
-	data, err := os.ReadFile(path)
+func OpenFile(path string) (*File, error) { return openFile(vfs.NewOS(nil), path) }
+
+func openFile(fsys vfs.FS, path string) (*File, error) {
+	f := &File{fsys: fsys, path: path, records: map[string][]byte{}}
+	data, err := vfs.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) || (err == nil && len(data) == 0) {
 		// Writing now reports a directory that is missing or read-only at the start.
 		return f, f.Write(context.Background(), nil)
@@ -67,7 +70,7 @@ func (f *File) Write(_ context.Context, changes []Change) error {
 			delete(records, string(c.Key))
 		}
 	}
-	if err := replaceFile(f.path, encodeFile(records)); err != nil {
+	if err := vfs.WriteFileAtomic(f.fsys, f.path, encodeFile(records)); err != nil {
 		return fmt.Errorf("writing offset.storage.file.filename: %w", err)
 	}
 	f.records = records
@@ -81,25 +84,6 @@ func (f *File) Write(_ context.Context, changes []Change) error {
 
 // Close implements Store.
 func (f *File) Close() error { return nil }
-
-func replaceFile(path string, data []byte) error {
-	temporary, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = temporary.Write(data)
-	if err := errors.Join(err, temporary.Sync(), temporary.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
 
 // Parts of Java's serialization stream.
 const (
