@@ -48,6 +48,13 @@ func (f Files) Put(ctx context.Context, key string, body Body, o PutOptions) err
 
 // Begin implements Store. The parts go to a hidden file beside the object.
 func (f Files) Begin(_ context.Context, key string, o PutOptions) (Upload, error) {
+	return f.begin(key, o, (*os.File).Sync)
+}
+
+// syncFunc makes a file or a directory durable.
+type syncFunc func(*os.File) error
+
+func (f Files) begin(key string, o PutOptions, sync syncFunc) (Upload, error) {
 	path, err := f.path(key)
 	if err != nil {
 		return nil, err
@@ -55,31 +62,31 @@ func (f Files) Begin(_ context.Context, key string, o PutOptions) (Upload, error
 	if len(o.Metadata) > 0 {
 		return nil, fmt.Errorf("%w: a directory stores no object metadata", ErrInvalid)
 	}
-	if err := makeDirectory(filepath.Dir(path)); err != nil {
+	if err := makeDirectory(filepath.Dir(path), sync); err != nil {
 		return nil, fileError(err)
 	}
 	file, err := os.OpenFile(filepath.Join(filepath.Dir(path), "."+rand.Text()+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
 		return nil, fileError(err)
 	}
-	return &fileUpload{file: file, path: path, ifAbsent: o.IfAbsent}, nil
+	return &fileUpload{file: file, path: path, ifAbsent: o.IfAbsent, sync: sync}, nil
 }
 
 // makeDirectory is os.MkdirAll with a sync of each new entry.
-func makeDirectory(dir string) error {
+func makeDirectory(dir string, sync syncFunc) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
 		return err
 	}
-	if err := makeDirectory(filepath.Dir(dir)); err != nil {
+	if err := makeDirectory(filepath.Dir(dir), sync); err != nil {
 		return err
 	}
 	if err := os.Mkdir(dir, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDirectory(filepath.Dir(dir))
+	return syncDirectory(filepath.Dir(dir), sync)
 }
 
-func syncDirectory(dir string) error {
+func syncDirectory(dir string, sync syncFunc) error {
 	if runtime.GOOS == "windows" { // cannot sync a directory
 		return nil
 	}
@@ -87,13 +94,14 @@ func syncDirectory(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(sync(d), d.Close())
 }
 
 type fileUpload struct {
 	file     *os.File
 	path     string
 	ifAbsent bool
+	sync     syncFunc
 }
 
 func (u *fileUpload) Append(_ context.Context, part Body) error {
@@ -106,7 +114,7 @@ func (u *fileUpload) Append(_ context.Context, part Body) error {
 }
 
 func (u *fileUpload) Complete(context.Context) error {
-	err := errors.Join(u.file.Sync(), u.file.Close())
+	err := errors.Join(u.sync(u.file), u.file.Close())
 	switch {
 	case err != nil:
 	case !u.ifAbsent:
@@ -120,7 +128,7 @@ func (u *fileUpload) Complete(context.Context) error {
 	if err != nil {
 		return fileError(err)
 	}
-	return syncDirectory(filepath.Dir(u.path))
+	return syncDirectory(filepath.Dir(u.path), u.sync)
 }
 
 func (u *fileUpload) Abort(context.Context) error {
