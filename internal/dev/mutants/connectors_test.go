@@ -187,6 +187,13 @@ var sinksFaults = []fault{
 		becomes: `bytes.Contains(body, []byte("<Error>")) && !PLANTED`,
 		test:    "TestCompletionThatFailsWithStatus200IsRepeated",
 	},
+	{
+		name:    "file_visible_without_a_sync",
+		file:    "internal/objectstore/files.go",
+		is:      "u.sync(u.file)",
+		becomes: "func() error { if PLANTED { return nil }; return u.sync(u.file) }()",
+		test:    "TestFileIsDurableBeforeItIsVisibleAndItsNameBeforeItIsComplete",
+	},
 }
 
 var sourcesFaults = []fault{

@@ -269,6 +269,27 @@ var workerFaults = []fault{
 		becomes: "err := s.deadLetters.flush(s.ctx)\nif PLANTED { err = nil }",
 		test:    "TestLostDeadLetterIsNotCommittedWhenALaterRecordEndsTheTask",
 	},
+	{
+		name:    "sink_flushed_after_losing_its_partitions",
+		file:    "internal/connect/worker/task/sink.go",
+		is:      "s.listener(func() error { return s.closeSink(false) })",
+		becomes: "s.listener(func() error { return s.closeSink(PLANTED) })",
+		test:    "TestSinkThatHasLostItsPartitionsIsClosedWithoutAFlush",
+	},
+	{
+		name:    "dead_letter_without_its_key",
+		file:    "internal/connect/worker/task/dead_letters.go",
+		is:      "d.unsure = true",
+		becomes: "d.unsure = true; if PLANTED { out.Key = nil }",
+		test:    "TestDeadLetterIsTheOriginalRecordWhicheverStageFails",
+	},
+	{
+		name:    "offsets_file_name_not_synced",
+		file:    "internal/connect/worker/offsets/file.go",
+		is:      "vfs.WriteFileAtomic(f.fsys, f.path, encodeFile(records))",
+		becomes: "func() error { if PLANTED { return errors.Join(vfs.WriteFile(f.fsys, f.path+`.tmp`, encodeFile(records)), f.fsys.Rename(f.path+`.tmp`, f.path)) }; return vfs.WriteFileAtomic(f.fsys, f.path, encodeFile(records)) }()",
+		test:    "TestFileHasTheOldOrTheNewOffsetsAfterAPowerFailureAtAnyStep",
+	},
 }
 
 var herderFaults = []fault{
@@ -449,5 +470,12 @@ var herderFaults = []fault{
 		becomes:   `strings.EqualFold(query.Get("forward"), "false") && !PLANTED`,
 		test:      "TestRequestIsNotForwardedAThirdTime",
 		testDir:   "internal/connect/worker",
+	},
+	{
+		name:    "offsets_altered_after_a_failed_fencing",
+		file:    "internal/connect/worker/herder/changes.go",
+		is:      "w.fenceLocked(ctx, c); err != nil",
+		becomes: "w.fenceLocked(ctx, c); err != nil && !PLANTED",
+		test:    "TestOffsetsChangeOnlyAfterEveryTaskIsGoneAndFenced",
 	},
 }

@@ -75,3 +75,64 @@ func TestDirectoryChecksTheTailAtEachRead(t *testing.T) {
 		t.Errorf("%d records were read at the offset of other content (%v)", batch.records, err)
 	}
 }
+
+func TestStreamSinkSyncsAfterABatchOfAnySize(t *testing.T) {
+	for _, size := range []int{1, readSize} {
+		sink := &streamSink{regular: true}
+		var err error
+		sink.file, err = os.Create(filepath.Join(t.TempDir(), "out.txt"))
+		check(t, err)
+		line := connect.Record{Value: connect.StringValue(strings.Repeat("x", size))}
+		check(t, errors.Join(sink.Put(t.Context(), []connect.Record{line, line}), sink.Close()))
+		if _, err := sink.Flush(t.Context(), nil); err == nil {
+			t.Errorf("lines of %d bytes count as durable without a sync", size)
+		}
+	}
+}
+
+func TestStreamSourceReadsARotatedFileToItsEnd(t *testing.T) {
+	t.Parallel()
+	f := newStream(t)
+	appendFile(t, f.path, "first\n")
+	f.start()
+	f.expect(6, "first")
+	// All of this happens between the read that found nothing and the check for a rotation.
+	appendFile(t, f.path, "late\nunterminated")
+	check(t, os.Rename(f.path, f.path+".1"))
+	appendFile(t, f.path, "new\n")
+	check(t, f.source.(*streamSource).followRotation(new(countingBatch)))
+	f.expect(4, "late", "new")
+}
+
+func TestDirectoryReadsNothingFromAnotherFileOfTheSameName(t *testing.T) {
+	f := newDirectory(t)
+	f.add("a.log", "start\nold\n")
+	var batch countingBatch
+	task := f.tasks[0]
+	check(t, task.scan(t.Context(), &batch))
+	f.rename("a.log", "a.log.1")
+	f.add("a.log", "start\nnew\n")
+	if _, err := task.read(t.Context(), &batch, task.queue[0]); err != nil || batch.records > 0 {
+		t.Errorf("%d records were read for the offset of another file (%v)", batch.records, err)
+	}
+}
+
+func TestDirectoryKeepsTheOffsetOfAFileThatIsRenamedAndThenReplaced(t *testing.T) {
+	f := newDirectory(t)
+	f.add("a.log", "one\n")
+	f.expect(time.Second, "one")
+	f.rename("a.log", "b.log")
+	f.expect(time.Second)
+	f.add("b.tmp", "one\ntwo\n")
+	f.rename("b.tmp", "b.log")
+	f.restart(1)
+	f.expect(time.Second, "two")
+}
+
+func TestFailedReadIsNotTheEndOfAFile(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "closed"))
+	check(t, errors.Join(err, file.Close()))
+	if _, err := readAt(file, make([]byte, 1), 0); err == nil {
+		t.Error("a closed file reads as empty")
+	}
+}

@@ -1,13 +1,17 @@
 package iceberg
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/objectstore"
 )
 
@@ -159,4 +163,60 @@ func TestRowsAreIdentifiedByAllIDColumns(t *testing.T) {
 		c.deliver(newGroup(), records[:delivered], upsertMode, "iceberg.tables.default-id-columns=id,v")
 	}
 	c.expect("a", "11aw", "11ax", "1cz", "1bnew")
+}
+
+func TestTopicsWithTheSamePartitionNumberKeepTheirOwnOffsets(t *testing.T) {
+	c := newCatalog(t)
+	records := topic("1a 2a 3a")
+	records[1].Origin.Topic = "u"
+	records[1].Origin.Offset = 100
+	for range 2 {
+		c.deliver(&connectortest.Sink{Assigned: []client.TopicPartition{partitions[0], {Topic: "u"}}}, records)
+	}
+	c.expect("a", "1a", "2a", "3a")
+}
+
+// brokenUpload fails the call that it names.
+type brokenUpload string
+
+func (u brokenUpload) call(name string) error {
+	if string(u) == name {
+		return errors.New(name + " has failed")
+	}
+	return nil
+}
+
+func (u brokenUpload) Append(context.Context, objectstore.Body) error { return u.call("Append") }
+func (u brokenUpload) Complete(context.Context) error                 { return u.call("Complete") }
+func (u brokenUpload) Abort(context.Context) error                    { return nil }
+
+func TestFileWithAFailedPartIsNotCommitted(t *testing.T) {
+	for _, upload := range []brokenUpload{"Append", "Complete"} {
+		c := newCatalog(t)
+		k := c.start(newGroup(), topic("1a"), oneAttempt)
+		f := k.sink.(*sink).static[0].openFiles()[0]
+		f.upload = upload
+		if (f.flushRowGroup(t.Context()) != nil) != (upload == "Append") || k.stop() == nil {
+			t.Errorf("a failure of %s is not reported", upload)
+		}
+		c.expect("a")
+	}
+}
+
+func TestFilesStayAfterEveryResponseThatLeavesTheOutcomeOpen(t *testing.T) {
+	for _, status := range []int{http.StatusRequestTimeout, http.StatusInternalServerError, http.StatusServiceUnavailable} {
+		c := newCatalog(t)
+		k := c.start(newGroup(), topic("1a"))
+		attempts := make(chan func() int, 1)
+		c.intercept(func(apply func() int) int {
+			k.group.CommitError = errors.New("the group has another generation")
+			attempts <- apply
+			return status
+		})
+		if k.stop() == nil {
+			t.Fatal("the commit has succeeded")
+		}
+		(<-attempts)()
+		c.expect("a", "1a")
+	}
 }

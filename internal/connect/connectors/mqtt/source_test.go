@@ -44,3 +44,20 @@ func TestLostConnectionAsksForANewTask(t *testing.T) {
 		t.Errorf("got %v; retry %v, fatal %v", err, connect.IsRetry(err), connect.IsFatal(err))
 	}
 }
+
+func TestMessageBecomesARecordAndIsAcknowledgedByItsID(t *testing.T) {
+	worker := new(connectortest.Source)
+	b := open(t, worker, map[string]string{"mqtt.qos": "2"})
+	if got := b.expect("*packets.SubscribePacket 1").(*packets.SubscribePacket).Qoss; string(got) != "\x02" {
+		t.Errorf("subscribed with the QoS %v", got)
+	}
+	b.send(message(0, 0, "x"), message(0x1234, 1, ""), message(0xffff, 2, "\x00\xff"))
+	must(t, worker.PollUntil(t.Context(), b.source, func() bool { return len(worker.Records) >= 3 }))
+	for i, want := range []string{"x", "", "\x00\xff"} {
+		if r := worker.Records[i]; r.Key.Text() != "a/b" || r.Value.IsNull() || r.Value.Text() != want {
+			t.Errorf("record %d has the key %q and the value %q", i, r.Key.Text(), r.Value.Text())
+		}
+	}
+	worker.Commit()
+	b.expect("*packets.PubackPacket 4660", "*packets.PubrecPacket 65535")
+}

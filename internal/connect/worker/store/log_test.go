@@ -40,3 +40,28 @@ func TestCommitRecordIsNotWrittenAfterAFailedTaskRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestEachClaimFencesTheOtherLeaderAndItsRecordsAreNeverRead(t *testing.T) {
+	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("configs", 1)).Addr()}
+	check := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := NewConfigs(quiet())
+	log, err := OpenTopic(t.Context(), Topic{Name: "configs", Connection: connection, TransactionalID: "leader", Log: quiet()}, c.Apply)
+	check(err)
+	defer func() { check(log.Close()) }()
+	check(log.Claim(t.Context()))
+	other, err := client.NewProducer(client.Properties{"bootstrap.servers": connection["bootstrap.servers"], "transactional.id": "leader", "transaction.timeout.ms": "60000"})
+	check(err)
+	defer func() { _ = other.Close() }()
+	stale := ConnectorRecord("stale", nil)
+	check(other.InitTransactions(t.Context()), other.BeginTransaction())
+	_, err = other.SendSync(t.Context(), client.ProducerRecord{Topic: "configs", Key: []byte(stale.Key), Value: stale.Value})
+	check(err, log.Claim(t.Context()), log.Append(t.Context(), ConnectorRecord("a", nil)), log.ReadToEnd(t.Context()))
+	if names := c.Snapshot().Names(); !slices.Equal(names, []string{"a"}) {
+		t.Errorf("the connectors are %q", names)
+	}
+}

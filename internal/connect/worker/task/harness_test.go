@@ -29,6 +29,8 @@ type world struct {
 	open  func(task connect.SinkTask) error
 	put   func(ctx context.Context, task connect.SinkTask, records []connect.Record) error
 	flush func(read client.Offsets) (client.Offsets, error)
+	close func()
+	alter func(offsets map[client.TopicPartition]int64) error
 
 	mu       sync.Mutex
 	statuses []Status
@@ -49,6 +51,9 @@ func newWorldWith(t *testing.T, broker kafkatest.Option, exactlyOnce bool, prope
 		{Name: "test.NumberSourceConnector", New: func() connect.Configurable { return &numberSource{w: w} }},
 		{Name: "test.ListSinkConnector", New: func() connect.Configurable { return &listSink{w: w} }},
 		{Name: "test.TextConverter", Aliases: []string{"SimpleHeaderConverter"}, New: func() connect.Configurable { return &textConverter{} }},
+		{Name: "test.SiteConverter", New: func() connect.Configurable { return &siteConverter{} }},
+		{Name: "test.Stamp", New: func() connect.Configurable { return &stamp{w: w} }},
+		{Name: "test.PlannedSourceConnector", New: func() connect.Configurable { return &plannedSource{numberSource: numberSource{w: w}} }},
 		{Name: "test.Drop", New: func() connect.Configurable { return drop{} }},
 		{Name: "test.Odd", New: func() connect.Configurable { return odd{} }},
 	})
@@ -266,7 +271,20 @@ type listSink struct {
 }
 
 func (*listSink) Define(*connect.Keys) {}
-func (*listSink) Close() error         { return nil }
+
+func (s *listSink) Close() error {
+	if s.task != nil && s.w.close != nil {
+		s.w.close()
+	}
+	return nil
+}
+
+func (s *listSink) AlterOffsets(_ context.Context, _ string, offsets map[client.TopicPartition]int64) error {
+	if s.w.alter != nil {
+		return s.w.alter(offsets)
+	}
+	return nil
+}
 
 func (s *listSink) OpenSink(_ context.Context, task connect.SinkTask) (connect.Sink, error) {
 	s.task = task
