@@ -291,3 +291,18 @@ func TestAssignmentsRideTogether(t *testing.T) {
 		t.Fatal("an invalid assignment is told")
 	}
 }
+
+func TestFailedAssignmentDoesNotReplaceANewerOne(t *testing.T) {
+	c := &dirController{}
+	cl := clock.NewManual(time.Unix(1_000_000, 0))
+	a := NewAssignments(AssignmentOptions{ID: 1, Epoch: func() kafka.BrokerEpoch { return 7 }, Controller: c,
+		Valid: func(Replica, kafka.UUID) bool { return true }, Clock: cl, Log: slog.New(slog.DiscardHandler)})
+	defer a.Close()
+	a.Assign(Replica{}, dirID(5), nil)
+	a.Assign(Replica{}, dirID(6), nil)
+	c.answer(errors.New("no response"), nil)
+	cl.Advance(firstAssignRetry)
+	if got := c.requests[0].Directories[0].ID; got != dirID(6) {
+		t.Errorf("it reports the directory %v", got)
+	}
+}
