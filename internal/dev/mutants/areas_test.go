@@ -27,5 +27,6 @@ var areas = []area{
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "node", faults: nodeFaults},
 	{name: "storage", faults: storageFaults},
+	{name: "broker", faults: brokerFaults},
 	{name: "clients", faults: clientsFaults},
 }

@@ -256,3 +256,27 @@ func TestPartitionWithoutALeaderExists(t *testing.T) {
 		}
 	}
 }
+
+// A transaction that the search has missed would be taken for a hanging one, and aborted.
+func TestSearchIsIncompleteIfACoordinatorMayHaveBeenMissed(t *testing.T) {
+	for _, moves := range []bool{true, false} {
+		f := newFixture(t)
+		f.lead(kafka.TransactionStateTopic, 1, 3)
+		serve := coordinators(f, func(int) kafka.ErrorCode { return kafka.ErrNone })
+		f.serve = func(broker kafka.BrokerID, req kmsg.Request) kmsg.Response {
+			if _, ok := req.(*kmsg.DescribeTransactionsRequest); ok && !moves {
+				return &kmsg.DescribeTransactionsResponse{}
+			}
+			return serve(broker, req)
+		}
+		_, complete := f.Transactions(t.Context(), []kafka.ProducerID{7}, func(context.Context, int32, []kafka.ProducerID) ([]Description, bool) {
+			if moves {
+				f.lead(kafka.TransactionStateTopic, 2, 3)
+			}
+			return nil, true
+		})
+		if complete {
+			t.Errorf("complete; a partition has moved: %v", moves)
+		}
+	}
+}

@@ -272,6 +272,10 @@ func (s *stage) commit(c script.Command) {
 	partitions(c.Args["offsets"], func(topic string, partition int32, offset int64) {
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, offset, int32(c.Int("epoch", -1)), optional(c, "metadata")
+		if last := len(r.Topics) - 1; last >= 0 && r.Topics[last].Topic == topic {
+			r.Topics[last].Partitions = append(r.Topics[last].Partitions, p)
+			return
+		}
 		t := kmsg.NewOffsetCommitRequestTopic()
 		t.Topic, t.Partitions = topic, append(t.Partitions, p)
 		if r.Version >= 10 {

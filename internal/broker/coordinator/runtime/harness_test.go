@@ -33,6 +33,7 @@ type counter struct {
 	ended    []string
 	alarm    time.Time
 	onTick   func(now time.Time) []machine.Decision
+	onEnd    func() // may be nil
 }
 
 func newCounter(_ int32, r *timeline.Registry) *counter {
@@ -60,6 +61,9 @@ func (c *counter) Replay(r machine.Replayed) error {
 
 func (c *counter) Ended(id kafka.ProducerID, epoch kafka.ProducerEpoch, committed bool) {
 	c.ended = append(c.ended, fmt.Sprint(id, " ", epoch, " ", committed))
+	if c.onEnd != nil {
+		c.onEnd()
+	}
 }
 func (c *counter) Loaded(now time.Time) { c.loadedAt = now }
 func (c *counter) Next() time.Time      { return c.alarm }
