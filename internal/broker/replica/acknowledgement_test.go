@@ -257,3 +257,24 @@ func TestDeletionOfAllRecordsStopsAtTheHighWatermark(t *testing.T) {
 		expect(t, "the leadership ends first", response(), "NOT_LEADER_OR_FOLLOWER -1")
 	})
 }
+
+func TestBatchThatTheCallerHasRefusedIsNotWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		p := newProduce(AcksLeader, time.Minute, put{topic: "a", records: batch(1, nil)})
+		p.Appends[0].Out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
+		n.m.Produce([]*Produce{&p.Produce})
+		expect(t, "code and log end", fmt.Sprint(p.code(0), n.snapshot().LogEnd()), "TOPIC_AUTHORIZATION_FAILED 0")
+	})
+}
+
+func TestOnlyALiveMemberOfTheISRCanSucceedALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		hasSuccessor := func() bool { return n.m.hasSuccessor(n.img.Topics.Partition(topicID("a"), 0), n.img) }
+		n.changeISR(0, 1, 2)
+		expect(t, "with a follower in sync", hasSuccessor(), true)
+		n.registerFollower(2, 102, true)
+		expect(t, "when that is fenced", hasSuccessor(), false)
+	})
+}

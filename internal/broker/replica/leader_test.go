@@ -568,6 +568,7 @@ func TestOlderProposalDoesNotReplaceANewerOne(t *testing.T) {
 		sender := n.m.env.alter
 		p := n.m.Partition("a", 0)
 		sender.hold()
+		sender.propose(p, isr.Proposal{PartitionEpoch: 6})
 		sender.propose(p, isr.Proposal{PartitionEpoch: 8})
 		sender.propose(p, isr.Proposal{PartitionEpoch: 7})
 		sender.release()

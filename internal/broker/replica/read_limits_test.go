@@ -1,12 +1,14 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -158,5 +160,21 @@ func TestCoordinatorLoadsNoBatchThatMayBeDamaged(t *testing.T) {
 			expect(t, name, len(got), tc.loaded*len(flipped))
 			expect(t, name+": refused", err != nil, tc.loaded == 0)
 		}
+	})
+}
+
+// The checksum does not cover the leader epoch either, so the follower would store it.
+func TestFollowerGetsNoBatchWithADamagedLeaderEpoch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const epochLastByte = 15
+		disk := vfs.NewMem(nil)
+		n := leadingOn(t, disk, 1)
+		n.lead("a", 0, self)
+		n.appendAll(0, 1)
+		f, err := disk.Open("/data/a-0/00000000000000000000.log", vfs.ReadWrite)
+		n.must(err)
+		_, err = f.WriteAt([]byte{0}, epochLastByte)
+		n.must(errors.Join(err, f.Close()))
+		expect(t, "response", n.puller(2).pull(a0(0)), "a-0 KAFKA_STORAGE_ERROR")
 	})
 }

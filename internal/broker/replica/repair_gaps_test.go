@@ -29,7 +29,7 @@ func TestMissingOffsetsAreNotSkippedWhileAReplicaMayHaveOne(t *testing.T) {
 		},
 		"it lacks only offset 2": func(p *response) {
 			if fromTwo(p) {
-				p.RecordBatches = p.RecordBatches[record.Batch(p.RecordBatches).Size():]
+				p.RecordBatches = p.RecordBatches[len(batch(1, nil)):]
 			}
 		},
 	} {

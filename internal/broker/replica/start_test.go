@@ -298,3 +298,19 @@ func TestRemovedReplicaIsKeptUntilItHasRejoinedAfterAnUncleanElection(t *testing
 		})
 	}
 }
+
+func TestCleanShutdownSyncsWhatThisProcessAndAKilledOneHaveWritten(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		inRunningCluster(t, 1, nil, func(c *cluster) {
+			c.produce(1, AcksAll, batch(3, nil))
+			if killed {
+				c.kill(1)
+				c.start(1)
+			}
+			c.stop(1)
+			c.member(1).disk = c.member(1).disk.Crash()
+			c.start(1)
+			c.expectReplicas("start=0 0:0..2 hw=3")
+		})
+	}
+}
