@@ -343,3 +343,23 @@ func TestAFetchSessionLearnsEveryChangeOfPositionOrLeaderEpoch(t *testing.T) {
 	o.fetchFailedLocked(t.Context(), f, context.DeadlineExceeded) // the broker may not have seen the last request
 	expectAsked("3 in epoch 6")
 }
+
+func TestCommitsUseTheNewestMemberEpoch(t *testing.T) {
+	o := newOffline(t, "latest")
+	o.member = &member{}
+	for _, epoch := range []int32{3, 4} {
+		o.applyHeartbeatLocked(o.member, &kmsg.ConsumerGroupHeartbeatResponse{MemberEpoch: epoch})
+		if got := o.GroupMetadata().GenerationID; got != epoch {
+			t.Errorf("the epoch is %d, want %d", got, epoch)
+		}
+	}
+}
+
+func TestACommitForARevocationDoesNotCoverLaterPolls(t *testing.T) {
+	o := newOffline(t, "latest")
+	o.member = &member{committed: true} // and the rebalance turned out to revoke nothing
+	o.rebalanceLocked()
+	if o.member.committed {
+		t.Error("the next revocation would not commit")
+	}
+}
