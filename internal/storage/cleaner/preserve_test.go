@@ -166,3 +166,21 @@ func TestACleaningThatFailsAtAnyOperationSaysSoAndLosesNothing(t *testing.T) {
 		r.check(r.log.Snapshot(), false)
 	}
 }
+
+func TestAMarkerGoesOnlyWithoutDataAndAfterItsHorizon(t *testing.T) {
+	b := record.NewBuilder(record.BatchOptions{
+		Producer: &record.Producer{ID: 7, Epoch: 2}, Transactional: true, Control: true, DeleteHorizon: new(kafka.TimestampMs(100)),
+	})
+	b.Append(record.EndTxnMarker{Commit: true}.Record(1))
+	marker, err := b.Build()
+	must(t, err)
+	h := marker.Header()
+	for _, now := range []kafka.TimestampMs{99, 100} {
+		for _, withoutData := range []bool{false, true} {
+			f := filter{now: now, producers: map[kafka.ProducerID]lastOfProducer{7: {offset: kafka.NoOffset, epoch: 2}}}
+			if v := f.judge(&h, withoutData); v.discard != (withoutData && now == 100) || v.keep != keepEmpty {
+				t.Errorf("at %d, without data: %v: %+v", now, withoutData, v) // an empty batch keeps the producer's epoch
+			}
+		}
+	}
+}

@@ -218,3 +218,15 @@ func TestBatchesThatWaitForAVerificationKeepTheirOrder(t *testing.T) {
 	l.Verify(0, Verification{ProducerID: 2, Sequence: 3, EpochBump: true})
 	l.expect(t, "a first batch that is not the first of its epoch", txnBatch(2, 0, 3), kafka.ErrOutOfOrderSequenceNumber)
 }
+
+func TestProducersKeepTheirOwnStateWhenOthersExpire(t *testing.T) {
+	l := newTestLog()
+	l.append(plainBatch(99, 0, 0, 1))
+	for id := range kafka.ProducerID(2 * indexFrom) {
+		l.append(txnBatch(id, 0, 0))
+	}
+	l.Expire(1000, 10)
+	if p := l.Get(3); p.id != 3 || l.Len() != 2*indexFrom {
+		t.Errorf("%+v, %d producers", p, l.Len())
+	}
+}
