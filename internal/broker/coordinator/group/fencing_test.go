@@ -117,6 +117,7 @@ func TestRequestsThatWouldDisturbAMemberChangeNothing(t *testing.T) {
 		{"join g v=3", deleteOffset, "GROUP_SUBSCRIBED_TO_TOPIC"}, // its topics are not known yet
 		{consumerStable, deleteOffset, "GROUP_SUBSCRIBED_TO_TOPIC"},
 		{streamsGroup, deleteOffset, "GROUP_SUBSCRIBED_TO_TOPIC"},
+		{"", "hold;" + deleteOffset + "; fail NOT_COORDINATOR", "NOT_COORDINATOR"},
 		{consumerStable, "commit g offsets=t:0=5", "UNKNOWN_MEMBER_ID"},
 		{consumerRebalanced, "fetch g id=a epoch=2", "STALE_MEMBER_EPOCH"},
 		{consumerRebalanced, "fetch g id=x epoch=3", "UNKNOWN_MEMBER_ID"},
