@@ -193,5 +193,7 @@ func TestMemberStaysInTheGroupForTheLastCommitsOfItsThreads(t *testing.T) {
 			}
 		}
 	})
-	check(t, errors.Join(r.coordinate(&threads), r.err))
+	err := r.coordinate(&threads)
+	threads.Wait()
+	check(t, errors.Join(err, r.err))
 }

@@ -295,3 +295,21 @@ func TestOnlyFaultsOfTheClusterThatCanPassAreRetriedOrDropped(t *testing.T) {
 		}
 	}
 }
+
+func TestTransactionThatFailsAtItsEndCommitsNoStore(t *testing.T) {
+	t.Parallel()
+	r := newBusyRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+exactlyOnce, "linger.ms=60000")
+	producer := r.thread.output.producer
+	check(t, producer.Flush(r.working))
+	// The callback runs in the last flush, after the offsets have joined the transaction.
+	producer.Send(r.working, client.ProducerRecord{Topic: r.out.Topic}, func(client.RecordMetadata, error) {
+		if err := r.admin.FenceProducers(r.working, r.config.ApplicationID+"-"+r.processID+"-1"); err != nil {
+			t.Error(err)
+		}
+	})
+	if r.thread.commit() == nil {
+		t.Error("the commit has succeeded")
+	}
+	check(t, r.thread.dropAll())
+	r.expectCommitted(0, "")
+}
