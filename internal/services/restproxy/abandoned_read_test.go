@@ -26,7 +26,7 @@ func TestRecordsOfAnAbandonedReadAreDeliveredAgain(t *testing.T) {
 	url, _ := start(t, "schema.registry.url="+registry.URL)
 	const instance = "/consumers/g/instances/c"
 	for _, step := range []struct{ path, format, body string }{
-		{path: "/topics/t", format: "binary", body: `{"records":[{"value":null},{"value":"AAAAAAEC"}]}`},
+		{path: "/topics/t", format: "binary", body: `{"records":[{"value":null},{"value":null},{"value":"AAAAAAEC"}]}`},
 		{path: "/consumers/g", format: "-", body: `{"name":"c","format":"avro","auto.offset.reset":"earliest"}`},
 		{path: instance + "/assignments", format: "-", body: `{"partitions":[{"topic":"t","partition":0}]}`},
 	} {
