@@ -102,7 +102,6 @@ func logFacts(f *why.Facts, snap *commitlog.Snapshot) error {
 type (
 	CleanerStats   = compaction.Stats
 	CleaningStatus = compaction.Status
-	LastCleaning   = compaction.LastCleaning
 )
 
 // Cleaning gives the state of compaction of a partition; ok is false if it is not

@@ -94,10 +94,9 @@ type role struct {
 	dir      *Dir
 	settings *settings
 
-	epochStart     kafka.Offset // where the epoch of this leader begins
-	leaderID       kafka.BrokerID
-	leaderEpoch    kafka.LeaderEpoch
-	partitionEpoch kafka.PartitionEpoch
+	epochStart  kafka.Offset // where the epoch of this leader begins
+	leaderID    kafka.BrokerID
+	leaderEpoch kafka.LeaderEpoch
 	// code is ErrNone while this node serves clients as the leader, and else
 	// what they are told.
 	code  kafka.ErrorCode

@@ -44,7 +44,7 @@ func (p *Partition) resign() {
 // with the append lock and gives it back.
 func (p *Partition) assume(next role) {
 	old := p.role.Load()
-	next.leaderID, next.leaderEpoch, next.partitionEpoch = p.wanted.leader, p.wanted.LeaderEpoch, p.wanted.PartitionEpoch
+	next.leaderID, next.leaderEpoch = p.wanted.leader, p.wanted.LeaderEpoch
 	next.code = kafka.ErrNotLeaderOrFollower
 	next.recovering = false
 	var e effects

@@ -25,8 +25,7 @@ type produceCall struct {
 
 // produceRun is the memory for a run of requests.
 type produceRun struct {
-	calls []*produceCall
-	run   []*replica.Produce
+	run []*replica.Produce
 }
 
 var (

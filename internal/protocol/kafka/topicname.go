@@ -7,11 +7,10 @@ import (
 
 // Names of the internal topics and of the metadata log.
 const (
-	ConsumerOffsetsTopic   = "__consumer_offsets"
-	TransactionStateTopic  = "__transaction_state"
-	ShareGroupStateTopic   = "__share_group_state"
-	ClusterMetadataTopic   = "__cluster_metadata"
-	RemoteLogMetadataTopic = "__remote_log_metadata"
+	ConsumerOffsetsTopic  = "__consumer_offsets"
+	TransactionStateTopic = "__transaction_state"
+	ShareGroupStateTopic  = "__share_group_state"
+	ClusterMetadataTopic  = "__cluster_metadata"
 )
 
 // MaxTopicNameLength is the longest topic name, in bytes (class Topic).

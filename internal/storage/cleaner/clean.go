@@ -44,9 +44,6 @@ type Stats struct {
 	BytesMapped     int64 // read to learn the keys
 	BytesRead       int64 // read to be cleaned
 	BytesWritten    int64
-	RecordsMapped   int64
-	RecordsRead     int64
-	RecordsWritten  int64
 	Keyless         int64 // records removed because they have no key
 	Segments        int   // that were replaced
 	SegmentsWritten int
@@ -191,7 +188,6 @@ func (c *cleaning) mapBatch(it *record.Iterator, h *record.Header, entry []byte,
 	}
 	for it.Reset(entry); it.Next(); {
 		r := it.Record()
-		c.stats.RecordsMapped++
 		if r.Key != nil && r.Offset >= c.bounds.FirstDirty && !c.keys.Put(r.Key, r.Offset) {
 			return true, nil
 		}
@@ -363,13 +359,11 @@ func (c *cleaning) cleanBatch(h *record.Header, entry []byte, r *commitlog.Repla
 		return c.in.corrupt(err)
 	}
 	c.stats.BytesRead += int64(h.Size)
-	c.stats.RecordsRead += int64(max(h.Count, 0))
-	out, records, err := c.filter.apply(h, entry, c.filter.judge(h, discard))
+	out, err := c.filter.apply(h, entry, c.filter.judge(h, discard))
 	if err != nil {
 		return c.in.corrupt(err)
 	}
 	if out != nil {
-		c.stats.RecordsWritten += int64(records)
 		if err := c.target.Pace(len(out)); err != nil {
 			return err
 		}

@@ -80,26 +80,25 @@ func (f *filter) isLastOfProducer(h *record.Header) bool {
 }
 
 // apply returns what is left of an entry: the entry itself where everything stays, a
-// new batch, or nil. records is how many records it holds.
-func (f *filter) apply(h *record.Header, entry []byte, v verdict) (out []byte, records int, err error) {
+// new batch, or nil.
+func (f *filter) apply(h *record.Header, entry []byte, v verdict) ([]byte, error) {
 	if v.discard && v.keep == remove {
-		return nil, 0, nil
+		return nil, nil
 	}
 	all, left, tombstones, err := f.sift(h, entry, v)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if left == 0 {
 		if v.keep == remove || h.Magic < record.MagicV2 {
-			return nil, 0, nil
+			return nil, nil
 		}
-		out, err = f.empty(h)
-		return out, 0, err
+		return f.empty(h)
 	}
 	horizon, set := h.DeleteHorizon()
 	setNow := (tombstones || v.emptyTxn) && !set && h.Magic >= record.MagicV2
 	if all && !setNow {
-		return entry, left, nil
+		return entry, nil
 	}
 	o := optionsOf(h)
 	switch {
@@ -111,8 +110,7 @@ func (f *filter) apply(h *record.Header, entry []byte, v verdict) (out []byte, r
 	case set:
 		o.DeleteHorizon = &horizon
 	}
-	out, err = f.rebuild(entry, o)
-	return out, left, err
+	return f.rebuild(entry, o)
 }
 
 // sift notes in f.stay which records stay.

@@ -8,7 +8,7 @@ import (
 // counters are written where things happen.
 type counters struct {
 	loads, loadErrors            atomic.Int64
-	loadedRecords, loadedBytes   atomic.Int64
+	loadedRecords                atomic.Int64
 	appends, appendErrors        atomic.Int64
 	records, bytes               atomic.Int64
 	refused, overloaded, expired atomic.Int64
@@ -25,10 +25,10 @@ type Stats struct {
 	Queued int
 
 	// What follows only grows.
-	Loads, LoadErrors          int64
-	LoadedRecords, LoadedBytes int64
-	Appends, AppendErrors      int64 // batches
-	Records, Bytes             int64 // in batches
+	Loads, LoadErrors     int64
+	LoadedRecords         int64
+	Appends, AppendErrors int64 // batches
+	Records, Bytes        int64 // in batches
 	// Refused are operations that were not run, Overloaded those of them that found a
 	// queue full; Expired are answers that were given up, because their records were
 	// not committed in time.
@@ -39,7 +39,7 @@ type Stats struct {
 func (r *Runtime[M]) Stats() Stats {
 	c := &r.count
 	st := Stats{
-		Loads: c.loads.Load(), LoadErrors: c.loadErrors.Load(), LoadedRecords: c.loadedRecords.Load(), LoadedBytes: c.loadedBytes.Load(),
+		Loads: c.loads.Load(), LoadErrors: c.loadErrors.Load(), LoadedRecords: c.loadedRecords.Load(),
 		Appends: c.appends.Load(), AppendErrors: c.appendErrors.Load(), Records: c.records.Load(), Bytes: c.bytes.Load(),
 		Refused: c.refused.Load(), Overloaded: c.overloaded.Load(), Expired: c.expired.Load(),
 	}
@@ -69,7 +69,6 @@ const slowLoad = time.Second
 // loadEnded counts a load that has ended and says so if it took long.
 func (r *Runtime[M]) loadEnded(l *load[M]) {
 	r.count.loadedRecords.Add(l.records.Load())
-	r.count.loadedBytes.Add(l.bytes.Load())
 	if l.err != nil {
 		r.count.loadErrors.Add(1)
 		return

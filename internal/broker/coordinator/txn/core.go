@@ -56,7 +56,6 @@ type Core struct {
 	version  func() int16
 	send     func(Markers)
 	late     func(id string)
-	loaded   bool
 
 	ids *timeline.Map[string, *transaction]
 	// open are the ids whose transaction is under way or whose markers are.
@@ -93,7 +92,6 @@ func (c *Core) Ended(kafka.ProducerID, kafka.ProducerEpoch, bool) {}
 // Loaded starts the time, and has the markers sent of all transactions that are
 // decided and not complete.
 func (c *Core) Loaded(now time.Time) {
-	c.loaded = true
 	c.sweepAt = now.Add(c.settings.AbortInterval)
 	c.removeAt = now.Add(c.settings.RemoveInterval)
 	c.sendAll()
