@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/workers"
 )
 
 // Admin manages a cluster (Admin, AdminClient). It is safe for concurrent use. A call
@@ -135,28 +136,15 @@ func (r *refusals) add(resource string, err error, text string) {
 
 // addCode adds the error of a response, if there is one, and reports whether there is.
 func (r *refusals) addCode(resource string, code int16, message *string) bool {
-	r.add(resource, kerr.ErrorForCode(code), textOf(message))
+	r.add(resource, kerr.ErrorForCode(code), ptr.Value(message))
 	return code != 0
 }
 
 func (r refusals) join() error { return errors.Join(r...) }
-
-func textOf(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
 
 // errOmitted is the error of a resource that a response should have listed.
 var errOmitted error = &adminconn.Error{Err: kerr.UnknownServerError, Message: "The response does not include it."}
 
 // inParallel calls f for all indexes below n at once, so that a node that is down uses up
 // nobody else's time.
-func inParallel(n int, f func(i int)) {
-	var running sync.WaitGroup
-	for i := range n {
-		running.Go(func() { f(i) })
-	}
-	running.Wait()
-}
+func inParallel(n int, f func(i int)) { workers.Each(n, n, f) }

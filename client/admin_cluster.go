@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // Node is a broker or a controller.
@@ -48,7 +49,7 @@ func (a *Admin) describeCluster(ctx context.Context) (Cluster, error) {
 		}
 		c := Cluster{ID: r.ClusterID, Controller: r.ControllerID}
 		for _, n := range r.Brokers {
-			c.Nodes = append(c.Nodes, Node{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: textOf(n.Rack)})
+			c.Nodes = append(c.Nodes, Node{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: ptr.Value(n.Rack)})
 		}
 		return c, nil
 	}
@@ -56,9 +57,9 @@ func (a *Admin) describeCluster(ctx context.Context) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, err
 	}
-	c := Cluster{ID: textOf(m.ClusterID), Controller: m.ControllerID}
+	c := Cluster{ID: ptr.Value(m.ClusterID), Controller: m.ControllerID}
 	for _, n := range m.Brokers {
-		c.Nodes = append(c.Nodes, Node{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: textOf(n.Rack)})
+		c.Nodes = append(c.Nodes, Node{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: ptr.Value(n.Rack)})
 	}
 	return c, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // ConfigResource names a topic, broker, group or other resource that has a configuration.
@@ -138,7 +139,7 @@ func configDescription(c kmsg.DescribeConfigsResponseResourceConfig) ConfigDescr
 	d := ConfigDescription{Null: c.Value == nil,
 		ConfigEntry: ConfigEntry{
 			Name:      c.Name,
-			Value:     textOf(c.Value),
+			Value:     ptr.Value(c.Value),
 			Default:   c.Source == kmsg.ConfigSourceDefaultConfig,
 			ReadOnly:  c.ReadOnly,
 			Sensitive: c.IsSensitive,

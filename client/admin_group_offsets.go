@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/ptr"
 )
 
 // These requests stay below version 10, which identifies topics by id. Names need no metadata,
@@ -84,7 +86,7 @@ func offsetsOfGroup(g kmsg.OffsetFetchResponseGroup) outcome[Offsets] {
 				offsets[TopicPartition{Topic: t.Topic, Partition: p.Partition}] = OffsetAndMetadata{
 					Offset:      p.Offset,
 					LeaderEpoch: epochOf(p.LeaderEpoch),
-					Metadata:    textOf(p.Metadata),
+					Metadata:    ptr.Value(p.Metadata),
 				}
 			}
 		}

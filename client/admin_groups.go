@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // GroupListing is a group in a list.
@@ -162,7 +163,7 @@ func consumerGroupOf(coordinator Node, g kmsg.ConsumerGroupDescribeResponseGroup
 		return flat(partitions)
 	}
 	for _, m := range g.Members {
-		member := MemberDescription{MemberID: m.MemberID, InstanceID: textOf(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost,
+		member := MemberDescription{MemberID: m.MemberID, InstanceID: ptr.Value(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost,
 			Epoch: m.MemberEpoch, Assignment: partitionsOf(m.Assignment), TargetAssignment: partitionsOf(m.TargetAssignment)}
 		if m.MemberType >= 0 {
 			member.Upgraded = new(m.MemberType == 1)
@@ -176,7 +177,7 @@ func classicGroupOf(coordinator Node, g kmsg.DescribeGroupsResponseGroup) (Group
 	d := GroupDescription{GroupID: g.Group, Type: "Classic", Protocol: g.ProtocolType, State: g.State, Assignor: g.Protocol,
 		Coordinator: coordinator.ID, CoordinatorHost: coordinator.Host, CoordinatorPort: coordinator.Port}
 	for _, m := range g.Members {
-		member := MemberDescription{MemberID: m.MemberID, InstanceID: textOf(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
+		member := MemberDescription{MemberID: m.MemberID, InstanceID: ptr.Value(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
 		if g.ProtocolType == "consumer" && len(m.MemberAssignment) > 0 {
 			var assignment kmsg.ConsumerMemberAssignment
 			if err := assignment.ReadFrom(m.MemberAssignment); err != nil {
@@ -244,7 +245,7 @@ func (a *Admin) RemoveMembersFromConsumerGroup(ctx context.Context, group, reaso
 		}
 		var refused refusedParts
 		for _, m := range response.Members {
-			refused.add("member "+cmp.Or(textOf(m.InstanceID), m.MemberID), m.ErrorCode)
+			refused.add("member "+cmp.Or(ptr.Value(m.InstanceID), m.MemberID), m.ErrorCode)
 		}
 		return refused.orNil()
 	})

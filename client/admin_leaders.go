@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // outcomes holds a value or an error for each resource of a response.
@@ -146,10 +147,10 @@ func (c leaderCall[T]) route(ctx context.Context, partitions []TopicPartition) (
 	leaders := map[TopicPartition]int32{}
 	for _, t := range metadata.Topics {
 		if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
-			topicErrors[textOf(t.Topic)] = kerr.ErrorForCode(t.ErrorCode)
+			topicErrors[ptr.Value(t.Topic)] = kerr.ErrorForCode(t.ErrorCode)
 		}
 		for _, p := range t.Partitions {
-			leaders[TopicPartition{Topic: textOf(t.Topic), Partition: p.Partition}] = p.Leader
+			leaders[TopicPartition{Topic: ptr.Value(t.Topic), Partition: p.Partition}] = p.Leader
 		}
 	}
 	byLeader := map[int32][]TopicPartition{}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // NewTopic is a topic to create.
@@ -92,7 +93,7 @@ func (a *Admin) DeleteTopics(ctx context.Context, topics ...string) error {
 		}
 		var all refusals
 		for _, t := range r.Topics {
-			all.addCode("topic "+textOf(t.Topic), t.ErrorCode, t.ErrorMessage)
+			all.addCode("topic "+ptr.Value(t.Topic), t.ErrorCode, t.ErrorMessage)
 		}
 		return all.join()
 	})
@@ -248,7 +249,7 @@ func (a *Admin) describeTopicPages(ctx context.Context, topics []string) (outcom
 // addTopicPage returns false if the page continues a topic with another id.
 func addTopicPage(results outcomes[string, TopicDescription], page *kmsg.DescribeTopicPartitionsResponse) bool {
 	for _, t := range page.Topics {
-		name := textOf(t.Topic)
+		name := ptr.Value(t.Topic)
 		d, err := results.get(name, nil)
 		if err != nil {
 			d = TopicDescription{Name: name, ID: t.TopicID, Internal: t.IsInternal, Eligible: map[int32]EligibleLeaders{}}

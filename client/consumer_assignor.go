@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/ptr"
 )
 
 // Assignor distributes partitions among the members of a classic group
@@ -146,7 +148,7 @@ type customAssignor struct{ Assignor }
 func (a customAssignor) name() string { return a.Name }
 
 func (a customAssignor) subscription(own ownSubscription) []byte {
-	s := kmsg.ConsumerMemberMetadata{Version: consumerProtocolVersion, Topics: own.topics, Generation: own.generation, Rack: optionalString(own.rack)}
+	s := kmsg.ConsumerMemberMetadata{Version: consumerProtocolVersion, Topics: own.topics, Generation: own.generation, Rack: ptr.OrNil(own.rack)}
 	if a.UserData != nil {
 		s.UserData = a.UserData(slices.Clone(own.topics))
 	}
@@ -163,12 +165,8 @@ func parseSubscription(member kmsg.JoinGroupResponseMember) (MemberSubscription,
 		return MemberSubscription{}, fmt.Errorf("subscription of member %q: %w", member.MemberID, err)
 	}
 	s := MemberSubscription{MemberID: member.MemberID, Topics: wire.Topics, UserData: wire.UserData, GenerationID: wire.Generation}
-	if member.InstanceID != nil {
-		s.InstanceID = *member.InstanceID
-	}
-	if wire.Rack != nil {
-		s.Rack = *wire.Rack
-	}
+	s.InstanceID = ptr.Value(member.InstanceID)
+	s.Rack = ptr.Value(wire.Rack)
 	for _, t := range wire.OwnedPartitions {
 		for _, n := range t.Partitions {
 			s.Owned = append(s.Owned, TopicPartition{Topic: t.Topic, Partition: n})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/classicgroup"
 )
@@ -44,7 +45,7 @@ type syncedAssignment struct {
 const consumerProtocolType = "consumer"
 
 func (c *Consumer) classicRequests() classicgroup.Requests {
-	return classicgroup.Requests{Group: c.group.GroupID, ProtocolType: consumerProtocolType, InstanceID: optionalString(c.group.InstanceID),
+	return classicgroup.Requests{Group: c.group.GroupID, ProtocolType: consumerProtocolType, InstanceID: ptr.OrNil(c.group.InstanceID),
 		SessionTimeout: c.sessionTimeout, RebalanceTimeout: c.pollLimit}
 }
 

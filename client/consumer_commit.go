@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/ptr"
 )
 
 // offsetCommit is one commit. Commits are sent one at a time, in the order of their calls.
@@ -223,7 +225,7 @@ func (c *Consumer) awaitCommits(ctx context.Context) {
 func (c *Consumer) sendCommit(ctx context.Context, commit *offsetCommit) error {
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group, request.Generation = c.group.GroupID, commit.identity.GenerationID
-	request.MemberID, request.InstanceID = commit.identity.MemberID, optionalString(commit.identity.InstanceID)
+	request.MemberID, request.InstanceID = commit.identity.MemberID, ptr.OrNil(commit.identity.InstanceID)
 	for topic, numbers := range byTopic(slices.Collect(maps.Keys(commit.offsets))) {
 		t := kmsg.OffsetCommitRequestTopic{Topic: topic}
 		for _, n := range numbers {
@@ -361,9 +363,7 @@ func (c *Consumer) fetchOffsets(ctx context.Context, partitions []TopicPartition
 			failures[tp] = kerr.ErrorForCode(p.ErrorCode)
 		} else if p.Offset >= 0 {
 			o := OffsetAndMetadata{Offset: p.Offset, LeaderEpoch: epochOf(p.LeaderEpoch)}
-			if p.Metadata != nil {
-				o.Metadata = *p.Metadata
-			}
+			o.Metadata = ptr.Value(p.Metadata)
 			offsets[tp] = o
 		}
 	}

@@ -61,11 +61,3 @@ func (c *Consumer) withCoordinator(ctx context.Context, send func(*kgo.Broker) e
 	}
 	return err
 }
-
-// optionalString returns nil for the empty string, as nullable fields of requests want it.
-func optionalString(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
-}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"barnabas/internal/base/chans"
 )
 
 // member is a consumer's membership in its group, from the first poll of a subscription
@@ -62,10 +64,7 @@ func (c *Consumer) startMemberLocked() {
 }
 
 func (m *member) beatNow() {
-	select {
-	case m.beat <- struct{}{}:
-	default:
-	}
+	chans.Wake(m.beat)
 }
 
 // heartbeatLoop sends heartbeats and enforces max.poll.interval.ms.

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/ptr"
 )
 
 // consumerMember is the state of a member with group.protocol=consumer (KIP-848).
@@ -109,12 +111,12 @@ func (c *Consumer) consumerHeartbeatLocked(m *member) *kmsg.ConsumerGroupHeartbe
 	request.Group = c.group.GroupID
 	request.MemberID = m.id
 	request.MemberEpoch = max(m.generation, joinEpoch)
-	request.InstanceID = optionalString(c.group.InstanceID)
+	request.InstanceID = ptr.OrNil(c.group.InstanceID)
 	if m.reported && m.generation > joinEpoch {
 		return request
 	}
 	m.reported = true
-	request.RackID = optionalString(c.rack)
+	request.RackID = ptr.OrNil(c.rack)
 	request.ServerAssignor = c.serverAssignor
 	request.RebalanceTimeoutMillis = int32(c.pollLimit.Milliseconds())
 	request.SubscribedTopicNames = append([]string{}, m.names...)

@@ -81,13 +81,6 @@ func (m metricsAdapter) OnProduceBatchWritten(_ kgo.BrokerMetadata, topic string
 	}
 }
 
-func (m metricsAdapter) OnFetchBatchRead(_ kgo.BrokerMetadata, topic string, partition int32, b kgo.FetchBatchMetrics) {
-	if m.hooks.Batch != nil {
-		m.hooks.Batch(BatchMetrics{
-			TopicPartition:  TopicPartition{Topic: topic, Partition: partition},
-			Records:         b.NumRecords,
-			Bytes:           b.UncompressedBytes,
-			CompressedBytes: b.CompressedBytes,
-		})
-	}
+func (m metricsAdapter) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, partition int32, b kgo.FetchBatchMetrics) {
+	m.OnProduceBatchWritten(broker, topic, partition, kgo.ProduceBatchMetrics(b)) // one hook serves both directions
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -178,7 +179,7 @@ func (p *Producer) end(ctx context.Context, how kgo.TransactionEndTry) error {
 	case errors.Is(err, kerr.OperationNotAttempted):
 		// The engine lost its producer id; that error says why.
 		_, _, why := p.engine.ProducerID(ctx)
-		return coordinatorRefused(told(cmpError(why, err)))
+		return coordinatorRefused(told(cmp.Or(why, err)))
 	case err != nil:
 		return coordinatorRefused(told(err))
 	}
@@ -191,13 +192,6 @@ func (p *Producer) end(ctx context.Context, how kgo.TransactionEndTry) error {
 		}
 	}
 	return err
-}
-
-func cmpError(first, second error) error {
-	if first != nil {
-		return first
-	}
-	return second
 }
 
 // InTransaction runs work in a transaction: it begins one, commits it when work returns

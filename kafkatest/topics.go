@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/node"
 )
 
@@ -59,7 +60,7 @@ func createTopics(ctx context.Context, n *node.Node, topics []topic, replicas in
 	var errs []error
 	for _, t := range response.Topics {
 		if e := kerr.ErrorForCode(t.ErrorCode); e != nil && !errors.Is(e, kerr.TopicAlreadyExists) {
-			errs = append(errs, fmt.Errorf("topic %s: %w: %s", t.Topic, e, text(t.ErrorMessage)))
+			errs = append(errs, fmt.Errorf("topic %s: %w: %s", t.Topic, e, ptr.Value(t.ErrorMessage)))
 		}
 	}
 	for _, t := range topics {
@@ -71,11 +72,4 @@ func createTopics(ctx context.Context, n *node.Node, topics []topic, replicas in
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }

@@ -77,3 +77,14 @@ func Unsupported(req kmsg.Request, err error) error {
 func notServed(req kmsg.Request) error {
 	return &Error{Err: kerr.UnsupportedVersion, Message: "The node does not support " + kmsg.NameForKey(req.Key())}
 }
+
+// SplitErrors returns the errors that a call about several resources has joined. Any other error
+// is returned alone.
+func SplitErrors(err error) []error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return joined.Unwrap()
+	} else if err != nil {
+		return []error{err}
+	}
+	return nil
+}

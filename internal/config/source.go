@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"barnabas/internal/base/properties"
@@ -79,12 +78,7 @@ func (s settings) values() map[string]string {
 }
 
 func (s settings) names() []string {
-	out := make([]string, 0, len(s))
-	for k := range s {
-		out = append(out, k)
-	}
-	sort.Strings(out)
-	return out
+	return slices.Sorted(maps.Keys(s))
 }
 
 // readFile adds the properties of a file, if there is one, and returns its bytes. The

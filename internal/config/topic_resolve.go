@@ -3,8 +3,8 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
 )
 
@@ -75,11 +75,7 @@ func (b *Broker) linked(k *Key) any {
 // have; existing is what the topic has now, nil for a new one. A nil value is
 // null. The errors have Apache's texts (class LogConfig), and the first counts.
 func (b *Broker) ValidateTopic(wanted map[string]*string, existing map[string]string) error {
-	names := make([]string, 0, len(wanted))
-	for name := range wanted {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	names := slices.Sorted(maps.Keys(wanted))
 	overrides := make(map[string]string, len(wanted))
 	var nulls []string
 	for _, name := range names {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -191,4 +192,10 @@ func (s Stream) Flush() error {
 		return err
 	}
 	return http.NewResponseController(s.r.writer).Flush()
+}
+
+// HasStatus reports whether err is an *Error with one of the HTTP statuses.
+func HasStatus(err error, statuses ...int) bool {
+	failure, ok := errors.AsType[*Error](err)
+	return ok && slices.Contains(statuses, failure.Status())
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/node/adminhttp"
 	"barnabas/internal/node/metrics"
 )
@@ -81,17 +82,8 @@ func (n *Node) LogsOpen() (open, all int64) {
 
 // failureNow is why the node cannot go on, or nil.
 func (n *Node) failureNow() error {
-	if isClosed(n.failed) {
+	if chans.IsClosed(n.failed) {
 		return n.failure
 	}
 	return nil
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

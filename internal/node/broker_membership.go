@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/protocol/kafka"
 )
@@ -19,7 +20,7 @@ func (n *broker) startMembership(at membership.Metadata) {
 	n.findAliases()
 	all, cordoned := n.brokerDirectories()
 	m := membership.New(membership.Options{
-		ID: c.Node.ID, ClusterID: n.dirs.ClusterID(), Incarnation: n.incarnation, Rack: rack(c.Node.Rack),
+		ID: c.Node.ID, ClusterID: n.dirs.ClusterID(), Incarnation: n.incarnation, Rack: ptr.OrNil(c.Node.Rack),
 		Listeners: n.brokerListeners(), Features: brokerFeatures(), LogDirs: all, CordonedLogDirs: cordoned,
 		PreviousEpoch:     n.replicas.PreviousEpoch(),
 		HeartbeatInterval: c.Lifecycle.HeartbeatInterval, InitialRegistrationTimeout: c.Lifecycle.InitialRegistrationTimeout,
@@ -101,13 +102,6 @@ func (n *broker) endMembership() {
 		m.Close()
 		<-n.joined
 	}
-}
-
-func rack(name string) *string {
-	if name == "" {
-		return nil
-	}
-	return &name
 }
 
 // brokerEpoch is the epoch of this broker's registration.

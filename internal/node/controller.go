@@ -20,6 +20,8 @@ import (
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
 
+	"barnabas/internal/base/chans"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -121,7 +123,7 @@ func (n *controllerServer) publishConfig(d *image.Delta) {
 
 func (n *controllerServer) publishImage(d *image.Delta) {
 	n.image.Store(d.New)
-	if !n.config.Node.IsBroker && !isClosed(n.serving) {
+	if !n.config.Node.IsBroker && !chans.IsClosed(n.serving) {
 		close(n.serving)
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"barnabas/internal/protocol/peer"
 
+	"barnabas/internal/base/chans"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -58,6 +60,6 @@ func TestTheControllerDoesNotWaitForDNS(t *testing.T) {
 		if err != nil || resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
 			t.Fatalf("%+v, %v", resp, err)
 		}
-		eventually(t, "the name is being resolved", func() bool { return isClosed(asked) })
+		eventually(t, "the name is being resolved", func() bool { return chans.IsClosed(asked) })
 	}
 }

@@ -58,11 +58,7 @@ func (l *liveConfig) update(img *image.Image) bool {
 
 func dynamicConfig(img *image.Image, id kafka.BrokerID) config.Dynamic {
 	values := func(name string) map[string]string {
-		out := map[string]string{}
-		for k, v := range img.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}).All() {
-			out[k] = v
-		}
-		return out
+		return maps.Collect(img.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}).All())
 	}
 	return config.Dynamic{Broker: values(strconv.Itoa(int(id))), Default: values("")}
 }

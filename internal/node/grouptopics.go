@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/machine"
@@ -121,12 +122,7 @@ func (n *broker) askLater(q group.Resolution) {
 // resolve answers questions, one after the other, until the node stops.
 func (n *broker) resolve() {
 	stopped := func() bool {
-		select {
-		case <-n.stop:
-			return true
-		default:
-			return false
-		}
+		return chans.IsClosed(n.stop)
 	}
 	for {
 		select {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/node/adminhttp"
 )
@@ -15,17 +16,17 @@ func (n *Node) readiness() adminhttp.Readiness {
 		n.broker.describeProgress(&r)
 	}
 	switch {
-	case isClosed(n.failed):
+	case chans.IsClosed(n.failed):
 		r.State = "failed"
 		return r
 	case n.stopping.Load():
 		r.State = "stopping"
 		return r
-	case !isClosed(n.serving):
+	case !chans.IsClosed(n.serving):
 	case n.broker == nil:
 		r.State = "serving"
 		r.Ready = n.hasController() && !n.quorum.Status().Recovering
-	case !isClosed(n.broker.replicas.Recovered()):
+	case !chans.IsClosed(n.broker.replicas.Recovered()):
 		r.State = "recovering"
 	case n.broker.fenced():
 		r.State = "fenced"
@@ -84,7 +85,7 @@ func (n *broker) waitingFor() string {
 	switch p := n.replicas.Progress(); {
 	case m.State() == membership.Starting:
 		return "the controller to accept this broker's registration" + cause
-	case !isClosed(n.replicas.Recovered()):
+	case !chans.IsClosed(n.replicas.Recovered()):
 		return fmt.Sprintf("log recovery: %d of %d logs are open", p.LogsOpen, p.Logs)
 	case n.fenced():
 		return "the controller to unfence this broker" + cause

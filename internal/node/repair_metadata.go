@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/node/metrics"
 )
@@ -66,7 +67,7 @@ func (n *Node) scrubQuorum() (reading time.Duration, err error) {
 			reading = reading + owed
 			owed = 0
 		}
-		if isClosed(n.stop) {
+		if chans.IsClosed(n.stop) {
 			return errScrubStopped
 		}
 		return nil
@@ -89,7 +90,7 @@ func (n *shared) sleep(d time.Duration) bool {
 // scrubDirectories rewrites meta.properties and the checkpoints from memory where they differ.
 func (n *Node) scrubDirectories() {
 	var used []*replica.Dir
-	if n.broker != nil && isClosed(n.serving) {
+	if n.broker != nil && chans.IsClosed(n.serving) {
 		used = n.broker.replicas.Dirs()
 	}
 	n.dirs.Scrub(used, func(path string, err error) {

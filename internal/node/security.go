@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/loader"
 	"barnabas/internal/kraft/metalog"
@@ -19,7 +20,7 @@ import (
 func (n *Node) openSecurity() (err error) {
 	n.auth, err = listenerauth.Open(listenerauth.Options{
 		Config: n.config, Credentials: n.credentialsOf, Incarnation: n.incarnation,
-		Serving: func() bool { return isClosed(n.serving) }, Resolve: addresses, Now: n.clock.Now, Log: n.log,
+		Serving: func() bool { return chans.IsClosed(n.serving) }, Resolve: addresses, Now: n.clock.Now, Log: n.log,
 	})
 	if err != nil {
 		return err

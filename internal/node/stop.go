@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"barnabas/internal/base/chans"
 )
 
 // stopPollInterval is how often a stopping node looks at conditions that send no signal.
@@ -28,10 +30,10 @@ func (n *Node) stopInOrder(ctx context.Context) error {
 	n.stopping.Store(true)
 	n.log.Info("stopping")
 	var errs []error
-	if n.broker != nil && !isClosed(n.failed) {
+	if n.broker != nil && !chans.IsClosed(n.failed) {
 		n.broker.leave(ctx)
 	}
-	clean := !isClosed(n.failed)
+	clean := !chans.IsClosed(n.failed)
 	if n.broker != nil {
 		errs = append(errs, n.broker.stopServing(context.Background()))
 	}

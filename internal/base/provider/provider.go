@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/settings"
 	"barnabas/internal/base/textfile"
 )
 
@@ -28,7 +29,7 @@ type Set map[string]provider
 // returns a property's value, or "" if it is not set.
 func Configure(property func(name string) string, environ []string) (Set, error) {
 	providers := Set{}
-	for _, name := range list(property("config.providers")) {
+	for _, name := range settings.List(property("config.providers")) {
 		p, err := named(name, property, environ)
 		if err != nil {
 			return nil, err
@@ -36,16 +37,6 @@ func Configure(property func(name string) string, environ []string) (Set, error)
 		providers[name] = p
 	}
 	return providers, nil
-}
-
-func list(value string) (items []string) {
-	for item := range strings.SplitSeq(value, ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }
 
 // Expand replaces the references in text. It leaves a reference to an unknown provider or
@@ -75,7 +66,7 @@ const providerPackage = "org.apache.kafka.common.config.provider."
 // named makes the provider of that name; without a class the name says which.
 func named(name string, property func(string) string, environ []string) (provider, error) {
 	prefix := "config.providers." + name + "."
-	allowed := list(property(prefix + "param.allowed.paths"))
+	allowed := settings.List(property(prefix + "param.allowed.paths"))
 	class := strings.TrimSpace(property(prefix + "class"))
 	switch {
 	case class == providerPackage+"EnvVarConfigProvider" || class == "" && name == "env":

@@ -6,16 +6,13 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"barnabas/internal/base/chans"
 )
 
 // Sleep waits for d or until ctx is done. It returns false if ctx is done.
 func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	chans.Sleep(ctx.Done(), d)
 	return ctx.Err() == nil
 }
 

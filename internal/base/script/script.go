@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -56,12 +57,7 @@ func (c Command) Int(key string, or int64) int64 {
 
 // Has says whether a bare word is there.
 func (c Command) Has(word string) bool {
-	for _, w := range c.Words {
-		if w == word {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(c.Words, word)
 }
 
 // block is a command with the text around it.

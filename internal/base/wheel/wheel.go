@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"sync"
 	"time"
+
+	"barnabas/internal/base/chans"
 )
 
 const (
@@ -60,10 +62,7 @@ func (w *Wheel) Schedule(t *Timer, at time.Time, fire func()) {
 	w.insertLocked(t)
 	if t.when < w.sleep {
 		w.sleep = 0
-		select {
-		case w.wake <- struct{}{}:
-		default:
-		}
+		chans.Wake(w.wake)
 	}
 }
 

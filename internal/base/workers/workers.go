@@ -4,6 +4,7 @@
 // Files:
 //
 //	workers.go  Pool
+//	each.go     Each, a parallel loop
 package workers
 
 import "sync"

@@ -4,10 +4,9 @@ import (
 	"maps"
 	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/broker/replica/isr"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -170,16 +169,7 @@ func (m *Manager) onWorkers(limit, n int, do func(i int)) {
 		}
 		return
 	}
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	for range min(n, limit) {
-		workers.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-				do(int(i))
-			}
-		})
-	}
-	workers.Wait()
+	workers.Each(n, limit, do)
 }
 
 func registrationFrom(p *image.Partition) registration {

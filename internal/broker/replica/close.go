@@ -1,16 +1,12 @@
 package replica
 
 import (
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 )
 
 func (m *Manager) stopping() bool {
-	select {
-	case <-m.stop:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(m.stop)
 }
 
 // Resign ends what the controlled shutdown of this broker has left, where there was none

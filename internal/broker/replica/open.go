@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/kraft/metadata/image"
@@ -240,10 +241,8 @@ func (d *Dir) adopt(p *Partition) {
 // openStarted opens a log of the start, and lets its partition serve. Where there is
 // no space for that the partition waits.
 func (d *Dir) openStarted(p *Partition) {
-	select {
-	case <-d.m.stop:
+	if chans.IsClosed(d.m.stop) {
 		return
-	default:
 	}
 	defer d.m.startCheck.opened(p)
 	if d.Online() && p.beginReopening() {

@@ -6,6 +6,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"barnabas/internal/base/chans"
 )
 
 // A node has little alive, a few megabytes, and much that passes by. Left to
@@ -62,12 +64,7 @@ func (k *keeper) close() {
 }
 
 func (k *keeper) stopped() bool {
-	select {
-	case <-k.stop:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(k.stop)
 }
 
 // cycle is an object that nobody holds: its end is the end of a collection.

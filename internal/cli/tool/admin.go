@@ -169,11 +169,7 @@ func ClientError(err error) error {
 // keyed by ResourceError.Resource, and the error of the whole call, if there is one.
 func ResourceErrors(err error) (byResource map[string]error, whole error) {
 	byResource = map[string]error{}
-	parts := []error{err}
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		parts = joined.Unwrap()
-	}
-	for _, part := range parts {
+	for _, part := range adminconn.SplitErrors(err) {
 		resource, ok := errors.AsType[*client.ResourceError](part)
 		if !ok {
 			return byResource, ClientError(err)

@@ -23,13 +23,6 @@ type ExecutionError struct{ Err error }
 func (e *ExecutionError) Error() string { return Exception(e.Err) + ": " + e.Err.Error() }
 func (e *ExecutionError) Unwrap() error { return e.Err }
 
-func FirstError(a, b error) error {
-	if a != nil {
-		return a
-	}
-	return b
-}
-
 // ExceptionText returns an error as Java prints it, with its class. It is for standard
 // output; see PrintError for standard error.
 func ExceptionText(err error) string {

@@ -23,12 +23,9 @@ func AsInHashMap[K any](keys []K, hash func(K) int32, buckets int) []K {
 	return out
 }
 
-// StringHash is java.lang.String's hash code.
-func StringHash(s string) int32 { return java.StringHash(s) }
-
 // PartitionHash is the hash code of org.apache.kafka.common.TopicPartition.
 func PartitionHash(p kafka.TopicPartition) int32 {
-	return 31*(31+p.Partition) + StringHash(p.Topic)
+	return 31*(31+p.Partition) + java.StringHash(p.Topic)
 }
 
 // PowerOfTwo is the number of buckets of a java.util.HashMap that was made for n

@@ -20,14 +20,6 @@ func Distinct(words []string) []string {
 	return out
 }
 
-// OrNil is nil for no text.
-func OrNil(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
-}
-
 // Duplicates returns the items that occur more than once, each once.
 func Duplicates[T comparable](items []T) []T {
 	var out []T
@@ -82,4 +74,12 @@ func DropTrailingBlanks(items []string) []string {
 // NumberFormatError is the error for a word that should be a number.
 func NumberFormatError(word string) error {
 	return NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", word))
+}
+
+// Counted returns a number with its noun, which is in the plural unless the number is 1.
+func Counted[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 )
 
 // StepError is the failure of one request of an operation that takes several.
@@ -55,11 +56,7 @@ func UnknownToCoordinators(ctx context.Context, admin *client.Admin, candidates 
 // ErrorOtherThan returns the first of the errors that a client call has joined that is none of
 // the expected ones, or nil.
 func ErrorOtherThan(err error, expected ...error) error {
-	parts := []error{err}
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		parts = joined.Unwrap()
-	}
-	for _, part := range parts {
+	for _, part := range adminconn.SplitErrors(err) {
 		if !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(part, e) }) {
 			return part
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/clientkit/balance/plan"
 )
@@ -71,7 +72,7 @@ func (u *run) elect(ctx context.Context, partitions []client.TopicPartition) err
 			u.result.Elected++
 		}
 	}
-	for _, err := range split(err) {
+	for _, err := range adminconn.SplitErrors(err) {
 		if !errors.Is(err, kerr.PreferredLeaderNotAvailable) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
 		}
@@ -145,7 +146,7 @@ func (r *Runner) Cancel(ctx context.Context) (cancelled int, err error) {
 		own = slices.DeleteFunc(own, func(tp client.TopicPartition) bool {
 			return slices.ContainsFunc(refused, func(risk Risk) bool { return risk.Partition == tp })
 		})
-		failures := split(r.Admin.CancelPartitionReassignments(ctx, own...))
+		failures := adminconn.SplitErrors(r.Admin.CancelPartitionReassignments(ctx, own...))
 		for _, err := range failures {
 			if !errors.Is(err, kerr.NoReassignmentInProgress) {
 				return err

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 )
 
 // Change is a request to the controller about one partition.
@@ -98,7 +99,7 @@ func CheckRedundancy(ctx context.Context, admin *client.Admin, changes map[clien
 // unlessHidden returns err unless it only says that this client cannot see some topics: it lacks
 // a permission, is connected to controllers, or the topics were deleted.
 func unlessHidden(err error) error {
-	for _, one := range split(err) {
+	for _, one := range adminconn.SplitErrors(err) {
 		hidden := []error{kerr.TopicAuthorizationFailed, kerr.UnknownTopicOrPartition, kerr.UnsupportedEndpointType}
 		if !slices.ContainsFunc(hidden, func(target error) bool { return errors.Is(one, target) }) {
 			return err

@@ -324,7 +324,7 @@ func (u *run) reassign(ctx context.Context, targets map[client.TopicPartition][]
 	if errors.Is(err, kerr.UnsupportedVersion) { // before Kafka 4.1
 		err = u.Admin.AlterPartitionReassignments(ctx, targets, client.ReassignmentOptions{})
 	}
-	for _, err := range split(err) {
+	for _, err := range adminconn.SplitErrors(err) {
 		one, ok := errors.AsType[*client.ResourceError](err)
 		if !ok || errors.Is(err, kerr.ClusterAuthorizationFailed) || (isTransient(err) && !errors.Is(err, kerr.UnknownTopicOrPartition)) {
 			return err

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/balance/plan"
 )
 
@@ -70,13 +71,13 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 	if err != nil {
 		return nil, err
 	}
-	s := &State{ClusterID: text(m.ClusterID)}
+	s := &State{ClusterID: ptr.Value(m.ClusterID)}
 	for _, b := range m.Brokers {
-		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: true})
+		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack)}, Live: true})
 	}
 	for _, t := range m.Topics {
 		for _, p := range t.Partitions {
-			s.Partitions = append(s.Partitions, Partition{TopicPartition: client.TopicPartition{Topic: text(t.Topic), Partition: p.Partition},
+			s.Partitions = append(s.Partitions, Partition{TopicPartition: client.TopicPartition{Topic: ptr.Value(t.Topic), Partition: p.Partition},
 				Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas})
 		}
 	}
@@ -92,7 +93,7 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 		return nil, err
 	}
 	for _, b := range cluster.Brokers {
-		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: text(b.Rack)}, Live: !b.IsFenced})
+		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack)}, Live: !b.IsFenced})
 	}
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
@@ -147,13 +148,6 @@ func listReassignments(ctx context.Context, broker kmsg.Requestor) (reassignment
 		}
 	}
 	return running, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage)
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 func comparePartitions(a, b client.TopicPartition) int {

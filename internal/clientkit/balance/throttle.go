@@ -16,6 +16,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 )
 
 // The configuration keys of replication throttles (KIP-73).
@@ -205,20 +206,10 @@ func (r *Runner) alterTopics(ctx context.Context, changes map[client.ConfigResou
 	if len(changes) == 0 {
 		return nil
 	}
-	for _, err := range split(r.Admin.AlterConfigsOf(ctx, changes)) {
+	for _, err := range adminconn.SplitErrors(r.Admin.AlterConfigsOf(ctx, changes)) {
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
 		}
-	}
-	return nil
-}
-
-// split returns the errors of the resources of an Admin's call.
-func split(err error) []error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		return joined.Unwrap()
-	} else if err != nil {
-		return []error{err}
 	}
 	return nil
 }
@@ -285,7 +276,7 @@ func (r *Runner) throttleBrokers(ctx context.Context, s *State, moving []Partiti
 func fileValue(c kmsg.DescribeConfigsResponseResourceConfig) string {
 	for _, s := range c.ConfigSynonyms {
 		if s.Name == c.Name && s.Source == kmsg.ConfigSourceStaticBrokerConfig {
-			return text(s.Value)
+			return ptr.Value(s.Value)
 		}
 	}
 	return ""

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -208,11 +209,5 @@ func (e *exam) connect(address string, anonymous bool) kmsg.Requestor {
 const maxParallel = 64
 
 func inParallel[T any](items []T, f func(i int, item T)) {
-	var running sync.WaitGroup
-	slots := make(chan struct{}, maxParallel)
-	for i, item := range items {
-		slots <- struct{}{}
-		running.Go(func() { f(i, item); <-slots })
-	}
-	running.Wait()
+	workers.Each(len(items), maxParallel, func(i int) { f(i, items[i]) })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/protocol/classicgroup"
 )
 
@@ -52,15 +53,15 @@ func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (Assi
 		return Assigned{}, err
 	}
 	return Assigned{
-		Generation: client.GroupMetadata{GroupID: m.group, GenerationID: joined.Generation, MemberID: joined.MemberID, InstanceID: orEmpty(m.instanceID)},
-		Protocol:   orEmpty(joined.Protocol), LeaderID: joined.LeaderID, Assignment: response.MemberAssignment,
+		Generation: client.GroupMetadata{GroupID: m.group, GenerationID: joined.Generation, MemberID: joined.MemberID, InstanceID: ptr.Value(m.instanceID)},
+		Protocol:   ptr.Value(joined.Protocol), LeaderID: joined.LeaderID, Assignment: response.MemberAssignment,
 	}, nil
 }
 
 func groupOf(joined *kmsg.JoinGroupResponse) Group {
-	group := Group{GenerationID: joined.Generation, Protocol: orEmpty(joined.Protocol), LeaderID: joined.LeaderID}
+	group := Group{GenerationID: joined.Generation, Protocol: ptr.Value(joined.Protocol), LeaderID: joined.LeaderID}
 	for _, p := range joined.Members {
-		group.Members = append(group.Members, Peer{MemberID: p.MemberID, InstanceID: orEmpty(p.InstanceID), Metadata: p.ProtocolMetadata})
+		group.Members = append(group.Members, Peer{MemberID: p.MemberID, InstanceID: ptr.Value(p.InstanceID), Metadata: p.ProtocolMetadata})
 	}
 	slices.SortFunc(group.Members, func(a, b Peer) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	return group
@@ -86,11 +87,4 @@ func (m *Member) leave(ctx context.Context, memberID string) error {
 		return nil
 	}
 	return fmt.Errorf("leaving group %s: %w", m.group, err)
-}
-
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }

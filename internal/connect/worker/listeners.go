@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -104,9 +105,7 @@ func isLoopback(host string) bool {
 // readHTTP gives httpd its properties under the names that it knows.
 func readHTTP(s *httpd.Settings, urls string, shared, ssl map[string]string, log *slog.Logger) httpd.Config {
 	properties := map[string]string{"listeners": urls}
-	for name, value := range shared {
-		properties[name] = value
-	}
+	maps.Copy(properties, shared)
 	for name, value := range ssl {
 		switch {
 		case name == "ssl.client.auth":

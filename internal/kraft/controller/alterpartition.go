@@ -67,7 +67,7 @@ func (a *active) fillAltered(answer *kmsg.AlterPartitionResponse) {
 			}
 			p := topic.Partition(pr.Partition)
 			pr.LeaderID, pr.LeaderEpoch, pr.PartitionEpoch = int32(p.Leader), int32(p.LeaderEpoch), int32(p.PartitionEpoch)
-			pr.ISR, pr.LeaderRecoveryState = rawIDs(p.ISR), int8(p.RecoveryState)
+			pr.ISR, pr.LeaderRecoveryState = kafka.RawIDs(p.ISR), int8(p.RecoveryState)
 		}
 	}
 }

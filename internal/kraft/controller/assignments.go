@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/kraft/controller/placement"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -24,9 +25,7 @@ func (a *active) usableBrokers() (out []placement.Broker) {
 			continue
 		}
 		p := placement.Broker{ID: id, Fenced: b.Fenced}
-		if b.Rack != nil {
-			p.Rack = *b.Rack
-		}
+		p.Rack = ptr.Value(b.Rack)
 		out = append(out, p)
 	}
 	return out
@@ -109,14 +108,6 @@ func brokerIDs(raw []int32) []kafka.BrokerID {
 	out := make([]kafka.BrokerID, len(raw))
 	for i, id := range raw {
 		out[i] = kafka.BrokerID(id)
-	}
-	return out
-}
-
-func rawIDs(ids []kafka.BrokerID) []int32 {
-	out := make([]int32, len(ids))
-	for i, id := range ids {
-		out[i] = int32(id)
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 
@@ -28,21 +29,13 @@ func (a *active) resolved() (*config.Broker, topicRules) {
 	if a.config == nil {
 		// What breaks a rule counts as not set; whoever serves configuration says so.
 		a.config, _ = a.o.Config.With(config.Dynamic{
-			Broker:  asMap(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: strconv.Itoa(int(a.o.ID))})),
-			Default: asMap(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource})),
+			Broker:  maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: strconv.Itoa(int(a.o.ID))}).All()),
+			Default: maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource}).All()),
 		})
 		t, _ := a.config.Topic(nil) // without overrides there is nothing to be wrong
 		a.defaults = topicRules{minISR: t.MinInsyncReplicas, unclean: t.UncleanLeaderElectionEnable}
 	}
 	return a.config, a.defaults
-}
-
-func asMap(values image.ConfigValues) map[string]string {
-	out := make(map[string]string, values.Len())
-	for k, v := range values.All() {
-		out[k] = v
-	}
-	return out
 }
 
 // staticMinISR is min.insync.replicas of this node's own configuration.

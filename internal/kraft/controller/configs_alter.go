@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -104,7 +105,7 @@ func (c *Controller) AlterConfigs(ctx Context, changes []ConfigChange, o AlterCo
 // ConfigurationControlManager).
 func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]metarec.Message, *refusal) {
 	resource := image.ConfigResource{Type: image.ResourceType(change.Type), Name: change.Name}
-	existing := asMap(a.image.Configs.Of(resource))
+	existing := maps.Collect(a.image.Configs.Of(resource).All())
 	wanted, named, refused := a.applyOps(change, existing)
 	if refused == nil {
 		refused = a.checkMinISRChange(resource, existing, wanted, named)
@@ -129,9 +130,7 @@ func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]met
 func (a *active) applyOps(change *ConfigChange, existing map[string]string) (wanted map[string]string, named []string, refused *refusal) {
 	wanted = map[string]string{}
 	if !change.Replace {
-		for name, value := range existing {
-			wanted[name] = value
-		}
+		maps.Copy(wanted, existing)
 	}
 	for _, op := range change.Ops {
 		named = append(named, op.Name)

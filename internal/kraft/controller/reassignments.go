@@ -165,7 +165,7 @@ func (a *active) listReassignments(named []kmsg.ListPartitionReassignmentsReques
 		}
 		row := &rows[len(rows)-1]
 		row.Partitions = append(row.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{
-			Partition: number, Replicas: rawIDs(p.Replicas), AddingReplicas: rawIDs(p.Adding()), RemovingReplicas: rawIDs(p.Removing()),
+			Partition: number, Replicas: kafka.RawIDs(p.Replicas), AddingReplicas: kafka.RawIDs(p.Adding()), RemovingReplicas: kafka.RawIDs(p.Removing()),
 		})
 	}
 	if named == nil {

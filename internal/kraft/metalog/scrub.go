@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -63,10 +64,7 @@ func (l *Log) Scrub(pace func(bytes int) error) error {
 func (l *Log) ScrubWanted() <-chan struct{} { return l.scrubWanted }
 
 func (l *Log) wantScrub() {
-	select {
-	case l.scrubWanted <- struct{}{}:
-	default:
-	}
+	chans.Wake(l.scrubWanted)
 }
 
 func (p *scrubPass) run(snapshots []SnapshotID) error {

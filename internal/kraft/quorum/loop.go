@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
@@ -23,10 +24,8 @@ func (q *Quorum) Attach(l Listener) { q.listener = l }
 // Step does all the work that is due and returns when more will be, or zero if no timer
 // runs. After an error, which Options.Fatal has been given too, it does nothing more.
 func (q *Quorum) Step() (time.Time, error) {
-	select {
-	case <-q.done:
+	if chans.IsClosed(q.done) {
 		return time.Time{}, ErrStopped
-	default:
 	}
 	next, err := q.step()
 	if err != nil {
@@ -215,10 +214,8 @@ func (q *Quorum) Close() error {
 
 // finish runs the last step, unless the quorum has failed.
 func (q *Quorum) finish() {
-	select {
-	case <-q.done:
+	if chans.IsClosed(q.done) {
 		return
-	default:
 	}
 	if err := q.end(); err != nil {
 		q.fail(err)

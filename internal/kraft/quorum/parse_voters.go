@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/settings"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
 )
@@ -15,11 +16,7 @@ import (
 // kept.
 func ParseVoters(text, listener string) (raft.VoterSet, error) {
 	var set raft.VoterSet
-	for item := range strings.SplitSeq(text, ",") {
-		item = strings.TrimSpace(item)
-		if item == "" {
-			continue
-		}
+	for _, item := range settings.List(text) {
 		v, err := parseVoter(item, listener)
 		if err != nil {
 			return nil, err

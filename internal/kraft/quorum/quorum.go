@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metalog"
@@ -244,8 +245,5 @@ func (q *Quorum) signal() {
 	if q.opts.Wake != nil {
 		q.opts.Wake()
 	}
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	chans.Wake(q.wake)
 }

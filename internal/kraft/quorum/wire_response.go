@@ -7,6 +7,8 @@ import (
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -251,8 +253,6 @@ func decodeFetchResponse(m *kmsg.FetchResponse, listener string) raft.Response {
 
 func changeResponse(code int16, text *string) raft.Response {
 	r := raft.ErrorResponse(kafka.ErrorCode(code))
-	if text != nil {
-		r.Message = *text
-	}
+	r.Message = ptr.Value(text)
 	return r
 }

@@ -109,11 +109,3 @@ func resolve(img *image.Image, byID bool, name string, id kafka.UUID) (topic str
 	}
 	return t.Name, kafka.ErrNone
 }
-
-func ids(list []kafka.BrokerID) []int32 {
-	out := make([]int32, len(list))
-	for i, id := range list {
-		out[i] = int32(id)
-	}
-	return out
-}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -94,11 +95,7 @@ func (o *Options) configEntries(c *call, r *kmsg.DescribeConfigsRequestResource)
 
 // configsOf is what is set on a resource.
 func (o *Options) configsOf(kind image.ResourceType, name string) map[string]string {
-	out := map[string]string{}
-	for k, v := range o.Image().Configs.Of(image.ConfigResource{Type: kind, Name: name}).All() {
-		out[k] = v
-	}
-	return out
+	return maps.Collect(o.Image().Configs.Of(image.ConfigResource{Type: kind, Name: name}).All())
 }
 
 func (o *Options) topicConfigEntries(topic string) ([]config.Entry, kafka.ErrorCode, string) {

@@ -9,6 +9,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -92,10 +94,7 @@ func (m *metadataAnswer) ids() []kafka.UUID {
 func (m *metadataAnswer) refuseAll() {
 	for i := range m.req.Topics {
 		t := &m.req.Topics[i]
-		name := ""
-		if t.Topic != nil {
-			name = *t.Topic
-		}
+		name := ptr.Value(t.Topic)
 		m.fail(&name, t.TopicID, kafka.ErrInvalidRequest)
 	}
 }
@@ -182,7 +181,7 @@ func (m *metadataAnswer) topic(t *image.Topic) {
 	for id, p := range t.All() {
 		o := kmsg.NewMetadataResponseTopicPartition()
 		o.Partition, o.Leader, o.LeaderEpoch = id, int32(p.Leader), int32(p.LeaderEpoch)
-		o.Replicas, o.ISR = ids(p.Replicas), ids(p.ISR)
+		o.Replicas, o.ISR = kafka.RawIDs(p.Replicas), kafka.RawIDs(p.ISR)
 		o.OfflineReplicas = m.b.offlineReplicas(m.img, p, m.c)
 		o.ErrorCode = int16(m.leaderError(p))
 		if o.ErrorCode != 0 {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/chans"
 )
 
 // listener is a bound Listener.
@@ -48,7 +50,7 @@ func (l *listener) accept() {
 				l.server.log.Warn("cannot accept a connection; retrying", "listener", l.options.Name, "error", err)
 				logged = now
 			}
-			if !l.server.sleep(acceptRetry) {
+			if !chans.Sleep(l.server.closing, acceptRetry) {
 				return
 			}
 			continue
@@ -77,7 +79,7 @@ func (l *listener) reject(conn *net.TCPConn, delay time.Duration) {
 	l.throttled.Add(1)
 	s.running.Go(func() {
 		defer l.throttled.Add(-1)
-		s.sleep(delay)
+		chans.Sleep(s.closing, delay)
 		l.closeConn(conn)
 	})
 }
@@ -93,7 +95,7 @@ func (l *listener) closeConn(conn *net.TCPConn) {
 // the system's backlog holds the others.
 func (l *listener) admit(conn *net.TCPConn) error {
 	s := l.server
-	if wait := s.quota.delay(l, s.options.Now()); wait > 0 && !s.sleep(wait) {
+	if wait := s.quota.delay(l, s.options.Now()); wait > 0 && !chans.Sleep(s.closing, wait) {
 		return net.ErrClosed
 	}
 	t, err := newTCP(conn)

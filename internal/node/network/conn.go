@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/base/budget"
 	"barnabas/internal/base/bufpool"
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
@@ -281,10 +282,7 @@ func (c *Conn) waitLocked(limit time.Duration) {
 // signalLocked lets the goroutine look again, if it waits.
 func (c *Conn) signalLocked() {
 	if c.waiting {
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		chans.Wake(c.wake)
 	}
 }
 

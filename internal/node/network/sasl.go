@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 )
@@ -175,7 +176,7 @@ func (c *Conn) noteRefusal(cause error) {
 	c.sasl.refused = true
 	c.listener.stats.AuthenticationFailed.Add(1)
 	c.setReason(fmt.Errorf("authentication failed: %w", cause))
-	c.server.sleep(c.server.options.FailedAuthDelay)
+	chans.Sleep(c.server.closing, c.server.options.FailedAuthDelay)
 }
 
 // failSASL ends the connection, with a response unless it is nil or the protocol has none.

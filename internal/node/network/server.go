@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"barnabas/internal/base/budget"
+
+	"barnabas/internal/base/chans"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -188,11 +191,7 @@ func (s *Server) stopAccepting() ([]*Conn, error) {
 func (s *Server) connections() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := make([]*Conn, 0, len(s.conns))
-	for _, c := range s.conns {
-		list = append(list, c)
-	}
-	return list
+	return slices.Collect(maps.Values(s.conns))
 }
 
 // add starts a connection's goroutine; false if the server has stopped.
@@ -225,18 +224,6 @@ func (s *Server) forget(c *Conn) {
 	s.running.Done()
 }
 
-// sleep waits, and returns false if the server stopped meanwhile.
-func (s *Server) sleep(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-s.closing:
-		return false
-	}
-}
-
 // sweep is the janitor: it ends connections that do nothing and sends quiet ones
 // to sleep. One goroutine that looks at all of them now and then is cheaper than
 // a timer for each.
@@ -246,7 +233,7 @@ func (s *Server) sweep() {
 		interval = min(interval, s.options.IdleTimeout)
 	}
 	interval = min(max(interval/8, 5*time.Millisecond), time.Second)
-	for s.sleep(interval) {
+	for chans.Sleep(s.closing, interval) {
 		at := s.options.Now()
 		for _, c := range s.connections() {
 			c.inspect(at)

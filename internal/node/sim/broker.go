@@ -13,6 +13,8 @@ import (
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/chans"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -205,15 +207,15 @@ func (b *broker) join() {
 	if why := m.Failure(); why != "" {
 		b.p.fatal(errors.New(why))
 	}
-	if b.serving || isClosed(m.Stopped()) {
+	if b.serving || chans.IsClosed(m.Stopped()) {
 		return
 	}
-	if !b.ready && isClosed(m.CaughtUp()) && isClosed(b.replicas.Recovered()) {
+	if !b.ready && chans.IsClosed(m.CaughtUp()) && chans.IsClosed(b.replicas.Recovered()) {
 		b.ready = true
 		b.bound = true
 		m.Ready()
 	}
-	if b.ready && isClosed(m.Unfenced()) {
+	if b.ready && chans.IsClosed(m.Unfenced()) {
 		b.serving = true
 		for _, request := range b.backlog {
 			b.p.w.after(0, b.p, request)

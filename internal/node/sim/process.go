@@ -16,6 +16,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 
+	"barnabas/internal/base/chans"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -286,7 +288,7 @@ func (p *process) beginStop() {
 func (p *process) continueStop() {
 	b := p.broker
 	if p.handedOver == nil {
-		if b != nil && b.member != nil && !isClosed(b.member.Stopped()) {
+		if b != nil && b.member != nil && !chans.IsClosed(b.member.Stopped()) {
 			return
 		}
 		if b != nil {
@@ -296,7 +298,7 @@ func (p *process) continueStop() {
 		p.stopBy = p.w.elapsed + stopPatience
 		p.w.after(stopPatience, p, func() {})
 	}
-	if p.isController && !isClosed(p.handedOver) && p.w.elapsed < p.stopBy {
+	if p.isController && !chans.IsClosed(p.handedOver) && p.w.elapsed < p.stopBy {
 		return
 	}
 	if b != nil {
@@ -309,13 +311,4 @@ func (p *process) continueStop() {
 		p.fatal(err)
 	}
 	p.dead = true
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

@@ -165,3 +165,12 @@ func ParseSecurityProtocol(s string) (p SecurityProtocol, ok bool) {
 	}
 	return 0, false
 }
+
+// RawIDs returns ids as kmsg holds them. The result is never nil.
+func RawIDs(ids []BrokerID) []int32 {
+	raw := make([]int32, len(ids))
+	for i, id := range ids {
+		raw[i] = int32(id)
+	}
+	return raw
+}

@@ -11,9 +11,9 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
+	"barnabas/internal/base/settings"
 	"barnabas/internal/security"
 	"barnabas/internal/security/credentials/props"
 )
@@ -59,12 +59,7 @@ func New(o Options) (*Validator, error) {
 		now: o.Now, skew: duration(s, "clock.skew.seconds", 30, time.Second), issuer: s.Text(prefix+"expected.issuer", ""),
 		subjectClaim: s.Text(prefix+"sub.claim.name", "sub"), scopeClaim: s.Text(prefix+"scope.claim.name", "scope"),
 	}
-	for audience := range strings.SplitSeq(s[prefix+"expected.audience"], ",") {
-		audience = strings.TrimSpace(audience)
-		if audience != "" {
-			v.audiences = append(v.audiences, audience)
-		}
-	}
+	v.audiences = settings.List(s[prefix+"expected.audience"])
 	const mustSet = "%[1]sexpected.%[2]s must be set; %[1]sallow.unverified.%[2]s=true accepts tokens of any %[2]s instead"
 	switch {
 	case s.Text(JWKSKey, "") == "":

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -153,12 +154,7 @@ func (ld *loader) remove(name string) error {
 
 // sortedNames lists the files in order of names.
 func (ld *loader) sortedNames() []string {
-	names := make([]string, 0, len(ld.names))
-	for name := range ld.names {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(ld.names))
 }
 
 // findSegments makes the list of segments and of producer snapshots. Indexes

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
@@ -55,9 +56,7 @@ type cleaningHistory struct {
 
 // LastCleaning is the last run over a partition since the node was started.
 type LastCleaning struct {
-	At    time.Time // its end; zero: there was none
-	Took  time.Duration
-	Stats cleaner.Stats
+	At time.Time // its end; zero: there was none
 }
 
 // Stats are the numbers of all cleanings since the node was started.
@@ -140,7 +139,7 @@ func (c *Scheduler) thread(id int) {
 		for c.cleanOne(keys, broker) {
 		}
 		keys.Free()
-		if !c.sleep(settings.Backoff) {
+		if !chans.Sleep(c.opts.Stop, settings.Backoff) {
 			return
 		}
 	}
@@ -150,25 +149,8 @@ func (c *Scheduler) thread(id int) {
 // below 2 GiB.
 func mapBytes(all int64, threads int) int { return int(min(all/int64(threads), math.MaxInt32)) }
 
-// sleep waits, and says false if the node stops.
-func (c *Scheduler) sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-c.opts.Stop:
-		return false
-	case <-timer.C:
-		return true
-	}
-}
-
 func (c *Scheduler) stopping() bool {
-	select {
-	case <-c.opts.Stop:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(c.opts.Stop)
 }
 
 // candidate is a partition that wants to be cleaned.
@@ -427,7 +409,7 @@ func (c *Scheduler) note(p logmanager.Replica, s cleaner.Stats, at time.Time, to
 	t.LastEnd, t.LastSeconds = at, took.Seconds()
 	t.LastBufferUse = float64(s.Keys) / float64(max(1, s.MaxKeys))
 	t.LastRecopy = float64(s.BytesWritten) / float64(max(1, s.BytesRead))
-	c.history(p).last = LastCleaning{At: at, Took: took, Stats: s}
+	c.history(p).last = LastCleaning{At: at}
 }
 
 // failed takes in an error, and says whether the thread goes on at once. What the log

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/storage/cleaner"
 	"barnabas/internal/storage/commitlog"
 )
@@ -46,7 +47,7 @@ func (t *cleaningTarget) Pace(n int) error {
 		return errCleaningStopped
 	}
 	rate := t.c.opts.Config().Cleaner.MaxBytesPerSecond
-	if wait := t.c.pace.take(n, rate, t.c.opts.Now); wait > 0 && !t.c.sleep(wait) {
+	if wait := t.c.pace.take(n, rate, t.c.opts.Now); wait > 0 && !chans.Sleep(t.c.opts.Stop, wait) {
 		return errCleaningStopped
 	}
 	return nil

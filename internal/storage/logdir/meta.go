@@ -2,8 +2,9 @@ package logdir
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strconv"
 	"time"
 
@@ -107,11 +108,7 @@ func VerifyMeta(metas map[string]Meta, clusterID string, node kafka.BrokerID) er
 	if len(metas) == 0 {
 		return fmt.Errorf("No readable meta.properties files found.")
 	}
-	dirs := make([]string, 0, len(metas))
-	for dir := range metas {
-		dirs = append(dirs, dir)
-	}
-	sort.Strings(dirs)
+	dirs := slices.Sorted(maps.Keys(metas))
 	seen := map[kafka.UUID]string{}
 	for _, dir := range dirs {
 		m := metas[dir]

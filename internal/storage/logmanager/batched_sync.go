@@ -2,10 +2,9 @@ package logmanager
 
 import (
 	"errors"
-	"sync"
-	"sync/atomic"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -15,21 +14,13 @@ const batchFrom = 256
 
 // each calls do for 0 to n-1, on at most so many goroutines.
 func (d *Dir) each(n, atOnce int, do func(i int)) {
-	var next atomic.Int64
-	work := func() {
-		for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-			do(int(i))
-		}
-	}
-	if d.opts.Sequential {
-		work()
+	if !d.opts.Sequential {
+		workers.Each(n, atOnce, do)
 		return
 	}
-	var workers sync.WaitGroup
-	for range min(n, atOnce) {
-		workers.Go(work)
+	for i := range n {
+		do(i)
 	}
-	workers.Wait()
 }
 
 // inSteps runs the steps of a batch of so many logs with a sync of the volume between them, as

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
@@ -159,12 +160,7 @@ func (d *Dir) Cordoned() bool {
 }
 
 func (d *Dir) stopping() bool {
-	select {
-	case <-d.opts.Stop:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(d.opts.Stop)
 }
 
 // FailUnread takes a directory offline that Read could not read. It does not call

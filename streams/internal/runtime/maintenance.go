@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/chans"
 	"barnabas/streams/internal/task"
 )
 
@@ -55,10 +56,7 @@ func (m *membership) maintain() error {
 }
 
 func (m *membership) requestTopicCheck() {
-	select {
-	case m.checkTopics <- struct{}{}:
-	default:
-	}
+	chans.Wake(m.checkTopics)
 }
 
 // compareTopics returns errSourcesChanged if a source topic has grown, is gone or was created again,

@@ -31,8 +31,7 @@ func copiedTable(said, n int) int {
 // hashOrder returns keys, which are in the order in which they were put, as a HashMap
 // with that many buckets iterates over them.
 func hashOrder[K any](keys []K, hash func(K) int32, buckets int) []K {
-	out := make([]K, len(keys))
-	copy(out, keys)
+	out := slices.Clone(keys)
 	java.SortByBucket(out, hash, buckets)
 	return out
 }

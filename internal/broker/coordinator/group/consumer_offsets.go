@@ -4,6 +4,8 @@ import (
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -71,10 +73,7 @@ func mayFetchConsumer(g *consumergroup.Group, req *kmsg.OffsetFetchRequestGroup)
 	if req.MemberID == nil && req.MemberEpoch < 0 {
 		return kafka.ErrNone
 	}
-	var id string
-	if req.MemberID != nil {
-		id = *req.MemberID
-	}
+	id := ptr.Value(req.MemberID)
 	switch m := g.Member(id); {
 	case m == nil:
 		return kafka.ErrUnknownMemberID

@@ -2,12 +2,15 @@ package group
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
+
+	"barnabas/internal/base/ptr"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -205,10 +208,7 @@ func (f *foreignGroup) mayFetch(req *kmsg.OffsetFetchRequestGroup) kafka.ErrorCo
 	if f.kind == kindShare || req.MemberID == nil && req.MemberEpoch < 0 {
 		return kafka.ErrNone
 	}
-	var id string
-	if req.MemberID != nil {
-		id = *req.MemberID
-	}
+	id := ptr.Value(req.MemberID)
 	switch m, ok := f.members[id]; {
 	case !ok:
 		return kafka.ErrUnknownMemberID
@@ -242,11 +242,7 @@ func (f *foreignGroup) isSubscribed(topic string) bool {
 // tombstones are for all records of the group: those of members first, that of the
 // group last.
 func (f *foreignGroup) tombstones() []machine.Record {
-	keys := make([]string, 0, len(f.keys))
-	for key := range f.keys {
-		keys = append(keys, key)
-	}
-	slices.SortFunc(keys, func(a, b string) int {
+	keys := slices.SortedFunc(maps.Keys(f.keys), func(a, b string) int {
 		if x, y := isHead(f.keys[a]), isHead(f.keys[b]); x != y {
 			if x {
 				return 1

@@ -8,6 +8,8 @@ import (
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -265,11 +267,7 @@ func (c *Core) update(r *joinRequest, g *classicGroup, m *member) {
 
 func (r *joinRequest) cause(kind Cause, m *member) cause {
 	why := cause{kind: kind, member: m.id, client: m.client.ID}
-	if m.instance != nil {
-		why.instance = *m.instance
-	}
-	if r.Reason != nil {
-		why.reason = *r.Reason
-	}
+	why.instance = ptr.Value(m.instance)
+	why.reason = ptr.Value(r.Reason)
 	return why
 }

@@ -7,6 +7,8 @@ import (
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -40,9 +42,7 @@ func offsetRecord(now time.Time, req *kmsg.OffsetCommitRequest, t *kmsg.OffsetCo
 	v := grouprec.NewOffsetCommitValue()
 	v.Offset, v.LeaderEpoch = kafka.Offset(p.Offset), kafka.LeaderEpoch(p.LeaderEpoch)
 	v.CommitTimestamp, v.TopicID = now.UnixMilli(), t.TopicID
-	if p.Metadata != nil {
-		v.Metadata = *p.Metadata
-	}
+	v.Metadata = ptr.Value(p.Metadata)
 	version := int16(offsetVersion)
 	if retention := req.RetentionTimeMillis; req.Version <= 4 && retention != -1 {
 		version, v.ExpireTimestamp = offsetExpiringVersion, now.UnixMilli()+retention

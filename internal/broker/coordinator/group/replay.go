@@ -9,6 +9,8 @@ import (
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
+	"barnabas/internal/base/ptr"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -170,10 +172,7 @@ func (g *classicGroup) load(mm *grouprec.MemberMetadata, v *grouprec.GroupMetada
 	if mm.RebalanceTimeout == -1 {
 		m.rebalanceTimeout = m.sessionTimeout
 	}
-	name := ""
-	if v.Protocol != nil {
-		name = *v.Protocol
-	}
+	name := ptr.Value(v.Protocol)
 	m.protocols = []kmsg.JoinGroupRequestProtocol{{Name: name, Metadata: mm.Subscription}}
 	m.session = timer{kind: timerSession, group: g, member: m}
 	if m.instance != nil && g.static[*m.instance] != nil {

@@ -1,6 +1,9 @@
 package runtime
 
 import (
+	"maps"
+	"slices"
+
 	"barnabas/internal/base/workers"
 	"context"
 	"log/slog"
@@ -174,10 +177,7 @@ func (r *Runtime[M]) Close() {
 		return
 	}
 	r.closed = true
-	shards := make([]*shard[M], 0, len(r.shards))
-	for _, s := range r.shards {
-		shards = append(shards, s)
-	}
+	shards := slices.Collect(maps.Values(r.shards))
 	r.mu.Unlock()
 	r.stop()
 	for _, s := range shards {

@@ -2,6 +2,8 @@ package transactions
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -153,10 +155,7 @@ func (cs *channels[K, E]) disconnect(id kafka.BrokerID) {
 func (cs *channels[K, E]) close() {
 	cs.mu.Lock()
 	cs.closed = true
-	var ids []kafka.BrokerID
-	for id := range cs.brokers {
-		ids = append(ids, id)
-	}
+	ids := slices.Collect(maps.Keys(cs.brokers))
 	cs.mu.Unlock()
 	for _, id := range ids {
 		cs.disconnect(id)

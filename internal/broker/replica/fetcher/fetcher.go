@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -87,10 +88,7 @@ func (f *Fetcher) postLocked(e event) {
 		f.hasAdded = true
 		f.interruptLocked()
 	}
-	select {
-	case f.signal <- struct{}{}:
-	default:
-	}
+	chans.Wake(f.signal)
 }
 
 // Next returns the next request, which is valid until the next call. If there is none it

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
@@ -100,19 +101,9 @@ func (mv *Move) work() (moved bool, err error) {
 // sleep returns false if the move was canceled.
 func (mv *Move) sleep(d time.Duration) bool {
 	if d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-mv.cancel:
-		}
+		chans.Sleep(mv.cancel, d)
 	}
-	select {
-	case <-mv.cancel:
-		return false
-	default:
-		return true
-	}
+	return !chans.IsClosed(mv.cancel)
 }
 
 // step does one piece of the move and does not wait. more says that the next step can follow

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/broker/replica/throttle"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logmanager"
@@ -187,10 +188,5 @@ func (s *Mover) Close() {
 }
 
 func (s *Mover) stopping() bool {
-	select {
-	case <-s.opts.Stop:
-		return true
-	default:
-		return false
-	}
+	return chans.IsClosed(s.opts.Stop)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/scrub"
@@ -83,10 +84,7 @@ func (q *queue) request(p Partition, add func(*work)) {
 	j.requested = true
 	q.mu.Unlock()
 	if first {
-		select {
-		case q.wake <- struct{}{}:
-		default:
-		}
+		chans.Wake(q.wake)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logmanager"
@@ -32,7 +33,7 @@ func (s *Service) Scrub(d *logmanager.Dir, recovered <-chan struct{}) {
 	case <-s.opts.Stop:
 		return
 	}
-	for wait := min(scrubDelay, interval); s.sleep(wait) && d.Online(); {
+	for wait := min(scrubDelay, interval); chans.Sleep(s.opts.Stop, wait) && d.Online(); {
 		begun := time.Now()
 		if s.scrubPass(d) {
 			s.queue.passes.Add(1)
@@ -49,7 +50,7 @@ func (s *Service) scrubPass(d *logmanager.Dir) (complete bool) {
 	pace := s.newPacer(1)
 	first := int(s.opts.Random(int64(len(all))))
 	for n := range all {
-		if s.stopping() || (n >= scrubBurst && n%scrubLogsPerSecond == 0 && !s.sleep(time.Second)) {
+		if s.stopping() || (n >= scrubBurst && n%scrubLogsPerSecond == 0 && !chans.Sleep(s.opts.Stop, time.Second)) {
 			return false
 		}
 		replica, ok := all[(first+n)%len(all)].(Replica)
@@ -143,7 +144,7 @@ func (s *Service) newPacer(factor float64) func(bytes int) error {
 			paid = now
 		}
 		wait := paid.Sub(now)
-		if s.stopping() || (wait >= shortestSleep && !s.sleep(wait)) {
+		if s.stopping() || (wait >= shortestSleep && !chans.Sleep(s.opts.Stop, wait)) {
 			return errStopping
 		}
 		paid = paid.Add(time.Duration(float64(bytes) / rate * float64(time.Second)))

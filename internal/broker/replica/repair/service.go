@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -123,22 +124,5 @@ func (s *Service) ReplaceCompacted(p Partition, from scrub.Source) error {
 }
 
 func (s *Service) stopping() bool {
-	select {
-	case <-s.opts.Stop:
-		return true
-	default:
-		return false
-	}
-}
-
-// sleep returns false if the broker stops first.
-func (s *Service) sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-s.opts.Stop:
-		return false
-	case <-timer.C:
-		return true
-	}
+	return chans.IsClosed(s.opts.Stop)
 }

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func describeEntities(a *tool.Admin, e entity, all, asJSON bool) error {
 		if !asJSON {
 			printEntity(a.IO, e.kind, e.name, nil, all)
 		}
-		return tool.FirstError(err, tool.CodeFailure(kafka.ErrUnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", e.name)))
+		return cmp.Or(err, tool.CodeFailure(kafka.ErrUnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", e.name)))
 	}
 	out := []entityJSON{}
 	for _, name := range names {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 )
 
@@ -46,7 +47,7 @@ func entityNames(a *tool.Admin, kind entityKind) ([]string, error) {
 			names = append(names, g.GroupID)
 		}
 	}
-	return tool.AsInHashMap(tool.SortedSet(names), tool.StringHash, tool.SmallestTable), nil
+	return tool.AsInHashMap(tool.SortedSet(names), java.StringHash, tool.SmallestTable), nil
 }
 
 // configuredNames lists the entities that have a dynamic configuration (KIP-1142).

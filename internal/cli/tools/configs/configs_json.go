@@ -2,7 +2,7 @@ package configs
 
 import (
 	"barnabas/client"
-	"barnabas/internal/cli/tool"
+	"barnabas/internal/base/ptr"
 )
 
 // entityJSON is a configured entity as -o json has it.
@@ -28,7 +28,7 @@ type synonymJSON struct {
 }
 
 func entityInJSON(kind, name string, rows []client.ConfigDescription) entityJSON {
-	out := entityJSON{Type: kind, Name: tool.OrNil(name), Configs: []configJSON{}}
+	out := entityJSON{Type: kind, Name: ptr.OrNil(name), Configs: []configJSON{}}
 	for _, r := range rows {
 		c := configJSON{Name: r.Name, Value: valueOf(r), Source: sourceName(r.Source), Sensitive: r.Sensitive, ReadOnly: r.ReadOnly, Synonyms: []synonymJSON{}}
 		for _, s := range r.Synonyms {

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/security/scram"
@@ -98,7 +99,7 @@ func (e quotaEntity) is(plural string) bool { return len(e) == 1 && e[0].kind.pl
 func alterQuotas(a *tool.Admin, e quotaEntity, ops []configOp) error {
 	change := client.QuotaChange{Entity: client.QuotaEntity{}}
 	for _, p := range e {
-		change.Entity[p.wireType()] = tool.OrNil(p.name)
+		change.Entity[p.wireType()] = ptr.OrNil(p.name)
 	}
 	var deleted []string
 	for _, op := range ops {
@@ -141,7 +142,7 @@ func fetchQuotas(a *tool.Admin, e quotaEntity) ([]client.ClientQuotas, error) {
 	filter := client.QuotaFilter{Entity: client.QuotaEntity{}, Strict: true}
 	for _, p := range e {
 		if p.named {
-			filter.Entity[p.wireType()] = tool.OrNil(p.name)
+			filter.Entity[p.wireType()] = ptr.OrNil(p.name)
 		} else {
 			filter.Types = append(filter.Types, p.wireType())
 		}
@@ -161,9 +162,9 @@ func quotaEntityHash(entry client.ClientQuotas) int32 {
 	for kind, name := range entry.Entity {
 		var nameHash int32
 		if name != nil {
-			nameHash = tool.StringHash(*name)
+			nameHash = java.StringHash(*name)
 		}
-		hash += tool.StringHash(kind) ^ nameHash
+		hash += java.StringHash(kind) ^ nameHash
 	}
 	return hash
 }
@@ -185,7 +186,7 @@ func describeClients(a *tool.Admin, e quotaEntity, asJSON bool) error {
 	for _, entry := range entries {
 		row := clientJSON{Entity: entry.Entity, Quotas: entry.Values}
 		var values []string
-		for _, key := range inTwoHashMaps(slices.Sorted(maps.Keys(entry.Values)), tool.StringHash) {
+		for _, key := range inTwoHashMaps(slices.Sorted(maps.Keys(entry.Values)), java.StringHash) {
 			values = append(values, key+"="+java.FormatDouble(entry.Values[key]))
 		}
 		out = append(out, row)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/scram"
@@ -80,7 +81,7 @@ func describeCredentials(a *tool.Admin, name string, rows []clientJSON, asJSON b
 			rowOf[*user] = i
 		}
 	}
-	hash := func(u client.SCRAMUser) int32 { return tool.StringHash(u.Name) }
+	hash := func(u client.SCRAMUser) int32 { return java.StringHash(u.Name) }
 	for _, u := range tool.AsInHashMap(users, hash, tool.SmallestTable) {
 		i, ok := rowOf[u.Name]
 		if !ok {

@@ -57,10 +57,10 @@ func scalarDecoder(class string, props formatProperties, prefix, part string) (d
 		return fixedSize(class, 8, func(dst []byte, n uint64) []byte { return strconv.AppendInt(dst, int64(n), 10) }), nil
 	case "FloatDeserializer":
 		return fixedSize(class, 4, func(dst []byte, n uint64) []byte {
-			return appendFloat(dst, float64(math.Float32frombits(uint32(n))), 32)
+			return java.AppendFloat(dst, float64(math.Float32frombits(uint32(n))), 32)
 		}), nil
 	case "DoubleDeserializer":
-		return fixedSize(class, 8, func(dst []byte, n uint64) []byte { return appendFloat(dst, math.Float64frombits(n), 64) }), nil
+		return fixedSize(class, 8, func(dst []byte, n uint64) []byte { return java.AppendFloat(dst, math.Float64frombits(n), 64) }), nil
 	case "BooleanDeserializer":
 		return decodeBoolean, nil
 	case "BytesDeserializer":
@@ -90,17 +90,6 @@ func fixedSize(class string, size int, format func(dst []byte, bits uint64) []by
 		}
 		return format(dst, bits), nil
 	}
-}
-
-// appendFloat prints a number of 32 or 64 bits as Java's toString does.
-func appendFloat(dst []byte, v float64, bits int) []byte {
-	shortest := strconv.FormatFloat(v, 'e', -1, bits)
-	if a := math.Abs(v); a > 0 && a < 1e-10 && !strings.Contains(shortest, ".") {
-		// Java prints at least two digits, and the closest ones: 4.9E-324, not 5.0E-324.
-		return strconv.AppendFloat(dst, v, 'E', 1, bits)
-	}
-	v, _ = strconv.ParseFloat(shortest, 64) // drops the digits that widening a float adds
-	return java.AppendFloat(dst, v, 64)
 }
 
 func decodeBoolean(dst []byte, _ string, data []byte) ([]byte, error) {
@@ -150,7 +139,7 @@ func charsetDecoder(name string) (decoder, error) {
 	var convert func(dst, data []byte) []byte
 	switch strings.NewReplacer("-", "", "_", "").Replace(strings.ToUpper(name)) {
 	case "UTF8":
-		convert = appendUTF8
+		convert = java.AppendUTF8
 	case "ISO88591", "LATIN1":
 		convert = func(dst, data []byte) []byte { return appendSingleBytes(dst, data, 0xff) }
 	case "USASCII", "ASCII":
@@ -165,21 +154,6 @@ func charsetDecoder(name string) (decoder, error) {
 		return nil, fmt.Errorf("encoding %s is not supported: only UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 and US-ASCII are", name)
 	}
 	return func(dst []byte, _ string, data []byte) ([]byte, error) { return convert(dst, data), nil }, nil
-}
-
-func appendUTF8(dst, data []byte) []byte {
-	if utf8.Valid(data) {
-		return append(dst, data...)
-	}
-	for len(data) > 0 {
-		r, n := utf8.DecodeRune(data)
-		for r == utf8.RuneError && n < len(data) && !utf8.FullRune(data[:n+1]) {
-			n++ // a truncated sequence is replaced as a whole
-		}
-		dst = utf8.AppendRune(dst, r)
-		data = data[n:]
-	}
-	return dst
 }
 
 func appendSingleBytes(dst, data []byte, highest byte) []byte {

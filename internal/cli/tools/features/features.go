@@ -1,6 +1,7 @@
 package features
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -298,7 +299,7 @@ func updateFeatures(a *tool.Admin, c featureChange) error {
 	}
 	names, failures := slices.Sorted(maps.Keys(c.levels)), 0
 	for _, name := range names {
-		err := tool.FirstError(failed["features"], failed["feature "+name])
+		err := cmp.Or(failed["features"], failed["feature "+name])
 		if err != nil {
 			failures++
 		}

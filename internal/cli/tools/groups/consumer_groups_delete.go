@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,7 +61,7 @@ func (t *groupsTool) deleteOffsets() error {
 		return err
 	}
 	failed, ofGroup := tool.ResourceErrors(t.admin.DeleteConsumerGroupOffsets(t.o.Context, group, partitions...))
-	ofGroup = tool.FirstError(ofGroup, failed["group "+group])
+	ofGroup = cmp.Or(ofGroup, failed["group "+group])
 	if len(partitions) == 0 { // No request was sent, but a missing group is still reported.
 		if _, failed, _ := t.describeGroups([]string{group}); tool.CodeOf(failed[group]) == kafka.ErrGroupIDNotFound {
 			ofGroup = tool.CodeError(int16(kafka.ErrGroupIDNotFound), nil)
@@ -68,8 +69,8 @@ func (t *groupsTool) deleteOffsets() error {
 	}
 	first := ofGroup
 	for _, p := range inJavaOrder(partitions) {
-		results[p] = tool.FirstError(ofGroup, failed["partition "+p.String()])
-		first = tool.FirstError(first, results[p])
+		results[p] = cmp.Or(ofGroup, failed["partition "+p.String()])
+		first = cmp.Or(first, results[p])
 	}
 	if t.asJSON {
 		return t.printDeletedOffsetsJSON(group, first, results)

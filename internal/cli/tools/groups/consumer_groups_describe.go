@@ -34,7 +34,7 @@ func (t *groupsTool) describe() error {
 	}
 	found, failed, err := t.describeGroups(ids)
 	for _, id := range tool.AsInHashMap(ids, java.StringHash, tool.PowerOfTwo(len(ids))) {
-		err = tool.FirstError(err, failed[id])
+		err = cmp.Or(err, failed[id])
 	}
 	if err != nil {
 		return &tool.ExecutionError{Err: err}

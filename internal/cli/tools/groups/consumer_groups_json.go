@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/cli/tool"
 )
 
@@ -126,7 +127,7 @@ func (t *groupsTool) printDescribedJSON(groups map[string]client.GroupDescriptio
 func membersJSON(d client.GroupDescription) []groupMemberJSON {
 	out := []groupMemberJSON{}
 	for _, m := range d.Members {
-		one := groupMemberJSON{ID: m.MemberID, Instance: tool.OrNil(m.InstanceID), Host: m.Host, Client: m.ClientID, Epoch: epochIn(d, m.Epoch),
+		one := groupMemberJSON{ID: m.MemberID, Instance: ptr.OrNil(m.InstanceID), Host: m.Host, Client: m.ClientID, Epoch: epochIn(d, m.Epoch),
 			Current: partitionsJSON(m.Assignment), Upgraded: m.Upgraded}
 		if one.Epoch != nil {
 			one.Target = partitionsJSON(m.TargetAssignment)

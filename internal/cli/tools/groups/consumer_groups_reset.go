@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -91,7 +92,7 @@ func (t *groupsTool) resetGroup(group, state string) ([]newOffset, error) {
 	if err != nil {
 		return nil, wrapped(err)
 	}
-	if err := tool.FirstError(checkExist(partitions, leaders), checkLed(partitions, leaders)); err != nil {
+	if err := cmp.Or(checkExist(partitions, leaders), checkLed(partitions, leaders)); err != nil {
 		return nil, err
 	}
 	offsets, err := t.newOffsets(group, inJavaOrder(partitions))

@@ -2,7 +2,6 @@ package perf
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
 	"math/bits"
 	mathrand "math/rand/v2"
@@ -135,13 +134,4 @@ func letters(random *mathrand.Rand, size int) []byte {
 		b[i] = 'A' + byte(letter)
 	}
 	return b
-}
-
-// randomUUIDText is a random id as java.util.UUID writes it.
-func randomUUIDText() string {
-	var b [16]byte
-	rand.Read(b[:]) // never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

@@ -3,6 +3,7 @@ package perf
 import (
 	"cmp"
 
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -156,7 +157,7 @@ func (p *producerPerf) properties(parser *argparse.Tool, args *argparse.Args) er
 		props["transactional.id"] = id
 	}
 	if props["transactional.id"] == "" && given {
-		props["transactional.id"] = "performance-producer-" + randomUUIDText()
+		props["transactional.id"] = "performance-producer-" + java.RandomUUID()
 	}
 	if p.transactional = props["transactional.id"] != ""; p.transactional && !given {
 		duration = 3000

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 )
@@ -174,7 +175,7 @@ func parseTopicsToMove(data []byte) ([]string, error) {
 		names = append(names, *t.Topic)
 	}
 	if twice := tool.Duplicates(names); len(twice) > 0 {
-		return nil, tool.AdminCommandError("List of topics to reassign contains duplicate entries: [%s]", strings.Join(tool.AsInHashMap(twice, tool.StringHash, tool.SmallestTable), ", "))
+		return nil, tool.AdminCommandError("List of topics to reassign contains duplicate entries: [%s]", strings.Join(tool.AsInHashMap(twice, java.StringHash, tool.SmallestTable), ", "))
 	}
 	return names, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 )
 
@@ -96,7 +97,7 @@ func (t *reassignTool) clearThrottles(topics []string, brokers []int32) error {
 	if err := t.alterBrokers(brokers, client.Unset(leaderRateKey), client.Unset(followerRateKey), client.Unset(logDirRateKey)); err != nil {
 		return err
 	}
-	t.o.Printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), strings.Join(tool.AsInHashMap(topics, tool.StringHash, tool.SmallestTable), ","))
+	t.o.Printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), strings.Join(tool.AsInHashMap(topics, java.StringHash, tool.SmallestTable), ","))
 	changes := configChanges{}
 	for _, topic := range topics {
 		changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Unset(leaderReplicasKey), client.Unset(followerReplicasKey)}

@@ -1,6 +1,7 @@
 package reassign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,7 +211,7 @@ func (v *replicaVerifier) listOffsets(ctx context.Context, spec client.OffsetSpe
 	offsets, err := v.admin.ListOffsets(ctx, spec, names...)
 	if failed, err := tool.PartitionErrors(err); v.o.Context.Err() == nil {
 		for _, tp := range names {
-			v.warn("the offset of partition "+tp.String(), tool.FirstError(err, failed[tp.String()]))
+			v.warn("the offset of partition "+tp.String(), cmp.Or(err, failed[tp.String()]))
 		}
 	}
 	return offsets

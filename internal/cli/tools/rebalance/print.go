@@ -15,13 +15,6 @@ import (
 // listedMoves is the number of partitions that are named without --verbose.
 const listedMoves = 20
 
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func change(before, after any) string {
 	if before == after {
 		return fmt.Sprint(before)
@@ -111,7 +104,7 @@ func (c *command) printMoves(p *plan.Plan) {
 	}
 	c.printTable(rows)
 	if p.Copies > 0 {
-		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes about %s or more.\n", counted(p.Copies, "replica"),
+		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes about %s or more.\n", tool.Counted(p.Copies, "replica"),
 			balance.FormatBytes(p.Bytes), balance.FormatBytes(c.runner.Rate), time.Duration(min(busiest/c.runner.Rate+1, 1<<32))*time.Second)
 	}
 	if reorders > 0 {
@@ -155,6 +148,6 @@ func (c *command) printJSON(p *plan.Plan) error {
 }
 
 func (c *command) printProgress(p balance.Progress) {
-	c.o.Printf("%d of %s done, %d moving, %s of %s copied\n", p.Done, counted(p.Total, "partition"), p.Running,
+	c.o.Printf("%d of %s done, %d moving, %s of %s copied\n", p.Done, tool.Counted(p.Total, "partition"), p.Running,
 		balance.FormatBytes(p.CopiedBytes), balance.FormatBytes(p.TotalBytes))
 }

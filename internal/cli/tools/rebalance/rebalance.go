@@ -126,7 +126,7 @@ func (c *command) run() error {
 	if c.set.Has("cancel") {
 		n, err := c.runner.Cancel(c.o.Context)
 		if err == nil {
-			c.o.Printf("Cancelled %s. No throttle of rebalance or drain is left on the live brokers.\n", counted(n, "move"))
+			c.o.Printf("Cancelled %s. No throttle of rebalance or drain is left on the live brokers.\n", tool.Counted(n, "move"))
 		}
 		return err
 	}
@@ -179,7 +179,7 @@ func (c *command) plan(known []int32) (*balance.State, *plan.Plan, error) {
 // would undo by returning.
 func (c *command) checkBroker(b *balance.Broker, change plan.BrokerChange) error {
 	if !b.Live && change.Before.Replicas > 0 && len(c.goal.Drain) == 0 && !slices.Contains(c.goal.Exclude, b.ID) {
-		return tool.WithHint(fmt.Errorf("broker %d is down and holds %s", b.ID, counted(change.Before.Replicas, "replica")),
+		return tool.WithHint(fmt.Errorf("broker %d is down and holds %s", b.ID, tool.Counted(change.Before.Replicas, "replica")),
 			"Start it, move its replicas with barnabas cluster drain %d, or leave it out with --exclude %[1]d.", b.ID)
 	}
 	free := int64(0)
@@ -233,9 +233,9 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 		if err != nil {
 			return fmt.Errorf("%w\nMoves that have started continue. Run the command again to resume, or with --cancel to undo them", err)
 		}
-		c.o.Printf("Reassigned %s and elected %s.\n", counted(result.Moved, "partition"), counted(result.Elected, "preferred leader"))
+		c.o.Printf("Reassigned %s and elected %s.\n", tool.Counted(result.Moved, "partition"), tool.Counted(result.Elected, "preferred leader"))
 		if n := len(result.Failed); n > 0 {
-			return tool.WithHint(fmt.Errorf("%s did not move:\n%s", counted(n, "partition"), strings.Join(result.Failed[:min(n, listedMoves)], "\n")),
+			return tool.WithHint(fmt.Errorf("%s did not move:\n%s", tool.Counted(n, "partition"), strings.Join(result.Failed[:min(n, listedMoves)], "\n")),
 				"Run the command again for a new plan.")
 		}
 		if len(c.goal.Drain) == 0 {
@@ -262,11 +262,11 @@ func (c *command) checkEmpty(s *balance.State) error {
 			}
 		}
 		if len(left) > 0 {
-			return tool.WithHint(fmt.Errorf("broker %d still holds %s, such as %s", id, counted(len(left), "replica"), left[0]),
+			return tool.WithHint(fmt.Errorf("broker %d still holds %s, such as %s", id, tool.Counted(len(left), "replica"), left[0]),
 				"A partition without a leader cannot be copied; barnabas doctor lists those. Otherwise run the command again.")
 		}
 		if n := s.Broker(id).Unlisted; n > 0 {
-			return tool.WithHint(fmt.Errorf("broker %d still holds %s of topics that are not listed for this user", id, counted(n, "replica")),
+			return tool.WithHint(fmt.Errorf("broker %d still holds %s of topics that are not listed for this user", id, tool.Counted(n, "replica")),
 				"The command needs Describe on all topics. If a topic was just deleted, run it again.")
 		}
 		c.o.Printf("Broker %d holds no replicas.\n", id)

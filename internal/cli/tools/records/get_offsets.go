@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/settings"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -189,10 +190,7 @@ func partitionFilter(set *options.Set) (partitionRules, error) {
 	if err != nil {
 		return nil, err
 	}
-	for word := range strings.SplitSeq(set.Get("partitions"), ",") {
-		if word = strings.TrimSpace(word); word == "" {
-			continue
-		}
+	for _, word := range settings.List(set.Get("partitions")) {
 		n, err := strconv.ParseInt(word, 10, 32)
 		if err != nil {
 			return nil, fmt.Errorf("--partitions expects a comma separated list of numeric partition ids, but received: %s", set.Get("partitions"))

@@ -2,6 +2,7 @@
 package tokens
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func parse(set *options.Set) (c command, err error) {
 		"describe": {nil, []string{"renewer-principal", "max-life-time-period", "renew-time-period", "expiry-time-period", "hmac"}},
 	}[c.action]
 	required := append([]string{"bootstrap-server", "command-config"}, rule.required...)
-	if err := tool.FirstError(tool.MissingArgument(set, required...), tool.Excludes(set, c.action, rule.excluded...)); err != nil {
+	if err := cmp.Or(tool.MissingArgument(set, required...), tool.Excludes(set, c.action, rule.excluded...)); err != nil {
 		return c, err
 	}
 	if c.action != "describe" {
@@ -176,10 +177,10 @@ func (c command) changeExpiry(a *tool.Admin) error {
 	switch r := resp.(type) {
 	case *kmsg.RenewDelegationTokenResponse:
 		expiry = r.ExpiryTimestamp
-		err = tool.FirstError(err, tokenError(r.ErrorCode))
+		err = cmp.Or(err, tokenError(r.ErrorCode))
 	case *kmsg.ExpireDelegationTokenResponse:
 		expiry = r.ExpiryTimestamp
-		err = tool.FirstError(err, tokenError(r.ErrorCode))
+		err = cmp.Or(err, tokenError(r.ErrorCode))
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 )
@@ -115,7 +116,7 @@ func newDescribedTopic(topic client.TopicDescription, configs []client.ConfigDes
 		d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.Leader, replicas: p.Replicas,
 			isr: p.InSync, elr: eligible.Replicas, lastKnownELR: eligible.LastKnown, knowsELR: known})
 	}
-	nameHash := func(c client.ConfigDescription) int32 { return tool.StringHash(c.Name) }
+	nameHash := func(c client.ConfigDescription) int32 { return java.StringHash(c.Name) }
 	for _, c := range tool.AsInHashMap(configs, nameHash, tool.SmallestTable) {
 		if !c.Default {
 			d.configs = append(d.configs, c)

@@ -36,14 +36,14 @@ func (*GroupReport) collect(c *whyclient.Cluster, group string) ([]byte, error) 
 }
 
 func (w *GroupReport) print(out io.Writer, now time.Time) {
-	fmt.Fprintf(out, "Group %s is %s with %s.\n", tool.Printable(w.Group), w.State, counted(w.Members, "member"))
+	fmt.Fprintf(out, "Group %s is %s with %s.\n", tool.Printable(w.Group), w.State, tool.Counted(w.Members, "member"))
 	if len(w.Rebalances) == 0 {
 		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
 		fmt.Fprint(out, "\nRecent rebalances, newest first:\n")
 	}
 	for _, r := range w.Rebalances {
-		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, counted(r.Members, "member"))
+		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, tool.Counted(r.Members, "member"))
 		if r.Member != "" {
 			fmt.Fprintf(out, "; by %s (%s)", tool.Printable(r.Member), tool.Printable(r.Client))
 		}
@@ -68,7 +68,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 		if stuck == 1 {
 			fmt.Fprint(out, "\nStuck partitions (the group has members and lag, but commits nothing):\n")
 		}
-		fmt.Fprintf(out, "  %s-%d has been at offset %d for %s, with a lag of %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), counted(p.Lag, "record"))
+		fmt.Fprintf(out, "  %s-%d has been at offset %d for %s, with a lag of %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), tool.Counted(p.Lag, "record"))
 	}
 	if stuck == 0 {
 		fmt.Fprint(out, "\nNo partition is stuck.\n")
@@ -82,7 +82,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 		if behind == 1 {
 			fmt.Fprint(out, "\nPartitions with lag:\n")
 		}
-		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
+		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, tool.Counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
 	}
 }
 

@@ -146,11 +146,3 @@ func fetchFromAdmin(q whyclient.Query, set *options.Set, o tool.IO) ([]byte, err
 	}
 	return q.AskDirectly(c.ctx, accessOf(c.ctx), address, id)
 }
-
-// counted is a number with its word, which gets an s where it is more than one.
-func counted[N int | int64](n N, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return fmt.Sprintf("%d %ss", n, word)
-}

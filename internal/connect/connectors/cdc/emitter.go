@@ -2,7 +2,6 @@ package cdc
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 )
 
 // Version is the release of Debezium whose event format the connectors write. It is the value of source.version.
@@ -80,7 +80,7 @@ func NewEmitter(config *Config, connector Connector, log *slog.Logger) *Emitter 
 	e.heartbeatValue = NamedStruct("io.debezium.connector.common.Heartbeat", Required("ts_ms", connect.Int64))
 	e.transaction.init(config)
 	if config.headers {
-		for _, h := range [][2]string{{"connectorLogicalName", config.TopicPrefix}, {"taskId", "0"}, {"connectorName", connector.Name}, {"runId", newRunID()}} {
+		for _, h := range [][2]string{{"connectorLogicalName", config.TopicPrefix}, {"taskId", "0"}, {"connectorName", connector.Name}, {"runId", java.RandomUUID()}} {
 			e.headers = append(e.headers, connect.Header{Key: "__debezium.context." + h[0], Value: connect.StringValue(h[1]).As(connect.Primitive(connect.String, false))})
 		}
 	}
@@ -90,14 +90,6 @@ func NewEmitter(config *Config, connector Connector, log *slog.Logger) *Emitter 
 // NamedStruct returns the schema of a required struct of version 1.
 func NamedStruct(name string, fields ...connect.Field) *connect.Schema {
 	return connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: name, Version: 1, Fields: fields})
-}
-
-func newRunID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // SourceSchema returns the schema of the source block.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 )
 
 // MicrosPerDay is the length of a day without leap seconds.
@@ -22,13 +23,6 @@ type TimeEncoder func(s *Scratch, n int64) connect.Value
 
 func asInt32(_ *Scratch, n int64) connect.Value { return connect.Int32Value(int32(n)) }
 func asInt64(_ *Scratch, n int64) connect.Value { return connect.Int64Value(n) }
-
-func floorDiv(a, b int64) int64 {
-	if a%b < 0 {
-		return a/b - 1
-	}
-	return a / b
-}
 
 // nanos saturates, because nanoseconds reach only from 1677 to 2262.
 func nanos(_ *Scratch, micros int64) connect.Value {
@@ -97,7 +91,7 @@ func timestampMillis(_ *Scratch, micros int64) connect.Value {
 	case MinusInfinity:
 		return connect.Int64Value(-9223372036832400000)
 	}
-	return connect.Int64Value(floorDiv(micros, 1000))
+	return connect.Int64Value(java.FloorDiv(micros, 1000))
 }
 
 // ZonedTimestamp returns a time.ZonedTimestamp in UTC with at least digits digits after the point.
@@ -109,7 +103,7 @@ func ZonedTimestamp(s *Scratch, micros int64, digits int) connect.Value {
 		return connect.StringValue("-infinity")
 	}
 	start := len(s.Buffer)
-	days := floorDiv(micros, MicrosPerDay)
+	days := java.FloorDiv(micros, MicrosPerDay)
 	s.Buffer = append(appendDate(s.Buffer, days), 'T')
 	s.Buffer = append(appendClock(s.Buffer, micros-days*MicrosPerDay, digits), 'Z')
 	return s.Text(start)

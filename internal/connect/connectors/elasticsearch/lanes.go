@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/chans"
 )
 
 const (
@@ -66,16 +67,9 @@ func (l *lanes) close() {
 	l.running.Wait()
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (l *lanes) wakeAll() {
 	for _, one := range l.all {
-		signal(one.wake)
+		chans.Wake(one.wake)
 	}
 }
 
@@ -151,7 +145,7 @@ func (l *lanes) take(one *lane, batch []action, due bool) (_ []action, waiting b
 // finish applies the outcome of a request. Requests halve when the cluster is overloaded, and grow by an
 // eighth after each one that was full and succeeded.
 func (l *lanes) finish(one *lane, batch []action, o outcome) {
-	defer signal(l.responded)
+	defer chans.Wake(l.responded)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range batch {

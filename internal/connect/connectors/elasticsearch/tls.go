@@ -9,6 +9,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/security/credentials/keystore"
+	"barnabas/internal/security/credentials/tlsconfig"
 )
 
 const sslPrefix = "elastic.https.ssl."
@@ -94,19 +95,9 @@ func (t *tlsSettings) load() (*tls.Config, error) {
 	}
 	if t.identification == "" {
 		c.InsecureSkipVerify = true
-		c.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state.PeerCertificates, c.RootCAs) }
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			return tlsconfig.VerifyIssuer(state.PeerCertificates, c.RootCAs)
+		}
 	}
 	return c, nil
-}
-
-// verifyChain checks a server's certificates without its host name. Package tls ensures that there is one.
-func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, certificate := range chain[1:] {
-		options.Intermediates.AddCert(certificate)
-	}
-	if _, err := chain[0].Verify(options); err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
-	}
-	return nil
 }

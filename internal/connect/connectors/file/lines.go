@@ -2,7 +2,6 @@ package file
 
 import (
 	"bytes"
-	"unicode/utf8"
 )
 
 const (
@@ -37,17 +36,4 @@ func afterLineEnd(b []byte, end int) int {
 		return end + 2
 	}
 	return end + 1
-}
-
-// appendValidUTF8 appends b with U+FFFD for each broken sequence, as Java's decoder does.
-func appendValidUTF8(dst, b []byte) []byte {
-	for len(b) > 0 {
-		r, size := utf8.DecodeRune(b)
-		for r == utf8.RuneError && size < len(b) && !utf8.FullRune(b[:size+1]) {
-			size++
-		}
-		dst = utf8.AppendRune(dst, r)
-		b = b[size:]
-	}
-	return dst
 }

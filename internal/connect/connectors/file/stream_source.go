@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 	"barnabas/internal/base/retry"
 )
 
@@ -110,7 +111,7 @@ func (s *streamSource) addLines(ctx context.Context, batch connect.Batch) (lines
 				err = s.task.Reject(ctx, nil, fmt.Errorf("%s: the line at byte %d is longer than max.line.bytes (%d)", s.name(), s.position, s.maxLine))
 			} else {
 				if !utf8.Valid(line) {
-					s.repaired = appendValidUTF8(s.repaired[:0], line)
+					s.repaired = java.AppendUTF8(s.repaired[:0], line)
 					line = s.repaired
 				}
 				s.record = connect.Record{Topic: s.topic, Value: connect.TextValue(line).As(schema), Timestamp: now}

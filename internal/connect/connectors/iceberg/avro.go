@@ -15,7 +15,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
-	"barnabas/internal/connect/drivers/parquet"
+	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/schemas/avro"
 )
 
@@ -142,7 +142,7 @@ func (t *avroType) append(dst []byte, v any) (_ []byte, err error) {
 		if t.kind == avro.String || t.kind == avro.Bytes {
 			return avro.AppendBytes(dst, v), nil
 		} else if t.kind == avro.Fixed && len(v) <= t.size { // It is shorter if a decimal was widened since.
-			return parquet.SignExtend(dst, v, t.size), nil
+			return codec.SignExtend(dst, v, t.size), nil
 		}
 	case []any:
 		if t.kind == avro.Array {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 	"barnabas/internal/connect/drivers/parquet"
 )
 
@@ -134,10 +135,10 @@ func (p *partitionField) apply(row *parquet.Row) parquet.Cell {
 	case "truncate":
 		return p.truncate(c)
 	case "hour":
-		n = int64(int32(parquet.FloorDiv(n, microsPerHour)))
+		n = int64(int32(java.FloorDiv(n, microsPerHour)))
 	default:
 		if p.source.Kind != parquet.Date {
-			n = parquet.FloorDiv(n, 24*microsPerHour)
+			n = java.FloorDiv(n, 24*microsPerHour)
 		}
 		if p.transform != "day" {
 			year, month, _ := time.Unix(n*86400, 0).UTC().Date()
@@ -158,7 +159,7 @@ func (p *partitionField) truncate(c *parquet.Cell) parquet.Cell {
 		n := parquet.Unscaled(c.Bytes)
 		return parquet.Cell{Bytes: connect.AppendUnscaled(nil, n.Sub(n, new(big.Int).Mod(n, big.NewInt(p.argument))))}
 	}
-	n := parquet.FloorDiv(int64(c.Word), p.argument) * p.argument
+	n := java.FloorDiv(int64(c.Word), p.argument) * p.argument
 	if p.source.Kind == parquet.Int32 { // Readers compute the same overflow near the least int.
 		n = int64(int32(n))
 	}

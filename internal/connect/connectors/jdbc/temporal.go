@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	_ "time/tzdata" // the container image has no zone files
+
+	"barnabas/internal/base/java"
 )
 
 const (
@@ -138,26 +140,19 @@ func (c calendar) parse(text []byte) (time.Time, error) {
 	return time.Date(year, time.Month(month), day, 0, 0, int(clock/time.Second)-offset, int(clock%time.Second), zone), nil
 }
 
-func floorDiv[N int | int64](a, b N) N {
-	if a%b < 0 {
-		return a/b - 1
-	}
-	return a / b
-}
-
 // julianDays returns the days since 1970 of a Julian date. Years are counted from March, so that the leap day is last.
 func julianDays(year, month, day int) int {
 	if month < 3 {
 		year = year - 1
 		month = month + 12
 	}
-	return julianEpoch + floorDiv(1461*year, 4) + (153*(month-3)+2)/5 + day - 1
+	return julianEpoch + java.FloorDiv(1461*year, 4) + (153*(month-3)+2)/5 + day - 1
 }
 
 func julianDate(days int) (year, month, day int) {
 	days -= julianEpoch
-	year = floorDiv(4*days+3, 1461)
-	days -= floorDiv(1461*year, 4)
+	year = java.FloorDiv(4*days+3, 1461)
+	days -= java.FloorDiv(1461*year, 4)
 	month = (5*days + 2) / 153
 	day = days - (153*month+2)/5 + 1
 	month += 3
@@ -183,7 +178,7 @@ func (c calendar) append(dst []byte, t time.Time, l layout) []byte {
 	_, offset := t.Zone()
 	year, gregorianMonth, day := t.Date()
 	month := int(gregorianMonth)
-	days := floorDiv(t.Unix()+int64(offset), secondsPerDay)
+	days := java.FloorDiv(t.Unix()+int64(offset), secondsPerDay)
 	if c.julian && days < gregorianStart {
 		year, month, day = julianDate(int(days))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/chans"
 )
 
 const (
@@ -81,10 +82,7 @@ func (w *syncWriter) callback(pending offsetSync) func(client.RecordMetadata) {
 		delete(w.newest, s.partition)
 		w.queue = append(w.queue, s)
 		if len(w.queue) == maxQueuedSyncs/8 {
-			select {
-			case w.filling <- struct{}{}:
-			default:
-			}
+			chans.Wake(w.filling)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
 	"barnabas/client"
+	"barnabas/internal/base/chans"
 )
 
 // maxOwed is the number of unsent acknowledgements at which reading stops. One poll may add
@@ -55,19 +56,12 @@ func startWriter(conn net.Conn, keepAlive time.Duration) *writer {
 	return w
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // send queues a packet that does not wait for Kafka.
 func (w *writer) send(p packets.ControlPacket) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.control = append(w.control, p)
-	signal(w.wake)
+	chans.Wake(w.wake)
 }
 
 // expect notes a message, and returns the function that releases its acknowledgement.
@@ -81,7 +75,7 @@ func (w *writer) expect(p *packets.PublishPacket) func(client.RecordMetadata) {
 		defer w.mu.Unlock()
 		r.inKafka = true
 		if w.owed[0] == r {
-			signal(w.wake)
+			chans.Wake(w.wake)
 		}
 	}
 }
@@ -142,7 +136,7 @@ func (w *writer) run() error {
 		if _, err := out.WriteTo(w.conn); err != nil {
 			return err
 		}
-		signal(w.written)
+		chans.Wake(w.written)
 	}
 	return nil
 }

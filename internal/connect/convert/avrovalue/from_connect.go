@@ -301,7 +301,7 @@ func (p *printer) value(s *connect.Schema, v connect.Value) {
 	case t == connect.Bytes:
 		b := v.Bytes()
 		if size, err := strconv.ParseUint(parameter(s, fixedSize), 10, 16); err == nil && s.Logical() == connect.Decimal {
-			b = appendPadded(nil, b, int(size))
+			b = codec.SignExtend(nil, b, int(size))
 		}
 		p.out = jsontree.AppendLatin1(p.out, b)
 	case t == connect.Struct:

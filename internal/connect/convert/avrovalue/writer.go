@@ -274,7 +274,7 @@ func (e *encoder) append(dst []byte, v connect.Value) ([]byte, error) {
 		if len(b) > e.Size || (len(b) < e.Size && e.schema.Logical() != connect.Decimal) {
 			return nil, fmt.Errorf("the value has %d bytes, and the Avro type has %d", len(b), e.Size)
 		}
-		return appendPadded(dst, b, e.Size), nil
+		return codec.SignExtend(dst, b, e.Size), nil
 	case avro.Record:
 		return e.appendFields(dst, v.Elements())
 	case avro.Array, avro.Map:
@@ -295,18 +295,6 @@ func appendPrimitive(dst []byte, k avro.Kind, v connect.Value) []byte {
 		return avro.AppendDouble(dst, codec.Float(v))
 	}
 	return avro.AppendBytes(dst, v.Text())
-}
-
-// appendPadded extends the sign of a decimal to size bytes.
-func appendPadded(dst, b []byte, size int) []byte {
-	var sign byte
-	if len(b) > 0 && b[0] >= 0x80 {
-		sign = 0xFF
-	}
-	for range size - len(b) {
-		dst = append(dst, sign)
-	}
-	return append(dst, b...)
 }
 
 func (e *encoder) appendFields(dst []byte, values []connect.Value) (_ []byte, err error) {

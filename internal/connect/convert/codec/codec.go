@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -107,18 +108,7 @@ func ValidUTF8(b []byte) []byte {
 	if utf8.Valid(b) {
 		return b
 	}
-	out := make([]byte, 0, len(b)+8)
-	for len(b) > 0 {
-		r, size := utf8.DecodeRune(b)
-		if r == utf8.RuneError && size == 1 {
-			for size < len(b) && !utf8.FullRune(b[:size+1]) {
-				size++
-			}
-		}
-		out = utf8.AppendRune(out, r)
-		b = b[size:]
-	}
-	return out
+	return java.AppendUTF8(make([]byte, 0, len(b)+8), b)
 }
 
 // Builder allocates the values of decoded records. The zero Builder is ready for one goroutine.

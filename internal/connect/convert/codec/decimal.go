@@ -180,3 +180,15 @@ func Float(v connect.Value) float64 {
 	}
 	return v.Float()
 }
+
+// SignExtend appends the two's complement b, padded to width bytes.
+func SignExtend(dst, b []byte, width int) []byte {
+	var fill byte
+	if len(b) > 0 && b[0] >= 0x80 {
+		fill = 0xff
+	}
+	for range width - len(b) {
+		dst = append(dst, fill)
+	}
+	return append(dst, b...)
+}

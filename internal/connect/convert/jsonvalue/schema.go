@@ -122,21 +122,14 @@ func ParseSchema(text string) (*connect.Schema, error) {
 	return new(Decoder).parseSchema(tree)
 }
 
-func stringOf(v jsontree.Value) string {
-	if v.Kind() != jsontree.String {
-		return ""
-	}
-	return v.Text()
-}
-
 func (d *Decoder) parseSchema(tree jsontree.Value) (s *connect.Schema, err error) {
-	t := slices.Index(typeNames[:], stringOf(tree.Get("type")))
+	t := slices.Index(typeNames[:], jsontree.StringOf(tree.Get("type")))
 	if t <= 0 {
 		return nil, errors.New(`a "type" is missing or is none of ` + strings.Join(typeNames[1:], ", "))
 	}
 	version, _ := tree.Get("version").Int64()
-	spec := connect.SchemaSpec{Type: connect.Type(t), Optional: tree.Get("optional").True(), Name: stringOf(tree.Get("name")),
-		Version: int(int32(version)), Doc: stringOf(tree.Get("doc"))}
+	spec := connect.SchemaSpec{Type: connect.Type(t), Optional: tree.Get("optional").True(), Name: jsontree.StringOf(tree.Get("name")),
+		Version: int(int32(version)), Doc: jsontree.StringOf(tree.Get("doc"))}
 	switch spec.Type {
 	case connect.Array:
 		spec.Values, err = d.parseSchema(tree.Get("items"))

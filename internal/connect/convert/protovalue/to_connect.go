@@ -14,6 +14,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/schemas/limits"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // message says how the fields of a message become those of a struct.
@@ -72,7 +73,7 @@ func (c *mapper) message(d protoreflect.MessageDescriptor) (*message, []connect.
 	add := func(list protoreflect.FieldDescriptors, oneof protoreflect.OneofDescriptor) error {
 		group := len(m.fields)
 		for i := range list.Len() {
-			if realOneof(list.Get(i)) != oneof {
+			if protobuf.RealOneof(list.Get(i)) != oneof {
 				continue
 			}
 			f, err := c.field(list.Get(i))
@@ -106,13 +107,6 @@ func (c *mapper) message(d protoreflect.MessageDescriptor) (*message, []connect.
 	return m, fields, err
 }
 
-func realOneof(d protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
-	if oneof := d.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
-		return oneof
-	}
-	return nil
-}
-
 // union moves the members of a oneof into a struct, which takes the slot of the first.
 func (c *mapper) union(d protoreflect.OneofDescriptor, members []*field, branches []connect.Field) connect.Field {
 	name := string(d.Name())
@@ -139,13 +133,13 @@ func isMap(d protoreflect.FieldDescriptor) bool {
 	}
 	f := d.Message().Fields()
 	single := func(i int, name protoreflect.Name) bool {
-		return f.Get(i).Name() == name && f.Get(i).Cardinality() != protoreflect.Repeated && realOneof(f.Get(i)) == nil
+		return f.Get(i).Name() == name && f.Get(i).Cardinality() != protoreflect.Repeated && protobuf.RealOneof(f.Get(i)) == nil
 	}
 	return strings.HasSuffix(string(d.Message().Name()), "Entry") && f.Len() == 2 && single(0, "key") && single(1, "value")
 }
 
 func (c *mapper) field(d protoreflect.FieldDescriptor) (f *field, err error) {
-	inOneof := realOneof(d) != nil
+	inOneof := protobuf.RealOneof(d) != nil
 	f = &field{name: string(d.Name()), kind: d.Kind(), wire: wireType(d.Kind()), logical: logicalOf(d.Message()),
 		repeated: d.Cardinality() == protoreflect.Repeated, required: d.Cardinality() == protoreflect.Required}
 	labelled := d.HasOptionalKeyword() && (d.Syntax() == protoreflect.Proto3 || !c.Proto2Defaults)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/security/credentials/keystore"
+	"barnabas/internal/security/credentials/tlsconfig"
 )
 
 // TLSMode says whether TLS is used and what is verified.
@@ -71,7 +72,9 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		}
 	}
 	if t.Mode == VerifyCA {
-		config.VerifyConnection = func(state tls.ConnectionState) error { return verifyIssuer(state.PeerCertificates, config.RootCAs) }
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			return tlsconfig.VerifyIssuer(state.PeerCertificates, config.RootCAs)
+		}
 	}
 	if t.KeyFile != "" || t.CertFile != "" {
 		identity, err := t.identity()
@@ -81,17 +84,6 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		config.Certificates = []tls.Certificate{identity}
 	}
 	return config, nil
-}
-
-func verifyIssuer(chain []*x509.Certificate, roots *x509.CertPool) error {
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, certificate := range chain[1:] {
-		options.Intermediates.AddCert(certificate)
-	}
-	if _, err := chain[0].Verify(options); err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
-	}
-	return nil
 }
 
 func (t *TLS) identity() (tls.Certificate, error) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/convert/codec"
 )
 
 // maxDigits bounds the text and the scale of a number, and so the time to convert it.
@@ -100,24 +101,12 @@ func (e *Encoder) toDecimal(c *Cell, n *node, v connect.Value) error {
 		b = connect.AppendUnscaled(nil, unscaled)
 	}
 	if n.Precision > 18 {
-		c.Bytes = e.keep(SignExtend(e.row.scratch, b, n.width))
+		c.Bytes = e.keep(codec.SignExtend(e.row.scratch, b, n.width))
 		return nil
 	}
-	c.Word = binary.BigEndian.Uint64(SignExtend(buffer[:0], b, 8))
+	c.Word = binary.BigEndian.Uint64(codec.SignExtend(buffer[:0], b, 8))
 	if i, limit := int64(c.Word), int64(math.Pow10(n.Precision)); i >= limit || i <= -limit {
 		return errRange
 	}
 	return nil
-}
-
-// SignExtend appends the two's complement b, padded to width bytes.
-func SignExtend(dst, b []byte, width int) []byte {
-	var fill byte
-	if len(b) > 0 && b[0] >= 0x80 {
-		fill = 0xff
-	}
-	for range width - len(b) {
-		dst = append(dst, fill)
-	}
-	return append(dst, b...)
 }

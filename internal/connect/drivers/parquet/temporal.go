@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 )
 
 const day = 24 * time.Hour
@@ -37,7 +38,7 @@ func toTemporal(kind Kind, v connect.Value) (n int64, err error) {
 		to = time.Millisecond
 	}
 	if factor := int64(from / to); factor == 0 {
-		n = FloorDiv(n, int64(to/from))
+		n = java.FloorDiv(n, int64(to/from))
 	} else if n > math.MaxInt64/factor || n < math.MinInt64/factor {
 		return 0, errRange
 	} else {
@@ -47,14 +48,6 @@ func toTemporal(kind Kind, v connect.Value) (n int64, err error) {
 		return 0, errRange
 	}
 	return n, nil
-}
-
-// FloorDiv divides by a positive number and rounds down.
-func FloorDiv(n, by int64) int64 {
-	if n%by < 0 {
-		return n/by - 1
-	}
-	return n / by
 }
 
 // unitOf returns the unit of a number. A plain number counts days in a date and milliseconds otherwise.

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java"
+	"barnabas/internal/formats/schemas/jsontree"
 )
 
 // Encode returns a position as JSON, or nil for nil. The keys are in the order of a Java
@@ -43,7 +44,7 @@ func AppendPosition(dst []byte, p connect.Position) ([]byte, error) {
 			dst = append(dst, ',')
 		}
 		var err error
-		dst, err = appendScalar(append(appendString(dst, key), ':'), p[key])
+		dst, err = appendScalar(append(jsontree.AppendString(dst, key), ':'), p[key])
 		if err != nil {
 			return nil, fmt.Errorf("the entry %q of a source partition or offset %w", key, err)
 		}
@@ -59,7 +60,7 @@ func appendScalar(dst []byte, value any) ([]byte, error) {
 	case value == nil:
 		return append(dst, "null"...), nil
 	case v.Kind() == reflect.String:
-		return appendString(dst, v.String()), nil
+		return jsontree.AppendString(dst, v.String()), nil
 	case v.Kind() == reflect.Bool:
 		return strconv.AppendBool(dst, v.Bool()), nil
 	case v.CanInt():
@@ -74,21 +75,6 @@ func appendScalar(dst []byte, value any) ([]byte, error) {
 		return append(dst, text...), nil
 	}
 	return nil, errors.New("must be a string, a boolean, a finite number of 64 bits or null")
-}
-
-// appendString escapes what Jackson escapes, and replaces invalid UTF-8.
-func appendString(dst []byte, s string) []byte {
-	dst = append(dst, '"')
-	for _, r := range s {
-		if at := strings.IndexRune("\"\\\b\t\n\f\r", r); at >= 0 {
-			dst = append(dst, '\\', `"\btnfr`[at])
-		} else if r < ' ' {
-			dst = fmt.Appendf(dst, `\u%04X`, r)
-		} else {
-			dst = append(dst, string(r)...)
-		}
-	}
-	return append(dst, '"')
 }
 
 func fromNumber(number json.Number) any {
@@ -120,7 +106,7 @@ func Decode(text []byte) (p connect.Position, err error) {
 
 // recordKey returns the key in the offsets topic of a partition that is already encoded.
 func recordKey(connector, partition string) []byte {
-	key := append(appendString([]byte{'['}, connector), ',')
+	key := append(jsontree.AppendString([]byte{'['}, connector), ',')
 	return append(append(key, partition...), ']')
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/connect/worker/assign"
 )
 
@@ -81,10 +82,7 @@ func (c *Configs) Apply(offset int64, r Record) {
 	if err != nil {
 		c.log.Warn("skipped a record of the config topic", "offset", offset, "key", shorten(r.Key, maxLoggedKey), "err", err)
 	}
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
+	chans.Wake(c.changed)
 }
 
 func (c *Configs) applyLocked(r Record) error {

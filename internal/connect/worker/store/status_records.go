@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/connect/worker/assign"
 )
 
@@ -92,9 +93,7 @@ func decodeStatus(data []byte) (Status, error) {
 		return Status{}, errors.New("the state is unknown")
 	}
 	status := Status{State: value.State, WorkerID: value.WorkerID, Generation: value.Generation, Version: value.Version}
-	if value.Trace != nil {
-		status.Trace = *value.Trace
-	}
+	status.Trace = ptr.Value(value.Trace)
 	return status, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/worker/assign"
 )
@@ -104,10 +105,7 @@ func (s *Statuses) removeTopicLocked(connector, topic string) {
 
 func (s *Statuses) enqueueLocked(r Record) {
 	s.queue[r.Key] = r
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	chans.Wake(s.wake)
 }
 
 // Get returns the status of a job. Its state is Unassigned if no worker has reported one.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/chans"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/worker/plugins"
 )
@@ -93,10 +94,7 @@ func (r *Runner) Start(spec Spec) *Task {
 // SetPaused pauses or resumes the task. It takes effect between two calls of the connector.
 func (t *Task) SetPaused(paused bool) {
 	t.paused.Store(paused)
-	select {
-	case t.toggled <- struct{}{}:
-	default:
-	}
+	chans.Wake(t.toggled)
 }
 
 // Stop lets the task commit and close for task.shutdown.graceful.timeout.ms, and then cancels

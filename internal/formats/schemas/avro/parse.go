@@ -170,17 +170,9 @@ func (p *parser) checkName(what, name string) error {
 	return nil
 }
 
-// stringOf returns a string's content, and "" for other kinds.
-func stringOf(v jsontree.Value) string {
-	if v.Kind() != jsontree.String {
-		return ""
-	}
-	return v.Text()
-}
-
 // declaredName returns the full name that the declaration v gives its type.
 func (p *parser) declaredName(v jsontree.Value, namespace string) (string, error) {
-	name := stringOf(v.Get("name"))
+	name := jsontree.StringOf(v.Get("name"))
 	if own := v.Get("namespace"); own.Kind() == jsontree.String {
 		namespace = own.Text()
 	}
@@ -270,7 +262,7 @@ func (p *parser) record(n *Node, namespace string) error {
 	}
 	p.records = append(p.records, n)
 	for i, v := range fields.Items() {
-		f := &Field{Name: stringOf(v.Get("name")), Source: v}
+		f := &Field{Name: jsontree.StringOf(v.Get("name")), Source: v}
 		if err := p.checkName("field name", f.Name); err != nil {
 			return fmt.Errorf("%s: %w", n.describe(), err)
 		}
@@ -301,7 +293,7 @@ func (p *parser) field(f *Field, namespace string) (err error) {
 	f.Default = f.Source.Get("default")
 	// Java accepts a floating-point default in quotes, and prints it as a number.
 	if f.Type.Kind == Float || f.Type.Kind == Double {
-		if x, err := strconv.ParseFloat(stringOf(f.Default), 64); err == nil && !math.IsNaN(x) && !math.IsInf(x, 0) {
+		if x, err := strconv.ParseFloat(jsontree.StringOf(f.Default), 64); err == nil && !math.IsNaN(x) && !math.IsInf(x, 0) {
 			f.Default = jsontree.Literal(jsontree.Number, string(jsontree.AppendFloat(nil, x, 64)))
 		}
 	}
@@ -315,7 +307,7 @@ func (p *parser) enum(n *Node) error {
 		return fmt.Errorf(`%s needs an array "symbols"`, n.describe())
 	}
 	for i, v := range symbols.Items() {
-		symbol := stringOf(v)
+		symbol := jsontree.StringOf(v)
 		if err := p.checkName("symbol", symbol); err != nil {
 			return fmt.Errorf("%s: %w", n.describe(), err)
 		}

@@ -112,7 +112,7 @@ func (p *printer) named(n *Node, enclosing string) {
 	}
 	if p.normalize {
 		p.body(n, namespace)
-		if stringOf(n.Source.Get("doc")) != "" {
+		if jsontree.StringOf(n.Source.Get("doc")) != "" {
 			p.doc(n.Source)
 		}
 		p.typeAliases(n, namespace)

@@ -53,6 +53,14 @@ func (v Value) Text() string {
 	return v[0].text
 }
 
+// StringOf returns a string's content, and "" for other kinds.
+func StringOf(v Value) string {
+	if v.Kind() != String {
+		return ""
+	}
+	return v.Text()
+}
+
 // True reports whether v is the literal true.
 func (v Value) True() bool { return v.Kind() == Bool && v[0].text == "true" }
 

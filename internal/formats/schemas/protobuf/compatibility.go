@@ -89,7 +89,7 @@ func (c *checker) compare(reader, writer *message) {
 		if other := first[r.oneof]; other == nil {
 			first[r.oneof] = w
 		} else if r.oneof > 0 && (w.oneof == 0 || w.oneof != other.oneof) {
-			c.reportField(r, "the writer may set it together with %q, but the reader has both in oneof %q", other.name, realOneof(r.descriptor).Name())
+			c.reportField(r, "the writer may set it together with %q, but the reader has both in oneof %q", other.name, RealOneof(r.descriptor).Name())
 		}
 		c.compareFields(r, w)
 	}
@@ -100,7 +100,7 @@ func (c *checker) compare(reader, writer *message) {
 		if w.required {
 			c.reportField(w, "the writer requires it and the reader lacks it")
 		}
-		if o := realOneof(w.descriptor); o != nil && (survives[w.oneof] || reader.descriptor.Oneofs().ByName(o.Name()) != nil) {
+		if o := RealOneof(w.descriptor); o != nil && (survives[w.oneof] || reader.descriptor.Oneofs().ByName(o.Name()) != nil) {
 			c.reportField(w, "the reader lacks this member of oneof %q", o.Name())
 		}
 	}

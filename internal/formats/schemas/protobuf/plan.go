@@ -103,7 +103,7 @@ func (p *planner) add(m *message, d protoreflect.FieldDescriptor) {
 		jsonName = f.name
 	}
 	f.key = string(jsontree.AppendString(nil, jsonName)) + ":"
-	if o := realOneof(d); o != nil {
+	if o := RealOneof(d); o != nil {
 		f.oneof = o.Index() + 1
 		m.oneofs = max(m.oneofs, f.oneof)
 	}

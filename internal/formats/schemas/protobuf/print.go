@@ -259,7 +259,8 @@ func (p *printer) message(m protoreflect.MessageDescriptor) {
 	p.braces("message "+string(m.Name()), func() { p.messageBody(m) })
 }
 
-func realOneof(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
+// RealOneof returns the oneof that a schema declares around f, or nil. It ignores the one that stands for "optional".
+func RealOneof(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
 		return o
 	}
@@ -281,7 +282,7 @@ func (p *printer) messageBody(m protoreflect.MessageDescriptor) {
 	p.gap = true
 	printed := map[protoreflect.Name]bool{}
 	for _, f := range ordered(p, m.Fields(), protoreflect.FieldDescriptor.Number) {
-		if o := realOneof(f); o == nil {
+		if o := RealOneof(f); o == nil {
 			p.messagesBefore(b, f)
 			p.field(f)
 		} else if !printed[o.Name()] {
@@ -350,7 +351,7 @@ func (p *printer) fieldType(f protoreflect.FieldDescriptor, from protoreflect.Fu
 func (p *printer) field(f protoreflect.FieldDescriptor) {
 	label := ""
 	switch syntax := p.file.Syntax(); {
-	case f.IsMap() || realOneof(f) != nil:
+	case f.IsMap() || RealOneof(f) != nil:
 	case f.IsList() || syntax == protoreflect.Proto2:
 		label = f.Cardinality().String() + " "
 	case syntax == protoreflect.Proto3 && f.HasOptionalKeyword():

@@ -217,10 +217,3 @@ func (l *Loader) take(img *image.Image, delta func() *image.Delta) {
 		l.controller.add(d)
 	}
 }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // one is waiting already
-	}
-}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/kraft/metadata/image"
 )
 
@@ -73,7 +74,7 @@ func (l *lane) add(d *image.Delta) {
 		l.pending = []*image.Delta{image.Merge(l.pending...)}
 	}
 	l.mu.Unlock()
-	signal(l.wake)
+	chans.Wake(l.wake)
 }
 
 // publish gives the publishers all pending deltas as one, and returns it, or nil.

@@ -3,6 +3,7 @@ package loader
 import (
 	"errors"
 
+	"barnabas/internal/base/chans"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 )
@@ -48,7 +49,7 @@ func (l *Loader) judge(img *image.Image) {
 		return
 	}
 	l.due, l.bytes, l.since = img, 0, now
-	signal(l.wakeSnapshot)
+	chans.Wake(l.wakeSnapshot)
 }
 
 // RequestSnapshot makes a snapshot of what is loaded due, unless one is being written or the
@@ -59,7 +60,7 @@ func (l *Loader) RequestSnapshot(reason string) {
 	defer l.mu.Unlock()
 	if l.opts.CreateSnapshot != nil && img.Position.Aligned && img.Features.MetadataVersion != 0 && !l.writing {
 		l.due, l.dueReason, l.bytes, l.since = img, reason, 0, l.opts.Now()
-		signal(l.wakeSnapshot)
+		chans.Wake(l.wakeSnapshot)
 	}
 }
 

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -24,4 +25,13 @@ func verifyHost(certificate *x509.Certificate, host string) error {
 		certificate = &x509.Certificate{DNSNames: []string{certificate.Subject.CommonName}}
 	}
 	return certificate.VerifyHostname(host)
+}
+
+// VerifyIssuer checks a server's certificates without its host name. Its error is the one that
+// package tls returns for a certificate that it does not trust.
+func VerifyIssuer(chain []*x509.Certificate, roots *x509.CertPool) error {
+	if err := verifyChain(chain, roots, x509.ExtKeyUsageServerAuth); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
 }

@@ -7,7 +7,6 @@ package connectors
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -53,16 +52,11 @@ func named(handle func(r *backend.Request, path string) (any, error)) func(*back
 	}
 }
 
-func hasStatus(err error, statuses ...int) bool {
-	failure, ok := errors.AsType[*httpd.Error](err)
-	return ok && slices.Contains(statuses, failure.Status())
-}
-
 // call repeats a request that the worker refuses during a rebalance.
 func call(r *backend.Request, method, path string, body, response any) error {
 	for {
 		err := r.Connect.Do(r.Context(), method, path, body, response)
-		if !hasStatus(err, 409) || strings.Contains(err.Error(), "already exists") {
+		if !httpd.HasStatus(err, 409) || strings.Contains(err.Error(), "already exists") {
 			return err
 		}
 		if !retry.Sleep(r.Context(), rebalancePause) {
@@ -166,13 +160,13 @@ func describe(r *backend.Request, path string) (any, error) {
 		return nil, err
 	}
 	s := status{Connector: Instance{State: "UNASSIGNED"}} // A new connector has no status yet.
-	if err := call(r, "GET", path+"/status", nil, &s); err != nil && !hasStatus(err, 404) {
+	if err := call(r, "GET", path+"/status", nil, &s); err != nil && !httpd.HasStatus(err, 404) {
 		return nil, err
 	}
 	var used map[string]struct {
 		Topics []string `json:"topics"`
 	}
-	if err := call(r, "GET", path+"/topics", nil, &used); err != nil && !hasStatus(err, 403, 404) { // 403: tracking is off
+	if err := call(r, "GET", path+"/topics", nil, &used); err != nil && !httpd.HasStatus(err, 403, 404) { // 403: tracking is off
 		return nil, err
 	}
 	secrets, err := secretsOf(r, stored.Config)

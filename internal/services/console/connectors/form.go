@@ -6,6 +6,7 @@ import (
 	"time"
 
 	connectsecret "barnabas/internal/connect/secrets"
+	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -47,7 +48,7 @@ func definitionsOf(r *backend.Request, class string) ([]Definition, error) {
 	}
 	return backend.Cached(r, "connector-class "+class, definitionsMaxAge, func(ctx context.Context) (keys []Definition, err error) {
 		err = r.Connect.Do(ctx, "GET", pluginPath(class), nil, &keys)
-		if hasStatus(err, 400, 404) {
+		if httpd.HasStatus(err, 400, 404) {
 			return nil, nil
 		}
 		return keys, err
@@ -100,7 +101,7 @@ func validate(r *backend.Request) (any, error) {
 	isSecret := secrets.in(config)
 	var v validation
 	// Older workers reject some incomplete configurations as a whole, with either status.
-	if err := call(r, "PUT", pluginPath(config[classKey])+"/validate?warnings=true", config, &v); hasStatus(err, 400, 500) {
+	if err := call(r, "PUT", pluginPath(config[classKey])+"/validate?warnings=true", config, &v); httpd.HasStatus(err, 400, 500) {
 		form.Errors = scrubbed([]string{err.Error()})
 	} else if err != nil {
 		return nil, secrets.scrubError(config, err)

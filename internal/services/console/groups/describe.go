@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -109,7 +110,7 @@ func describe(r *backend.Request) (any, error) {
 			}
 		}
 		if row.Member >= 0 {
-			g.Members[row.Member].Lag += orZero(row.Lag)
+			g.Members[row.Member].Lag += ptr.Value(row.Lag)
 		}
 		g.Partitions = append(g.Partitions, row)
 	}
@@ -125,7 +126,7 @@ func describe(r *backend.Request) (any, error) {
 	g.Findings = findings(g, stuck)
 	g.PartitionCount = len(g.Partitions)
 	if g.PartitionCount > maxPartitions {
-		slices.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(orZero(b.Lag), orZero(a.Lag)) })
+		slices.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
 		g.Partitions = g.Partitions[:maxPartitions]
 	}
 	return g, nil

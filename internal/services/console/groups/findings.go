@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"barnabas/internal/base/ptr"
 )
 
 // Finding is a reason why a group makes no progress, with what to do about it.
@@ -24,7 +26,7 @@ func findings(g Group, stuck time.Duration) []Finding {
 	}
 	if stuck > 0 {
 		add("bad", "The group is stuck", "It has members and lag, but has committed nothing for at least %s. Check the members that own %s.",
-			stuck.Round(time.Second), g.partitionsWhere(func(p Partition) bool { return orZero(p.Lag) > 0 }))
+			stuck.Round(time.Second), g.partitionsWhere(func(p Partition) bool { return ptr.Value(p.Lag) > 0 }))
 	}
 	if names := g.partitionsWhere(func(p Partition) bool { return below(p.Committed, p.Start) }); names != "" {
 		add("warn", "Unread records were deleted", "The committed offset is below the log start offset in %s. Consumers continue where auto.offset.reset says.", names)
@@ -41,7 +43,7 @@ func findings(g Group, stuck time.Duration) []Finding {
 		add("warn", "The group is rebalancing", "It waits for its leader to send the assignment.")
 	case g.Type != "Classic" && g.Type != "Consumer":
 		add("info", "Members are not shown", "The console describes classic and consumer groups, and this group is of type %s.", g.Type)
-	case len(g.Members) == 0 && orZero(g.Lag) > 0:
+	case len(g.Members) == 0 && ptr.Value(g.Lag) > 0:
 		add("info", "No consumer is running", "The group has unread records and no members. Start a consumer, unless the application assigns partitions itself.")
 	case g.State == "Stable" && g.Protocol == "consumer":
 		if idle := g.membersWhere(func(m Member) bool { return len(m.Assignment) == 0 }); idle != "" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/services/console/backend"
 )
@@ -69,7 +70,7 @@ func list(r *backend.Request) (any, error) {
 	var rows []Row
 	for _, row := range all.rows {
 		out.States[row.State]++
-		out.Lag += orZero(row.Lag)
+		out.Lag += ptr.Value(row.Lag)
 		if row.Stuck {
 			out.Stuck++
 		}
@@ -105,13 +106,6 @@ func (row Row) matches(text, topic, state string) bool {
 		(contains(row.ID) || slices.ContainsFunc(row.Topics, contains))
 }
 
-func orZero[T int | int64](n *T) T {
-	if n == nil {
-		return 0
-	}
-	return *n
-}
-
 func sortRows(rows []Row, key string) {
 	slices.SortStableFunc(rows, func(a, b Row) int {
 		switch key {
@@ -120,9 +114,9 @@ func sortRows(rows []Row, key string) {
 		case "type":
 			return cmp.Compare(a.Type, b.Type)
 		case "members":
-			return cmp.Compare(orZero(a.Members), orZero(b.Members))
+			return cmp.Compare(ptr.Value(a.Members), ptr.Value(b.Members))
 		case "lag":
-			return cmp.Compare(orZero(a.Lag), orZero(b.Lag))
+			return cmp.Compare(ptr.Value(a.Lag), ptr.Value(b.Lag))
 		}
 		return 0
 	})

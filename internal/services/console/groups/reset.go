@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -105,7 +106,7 @@ func (reset Reset) selected(r *backend.Request, committed client.Offsets) ([]cli
 }
 
 func (reset Reset) compute(list adminops.OffsetLister, partitions []client.TopicPartition, committed client.Offsets) ([]adminops.NewOffset, error) {
-	value := orZero(reset.Value)
+	value := ptr.Value(reset.Value)
 	switch {
 	case reset.To == "earliest":
 		return list.LogStart(partitions)

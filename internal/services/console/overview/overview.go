@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -78,18 +79,14 @@ func describeCluster(r *backend.Request) (any, error) {
 
 func newBroker(id int32, host string, port int32, rack *string) *broker {
 	b := &broker{ID: id, Address: net.JoinHostPort(host, strconv.Itoa(int(port)))}
-	if rack != nil {
-		b.Rack = *rack
-	}
+	b.Rack = ptr.Value(rack)
 	return b
 }
 
 // summarize counts partitions and replicas. A broker that is down appears if it has a replica.
 func summarize(metadata *kmsg.MetadataResponse) *cluster {
 	c := &cluster{Topics: len(metadata.Topics)}
-	if metadata.ClusterID != nil {
-		c.ID = *metadata.ClusterID
-	}
+	c.ID = ptr.Value(metadata.ClusterID)
 	brokers := map[int32]*broker{}
 	for _, b := range metadata.Brokers {
 		brokers[b.NodeID] = newBroker(b.NodeID, b.Host, b.Port, b.Rack)

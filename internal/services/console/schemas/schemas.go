@@ -4,7 +4,6 @@ package schemas
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -52,11 +51,6 @@ func (s subject) do(method, path string, body, response any) error {
 	return s.Registry.Do(s.Context(), method, fmt.Sprintf(path, backend.Segment(s.name)), body, response)
 }
 
-func hasStatus(err error, statuses ...int) bool {
-	failure, ok := errors.AsType[*httpd.Error](err)
-	return ok && slices.Contains(statuses, failure.Status())
-}
-
 // Reference names a schema that another one imports.
 type Reference struct {
 	Name    string `json:"name"`
@@ -96,7 +90,7 @@ type Level struct {
 // level returns the level at a path, or "" if none is set there or the user may not read it.
 func level(r *backend.Request, path string) (string, error) {
 	var l Level
-	if err := r.Registry.Do(r.Context(), "GET", path, nil, &l); !hasStatus(err, 403, 404) {
+	if err := r.Registry.Do(r.Context(), "GET", path, nil, &l); !httpd.HasStatus(err, 403, 404) {
 		return l.Level, err
 	}
 	return "", nil
@@ -140,7 +134,7 @@ func list(r *backend.Request) (any, error) {
 
 func (s subject) row() (Row, error) {
 	v, err := s.version("")
-	if hasStatus(err, 403, 404) {
+	if httpd.HasStatus(err, 403, 404) {
 		return Row{Subject: s.name}, nil
 	} else if err != nil {
 		return Row{}, err
@@ -209,7 +203,7 @@ func check(s subject) (any, error) {
 	// Confluent's registry appends the whole previous schema, which the diff shows better.
 	c.Messages = slices.DeleteFunc(append([]string{}, c.Messages...), func(m string) bool { return strings.HasPrefix(m, "{oldSchema:") })
 	latest, err := s.version("")
-	if hasStatus(err, 404) {
+	if httpd.HasStatus(err, 404) {
 		return c, nil
 	}
 	c.Diff = new(diff(latest.Schema, d.Schema))
@@ -251,7 +245,7 @@ func setLevel(s subject) (any, error) {
 	if l.Level != "" {
 		return nil, s.do("PUT", "/config/%s", map[string]string{"compatibility": l.Level}, nil)
 	}
-	if err := s.do("DELETE", "/config/%s", nil, nil); !hasStatus(err, 404) {
+	if err := s.do("DELETE", "/config/%s", nil, nil); !httpd.HasStatus(err, 404) {
 		return nil, err
 	}
 	return nil, nil

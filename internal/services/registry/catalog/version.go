@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/formats/schemas"
 )
 
@@ -76,13 +77,8 @@ func (d *Definition) equal(other *Definition) bool {
 
 // sameMetadata compares metadata apart from one property.
 func sameMetadata(a, b *Metadata, except string) bool {
-	var x, y Metadata
-	if a != nil {
-		x = *a
-	}
-	if b != nil {
-		y = *b
-	}
+	x := ptr.Value(a)
+	y := ptr.Value(b)
 	x.Properties = maps.Clone(x.Properties)
 	y.Properties = maps.Clone(y.Properties)
 	delete(x.Properties, except)

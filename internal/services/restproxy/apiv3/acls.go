@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
@@ -72,9 +73,9 @@ func (b binding) filter(fallback string) (f client.ACLFilter, err error) {
 	f.PatternType = checked("pattern_type", adminconn.PatternTypes(), b.PatternType)
 	f.Operation = checked("operation", adminconn.Operations(), b.Operation)
 	f.Permission = checked("permission", adminconn.Permissions(), b.Permission)
-	f.ResourceName = orNull(b.ResourceName)
-	f.Principal = orNull(b.Principal)
-	f.Host = orNull(b.Host)
+	f.ResourceName = ptr.OrNil(b.ResourceName)
+	f.Principal = ptr.OrNil(b.Principal)
+	f.Host = ptr.OrNil(b.Host)
 	return f, err
 }
 

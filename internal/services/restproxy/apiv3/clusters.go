@@ -1,5 +1,7 @@
 package apiv3
 
+import "barnabas/internal/base/ptr"
+
 type clusterData struct {
 	resource
 	Controller     *link `json:"controller,omitempty"`
@@ -52,7 +54,7 @@ func (c call) brokers() (found []brokerData, err error) {
 				BrokerID: node.ID,
 				Host:     node.Host,
 				Port:     node.Port,
-				Rack:     orNull(node.Rack),
+				Rack:     ptr.OrNil(node.Rack),
 				Configs:  p.part("configs").link(),
 				Replicas: p.part("partition-replicas").link(),
 			})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/ptr"
 )
 
 type groupData struct {
@@ -29,7 +30,7 @@ type memberKey struct {
 }
 
 func keyOf(group string, m client.MemberDescription) memberKey {
-	return memberKey{GroupID: group, ConsumerID: m.MemberID, InstanceID: orNull(m.InstanceID), ClientID: m.ClientID}
+	return memberKey{GroupID: group, ConsumerID: m.MemberID, InstanceID: ptr.OrNil(m.InstanceID), ClientID: m.ClientID}
 }
 
 type consumerData struct {

@@ -107,10 +107,3 @@ func upperSnake(name string) string {
 	}
 	return strings.ToUpper(b.String())
 }
-
-func orNull(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
-}
