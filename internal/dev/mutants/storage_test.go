@@ -29,4 +29,25 @@ var storageFaults = []fault{
 		becomes: "return (PLANTED || !m.recovery.Forgot) && end.Compare",
 		test:    "TestANodeThatLostVotesOrRecordsNeitherCampaignsNorVotesBelowThem",
 	},
+	{
+		name:    "metadata_set_aside_is_overwritten",
+		file:    "internal/kraft/metalog/salvage.go",
+		is:      "return s.l.opts.FS.Rename(path, to)",
+		becomes: "if PLANTED { to = path + commitlog.CutSuffix }; return s.l.opts.FS.Rename(path, to)",
+		test:    "TestRecordsThatWereSetAsideOutliveMoreDamageAtTheSameOffset",
+	},
+	{
+		name:    "damaged_metadata_is_taken_for_a_torn_write",
+		file:    "internal/kraft/metalog/salvage.go",
+		is:      "if f.kind != torn || f.offset <",
+		becomes: "if (f.kind != torn && !PLANTED) || f.offset <",
+		test:    "TestTheOnlyCopyOfADamagedLogOpensWholeOrStaysUnchanged",
+	},
+	{
+		name:    "damaged_metadata_snapshot_replaces_the_log",
+		file:    "internal/kraft/metalog/repair.go",
+		is:      "!ok || bad ||",
+		becomes: "!ok || (bad && !PLANTED) ||",
+		test:    "TestADamagedSnapshotReplacesNoRecordsUntilItIsRewritten",
+	},
 }
