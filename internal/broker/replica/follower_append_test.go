@@ -105,3 +105,14 @@ func TestFollowerReportsOnlyALogStartThatIsOnDisk(t *testing.T) {
 		expect(c.t, "after the second", reported(), 6)
 	})
 }
+
+func TestTruncationInsideABatchRemovesTheWholeBatch(t *testing.T) {
+	for to, want := range map[kafka.Offset]kafka.Offset{1: 0, 2: 2, 3: 2, 4: 2, 5: 5} {
+		inManualFollower(t, func(c *cluster, f *following) {
+			c.appendAsFollower(2, 2)
+			c.appendAsFollower(2, 3)
+			c.must(f.TruncateTo(to))
+			expect(c.t, "log end", c.snapshot(2).LogEnd(), want)
+		})
+	}
+}

@@ -84,3 +84,21 @@ func TestBackgroundWorkOnALogThatHasMovedIsRefused(t *testing.T) {
 		expect(t, "the failure of the source spares the replica", n.submit(AcksAll, batch(1, nil))(), "NONE")
 	})
 }
+
+func TestEachRequestOfABatchIsAppendedInTheEpochThatAdmittedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		var s produceScratch
+		admit := func() *produced {
+			p := newProduce(AcksLeader, time.Hour, put{topic: "a", records: batch(1, nil)})
+			n.m.admitRun(&s, []*Produce{&p.Produce})
+			return p
+		}
+		first := admit()
+		n.lead("a", 0, self)
+		second := admit()
+		n.m.placeRun(&s, []*Produce{&first.Produce, &second.Produce})
+		expect(t, "the first request", first.code(0), kafka.ErrFencedLeaderEpoch)
+		second.must(t, 0)
+	})
+}
