@@ -315,27 +315,11 @@ func (s *salvage) refuse(cause error, lost *flaw) error {
 }
 
 func (s *salvage) setAside(path string) error {
-	to, err := s.unusedCutPath(path)
+	to, err := commitlog.CutPath(s.l.opts.FS, path, nil)
 	if err != nil {
 		return err
 	}
 	return s.l.opts.FS.Rename(path, to)
-}
-
-// unusedCutPath names a file for records that are set aside. One from an earlier start is never
-// replaced, because it may have records that were not fetched again.
-func (s *salvage) unusedCutPath(stem string) (string, error) {
-	path := stem + commitlog.CutSuffix
-	for n := 2; ; n++ {
-		_, err := s.l.opts.FS.Stat(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			return path, nil
-		}
-		if err != nil {
-			return "", err
-		}
-		path = fmt.Sprintf("%s-%d%s", stem, n, commitlog.CutSuffix)
-	}
 }
 
 func (s *salvage) removeIfThere(path string) error {
@@ -348,7 +332,7 @@ func (s *salvage) removeIfThere(path string) error {
 // setTailAside moves the bytes of a segment from pos on to a file of their own.
 func (s *salvage) setTailAside(seg *segmentFile, pos int64) (err error) {
 	path := segmentPath(s.l.dir, seg.base, ".log")
-	to, err := s.unusedCutPath(fmt.Sprintf("%s.%d", path, pos))
+	to, err := commitlog.CutPath(s.l.opts.FS, fmt.Sprintf("%s.%d", path, pos), nil)
 	if err != nil {
 		return err
 	}

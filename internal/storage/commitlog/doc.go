@@ -100,6 +100,7 @@
 //	open_old_copy.go    signs that the directory was replaced by an old copy
 //	open_gaps.go        segments that were removed or overwritten while the log was closed
 //	recover.go          recovery after a crash
+//	cut_path.go         names for the files in which recovery keeps what it cuts off
 //	recover_epochs.go   leader epochs that recovery reads from the batches
 //	flipped_bit.go      tells a flipped bit from a torn write
 //	verifier.go         whole batches, checked from front to back

@@ -209,3 +209,28 @@ func TestACrashInARecoveryLosesNoBatchThatItCuts(t *testing.T) {
 		}
 	}
 }
+
+// The log is written again after each recovery and damaged at the same place.
+func TestARecoveryKeepsWhatAnEarlierOneCutAtTheSamePlace(t *testing.T) {
+	fx := threeSegments(t)
+	kept := map[string][]byte{}
+	for round := 1; round <= 3; round++ {
+		must(t, fx.log.Flush(12))
+		fx.flip(fileName(4, logSuffix), 8*1500+round)
+		fx.kill(0)
+		for name, want := range kept {
+			if !slices.Equal(fx.file(name), want) {
+				t.Errorf("recovery %d changed %s", round, name)
+			}
+		}
+		for _, name := range fx.names(CutSuffix) {
+			kept[name] = fx.file(name)
+		}
+		if len(kept) != 2*round {
+			t.Fatalf("after recovery %d:\n%s", round, fx.files())
+		}
+		fx.fill(8, 1000)
+		must(t, fx.log.Roll(fx.now))
+		fx.fill(12, 1000)
+	}
+}

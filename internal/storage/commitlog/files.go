@@ -63,9 +63,6 @@ func parseName(name string) (base kafka.Offset, suffix string, ok bool) {
 	return kafka.Offset(n), name[len(digits):], true
 }
 
-// CutSuffix ends the names of files with bytes that recovery took off and kept.
-const CutSuffix = ".cut"
-
 // IsDiskError tells an error of the file system from one about the bytes that another replica sent.
 func IsDiskError(err error) bool {
 	var system *fs.PathError

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -391,11 +392,15 @@ func (ld *loader) loseSegments(from int, c *Cut) error {
 
 // keepTail copies what is going to be cut off to a file beside the segment.
 func (ld *loader) keepTail(c *Cut, v *verifier) error {
-	name := fileName(c.Segment, logSuffix+"."+strconv.FormatInt(c.Position, 10)+CutSuffix)
-	if err := writeCopy(ld.env.FS, joinPath(ld.dir, name), io.NewSectionReader(v.f, c.Position, v.size-c.Position)); err != nil {
+	tail := io.NewSectionReader(v.f, c.Position, v.size-c.Position)
+	path, err := CutPath(ld.env.FS, filePath(ld.dir, c.Segment, logSuffix+"."+strconv.FormatInt(c.Position, 10)), tail)
+	if err != nil {
 		return err
 	}
-	c.Kept = append(c.Kept, name)
+	if err := writeCopy(ld.env.FS, path, tail); err != nil {
+		return err
+	}
+	c.Kept = append(c.Kept, filepath.Base(path))
 	return ld.env.FS.SyncDir(ld.dir)
 }
 
@@ -434,11 +439,15 @@ func (ld *loader) dropBehind(i int, cut *Cut) error {
 // setAside renames the log file of a segment to a ".cut" file, and returns its new name.
 func (ld *loader) setAside(s *segment) (string, error) {
 	name := fileName(s.base, logSuffix)
-	if err := ld.env.FS.Rename(joinPath(ld.dir, name), joinPath(ld.dir, name+CutSuffix)); err != nil {
+	path, err := CutPath(ld.env.FS, joinPath(ld.dir, name), nil)
+	if err != nil {
+		return "", err
+	}
+	if err := ld.env.FS.Rename(joinPath(ld.dir, name), path); err != nil {
 		return "", err
 	}
 	delete(ld.names, name)
-	return name + CutSuffix, nil
+	return filepath.Base(path), nil
 }
 
 // writeTxnIndex replaces the transaction index of a segment. Without aborted
