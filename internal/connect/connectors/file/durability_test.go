@@ -136,3 +136,22 @@ func TestFailedReadIsNotTheEndOfAFile(t *testing.T) {
 		t.Error("a closed file reads as empty")
 	}
 }
+
+func TestStreamSinkOpensOnlyAfterTheNameOfItsFileIsDurable(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "out.txt")
+	failure := errors.New("I/O error")
+	connector := connectortest.New[*streamSinkConnector](t, Plugins(), "FileStreamSinkConnector", map[string]string{"file": path})
+	connector.syncDirectory = func(synced string) error {
+		if _, err := os.Stat(path); err != nil || synced != dir {
+			t.Errorf("%s is synced, and the state of the file is %v", synced, err)
+		}
+		return failure
+	}
+	for range 2 { // The second attempt finds the file, but its name is still not durable.
+		var worker connectortest.Sink
+		if _, err := worker.Open(t.Context(), connector); !errors.Is(err, failure) {
+			t.Errorf("opening returned %v", err)
+		}
+	}
+}

@@ -6,7 +6,7 @@ import "barnabas/connect"
 func Plugins() []connect.Plugin {
 	return []connect.Plugin{
 		{Name: "org.apache.kafka.connect.file.FileStreamSourceConnector", New: func() connect.Configurable { return new(streamSourceConnector) }},
-		{Name: "org.apache.kafka.connect.file.FileStreamSinkConnector", New: func() connect.Configurable { return new(streamSinkConnector) }},
+		{Name: "org.apache.kafka.connect.file.FileStreamSinkConnector", New: func() connect.Configurable { return &streamSinkConnector{syncDirectory: syncDirectory} }},
 		{Name: "barnabas.connect.file.DirectorySourceConnector", New: func() connect.Configurable { return new(directoryConnector) }},
 	}
 }

@@ -13,7 +13,11 @@ import (
 	"barnabas/internal/connect/convert/textvalue"
 )
 
-type streamSinkConnector struct{ path string }
+type streamSinkConnector struct {
+	path string
+	// syncDirectory makes the names in a directory durable. Tests replace it.
+	syncDirectory func(path string) error
+}
 
 func (c *streamSinkConnector) Define(k *connect.Keys) {
 	k.String(&c.path, "file", "", "File to which each value is appended as a line. Without one the task writes to standard output.").Importance("HIGH")
@@ -32,7 +36,7 @@ func (c *streamSinkConnector) OpenSink(_ context.Context, task connect.SinkTask)
 	info, err := file.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		s.regular = true
-		err = syncDirectory(filepath.Dir(c.path))
+		err = c.syncDirectory(filepath.Dir(c.path))
 		// With several tasks, an unfinished line may be one that another is writing.
 		if _, tasks := task.ID(); tasks == 1 && endsWithinLine(c.path) {
 			s.buffer = append(s.buffer, '\n')

@@ -268,11 +268,15 @@ func TestUnsuitableInternalTopicsAreRefused(t *testing.T) {
 	admin, err := client.NewAdmin(c.connection())
 	c.must(err)
 	c.must(admin.CreateTopics(c.ctx, client.NewTopic{Name: "wide", Partitions: 2, Configs: map[string]string{"cleanup.policy": "compact"}}, client.NewTopic{Name: "deleting"}))
+	c.must(admin.CreateTopics(c.ctx, client.NewTopic{Name: "both", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact,delete"}}))
 	c.must(admin.Close())
 	good := *c.group
 	for want, spoil := range map[string]func(*Group){
-		"must have one partition": func(g *Group) { g.ConfigTopic.Name = "wide" },
-		"cleanup.policy=delete":   func(g *Group) { g.OffsetTopic.Name = "deleting" },
+		"must have one partition":                                  func(g *Group) { g.ConfigTopic.Name = "wide" },
+		"cleanup.policy=delete":                                    func(g *Group) { g.OffsetTopic.Name = "deleting" },
+		"(config.storage.topic) has cleanup.policy=compact,delete": func(g *Group) { g.ConfigTopic.Name = "both" },
+		"(status.storage.topic) has cleanup.policy=compact,delete": func(g *Group) { g.StatusTopic.Name = "both" },
+		"(offset.storage.topic) has cleanup.policy=compact,delete": func(g *Group) { g.OffsetTopic.Name = "both" },
 		"creation.enable": func(g *Group) {
 			g.NoTopicCreation = true
 			g.ConfigTopic.Name = "absent"
