@@ -56,3 +56,11 @@ func TestTaskResumesAfterTheLastCopiedRecord(t *testing.T) {
 		t.Errorf("the task has resumed with %q", got)
 	}
 }
+
+func TestCopyIsExactlyOnceOnlyIfItSkipsAbortedRecords(t *testing.T) {
+	for level, want := range map[string]bool{"read_committed": true, "read_uncommitted": false} {
+		if got := configured(t, "source.consumer.isolation.level", level).ExactlyOnce(); got != want {
+			t.Errorf("with %s ExactlyOnce is %v", level, got)
+		}
+	}
+}
