@@ -153,3 +153,16 @@ func TestEveryCommittedPartitionIsFoundAfterAClose(t *testing.T) {
 		t.Errorf("got %v (%v)", got, err)
 	}
 }
+
+func TestCallerOwnsTheValueThatItHasRead(t *testing.T) {
+	s := open(t, vfs.NewMem()).Store("s", 0)
+	must(t, s.Put([]byte("k"), []byte("v")))
+	must(t, s.Commit(nil))
+	for range 2 {
+		value, err := s.Committed().Get([]byte("k"))
+		if err != nil || string(value) != "v" {
+			t.Fatalf("the value is %q (%v)", value, err)
+		}
+		clear(value)
+	}
+}
