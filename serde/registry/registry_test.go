@@ -304,3 +304,12 @@ func TestOneSerdeRegistersEachDestinationAndRemembersNoError(t *testing.T) {
 	_, err = must(registry.JSONSchema[int](t.Context(), c, "")).Decode(site("json"), data)
 	wantError(t, err, "", false)
 }
+
+func TestAvroFindsItsSchemaInAHeaderAndRefusesTrailingBytes(t *testing.T) {
+	s := must(registry.Avro[int](t.Context(), start(t).client(t), `"int"`))
+	data := must(s.Append(site("a"), nil, 7))
+	at := &serde.Site{Topic: "a", Headers: []client.Header{{Key: "__value_schema_id", Value: data[:5]}}}
+	wantEqual(t, must(s.Decode(at, data[5:])), 7)
+	_, err := s.Decode(site("a"), append(data, 0))
+	wantError(t, err, "follow the end", false)
+}
