@@ -34,7 +34,7 @@ func completions() []completion.Command {
 	tables := tools.Completion()
 	tables["storage"] = completion.OfTool(storage.Tool())
 	tables["dump-log"] = completion.OfSet(dumplog.Options())
-	tables["server"] = run.Completion()
+	tables["server"] = completion.OfSet(run.Options())
 	tables["schema-registry"] = completion.OfSet(run.ServiceOptions())
 	tables["rest-proxy"] = completion.OfSet(run.ServiceOptions())
 	tables["console"] = completion.OfSet(run.ServiceOptions(consoleOptions()...))

@@ -21,13 +21,6 @@ func isManagedKey(key string) bool {
 	return false
 }
 
-// replication returns the default replication factor and min.insync.replicas: the most
-// durable values that still accept acks=all writes while one node is down.
-func (s shape) replication() (factor, minISR int) {
-	factor = min(s.nodes, 3)
-	return factor, max(factor-1, 1)
-}
-
 // settings returns the configuration of one node.
 func (c *cluster) settings(id int, overrides map[string]string) map[string]string {
 	dirs := make([]string, c.logDirs)
@@ -38,7 +31,6 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 	if c.secure {
 		listeners = secure.Listeners("127.0.0.1", c.clientPort(id), true)
 	}
-	factor, minISR := c.replication()
 	values := map[string]string{
 		"node.id":                             strconv.Itoa(id),
 		"process.roles":                       "broker,controller",
@@ -49,14 +41,10 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 		"barnabas.admin.listener":             address(c.adminPort(id)),
 		"log.dirs":                            strings.Join(dirs, ","),
 
-		"default.replication.factor":               strconv.Itoa(factor),
-		"offsets.topic.replication.factor":         strconv.Itoa(factor),
-		"transaction.state.log.replication.factor": strconv.Itoa(factor),
-		"min.insync.replicas":                      strconv.Itoa(minISR),
-		"transaction.state.log.min.isr":            strconv.Itoa(minISR),
 		// A developer's first consumer should not wait three seconds for others.
 		"group.initial.rebalance.delay.ms": "0",
 	}
+	maps.Copy(values, secure.ReplicationSettings(c.nodes))
 	if c.secure {
 		maps.Copy(values, c.security().NodeSettings(id))
 	}

@@ -1,9 +1,9 @@
 package internaltopics
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
+
+	"barnabas/internal/httpd"
 )
 
 // UnknownTypeError is a type of record that this release does not know.
@@ -13,11 +13,9 @@ func (e UnknownTypeError) Error() string { return fmt.Sprintf("unknown record ty
 
 // Marshal is JSON as Apache's tools print it, without escapes for HTML.
 func Marshal(v any) []byte {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	text, err := httpd.EncodeJSON(v)
+	if err != nil {
 		panic("BUG: JSON of a record: " + err.Error())
 	}
-	return bytes.TrimSpace(b.Bytes())
+	return text
 }

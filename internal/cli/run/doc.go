@@ -12,7 +12,6 @@
 //	server.go        a node from start to end
 //	service.go       an HTTP service, such as the schema registry, from start to end
 //	welcome.go       the start line
-//	completion.go    shell completion
 //	notify.go        notifications to a service manager
 //	log.go           the log and its level
 //	memory.go        when garbage is collected and memory is released

@@ -63,17 +63,13 @@ func (k *keeper) close() {
 	k.done.Wait()
 }
 
-func (k *keeper) stopped() bool {
-	return chans.IsClosed(k.stop)
-}
-
 // cycle is an object that nobody holds: its end is the end of a collection.
 type cycle struct{ keeper *keeper }
 
 // arm has the percentage follow what the next collection finds alive.
 func (k *keeper) arm() {
 	runtime.SetFinalizer(&cycle{k}, func(c *cycle) {
-		if c.keeper.stopped() {
+		if chans.IsClosed(c.keeper.stop) {
 			debug.SetGCPercent(minPercent)
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -184,14 +185,22 @@ func (p plan) settings(id int) map[string]string {
 	s["log.dirs"] = filepath.Join(p.dataDir, fmt.Sprint("node-", id), "data")
 	s["controller.quorum.bootstrap.servers"] = p.join(maxControllers, func(id int) string { return p.address(id, 1) })
 	s["barnabas.admin.listener"] = net.JoinHostPort(bind, strconv.Itoa(port+3))
-	factor := min(len(p.hosts), 3)
-	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
-		s[key] = strconv.Itoa(factor)
-	}
-	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr"} {
-		s[key] = strconv.Itoa(max(factor-1, 1))
-	}
+	maps.Copy(s, ReplicationSettings(len(p.hosts)))
 	return s
+}
+
+// ReplicationSettings returns the default replication factors and minimum ISR sizes of a cluster:
+// the most durable values that still accept acks=all writes while one node is down.
+func ReplicationSettings(nodes int) map[string]string {
+	factor := min(nodes, 3)
+	minISR := max(factor-1, 1)
+	return map[string]string{
+		"default.replication.factor":               strconv.Itoa(factor),
+		"offsets.topic.replication.factor":         strconv.Itoa(factor),
+		"transaction.state.log.replication.factor": strconv.Itoa(factor),
+		"min.insync.replicas":                      strconv.Itoa(minISR),
+		"transaction.state.log.min.isr":            strconv.Itoa(minISR),
+	}
 }
 
 func generate(set *options.Set, out *strings.Builder) error {

@@ -113,6 +113,40 @@ func OpenAdmin(o IO, target Target) (*Admin, error) {
 // Done closes the client.
 func (a *Admin) Done() { a.Conn.Close() }
 
+// WithAdmin checks the option -o, connects to the target, calls run, and closes the connection.
+func WithAdmin(set *options.Set, o IO, target Target, run func(a *Admin, asJSON bool) error) error {
+	asJSON, err := WantsJSON(set.Get("o"), set.Has("o"))
+	if err != nil {
+		return err
+	}
+	a, err := OpenAdmin(o, target)
+	if err != nil {
+		return err
+	}
+	defer a.Done()
+	return run(a, asJSON)
+}
+
+// ChangeMembership sends the controller a request that unregisters a node, or that adds or
+// removes a voter. It returns the error of the request, or else that of the response.
+func (a *Admin) ChangeMembership(req kmsg.Request) error {
+	resp, err := a.Conn.Controller(a.IO.Context, req)
+	if err != nil {
+		return err
+	}
+	switch r := resp.(type) {
+	case *kmsg.UnregisterBrokerResponse:
+		return CodeError(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.UnregisterControllerResponse:
+		return CodeError(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.AddRaftVoterResponse:
+		return CodeError(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.RemoveRaftVoterResponse:
+		return CodeError(r.ErrorCode, r.ErrorMessage)
+	}
+	panic("BUG: no change of membership: " + kmsg.NameForKey(req.Key()))
+}
+
 // NodeIDs returns the sorted ids of the live brokers, or of the registered controllers.
 func (a *Admin) NodeIDs(ctx context.Context) ([]int32, error) {
 	cluster, err := a.DescribeCluster(ctx)
@@ -166,33 +200,24 @@ func ClientError(err error) error {
 }
 
 // ResourceErrors splits the error of a client call into the ClientError of each resource,
-// keyed by ResourceError.Resource, and the error of the whole call, if there is one.
-func ResourceErrors(err error) (byResource map[string]error, whole error) {
+// and the error of the whole call, if there is one. A key is ResourceError.Resource without
+// prefix, such as "partition " or "group ".
+func ResourceErrors(err error, prefix string) (byResource map[string]error, whole error) {
 	byResource = map[string]error{}
 	for _, part := range adminconn.SplitErrors(err) {
 		resource, ok := errors.AsType[*client.ResourceError](part)
 		if !ok {
 			return byResource, ClientError(err)
 		}
-		byResource[resource.Resource] = ClientError(resource)
+		byResource[strings.TrimPrefix(resource.Resource, prefix)] = ClientError(resource)
 	}
 	return byResource, nil
-}
-
-// PartitionErrors is ResourceErrors for a call about partitions, keyed by their String.
-func PartitionErrors(err error) (byPartition map[string]error, whole error) {
-	byResource, whole := ResourceErrors(err)
-	byPartition = make(map[string]error, len(byResource))
-	for resource, err := range byResource {
-		byPartition[strings.TrimPrefix(resource, "partition ")] = err
-	}
-	return byPartition, whole
 }
 
 // IgnoreUnknownTopics returns the first error of a client call other than a topic's absence.
 // It is for topics that were listed a moment ago and may have been deleted since.
 func IgnoreUnknownTopics(err error) error {
-	byResource, whole := ResourceErrors(err)
+	byResource, whole := ResourceErrors(err, "")
 	for _, resource := range slices.Sorted(maps.Keys(byResource)) {
 		if err := byResource[resource]; CodeOf(err) != kafka.ErrUnknownTopicOrPartition {
 			return err

@@ -28,12 +28,12 @@ func MillisecondsOption(set *options.Set, name string) (time.Duration, error) {
 }
 
 // Parse reads the command line; done is true when there is nothing left to do
-// and exit is the exit code. before stands before the text of a mistake.
-func Parse(set *options.Set, args []string, o IO, before string) (done bool, exit int) {
+// and exit is the exit code. It is a mistake to omit one of the required options.
+func Parse(set *options.Set, args []string, o IO, required ...string) (done bool, exit int) {
 	err := set.Parse(args)
 	switch {
 	case err != nil:
-		return true, UsageExit(set, o, fmt.Errorf("%s%w", before, err))
+		return true, UsageExit(set, o, err)
 	case set.Has("help"):
 		if set.About != "" {
 			fmt.Fprintf(o.Stdout, "%s\n\n", set.About)
@@ -43,6 +43,9 @@ func Parse(set *options.Set, args []string, o IO, before string) (done bool, exi
 	case set.Has("version"):
 		fmt.Fprintln(o.Stdout, kafka.Release)
 		return true, 0
+	}
+	if err := MissingArgument(set, required...); err != nil {
+		return true, UsageExit(set, o, err)
 	}
 	return false, 0
 }
@@ -65,20 +68,20 @@ func UsageExit(set *options.Set, o IO, err error) int {
 	return 1
 }
 
-// ParseArgs reads the command line of a tool on argparse4j; done is true when there
-// is nothing left to do and exit is the exit code.
-func ParseArgs(tool *argparse.Tool, args []string, o IO) (parsed *argparse.Args, done bool, exit int) {
+// RunArgs reads the command line of a tool on argparse4j, calls run unless it asks for help or
+// has a mistake, and returns the exit code.
+func RunArgs(tool *argparse.Tool, args []string, o IO, run func(*argparse.Args) error) int {
 	parsed, err := tool.Parse(args)
 	var help *argparse.HelpRequest
 	switch {
 	case errors.As(err, &help):
 		fmt.Fprint(o.Stdout, help.Text)
-		return nil, true, 0
+		return 0
 	case err != nil:
 		fmt.Fprintln(o.Stderr, err)
-		return nil, true, 1
+		return 1
 	}
-	return parsed, false, 0
+	return Exit(o, run(parsed))
 }
 
 // WarnDeprecated says which options are to be written otherwise, in the format's

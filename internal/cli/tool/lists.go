@@ -4,18 +4,18 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-func Distinct(words []string) []string {
-	var out []string
-	seen := map[string]bool{}
-	for _, w := range words {
-		if !seen[w] {
-			out = append(out, w)
+// Distinct returns the items without repetitions, in the order of their first occurrence.
+func Distinct[T comparable](items []T) []T {
+	var out []T
+	seen := map[T]bool{}
+	for _, item := range items {
+		if !seen[item] {
+			out = append(out, item)
 		}
-		seen[w] = true
+		seen[item] = true
 	}
 	return out
 }
@@ -50,11 +50,7 @@ func WithoutIDs(ids, excluded []int32) []int32 {
 }
 
 func JoinIDs(ids []int32) string {
-	var words []string
-	for _, id := range ids {
-		words = append(words, strconv.Itoa(int(id)))
-	}
-	return strings.Join(words, ",")
+	return JoinAll(ids, ",")
 }
 
 // SplitList splits a command-line value and drops empty items at its end, as Java's

@@ -73,3 +73,11 @@ func PrintTable(o IO, rows [][]string) {
 		fmt.Fprintln(o.Stdout)
 	}
 }
+
+// OrNull returns a nullable string as Java prints it.
+func OrNull(text *string) string {
+	if text == nil {
+		return "null"
+	}
+	return *text
+}

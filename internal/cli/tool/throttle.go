@@ -2,6 +2,8 @@ package tool
 
 import (
 	"time"
+
+	"barnabas/internal/base/chans"
 )
 
 // Throttle holds a loop to a number of rounds per second, about.
@@ -17,11 +19,6 @@ func (t Throttle) Wait(done <-chan struct{}, number int64) {
 	}
 	due := t.Begin.Add(time.Duration(float64(number) / t.PerSecond * float64(time.Second)))
 	if early := time.Until(due); early > 0 {
-		timer := time.NewTimer(early)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-done:
-		}
+		chans.Sleep(done, early)
 	}
 }

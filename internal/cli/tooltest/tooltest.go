@@ -26,9 +26,7 @@ func EncodeUTF16(text string, order binary.AppendByteOrder) (data []byte) {
 
 // CallLine runs a tool without a cluster.
 func CallLine(f func([]string, tool.IO) int, line string) (stdout, stderr string, exit int) {
-	var out, err strings.Builder
-	exit = f(strings.Fields(line), tool.IO{Context: context.Background(), Stdin: strings.NewReader(""), Stdout: &out, Stderr: &err})
-	return out.String(), err.String(), exit
+	return Call(f, strings.Fields(line)...)
 }
 
 // watched tells when a text has been written.

@@ -15,6 +15,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance/plan"
 )
 
@@ -204,15 +205,11 @@ const maxParallel = 16
 
 // Each calls f in parallel for the brokers that have a route.
 func (nodes Nodes) Each(ids []int32, f func(id int32, broker kmsg.Requestor)) {
-	var running sync.WaitGroup
-	slots := make(chan struct{}, maxParallel)
-	for _, id := range ids {
-		if broker := nodes(id); broker != nil {
-			slots <- struct{}{}
-			running.Go(func() { f(id, broker); <-slots })
+	workers.Each(len(ids), maxParallel, func(i int) {
+		if broker := nodes(ids[i]); broker != nil {
+			f(ids[i], broker)
 		}
-	}
-	running.Wait()
+	})
 }
 
 // LiveIDs returns the ids of the live brokers.

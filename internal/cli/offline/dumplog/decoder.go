@@ -50,19 +50,9 @@ func classDecoder(class string) (func([]byte) (*string, error), error) {
 	case decoders, decoders + stringDecoder:
 		return func(b []byte) (*string, error) { return notNull(b, text(b)), nil }, nil
 	case decoders + "IntegerDecoder":
-		return func(b []byte) (*string, error) {
-			if b != nil && len(b) != 4 {
-				return nil, fmt.Errorf("IntegerDecoder needs 4 bytes, but the data has %d", len(b))
-			}
-			return numberText(b), nil
-		}, nil
+		return numberDecoder("IntegerDecoder", 4), nil
 	case decoders + "LongDecoder":
-		return func(b []byte) (*string, error) {
-			if b != nil && len(b) != 8 {
-				return nil, fmt.Errorf("LongDecoder needs 8 bytes, but the data has %d", len(b))
-			}
-			return numberText(b), nil
-		}, nil
+		return numberDecoder("LongDecoder", 8), nil
 	}
 	return nil, fmt.Errorf("decoder %s is not supported: use StringDecoder, IntegerDecoder or LongDecoder", class)
 }
@@ -72,6 +62,16 @@ func notNull(b []byte, s string) *string {
 		return nil
 	}
 	return &s
+}
+
+// numberDecoder stands for a class that reads a number of size bytes.
+func numberDecoder(class string, size int) func([]byte) (*string, error) {
+	return func(b []byte) (*string, error) {
+		if b != nil && len(b) != size {
+			return nil, fmt.Errorf("%s needs %d bytes, but the data has %d", class, size, len(b))
+		}
+		return numberText(b), nil
+	}
 }
 
 // numberText is the number that four or eight bytes are.

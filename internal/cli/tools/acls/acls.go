@@ -20,7 +20,7 @@ func ACLs(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, errors.New("This tool helps to manage acls on kafka.")) //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	action, err := checkOptions(set)

@@ -37,7 +37,7 @@ func Options() *options.Set {
 // Doctor runs the command.
 func Doctor(args []string, o tool.IO) int {
 	set := Options()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	asJSON, formatErr := tool.WantsJSON(set.Get("o"), set.Has("o"))

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/wire"
@@ -32,26 +32,10 @@ func BrokerAPIVersions(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, fmt.Errorf("This tool helps to retrieve broker version information."))
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "bootstrap-server"); done {
 		return exit
 	}
-	if err := tool.MissingArgument(set, "bootstrap-server"); err != nil {
-		return tool.UsageExit(set, o, err)
-	}
-	return tool.Exit(o, tool.ClientError(brokerAPIVersions(set, o)))
-}
-
-func brokerAPIVersions(set *options.Set, o tool.IO) error {
-	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
-	if err != nil {
-		return err
-	}
-	a, err := tool.OpenAdmin(o, tool.TargetOf(set))
-	if err != nil {
-		return err
-	}
-	defer a.Done()
-	return printAPIVersions(a, asJSON)
+	return tool.Exit(o, tool.ClientError(tool.WithAdmin(set, o, tool.TargetOf(set), printAPIVersions)))
 }
 
 // nodeAPIs is what a node says of the requests that it serves.
@@ -84,17 +68,14 @@ func printAPIVersions(a *tool.Admin, asJSON bool) error {
 	ctx, cancel := context.WithTimeout(a.IO.Context, nodePatience)
 	defer cancel()
 	all := make([]nodeAPIs, len(nodes.Brokers))
-	var running sync.WaitGroup
-	for i, n := range nodes.Brokers {
-		running.Go(func() {
-			apis, err := apisOf(ctx, a, n.NodeID)
-			all[i] = nodeAPIs{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack, APIs: apis}
-			if err != nil {
-				all[i].Error = tool.ExceptionText(tool.ClientError(err))
-			}
-		})
-	}
-	running.Wait()
+	workers.Each(len(all), len(all), func(i int) {
+		n := nodes.Brokers[i]
+		apis, err := apisOf(ctx, a, n.NodeID)
+		all[i] = nodeAPIs{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack, APIs: apis}
+		if err != nil {
+			all[i].Error = tool.ExceptionText(tool.ClientError(err))
+		}
+	})
 	if asJSON {
 		return tool.PrintJSON(a.IO, all)
 	}
@@ -133,11 +114,7 @@ func apisOf(ctx context.Context, a *tool.Admin, id int32) ([]apiVersion, error) 
 
 // text is the node in the words of Apache's NodeApiVersions.
 func (n nodeAPIs) text() string {
-	rack := "null"
-	if n.Rack != nil {
-		rack = *n.Rack
-	}
-	head := fmt.Sprintf("%s (id: %d rack: %s isFenced: false) -> ", net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))), n.ID, rack)
+	head := fmt.Sprintf("%s (id: %d rack: %s isFenced: false) -> ", net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))), n.ID, tool.OrNull(n.Rack))
 	if n.Error != "" {
 		return head + "ERROR: " + n.Error
 	}

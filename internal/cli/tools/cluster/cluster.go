@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,11 +75,7 @@ commands:
 
 // Cluster is kafka-cluster.
 func Cluster(args []string, o tool.IO) int {
-	parsed, done, exit := tool.ParseArgs(ClusterTool(), args, o)
-	if done {
-		return exit
-	}
-	return tool.Exit(o, tool.ClientError(cluster(parsed, o)))
+	return tool.RunArgs(ClusterTool(), args, o, func(parsed *argparse.Args) error { return tool.ClientError(cluster(parsed, o)) })
 }
 
 func cluster(args *argparse.Args, o tool.IO) error {
@@ -104,13 +101,14 @@ func cluster(args *argparse.Args, o tool.IO) error {
 		return err
 	}
 	defer a.Done()
+	id, _ := args.Int("--id")
 	switch args.Command {
 	case "cluster-id":
 		return clusterID(a, asJSON)
 	case "unregister":
-		return unregister(a, args)
+		return unregister(a, "Broker", id, &kmsg.UnregisterBrokerRequest{BrokerID: int32(id)})
 	case "unregister-controller":
-		return unregisterController(a, args)
+		return unregister(a, "Controller", id, &kmsg.UnregisterControllerRequest{ControllerID: int32(id)})
 	case "list-endpoints":
 		return listEndpoints(a, args.Has("--include-fenced-brokers"), asJSON)
 	}
@@ -132,41 +130,16 @@ func clusterID(a *tool.Admin, asJSON bool) error {
 	return nil
 }
 
-func unregister(a *tool.Admin, args *argparse.Args) error {
-	id, _ := args.Int("--id")
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = int32(id)
-	resp, err := a.Conn.Controller(a.IO.Context, req)
+// unregister removes the registration of a node of a kind: "Broker" or "Controller".
+func unregister(a *tool.Admin, kind string, id int64, req kmsg.Request) error {
+	err := a.ChangeMembership(req)
 	if errors.Is(err, client.ErrUnsupportedVersion) {
-		return tool.Plain("The target cluster does not support the broker unregistration API.")
+		return tool.Plain("The target cluster does not support the %s unregistration API.", strings.ToLower(kind))
 	}
 	if err != nil {
 		return err
 	}
-	r := resp.(*kmsg.UnregisterBrokerResponse)
-	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-		return err
-	}
-	fmt.Fprintf(a.IO.Stdout, "Broker %d is no longer registered.\n", id)
-	return nil
-}
-
-func unregisterController(a *tool.Admin, args *argparse.Args) error {
-	id, _ := args.Int("--id")
-	req := kmsg.NewPtrUnregisterControllerRequest()
-	req.ControllerID = int32(id)
-	resp, err := a.Conn.Controller(a.IO.Context, req)
-	if errors.Is(err, client.ErrUnsupportedVersion) {
-		return tool.Plain("The target cluster does not support the controller unregistration API.")
-	}
-	if err != nil {
-		return err
-	}
-	r := resp.(*kmsg.UnregisterControllerResponse)
-	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-		return err
-	}
-	fmt.Fprintf(a.IO.Stdout, "Controller %d is no longer registered.\n", id)
+	a.IO.Printf("%s %d is no longer registered.\n", kind, id)
 	return nil
 }
 
@@ -219,11 +192,7 @@ func listEndpoints(a *tool.Admin, fenced, asJSON bool) error {
 	}
 	row("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE")
 	for _, e := range nodes {
-		rack := "null"
-		if e.Rack != nil {
-			rack = *e.Rack
-		}
-		row(fmt.Sprint(e.ID), e.Host, fmt.Sprint(e.Port), rack, e.State, e.Type)
+		row(fmt.Sprint(e.ID), e.Host, fmt.Sprint(e.Port), tool.OrNull(e.Rack), e.State, e.Type)
 	}
 	return nil
 }

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +9,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -28,25 +27,15 @@ func LogDirsOptions() *options.Set {
 // LogDirs is kafka-log-dirs.
 func LogDirs(args []string, o tool.IO) int {
 	set := LogDirsOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "bootstrap-server", "describe"); done {
 		return exit
 	}
-	if err := tool.MissingArgument(set, "bootstrap-server", "describe"); err != nil {
-		return tool.UsageExit(set, o, err)
-	}
-	return tool.Exit(o, tool.ClientError(logDirs(set, o)))
+	err := tool.WithAdmin(set, o, tool.TargetOf(set), func(a *tool.Admin, asJSON bool) error { return logDirs(set, a, asJSON) })
+	return tool.Exit(o, tool.ClientError(err))
 }
 
-func logDirs(set *options.Set, o tool.IO) error {
-	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
-	if err != nil {
-		return err
-	}
-	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
-	if err != nil {
-		return err
-	}
-	defer admin.Done()
+func logDirs(set *options.Set, admin *tool.Admin, asJSON bool) error {
+	o := admin.IO
 	brokers, err := brokersToAsk(admin, set.Get("broker-list"))
 	if err != nil {
 		return err
@@ -65,13 +54,11 @@ func logDirs(set *options.Set, o tool.IO) error {
 	if asJSON {
 		return tool.PrintJSON(o, answer)
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(answer); err != nil {
+	text, err := httpd.EncodeJSON(answer)
+	if err != nil {
 		panic("BUG: output that is no JSON: " + err.Error())
 	}
-	fmt.Fprintf(o.Stdout, "Received log directory information from brokers %s\n%s", tool.JoinIDs(brokers), text.Bytes())
+	fmt.Fprintf(o.Stdout, "Received log directory information from brokers %s\n%s\n", tool.JoinIDs(brokers), text)
 	return nil
 }
 

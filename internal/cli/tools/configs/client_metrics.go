@@ -36,14 +36,15 @@ func ClientMetrics(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, errors.New("This tool helps to manipulate and describe client metrics configurations."))
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	action, err := checkClientMetrics(set)
 	if err != nil {
 		return tool.UsageExit(set, o, err)
 	}
-	if err := tool.ClientError(runClientMetrics(set, action, o)); err != nil {
+	err = tool.WithAdmin(set, o, tool.TargetOf(set), func(a *tool.Admin, asJSON bool) error { return runClientMetrics(set, action, a, asJSON) })
+	if err := tool.ClientError(err); err != nil {
 		fmt.Fprintf(o.Stdout, "Error while executing client metrics command : %s\n", err)
 		o.PrintError(err)
 		return 1
@@ -76,16 +77,8 @@ func checkClientMetrics(set *options.Set) (string, error) {
 	return action, nil
 }
 
-func runClientMetrics(set *options.Set, action string, o tool.IO) error {
-	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
-	if err != nil {
-		return err
-	}
-	a, err := tool.OpenAdmin(o, tool.TargetOf(set))
-	if err != nil {
-		return err
-	}
-	defer a.Done()
+func runClientMetrics(set *options.Set, action string, a *tool.Admin, asJSON bool) error {
+	o := a.IO
 	kind := kindOf("client-metrics")
 	name := set.Get("name")
 	switch action {
@@ -175,7 +168,7 @@ func describeClientMetrics(a *tool.Admin, set *options.Set, asJSON bool) error {
 		}
 		fmt.Fprintf(a.IO.Stdout, "Client metrics configs for %s are:\n", name)
 		for _, r := range rows {
-			fmt.Fprintf(a.IO.Stdout, "  %s=%s\n", r.Name, orNull(valueOf(r)))
+			fmt.Fprintf(a.IO.Stdout, "  %s=%s\n", r.Name, tool.OrNull(valueOf(r)))
 		}
 	}
 	if asJSON {

@@ -81,19 +81,15 @@ func Configs(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, errors.New("This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, client-metrics or group"))
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	action, ok := set.OneOf("describe", "alter")
 	if !ok {
 		return tool.UsageExit(set, o, errors.New("Command must include exactly one action: --describe, --alter"))
 	}
-	if action == "describe" {
-		for _, other := range []string{"add-config", "add-config-file", "delete-config"} {
-			if err := tool.Excludes(set, action, other); err != nil {
-				return tool.UsageExit(set, o, err)
-			}
-		}
+	if err := tool.Excludes(set, "describe", "add-config", "add-config-file", "delete-config"); err != nil {
+		return tool.UsageExit(set, o, err)
 	}
 	if err := tool.Excludes(set, "alter", "o"); err != nil {
 		return tool.UsageExit(set, o, err)

@@ -106,9 +106,9 @@ func printEntity(o tool.IO, kind entityKind, name string, rows []client.ConfigDe
 	for _, r := range rows {
 		var synonyms []string
 		for _, s := range r.Synonyms {
-			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", sourceName(s.Source), s.Name, orNull(s.Value)))
+			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", sourceName(s.Source), s.Name, tool.OrNull(s.Value)))
 		}
-		o.Printf("  %s=%s sensitive=%v synonyms={%s}\n", r.Name, orNull(valueOf(r)), r.Sensitive, strings.Join(synonyms, ", "))
+		o.Printf("  %s=%s sensitive=%v synonyms={%s}\n", r.Name, tool.OrNull(valueOf(r)), r.Sensitive, strings.Join(synonyms, ", "))
 	}
 }
 
@@ -117,11 +117,4 @@ func valueOf(c client.ConfigDescription) *string {
 		return nil
 	}
 	return &c.Value
-}
-
-func orNull(text *string) string {
-	if text == nil {
-		return "null"
-	}
-	return *text
 }

@@ -66,13 +66,9 @@ func (c *call) validate(file string, config map[string]string) (mistakes []strin
 		c.Errorf("Warning: %s\n", tool.Printable(file+": "+warning))
 	}
 	for _, key := range result.Configs {
-		for _, message := range key.Value.Errors {
-			if !slices.Contains(mistakes, message) {
-				mistakes = append(mistakes, message)
-			}
-		}
+		mistakes = append(mistakes, key.Value.Errors...)
 	}
-	return mistakes, err
+	return tool.Distinct(mistakes), err
 }
 
 // store creates or updates a connector. The initial state counts only for a new one.

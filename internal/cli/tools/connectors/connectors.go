@@ -88,7 +88,7 @@ type call struct {
 // Connect runs the tool and returns its exit code.
 func Connect(args []string, o tool.IO) int {
 	set := Options()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if err := run(set, o); err != nil {

@@ -17,7 +17,7 @@ import (
 // It commits only records that it has written to standard output.
 func Consumer(args []string, o tool.IO) int {
 	set := ConsumerOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if err := checkConsumerOptions(set); err != nil {

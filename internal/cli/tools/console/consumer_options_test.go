@@ -25,7 +25,7 @@ func TestFlagsOverridePropertiesWhichOverrideTheFile(t *testing.T) {
 		withFile + " --group g --command-property enable.auto.commit=false": "read_committed none false",
 	} {
 		set := ConsumerOptions()
-		if done, _ := tool.Parse(set, strings.Fields("--topic t "+line), tool.IO{Stdout: t.Output(), Stderr: t.Output()}, ""); done {
+		if done, _ := tool.Parse(set, strings.Fields("--topic t "+line), tool.IO{Stdout: t.Output(), Stderr: t.Output()}); done {
 			t.Fatal(line)
 		}
 		props, err := consumerProperties(set)

@@ -14,7 +14,7 @@ import (
 // Producer is kafka-console-producer. It exits with 1 if any record was not delivered.
 func Producer(args []string, o tool.IO) int {
 	set := ProducerOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if err := checkProducerOptions(set); err != nil {

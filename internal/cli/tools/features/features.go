@@ -293,7 +293,7 @@ func updateFeatures(a *tool.Admin, c featureChange) error {
 	if c.dryRun {
 		update = a.ValidateOnly().UpdateFeatures
 	}
-	failed, err := tool.ResourceErrors(update(a.IO.Context, c.kind, c.levels))
+	failed, err := tool.ResourceErrors(update(a.IO.Context, c.kind, c.levels), "")
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ var resetScenarios = []string{"to-offset", "to-datetime", "by-duration", "to-ear
 // only one of several groups or partitions was refused.
 func ConsumerGroups(args []string, o tool.IO) int {
 	set := ConsumerGroupsOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	action, err := checkConsumerGroupsOptions(set, o)
@@ -102,16 +102,6 @@ func wrapped(err error) error {
 		return nil
 	}
 	return fmt.Errorf("java.util.concurrent.ExecutionException: %w", &tool.ExecutionError{Err: tool.ClientError(err)})
-}
-
-// groupErrors splits the error of a call about groups by group id.
-func groupErrors(err error) (byGroup map[string]error, whole error) {
-	byResource, whole := tool.ResourceErrors(err)
-	byGroup = map[string]error{}
-	for resource, err := range byResource {
-		byGroup[strings.TrimPrefix(resource, "group ")] = err
-	}
-	return byGroup, whole
 }
 
 func checkConsumerGroupsOptions(set *options.Set, o tool.IO) (action string, err error) {

@@ -9,6 +9,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -18,7 +19,7 @@ func (t *groupsTool) delete() error {
 	if err != nil {
 		return err
 	}
-	results, err := groupErrors(t.admin.DeleteConsumerGroups(t.o.Context, ids...))
+	results, err := tool.ResourceErrors(t.admin.DeleteConsumerGroups(t.o.Context, ids...), "group ")
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func (t *groupsTool) deleteOffsets() error {
 	if err != nil {
 		return err
 	}
-	failed, ofGroup := tool.ResourceErrors(t.admin.DeleteConsumerGroupOffsets(t.o.Context, group, partitions...))
+	failed, ofGroup := tool.ResourceErrors(t.admin.DeleteConsumerGroupOffsets(t.o.Context, group, partitions...), "")
 	ofGroup = cmp.Or(ofGroup, failed["group "+group])
 	if len(partitions) == 0 { // No request was sent, but a missing group is still reported.
 		if _, failed, _ := t.describeGroups([]string{group}); tool.CodeOf(failed[group]) == kafka.ErrGroupIDNotFound {
@@ -99,9 +100,9 @@ func (t *groupsTool) partitionsToDelete(results map[client.TopicPartition]error)
 		if err != nil {
 			results[client.TopicPartition{Topic: word, Partition: -1}] = err
 		}
-		partitions = append(partitions, sortedPartitions(leaders)...)
+		partitions = append(partitions, adminops.SortedPartitions(leaders)...)
 	}
-	slices.SortFunc(partitions, comparePartitions)
+	slices.SortFunc(partitions, adminops.ComparePartitions)
 	return slices.Compact(partitions), nil
 }
 
@@ -116,7 +117,7 @@ func (t *groupsTool) printDeletedOffsets(group string, first error, results map[
 	default:
 		printGroupsError(t.o, "Encountered some unknown error: "+code.String())
 	}
-	partitions := sortedPartitions(results)
+	partitions := adminops.SortedPartitions(results)
 	width := 15
 	for _, p := range partitions {
 		width = max(width, tool.Width(p.Topic))

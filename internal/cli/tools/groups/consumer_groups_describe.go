@@ -11,12 +11,13 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 )
 
 // describeGroups returns the consumer groups among ids, and an error for each other id.
 func (t *groupsTool) describeGroups(ids []string) (found map[string]client.GroupDescription, failed map[string]error, err error) {
 	found, err = t.admin.DescribeConsumerGroups(t.o.Context, ids...)
-	failed, err = groupErrors(err)
+	failed, err = tool.ResourceErrors(err, "group ")
 	for id, d := range found {
 		if !slices.Contains(consumerProtocols, d.Protocol) {
 			failed[id] = tool.IllegalArgument("GroupId %s is not a consumer group (%s).", id, d.Protocol)
@@ -141,7 +142,7 @@ func (t *groupsTool) offsetRows(groups map[string]client.GroupDescription) (map[
 func committedRows(d client.GroupDescription, offsets client.Offsets) (rows []offsetRow) {
 	unowned := maps.Clone(offsets)
 	add := func(partitions []client.TopicPartition, owner *client.MemberDescription) {
-		for _, p := range slices.SortedFunc(slices.Values(partitions), comparePartitions) {
+		for _, p := range slices.SortedFunc(slices.Values(partitions), adminops.ComparePartitions) {
 			row := offsetRow{partition: p, owner: owner}
 			if o, ok := offsets[p]; ok {
 				row.offset = &o.Offset
@@ -156,7 +157,7 @@ func committedRows(d client.GroupDescription, offsets client.Offsets) (rows []of
 	for _, m := range members {
 		add(m.Assignment, &m)
 	}
-	add(sortedPartitions(unowned), nil)
+	add(adminops.SortedPartitions(unowned), nil)
 	return rows
 }
 

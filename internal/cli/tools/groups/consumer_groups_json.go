@@ -8,6 +8,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 )
 
 // listedGroup is a group as -o json lists it.
@@ -161,7 +162,7 @@ func (t *groupsTool) printNewOffsetsJSON(results []groupOffsets) error {
 	refused := false
 	for _, r := range results {
 		one := resetGroupJSON{Group: r.group, Error: r.refused, Committed: t.set.Has("execute") && len(r.offsets) > 0, Partitions: []tool.PartitionOffset{}}
-		slices.SortFunc(r.offsets, func(a, b newOffset) int { return comparePartitions(a.partition, b.partition) })
+		slices.SortFunc(r.offsets, func(a, b newOffset) int { return adminops.ComparePartitions(a.partition, b.partition) })
 		for _, n := range r.offsets {
 			one.Partitions = append(one.Partitions, tool.PartitionOffset{TopicPartition: tool.TopicPartition(n.partition), Offset: n.offset})
 		}
@@ -181,7 +182,7 @@ func (t *groupsTool) printDeletedJSON(ids []string, failed map[string]error) err
 func (t *groupsTool) printDeletedOffsetsJSON(group string, first error, results map[client.TopicPartition]error) error {
 	document := deletedOffsetsJSON{Group: group, Error: errorText(first), Partitions: []deletedPartitionJSON{}}
 	refused := first != nil
-	for _, p := range sortedPartitions(results) {
+	for _, p := range adminops.SortedPartitions(results) {
 		one := deletedPartitionJSON{Topic: p.Topic, Error: errorText(results[p])}
 		if p.Partition >= 0 {
 			one.Partition = &p.Partition

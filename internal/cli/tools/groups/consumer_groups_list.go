@@ -33,12 +33,16 @@ func (t *groupsTool) listFilter() (filter client.GroupFilter, err error) {
 	if !t.set.Has("type") && !t.set.Has("state") {
 		return filter, nil
 	}
-	filter.Types, err = groupTypes(t.set.Get("type"))
-	if err != nil {
-		return filter, err
+	var ok bool
+	filter.Types, ok = namesIn(t.set.Get("type"), consumerGroupTypes)
+	if !ok {
+		return filter, &tool.UsageError{Text: fmt.Sprintf("Invalid types list '%s'. Valid types are: Consumer, Classic", t.set.Get("type"))}
 	}
-	filter.States, err = groupStates(t.set.Get("state"))
-	return filter, err
+	filter.States, ok = namesIn(t.set.Get("state"), consumerGroupStates)
+	if !ok {
+		return filter, &tool.UsageError{Text: fmt.Sprintf("Invalid state list '%s'. Valid states are: %s", t.set.Get("state"), strings.Join(consumerGroupStates, ", "))}
+	}
+	return filter, nil
 }
 
 // list prints groups, with their types and states if asked for.
@@ -101,25 +105,7 @@ func typeName(sent, otherwise string) string {
 	return otherwise
 }
 
-// groupStates reads a list of states; "" is none.
-func groupStates(text string) ([]string, error) {
-	states, ok := namesIn(text, consumerGroupStates)
-	if !ok {
-		return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid state list '%s'. Valid states are: %s", text, strings.Join(consumerGroupStates, ", "))}
-	}
-	return states, nil
-}
-
-// groupTypes reads a list of types; "" is none.
-func groupTypes(text string) ([]string, error) {
-	types, ok := namesIn(text, consumerGroupTypes)
-	if !ok {
-		return nil, &tool.UsageError{Text: fmt.Sprintf("Invalid types list '%s'. Valid types are: Consumer, Classic", text)}
-	}
-	return types, nil
-}
-
-// namesIn reads a list of names; ok is false if one is not known.
+// namesIn reads a list of names, of which "" has none; ok is false if one is not known.
 func namesIn(text string, known []string) (names []string, ok bool) {
 	if text == "" {
 		return nil, true

@@ -115,7 +115,7 @@ func (t *groupsTool) partitionsToReset(group string) ([]client.TopicPartition, e
 	switch {
 	case t.set.Has("all-topics"):
 		offsets, err := t.committedOffsets(group)
-		return inJavaOrder(sortedPartitions(offsets)), err
+		return inJavaOrder(adminops.SortedPartitions(offsets)), err
 	case !t.set.Has("topic") && !t.set.Has("from-file"):
 		return nil, &tool.UsageError{Text: "One of the reset scopes should be defined: --all-topics, --topic."}
 	}
@@ -133,7 +133,7 @@ func (t *groupsTool) partitionsToReset(group string) ([]client.TopicPartition, e
 		partitions = append(partitions, some...)
 	}
 	leaders, err := t.leadersOf(whole)
-	return append(partitions, sortedPartitions(leaders)...), err
+	return append(partitions, adminops.SortedPartitions(leaders)...), err
 }
 
 func checkExist(partitions []client.TopicPartition, leaders map[client.TopicPartition]int32) error {

@@ -37,7 +37,7 @@ func Groups(args []string, o tool.IO) int {
 	}
 	set := GroupsOptions()
 	set.About = "Lists groups of all types.\nbarnabas groups why GROUP explains a group's recent rebalances and its lag."
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if err := checkGroupsOptions(set); err != nil {
@@ -51,7 +51,9 @@ func Groups(args []string, o tool.IO) int {
 			return tool.UsageExit(set, o, err)
 		}
 	}
-	if err := listAllGroups(set, o); err != nil {
+	target := tool.TargetOf(set)
+	target.Timeout = groupsTimeout
+	if err := tool.WithAdmin(set, o, target, func(a *tool.Admin, asJSON bool) error { return listAllGroups(set, a, asJSON) }); err != nil {
 		o.Printf("Error while executing groups command : %s\n", tool.Printable(err.Error()))
 		return tool.Exit(o, err)
 	}
@@ -68,18 +70,8 @@ func checkGroupsOptions(set *options.Set) error {
 	return nil
 }
 
-func listAllGroups(set *options.Set, o tool.IO) error {
-	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
-	if err != nil {
-		return err
-	}
-	target := tool.TargetOf(set)
-	target.Timeout = groupsTimeout
-	admin, err := tool.OpenAdmin(o, target)
-	if err != nil {
-		return err
-	}
-	defer admin.Done()
+func listAllGroups(set *options.Set, admin *tool.Admin, asJSON bool) error {
+	o := admin.IO
 	groups, err := listGroups(admin, client.GroupFilter{})
 	if err != nil {
 		return err

@@ -1,11 +1,8 @@
 package groups
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -39,24 +36,10 @@ func topicsOf(partitions []client.TopicPartition) []string {
 	return tool.Distinct(topics)
 }
 
-func comparePartitions(a, b client.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
-func sortedPartitions[V any](m map[client.TopicPartition]V) []client.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), comparePartitions)
-}
-
 // inJavaOrder returns the distinct partitions in the order of a java.util.HashMap.
 func inJavaOrder(partitions []client.TopicPartition) []client.TopicPartition {
-	seen := map[client.TopicPartition]bool{}
-	distinct := slices.DeleteFunc(slices.Clone(partitions), func(p client.TopicPartition) bool {
-		repeated := seen[p]
-		seen[p] = true
-		return repeated
-	})
 	hash := func(p client.TopicPartition) int32 { return tool.PartitionHash(kafka.TopicPartition(p)) }
-	return tool.AsInHashMap(distinct, hash, tool.SmallestTable)
+	return tool.AsInHashMap(tool.Distinct(partitions), hash, tool.SmallestTable)
 }
 
 // topicError is the failure to describe a topic. Its text is Apache Kafka's, which names none.

@@ -41,7 +41,7 @@ var streamsScenarios = []string{"to-offset", "to-datetime", "by-duration", "to-e
 // StreamsReset is kafka-streams-application-reset.
 func StreamsReset(args []string, o tool.IO) int {
 	set := StreamsResetOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if err := checkStreamsResetOptions(set); err != nil {

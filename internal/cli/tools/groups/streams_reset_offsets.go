@@ -7,6 +7,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -36,7 +37,7 @@ func (r *streamsReset) resetUserTopics() (missing []string, err error) {
 		return nil, err
 	}
 	var inputs, intermediates []client.TopicPartition
-	for _, p := range sortedPartitions(leaders) {
+	for _, p := range adminops.SortedPartitions(leaders) {
 		if slices.Contains(r.inputs, p.Topic) {
 			inputs = append(inputs, p)
 		} else {

@@ -44,7 +44,7 @@ func Consumer(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, errors.New("This tool is used to verify the consumer performance."))
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	p, err := parseConsumerPerf(set)

@@ -44,7 +44,7 @@ func E2ELatency(args []string, o tool.IO) int {
 		fmt.Fprintln(o.Stderr, err)
 		return 1
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	e, err := parseE2E(set)

@@ -7,26 +7,25 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
 
 // Producer is kafka-producer-perf-test. It exits with 1 if any record was not delivered.
 func Producer(args []string, o tool.IO) int {
 	parser := ProducerTool()
-	parsed, done, exit := tool.ParseArgs(parser, args, o)
-	if done {
-		return exit
-	}
-	for _, old := range [][2]string{{"--producer-props", "--command-property"}, {"--producer.config", "--command-config"}} {
-		if parsed.Has(old[0]) {
-			o.Printf("Option %s has been deprecated and will be removed in a future version. Use %s instead.\n", old[0], old[1])
+	return tool.RunArgs(parser, args, o, func(parsed *argparse.Args) error {
+		for _, old := range [][2]string{{"--producer-props", "--command-property"}, {"--producer.config", "--command-config"}} {
+			if parsed.Has(old[0]) {
+				o.Printf("Option %s has been deprecated and will be removed in a future version. Use %s instead.\n", old[0], old[1])
+			}
 		}
-	}
-	p, err := parseProducerPerf(parser, parsed, o)
-	if err != nil {
-		return tool.Exit(o, err)
-	}
-	return tool.Exit(o, p.run(o.Synchronized()))
+		p, err := parseProducerPerf(parser, parsed, o)
+		if err != nil {
+			return err
+		}
+		return p.run(o.Synchronized())
+	})
 }
 
 func (p *producerPerf) run(o tool.IO) error {

@@ -112,11 +112,7 @@ options:
 
 // MetadataQuorum is kafka-metadata-quorum.
 func MetadataQuorum(args []string, o tool.IO) int {
-	parsed, done, exit := tool.ParseArgs(MetadataQuorumTool(), args, o)
-	if done {
-		return exit
-	}
-	return tool.Exit(o, tool.ClientError(metadataQuorum(parsed, o)))
+	return tool.RunArgs(MetadataQuorumTool(), args, o, func(parsed *argparse.Args) error { return tool.ClientError(metadataQuorum(parsed, o)) })
 }
 
 func metadataQuorum(args *argparse.Args, o tool.IO) error {

@@ -49,11 +49,7 @@ func removeController(a *tool.Admin, m quorumMember, args *argparse.Args) error 
 	advice := fmt.Sprintf("To unregister the controller from the cluster, run `barnabas cluster unregister-controller --id %d`.", m.id)
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = m.id, m.directory
-	resp, err := a.Conn.Controller(a.IO.Context, req)
-	if r, ok := resp.(*kmsg.RemoveRaftVoterResponse); ok && err == nil {
-		err = tool.CodeError(r.ErrorCode, r.ErrorMessage)
-	}
-	err = tool.ClientError(err)
+	err := tool.ClientError(a.ChangeMembership(req))
 	switch {
 	case unregister && (tool.CodeOf(err) == kafka.ErrVoterNotFound || tool.CodeOf(err) == kafka.ErrUnsupportedVersion):
 		return tool.Plain("Failed to remove KRaft voter %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
@@ -64,13 +60,7 @@ func removeController(a *tool.Admin, m quorumMember, args *argparse.Args) error 
 	if !unregister {
 		return nil
 	}
-	forget := kmsg.NewPtrUnregisterControllerRequest()
-	forget.ControllerID = m.id
-	resp, err = a.Conn.Controller(a.IO.Context, forget)
-	if r, ok := resp.(*kmsg.UnregisterControllerResponse); ok && err == nil {
-		err = tool.CodeError(r.ErrorCode, r.ErrorMessage)
-	}
-	err = tool.ClientError(err)
+	err = tool.ClientError(a.ChangeMembership(&kmsg.UnregisterControllerRequest{ControllerID: m.id}))
 	if err != nil {
 		return tool.Plain("Failed to unregister controller %d: %s. %s", m.id, strings.TrimSuffix(err.Error(), "."), advice)
 	}
@@ -98,12 +88,7 @@ func addController(a *tool.Admin, file string, dryRun bool) error {
 	req.VoterID = m.id
 	req.VoterDirectoryID = m.directory
 	req.Listeners, req.AckWhenCommitted = m.listeners, true
-	resp, err := a.Conn.Controller(a.IO.Context, req)
-	if err != nil {
-		return err
-	}
-	r := resp.(*kmsg.AddRaftVoterResponse)
-	if err := tool.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
+	if err := a.ChangeMembership(req); err != nil {
 		return err
 	}
 	fmt.Fprintln(a.IO.Stdout, "Added", what)

@@ -30,7 +30,7 @@ func LeaderElectionOptions() *options.Set {
 // LeaderElection is kafka-leader-election.
 func LeaderElection(args []string, o tool.IO) int {
 	set := LeaderElectionOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if set.Has("admin.config") && set.Has("command-config") {
@@ -58,7 +58,7 @@ func electLeaders(set *options.Set, o tool.IO) error {
 		target.ConfigFile = set.Get("admin.config")
 	}
 	elected, err := e.hold(o, target)
-	failed, err := tool.PartitionErrors(err)
+	failed, err := tool.ResourceErrors(err, "partition ")
 	switch tool.CodeOf(err) {
 	case kafka.ErrNone:
 		return e.report(o, elected, failed)

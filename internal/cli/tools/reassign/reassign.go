@@ -82,7 +82,7 @@ type reassignTool struct {
 // other than usage errors to standard output.
 func ReassignPartitions(args []string, o tool.IO) int {
 	t := &reassignTool{set: ReassignOptions(), o: o, ctx: o.Context}
-	if done, exit := tool.Parse(t.set, args, o, ""); done {
+	if done, exit := tool.Parse(t.set, args, o); done {
 		return exit
 	}
 	action, err := chooseReassignAction(t.set)

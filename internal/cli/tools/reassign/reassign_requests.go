@@ -25,7 +25,7 @@ func (t *reassignTool) cancelReassignments(partitions []kafka.TopicPartition) (f
 }
 
 func failureLines(partitions []kafka.TopicPartition, callErr error) (lines []string, err error) {
-	failed, err := tool.PartitionErrors(callErr)
+	failed, err := tool.ResourceErrors(callErr, "partition ")
 	for _, tp := range partitions {
 		if cause := failed[tp.String()]; cause != nil {
 			lines = append(lines, fmt.Sprintf("%s: %s", tp, cause))
@@ -46,7 +46,7 @@ func clientPartitions(partitions []kafka.TopicPartition) []client.TopicPartition
 // that do not exist.
 func (t *reassignTool) describeAssignment(topics []string) (current assignment, missing []string, err error) {
 	described, err := t.admin.DescribeTopics(t.ctx, topics...)
-	failed, err := tool.ResourceErrors(err)
+	failed, err := tool.ResourceErrors(err, "")
 	if err != nil {
 		return nil, nil, err
 	}

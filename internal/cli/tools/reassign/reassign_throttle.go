@@ -9,16 +9,12 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/balance"
 )
 
-// The configuration keys of replication throttles (KIP-73, KIP-113).
-const (
-	leaderRateKey       = "leader.replication.throttled.rate"
-	followerRateKey     = "follower.replication.throttled.rate"
-	logDirRateKey       = "replica.alter.log.dirs.io.max.bytes.per.second"
-	leaderReplicasKey   = "leader.replication.throttled.replicas"
-	followerReplicasKey = "follower.replication.throttled.replicas"
-)
+// logDirRateKey throttles moves between log directories (KIP-113). Package balance has the keys
+// of the throttles between brokers (KIP-73).
+const logDirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // throttledReplicas returns the replicas that send data and those that receive it, for
 // the running reassignments and the new ones together: the topic's lists are replaced as
@@ -64,13 +60,13 @@ func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, 
 		followers := throttleLists(destinations)
 		changes := configChanges{}
 		for _, topic := range sources.topics() {
-			changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Set(leaderReplicasKey, leaders[topic]), client.Set(followerReplicasKey, followers[topic])}
+			changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Set(balance.LeaderReplicasKey, leaders[topic]), client.Set(balance.FollowerReplicasKey, followers[topic])}
 		}
 		if err := t.alterConfigs(changes); err != nil {
 			return err
 		}
 		rate := strconv.FormatInt(t.throttle, 10)
-		if err := t.alterBrokers(append(sources.brokers(), destinations.brokers()...), client.Set(leaderRateKey, rate), client.Set(followerRateKey, rate)); err != nil {
+		if err := t.alterBrokers(append(sources.brokers(), destinations.brokers()...), client.Set(balance.LeaderRateKey, rate), client.Set(balance.FollowerRateKey, rate)); err != nil {
 			return err
 		}
 		t.o.Printf("The inter-broker throttle limit was set to %s B/s\n", rate)
@@ -94,13 +90,13 @@ func (t *reassignTool) setThrottles(plan *reassignmentPlan, current assignment, 
 func (t *reassignTool) clearThrottles(topics []string, brokers []int32) error {
 	brokers = tool.SortedSet(slices.Concat(brokers, t.nodes))
 	t.o.Printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), tool.JoinIDs(brokers))
-	if err := t.alterBrokers(brokers, client.Unset(leaderRateKey), client.Unset(followerRateKey), client.Unset(logDirRateKey)); err != nil {
+	if err := t.alterBrokers(brokers, client.Unset(balance.LeaderRateKey), client.Unset(balance.FollowerRateKey), client.Unset(logDirRateKey)); err != nil {
 		return err
 	}
 	t.o.Printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), strings.Join(tool.AsInHashMap(topics, java.StringHash, tool.SmallestTable), ","))
 	changes := configChanges{}
 	for _, topic := range topics {
-		changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Unset(leaderReplicasKey), client.Unset(followerReplicasKey)}
+		changes[client.TopicConfigs(topic)] = []client.ConfigChange{client.Unset(balance.LeaderReplicasKey), client.Unset(balance.FollowerReplicasKey)}
 	}
 	return t.alterConfigs(changes)
 }

@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +16,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/adminconn"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -59,11 +59,8 @@ type replicaVerifier struct {
 // until replicas disagree about offsets. It exits with 1 if it has reported a mismatch.
 func ReplicaVerification(args []string, o tool.IO) int {
 	set := ReplicaVerificationOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "broker-list"); done {
 		return exit
-	}
-	if err := tool.MissingArgument(set, "broker-list"); err != nil {
-		return tool.UsageExit(set, o, err)
 	}
 	for _, address := range tool.SplitList(set.Get("broker-list"), ",") {
 		if _, withoutListener, found := strings.Cut(address, "://"); found {
@@ -209,7 +206,7 @@ func (v *replicaVerifier) listOffsets(ctx context.Context, spec client.OffsetSpe
 		names[i] = client.TopicPartition(p.name)
 	}
 	offsets, err := v.admin.ListOffsets(ctx, spec, names...)
-	if failed, err := tool.PartitionErrors(err); v.o.Context.Err() == nil {
+	if failed, err := tool.ResourceErrors(err, "partition "); v.o.Context.Err() == nil {
 		for _, tp := range names {
 			v.warn("the offset of partition "+tp.String(), cmp.Or(err, failed[tp.String()]))
 		}
@@ -300,16 +297,13 @@ func (v *replicaVerifier) fetchReplicas(round int) map[replicaID]kmsg.FetchRespo
 	errs := make([]error, len(brokers))
 	ctx, cancel := context.WithTimeout(v.o.Context, v.maxWait+verificationTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	for i, id := range brokers {
-		wg.Go(func() {
-			responses[i], errs[i] = requests[id].RequestWith(ctx, v.admin.Conn.Engine.Broker(int(id)))
-			if errs[i] == nil {
-				errs[i] = tool.CodeError(responses[i].ErrorCode, nil)
-			}
-		})
-	}
-	wg.Wait()
+	workers.Each(len(brokers), len(brokers), func(i int) {
+		id := brokers[i]
+		responses[i], errs[i] = requests[id].RequestWith(ctx, v.admin.Conn.Engine.Broker(int(id)))
+		if errs[i] == nil {
+			errs[i] = tool.CodeError(responses[i].ErrorCode, nil)
+		}
+	})
 	fetched := map[replicaID]kmsg.FetchResponseTopicPartition{}
 	if v.o.Context.Err() != nil {
 		return fetched

@@ -64,7 +64,7 @@ func Run(args []string, o tool.IO) int {
 
 func run(args []string, o tool.IO, canAsk bool) int {
 	c := &command{o: o, set: Options(args[0]), canAsk: canAsk}
-	if done, exit := tool.Parse(c.set, args[1:], o, ""); done {
+	if done, exit := tool.Parse(c.set, args[1:], o); done {
 		return exit
 	}
 	if err := c.readOptions(args[0]); err != nil {

@@ -27,11 +27,8 @@ func DeleteRecordsOptions() *options.Set {
 // partitions are refused.
 func DeleteRecords(args []string, o tool.IO) int {
 	set := DeleteRecordsOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "bootstrap-server", "offset-json-file"); done {
 		return exit
-	}
-	if err := tool.MissingArgument(set, "bootstrap-server", "offset-json-file"); err != nil {
-		return tool.UsageExit(set, o, err)
 	}
 	return tool.Exit(o, tool.ClientError(deleteRecords(set, o)))
 }
@@ -138,7 +135,7 @@ func deleteBefore(admin *tool.Admin, order []kafka.TopicPartition, offsets map[k
 	}
 	warnOfMissingLeaders(admin, metadata, partitions)
 	lowWatermarks, err := admin.DeleteRecords(admin.IO.Context, before)
-	failed, err := tool.PartitionErrors(err)
+	failed, err := tool.ResourceErrors(err, "partition ")
 	if err != nil {
 		return nil, err
 	}

@@ -36,11 +36,8 @@ func GetOffsetsOptions() *options.Set {
 // GetOffsets is kafka-get-offsets.
 func GetOffsets(args []string, o tool.IO) int {
 	set := GetOffsetsOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "bootstrap-server"); done {
 		return exit
-	}
-	if err := tool.MissingArgument(set, "bootstrap-server"); err != nil {
-		return tool.UsageExit(set, o, err)
 	}
 	return tool.Exit(o, tool.ClientError(getOffsets(set, o)))
 }
@@ -103,7 +100,7 @@ func getOffsets(set *options.Set, o tool.IO) error {
 	}
 	warnOfMissingLeaders(admin, listed, partitions)
 	offsets, err := admin.ListOffsets(o.Context, client.TimestampOffset(time.UnixMilli(timestamp)), partitions...)
-	failed, err := tool.PartitionErrors(err)
+	failed, err := tool.ResourceErrors(err, "partition ")
 	if err != nil {
 		return err
 	}

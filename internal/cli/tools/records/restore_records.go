@@ -33,11 +33,8 @@ func RestoreRecordsOptions() *options.Set {
 // RestoreRecords produces the records of files in the format of log segments.
 func RestoreRecords(args []string, o tool.IO) int {
 	set := RestoreRecordsOptions()
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o, "bootstrap-server", "files", "topic", "partition"); done {
 		return exit
-	}
-	if err := tool.MissingArgument(set, "bootstrap-server", "files", "topic", "partition"); err != nil {
-		return tool.UsageExit(set, o, err)
 	}
 	if rest := set.Rest(); len(rest) > 0 {
 		return tool.UsageExit(set, o, fmt.Errorf("unexpected argument %s; quote a pattern in --files, so that the shell does not expand it", rest[0]))

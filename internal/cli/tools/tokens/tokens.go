@@ -50,7 +50,7 @@ func DelegationTokens(args []string, o tool.IO) int {
 	if len(args) == 0 {
 		return tool.UsageExit(set, o, errors.New("This tool helps to create, renew, expire, or describe delegation tokens.")) //nolint:staticcheck // in the style of Apache Kafka's tool
 	}
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	c, err := parse(set)

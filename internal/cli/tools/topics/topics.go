@@ -54,7 +54,7 @@ func Topics(args []string, o tool.IO) int {
 	}
 	set := TopicsOptions()
 	set.About = "Creates, lists, describes, alters and deletes topics.\nbarnabas topics why TOPIC explains when a topic's old records are deleted."
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	action, err := checkTopicsOptions(set)
@@ -65,7 +65,8 @@ func Topics(args []string, o tool.IO) int {
 		fmt.Fprintln(o.Stderr, "--bootstrap-server must be specified")
 		return 1
 	}
-	if err := tool.ClientError(runTopics(set, action, o)); err != nil {
+	err = tool.WithAdmin(set, o, tool.TargetOf(set), func(a *tool.Admin, asJSON bool) error { return runTopics(set, action, a, asJSON) })
+	if err := tool.ClientError(err); err != nil {
 		fmt.Fprintf(o.Stdout, "Error while executing topic command : %s\n", err)
 		o.PrintError(err)
 		return 1
@@ -116,17 +117,8 @@ func checkTopicsOptions(set *options.Set) (string, error) {
 	return action, nil
 }
 
-func runTopics(set *options.Set, action string, o tool.IO) error {
-	asJSON, err := tool.WantsJSON(set.Get("o"), set.Has("o"))
-	if err != nil {
-		return err
-	}
-	admin, err := tool.OpenAdmin(o, tool.TargetOf(set))
-	if err != nil {
-		return err
-	}
-	defer admin.Done()
-	t := topicsTool{ctx: o.Context, admin: admin, set: set, o: o, asJSON: asJSON}
+func runTopics(set *options.Set, action string, admin *tool.Admin, asJSON bool) error {
+	t := topicsTool{ctx: admin.IO.Context, admin: admin, set: set, o: admin.IO, asJSON: asJSON}
 	switch action {
 	case "list":
 		return t.list()
@@ -314,7 +306,7 @@ func (t topicsTool) delete() error {
 	if err != nil {
 		return err
 	}
-	failed, err := tool.ResourceErrors(t.admin.DeleteTopics(t.ctx, names...))
+	failed, err := tool.ResourceErrors(t.admin.DeleteTopics(t.ctx, names...), "")
 	for _, name := range names {
 		// With --if-exists it does not matter who deleted a topic.
 		if cause := failed["topic "+name]; tool.CodeOf(cause) != kafka.ErrUnknownTopicOrPartition || !t.set.Has("if-exists") {

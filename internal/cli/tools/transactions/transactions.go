@@ -82,11 +82,7 @@ func Transactions(args []string, o tool.IO) int {
 		fmt.Fprintln(o.Stdout, kafka.Release)
 		return 0
 	}
-	parsed, done, exit := tool.ParseArgs(TransactionsTool(), args, o)
-	if done {
-		return exit
-	}
-	return tool.Exit(o, transactions(parsed, o))
+	return tool.RunArgs(TransactionsTool(), args, o, func(parsed *argparse.Args) error { return transactions(parsed, o) })
 }
 
 func transactions(args *argparse.Args, o tool.IO) error {
@@ -107,32 +103,25 @@ func transactions(args *argparse.Args, o tool.IO) error {
 
 // checkTransactions says what the command line lacks.
 func checkTransactions(args *argparse.Args) error {
-	_, topic := args.Value("--topic")
-	_, partition := args.Value("--partition")
-	_, broker := args.Value("--broker-id")
-	_, start := args.Value("--start-offset")
-	_, producer := args.Value("--producer-id")
-	_, epoch := args.Value("--producer-epoch")
 	switch args.Command {
 	case "abort":
 		text, _ := args.Value("--producer-epoch")
 		_, epochErr := strconv.ParseInt(text, 10, 16)
 		switch {
-		case epoch && epochErr != nil:
+		case args.Has("--producer-epoch") && epochErr != nil:
 			return tool.Plain("--producer-epoch %s is out of range: an epoch is at most %d", text, math.MaxInt16)
-		case !start && !producer:
+		case !args.Has("--start-offset") && !args.Has("--producer-id"):
 			return tool.Plain("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
-		case producer && !epoch:
+		case args.Has("--producer-id") && !args.Has("--producer-epoch"):
 			return tool.Plain("Missing required argument --producer-epoch")
-		}
-		if _, coordinator := args.Value("--coordinator-epoch"); producer && !coordinator {
+		case args.Has("--producer-id") && !args.Has("--coordinator-epoch"):
 			return tool.Plain("Missing required argument --coordinator-epoch")
 		}
 	case "find-hanging":
 		switch {
-		case !topic && !broker:
+		case !args.Has("--topic") && !args.Has("--broker-id"):
 			return tool.Plain("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
-		case partition && !topic:
+		case args.Has("--partition") && !args.Has("--topic"):
 			return tool.Plain("The --partition argument requires --topic to be provided")
 		}
 	}

@@ -1,7 +1,6 @@
 package verifiable
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -89,11 +88,7 @@ options:
 
 // Consumer is kafka-verifiable-consumer.
 func Consumer(args []string, o tool.IO) int {
-	parsed, done, exit := tool.ParseArgs(ConsumerTool(), args, o)
-	if done {
-		return exit
-	}
-	return tool.Exit(o, verifiableConsumer(parsed, o.Synchronized()))
+	return tool.RunArgs(ConsumerTool(), args, o, func(parsed *argparse.Args) error { return verifiableConsumer(parsed, o.Synchronized()) })
 }
 
 type partitionsEvent struct {
@@ -172,15 +167,7 @@ func closeConsumer(consumer *client.Consumer, args *argparse.Args) error {
 }
 
 func verifiableConsumerProperties(args *argparse.Args, o tool.IO) (map[string]string, error) {
-	file, _ := args.Value("--command-config")
-	old, _ := args.Value("--consumer.config")
-	if file != "" && old != "" {
-		return nil, ConsumerTool().Complain("Options --consumer.config and --command-config are mutually exclusive.")
-	}
-	if old != "" {
-		o.Printf("Option --consumer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
-	}
-	props, err := tool.ReadProperties(cmp.Or(file, old), nil)
+	props, err := readCommandConfig(ConsumerTool(), args, o, "--consumer.config")
 	if err != nil {
 		return nil, err
 	}

@@ -72,11 +72,7 @@ options:
 
 // Producer is kafka-verifiable-producer.
 func Producer(args []string, o tool.IO) int {
-	parsed, done, exit := tool.ParseArgs(ProducerTool(), args, o)
-	if done {
-		return exit
-	}
-	return tool.Exit(o, verifiableProducer(parsed, o.Synchronized()))
+	return tool.RunArgs(ProducerTool(), args, o, func(parsed *argparse.Args) error { return verifiableProducer(parsed, o.Synchronized()) })
 }
 
 type sendSuccess struct {
@@ -135,15 +131,7 @@ func verifiableProducer(args *argparse.Args, o tool.IO) error {
 }
 
 func producerProperties(args *argparse.Args, o tool.IO) (map[string]string, error) {
-	file, _ := args.Value("--command-config")
-	old, _ := args.Value("--producer.config")
-	if file != "" && old != "" {
-		return nil, ProducerTool().Complain("Options --producer.config and --command-config are mutually exclusive.")
-	}
-	if old != "" {
-		o.Printf("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
-	}
-	props, err := tool.ReadProperties(cmp.Or(file, old), nil)
+	props, err := readCommandConfig(ProducerTool(), args, o, "--producer.config")
 	if err != nil {
 		return nil, err
 	}
@@ -213,4 +201,17 @@ func (s *sender) record(number int64) (r client.ProducerRecord) {
 		r.Timestamp = time.UnixMilli(from + number)
 	}
 	return r
+}
+
+// readCommandConfig reads the file of --command-config, or of the deprecated name of that option.
+func readCommandConfig(parser *argparse.Tool, args *argparse.Args, o tool.IO, deprecated string) (map[string]string, error) {
+	file, _ := args.Value("--command-config")
+	old, _ := args.Value(deprecated)
+	if file != "" && old != "" {
+		return nil, parser.Complain("Options %s and --command-config are mutually exclusive.", deprecated)
+	}
+	if old != "" {
+		o.Printf("Option %s has been deprecated and will be removed in a future version. Use --command-config instead.\n", deprecated)
+	}
+	return tool.ReadProperties(cmp.Or(file, old), nil)
 }

@@ -67,7 +67,7 @@ func whyWithDefaults(report whyReport, args []string, o tool.IO, defaults whyDef
 	what := report.subject()
 	usage := fmt.Sprintf("barnabas %ss why %s [--bootstrap-server HOST:PORT] [--admin HOST:PORT] [-o json]", what, strings.ToUpper(what))
 	set.About = "Usage: " + usage
-	if done, exit := tool.Parse(set, args, o, ""); done {
+	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}
 	if len(set.Rest()) != 1 {

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/workers"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -82,11 +82,9 @@ func (c *Cluster) Topic(topic string) ([]byte, error) {
 	nodes := slices.Sorted(maps.Keys(byNode))
 	entries := make([]map[int32]map[string]json.RawMessage, len(nodes))
 	failures := make([]error, len(nodes))
-	var all sync.WaitGroup
-	for i, node := range nodes {
-		all.Go(func() { entries[i], failures[i] = askForPartitions(c, node, topic, byNode[node]) })
-	}
-	all.Wait()
+	workers.Each(len(nodes), len(nodes), func(i int) {
+		entries[i], failures[i] = askForPartitions(c, nodes[i], topic, byNode[nodes[i]])
+	})
 	merged := topicPage{Topic: topic}
 	for _, p := range partitions {
 		for _, found := range entries {
