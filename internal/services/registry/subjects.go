@@ -68,10 +68,7 @@ func formatted(r *httpd.Request, s *catalog.Snapshot, v *catalog.Version, err er
 }
 
 func subjectsOf(versions []*catalog.Version) []string {
-	subjects := make([]string, len(versions))
-	for i, v := range versions {
-		subjects[i] = v.Subject
-	}
+	subjects := convertAll(versions, func(v *catalog.Version) string { return v.Subject })
 	return slices.Compact(subjects)
 }
 

@@ -16,10 +16,10 @@ func Routes() []backend.Route {
 		{Method: "DELETE", Path: "/api/acls", Summary: "Delete exactly these ACLs", Body: []ACL{}, Handle: deleteACLs},
 		{Method: "GET", Path: "/api/acls/operations", Summary: "List the operations of each type of resource", Response: map[string]Operations{}, Handle: listOperations},
 		{Method: "GET", Path: "/api/users", Summary: "List SCRAM users", Response: backend.Paged[User]{}, Handle: listUsers},
-		{Method: "PUT", Path: "/api/users", Summary: "Set a user's password", Body: Password{}, Handle: setPassword},
+		{Method: "PUT", Path: "/api/users", Summary: "Set a user's password", Body: Password{}, Handle: backend.WithBody(setPassword)},
 		{Method: "DELETE", Path: "/api/users", Summary: "Delete the credentials of the user in the parameter name", Handle: deleteUser},
 		{Method: "GET", Path: "/api/quotas", Summary: "List client quotas", Response: backend.Paged[Quota]{}, Handle: listQuotas},
-		{Method: "PUT", Path: "/api/quotas", Summary: "Set or remove quotas of an entity", Body: Quota{}, Handle: setQuota},
+		{Method: "PUT", Path: "/api/quotas", Summary: "Set or remove quotas of an entity", Body: Quota{}, Handle: backend.WithBody(setQuota)},
 	}
 }
 

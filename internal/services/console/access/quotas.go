@@ -47,11 +47,7 @@ func listQuotas(r *backend.Request) (any, error) {
 	return backend.Page(r, quotas)
 }
 
-func setQuota(r *backend.Request) (any, error) {
-	var q Quota
-	if err := r.ReadJSON(&q); err != nil {
-		return nil, err
-	}
+func setQuota(r *backend.Request, q Quota) (any, error) {
 	if len(q.Entity) == 0 || len(q.Values) == 0 {
 		return nil, httpd.Errorf(400, "A quota needs an entity and at least one limit.")
 	}

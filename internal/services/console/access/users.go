@@ -73,11 +73,7 @@ func (p Password) changes() (all []client.SCRAMChange, err error) {
 	return all, nil
 }
 
-func setPassword(r *backend.Request) (any, error) {
-	var p Password
-	if err := r.ReadJSON(&p); err != nil {
-		return nil, err
-	}
+func setPassword(r *backend.Request, p Password) (any, error) {
 	changes, err := p.changes()
 	if err != nil {
 		return nil, err

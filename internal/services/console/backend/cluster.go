@@ -137,3 +137,11 @@ func (s *Session) LeaderSizes(ctx context.Context, topics []kmsg.MetadataRespons
 	}
 	return sizes
 }
+
+// Optional returns the offset or size of a partition, or nil (null in a response) if it is unknown.
+func Optional(values map[client.TopicPartition]int64, p client.TopicPartition) *int64 {
+	if value, ok := values[p]; ok {
+		return &value
+	}
+	return nil
+}

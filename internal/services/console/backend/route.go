@@ -57,3 +57,14 @@ func Page[T any](r *Request, rows []T) (Paged[T], error) {
 	rest := rows[min(offset, int64(len(rows))):]
 	return Paged[T]{Rows: append([]T{}, rest[:min(int(limit), len(rest))]...), Total: len(rows)}, nil
 }
+
+// WithBody makes a handler that decodes the request's JSON body and passes it to handle.
+func WithBody[T any](handle func(*Request, T) (any, error)) func(*Request) (any, error) {
+	return func(r *Request) (any, error) {
+		var body T
+		if err := r.ReadJSON(&body); err != nil {
+			return nil, err
+		}
+		return handle(r, body)
+	}
+}

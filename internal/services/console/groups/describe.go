@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -63,10 +64,7 @@ type Partition struct {
 
 // description also finds the groups that only ListGroups knows: share and streams groups.
 func description(r *backend.Request) (client.GroupDescription, error) {
-	id, err := groupOf(r)
-	if err != nil {
-		return client.GroupDescription{}, err
-	}
+	id := r.Query("group")
 	described, err := r.Admin.DescribeConsumerGroups(r.Context(), id)
 	if d := described[id]; !errors.Is(err, client.ErrUnknownGroup) && d.State != "Dead" {
 		return d, err
@@ -98,11 +96,11 @@ func describe(r *backend.Request) (any, error) {
 		owners[p] = -1
 	}
 	g.Members = membersOf(d, owners)
-	partitions := sortedPartitions(owners)
+	partitions := adminops.SortedPartitions(owners)
 	starts, stable, ends := logBounds(r, withLeader(partitions, leaders))
 	for _, p := range partitions {
 		row := Partition{Topic: p.Topic, Partition: p.Partition, Member: owners[p], Leaderless: leaders[p] < 0,
-			Start: optional(starts, p), LastStable: optional(stable, p), End: optional(ends, p)}
+			Start: backend.Optional(starts, p), LastStable: backend.Optional(stable, p), End: backend.Optional(ends, p)}
 		if c, ok := committed[p]; ok {
 			row.Committed = &c.Offset
 			if row.End != nil {

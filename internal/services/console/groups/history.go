@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -80,11 +81,7 @@ func (h *history) sweepLocked(now time.Time) {
 		return
 	}
 	h.swept = now
-	for group, t := range h.tracks {
-		if now.Sub(t.seen) > maxGap {
-			delete(h.tracks, group)
-		}
-	}
+	maps.DeleteFunc(h.tracks, func(_ string, t *track) bool { return now.Sub(t.seen) > maxGap })
 }
 
 // reserve makes sure that the next record tracks a group, at the cost of another.

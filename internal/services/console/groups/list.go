@@ -170,7 +170,7 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 			partitions[p] = true
 		}
 	}
-	ends := availableOffsets(ctx, s.admin, client.LatestOffset, withLeader(sortedPartitions(partitions), s.leaders))
+	ends := availableOffsets(ctx, s.admin, client.LatestOffset, withLeader(adminops.SortedPartitions(partitions), s.leaders))
 	describing.Wait()
 	now := time.Now()
 	for i := range rows {

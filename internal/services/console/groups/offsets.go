@@ -1,9 +1,7 @@
 package groups
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -46,21 +44,6 @@ func availableOffsets(ctx context.Context, admin *client.Admin, spec client.Offs
 	defer cancel()
 	offsets, _ := admin.ListOffsets(ctx, spec, partitions...)
 	return offsets
-}
-
-func comparePartitions(a, b client.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
-func sortedPartitions[V any](m map[client.TopicPartition]V) []client.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), comparePartitions)
-}
-
-func optional(offsets offsetMap, p client.TopicPartition) *int64 {
-	if offset, ok := offsets[p]; ok {
-		return &offset
-	}
-	return nil
 }
 
 // progressOf sums a group's offsets and its lag. It reports false if the group has no offsets or

@@ -37,15 +37,8 @@ type Change struct {
 // maxValue is the largest integer that a browser represents exactly. It keeps a shift from overflowing.
 const maxValue = 1<<53 - 1
 
-func previewReset(r *backend.Request) (any, error) {
-	var reset Reset
-	group, err := groupOf(r)
-	if err == nil {
-		err = r.ReadJSON(&reset)
-	}
-	if err != nil {
-		return nil, err
-	}
+func previewReset(r *backend.Request, reset Reset) (any, error) {
+	group := r.Query("group")
 	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), group)
 	if err != nil {
 		return nil, err
@@ -98,7 +91,7 @@ func (reset Reset) selected(r *backend.Request, committed client.Offsets) ([]cli
 	case len(chosen) > maxPartitions:
 		return nil, httpd.Errorf(400, "A reset has at most %d partitions. Reset one topic at a time.", maxPartitions)
 	}
-	partitions := sortedPartitions(chosen)
+	partitions := adminops.SortedPartitions(chosen)
 	if i := slices.IndexFunc(partitions, func(p client.TopicPartition) bool { return chosen[p] < 0 }); i >= 0 {
 		return nil, httpd.Errorf(503, "The partition %s has no leader. Start its brokers, or leave it out.", partitions[i])
 	}
@@ -132,15 +125,8 @@ func (reset Reset) compute(list adminops.OffsetLister, partitions []client.Topic
 }
 
 // setOffsets commits the offsets of a preview, so that the user gets exactly what was shown.
-func setOffsets(r *backend.Request) (any, error) {
-	var changes []Change
-	group, err := groupOf(r)
-	if err == nil {
-		err = r.ReadJSON(&changes)
-	}
-	if err != nil {
-		return nil, err
-	}
+func setOffsets(r *backend.Request, changes []Change) (any, error) {
+	group := r.Query("group")
 	if len(changes) == 0 || len(changes) > maxPartitions {
 		return nil, httpd.Errorf(400, "A reset has 1 to %d partitions.", maxPartitions)
 	}
@@ -151,7 +137,7 @@ func setOffsets(r *backend.Request) (any, error) {
 		}
 		offsets[client.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = client.At(*c.Offset)
 	}
-	err = r.Admin.AlterConsumerGroupOffsets(r.Context(), group, offsets)
+	err := r.Admin.AlterConsumerGroupOffsets(r.Context(), group, offsets)
 	if errors.Is(err, client.ErrUnknownMember) {
 		return nil, httpd.Errorf(409, "The group has members. Stop its consumers, then reset the offsets.")
 	}

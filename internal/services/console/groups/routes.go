@@ -12,28 +12,28 @@ import (
 func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/groups", Summary: "List groups with their lag", Response: List{}, Handle: list},
-		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Handle: deleteGroup},
-		{Method: "GET", Path: "/api/groups/describe", Summary: "Describe a group", Response: Group{}, Handle: describe},
-		{Method: "GET", Path: "/api/groups/why", Summary: "List a group's recent rebalances", Response: Why{}, Handle: why},
-		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: previewReset},
-		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Body: []Change{}, Handle: setOffsets},
-		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Handle: deleteOffsets},
+		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Handle: ofGroup(deleteGroup)},
+		{Method: "GET", Path: "/api/groups/describe", Summary: "Describe a group", Response: Group{}, Handle: ofGroup(describe)},
+		{Method: "GET", Path: "/api/groups/why", Summary: "List a group's recent rebalances", Response: Why{}, Handle: ofGroup(why)},
+		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: ofGroup(backend.WithBody(previewReset))},
+		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets))},
+		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Handle: ofGroup(deleteOffsets)},
 	}
 }
 
-func groupOf(r *backend.Request) (string, error) {
-	if r.Queries("group") == nil {
-		return "", httpd.Errorf(400, "The query parameter group is missing.")
+// ofGroup rejects a request without the query parameter group. An empty group id is valid.
+func ofGroup(handle func(*backend.Request) (any, error)) func(*backend.Request) (any, error) {
+	return func(r *backend.Request) (any, error) {
+		if r.Queries("group") == nil {
+			return nil, httpd.Errorf(400, "The query parameter group is missing.")
+		}
+		return handle(r)
 	}
-	return r.Query("group"), nil
 }
 
 func deleteGroup(r *backend.Request) (any, error) {
-	group, err := groupOf(r)
-	if err != nil {
-		return nil, err
-	}
-	err = r.Admin.DeleteConsumerGroups(r.Context(), group)
+	group := r.Query("group")
+	err := r.Admin.DeleteConsumerGroups(r.Context(), group)
 	if errors.Is(err, client.ErrGroupNotEmpty) {
 		return nil, httpd.Errorf(409, "The group has members. Stop its consumers, then delete it.")
 	} else if err == nil {
@@ -43,10 +43,7 @@ func deleteGroup(r *backend.Request) (any, error) {
 }
 
 func deleteOffsets(r *backend.Request) (any, error) {
-	group, err := groupOf(r)
-	if err != nil {
-		return nil, err
-	}
+	group := r.Query("group")
 	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), group)
 	if err != nil {
 		return nil, err

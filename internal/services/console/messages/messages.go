@@ -22,11 +22,11 @@ const (
 func Routes() []backend.Route {
 	const base = "/api/topics/{topic}/"
 	return []backend.Route{
-		{Method: "POST", Path: base + "search", Summary: "Search records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: search},
-		{Method: "POST", Path: base + "tail", Summary: "Follow new records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: tail},
+		{Method: "POST", Path: base + "search", Summary: "Search records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(search)},
+		{Method: "POST", Path: base + "tail", Summary: "Follow new records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(tail)},
 		{Method: "GET", Path: base + "records/{partition}/{offset}", Summary: "One whole record", Response: message{}, Handle: readOne,
 			Params: []httpd.Param{{Name: "keyFormat", Type: "string"}, {Name: "valueFormat", Type: "string"}}},
-		{Method: "POST", Path: base + "records", Summary: "Produce a record", Body: newRecord{}, Response: position{}, Handle: produce},
+		{Method: "POST", Path: base + "records", Summary: "Produce a record", Body: newRecord{}, Response: position{}, Handle: backend.WithBody(produce)},
 	}
 }
 

@@ -39,11 +39,7 @@ type position struct {
 	Offset    int64 `json:"offset"`
 }
 
-func produce(r *backend.Request) (any, error) {
-	var given newRecord
-	if err := r.ReadJSON(&given); err != nil {
-		return nil, err
-	}
+func produce(r *backend.Request, given newRecord) (any, error) {
 	t, err := r.Topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
 		return nil, err

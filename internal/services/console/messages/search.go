@@ -56,11 +56,7 @@ type searcher struct {
 	lastReport time.Time
 }
 
-func search(r *backend.Request) (any, error) {
-	var q query
-	if err := r.ReadJSON(&q); err != nil {
-		return nil, err
-	}
+func search(r *backend.Request, q query) (any, error) {
 	if !slices.Contains([]string{"", "newest", "oldest", "offset", "time"}, q.From) || q.Offset < 0 || q.TimeMs < 0 {
 		return nil, httpd.Errorf(400, "from must be newest, oldest, offset or time, and an offset or time must not be negative.")
 	}

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -76,10 +77,7 @@ func (s *selection) wants(partition int32, reachedMs int64) bool {
 
 // merged returns the matches by timestamp, and those of each partition by offset.
 func (s *selection) merged() []*message {
-	var lists [][]*message
-	for _, list := range s.held {
-		lists = append(lists, list)
-	}
+	lists := slices.Collect(maps.Values(s.held))
 	result := make([]*message, 0, s.count)
 	for len(lists) > 0 {
 		first := 0

@@ -23,11 +23,7 @@ const (
 	maxTailTime = 30 * time.Minute
 )
 
-func tail(r *backend.Request) (any, error) {
-	var q query
-	if err := r.ReadJSON(&q); err != nil {
-		return nil, err
-	}
+func tail(r *backend.Request, q query) (any, error) {
 	rd, err := openReader(r, q)
 	if err != nil {
 		return nil, err

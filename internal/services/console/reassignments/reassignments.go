@@ -26,9 +26,9 @@ const maxMoves = 1000
 func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/reassignments", Summary: "List running reassignments and throttles", Response: Status{}, Handle: status},
-		{Method: "POST", Path: "/api/reassignments/plan", Summary: "Propose moves", Safe: true, Body: Goal{}, Response: Plan{}, Handle: propose},
-		{Method: "POST", Path: "/api/reassignments", Summary: "Start moves", Body: Start{}, Handle: start},
-		{Method: "POST", Path: "/api/reassignments/cancel", Summary: "Cancel reassignments", Body: Cancel{}, Handle: cancel},
+		{Method: "POST", Path: "/api/reassignments/plan", Summary: "Propose moves", Safe: true, Body: Goal{}, Response: Plan{}, Handle: backend.WithBody(propose)},
+		{Method: "POST", Path: "/api/reassignments", Summary: "Start moves", Body: Start{}, Handle: backend.WithBody(start)},
+		{Method: "POST", Path: "/api/reassignments/cancel", Summary: "Cancel reassignments", Body: Cancel{}, Handle: backend.WithBody(cancel)},
 		{Method: "DELETE", Path: "/api/reassignments/throttles", Summary: "Remove the throttles of finished moves", Handle: release},
 		{Method: "POST", Path: "/api/reassignments/elect", Summary: "Elect the preferred leaders", Handle: elect},
 	}
@@ -70,11 +70,7 @@ type BrokerChange struct {
 	After  plan.Load `json:"after"`
 }
 
-func propose(r *backend.Request) (any, error) {
-	var goal Goal
-	if err := r.ReadJSON(&goal); err != nil {
-		return nil, err
-	}
+func propose(r *backend.Request, goal Goal) (any, error) {
 	if goal.Topic != "" && len(goal.Drain) > 0 {
 		return nil, httpd.Errorf(400, "A plan is for a topic or for brokers to drain, not for both.")
 	}
@@ -116,11 +112,7 @@ type Start struct {
 	Rate int64 `json:"rate"`
 }
 
-func start(r *backend.Request) (any, error) {
-	var body Start
-	if err := r.ReadJSON(&body); err != nil {
-		return nil, err
-	}
+func start(r *backend.Request, body Start) (any, error) {
 	if len(body.Moves) == 0 || len(body.Moves) > maxMoves {
 		return nil, httpd.Errorf(400, "A request moves 1 to %d partitions.", maxMoves)
 	}
@@ -161,11 +153,7 @@ type Cancel struct {
 	All       bool   `json:"all"`
 }
 
-func cancel(r *backend.Request) (any, error) {
-	var body Cancel
-	if err := r.ReadJSON(&body); err != nil {
-		return nil, err
-	}
+func cancel(r *backend.Request, body Cancel) (any, error) {
 	running, err := r.Admin.ListPartitionReassignments(r.Context())
 	if err != nil {
 		return nil, err

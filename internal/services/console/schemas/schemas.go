@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
+	"barnabas/internal/base/workers"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -120,15 +120,9 @@ func list(r *backend.Request) (any, error) {
 	}
 	rows := make([]Row, len(page.Rows))
 	errs := make([]error, len(page.Rows))
-	var workers sync.WaitGroup
-	for first := range parallelRequests {
-		workers.Go(func() {
-			for i := first; i < len(rows); i += parallelRequests {
-				rows[i], errs[i] = subject{Request: r, name: page.Rows[i]}.row()
-			}
-		})
-	}
-	workers.Wait()
+	workers.Each(len(rows), parallelRequests, func(i int) {
+		rows[i], errs[i] = subject{Request: r, name: page.Rows[i]}.row()
+	})
 	return backend.Paged[Row]{Rows: rows, Total: page.Total}, cmp.Or(errs...)
 }
 

@@ -26,11 +26,7 @@ type growth struct {
 	Total int32 `json:"total" openapi:"required"`
 }
 
-func create(r *backend.Request) (any, error) {
-	var t newTopic
-	if err := r.ReadJSON(&t); err != nil {
-		return nil, err
-	}
+func create(r *backend.Request, t newTopic) (any, error) {
 	if t.Name == "" || len(t.Name) > 249 || t.Partitions < 0 || t.Replicas < 0 {
 		return nil, httpd.Errorf(400, "A topic needs a name of 1 to 249 characters, and positive numbers of partitions and replicas.")
 	}
@@ -41,27 +37,19 @@ func create(r *backend.Request) (any, error) {
 	return nil, err
 }
 
-func remove(r *backend.Request) (any, error) {
-	name := r.PathValue("topic")
-	t, err := r.Topic(r.Context(), name)
-	if err != nil {
-		return nil, err
-	}
+func remove(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
+	name := *t.Topic
 	if t.IsInternal {
 		return nil, httpd.Errorf(400, "%s holds the state of Kafka's coordinators, so the console does not delete it.", name)
 	}
-	err = r.Admin.DeleteTopics(r.Context(), name)
+	err := r.Admin.DeleteTopics(r.Context(), name)
 	if err == nil {
 		awaitPartitions(r, name, func(n int) bool { return n == 0 })
 	}
 	return nil, err
 }
 
-func grow(r *backend.Request) (any, error) {
-	var g growth
-	if err := r.ReadJSON(&g); err != nil {
-		return nil, err
-	}
+func grow(r *backend.Request, g growth) (any, error) {
 	name := r.PathValue("topic")
 	t, err := r.Topic(r.Context(), name)
 	if err != nil {
@@ -77,11 +65,7 @@ func grow(r *backend.Request) (any, error) {
 	return nil, err
 }
 
-func configure(r *backend.Request) (any, error) {
-	var values map[string]*string
-	if err := r.ReadJSON(&values); err != nil {
-		return nil, err
-	}
+func configure(r *backend.Request, values map[string]*string) (any, error) {
 	var changes []client.ConfigChange
 	for name, value := range values {
 		if value == nil {
@@ -96,17 +80,13 @@ func configure(r *backend.Request) (any, error) {
 	return nil, r.Admin.AlterConfigs(r.Context(), client.TopicConfigs(r.PathValue("topic")), changes...)
 }
 
-func deleteRecords(r *backend.Request) (any, error) {
-	t, err := r.Topic(r.Context(), r.PathValue("topic"))
-	if err != nil {
-		return nil, err
-	}
+func deleteRecords(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
 	const highWatermark = -1
 	before := map[client.TopicPartition]int64{}
 	for _, p := range t.Partitions {
 		before[client.TopicPartition{Topic: *t.Topic, Partition: p.Partition}] = highWatermark
 	}
-	_, err = r.Admin.DeleteRecords(r.Context(), before)
+	_, err := r.Admin.DeleteRecords(r.Context(), before)
 	return nil, err
 }
 

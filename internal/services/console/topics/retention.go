@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/client"
 	"barnabas/internal/clientkit/adminops/whyclient"
 	"barnabas/internal/services/console/backend"
@@ -33,11 +35,8 @@ type partitionReport struct {
 	} `json:"facts"`
 }
 
-func explainRetention(r *backend.Request) (any, error) {
-	name := r.PathValue("topic")
-	if _, err := r.Topic(r.Context(), name); err != nil {
-		return nil, err
-	}
+func explainRetention(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
+	name := *t.Topic
 	// This also checks the user's permission, which a broker's admin listener does not.
 	entries, err := r.Admin.DescribeConfigs(r.Context(), client.TopicConfigs(name))
 	if err != nil {

@@ -31,14 +31,25 @@ func Routes() []backend.Route {
 				{Name: "offset", Type: "integer"}, {Name: "limit", Type: "integer"}}},
 		{Method: "GET", Path: "/api/topic-stats", Summary: "Sizes and policies of topics", Response: map[string]stats{}, Handle: listStats,
 			Params: []httpd.Param{{Name: "topic", Type: "string", Description: "May be repeated."}}},
-		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Body: newTopic{}, Handle: create},
-		{Method: "GET", Path: one, Summary: "A topic's partitions", Response: description{}, Handle: describe},
-		{Method: "DELETE", Path: one, Summary: "Delete a topic", Handle: remove},
-		{Method: "GET", Path: one + "/configs", Summary: "A topic's configuration", Response: []backend.Setting{}, Handle: configs},
-		{Method: "PATCH", Path: one + "/configs", Summary: "Set keys, or with null unset them", Body: map[string]*string{}, Handle: configure},
-		{Method: "POST", Path: one + "/partitions", Summary: "Add partitions", Body: growth{}, Handle: grow},
-		{Method: "DELETE", Path: one + "/records", Summary: "Delete all records", Handle: deleteRecords},
-		{Method: "GET", Path: one + "/retention", Summary: "Why old records are retained", Response: retention{}, Handle: explainRetention},
+		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Body: newTopic{}, Handle: backend.WithBody(create)},
+		{Method: "GET", Path: one, Summary: "A topic's partitions", Response: description{}, Handle: ofTopic(describe)},
+		{Method: "DELETE", Path: one, Summary: "Delete a topic", Handle: ofTopic(remove)},
+		{Method: "GET", Path: one + "/configs", Summary: "A topic's configuration", Response: []backend.Setting{}, Handle: ofTopic(configs)},
+		{Method: "PATCH", Path: one + "/configs", Summary: "Set keys, or with null unset them", Body: map[string]*string{}, Handle: backend.WithBody(configure)},
+		{Method: "POST", Path: one + "/partitions", Summary: "Add partitions", Body: growth{}, Handle: backend.WithBody(grow)},
+		{Method: "DELETE", Path: one + "/records", Summary: "Delete all records", Handle: ofTopic(deleteRecords)},
+		{Method: "GET", Path: one + "/retention", Summary: "Why old records are retained", Response: retention{}, Handle: ofTopic(explainRetention)},
+	}
+}
+
+// ofTopic makes a handler that looks up the topic in the request's path and passes it to handle.
+func ofTopic(handle func(*backend.Request, kmsg.MetadataResponseTopic) (any, error)) func(*backend.Request) (any, error) {
+	return func(r *backend.Request) (any, error) {
+		t, err := r.Topic(r.Context(), r.PathValue("topic"))
+		if err != nil {
+			return nil, err
+		}
+		return handle(r, t)
 	}
 }
 
@@ -139,10 +150,7 @@ func measure(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (m measur
 }
 
 func lookup(values map[client.TopicPartition]int64, topic string, partition int32) *int64 {
-	if value, ok := values[client.TopicPartition{Topic: topic, Partition: partition}]; ok {
-		return &value
-	}
-	return nil
+	return backend.Optional(values, client.TopicPartition{Topic: topic, Partition: partition})
 }
 
 // total returns the sum over a topic's partitions, or nil if one is missing.
@@ -223,12 +231,8 @@ type partition struct {
 	Bytes    *int64  `json:"bytes"`
 }
 
-func describe(r *backend.Request) (any, error) {
-	name := r.PathValue("topic")
-	t, err := r.Topic(r.Context(), name)
-	if err != nil {
-		return nil, err
-	}
+func describe(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
+	name := *t.Topic
 	all, m := collectStats(r, t)
 	d := description{summary: summarize(t), stats: all[name], Rows: []partition{}}
 	for _, p := range t.Partitions {
@@ -246,9 +250,6 @@ func describe(r *backend.Request) (any, error) {
 	return d, nil
 }
 
-func configs(r *backend.Request) (any, error) {
-	if _, err := r.Topic(r.Context(), r.PathValue("topic")); err != nil {
-		return nil, err
-	}
-	return r.Settings(r.Context(), client.TopicConfigs(r.PathValue("topic")))
+func configs(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
+	return r.Settings(r.Context(), client.TopicConfigs(*t.Topic))
 }

@@ -101,11 +101,7 @@ func partitionsToSearch(r *backend.Request, topic string) (partitions []client.T
 
 // abortHanging checks again that no coordinator knows the transaction: a marker in one partition
 // of a live transaction would break its atomicity.
-func abortHanging(r *backend.Request) (any, error) {
-	var h Hanging
-	if err := r.ReadJSON(&h); err != nil {
-		return nil, err
-	}
+func abortHanging(r *backend.Request, h Hanging) (any, error) {
 	producers, err := r.Admin.DescribeProducers(r.Context(), client.TopicPartition{Topic: h.Topic, Partition: h.Partition})
 	if err != nil {
 		return nil, err

@@ -29,9 +29,9 @@ func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/transactions", Summary: "List open transactions, or with all=true all transactional ids", Response: backend.Paged[Transaction]{}, Handle: list},
 		{Method: "GET", Path: "/api/transactions/describe", Summary: "Describe the transactional id in the parameter id", Response: Transaction{}, Handle: describe},
-		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Body: Abort{}, Handle: abort},
+		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Body: Abort{}, Handle: backend.WithBody(abort)},
 		{Method: "GET", Path: "/api/transactions/hanging", Summary: "Search for hanging transactions", Response: Search{}, Handle: findHanging},
-		{Method: "POST", Path: "/api/transactions/hanging/abort", Summary: "Abort a hanging transaction", Body: Hanging{}, Handle: abortHanging},
+		{Method: "POST", Path: "/api/transactions/hanging/abort", Summary: "Abort a hanging transaction", Body: Hanging{}, Handle: backend.WithBody(abortHanging)},
 	}
 }
 
@@ -143,10 +143,7 @@ func describe(r *backend.Request) (any, error) {
 	}
 	t := transactionOf(d)
 	for _, p := range d.Partitions {
-		row := Partition{Topic: p.Topic, Partition: p.Partition, FirstOffset: firsts[p]}
-		if end, ok := ends[p]; ok {
-			row.End = &end
-		}
+		row := Partition{Topic: p.Topic, Partition: p.Partition, FirstOffset: firsts[p], End: backend.Optional(ends, p)}
 		t.Partitions = append(t.Partitions, row)
 	}
 	return t, nil
@@ -158,11 +155,7 @@ type Abort struct {
 	StartedMs int64  `json:"startedMs" openapi:"required"`
 }
 
-func abort(r *backend.Request) (any, error) {
-	var body Abort
-	if err := r.ReadJSON(&body); err != nil {
-		return nil, err
-	}
+func abort(r *backend.Request, body Abort) (any, error) {
 	d, err := describeOne(r, body.ID)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/json"
@@ -51,10 +52,7 @@ type Definition struct {
 }
 
 func (d *Definition) schemaType() schemas.Type {
-	if d.Type == "" {
-		return schemas.Avro
-	}
-	return d.Type
+	return cmp.Or(d.Type, schemas.Avro)
 }
 
 // tidy gives absent and empty parts one form.

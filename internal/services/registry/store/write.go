@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -119,12 +120,8 @@ func (s *Store) Change(ctx context.Context, decide Decide) error {
 }
 
 func isFinal(err error) bool {
-	for _, final := range []error{client.ErrRecordTooLarge, client.ErrTopicAuthorization, client.ErrTransactionalIDAuth, client.ErrClusterAuthorization, client.ErrClosed} {
-		if errors.Is(err, final) {
-			return true
-		}
-	}
-	return false
+	final := []error{client.ErrRecordTooLarge, client.ErrTopicAuthorization, client.ErrTransactionalIDAuth, client.ErrClusterAuthorization, client.ErrClosed}
+	return slices.ContainsFunc(final, func(target error) bool { return errors.Is(err, target) })
 }
 
 func (s *Store) failure(err error) error {

@@ -266,7 +266,7 @@ func (in *instance) seekToBound(r *httpd.Request, seek func(context.Context, ...
 
 func (in *instance) commit(r *httpd.Request) (any, error) {
 	var body offsetList
-	if _, err := readOptional(r, &body); err != nil {
+	if err := readOptional(r, &body); err != nil {
 		return nil, err
 	}
 	partitions, err := partitionsOf(body.Offsets)

@@ -141,7 +141,7 @@ func (a *API) configure(group string, body instanceRequest) (*instance, client.P
 
 func (a *API) createInstance(r *httpd.Request) (any, error) {
 	var body instanceRequest
-	if _, err := readOptional(r, &body); err != nil {
+	if err := readOptional(r, &body); err != nil {
 		return nil, err
 	}
 	in, properties, err := a.configure(r.PathValue("group"), body)
@@ -169,13 +169,13 @@ func (a *API) createInstance(r *httpd.Request) (any, error) {
 }
 
 // readOptional decodes a body that may be absent.
-func readOptional(r *httpd.Request, v any) (present bool, err error) {
+func readOptional(r *httpd.Request, v any) error {
 	body, err := r.ReadBody()
 	body = bytes.TrimSpace(body)
 	if err != nil || len(body) == 0 || string(body) == "null" {
-		return false, err
+		return err
 	}
-	return true, r.DecodeJSON(body, v)
+	return r.DecodeJSON(body, v)
 }
 
 // with returns a handler that runs f on the instance in the path, when no other request uses it.

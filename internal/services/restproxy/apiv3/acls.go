@@ -98,15 +98,7 @@ func (c call) aclURL(b binding) string {
 }
 
 func (c call) aclData(a client.ACL) aclData {
-	b := binding{
-		ResourceType: a.ResourceType,
-		ResourceName: a.ResourceName,
-		PatternType:  a.PatternType,
-		Principal:    a.Principal,
-		Host:         a.Host,
-		Operation:    a.Operation,
-		Permission:   a.Permission,
-	}
+	b := binding(a)
 	return aclData{resource: c.resource("KafkaAcl", place{url: c.aclURL(b), name: c.root().part("acls").name}), binding: b}
 }
 

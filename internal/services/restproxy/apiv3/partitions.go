@@ -1,11 +1,10 @@
 package apiv3
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/adminops"
 )
 
 // partitionKey is embedded in what belongs to a partition.
@@ -122,9 +121,7 @@ func (c call) replicasOfBroker() (found []replicaData, err error) {
 
 // selected returns, in order, the partitions among the keys of m that the path selects.
 func selected[V any](c call, m map[client.TopicPartition]V) []client.TopicPartition {
-	partitions := slices.SortedFunc(maps.Keys(m), func(a, b client.TopicPartition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	partitions := adminops.SortedPartitions(m)
 	return slices.DeleteFunc(partitions, func(p client.TopicPartition) bool { return !c.selectsPartition(p) })
 }
 

@@ -22,6 +22,7 @@ import (
 	"barnabas/internal/clientopt"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/kafka"
 )
 
 // Config describes a Backend.
@@ -110,14 +111,7 @@ func (b *Backend) ClusterID(ctx context.Context) (string, error) {
 }
 
 // IsTopicName reports whether a topic of this name can exist.
-func IsTopicName(name string) bool {
-	for _, c := range []byte(name) {
-		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '.' && c != '_' && c != '-' {
-			return false
-		}
-	}
-	return name != "" && name != "." && name != ".." && len(name) <= 249
-}
+func IsTopicName(name string) bool { return kafka.CheckTopicName(name) == nil }
 
 // Topic returns the metadata of a topic, and never creates it.
 func (b *Backend) Topic(ctx context.Context, name string) (client.TopicDescription, error) {
