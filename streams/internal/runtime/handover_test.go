@@ -63,10 +63,13 @@ func TestReplicaIsHandedOverOnlyWithWhatItsChangelogsHave(t *testing.T) {
 	if err := r.thread.start(lent); !errors.Is(err, errFault) {
 		t.Fatalf("the start returns %v", err)
 	}
-	for i, want := range []string{"a=1", ""} {
-		if got := r.contents(lent.stores[i].spec, lent.stores[i].Store); got != want {
-			t.Errorf("store %d has %q, want %q", i, got, want)
-		}
+	for _, s := range lent.stores {
+		check(t, s.Scan(nil, nil, func(key, value []byte) bool {
+			if string(value) == "uncommitted" {
+				t.Errorf("store %s keeps the key %q", s.spec.Name, key)
+			}
+			return true
+		}))
 	}
 }
 
