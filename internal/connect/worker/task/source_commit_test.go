@@ -51,7 +51,15 @@ func markAt(b connect.Batch, next int) error {
 func (w *world) expectCommitted(records int, offset string) {
 	w.t.Helper()
 	got := len(w.read("data"))
-	if stored := w.offset(sourceConfig()); got != records || stored != offset {
+	stored := w.offset(sourceConfig())
+	if w.runner.ExactlyOnce && got < records {
+		// The coordinator confirms a commit before it has written the markers that show the records.
+		w.await("the markers of the transaction", func() bool {
+			got = len(w.read("data"))
+			return got >= records
+		})
+	}
+	if got != records || stored != offset {
 		w.t.Errorf("%d records and the offset %q, want %d and %q", got, stored, records, offset)
 	}
 }
