@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"encoding/base64"
 	"net"
 	"net/netip"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"barnabas/internal/security/credentials/jaas"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 func onlyOn(op kmsg.ACLOperation, resource kmsg.ACLResourceType, name string) rule {
@@ -58,6 +60,36 @@ func TestTokensAreCreatedAndShownOnlyWithARightOnTheirOwner(t *testing.T) {
 				t.Errorf("right %d, owners %v: %+v", i, owners, got)
 			}
 		}
+	}
+}
+
+// A token that could get, renew or read a token would never expire.
+func TestAClientWithATokenCannotUseTheTokenRequests(t *testing.T) {
+	n := start(t, nil, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+		"delegation.token.secret.key=k", "listener.name.plaintext.plain.sasl.jaas.config="+jaas.PlainModule+" required username=owner password=p user_owner=p;")
+	c := n.conn("PLAINTEXT")
+	c.exchange(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+	c.exchange(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte("\x00owner\x00p")})
+	create := &kmsg.CreateDelegationTokenRequest{Version: 3, MaxLifetimeMillis: -1}
+	describe := &kmsg.DescribeDelegationTokenRequest{Version: 3}
+	token := ask[*kmsg.CreateDelegationTokenResponse](c, create)
+	eventually(t, "the broker knows the token", func() bool { return len(ask[*kmsg.DescribeDelegationTokenResponse](c, describe).TokenDetails) == 1 })
+
+	c = n.conn("PLAINTEXT")
+	c.exchange(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "SCRAM-SHA-256"})
+	auth := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
+	session, message, err := auth.AsSha256Mechanism().Authenticate(t.Context(), "")
+	for done := false; err == nil && !done; {
+		challenge := ask[*kmsg.SASLAuthenticateResponse](c, &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: message})
+		done, message, err = session.Challenge(challenge.SASLAuthBytes)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, req := range []kmsg.Request{create, describe,
+		&kmsg.RenewDelegationTokenRequest{Version: 2, HMAC: token.HMAC}, &kmsg.ExpireDelegationTokenRequest{Version: 2, HMAC: token.HMAC}} {
+		resp, _ := c.exchange(req)
+		checkRefused(t, req, resp, []kafka.ErrorCode{kafka.ErrDelegationTokenRequestNotAllowed})
 	}
 }
 
