@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -100,7 +101,9 @@ func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 func TestProtectedListenerTakesThePlaceOfTheIdlest(t *testing.T) {
 	limits := NoLimits()
 	limits.MaxConnections = 2
+	var sent atomic.Bool
 	s := start(t, echoAll, func(o *Options) {
+		o.Observe = func(Observation) { sent.Store(true) }
 		o.Limits = &limits
 		o.Listeners = append(o.Listeners, o.Listeners[0])
 		o.Listeners[1].Name, o.Listeners[1].Protected = "NODES", true
@@ -108,6 +111,8 @@ func TestProtectedListenerTakesThePlaceOfTheIdlest(t *testing.T) {
 	idle, busy := s.dial(t), s.dial(t)
 	idle.send(frame(1, metadata()))
 	idle.receive()
+	// A client can read its answer before the server has noted the time of the write.
+	eventually(t, "the end of the write", sent.Load)
 	busy.send(frame(1, metadata()))
 	busy.receive()
 	conn, err := net.Dial("tcp", s.Addr("NODES").String())
