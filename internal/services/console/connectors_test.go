@@ -69,7 +69,9 @@ func TestNoTextOfAWorkerCarriesASecretToTheBrowser(t *testing.T) {
 	} {
 		failing.Store(step.failing)
 		method, path, _ := strings.Cut(step.request, " ")
-		if status := r.Do(method, path, step.body, nil); status != step.want || strings.Contains(string(r.Body), "s3cre") {
+		status := r.Do(method, path, step.body, nil)
+		// If only a part of the longer secret is matched, its rest follows the mask of the shorter one.
+		if status != step.want || strings.Contains(string(r.Body), "s3cre") || strings.Contains(string(r.Body), "[hidden]-") {
 			t.Errorf("%s while %q fails: %d %s", step.request, step.failing, status, strings.ReplaceAll(string(r.Body), "xx", ""))
 		}
 	}
