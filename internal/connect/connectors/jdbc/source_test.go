@@ -118,7 +118,7 @@ func TestSourceLeavesTheCurrentTickForLater(t *testing.T) {
 func TestSourceWaitsForTheTickOfItsCoarsestTimestampColumn(t *testing.T) {
 	onBothDialects(t, func(d *fakeDatabase) {
 		for _, columns := range []string{"coarse,fine", "fine,coarse"} {
-			d.create("a", nil, idColumn, dbtest.Column{Name: "coarse", Type: "timestamp"}, dbtest.Column{Name: "fine", Type: "timestamp", Scale: 6})
+			d.create("a", nil, idColumn, dbtest.Column{Name: "coarse", Type: "timestamp", NotNull: true}, dbtest.Column{Name: "fine", Type: "timestamp", Scale: 6})
 			d.insert("a", "1|"+minute+"04|null", "2|"+minute+"05|null")
 			d.Do(func() { d.now = minute + "05.7" })
 			k := d.source("mode=timestamp", "timestamp.column.name="+columns)
