@@ -16,4 +16,5 @@
 //	s3_request.go   signing, retries and error responses
 //	s3_upload.go    multipart uploads
 //	credentials.go  the chain of AWS credentials
+//	key_source.go   keys that the caller renews
 package objectstore

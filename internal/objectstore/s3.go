@@ -36,6 +36,8 @@ type S3Config struct {
 	// file, the container's role, the instance's role.
 	AccessKey, SecretKey, SessionToken string
 	Profile                            string
+	// KeySource, if set, replaces all other credentials.
+	KeySource KeySource
 
 	// Encryption is "", "AES256", "aws:kms" or "aws:kms:dsse". KMSKeyID belongs to the last two.
 	Encryption, KMSKeyID string

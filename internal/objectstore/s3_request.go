@@ -42,8 +42,24 @@ type response struct {
 	body   []byte
 }
 
-// do sends r, and repeats it after transient errors.
-func (s *S3) do(ctx context.Context, r request) (response, error) {
+// do sends r, and repeats it after transient errors and with renewed keys.
+func (s *S3) do(ctx context.Context, r request) (result response, err error) {
+	err = withKeyRenewal(s.config.KeySource, func() error {
+		result, err = s.send(ctx, r)
+		return err
+	})
+	return result, err
+}
+
+func (s *S3) keys(ctx context.Context) (Keys, error) {
+	if source := s.config.KeySource; source != nil {
+		return source.Keys(ctx)
+	}
+	v, err := s.credentials.GetWithContext(&credentials.CredContext{Client: s.client, Context: ctx})
+	return Keys{AccessKey: v.AccessKeyID, SecretKey: v.SecretAccessKey, SessionToken: v.SessionToken}, err
+}
+
+func (s *S3) send(ctx context.Context, r request) (response, error) {
 	if err := CheckKey(r.key); err != nil {
 		return response{}, err
 	}
@@ -82,7 +98,7 @@ func (s *S3) try(ctx context.Context, r request) (response, error) {
 	size := r.body.Size()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(size/minRate)*time.Second)
 	defer cancel()
-	keys, err := s.credentials.GetWithContext(&credentials.CredContext{Client: s.client, Context: ctx})
+	keys, err := s.keys(ctx)
 	if err != nil {
 		return response{}, err
 	}
@@ -98,7 +114,7 @@ func (s *S3) try(ctx context.Context, r request) (response, error) {
 		defer body.release()
 		req.Body = io.NopCloser(body)
 	}
-	signed := signer.SignV4(req, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, s.config.Region)
+	signed := signer.SignV4(req, keys.AccessKey, keys.SecretKey, keys.SessionToken, s.config.Region)
 	if expect != nil {
 		signed.Header["Expect"] = expect
 	}
@@ -167,10 +183,10 @@ func (s *S3) classify(r *http.Response, body []byte) error {
 		return fmt.Errorf("%w: create the bucket %s, or correct its name", ErrNoBucket, s.config.Bucket)
 	case "ExpiredToken", "TokenRefreshRequired":
 		s.credentials.Expire()
-		return fmt.Errorf("the credentials have expired: %s", detail)
+		return fmt.Errorf("%w: %s", errKeysExpired, detail)
 	case "RequestTimeout", "RequestTimeTooSkewed", "IncompleteBody", "BadDigest", "NoSuchUpload", "KMS.ThrottlingException":
 		return errors.New(detail)
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch":
+	case "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId", "SignatureDoesNotMatch":
 		return fmt.Errorf("%w: check the access key and the secret key: %s", ErrDenied, detail)
 	}
 	region := cmp.Or(e.Region, r.Header.Get("X-Amz-Bucket-Region"))
