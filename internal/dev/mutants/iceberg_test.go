@@ -111,6 +111,14 @@ var icebergFaults = []fault{
 		test:    "TestMergeThatLosesARaceKeepsEachRowOnce",
 	},
 	{
+		name:      "files are committed to a table that has changed",
+		invariant: icebergDir + " 5",
+		file:      icebergDir + "/commit.go",
+		is:        "err := c.checkPending(); err != nil",
+		becomes:   "err := c.checkPending(); err != nil && !PLANTED",
+		test:      "TestFilesThatTheTableNoLongerDescribesAreNotCommitted",
+	},
+	{
 		name:      "tables are forgotten without a commit",
 		invariant: icebergDir + " 3",
 		file:      icebergDir + "/sink.go",

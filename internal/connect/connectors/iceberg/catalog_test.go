@@ -107,6 +107,8 @@ type updateRequest struct {
 	Requirements []struct {
 		Type, Ref, UUID string
 		Snapshot        int64 `json:"snapshot-id"`
+		Schema          int   `json:"current-schema-id"`
+		Spec            int   `json:"default-spec-id"`
 	}
 	Updates []struct {
 		ref
@@ -140,6 +142,9 @@ func (c *fakeCatalog) update(w http.ResponseWriter, r *http.Request) {
 func (r *updateRequest) apply(m *metadata) int {
 	for _, q := range r.Requirements {
 		if (q.Type == "assert-table-uuid" && q.UUID != m.UUID) || (q.Type == "assert-ref-snapshot-id" && q.Snapshot != m.Refs[q.Ref].Snapshot) {
+			return http.StatusConflict
+		}
+		if (q.Type == "assert-current-schema-id" && q.Schema != m.CurrentSchemaID) || (q.Type == "assert-default-spec-id" && q.Spec != m.DefaultSpecID) {
 			return http.StatusConflict
 		}
 	}

@@ -88,7 +88,7 @@ func (c *commit) run(ctx context.Context) error {
 		switch {
 		case err != nil:
 		case c.sent && c.hasOffsets(c.after):
-			return nil
+			return c.checkCommitted()
 		case !c.hasOffsets(c.before):
 			// The files stay if they were sent: a proxy may have repeated an attempt that succeeded.
 			return errStale
@@ -97,10 +97,19 @@ func (c *commit) run(ctx context.Context) error {
 			if c.rejected != "" {
 				c.remove(ctx, c.rejected)
 			}
+			if err := c.checkPending(); err != nil {
+				return fmt.Errorf("the uncommitted files no longer fit the table, so the task reads again from the committed offsets: %w", err)
+			}
 			if err := c.sink.checkAssigned(ctx); err != nil {
 				return err
 			}
 			err = c.attempt(ctx)
+			if err == nil && c.usesRemovableSpec() {
+				err = c.load(ctx)
+				if err == nil {
+					return c.checkCommitted()
+				}
+			}
 		}
 		if err == nil || connect.IsFatal(err) || errors.Is(err, errReplaced) || time.Now().After(deadline) {
 			return err
@@ -152,7 +161,10 @@ func (c *commit) attempt(ctx context.Context) error {
 
 	c.sent = true
 	c.pending.uncertain = true
-	err = c.sink.catalog.update(ctx, c.id, m.UUID, []object{requirement},
+	requirements := []object{requirement,
+		{"type": "assert-current-schema-id", "current-schema-id": m.CurrentSchemaID},
+		{"type": "assert-default-spec-id", "default-spec-id": m.DefaultSpecID}}
+	err = c.sink.catalog.update(ctx, c.id, m.UUID, requirements,
 		object{"action": "add-snapshot", "snapshot": next}, setRef, object{"action": "set-properties", "updates": c.after})
 	switch s := status(err); {
 	case s == http.StatusConflict, s == http.StatusNotFound:
@@ -254,7 +266,7 @@ func (c *commit) merge(ctx context.Context, like *manifestWriter, manifests []re
 	m := &mergedManifest{}
 	sources := c.layout.mergeable(like.manifestKind, manifests)
 	// Of two kinds with one spec, the earlier has partition types that have been widened since.
-	if len(sources) < 2 || (len(like.partition) > 0 && like.avroSchema != c.layout.data.avroSchema) || c.loaded.Metadata.CurrentSchemaID != c.layout.schema.id {
+	if len(sources) < 2 || (len(like.partition) > 0 && like.avroSchema != c.layout.data.avroSchema) || !c.layout.hasCurrentSchema(&c.loaded.Metadata) {
 		return m, nil
 	}
 	w, err := newManifestWriter(like.manifestKind)

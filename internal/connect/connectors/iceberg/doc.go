@@ -13,6 +13,8 @@
 //  3. The consumer group's offset advances only when all tables have committed. A task reads on from it,
 //     so tables may be at different offsets, and a table need not be known in advance.
 //  4. A file is deleted only if no commit that names it can have succeeded or can still succeed.
+//  5. A commit is sent only if the table, as just loaded, has the partition specs of the new files, and a
+//     schema and id columns that fit them. It is conditional on that schema and on the default spec.
 //
 // All state belongs to the task's goroutine, which waits for the uploads that it starts.
 //
@@ -26,6 +28,7 @@
 //	upsert.go     change events, equality deletes and position deletes
 //	files.go      open Parquet files and their uploads
 //	commit.go     snapshots, conflicts, and the merging of manifests
+//	recheck.go    whether pending files still fit a table that others have changed
 //	manifest.go   manifests and manifest lists
 //	avro.go       Avro files whose fields are identified by id
 //	metadata.go   table metadata and schemas as JSON

@@ -261,6 +261,9 @@ func (p *pending) add(kind *manifestKind, file record) error {
 		i = len(p.manifests)
 		p.manifests = append(p.manifests, w)
 	}
+	if !slices.Contains(p.schemas, kind.tableSchema) {
+		p.schemas = append(p.schemas, kind.tableSchema)
+	}
 	content := file.number(fileContent)
 	p.summary[[...]string{"data-files", "delete-files", "delete-files"}[content]]++
 	p.summary[[...]string{"records", "position-deletes", "equality-deletes"}[content]] += file.number(fileRows)

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -50,7 +51,17 @@ func (t *table) writeProperties() map[string]string {
 }
 
 func (l *layout) matches(m *metadata, properties map[string]string) bool {
-	return l.schema.id == m.CurrentSchemaID && l.data.spec.ID == m.DefaultSpecID && maps.Equal(l.properties, properties)
+	if l.keys != nil && !m.hasSpec(l.keys.manifest.spec) {
+		return false
+	}
+	return l.hasCurrentSchema(m) && l.data.spec.ID == m.DefaultSpecID && m.hasSpec(l.data.spec) && maps.Equal(l.properties, properties)
+}
+
+func (l *layout) hasCurrentSchema(m *metadata) bool {
+	s := l.schema
+	return s.id == m.CurrentSchemaID && slices.ContainsFunc(m.Schemas, func(other schemaJSON) bool {
+		return other.ID == s.id && bytes.Equal(other.Fields, s.source) && slices.Equal(other.Identifiers, s.identifiers)
+	})
 }
 
 // number returns a property, or fallback if it is not a positive number.

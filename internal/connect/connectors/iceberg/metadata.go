@@ -102,6 +102,7 @@ type schema struct {
 	id          int
 	identifiers []int
 	fields      []parquet.Field
+	source      json.RawMessage // the fields as the catalog has sent them
 	// extras holds, by field id, the attributes that evolution only passes on, such as "doc".
 	extras map[int]map[string]json.RawMessage
 }
@@ -112,8 +113,9 @@ func (m *metadata) currentSchema() (*schema, error) {
 		return nil, fmt.Errorf("the metadata lacks the current schema %d", m.CurrentSchemaID)
 	}
 	s := &schema{id: m.CurrentSchemaID, identifiers: m.Schemas[i].Identifiers, extras: map[int]map[string]json.RawMessage{}}
+	s.source = m.Schemas[i].Fields
 	var err error
-	s.fields, err = s.parseFields(m.Schemas[i].Fields, 0)
+	s.fields, err = s.parseFields(s.source, 0)
 	return s, err
 }
 

@@ -42,6 +42,7 @@ type pending struct {
 	snapshot  int64
 	open      map[string]*file // data files by partition
 	manifests []*manifestWriter
+	schemas   []*schema // under which the finished files were written
 	summary   map[string]int64
 	// stored lists the files whose upload has begun. discard deletes them unless uncertain is set.
 	stored []string
@@ -108,10 +109,14 @@ func (t *table) adopt(ctx context.Context) error {
 		return err
 	}
 	l, err := newLayout(t.sink, &t.loaded.Metadata, properties)
-	if err == nil {
-		t.layout = l
+	if err != nil {
+		return connect.Fatal(err)
 	}
-	return connect.Fatal(err)
+	t.layout = l
+	if t.pending == nil && !t.idColumnsFit(l.schema) {
+		t.idColumns = nil
+	}
+	return nil
 }
 
 func (t *table) write(ctx context.Context, r *connect.Record, p *partition) error {
