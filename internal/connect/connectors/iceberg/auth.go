@@ -13,6 +13,11 @@ import (
 	"barnabas/connect"
 )
 
+func (c *catalog) usesOAuth() bool {
+	kind := c.properties["rest.auth.type"]
+	return kind == "oauth2" || (kind == "" && (c.token != "" || c.properties["credential"] != ""))
+}
+
 func (c *catalog) authorize(ctx context.Context, r *http.Request) error {
 	switch c.properties["rest.auth.type"] {
 	case "none":

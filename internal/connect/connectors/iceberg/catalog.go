@@ -34,6 +34,11 @@ type catalog struct {
 
 	token   string
 	expires time.Time // zero if unknown
+
+	// renewal is held by the upload that reads or renews storage keys. Uploads use the catalog only
+	// while they hold it, and the task's goroutine does not use it while they run.
+	renewal chan struct{}
+	now     func() time.Time // the clock of storage keys
 }
 
 func openCatalog(ctx context.Context, properties map[string]string) (*catalog, error) {
@@ -41,6 +46,8 @@ func openCatalog(ctx context.Context, properties map[string]string) (*catalog, e
 		Timeout: requestTimeout, Proxy: http.ProxyFromEnvironment, HTTP2: true,
 		IdleConnections: 2, IdleTimeout: 15 * time.Second,
 	})}
+	c.renewal = make(chan struct{}, 1)
+	c.now = time.Now
 	c.base = c.root()
 	path := "/config"
 	if warehouse := properties["warehouse"]; warehouse != "" {
@@ -98,26 +105,38 @@ func classify(err error) error {
 
 // call sends a request, and once more with a new token if the old one is refused.
 func (c *catalog) call(ctx context.Context, method, path string, in, out any) error {
-	var body []byte
-	if in != nil {
-		body = []byte(jsonText(in))
-	}
 	for renewed := false; ; renewed = true {
-		r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
+		r, err := c.newRequest(ctx, method, path, in)
 		if err != nil {
-			return connect.Fatal(err)
+			return err
 		}
-		r.Header.Set("Content-Type", "application/json")
 		if err := c.authorize(ctx, r); err != nil {
 			return err
 		}
 		err = c.send(r, out)
-		const tokenExpired = 419
-		if s := status(err); (s != http.StatusUnauthorized && s != tokenExpired) || renewed || c.properties["credential"] == "" {
+		if !tokenRefused(err) || renewed || c.properties["credential"] == "" {
 			return err
 		}
 		c.token = ""
 	}
+}
+
+func tokenRefused(err error) bool {
+	const tokenExpired = 419
+	return status(err) == http.StatusUnauthorized || status(err) == tokenExpired
+}
+
+func (c *catalog) newRequest(ctx context.Context, method, path string, in any) (*http.Request, error) {
+	var body []byte
+	if in != nil {
+		body = []byte(jsonText(in))
+	}
+	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, connect.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	return r, nil
 }
 
 func (c *catalog) send(r *http.Request, out any) error {
@@ -187,19 +206,34 @@ type loaded struct {
 		Prefix string            `json:"prefix"`
 		Config map[string]string `json:"config"`
 	} `json:"storage-credentials"`
+
+	received time.Time
 }
 
 func (c *catalog) load(ctx context.Context, id identifier) (*loaded, error) {
 	var l loaded
 	err := c.call(ctx, http.MethodGet, c.tablePath(id)+"?snapshots=refs", nil, &l)
+	l.received = c.now()
 	l.Metadata.trim()
 	return &l, err
 }
 
 // update applies changes to a table if the requirements hold and it has not been replaced.
-func (c *catalog) update(ctx context.Context, id identifier, uuid string, requirements []object, updates ...any) error {
-	requirements = append(requirements, object{"type": "assert-table-uuid", "uuid": uuid})
-	return c.call(ctx, http.MethodPost, c.tablePath(id), object{"requirements": requirements, "updates": updates}, nil)
+// Under OAuth it uses the token that came with the table, and the connector's own if that has expired.
+func (c *catalog) update(ctx context.Context, id identifier, l *loaded, requirements []object, updates ...any) error {
+	requirements = append(requirements, object{"type": "assert-table-uuid", "uuid": l.Metadata.UUID})
+	body := object{"requirements": requirements, "updates": updates}
+	if token := l.Config["token"]; token != "" && c.usesOAuth() {
+		r, err := c.newRequest(ctx, http.MethodPost, c.tablePath(id), body)
+		if err != nil {
+			return err
+		}
+		r.Header.Set("Authorization", "Bearer "+token)
+		if err := c.send(r, nil); !tokenRefused(err) {
+			return err
+		}
+	}
+	return c.call(ctx, http.MethodPost, c.tablePath(id), body, nil)
 }
 
 // create succeeds also if another task has just created the table.

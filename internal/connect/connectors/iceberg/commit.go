@@ -164,7 +164,7 @@ func (c *commit) attempt(ctx context.Context) error {
 	requirements := []object{requirement,
 		{"type": "assert-current-schema-id", "current-schema-id": m.CurrentSchemaID},
 		{"type": "assert-default-spec-id", "default-spec-id": m.DefaultSpecID}}
-	err = c.sink.catalog.update(ctx, c.id, m.UUID, requirements,
+	err = c.sink.catalog.update(ctx, c.id, c.loaded, requirements,
 		object{"action": "add-snapshot", "snapshot": next}, setRef, object{"action": "set-properties", "updates": c.after})
 	switch s := status(err); {
 	case s == http.StatusConflict, s == http.StatusNotFound:

@@ -16,7 +16,8 @@
 //  5. A commit is sent only if the table, as just loaded, has the partition specs of the new files, and a
 //     schema and id columns that fit them. It is conditional on that schema and on the default spec.
 //
-// All state belongs to the task's goroutine, which waits for the uploads that it starts.
+// All state belongs to the task's goroutine, which waits for the uploads that it starts. Only the
+// renewal of storage keys runs within an upload.
 //
 //	config.go     keys
 //	sink.go       the task: routing, the memory budget, when to commit
@@ -35,4 +36,5 @@
 //	catalog.go    the REST catalog
 //	auth.go       its authentication
 //	storage.go    from locations to object stores
+//	keys.go       storage keys from the catalog, and their renewal
 package iceberg

@@ -117,7 +117,7 @@ func (c *connector) AlterOffsets(ctx context.Context, connector string, offsets 
 			}
 		}
 		if len(removals) > 0 {
-			if err := catalog.update(ctx, id, l.Metadata.UUID, nil, object{"action": "remove-properties", "removals": removals}); err != nil {
+			if err := catalog.update(ctx, id, l, nil, object{"action": "remove-properties", "removals": removals}); err != nil {
 				return err
 			}
 		}

@@ -51,7 +51,17 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 	}
 	cache := t.sink.stores
 	identity := jsonText(config)
+	issued, prefix := t.loaded.storageConfig(location)
+	renewable := issued[accessKeyProperty] != ""
+	if renewable { // Equal keys of two tables or prefixes may differ after a renewal.
+		identity += t.loaded.Metadata.UUID + prefix
+	}
 	if cache[identity] == nil {
+		if renewable {
+			keys := &tableKeys{catalog: t.sink.catalog, id: t.id, uuid: t.loaded.Metadata.UUID, location: location}
+			keys.take(t.loaded)
+			config.KeySource = keys
+		}
 		store, err := objectstore.NewS3(config)
 		if err != nil {
 			return nil, "", storageError(err)
@@ -67,16 +77,8 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 // storageProperties adds what the catalog has sent with the table, such as temporary keys.
 func (t *table) storageProperties(location string) map[string]string {
 	properties := maps.Clone(t.sink.catalog.properties)
-	maps.Copy(properties, t.loaded.Config)
-	var longest map[string]string
-	length := -1
-	for _, c := range t.loaded.Credentials {
-		if strings.HasPrefix(location, c.Prefix) && len(c.Prefix) > length {
-			longest = c.Config
-			length = len(c.Prefix)
-		}
-	}
-	maps.Copy(properties, longest)
+	issued, _ := t.loaded.storageConfig(location)
+	overlay(properties, issued)
 	return properties
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // refreshAfter is the age at which a table is loaded again before new files are begun, to follow
-// changes of its schema and to renew the keys that came with it.
+// changes of its schema.
 const refreshAfter = 10 * time.Second
 
 // table is a table as one task writes it.
@@ -89,6 +89,7 @@ func (t *table) load(ctx context.Context) error {
 	first := t.loaded == nil
 	t.loaded = l
 	if first {
+		t.warnOfUnsupportedAccess()
 		if err := t.readOffsets(); err != nil {
 			return err
 		}

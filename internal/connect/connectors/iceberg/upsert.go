@@ -171,7 +171,7 @@ func (t *table) unpartitionedSpec(ctx context.Context) (int, error) {
 		for _, s := range m.Specs {
 			next = max(next, s.ID+1)
 		}
-		err := t.sink.catalog.update(ctx, t.id, m.UUID, []object{{"type": "assert-last-assigned-partition-id", "last-assigned-partition-id": m.LastPartitionID}},
+		err := t.sink.catalog.update(ctx, t.id, t.loaded, []object{{"type": "assert-last-assigned-partition-id", "last-assigned-partition-id": m.LastPartitionID}},
 			object{"action": "add-spec", "spec": spec{ID: next, Fields: []specField{}}})
 		if err != nil && status(err) != http.StatusConflict {
 			return 0, classify(err)
