@@ -63,7 +63,7 @@ func (c *connector) fieldOf(name string, s *connect.Schema) (f parquet.Field, kn
 	}
 	f.Name = name
 	f.Optional = s.Optional() || c.forceOptional
-	f.Precision = min(f.Precision, maxPrecision)
+	limitDecimal(&f)
 	if kind, special := c.logicalKind(f.Kind, s.Name()); special {
 		f.Kind = kind
 		return f, true
@@ -79,6 +79,14 @@ func (c *connector) fieldOf(name string, s *connect.Schema) (f parquet.Field, kn
 		f.Fields[0].Optional = false
 	}
 	return f, f.Kind != parquet.Struct || len(f.Fields) > 0
+}
+
+// limitDecimal gives a decimal a precision that Iceberg has, or makes it a string if its scale exceeds that.
+func limitDecimal(f *parquet.Field) {
+	f.Precision = min(f.Precision, maxPrecision)
+	if f.Scale > maxPrecision {
+		*f = parquet.Field{Name: f.Name, Optional: f.Optional, Kind: parquet.String}
+	}
 }
 
 // logicalKind returns the type of a column where it differs from that of a plain Parquet file.
@@ -121,6 +129,7 @@ func (c *connector) infer(name string, v connect.Value, depth int) (f parquet.Fi
 		f.Kind = parquet.Decimal
 		f.Precision = maxPrecision
 		f.Scale = max(f.Scale, 0)
+		limitDecimal(&f)
 	case v.Logical() != connect.NoLogical:
 		f.Kind = [...]parquet.Kind{connect.Date: parquet.Date, connect.Time: parquet.TimeMicros, connect.Timestamp: parquet.TimestampMicros}[v.Logical()]
 	case t <= connect.Int64:

@@ -72,7 +72,9 @@ func (l *layout) number(name string, fallback int64) int64 {
 	return fallback
 }
 
-func newLayout(s *sink, m *metadata, properties map[string]string) (l *layout, err error) {
+func (t *table) newLayout(properties map[string]string) (l *layout, err error) {
+	s := t.sink
+	m := &t.loaded.Metadata
 	l = &layout{properties: properties,
 		dataPath:     strings.TrimSuffix(cmp.Or(properties["write.data.path"], properties["location"]+"/data"), "/"),
 		metadataPath: strings.TrimSuffix(cmp.Or(properties["write.metadata.path"], properties["location"]+"/metadata"), "/")}
@@ -85,6 +87,7 @@ func newLayout(s *sink, m *metadata, properties map[string]string) (l *layout, e
 	if err := l.addAliases(); err != nil {
 		return nil, err
 	}
+	t.padIDColumns(l.schema)
 	l.columns, err = parquet.NewSchema(l.schema.fields)
 	if err != nil {
 		return nil, err

@@ -109,7 +109,7 @@ func (t *table) adopt(ctx context.Context) error {
 	if err := finish(ctx, t.openFiles()...); err != nil {
 		return err
 	}
-	l, err := newLayout(t.sink, &t.loaded.Metadata, properties)
+	l, err := t.newLayout(properties)
 	if err != nil {
 		return connect.Fatal(err)
 	}

@@ -128,6 +128,19 @@ func (t *table) findIDColumns(s *schema, key connect.Value) (ids []int, err erro
 	return ids, nil
 }
 
+// padIDColumns keeps all digits of a decimal in the string columns that may identify a row, because
+// equality deletes must match the text that existing rows have.
+func (t *table) padIDColumns(s *schema) {
+	if !t.sink.upsert {
+		return
+	}
+	ids, err := t.findIDColumns(s, connect.Value{}) // It fails if they depend on the record's key.
+	for i := range s.fields {
+		f := &s.fields[i]
+		f.Padded = err != nil || slices.Contains(ids, f.ID)
+	}
+}
+
 func (t *table) newKeyLayout(ctx context.Context, key connect.Value) (_ *keyLayout, err error) {
 	if t.idColumns == nil {
 		t.idColumns, err = t.findIDColumns(t.layout.schema, key)

@@ -28,5 +28,6 @@
 //	timestamp.go    timestamp extractors and the rotation schedule
 //	project.go      schema.compatibility
 //	format.go       keys, values and headers as rows of each format
+//	decimal_text.go decimals that Avro files store as strings
 //	blocks.go       text and Avro container files, and their compression
 package s3

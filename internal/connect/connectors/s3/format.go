@@ -144,20 +144,37 @@ func (f *byteRows) encode(v connect.Value) error {
 type avroRows struct {
 	blockFormat
 	options avrovalue.Options
-	writers connect.SchemaCache[*avrovalue.Writer]
-	current *avrovalue.Writer
+	layouts connect.SchemaCache[avroLayout]
+	current avroLayout
+}
+
+type avroLayout struct {
+	decimals *decimalText
+	writer   *avrovalue.Writer
+}
+
+func (f *avroRows) newLayout(s *connect.Schema) (avroLayout, error) {
+	decimals, err := newDecimalText(s)
+	if err != nil {
+		return avroLayout{}, err
+	}
+	if decimals != nil {
+		s = decimals.to
+	}
+	writer, err := avrovalue.NewWriter(s, f.options)
+	return avroLayout{decimals: decimals, writer: writer}, err
 }
 
 func (f *avroRows) encode(v connect.Value) (err error) {
-	f.current, err = f.writers.Get(v.Schema(), func(s *connect.Schema) (*avrovalue.Writer, error) { return avrovalue.NewWriter(s, f.options) })
+	f.current, err = f.layouts.Get(v.Schema(), f.newLayout)
 	if err == nil {
-		f.row, err = f.current.Append(f.row[:0], v)
+		f.row, err = f.current.writer.Append(f.row[:0], f.current.decimals.apply(v))
 	}
 	return err
 }
 
 func (f *avroRows) create(seed string) writer {
-	return newAvroFile(&f.blockFormat, f.current.Text(), seed)
+	return newAvroFile(&f.blockFormat, f.current.writer.Text(), seed)
 }
 
 type parquetLayout struct {

@@ -37,7 +37,7 @@ func (e *Encoder) coerce(c *Cell, n *node, v connect.Value) (err error) {
 		}
 		i = int64(math.Float64bits(f))
 	case String:
-		c.Bytes, err = e.toString(v)
+		c.Bytes, err = e.toString(n, v)
 	case Binary, Fixed, UUID:
 		c.Bytes, err = e.toBytes(n.Kind, v)
 		if err == nil && n.Kind != Binary && len(c.Bytes) != n.width {
@@ -124,13 +124,15 @@ func (e *Encoder) keep(grown []byte) []byte {
 }
 
 // toString returns text as it is and anything else as JSON.
-func (e *Encoder) toString(v connect.Value) ([]byte, error) {
+func (e *Encoder) toString(n *node, v connect.Value) ([]byte, error) {
 	b := []byte(nil)
 	t := v.Type()
 	if t == connect.String || (t == connect.Bytes && v.Logical() == connect.NoLogical) {
 		b = v.Bytes()
-	} else if unscaled, scale, ok := decimalOf(v); ok {
-		b = []byte(scaled(unscaled, scale).FloatString(max(scale, 0)))
+	} else if unscaled, scale, ok := decimalOf(v); ok && n.Padded {
+		b = []byte(paddedText(unscaled, scale))
+	} else if ok {
+		b = []byte(DecimalText(unscaled, scale))
 	} else {
 		grown, err := e.json.Append(e.row.scratch, v)
 		if err != nil {

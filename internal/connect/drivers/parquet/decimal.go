@@ -2,9 +2,12 @@ package parquet
 
 import (
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"math"
 	"math/big"
 	"strconv"
+	"strings"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/codec"
@@ -12,6 +15,25 @@ import (
 
 // maxDigits bounds the text and the scale of a number, and so the time to convert it.
 const maxDigits = 20_000
+
+// unlimitedScale is the scale that JDBC sources give a numeric column without a precision.
+const unlimitedScale = 127
+
+var errScale = errors.New("it has more digits after the point than the column")
+
+// DecimalText returns the exact number without an exponent. The zeros that only fill the scale of a
+// numeric column without a precision are removed.
+func DecimalText(unscaled *big.Int, scale int) string {
+	text := paddedText(unscaled, scale)
+	if scale == unlimitedScale {
+		return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+	}
+	return text
+}
+
+func paddedText(unscaled *big.Int, scale int) string {
+	return scaled(unscaled, scale).FloatString(max(scale, 0))
+}
 
 // decimalOf returns a Connect Decimal, or Debezium's decimal of variable scale.
 func decimalOf(v connect.Value) (unscaled *big.Int, scale int, ok bool) {
@@ -78,8 +100,20 @@ func toRational(v connect.Value) (*big.Rat, error) {
 	return nil, errText
 }
 
-// toDecimal rounds half away from zero to the column's scale.
+// toDecimal stores a decimal exactly, or returns an error that names it. Floats and text, which have
+// no scale of their own, are rounded half away from zero.
 func (e *Encoder) toDecimal(c *Cell, n *node, v connect.Value) error {
+	err := e.rescale(c, n, v)
+	if err == nil {
+		return nil
+	}
+	if unscaled, scale, ok := decimalOf(v); ok {
+		return fmt.Errorf("%.200s does not fit decimal(%d, %d): %w", DecimalText(unscaled, scale), n.Precision, n.Scale, err)
+	}
+	return err
+}
+
+func (e *Encoder) rescale(c *Cell, n *node, v connect.Value) error {
 	var buffer [8]byte
 	var b []byte
 	if s := v.Schema(); s != nil && s.Logical() == connect.Decimal && s.Scale() == n.Scale && len(v.Bytes()) <= 8 {
@@ -90,6 +124,10 @@ func (e *Encoder) toDecimal(c *Cell, n *node, v connect.Value) error {
 			return err
 		}
 		twice := new(big.Int).Mul(r.Num(), pow10(n.Scale))
+		isDecimal := v.Logical() == connect.Decimal || v.Type() == connect.Struct
+		if isDecimal && new(big.Int).Rem(twice, r.Denom()).Sign() != 0 {
+			return errScale
+		}
 		twice.Lsh(twice.Abs(twice), 1).Add(twice, r.Denom())
 		unscaled := twice.Quo(twice, new(big.Int).Lsh(r.Denom(), 1))
 		if unscaled.Cmp(pow10(n.Precision)) >= 0 {

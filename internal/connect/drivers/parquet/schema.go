@@ -52,6 +52,9 @@ const MaxDepth = 64
 // maxPrecision is PostgreSQL's. Most readers accept no more than 38 digits.
 const maxPrecision = 1000
 
+// AssumedPrecision is the precision that AvroConverter gives a Decimal that declares none.
+const AssumedPrecision = 64
+
 // Field describes a column or a group of columns.
 type Field struct {
 	Name string
@@ -63,12 +66,16 @@ type Field struct {
 	Kind     Kind
 	// Precision and Scale belong to a Decimal, and Length to a Fixed.
 	Precision, Scale, Length int
+	// Padded makes a String keep the zeros that DecimalText removes.
+	Padded bool
 	// Fields holds the fields of a Struct, the element of a List, or the key and the value of a Map.
 	Fields []Field
 }
 
 // FieldOf returns the field that stores values of s without loss. A Decimal has the precision of its
-// parameter connect.decimal.precision, but at least 38. Int8 and Int16 become Int32.
+// parameter connect.decimal.precision, but at least 38. If its scale exceeds both that parameter and
+// AssumedPrecision, no decimal type that readers accept holds it, and it becomes a String.
+// Int8 and Int16 become Int32.
 func FieldOf(name string, s *connect.Schema) Field {
 	f := Field{Name: name, Optional: s.Optional(), Kind: [...]Kind{
 		connect.Int8: Int32, connect.Int16: Int32, connect.Int32: Int32, connect.Int64: Int64, connect.Float32: Float, connect.Float64: Double,
@@ -77,6 +84,10 @@ func FieldOf(name string, s *connect.Schema) Field {
 	case connect.Decimal:
 		text, _ := s.Parameter("connect.decimal.precision")
 		declared, _ := strconv.Atoi(text)
+		if s.Scale() > max(declared, AssumedPrecision) {
+			f.Kind = String
+			break
+		}
 		f.Kind = Decimal
 		f.Scale = max(s.Scale(), 0)
 		f.Precision = max(38, f.Scale, declared-min(s.Scale(), 0))
