@@ -154,7 +154,22 @@ func (s *source) namedColumns(stored *binlog.Table, known *ddl.Table) (*ddl.Tabl
 	for _, i := range stored.Key {
 		table.Key = append(table.Key, stored.Columns[i].Name)
 	}
+	if table.Key == nil && known.UnloggedKey {
+		table.Key = keyAmong(table, known.Key)
+	}
 	return table, nil
+}
+
+// keyAmong returns a key in the table's spelling, or nil unless the table has all of its columns as NOT NULL.
+func keyAmong(table *ddl.Table, names []string) (key []string) {
+	for _, name := range names {
+		i := table.Index(name)
+		if i < 0 || table.Columns[i].Nullable {
+			return nil
+		}
+		key = append(key, table.Columns[i].Name)
+	}
+	return key
 }
 
 // storage returns the binlog's type for a type of SQL.

@@ -36,23 +36,30 @@ type clause struct {
 func (c *clause) moves() bool { return c.first || c.after != "" }
 
 // clauses reads one item of ALTER TABLE. It returns nothing for an item that leaves the
-// definition as it is.
+// definition as it is, and an unknownClause for one of which it does not understand all.
 func (p *parser) clauses() []clause {
 	switch {
-	case p.done(), p.accept("ADD PARTITION", "DROP PARTITION", "DROP FOREIGN KEY", "DROP CHECK", "RENAME INDEX", "RENAME KEY",
-		"ALTER INDEX", "ALTER KEY", "ALTER CHECK", "ALTER CONSTRAINT"):
+	case p.done(), p.accept("DROP FOREIGN KEY", "DROP CHECK", "RENAME INDEX", "RENAME KEY", "ALTER INDEX", "ALTER KEY", "ALTER CHECK", "ALTER CONSTRAINT"):
 		return nil
+	case p.accept("FORCE", "ENABLE KEYS", "DISABLE KEYS", "DISCARD TABLESPACE", "IMPORT TABLESPACE", "WITH VALIDATION", "WITHOUT VALIDATION", "UPGRADE PARTITIONING"):
+		return p.whole()
+	case p.accept("ALGORITHM", "LOCK"):
+		p.skipValue()
+		return p.whole()
 	case p.accept("ADD SYSTEM VERSIONING", "DROP SYSTEM VERSIONING", "DROP PERIOD FOR"):
-		return []clause{{kind: unknownClause}}
+		return unknown()
 	case p.accept("DROP PRIMARY KEY"):
-		return []clause{{kind: setKey}}
+		return p.whole(clause{kind: setKey})
 	case p.accept("DROP INDEX", "DROP KEY", "DROP CONSTRAINT"):
 		p.accept("IF EXISTS")
-		return dropIndex(p.next().text)
+		clauses := dropIndex(p.next().text)
+		return p.whole(clauses...)
 	case p.accept("ADD"):
 		return p.add()
 	case p.accept("DROP COLUMN", "DROP"):
-		return []clause{{kind: dropColumn, conditional: p.accept("IF EXISTS"), name: p.next().text}}
+		c := clause{kind: dropColumn, conditional: p.accept("IF EXISTS"), name: p.next().text}
+		p.accept("RESTRICT", "CASCADE")
+		return p.whole(c)
 	case p.accept("MODIFY COLUMN", "MODIFY"):
 		return p.placed(clause{kind: changeColumn, conditional: p.accept("IF EXISTS"), name: p.peek().text})
 	case p.accept("CHANGE COLUMN", "CHANGE"):
@@ -61,20 +68,50 @@ func (p *parser) clauses() []clause {
 		c := clause{kind: renameColumn, conditional: p.accept("IF EXISTS"), name: p.next().text}
 		p.accept("TO")
 		c.column.Name = p.next().text
-		return []clause{c}
+		return p.whole(c)
 	case p.accept("ALTER COLUMN", "ALTER"):
-		c := clause{kind: setDefault, conditional: p.accept("IF EXISTS"), name: p.next().text}
-		if p.accept("SET DEFAULT") {
-			c.column.DefaultKind, c.column.Default = p.literal()
-		} else if !p.accept("DROP DEFAULT") {
-			return nil
-		}
-		return []clause{c}
+		return p.alterColumn()
 	case p.accept("CONVERT TO"):
-		return []clause{{kind: convertCharset, options: *p}}
+		return p.optionsClause(convertCharset)
 	}
-	// All clauses that concern columns begin with one of the words above.
-	return []clause{{kind: setOptions, options: *p}}
+	return p.optionsClause(setOptions)
+}
+
+// seesFinalClause reports whether a clause comes next that leaves the definition as it is, and whose
+// list of partitions or columns takes the rest of the statement.
+func (p *parser) seesFinalClause() bool {
+	return p.sees("ORDER BY", "ADD PARTITION", "DROP PARTITION", "DISCARD PARTITION", "IMPORT PARTITION", "TRUNCATE PARTITION", "COALESCE PARTITION",
+		"REORGANIZE PARTITION", "EXCHANGE PARTITION", "ANALYZE PARTITION", "CHECK PARTITION", "OPTIMIZE PARTITION", "REBUILD PARTITION",
+		"REPAIR PARTITION", "CONVERT PARTITION", "CONVERT TABLE", "SECONDARY_LOAD", "SECONDARY_UNLOAD")
+}
+
+func unknown() []clause { return []clause{{kind: unknownClause}} }
+
+// whole returns the clauses if they have used up the item.
+func (p *parser) whole(clauses ...clause) []clause {
+	if !p.done() {
+		return unknown()
+	}
+	return clauses
+}
+
+func (p *parser) optionsClause(kind clauseKind) []clause {
+	c := clause{kind: kind, options: *p}
+	if _, ok := p.options(new(Table)); !ok {
+		return unknown()
+	}
+	return []clause{c}
+}
+
+func (p *parser) alterColumn() []clause {
+	c := clause{kind: setDefault, conditional: p.accept("IF EXISTS"), name: p.next().text}
+	switch {
+	case p.accept("SET VISIBLE", "SET INVISIBLE"):
+		return p.whole()
+	case p.accept("DROP DEFAULT"), p.accept("SET DEFAULT") && p.defaultValue(&c.column):
+		return p.whole(c)
+	}
+	return unknown()
 }
 
 func dropIndex(name string) []clause {
@@ -86,12 +123,7 @@ func dropIndex(name string) []clause {
 
 func (p *parser) add() (clauses []clause) {
 	if !p.accept("COLUMN") && p.constraint() {
-		if p.accept("PRIMARY KEY") {
-			return []clause{{kind: setKey, key: p.keyColumns()}}
-		} else if p.sees("UNIQUE") {
-			return []clause{{kind: changeUnique}}
-		}
-		return nil
+		return p.addConstraint()
 	}
 	add := clause{kind: addColumn, conditional: p.accept("IF NOT EXISTS")}
 	if !p.sees("(") {
@@ -99,11 +131,28 @@ func (p *parser) add() (clauses []clause) {
 	}
 	for _, item := range p.skip().items() {
 		if item.constraint() {
-			return []clause{{kind: unknownClause}}
+			clauses = append(clauses, item.addConstraint()...)
+		} else {
+			clauses = append(clauses, item.placed(add)...)
 		}
-		clauses = append(clauses, item.placed(add)...)
 	}
-	return clauses
+	return p.whole(clauses...)
+}
+
+func (p *parser) addConstraint() []clause {
+	switch {
+	case p.sees("PRIMARY KEY IF NOT EXISTS"):
+		// The statement does not show whether it had an effect.
+	case p.accept("PRIMARY KEY"):
+		if key, ok := p.index(); ok && !key.hasPeriod() {
+			return []clause{{kind: setKey, key: key.names()}}
+		}
+	case p.sees("UNIQUE"):
+		return []clause{{kind: changeUnique}}
+	case p.seesOtherConstraint():
+		return nil
+	}
+	return unknown()
 }
 
 // placed reads a column definition and its place.
@@ -111,13 +160,32 @@ func (p *parser) placed(c clause) []clause {
 	var ok bool
 	c.column, ok = p.column()
 	if !ok {
-		c.kind = unknownClause
+		return unknown()
 	}
 	c.first = p.accept("FIRST")
 	if p.accept("AFTER") {
 		c.after = p.next().text
 	}
-	return []clause{c}
+	return p.whole(c)
+}
+
+// mayChangeImpliedKey reports whether a clause may change which unique key stands for the primary key.
+func (c *clause) mayChangeImpliedKey(before *Table) bool {
+	i := before.Index(c.name)
+	switch {
+	case !before.ImpliedKey:
+		return false
+	case c.kind == changeUnique || c.column.unique:
+		return true
+	case i < 0 || (!before.HasUnique && len(before.Key) == 0):
+		return false
+	}
+	old := &before.Columns[i]
+	inKey := slices.Contains(before.Key, old.Name)
+	if c.kind == dropColumn {
+		return inKey || old.Nullable // the rest of its unique key may be NOT NULL
+	}
+	return c.kind == changeColumn && (c.column.Nullable != old.Nullable || (inKey && c.column.Length != old.Length))
 }
 
 // Apply returns the definition after an Alter, or nil if it cannot tell. As in the servers, the
@@ -130,7 +198,7 @@ func (c *Change) Apply(before *Table) *Table {
 	for _, cl := range c.clauses {
 		i := before.Index(cl.name)
 		switch {
-		case cl.kind == unknownClause, before.ImpliedKey && (cl.kind == changeUnique || cl.column.unique):
+		case cl.kind == unknownClause, cl.mayChangeImpliedKey(before):
 			return nil
 		case cl.kind == convertCharset && slices.ContainsFunc(t.Columns, hasForeignLabel):
 			return nil // the servers keep the bytes of labels, and so change their meaning

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"encoding/hex"
 	"strconv"
 	"strings"
 )
@@ -33,8 +32,10 @@ type Column struct {
 	Default                                     string
 	Comment                                     string
 
-	primary bool // declared as the key, which Table.settle has yet to record
-	unique  bool
+	primary   bool // declared as the key, which Table.settle has yet to record
+	unique    bool
+	virtual   bool // generated and not stored
+	versioned bool // declared WITH SYSTEM VERSIONING, which applies to the table
 }
 
 // IsText reports whether the type has a character set.
@@ -50,18 +51,21 @@ func (c *Column) setCharset(charset string) {
 	}
 }
 
-// column reads a definition up to its end, or up to FIRST or AFTER.
+// column reads a definition up to its end, or up to FIRST or AFTER. It reports whether it
+// understands all of it.
 func (p *parser) column() (c Column, ok bool) {
 	c = Column{Name: p.next().text, Length: -1, Scale: -1, Nullable: true}
 	if p.peek().kind != wordToken {
 		return c, false
 	}
 	p.typeName(&c)
-	if p.sees("(") {
-		p.typeArguments(&c)
+	if p.sees("(") && !p.typeArguments(&c) {
+		return c, false
 	}
 	for !p.done() && !p.sees("FIRST", "AFTER") {
-		p.attribute(&c)
+		if !p.attribute(&c) {
+			return c, false
+		}
 	}
 	switch {
 	case c.Type == "FLOAT" && c.Length >= 0 && c.Scale < 0: // the length is a number of bits
@@ -81,12 +85,15 @@ func (p *parser) column() (c Column, ok bool) {
 }
 
 func (p *parser) typeName(c *Column) {
+	p.accept("MARIADB_SCHEMA .")
 	if p.accept("NATIONAL") || p.sees("NCHAR", "NVARCHAR") {
 		c.Charset = "utf8mb3"
 	}
 	for _, names := range [...][]string{
-		{"VARCHAR", "CHAR VARYING", "CHARACTER VARYING", "NCHAR VARYING", "NCHAR VARCHAR", "NVARCHAR"}, {"CHAR", "CHARACTER", "NCHAR"},
-		{"MEDIUMBLOB", "LONG VARBINARY"}, {"MEDIUMTEXT", "LONG VARCHAR", "LONG"}, {"TINYINT", "INT1"}, {"SMALLINT", "INT2"},
+		{"VARCHAR", "CHAR VARYING", "CHARACTER VARYING", "NCHAR VARYING", "NCHAR VARCHAR", "NCHAR VARCHARACTER", "NVARCHAR", "VARCHARACTER"},
+		{"CHAR", "CHARACTER", "NCHAR"}, {"YEAR", "SQL_TSI_YEAR"},
+		{"MEDIUMBLOB", "LONG VARBINARY"}, {"MEDIUMTEXT", "LONG VARCHAR", "LONG VARCHARACTER", "LONG CHAR VARYING", "LONG CHARACTER VARYING", "LONG"},
+		{"TINYINT", "INT1"}, {"SMALLINT", "INT2"},
 		{"MEDIUMINT", "INT3", "MIDDLEINT"}, {"INT", "INTEGER", "INT4"}, {"BIGINT", "INT8"}, {"DECIMAL", "DEC", "NUMERIC", "FIXED"},
 		{"FLOAT", "FLOAT4"}, {"DOUBLE", "DOUBLE PRECISION", "FLOAT8"}, {"GEOMCOLLECTION", "GEOMETRYCOLLECTION"},
 	} {
@@ -114,104 +121,103 @@ func (p *parser) typeName(c *Column) {
 	}
 }
 
-func (p *parser) typeArguments(c *Column) {
+func (p *parser) typeArguments(c *Column) bool {
 	for i, item := range p.skip().items() {
-		if c.Type == "ENUM" || c.Type == "SET" {
-			_, label := item.literal()
-			c.Labels = append(c.Labels, strings.TrimRight(label, " "))
-		} else if n, err := strconv.ParseUint(item.next().text, 10, 31); err == nil && i == 0 {
+		kind, text := item.literal()
+		n, err := strconv.ParseUint(text, 10, 31)
+		switch {
+		case !item.done(), kind != TextDefault && kind != HexDefault:
+			return false
+		case c.Type == "ENUM" || c.Type == "SET":
+			c.Labels = append(c.Labels, strings.TrimRight(text, " "))
+		case c.Type == "BLOB" || c.Type == "TEXT":
+			if err == nil { // the length may be up to 2^32-1, and only chooses among the sizes
+				c.Length = int(n)
+			}
+		case err != nil || i > 1:
+			return false
+		case i == 0:
 			c.Length = int(n)
-		} else if err == nil {
+		default:
 			c.Scale = int(n)
 		}
 	}
+	return true
 }
 
-func (p *parser) attribute(c *Column) {
-	if charset, found := p.charset(); found {
+// attribute reads one attribute of a column, and reports whether it understands it.
+func (p *parser) attribute(c *Column) bool {
+	charset := c.Charset
+	switch {
+	case p.charset(&charset):
 		if c.IsText() {
 			c.setCharset(charset)
 		}
-		return
-	}
-	switch {
 	case p.accept("UNSIGNED"):
 		c.Unsigned = true
 	case p.accept("ZEROFILL"):
 		c.Unsigned = true
 		c.Zerofill = true
-	case p.accept("NOT NULL"):
+	case p.accept("NOT NULL ENABLE", "NOT NULL"):
 		c.Nullable = false
-	case p.accept("AUTO_INCREMENT", "SERIAL DEFAULT VALUE"):
+	case p.accept("NULL"):
+		c.Nullable = !c.AutoIncrement
+	case p.accept("AUTO_INCREMENT"):
 		c.AutoIncrement = true
 		c.Nullable = false
+	case p.accept("SERIAL DEFAULT VALUE"):
+		c.AutoIncrement = true
+		c.Nullable = false
+		c.unique = true
 	case p.accept("DEFAULT"):
-		c.DefaultKind, c.Default = p.literal()
+		return p.defaultValue(c)
 	case p.accept("COMMENT"):
 		c.Comment = p.next().text
 	case p.accept("PRIMARY KEY", "KEY"):
 		c.primary = true
+	case p.accept("UNIQUE KEY", "UNIQUE"):
+		c.unique = true
 	case p.accept("ASCII"):
 		c.Charset = "latin1"
 	case p.accept("UNICODE"):
 		c.Charset = "ucs2"
 	case p.accept("BYTE"):
 		c.setCharset("binary")
+	case p.accept("GENERATED ALWAYS AS", "AS"):
+		c.virtual = p.skipGroup()
+		return c.virtual || p.accept("ROW START", "ROW END")
+	case p.accept("STORED", "PERSISTENT"):
+		c.virtual = false
+	case p.accept("WITH SYSTEM VERSIONING"):
+		c.versioned = true
+	default:
+		return p.skipAttribute()
+	}
+	return true
+}
+
+// skipAttribute consumes an attribute that has no effect on a Column.
+func (p *parser) skipAttribute() bool {
+	switch {
+	case p.skipAssignment():
+	case p.accept("SIGNED", "BINARY", "VIRTUAL", "VISIBLE", "INVISIBLE", "ENFORCED", "NOT ENFORCED", "NOT SECONDARY", "COMPRESSED",
+		"WITHOUT SYSTEM VERSIONING", "MATCH FULL", "MATCH PARTIAL", "MATCH SIMPLE"):
+	case p.accept("COLUMN_FORMAT", "STORAGE", "SRID", "ENGINE_ATTRIBUTE", "SECONDARY_ENGINE_ATTRIBUTE", "MASKING POLICY", "WITH COMPRESSION_DICTIONARY"):
+		return p.skipValue()
+	case p.accept("CONSTRAINT"):
+		if !p.sees("CHECK", "REFERENCES") {
+			p.next()
+		}
+		return p.sees("CHECK", "REFERENCES")
+	case p.accept("CHECK"):
+		return p.skipGroup()
 	case p.accept("REFERENCES"):
 		p.name("")
-	case p.accept("UNIQUE KEY", "UNIQUE"):
-		c.unique = true
-	case p.accept("SET DEFAULT"): // of a foreign key
+		p.skipGroup()
+	case p.accept("ON UPDATE", "ON DELETE"):
+		return p.accept("RESTRICT", "CASCADE", "SET NULL", "SET DEFAULT", "NO ACTION") || p.now()
 	default:
-		p.skip()
+		return false
 	}
-}
-
-func (p *parser) literal() (DefaultKind, string) {
-	if t := p.peek(); t.kind == wordToken && (t.text[0] == '_' || p.sees("N", "DATE", "TIME", "TIMESTAMP")) {
-		p.next() // a character set or a type that introduces a string
-	}
-	t := p.peek()
-	switch {
-	case t.kind == stringToken:
-		var text strings.Builder
-		for p.peek().kind == stringToken {
-			text.WriteString(p.next().text)
-		}
-		return TextDefault, text.String()
-	case p.accept("CURRENT_TIMESTAMP", "NOW", "LOCALTIME", "LOCALTIMESTAMP"):
-		return NowDefault, ""
-	case p.accept("TRUE"):
-		return TextDefault, "1"
-	case p.accept("FALSE"):
-		return TextDefault, "0"
-	case p.accept("B"):
-		return BitsDefault, p.next().text
-	case p.accept("X"):
-		return hexLiteral(p.next().text)
-	case strings.HasPrefix(t.text, "0b"):
-		return BitsDefault, p.next().text[2:]
-	case strings.HasPrefix(t.text, "0x"):
-		return hexLiteral(p.next().text[2:])
-	}
-	// The lexer splits a number at its signs and its point.
-	number := ""
-	for range 6 {
-		if t := p.peek(); t.text == "" || t.kind == nameToken || !strings.Contains("+-.0123456789", t.text[:1]) {
-			break
-		}
-		number += p.next().text
-	}
-	if number == "" {
-		return NoDefault, ""
-	}
-	return TextDefault, strings.TrimPrefix(number, "+")
-}
-
-func hexLiteral(digits string) (DefaultKind, string) {
-	decoded, err := hex.DecodeString("0"[:len(digits)%2] + digits)
-	if err != nil {
-		return NoDefault, ""
-	}
-	return HexDefault, string(decoded)
+	return true
 }

@@ -1,7 +1,8 @@
 // Package ddl reads the statements of MySQL and MariaDB that define tables, as far as a reader of
 // the binlog needs them: the names, order, types and defaults of columns, and the primary key.
-// It parses only statements that a server has accepted, so it skips what it does not need, and
-// reports a change that it does not understand instead of guessing its effect. It does no I/O.
+// It parses only statements that a server has accepted. It skips expressions, partitions and the
+// options of indexes. Any other word that it does not know makes the result unknown, so that the
+// caller asks the server instead of using a guess. It does no I/O.
 //
 // Files:
 //
@@ -9,5 +10,7 @@
 //	statement.go  kinds of statement and the tables that they name
 //	table.go      Table, and CREATE TABLE
 //	column.go     Column, and column definitions
+//	literal.go    constants and other defaults
+//	keys.go       primary and unique keys, and which of them is the table's key
 //	alter.go      the clauses of ALTER TABLE, applied and undone
 package ddl

@@ -1,5 +1,10 @@
 package ddl
 
+import (
+	"slices"
+	"strings"
+)
+
 // Name is the name of a table, or of a database if Table is empty.
 type Name struct{ Database, Table string }
 
@@ -20,7 +25,9 @@ const (
 // Change is the effect of a statement on one table or database.
 type Change struct {
 	Kind Kind
-	// Name is the name before the statement, and NewName the name after it.
+	// Name is the name before the statement, and NewName the name after it. For Write they are the
+	// target, or empty if the statement has no single one. Through triggers, views and functions, a
+	// Write may change any other table too.
 	Name, NewName Name
 	// Table is the result of Create. It is nil if the statement alone does not determine it.
 	Table *Table
@@ -39,6 +46,7 @@ func Parse(text, database string, mode Mode) []Change {
 	if p.accept("SET STATEMENT") {
 		p.seek("FOR")
 	}
+	p.accept("ANALYZE FORMAT = JSON", "ANALYZE") // MariaDB executes the statement that follows
 	switch {
 	case p.accept("CREATE OR REPLACE", "CREATE"):
 		return p.create(database)
@@ -53,20 +61,36 @@ func Parse(text, database string, mode Mode) []Change {
 	case p.accept("LOAD"):
 		p.seek("INTO TABLE")
 		return p.change(Write, database)
-	case p.accept("DELETE FROM"):
-		// A server logs this without a condition for a MEMORY table that a restart has emptied.
-		changes := p.change(Write, database)
-		if p.done() {
-			changes[0].Kind = Truncate
-		}
-		return changes
-	case p.accept("INSERT", "REPLACE", "UPDATE", "DELETE"):
-		for p.accept("LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK", "IGNORE", "INTO", "FROM") {
-			continue
-		}
-		return p.change(Write, database)
+	case p.sees("DELETE FROM") && len(p.tokens) == 5 && p.tokens[2].kind == nameToken && p.tokens[4].kind == nameToken:
+		// A server logs DELETE FROM `d`.`t` for a MEMORY table that a restart has emptied.
+		p.accept("DELETE FROM")
+		return p.change(Truncate, database)
+	case p.sees("INSERT", "REPLACE", "UPDATE", "DELETE"):
+		return p.write(database)
+	case p.sees("WITH", "SELECT", "DO", "CALL"): // a server logs the call of a function that writes as SELECT
+		return []Change{{Kind: Write}}
 	}
 	return nil
+}
+
+func (p *parser) write(database string) []Change {
+	mayJoin := p.sees("UPDATE", "DELETE")
+	p.next()
+	for p.accept("LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK", "IGNORE", "INTO", "FROM") {
+		continue
+	}
+	changes := p.change(Write, database)
+	if mayJoin && !p.done() && !p.sees("SET", "WHERE", "ORDER BY", "LIMIT") {
+		return []Change{{Kind: Write}}
+	}
+	return changes
+}
+
+// hasQuery reports whether the rest of CREATE TABLE fills the table. In the row format, the servers
+// log the statement without its query.
+func (p parser) hasQuery() bool {
+	isSelect := func(t token) bool { return t.kind == wordToken && strings.EqualFold(t.text, "SELECT") }
+	return slices.ContainsFunc(p.tokens, isSelect) || p.seek("TABLE", "VALUES")
 }
 
 func (p *parser) name(database string) Name {
@@ -105,9 +129,12 @@ func (p *parser) create(database string) []Change {
 	ifAbsent := p.accept("IF NOT EXISTS")
 	changes := p.change(Create, database)
 	changes[0].IfAbsent = ifAbsent
-	if p.accept("LIKE", "( LIKE") {
+	switch {
+	case p.accept("LIKE", "( LIKE"):
 		changes[0].Like = p.name(database)
-	} else {
+	case p.hasQuery():
+		changes = append(changes, Change{Kind: Write, Name: changes[0].Name, NewName: changes[0].Name})
+	default:
 		changes[0].Table = p.table()
 	}
 	return changes
@@ -117,16 +144,22 @@ func (p *parser) alter(database string) []Change {
 	if p.accept("DATABASE", "SCHEMA") {
 		return p.databaseChange(Database, database)
 	}
-	p.accept("ONLINE")
-	p.accept("IGNORE")
+	for p.accept("ONLINE", "IGNORE") {
+		continue
+	}
 	if !p.accept("TABLE IF EXISTS", "TABLE") {
 		return nil
 	}
 	changes := p.change(Alter, database)
 	p.skipWait()
+	p.cut("PARTITION BY", "REMOVE PARTITIONING") // these follow the last clause without a comma
 	for _, item := range p.items() {
-		if !item.sees("RENAME COLUMN", "RENAME INDEX", "RENAME KEY") && item.accept("RENAME TO", "RENAME AS", "RENAME") {
+		if item.seesFinalClause() {
+			break
+		}
+		if !item.sees("RENAME COLUMN", "RENAME INDEX", "RENAME KEY") && item.accept("RENAME TO", "RENAME AS", "RENAME =", "RENAME") {
 			changes[0].NewName = item.name(database)
+			changes[0].clauses = append(changes[0].clauses, item.whole()...)
 		} else {
 			changes[0].clauses = append(changes[0].clauses, item.clauses()...)
 		}

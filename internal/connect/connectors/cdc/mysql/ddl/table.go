@@ -12,6 +12,11 @@ type Table struct {
 	// of NOT NULL columns takes its place, as it does in the servers.
 	Key        []string
 	ImpliedKey bool
+	// UnloggedKey marks an implied key that the servers do not treat as the primary key, so that a
+	// table map does not name it. It has a prefix of a column, or a virtual column.
+	UnloggedKey bool
+	// HasUnique reports that a table with ImpliedKey has a unique key, whether or not that is its Key.
+	HasUnique bool
 	// Charset is the default of text columns. It is empty if the statement leaves it to the database.
 	Charset string
 	Comment string
@@ -54,6 +59,7 @@ func (t *Table) settle() {
 			t.ImpliedKey = false
 			c.primary = false
 		}
+		t.Versioned = t.Versioned || c.versioned
 	}
 	t.Key = slices.DeleteFunc(t.Key, func(name string) bool { return t.Index(name) < 0 })
 	for i, name := range t.Key {
@@ -63,94 +69,81 @@ func (t *Table) settle() {
 	}
 }
 
-// table reads what follows the name in CREATE TABLE.
+// table reads what follows the name in CREATE TABLE. It returns nil unless it understands all of it.
 func (p *parser) table() *Table {
 	t := new(Table)
-	var unique [][]string
+	var keys keyList
 	for _, item := range p.skip().items() {
-		switch {
-		case !item.constraint():
-			column, ok := item.column()
-			if !ok || t.Index(column.Name) >= 0 {
+		if item.constraint() {
+			if !keys.read(&item) {
 				return nil
 			}
-			t.Columns = append(t.Columns, column)
-			if column.unique {
-				unique = append(unique, []string{column.Name})
-			}
-		case item.accept("PRIMARY KEY"):
-			t.Key = item.keyColumns()
-		case item.accept("UNIQUE"):
-			if key := item.keyColumns(); item.seek("USING HASH") {
-				t.Hashes++
-			} else {
-				unique = append(unique, key)
-			}
+			continue
+		}
+		column, ok := item.column()
+		if !ok || !item.done() || t.Index(column.Name) >= 0 {
+			return nil
+		}
+		t.Columns = append(t.Columns, column)
+		if column.unique {
+			keys.unique = append(keys.unique, index{parts: []keyPart{{name: column.Name}}})
 		}
 	}
-	if rest := *p; len(t.Columns) == 0 || rest.seek("SELECT") {
+	p.cut("PARTITION BY")
+	engine, ok := p.options(t)
+	if len(t.Columns) == 0 || !ok {
 		return nil
 	}
-	p.options(t)
 	t.settle()
-	t.ImpliedKey = len(t.Key) == 0
-	for _, key := range unique {
-		if len(t.Key) == 0 && !slices.ContainsFunc(key, func(name string) bool { return t.Index(name) < 0 || t.Columns[t.Index(name)].Nullable }) {
-			t.Key = key
-		}
+	if !keys.choose(t, engine) {
+		return nil
 	}
 	t.settle()
 	return t
 }
 
-// constraint reports whether an item of a table is not a column. It consumes the constraint's name.
-func (p *parser) constraint() bool {
-	named := p.accept("CONSTRAINT")
-	if named && !p.sees("PRIMARY KEY", "UNIQUE", "FOREIGN KEY", "CHECK") {
-		p.next()
-	}
-	return named || p.sees("PRIMARY KEY", "UNIQUE", "KEY", "INDEX", "FULLTEXT", "SPATIAL", "VECTOR KEY", "VECTOR INDEX", "FOREIGN KEY", "CHECK", "PERIOD FOR")
-}
-
-func (p *parser) keyColumns() (names []string) {
-	for !p.done() && !p.sees("(") {
-		p.next()
-	}
-	for _, part := range p.skip().items() {
-		names = append(names, part.next().text)
-	}
-	return names
-}
-
-func (p *parser) options(t *Table) {
-	for !p.done() && !p.sees("PARTITION BY") {
-		if charset, found := p.charset(); found {
-			t.Charset = charset
-		} else if p.accept("COMMENT =", "COMMENT") {
+// options reads the options of a table up to the end, and reports whether it understands all of them.
+func (p *parser) options(t *Table) (engine string, ok bool) {
+	for !p.done() {
+		switch {
+		case p.accept(",", "DEFAULT", "START TRANSACTION"), p.charset(&t.Charset):
+		case p.accept("COMMENT =", "COMMENT"):
 			t.Comment = p.next().text
-		} else if p.accept("WITH SYSTEM VERSIONING") {
+		case p.accept("ENGINE =", "ENGINE"):
+			engine = strings.ToUpper(p.next().text)
+		case p.accept("WITH SYSTEM VERSIONING"):
 			t.Versioned = true
-		} else {
-			p.skip()
+		case p.skipAssignment():
+		case p.accept("AUTOEXTEND_SIZE", "AUTO_INCREMENT", "AVG_ROW_LENGTH", "CHECKSUM", "COMPRESSION", "CONNECTION", "DATA DIRECTORY",
+			"DELAY_KEY_WRITE", "ENCRYPTION", "ENGINE_ATTRIBUTE", "INDEX DIRECTORY", "INSERT_METHOD", "KEY_BLOCK_SIZE", "MAX_ROWS", "MIN_ROWS",
+			"PACK_KEYS", "PAGE_CHECKSUM", "PASSWORD", "ROW_FORMAT", "SECONDARY_ENGINE", "SECONDARY_ENGINE_ATTRIBUTE", "SEQUENCE",
+			"STATS_AUTO_RECALC", "STATS_PERSISTENT", "STATS_SAMPLE_PAGES", "STORAGE", "TABLESPACE", "TABLE_CHECKSUM", "TRANSACTIONAL", "UNION"):
+			if !p.skipValue() {
+				return "", false
+			}
+		default:
+			return "", false
 		}
 	}
+	return engine, true
 }
 
-// charset reads a character set, or a collation whose name begins with one.
-func (p *parser) charset() (name string, found bool) {
-	// MariaDB's uca1400 collations belong to whichever character set applies.
-	rest := *p
-	if !rest.accept("CHARACTER SET", "CHAR SET", "CHARSET", "COLLATE") {
-		return "", false
+// charset reads a character set, or a collation whose name begins with one, into name. It reports
+// whether one came next.
+func (p *parser) charset(name *string) bool {
+	isCollation := p.sees("COLLATE")
+	if !p.accept("CHARACTER SET", "CHAR SET", "CHARSET", "COLLATE") {
+		return false
 	}
-	rest.accept("=")
-	name, _, _ = strings.Cut(strings.ToLower(rest.next().text), "_")
-	if name == "uca1400" {
-		return "", false
+	p.accept("=")
+	prefix, _, _ := strings.Cut(strings.ToLower(p.next().text), "_")
+	switch {
+	case isCollation && (prefix == "default" || prefix == "uca1400"):
+		// These collations belong to whichever character set applies.
+	case prefix == "default":
+		*name = ""
+	default:
+		*name = prefix
 	}
-	*p = rest
-	if name == "default" {
-		name = ""
-	}
-	return name, true
+	return true
 }

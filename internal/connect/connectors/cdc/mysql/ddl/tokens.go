@@ -69,6 +69,9 @@ func tokenize(text string, mode Mode) (list []token) {
 			text = text[1:]
 		}
 	}
+	for len(list) > 0 && list[len(list)-1] == (token{kind: markToken, text: ";"}) {
+		list = list[:len(list)-1]
+	}
 	return list
 }
 
@@ -138,6 +141,49 @@ phrases:
 func (p *parser) sees(phrases ...string) bool {
 	rest := *p
 	return rest.accept(phrases...)
+}
+
+// skipGroup consumes a pair of parentheses and their content, and reports whether one came next.
+func (p *parser) skipGroup() bool {
+	if !p.sees("(") {
+		return false
+	}
+	p.skip()
+	return true
+}
+
+// skipValue consumes the value of an option, with or without an equals sign before it.
+func (p *parser) skipValue() bool {
+	p.accept("=")
+	if p.skipGroup() {
+		return true
+	}
+	if p.done() || p.next().kind == markToken {
+		return false
+	}
+	if p.accept(".") {
+		p.next() // a fraction
+	}
+	return true
+}
+
+// skipAssignment consumes name=value, which is how MariaDB's storage engines define options.
+func (p *parser) skipAssignment() bool {
+	rest := *p
+	if rest.next().kind == markToken || !rest.sees("=") || !rest.skipValue() {
+		return false
+	}
+	*p = rest
+	return true
+}
+
+// cut removes all from one of the phrases outside parentheses on.
+func (p *parser) cut(phrases ...string) {
+	rest := *p
+	for !rest.done() && !rest.sees(phrases...) {
+		rest.skip()
+	}
+	p.tokens = p.tokens[:len(p.tokens)-len(rest.tokens)]
 }
 
 // skip consumes a token or, at a parenthesis, all up to the matching one. It returns the tokens
