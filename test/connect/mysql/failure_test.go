@@ -36,7 +36,7 @@ func TestWrongPasswordOrServerID(t *testing.T) {
 }
 
 func TestSessionWithOtherBinlogSettings(t *testing.T) {
-	onServers(t, func(t *testing.T, db *kit.Database) {
+	onOwnServers(t, func(t *testing.T, db *kit.Database) {
 		cases := map[string]string{"binlog_format = STATEMENT": "binlog_format=ROW", "binlog_row_image = MINIMAL": "binlog_row_image=FULL"}
 		if db.Kind == "mysql" {
 			cases["binlog_row_value_options = PARTIAL_JSON"] = "binlog_row_value_options"
@@ -47,7 +47,7 @@ func TestSessionWithOtherBinlogSettings(t *testing.T) {
 			k.expectFatal(k.database+".t", want)
 			k.expectFatal(want) // the offset has not moved past the change
 		}
-	}, "mysql", "mariadb")
+	})
 }
 
 func TestUnsupportedTablesOfMariaDB(t *testing.T) {

@@ -47,14 +47,18 @@ func (s *stream) handleQuery(b *trackedBatch, e *binlog.Event) error {
 
 func (s *stream) handleChange(b *trackedBatch, e *binlog.Event, text string, change *ddl.Change) error {
 	id := tableID(change.NewName)
+	if change.Kind == ddl.Write {
+		return s.handleWrite(id)
+	}
+	if t := change.Table; t != nil && t.ImpliedKey && t.Hashes > 0 && s.server.flavor == binlog.MySQL {
+		change.Table = nil // MySQL may ignore USING HASH, so only the server knows the key
+	}
 	captured, err := s.catalog.concerns(change)
 	if err != nil || !captured {
 		return err
 	}
 	s.setEventSource(id, e)
 	switch change.Kind {
-	case ddl.Write:
-		return s.dropChanges(fmt.Errorf("a change of %s before %v is logged as a statement; every session needs binlog_format=ROW", id, s.decoder.Position))
 	case ddl.Truncate:
 		return s.truncate(b, id)
 	case ddl.Drop:
@@ -67,6 +71,22 @@ func (s *stream) handleChange(b *trackedBatch, e *binlog.Event, text string, cha
 		return err
 	}
 	return s.schemaTopic.emit(b, schemaChange{kind: change.Kind, id: id, statement: strings.TrimSpace(text), table: table})
+}
+
+// handleWrite refuses a change that is logged as a statement, whichever table it names: the text does
+// not show what triggers, views and functions change. The exception is the database mysql, which cannot
+// have triggers, and in which managed services log their heartbeats as statements.
+func (s *stream) handleWrite(target cdc.TableID) error {
+	captured, err := s.config.captures(target)
+	if err != nil || (target.Namespace == "mysql" && !captured) {
+		return err
+	}
+	subject := "a change"
+	if target.Name != "" {
+		subject = "a change of " + target.String()
+	}
+	return s.dropChanges(fmt.Errorf("%s before %v is logged as a statement, which may have changed any captured table; every session needs binlog_format=ROW",
+		subject, s.decoder.Position))
 }
 
 func (s *stream) truncate(b *trackedBatch, id cdc.TableID) error {
