@@ -15,7 +15,10 @@ import (
 	"barnabas/internal/connect/drivers/mysqlconn"
 )
 
-// scan reads a table in the order of a key. A position in it is the text of that key's columns.
+const inexactPosition = "the stored position of the snapshot does not identify a key, so the table is read from its start"
+
+// scan reads a table in the order of a key. A position in it is the text of that key's columns,
+// followed by "charset:bytes" for each of them for which needsBytes holds.
 type scan struct {
 	plan  *plan
 	table *ddl.Table
@@ -23,6 +26,8 @@ type scan struct {
 	// places holds the index of each column in the result, or -1. The key's columns come last.
 	places []int
 	raw    [][]byte
+	// positionSize is the number of parts of a position in the result.
+	positionSize int
 }
 
 func (s *source) newScan(id cdc.TableID, table *ddl.Table, key []string) (*scan, error) {
@@ -49,6 +54,13 @@ func isOrderedAsNumber(c *ddl.Column) bool {
 	return false
 }
 
+// needsBytes reports whether a column's values may not survive the conversion to UTF-8 and back.
+// Some character sets have several codes for one character, or codes that Unicode lacks.
+func needsBytes(c *ddl.Column) bool {
+	return c.IsText() && c.Labels == nil && !strings.HasPrefix(c.Charset, "utf") && !slices.Contains([]string{"", "ucs2", "latin1"}, c.Charset)
+}
+
+// keyExpressions selects a row's position.
 func (s *scan) keyExpressions() (list []string) {
 	for i := range s.key {
 		c := s.keyColumn(i)
@@ -57,20 +69,58 @@ func (s *scan) keyExpressions() (list []string) {
 			list[i] = "CAST(" + list[i] + " AS UNSIGNED)"
 		}
 	}
+	for i := range s.key {
+		if c := s.keyColumn(i); needsBytes(c) {
+			list = append(list, fmt.Sprintf("CONCAT(_binary'%s:', CAST(%s AS BINARY))", c.Charset, quote(c.Name)))
+		}
+	}
 	return list
 }
 
-// compare returns the condition that the key is above (">") or at most ("<=") a position. It is
-// written out because the servers do not use an index for a comparison of rows.
-func (s *scan) compare(operator string, position []string) (condition string) {
-	for i, text := range slices.Backward(position) {
+// literals returns the SQL values of a position, or nil if it does not identify a place in the key's
+// order. The table must then be read from its start.
+func (s *scan) literals(position []string) (values []string) {
+	if len(position) < len(s.key) {
+		return nil
+	}
+	stored := position[len(s.key):]
+	for i, text := range position[:len(s.key)] {
 		c := s.keyColumn(i)
 		value := literal(text)
-		if isOrderedAsNumber(c) && text != "" && strings.Trim(text, "0123456789+-.e") == "" {
+		switch {
+		case needsBytes(c) && len(stored) > 0:
+			charset, raw, _ := strings.Cut(stored[0], ":")
+			if charset != c.Charset {
+				return nil
+			}
+			value = fmt.Sprintf("_%s X'%x'", c.Charset, raw)
+			stored = stored[1:]
+		case needsBytes(c) && !hasOneEncoding(text, c.Charset): // earlier versions stored only the text
+			return nil
+		case isOrderedAsNumber(c) && text != "" && strings.Trim(text, "0123456789+-.e") == "":
 			value = text
-		} else if strings.HasSuffix(c.Type, "BINARY") || strings.HasSuffix(c.Type, "BLOB") {
+		case strings.HasSuffix(c.Type, "BINARY") || strings.HasSuffix(c.Type, "BLOB"):
 			value = fmt.Sprintf("X'%x'", text)
 		}
+		values = append(values, value)
+	}
+	if len(stored) > 0 {
+		return nil
+	}
+	return values
+}
+
+// hasOneEncoding reports that only one value of a character set converts to a text. That is certain
+// for ASCII, except for the replacement of unknown codes and for punctuation that some sets have twice.
+func hasOneEncoding(text, charset string) bool {
+	return charset != "armscii8" && !strings.ContainsFunc(text, func(r rune) bool { return r >= '~' || r == '?' || r == '\\' })
+}
+
+// compare returns the condition that the key is above (">") or at most ("<=") the result of literals.
+// It is written out because the servers do not use an index for a comparison of rows.
+func (s *scan) compare(operator string, values []string) (condition string) {
+	for i, value := range slices.Backward(values) {
+		c := s.keyColumn(i)
 		if condition == "" {
 			condition = fmt.Sprint(quote(c.Name), operator, value)
 		} else {
@@ -104,7 +154,9 @@ func (s *scan) selectRows(conditions []string) string {
 			expressions = append(expressions, expression(&s.table.Columns[i]))
 		}
 	}
-	return s.statement(append(expressions, s.keyExpressions()...), conditions, "")
+	position := s.keyExpressions()
+	s.positionSize = len(position)
+	return s.statement(append(expressions, position...), conditions, "")
 }
 
 // match finds the columns in the result of a query of the user's.
@@ -129,7 +181,7 @@ func (s *scan) read(scratch *cdc.Scratch, values [][]byte) (row, key []connect.V
 			s.raw[i] = scratch.Copy(values[place])
 		}
 	}
-	key = scratch.Values(len(s.key))
+	key = scratch.Values(s.positionSize)
 	for i, text := range values[len(values)-len(key):] {
 		key[i] = connect.BytesValue(scratch.Copy(text))
 	}
@@ -211,7 +263,7 @@ func (r *chunkReader) prepare(session *session, q cdc.ChunkQuery) error {
 		return connect.Fatal(fmt.Errorf("the table has no column %q", key[0]))
 	case q.SurrogateKey != "" && table.Columns[table.Index(key[0])].Nullable:
 		return connect.Fatal(fmt.Errorf("the surrogate-key %q must be NOT NULL, or rows would be left out", key[0]))
-	case (q.Max != nil && len(q.Max) != len(key)) || (q.After != nil && len(q.After) != len(key)):
+	case !fitsKey(q.Max, table, key) || !fitsKey(q.After, table, key):
 		return connect.Fatal(errors.New("the table's key has changed"))
 	}
 	columns := statement[:strings.LastIndex(statement, "\n)")+1] // the options hold the next AUTO_INCREMENT
@@ -225,6 +277,12 @@ func (r *chunkReader) prepare(session *session, q cdc.ChunkQuery) error {
 	}
 	r.scan.key = key
 	return nil
+}
+
+// fitsKey reports whether a position is nil, or has as many parts as one for a key may have.
+func fitsKey(position []string, table *ddl.Table, key []string) bool {
+	s := scan{table: table, key: key}
+	return position == nil || len(position) == len(key) || len(position) == len(s.keyExpressions())
 }
 
 func (r *chunkReader) readChunk(session *session, q cdc.ChunkQuery) (chunk cdc.Chunk, err error) {
@@ -241,16 +299,18 @@ func (r *chunkReader) readChunk(session *session, q cdc.ChunkQuery) (chunk cdc.C
 		conditions = append(conditions, "("+q.Filter+"\n)")
 	}
 	chunk = (cdc.Chunk{Table: s.plan.Table, Max: q.Max})
-	if q.Max == nil {
+	if s.literals(q.Max) == nil {
 		last, err := session.query(len(s.key), s.statement(s.keyExpressions(), conditions, " DESC")+" LIMIT 1")
 		if err != nil || len(last) == 0 {
 			return chunk, err
 		}
 		chunk.Max = last[0]
 	}
-	conditions = append(conditions, s.compare("<=", chunk.Max))
-	if q.After != nil {
-		conditions = append(conditions, s.compare(">", q.After))
+	conditions = append(conditions, s.compare("<=", s.literals(chunk.Max)))
+	if after := s.literals(q.After); after != nil {
+		conditions = append(conditions, s.compare(">", after))
+	} else if q.After != nil {
+		r.log.Warn(inexactPosition, "table", q.Table.String())
 	}
 	rows, err := session.Query(session.ctx, fmt.Sprint(s.selectRows(conditions), " LIMIT ", q.Limit, locking))
 	if err != nil {

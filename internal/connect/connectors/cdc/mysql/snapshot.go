@@ -272,15 +272,26 @@ func (n *snapshot) openTable() error {
 		}
 		return n.scan.match(n.rows.Columns)
 	}
-	var conditions, after []string
-	if p := n.offset.snapshot; p.Database == id.Namespace && p.Table == id.Name && slices.Equal(p.Key, table.Key) && len(p.After) == len(p.Key) && p.After != nil {
-		for _, part := range p.After {
-			after = append(after, string(part))
-		}
-		conditions = []string{n.scan.compare(">", after)}
-	}
-	n.rows, err = n.conn.Query(n.conn.ctx, n.scan.selectRows(conditions))
+	n.rows, err = n.conn.Query(n.conn.ctx, n.scan.selectRows(n.resumeConditions(id)))
 	return err
+}
+
+// resumeConditions selects the rows of the open table that follow the last emitted one.
+func (n *snapshot) resumeConditions(id cdc.TableID) []string {
+	p := n.offset.snapshot
+	if p.Database != id.Namespace || p.Table != id.Name || !slices.Equal(p.Key, n.scan.key) || p.After == nil {
+		return nil
+	}
+	var position []string
+	for _, part := range p.After {
+		position = append(position, string(part))
+	}
+	after := n.scan.literals(position)
+	if after == nil {
+		n.log.Warn(inexactPosition, "table", id.String())
+		return nil
+	}
+	return []string{n.scan.compare(">", after)}
 }
 
 func (n *snapshot) readRow(b *trackedBatch) error {

@@ -148,7 +148,7 @@ func TestSnapshotSelectsAndComparesKeysExactly(t *testing.T) {
 	id := cdc.TableID{Namespace: "d", Name: "t"}
 	table := knownTable(id, "f float, e enum('b','a'), b varbinary(9)").tables[id].table
 	s := must(offline(t).newScan(id, table, []string{"f", "e", "b"}))
-	got := strings.Join(s.keyExpressions(), ", ") + " " + s.compare(">", []string{"0.1", "2", "\xff"})
+	got := strings.Join(s.keyExpressions(), ", ") + " " + s.compare(">", s.literals([]string{"0.1", "2", "\xff"}))
 	if want := "`f` + 0e0, CAST(`e` AS UNSIGNED), `b` (`f` > 0.1 OR `f` = 0.1 AND (`e` > 2 OR `e` = 2 AND `b`>X'ff'))"; got != want {
 		t.Errorf("got %s", got)
 	}
