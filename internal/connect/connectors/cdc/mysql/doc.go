@@ -27,6 +27,7 @@
 //	temporal.go       dates and times
 //	charsets.go       conversion of text to UTF-8
 //	snapshot.go       the initial snapshot
+//	snapshot_xa.go    starting a snapshot while no XA transaction is prepared
 //	scan.go           reading a table in key order; chunks of incremental snapshots
 //	schema_events.go  the schema change topic
 package mysql

@@ -145,7 +145,7 @@ func (s *fakeServer) respond(session *dbtest.Session, sql string, args []any) *d
 	case is("SHOW CREATE TABLE"):
 		name := strings.Split(sql, "`")[3]
 		rows = append(rows, []any{name, s.definition(name)})
-	case is("FLUSH TABLES"):
+	case is("FLUSH TABLES"), is("XA RECOVER"), is("SHOW GLOBAL STATUS"):
 	default:
 		return nil
 	}

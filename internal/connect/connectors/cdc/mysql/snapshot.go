@@ -77,7 +77,7 @@ func (s *source) openSnapshot(from *progress) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := n.begin(); err != nil {
+	if err := n.beginOutsideXA(); err != nil {
 		return err
 	}
 	n.captured, err = s.server.tables(n.conn)

@@ -1,0 +1,96 @@
+package mysql
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/connect"
+	"barnabas/internal/base/retry"
+)
+
+// The codes with which MySQL refuses XA RECOVER to a user without XA_RECOVER_ADMIN.
+const (
+	codeXAResource     = 1401
+	codeNeedsPrivilege = 1227
+)
+
+const xaRetryWait = 50 * time.Millisecond
+
+var (
+	errPreparedXA = errors.New("XA transactions are prepared and not committed, and a snapshot that starts now would miss their changes; " +
+		"commit or roll back those that XA RECOVER lists, or pause their application until the snapshot has started")
+	errHiddenXA = errors.New("the server runs XA transactions, and a snapshot would miss the changes of one that is prepared; " +
+		"GRANT XA_RECOVER_ADMIN ON *.* to the connector's user, so that it can wait for them")
+)
+
+// beginOutsideXA is begin at a moment when no XA transaction is prepared. The changes of such a
+// transaction precede the view's position in the binlog, but are not in the view (invariant 1).
+// It tries for snapshot.lock.timeout.ms, and holds no lock between the attempts.
+func (n *snapshot) beginOutsideXA() error {
+	deadline := time.Now().Add(n.config.common.LockTimeout)
+	err := n.tryBegin()
+	for errors.Is(err, errPreparedXA) && time.Now().Before(deadline) && n.server.ctx.Err() == nil {
+		retry.Sleep(n.server.ctx, xaRetryWait)
+		err = n.tryBegin()
+	}
+	switch {
+	case !errors.Is(err, errPreparedXA) && !errors.Is(err, errHiddenXA):
+		return err
+	case n.config.lockingMode == "none":
+		n.log.Warn("the snapshot may miss changes, and starts only because of snapshot.locking.mode=none", "cause", err.Error())
+		return n.begin()
+	case errors.Is(err, errHiddenXA):
+		return connect.Fatal(err)
+	}
+	return passingError{err}
+}
+
+// tryBegin is begin if no XA transaction is prepared before or after it. The count of commits reveals
+// one that was both prepared and committed in between.
+func (n *snapshot) tryBegin() error {
+	before, err := n.xaCount("commit")
+	if err != nil {
+		return err
+	}
+	if err := n.checkNonePrepared(); err != nil {
+		return err
+	}
+	if err := n.begin(); err != nil {
+		return err
+	}
+	cause := n.checkNonePrepared()
+	after, err := n.xaCount("commit")
+	if err != nil || (cause == nil && after == before) {
+		return err
+	}
+	n.unlock()
+	return cmp.Or(n.conn.exec("ROLLBACK"), cause, errPreparedXA)
+}
+
+func (n *snapshot) checkNonePrepared() error {
+	prepared, err := n.conn.query(0, "XA RECOVER")
+	if hasCode(err, codeXAResource, codeNeedsPrivilege) {
+		// The privilege is required only on a server that has prepared a transaction since it started.
+		count, err := n.xaCount("prepare")
+		if err != nil || count == "0" {
+			return err
+		}
+		return errHiddenXA
+	}
+	if err != nil {
+		return fmt.Errorf("XA RECOVER: %w", err)
+	}
+	if len(prepared) > 0 {
+		return errPreparedXA
+	}
+	return nil
+}
+
+// xaCount returns how often the server has run an XA statement since it started.
+func (n *snapshot) xaCount(statement string) (string, error) {
+	name := "com_xa_" + statement
+	status, err := n.conn.pairs("SHOW GLOBAL STATUS LIKE '" + name + "'")
+	return cmp.Or(status[name], "0"), err
+}

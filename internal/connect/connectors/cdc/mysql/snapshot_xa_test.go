@@ -1,0 +1,41 @@
+package mysql
+
+import (
+	"strings"
+	"testing"
+
+	"barnabas/internal/connect/connectors/dbtest"
+)
+
+func TestSnapshotWaitsForAPreparedXATransaction(t *testing.T) {
+	onEachKind(t, func(t *testing.T, kind string) {
+		// The transaction is listed before the view starts, after it, or never.
+		for _, listedAt := range []int{1, 2, 0} {
+			s := newServer(t, kind, "insert a 1|x")
+			lists := 0
+			commits := 0
+			s.Do(func() {
+				s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+					if strings.HasPrefix(sql, "SHOW GLOBAL STATUS") {
+						return dbtest.Rows([]any{"Com_xa_commit", commits})
+					}
+					if sql != "XA RECOVER" {
+						return nil
+					}
+					lists++
+					if lists == listedAt {
+						return dbtest.Rows([]any{1, 1, 0, "x"})
+					}
+					if commits == 0 && lists > max(listedAt, 1) {
+						commits++
+						table := s.Tables["a"]
+						table.Rows = []dbtest.Row{table.Rows[0], {"id": "2", "v": "x"}}
+						s.Tables["a"] = table
+					}
+					return nil
+				}
+			})
+			s.task().Expect("a r id=1 v=x", "a r id=2 v=x")
+		}
+	})
+}
