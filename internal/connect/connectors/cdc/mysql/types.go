@@ -97,6 +97,9 @@ func (c *column) defaultValue(m mapping) connect.Value {
 	switch {
 	case c.DefaultKind == ddl.NoDefault || m.spec.Type >= connect.Array:
 		return connect.Value{}
+	case c.DefaultKind == ddl.NowDefault && c.Nullable && c.Type != "DATETIME",
+		c.Type == "TIMESTAMP" && c.Nullable && c.Default == epoch:
+		return connect.Value{} // as in Debezium; converters would replace NULL by the default
 	case c.DefaultKind == ddl.NowDefault:
 		text = []byte(epoch)
 	case c.DefaultKind == ddl.BitsDefault, c.DefaultKind == ddl.HexDefault && !isString, kind == binlog.Bit:
