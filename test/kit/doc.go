@@ -16,6 +16,7 @@
 //	debezium.go Debezium's connectors: install
 //	service.go  a schema registry or a REST proxy as a process
 //	database.go a database server as a process; postgres.go and mysql.go start one
+//	pgbouncer.go  PgBouncer in front of a PostgreSQL server
 //	connect.go  a Connect worker of either kind as a process
 //	connect_client.go  a client of its REST API
 //	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process

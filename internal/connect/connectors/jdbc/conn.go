@@ -12,11 +12,15 @@ import (
 
 // conn is a connection to either kind of server.
 type conn interface {
+	// setIsolation sets the isolation level of all later transactions. It is called at most once.
+	setIsolation(ctx context.Context, level string) error
+	// begin queues the start of a transaction, which an exec of COMMIT ends.
+	begin(ctx context.Context) error
 	// exec runs a statement after the queued ones and returns how many rows matched.
 	exec(ctx context.Context, sql string, args ...param) (int64, error)
-	// queue is exec that may wait for the next exec, which then returns its error. It keeps no argument.
+	// queue is an exec after begin that may wait for the next exec, which then returns its error. It keeps no argument.
 	queue(ctx context.Context, sql string, args []param) error
-	// query streams a result. The context applies until the rows are closed.
+	// query streams a result, outside of a transaction. The context applies until the rows are closed.
 	query(ctx context.Context, sql string, args ...param) (rows, error)
 	// describe returns the columns of a query without running it.
 	describe(ctx context.Context, sql string) ([]column, error)
@@ -38,7 +42,7 @@ type rows interface {
 	Close() error
 }
 
-// maxPrepared bounds the prepared statements of a connection.
+// maxPrepared bounds the prepared statements of a connection to MySQL.
 const maxPrepared = 256
 
 // kind is the type of a column, as far as the connectors tell types apart.

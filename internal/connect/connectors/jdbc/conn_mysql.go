@@ -107,6 +107,12 @@ func (c *mysqlConn) queue(ctx context.Context, sql string, args []param) error {
 	return err
 }
 
+func (c *mysqlConn) setIsolation(ctx context.Context, level string) error {
+	return c.queue(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL "+level, nil)
+}
+
+func (c *mysqlConn) begin(ctx context.Context) error { return c.queue(ctx, "BEGIN", nil) }
+
 func (c *mysqlConn) rollback(ctx context.Context) error { return c.queue(ctx, "ROLLBACK", nil) }
 
 func (c *mysqlConn) forget(ctx context.Context) error {

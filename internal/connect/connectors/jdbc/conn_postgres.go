@@ -1,8 +1,10 @@
 package jdbc
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"math"
 	"strconv"
 	"time"
@@ -13,19 +15,43 @@ import (
 	"barnabas/internal/connect/drivers/dbconn"
 )
 
-// maxQueuedBytes is the size of the parameters at which queued statements are sent.
+// maxQueuedBytes is the size of texts and parameters at which queued statements are sent.
 const maxQueuedBytes = 1 << 20
+
+// The settings that each transaction makes for itself. The timeout keeps a frozen worker from holding
+// row locks that its successor needs.
+const (
+	postgresSettingsQuery = "SELECT pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('extra_float_digits', '3', true), " +
+		"pg_catalog.set_config('idle_in_transaction_session_timeout', '60s', true)"
+	postgresSearchPath = ", pg_catalog.set_config('search_path', $1, true)"
+)
 
 // postgresConn binds every value as untyped text, so the server reads it as the column's type.
 // Queued statements travel together, in one round trip.
+//
+// Behind a pooler, each transaction may run in another server session, which other clients use too.
+// So nothing outlives a transaction: statements have no names, and settings are local. A statement
+// outside of a transaction gets one of its own.
 type postgresConn struct {
-	conn     *pgconn.PgConn
-	prepared map[string]string // from SQL to the statement's name
+	conn       *pgconn.PgConn
+	searchPath string // empty for the role's
+	modes      string // what follows BEGIN
 
-	batch  *pgconn.Batch // nil if nothing is queued
-	queued int
-	values [][]byte
-	text   []byte
+	batch      *pgconn.Batch // nil if nothing is queued
+	statements int           // in batch
+	parsed     string        // the last of them, which the server holds as the unnamed statement
+	queued     int           // bytes
+	values     [][]byte
+	text       []byte
+}
+
+func openPostgres(ctx context.Context, config dbconn.Config) (conn, error) {
+	config.LocalSettings = true
+	raw, err := config.ConnectPostgres(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &postgresConn{conn: raw, searchPath: config.Params["search_path"]}, nil
 }
 
 func (c *postgresConn) encode(args []param) [][]byte {
@@ -70,41 +96,38 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 	return strconv.AppendFloat(dst, f, 'g', -1, bits)
 }
 
-// add appends a statement to the batch. Only one with parameters is worth preparing.
-func (c *postgresConn) add(ctx context.Context, sql string, args []param) error {
-	name, found := c.prepared[sql]
-	if !found && len(args) > 0 {
-		if len(c.prepared) >= maxPrepared {
-			if err := c.forget(ctx); err != nil {
-				return err
-			}
-		}
-		name = "s" + strconv.Itoa(len(c.prepared))
-		if _, err := c.conn.Prepare(ctx, name, sql, nil); err != nil {
-			return err
-		}
-		c.prepared[sql] = name
-	}
+// add appends a statement to the batch.
+func (c *postgresConn) add(sql string, args []param) {
 	if c.batch == nil {
 		c.batch = new(pgconn.Batch)
-	}
-	if name == "" {
-		c.batch.ExecParams(sql, nil, nil, nil, nil)
-		return nil
 	}
 	values := c.encode(args)
 	for _, value := range values {
 		c.queued += 4 + len(value)
 	}
-	c.batch.ExecPrepared(name, values, nil, nil)
-	return nil
+	c.statements++
+	if sql == c.parsed {
+		c.batch.ExecPrepared("", values, nil, nil)
+		return
+	}
+	c.parsed = sql
+	c.queued += len(sql)
+	c.batch.ExecParams(sql, values, nil, nil, nil)
+}
+
+// takeBatch returns the batch and leaves none.
+func (c *postgresConn) takeBatch() *pgconn.Batch {
+	batch := c.batch
+	c.batch = nil
+	c.statements = 0
+	c.parsed = ""
+	c.queued = 0
+	return batch
 }
 
 // send runs the batch and returns the number of rows that its last statement matched.
 func (c *postgresConn) send(ctx context.Context) (matched int64, err error) {
-	results := c.conn.ExecBatch(ctx, c.batch)
-	c.batch = nil
-	c.queued = 0
+	results := c.conn.ExecBatch(ctx, c.takeBatch())
 	for results.NextResult() {
 		tag, _ := results.ResultReader().Close() // results.Close returns the error
 		matched = tag.RowsAffected()
@@ -112,54 +135,117 @@ func (c *postgresConn) send(ctx context.Context) (matched int64, err error) {
 	return matched, results.Close()
 }
 
-func (c *postgresConn) exec(ctx context.Context, sql string, args ...param) (int64, error) {
-	if err := c.add(ctx, sql, args); err != nil {
-		return 0, err
+func (c *postgresConn) setIsolation(_ context.Context, level string) error {
+	c.modes += " ISOLATION LEVEL " + level
+	return nil
+}
+
+func (c *postgresConn) begin(context.Context) error {
+	c.addBegin()
+	return nil
+}
+
+func (c *postgresConn) addBegin() {
+	c.add("BEGIN"+c.modes, nil)
+	if c.searchPath == "" {
+		c.add(postgresSettingsQuery, nil)
+		return
 	}
+	c.add(postgresSettingsQuery+postgresSearchPath, []param{textParam(c.searchPath)})
+}
+
+func (c *postgresConn) exec(ctx context.Context, sql string, args ...param) (int64, error) {
+	if c.batch == nil && c.conn.TxStatus() == 'I' {
+		result, err := c.runAlone(ctx, sql, args)
+		if err != nil {
+			return 0, err
+		}
+		return result.finish()
+	}
+	c.add(sql, args)
 	return c.send(ctx)
 }
 
-func (c *postgresConn) queue(ctx context.Context, sql string, args []param) error {
-	err := c.add(ctx, sql, args)
-	if err == nil && c.queued >= maxQueuedBytes {
+func (c *postgresConn) queue(ctx context.Context, sql string, args []param) (err error) {
+	c.add(sql, args)
+	if c.queued >= maxQueuedBytes {
 		_, err = c.send(ctx)
 	}
 	return err
 }
 
 func (c *postgresConn) rollback(ctx context.Context) (err error) {
-	c.batch = nil
-	c.queued = 0
+	c.takeBatch()
 	if c.conn.TxStatus() != 'I' {
 		_, err = c.exec(ctx, "ROLLBACK")
 	}
 	return err
 }
 
-func (c *postgresConn) forget(ctx context.Context) error {
-	_, err := c.exec(ctx, "DEALLOCATE ALL")
-	if err == nil {
-		clear(c.prepared)
+func (c *postgresConn) forget(context.Context) error { return nil }
+
+func (c *postgresConn) query(ctx context.Context, sql string, args ...param) (rows, error) {
+	result, err := c.runAlone(ctx, sql, args)
+	if err != nil {
+		return nil, err
+	}
+	return result, nil
+}
+
+// runAlone starts a statement in a transaction of its own, in one round trip.
+func (c *postgresConn) runAlone(ctx context.Context, sql string, args []param) (*postgresRows, error) {
+	c.addBegin()
+	c.add(sql, args)
+	position := c.statements
+	c.add("COMMIT", nil)
+	r := &postgresRows{conn: c, ctx: ctx, results: c.conn.ExecBatch(ctx, c.takeBatch())}
+	for n := 1; r.results.NextResult(); n++ {
+		if n == position {
+			r.ResultReader = r.results.ResultReader()
+			return r, nil
+		}
+		_, _ = r.results.ResultReader().Close() // results.Close returns the error
+	}
+	return nil, cmp.Or(r.closeResults(), errors.New("the server returned no result"))
+}
+
+// postgresRows is the result of runAlone.
+type postgresRows struct {
+	*pgconn.ResultReader
+	results *pgconn.MultiResultReader
+	conn    *postgresConn
+	ctx     context.Context
+}
+
+func (r *postgresRows) columns() []column { return postgresColumns(r.FieldDescriptions()) }
+func (r *postgresRows) Next() bool        { return r.NextRow() }
+
+func (r *postgresRows) Close() error {
+	_, err := r.finish()
+	return err
+}
+
+// finish waits for the end of the transaction and returns the number of rows that the statement matched.
+func (r *postgresRows) finish() (int64, error) {
+	tag, err := r.ResultReader.Close()
+	return tag.RowsAffected(), cmp.Or(err, r.closeResults())
+}
+
+func (r *postgresRows) closeResults() error {
+	err := r.results.Close()
+	if err != nil {
+		_ = r.conn.rollback(r.ctx) // the first error says more
 	}
 	return err
 }
 
-func (c *postgresConn) query(ctx context.Context, sql string, args ...param) (rows, error) {
-	return postgresRows{c.conn.ExecParams(ctx, sql, c.encode(args), nil, nil, nil)}, nil
-}
-
-type postgresRows struct{ *pgconn.ResultReader }
-
-func (r postgresRows) columns() []column { return postgresColumns(r.FieldDescriptions()) }
-func (r postgresRows) Next() bool        { return r.NextRow() }
-
-func (r postgresRows) Close() error {
-	_, err := r.ResultReader.Close()
-	return err
-}
-
 func (c *postgresConn) describe(ctx context.Context, sql string) ([]column, error) {
+	c.addBegin()
+	if _, err := c.send(ctx); err != nil {
+		return nil, cmp.Or(err, c.rollback(ctx))
+	}
 	statement, err := c.conn.Prepare(ctx, "", sql, nil)
+	err = cmp.Or(err, c.rollback(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -104,11 +104,7 @@ func (d *database) fold(name string) string {
 
 func (d *database) open(ctx context.Context) (conn, error) {
 	if d.postgres() {
-		c, err := d.db.ConnectPostgres(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return &postgresConn{conn: c, prepared: map[string]string{}}, nil
+		return openPostgres(ctx, *d.db)
 	}
 	return openMySQL(ctx, d.db)
 }

@@ -44,6 +44,8 @@ func (d *fakeDatabase) respond(s *dbtest.Session, sql string, args []any) *dbtes
 	switch {
 	case strings.HasPrefix(sql, "SELECT @@max_allowed_packet"):
 		rows = append(rows, []any{1 << 20, 0})
+	case strings.HasPrefix(sql, postgresSettingsQuery):
+		rows = append(rows, []any{""})
 	case strings.HasPrefix(sql, "SELECT CURRENT_TIMESTAMP"):
 		rows = append(rows, []any{d.now})
 	case sql == postgresTablesQuery || sql == mysqlTablesQuery:

@@ -54,11 +54,7 @@ func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (co
 	}
 	s := &sink{sinkConnector: c, task: task, conn: db, plans: map[planKey]*plan{}, written: client.Offsets{}}
 	s.writer = statementWriter{sinkConnector: c, conn: db, log: task.Log(), encoder: encoder{sinkConnector: c}}
-	if c.postgres() {
-		// A frozen worker must not hold row locks that its successor needs.
-		_, err = db.exec(ctx, "SET idle_in_transaction_session_timeout = '60s'")
-	}
-	if err == nil && c.offsetsTableName != "" {
+	if c.offsetsTableName != "" {
 		s.offsets, err = c.openOffsets(ctx, db, task)
 	}
 	if err != nil {
@@ -164,7 +160,7 @@ func (s *sink) transact(ctx context.Context, rows []row, next map[client.TopicPa
 	if len(rows) == 0 && s.offsets == nil {
 		return nil
 	}
-	if err := s.conn.queue(ctx, "BEGIN", nil); err != nil {
+	if err := s.conn.begin(ctx); err != nil {
 		return err
 	}
 	if s.offsets != nil {

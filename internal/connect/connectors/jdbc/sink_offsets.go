@@ -137,7 +137,7 @@ func (c *sinkConnector) alterOffsets(ctx context.Context, db conn, connector str
 		_, err := db.exec(ctx, "DELETE FROM "+name+withPlaceholders(c.db.Dialect, " WHERE connector = ?"), textParam(connector))
 		return err
 	}
-	err := db.queue(ctx, "BEGIN", nil)
+	err := db.begin(ctx)
 	for p, offset := range offsets {
 		if err == nil {
 			err = db.queue(ctx, "UPDATE "+name+withPlaceholders(c.db.Dialect, " SET next_offset = ?"+wherePartition),

@@ -72,11 +72,7 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	if c.isolation != "DEFAULT" {
-		sql := "SET SESSION TRANSACTION ISOLATION LEVEL "
-		if c.postgres() {
-			sql = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
-		}
-		if _, err := s.conn.exec(ctx, sql+strings.ReplaceAll(c.isolation, "_", " ")); err != nil {
+		if err := s.conn.setIsolation(ctx, strings.ReplaceAll(c.isolation, "_", " ")); err != nil {
 			return nil, errors.Join(c.db.Explain(err), s.Close())
 		}
 	}

@@ -53,6 +53,9 @@ type Config struct {
 	Params         map[string]string // startup parameters, such as replication=database; they override the defaults
 	Target         string            // "primary", "standby", or "" for any server
 	ChannelBinding string            // "disable", "require", or "" to use it if possible
+	// LocalSettings leaves bytea_output, extra_float_digits and search_path to the caller, who sets them
+	// in each transaction. A pooler refuses them at the login, or drops them.
+	LocalSettings bool
 
 	// MySQL only.
 	AllowPublicKeyRetrieval bool

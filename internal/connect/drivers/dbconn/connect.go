@@ -24,7 +24,7 @@ const neutralSettings = "host=localhost port=5432 user=none password=none connec
 	"min_protocol_version=3.0 max_protocol_version=3.0 channel_binding=prefer require_auth=''"
 
 // ConnectPostgres logs in to the first address that works. The session uses UTF-8, UTC, ISO dates,
-// hexadecimal bytea and exact floating-point text, unless Params says otherwise.
+// hexadecimal bytea and exact floating-point text, unless Params or LocalSettings says otherwise.
 func (c *Config) ConnectPostgres(ctx context.Context) (*pgconn.PgConn, error) {
 	config, err := pgconn.ParseConfig(neutralSettings)
 	if err != nil {
@@ -41,6 +41,11 @@ func (c *Config) ConnectPostgres(ctx context.Context) (*pgconn.PgConn, error) {
 	config.RuntimeParams = map[string]string{"application_name": cmp.Or(c.Application, "barnabas-connect"),
 		"client_encoding": "UTF8", "DateStyle": "ISO", "TimeZone": "UTC", "bytea_output": "hex", "extra_float_digits": "3"}
 	maps.Copy(config.RuntimeParams, c.Params)
+	if c.LocalSettings {
+		delete(config.RuntimeParams, "bytea_output")
+		delete(config.RuntimeParams, "extra_float_digits")
+		delete(config.RuntimeParams, "search_path")
+	}
 	switch c.Target {
 	case "primary":
 		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary

@@ -32,6 +32,10 @@ type settingError struct{ error }
 // Classify returns the class of an error of either driver. Unknown errors are Passing.
 func Classify(err error) Class {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		// PgBouncer reports nearly every error as a violation of the protocol.
+		if e.Code == "08P01" && strings.HasPrefix(e.Message, "unsupported startup parameter") {
+			return Refused
+		}
 		return classifyPostgres(e.Code)
 	}
 	if e, ok := errors.AsType[*mysqlconn.Error](err); ok {
