@@ -12,6 +12,14 @@ import (
 	"barnabas/internal/connect/drivers/mysqlconn"
 )
 
+// mysqlSettings follows the URL's sessionVariables. A server that is not strict cuts a value to fit its
+// column. Connector/J adds only STRICT_TRANS_TABLES, under which that still happens after the first row
+// of a statement on a MyISAM table. MariaDB's EMPTY_STRING_IS_NULL would replace empty strings.
+// The timeout is long because a result is read only as fast as Kafka takes it, and not at all while
+// the task is paused.
+const mysqlSettings = "SET autocommit = 1, net_write_timeout = 86400, sql_mode = " +
+	"CONCAT_WS(',', NULLIF(REPLACE(@@sql_mode, 'EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES'), ''), 'STRICT_TRANS_TABLES,STRICT_ALL_TABLES')"
+
 // mysqlConn prepares every query, because only the binary protocol keeps all digits of a FLOAT.
 type mysqlConn struct {
 	conn       *mysqlconn.Conn
@@ -27,8 +35,7 @@ func openMySQL(ctx context.Context, config *dbconn.Config) (conn, error) {
 		return nil, err
 	}
 	c := &mysqlConn{conn: raw, prepared: map[string]*mysqlconn.Stmt{}}
-	// A result is read only as fast as Kafka takes it, and not at all while the task is paused.
-	_, err = c.exec(ctx, "SET autocommit = 1, net_write_timeout = 86400")
+	_, err = c.exec(ctx, mysqlSettings)
 	var settings [][]string
 	if err == nil {
 		settings, err = queryAll(ctx, c, "SELECT @@max_allowed_packet, TIMESTAMPDIFF(SECOND, UTC_TIMESTAMP(), NOW())")
