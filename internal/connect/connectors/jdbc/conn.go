@@ -71,13 +71,16 @@ const (
 )
 
 func (k kind) integer() bool   { return k >= kindInt8 && k <= kindInt64 }
+func (k kind) number() bool    { return k >= kindInt8 && k <= kindDecimal }
 func (k kind) timestamp() bool { return k == kindTimestamp || k == kindZonedTimestamp }
 
 type column struct {
 	name string
 	kind kind
+	// element is the kind of the elements of a PostgreSQL array, to which precision and scale then apply.
+	element kind
 	// precision counts the digits of a decimal, or 0 if unlimited, or bits. scale counts the digits
-	// after the point, also of a timestamp.
+	// after the point, also of a time or timestamp.
 	precision, scale int
 
 	notNull, autoIncrement bool

@@ -248,26 +248,47 @@ func (c *mysqlConn) columns(ctx context.Context, table tableName) (columns []col
 		one := column{name: string(row[0]), notNull: string(row[2]) == "NO", autoIncrement: strings.Contains(extra, "AUTO_INCREMENT"),
 			generated: strings.Contains(extra, "VIRTUAL GENERATED") || strings.Contains(extra, "STORED GENERATED")}
 		one.hasDefault = row[4] != nil || one.autoIncrement || one.generated
-		one.kind = mysqlKindByName(string(row[1]))
+		one.setMySQLType(string(row[1]))
 		columns = append(columns, one)
 	}
 	return columns, result.Close()
 }
 
-// mysqlKindByName knows the types that change how the sink writes a value.
-func mysqlKindByName(declaration string) kind {
-	name, _, _ := strings.Cut(declaration, "(")
-	switch {
-	case name == "bit":
-		return kindBits
-	case name == "year":
-		return kindYear
-	case name == "json":
-		return kindJSON
-	case strings.HasSuffix(name, "char") || strings.HasSuffix(name, "text"):
-		return kindText
+// setMySQLType reads a declaration such as "decimal(5,2) unsigned", as far as it changes how the sink
+// writes a value. The server checks the range of an integer, so all are kindInt64.
+func (c *column) setMySQLType(declaration string) {
+	declaration, _, _ = strings.Cut(declaration, " ")
+	name, sizes, _ := strings.Cut(strings.TrimSuffix(declaration, ")"), "(")
+	first, second, _ := strings.Cut(sizes, ",")
+	size, _ := strconv.Atoi(first) // 0 if there is none
+	switch name {
+	case "tinyint", "smallint", "mediumint", "int", "bigint":
+		c.kind = kindInt64
+	case "decimal":
+		c.kind = kindDecimal
+		c.precision = size
+		c.scale, _ = strconv.Atoi(second)
+	case "float", "double":
+		c.kind = kindFloat64
+	case "bit":
+		c.kind = kindBits
+	case "year":
+		c.kind = kindYear
+	case "date":
+		c.kind = kindDate
+	case "time":
+		c.kind = kindTime
+		c.scale = size
+	case "datetime", "timestamp":
+		c.kind = kindTimestamp
+		c.scale = size
+	case "json":
+		c.kind = kindJSON
+	case "char", "varchar", "tinytext", "text", "mediumtext", "longtext":
+		c.kind = kindText
+	case "binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob":
+		c.kind = kindBytes
 	}
-	return kindOther
 }
 
 func (c *mysqlConn) Close() error { return c.conn.Close() }

@@ -86,12 +86,15 @@ func nonNil(b []byte) []byte {
 	return b
 }
 
+// appendFloat writes a number as PostgreSQL does, which matters in a text column.
 func appendFloat(dst []byte, f float64, bits int) []byte {
 	switch {
 	case math.IsInf(f, 1):
 		return append(dst, "Infinity"...)
 	case math.IsInf(f, -1):
 		return append(dst, "-Infinity"...)
+	case bits == 64 && math.Abs(f) >= 1 && math.Abs(f) < 1e15:
+		return strconv.AppendFloat(dst, f, 'f', -1, bits)
 	}
 	return strconv.AppendFloat(dst, f, 'g', -1, bits)
 }
@@ -261,6 +264,12 @@ func postgresColumns(fields []pgconn.FieldDescription) []column {
 }
 
 func postgresColumn(name string, oid uint32, modifier int32) column {
+	if element := postgresElement(oid); element != 0 {
+		c := postgresColumn(name, element, modifier)
+		c.element = c.kind
+		c.kind = kindOther
+		return c
+	}
 	c := column{name: name, kind: postgresKind(oid)}
 	switch {
 	case oid == pgtype.BitOID && modifier == 1:
@@ -268,12 +277,43 @@ func postgresColumn(name string, oid uint32, modifier int32) column {
 	case c.kind == kindDecimal && modifier >= 4:
 		c.precision = int((modifier - 4) >> 16)
 		c.scale = int((modifier - 4) << 21 >> 21) // the scale has 11 bits and a sign
-	case c.kind.timestamp() && modifier >= 0:
+	case (c.kind.timestamp() || c.kind == kindTime) && modifier >= 0:
 		c.scale = int(modifier)
-	case c.kind.timestamp():
+	case c.kind.timestamp() || c.kind == kindTime:
 		c.scale = 6
 	}
 	return c
+}
+
+// postgresElement returns the element type of the arrays that change how the sink writes a value, or 0.
+func postgresElement(oid uint32) uint32 {
+	switch oid {
+	case pgtype.TextArrayOID, pgtype.VarcharArrayOID, pgtype.BPCharArrayOID, pgtype.UUIDArrayOID:
+		return pgtype.TextOID
+	case pgtype.Int2ArrayOID:
+		return pgtype.Int2OID
+	case pgtype.Int4ArrayOID:
+		return pgtype.Int4OID
+	case pgtype.Int8ArrayOID:
+		return pgtype.Int8OID
+	case pgtype.Float4ArrayOID:
+		return pgtype.Float4OID
+	case pgtype.Float8ArrayOID:
+		return pgtype.Float8OID
+	case pgtype.NumericArrayOID:
+		return pgtype.NumericOID
+	case pgtype.ByteaArrayOID:
+		return pgtype.ByteaOID
+	case pgtype.DateArrayOID:
+		return pgtype.DateOID
+	case pgtype.TimeArrayOID:
+		return pgtype.TimeOID
+	case pgtype.TimestampArrayOID:
+		return pgtype.TimestampOID
+	case pgtype.TimestamptzArrayOID:
+		return pgtype.TimestamptzOID
+	}
+	return 0
 }
 
 func postgresKind(oid uint32) kind {
@@ -310,7 +350,8 @@ func postgresKind(oid uint32) kind {
 	return kindOther
 }
 
-const postgresColumnsQuery = `SELECT a.attname, CASE t.typtype WHEN 'd' THEN t.typbasetype WHEN 'e' THEN 25 ELSE a.atttypid END, a.atttypmod,
+const postgresColumnsQuery = `SELECT a.attname, CASE t.typtype WHEN 'd' THEN t.typbasetype WHEN 'e' THEN 25 ELSE a.atttypid END,
+	CASE t.typtype WHEN 'd' THEN t.typtypmod ELSE a.atttypmod END,
 	a.attnotnull, a.attidentity <> '' OR pg_catalog.pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%',
 	a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL, a.attgenerated <> ''
 FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid

@@ -31,5 +31,6 @@
 //	sink_ddl.go         creating and altering tables
 //	sink_statements.go  batched statements
 //	sink_types.go       from values to parameters
+//	sink_fit.go         what the type of the column changes about that
 //	sink_offsets.go     the offsets table
 package jdbc

@@ -105,7 +105,7 @@ func (w *statementWriter) add(ctx context.Context, record *connect.Record) error
 		}
 		encoded, err := w.encoder.encode(f.format, value, f.column)
 		if err != nil {
-			return badRecordf("field %s: %w", f.name, err)
+			return f.misfit(err)
 		}
 		w.params = append(w.params, encoded)
 		w.bytes = w.bytes + len(encoded.bytes)

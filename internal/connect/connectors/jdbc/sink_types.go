@@ -48,6 +48,8 @@ type format struct {
 	calendar calendar
 	bits     int
 	element  *format
+	// debezium is set for a logical type of Debezium, of which Confluent's sink sees only the primitive.
+	debezium bool
 }
 
 // Debezium's dates, and timestamps in any unit, for PostgreSQL's infinity and -infinity.
@@ -108,7 +110,7 @@ func (c *sinkConnector) debeziumFormat(schema *connect.Schema) (f format, found 
 		at := schema.FieldIndex(field)
 		return at >= 0 && schema.Fields()[at].Schema.Type() == want
 	}
-	f = format{calendar: calendar{zone: time.UTC}, unit: time.Millisecond}
+	f = format{calendar: calendar{zone: time.UTC}, unit: time.Millisecond, debezium: true}
 	if rest, micro := strings.CutPrefix(name, "time.Micro"); micro {
 		name = "time." + rest
 		f.unit = time.Microsecond
@@ -181,8 +183,11 @@ func (e *encoder) encode(f format, v connect.Value, target column) (param, error
 	if v.IsNull() {
 		return param{}, nil
 	}
-	switch f.class {
+	switch f.classFor(v, target) {
 	case classInt:
+		if target.scale < 0 {
+			return fitNumber(e.keep(paramDecimal, strconv.AppendInt(e.scratch, v.Int(), 10)), target)
+		}
 		if target.kind == kindBits && v.Type() == connect.Int8 {
 			return intParam(int64(uint8(v.Int()))), nil
 		}
@@ -191,7 +196,7 @@ func (e *encoder) encode(f format, v connect.Value, target column) (param, error
 		if target.kind == kindHexBytes {
 			return param{kind: paramBinary, bytes: v.Bytes()}, nil
 		}
-		return param{kind: paramText, bytes: v.Bytes()}, nil
+		return fitNumber(param{kind: paramText, bytes: v.Bytes()}, target)
 	case classBytes:
 		return param{kind: paramBinary, bytes: v.Bytes()}, nil
 	case classBool:
@@ -202,35 +207,41 @@ func (e *encoder) encode(f format, v connect.Value, target column) (param, error
 		}
 		return intParam(0), nil
 	case classFloat32, classFloat64:
-		return e.encodeFloat(f, v.Float())
+		return e.encodeFloat(f, v.Float(), target)
 	case classDecimal:
-		return e.encodeDecimal(v.Bytes(), v.Schema().Scale())
+		return e.encodeDecimal(v.Bytes(), v.Schema().Scale(), target)
 	case classVariableDecimal:
 		scale, _ := v.Get("scale")
 		unscaled, _ := v.Get("value")
-		return e.encodeDecimal(unscaled.Bytes(), int(scale.Int()))
+		return e.encodeDecimal(unscaled.Bytes(), int(scale.Int()), target)
 	case classBits:
 		return e.encodeBits(v.Bytes(), f.bits)
 	case classPoint, classGeometry:
 		return e.encodeGeometry(f, v), nil
 	case classArray:
-		text, err := e.appendArray(nil, *f.element, v)
+		text, err := e.appendArray(nil, *f.element, v, column{kind: target.element, precision: target.precision, scale: target.scale})
 		return param{kind: paramText, bytes: text}, err
 	}
 	return e.encodeTemporal(f, v, target)
 }
 
-func (e *encoder) encodeFloat(f format, n float64) (param, error) {
+func (e *encoder) encodeFloat(f format, n float64, target column) (param, error) {
 	switch {
 	case !e.postgres() && (math.IsNaN(n) || math.IsInf(n, 0)):
 		return param{}, errors.New("MySQL cannot store NaN or infinity")
+	case target.kind.integer() && n == math.Trunc(n):
+		return e.keep(paramText, strconv.AppendFloat(e.scratch, n, 'f', 0, 64)), nil
+	case target.fixedScale() && f.class == classFloat32:
+		return fitNumber(e.keep(paramText, strconv.AppendFloat(e.scratch, n, 'f', -1, 32)), target)
+	case target.fixedScale():
+		return fitNumber(e.keep(paramText, strconv.AppendFloat(e.scratch, n, 'f', -1, 64)), target)
 	case e.postgres() && f.class == classFloat32:
 		return e.keep(paramText, appendFloat(e.scratch, n, 32)), nil
 	}
 	return param{kind: paramFloat, float: n}, nil
 }
 
-func (e *encoder) encodeDecimal(unscaled []byte, scale int) (param, error) {
+func (e *encoder) encodeDecimal(unscaled []byte, scale int, target column) (param, error) {
 	const maxDigits = 150_000 // PostgreSQL's limit is below it
 	if max(scale, -scale) > maxDigits || len(unscaled) > maxDigits/2 {
 		return param{}, errors.New("the decimal has more digits than a column can hold")
@@ -239,7 +250,7 @@ func (e *encoder) encodeDecimal(unscaled []byte, scale int) (param, error) {
 	if !e.postgres() && len(p.bytes) > 65 { // as a parameter, MySQL would cut it without an error
 		p.kind = paramText
 	}
-	return p, nil
+	return fitNumber(p, target)
 }
 
 // encodeBits writes Debezium's little-endian bits. Their length is that of the column, or its limit.
@@ -288,20 +299,20 @@ func (e *encoder) encodeGeometry(f format, v connect.Value) param {
 }
 
 // appendArray writes a PostgreSQL array with every element in quotes.
-func (e *encoder) appendArray(dst []byte, f format, v connect.Value) (_ []byte, err error) {
+func (e *encoder) appendArray(dst []byte, f format, v connect.Value, target column) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for i, element := range v.Elements() {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
 		if f.class == classArray && !element.IsNull() {
-			dst, err = e.appendArray(dst, *f.element, element)
+			dst, err = e.appendArray(dst, *f.element, element, target)
 			if err != nil {
 				return nil, err
 			}
 			continue
 		}
-		p, err := e.encode(f, element, column{})
+		p, err := e.encode(f, element, target)
 		switch {
 		case err != nil:
 			return nil, err
@@ -329,14 +340,16 @@ func (e *encoder) appendArray(dst []byte, f format, v connect.Value) (_ []byte, 
 
 func (e *encoder) encodeTemporal(f format, v connect.Value, target column) (param, error) {
 	if f.class == classISOTime {
-		return e.keep(paramText, append(e.scratch, strings.TrimSuffix(v.Text(), "Z")...)), nil
+		text := strings.TrimSuffix(v.Text(), "Z")
+		clock := scanner{b: []byte(text)}
+		return e.keep(paramText, append(e.scratch, text...)), checkFraction(clock.clock().Microseconds(), target)
 	}
 	if f.class == classTime || f.class == classDuration {
 		micros := v.Int() * int64(f.unit/time.Microsecond)
 		if f.unit == time.Nanosecond {
 			micros = v.Int() / 1000
 		}
-		return e.keep(paramText, appendClock(e.scratch, micros)), nil
+		return e.keep(paramText, appendClock(e.scratch, micros)), checkFraction(micros, target)
 	}
 	if infinity := infinityOf(f, v); infinity != "" {
 		return e.keep(paramText, append(e.scratch, infinity...)), nil
@@ -350,7 +363,7 @@ func (e *encoder) encodeTemporal(f format, v connect.Value, target column) (para
 	case f.class == classDate || f.class == classISODate:
 		return e.keep(paramText, f.calendar.append(e.scratch, t, dateOnly)), nil
 	}
-	return e.keep(paramText, f.calendar.append(e.scratch, t, e.timestampLayout())), nil
+	return e.keep(paramText, f.calendar.append(e.scratch, t, e.timestampLayout())), checkInstant(t.In(f.calendar.zone), target)
 }
 
 func infinityOf(f format, v connect.Value) string {

@@ -1,0 +1,96 @@
+package jdbc
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"barnabas/connect"
+)
+
+// classFor returns how a value is written to a column. Confluent's sink makes columns for the
+// primitives of Debezium's logical types, and such a column gets the value unchanged.
+func (f format) classFor(v connect.Value, target column) class {
+	if !f.debezium {
+		return f.class
+	}
+	switch t := v.Type(); {
+	case t <= connect.Int64 && (target.kind.number() || target.kind == kindText):
+		return classInt
+	case t == connect.String && target.kind == kindText:
+		return classText
+	case t == connect.Bytes && (target.kind == kindBytes || target.kind == kindHexBytes):
+		return classBytes
+	}
+	return f.class
+}
+
+// fixedScale reports whether the server rounds a number to the column's scale.
+func (c column) fixedScale() bool {
+	return c.kind.integer() || (c.kind == kindDecimal && c.precision > 0)
+}
+
+// fitNumber refuses a number that the server would round, as both do without an error. For an integer
+// column it drops a fraction of zeros, which PostgreSQL does not read. Text that is not a number
+// without an exponent is left to the server, and so is the range.
+func fitNumber(p param, target column) (param, error) {
+	if !target.fixedScale() {
+		return p, nil
+	}
+	whole, fraction, _ := bytes.Cut(p.bytes, []byte("."))
+	if !allDigits(bytes.TrimLeft(whole, "+-")) || !allDigits(fraction) {
+		return p, nil
+	}
+	if len(bytes.TrimRight(fraction, "0")) > max(target.scale, 0) {
+		return param{}, fmt.Errorf("the column would round the number to %d digits after the point", max(target.scale, 0))
+	}
+	if target.scale < 0 && len(bytes.Trim(whole[max(len(whole)+target.scale, 0):], "+-0")) > 0 {
+		return param{}, fmt.Errorf("the column would round the last %d digits of the number", -target.scale)
+	}
+	if target.kind.integer() && len(whole) > 0 {
+		p.bytes = whole
+	}
+	return p, nil
+}
+
+func allDigits(text []byte) bool {
+	for _, b := range text {
+		if b-'0' > 9 {
+			return false
+		}
+	}
+	return true
+}
+
+// checkFraction refuses microseconds that a column for times or timestamps would round.
+func checkFraction(micros int64, target column) error {
+	if target.scale >= 6 || (target.kind != kindTime && !target.kind.timestamp()) {
+		return nil
+	}
+	if micros%int64(math.Pow10(6-target.scale)) != 0 {
+		return fmt.Errorf("the column would round the seconds to %d digits after the point", target.scale)
+	}
+	return nil
+}
+
+// checkInstant refuses a timestamp of which the column would keep only a part.
+func checkInstant(t time.Time, target column) error {
+	if target.kind != kindDate {
+		return checkFraction(int64(t.Nanosecond()/1000), target)
+	}
+	if hour, minute, second := t.Clock(); hour+minute+second+t.Nanosecond() > 0 {
+		return errors.New("the column would drop the time of day")
+	}
+	return nil
+}
+
+// misfit is the error for a value that cannot be written to the field's column.
+func (f *field) misfit(cause error) error {
+	valueType := f.schema.Type().String()
+	if f.schema.Name() != "" {
+		valueType = f.schema.Name()
+	}
+	return badRecordf("field %s of type %s does not fit column %s: %w", f.name, valueType, f.column.name, cause)
+}
