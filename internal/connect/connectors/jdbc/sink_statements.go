@@ -100,11 +100,14 @@ func (w *statementWriter) add(ctx context.Context, record *connect.Record) error
 		if w.defaults {
 			value = value.OrDefault()
 		}
+		encoded, err := w.encoder.encode(f.format, value, f.column)
 		if i >= p.keys && verb != verbInsert && w.unavailable(value) {
 			unchanged = append(unchanged, i)
-		}
-		encoded, err := w.encoder.encode(f.format, value, f.column)
-		if err != nil {
+			// The placeholder need not be a value of the column's type. Only a new row may get this parameter.
+			if f.format.class == classArray && (err != nil || f.column.element == kindOther) {
+				encoded = textParam("{}")
+			}
+		} else if err != nil {
 			return f.misfit(err)
 		}
 		w.params = append(w.params, encoded)

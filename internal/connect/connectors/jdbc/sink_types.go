@@ -409,7 +409,7 @@ func (c *sinkConnector) unavailable(v connect.Value) bool {
 		return false
 	}
 	if t := v.Type(); t != connect.Array {
-		return (t == connect.String || t == connect.Bytes) && v.Text() == c.placeholder
+		return (t == connect.String || t == connect.Bytes) && (v.Text() == c.placeholder || isPlaceholderObject(v.Text(), c.placeholder))
 	}
 	elements := v.Elements()
 	if len(elements) == 1 && elements[0].Schema() != nil && elements[0].Schema().Name() == "io.debezium.data.Uuid" && elements[0].Type() == connect.String {
@@ -422,6 +422,12 @@ func (c *sinkConnector) unavailable(v connect.Value) bool {
 		return true
 	}
 	return len(elements) == len(c.placeholder) && slices.EqualFunc(elements, []byte(c.placeholder), func(element connect.Value, b byte) bool {
-		return (element.Type() == connect.Int32 || element.Type() == connect.Int64) && element.Int() == int64(b)
+		return (element.Type() == connect.Int32 || element.Type() == connect.Int64) && (element.Int() == int64(b) || element.Int() == int64(int8(b)))
 	})
+}
+
+// isPlaceholderObject reports whether text is the form of an unchanged hstore: a JSON object with the
+// placeholder as its only key and value.
+func isPlaceholderObject(text, placeholder string) bool {
+	return len(text) == 2*len(placeholder)+len(`{"":""}`) && text == `{"`+placeholder+`":"`+placeholder+`"}`
 }
