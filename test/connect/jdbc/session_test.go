@@ -1,9 +1,18 @@
 package jdbc
 
 import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"math/big"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"barnabas/connect"
+	"barnabas/test/kit"
 )
 
 func TestSinkIsStrictOnAServerThatIsNot(t *testing.T) {
@@ -28,4 +37,29 @@ func TestSinkIsStrictOnAServerThatIsNot(t *testing.T) {
 			}
 		}
 	}, "mariadb", "mysql")
+}
+
+func TestServerWithoutECDHEIsReachedUnlessItMustBeVerified(t *testing.T) {
+	server, err := kit.StartMariaDB(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := db{T: t, server: server, name: server.Name}
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	d.must(err)
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+	template.Subject.CommonName = "server"
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	d.must(err)
+	file := filepath.Join(t.TempDir(), "server.pem")
+	d.must(os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})...), 0o600))
+	server.Settings = []string{"ssl-cert=" + file, "ssl-key=" + file, "tls-version=TLSv1.2", "ssl-cipher=DHE-RSA-AES128-GCM-SHA256:AES128-GCM-SHA256"}
+	d.must(server.Restart())
+	got := showFields(d.read(1, "topic.prefix=p", "query=SHOW SESSION STATUS LIKE 'Ssl_cipher'")[0].Value)
+	if got != "STRING Ssl_cipher, STRING AES128-GCM-SHA256" {
+		t.Errorf("got %s", got)
+	}
+	_, err = d.plan(1, "mode=bulk", "connection.sslMode=VERIFY_CA", "connection.serverSslCert="+file)
+	d.expectError(err, true, "ECDHE", "ssl_cipher")
 }

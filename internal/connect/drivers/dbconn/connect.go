@@ -111,7 +111,10 @@ func connectAny[C any](ctx context.Context, c *Config, connect func(context.Cont
 		}
 		failure = err
 	}
-	return nil, failure
+	if c.Dialect == Postgres && c.TLS.Mode == Prefer { // the attempt without TLS has failed too
+		return nil, failure
+	}
+	return nil, explainHandshake(failure)
 }
 
 func splitAddr(addr string) (string, uint16, error) {

@@ -57,6 +57,9 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		return nil, nil
 	}
 	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: t.Mode != VerifyFull}
+	if t.Mode < VerifyCA {
+		config.CipherSuites = suitesWithRSA()
+	}
 	if t.Mode >= VerifyCA && t.RootFile != "" {
 		data, err := keystore.ReadFile(t.RootFile)
 		if err != nil {
@@ -84,6 +87,30 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		config.Certificates = []tls.Certificate{identity}
 	}
 	return config, nil
+}
+
+// suitesWithRSA returns Go's cipher suites and those with RSA key exchange, the only ones that it shares
+// with a server that lacks ECDHE, such as MySQL 5.7. They have no forward secrecy, so Go prefers all others.
+func suitesWithRSA() []uint16 {
+	suites := []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA}
+	for _, suite := range tls.CipherSuites() {
+		suites = append(suites, suite.ID)
+	}
+	return suites
+}
+
+// explainHandshake turns the lack of a common TLS version or cipher suite, which no retry repairs,
+// into a settingError. It returns other errors as they are.
+func explainHandshake(err error) error {
+	// crypto/tls exports no type for these errors.
+	for _, text := range []string{"tls: handshake failure", "tls: protocol version not supported", "tls: server selected unsupported protocol version"} {
+		if strings.Contains(err.Error(), text) {
+			return settingError{fmt.Errorf("%w; the server needs TLS 1.2 or later and, for the TLS modes that verify it, a cipher suite with ECDHE: "+
+				"check its tls_version and ssl_cipher (ssl_ciphers on PostgreSQL), and whether it requires a client certificate", err)}
+		}
+	}
+	return err
 }
 
 func (t *TLS) identity() (tls.Certificate, error) {
