@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/test/kit"
 )
 
@@ -62,4 +63,15 @@ func TestServerWithoutECDHEIsReachedUnlessItMustBeVerified(t *testing.T) {
 	}
 	_, err = d.plan(1, "mode=bulk", "connection.sslMode=VERIFY_CA", "connection.serverSslCert="+file)
 	d.expectError(err, true, "ECDHE", "ssl_cipher")
+}
+
+func TestReadOnlyConnectionWritesNothing(t *testing.T) {
+	onEach(t, func(d db) {
+		d.sql(items + "INSERT INTO t VALUES (1, 'a')")
+		worker := new(connectortest.Source)
+		source := d.openSource(worker, "mode=bulk", "topic.prefix=p", "query=DELETE FROM t RETURNING id", "connection.readOnly=true",
+			"transaction.isolation.mode=REPEATABLE_READ")
+		err := worker.PollUntil(d.Context(), source, func() bool { return len(worker.Records) > 0 })
+		d.expectError(err, false, "read-only")
+	}, "postgresql")
 }

@@ -51,7 +51,11 @@ func openPostgres(ctx context.Context, config dbconn.Config) (conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &postgresConn{conn: raw, searchPath: config.Params["search_path"]}, nil
+	c := &postgresConn{conn: raw, searchPath: config.Params["search_path"]}
+	if config.ReadOnly {
+		c.modes = " READ ONLY"
+	}
+	return c, nil
 }
 
 func (c *postgresConn) encode(args []param) [][]byte {

@@ -27,6 +27,7 @@ func TestMistakesAreRefusedByKey(t *testing.T) {
 		{"Sink", "connection.socketFactory=x", "connection.url"},
 		{"Sink", "connection.url=jdbc:sqlite:x?password=hunter2", "connection.url"},
 		{"Sink", "jdbc.credentials.provider.class=x", "jdbc.credentials.provider.class"},
+		{"Sink", "connection.readOnly=true", "connection.url"},
 		{"Sink", "insert.mode=upsert", "pk.mode"},
 		{"Sink", "delete.enabled=true pk.mode=kafka", "delete.enabled"},
 		{"Sink", "pk.mode=kafka pk.fields=a,b", "pk.fields"},

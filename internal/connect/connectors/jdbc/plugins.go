@@ -112,7 +112,7 @@ func (d *database) open(ctx context.Context) (conn, error) {
 // openForTask is open with warnings about the settings.
 func (d *database) openForTask(ctx context.Context, log *slog.Logger) (conn, error) {
 	if len(d.db.Ignored) > 0 {
-		log.Warn("these connection parameters tune a Java driver and have no effect", "parameters", strings.Join(d.db.Ignored, ","))
+		log.Warn("these connection parameters are unknown or tune a Java driver, and have no effect", "parameters", strings.Join(d.db.Ignored, ","))
 	}
 	c, err := d.open(ctx)
 	if my, ok := c.(*mysqlConn); ok && !my.inZone(d.calendar.zone) {

@@ -69,6 +69,9 @@ func (c *sinkConnector) validateSink() (err error) {
 	if len(slices.Compact(slices.Sorted(slices.Values(c.pkFields)))) != len(c.pkFields) {
 		return connect.Invalid("pk.fields", "a field is listed twice")
 	}
+	if c.db != nil && c.db.ReadOnly {
+		return connect.Invalid("connection.url", "a sink cannot write with readOnly=true")
+	}
 	if c.stringColumn == "" {
 		return connect.Invalid("string.output.value.column.name", "it must not be empty")
 	}

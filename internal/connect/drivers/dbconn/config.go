@@ -53,6 +53,7 @@ type Config struct {
 	Params         map[string]string // startup parameters, such as replication=database; they override the defaults
 	Target         string            // "primary", "standby", or "" for any server
 	ChannelBinding string            // "disable", "require", or "" to use it if possible
+	ReadOnly       bool              // for the caller: start transactions as READ ONLY
 	// LocalSettings leaves bytea_output, extra_float_digits and search_path to the caller, who sets them
 	// in each transaction. A pooler refuses them at the login, or drops them.
 	LocalSettings bool
@@ -62,6 +63,6 @@ type Config struct {
 	SessionVariables        string // assignments for SET, run after the login
 	ZeroDatesAsNull         bool   // for the caller: read 0000-00-00 as null
 
-	// Ignored lists the URL's parameters that only tune a Java driver, for a warning.
+	// Ignored lists the URL's parameters that have no effect, for a warning.
 	Ignored []string
 }

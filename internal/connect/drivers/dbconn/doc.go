@@ -5,6 +5,7 @@
 //
 //	config.go   settings, dialects and quoting
 //	url.go      jdbc: URLs
+//	url_unknown.go  which of their other parameters can be ignored
 //	tls.go      TLS modes, certificates and keys
 //	connect.go  dialing and logging in
 //	errors.go   classes of errors, and messages without the password

@@ -49,6 +49,27 @@ type TLS struct {
 	RootFile, RootPassword string
 	// KeyFile holds the client's key: as PEM or DER, with the certificate in CertFile, or as a PKCS#12 or JKS store.
 	CertFile, KeyFile, KeyPassword string
+	// MinVersion and MaxVersion narrow the versions from TLS 1.2 on. Zero sets no limit.
+	MinVersion, MaxVersion uint16
+}
+
+// setVersions reads a list of Java's protocol names. Those before TLS 1.2 are never used.
+func (t *TLS) setVersions(list string) error {
+	var versions []uint16
+	for _, name := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ';' || r == ' ' }) {
+		switch strings.ToLower(name) {
+		case "tlsv1.2":
+			versions = append(versions, tls.VersionTLS12)
+		case "tlsv1.3":
+			versions = append(versions, tls.VersionTLS13)
+		}
+	}
+	if len(versions) == 0 {
+		return errors.New("must list TLSv1.2 or TLSv1.3")
+	}
+	t.MinVersion = slices.Min(versions)
+	t.MaxVersion = slices.Max(versions)
+	return nil
 }
 
 // config returns nil if TLS is disabled.
@@ -56,7 +77,8 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 	if t.Mode == Disable {
 		return nil, nil
 	}
-	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: t.Mode != VerifyFull}
+	config := &tls.Config{ServerName: host, MinVersion: max(t.MinVersion, tls.VersionTLS12), MaxVersion: t.MaxVersion,
+		InsecureSkipVerify: t.Mode != VerifyFull}
 	if t.Mode < VerifyCA {
 		config.CipherSuites = suitesWithRSA()
 	}

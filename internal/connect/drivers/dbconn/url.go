@@ -24,7 +24,8 @@ const (
 		"uselegacydatetimecode uselocalsessionstate useserverprepstmts useunicode "
 )
 
-// ParseURL reads a jdbc:postgresql:, jdbc:mysql: or jdbc:mariadb: URL. An unknown parameter is an error.
+// ParseURL reads a jdbc:postgresql:, jdbc:mysql: or jdbc:mariadb: URL. A parameter without an equivalent
+// is listed in Ignored, unless that could weaken security or change data: then it is an error.
 // Errors quote no value, since any part of a mistyped URL may be a password.
 func ParseURL(text string) (*Config, error) {
 	scheme, rest, _ := strings.Cut(strings.TrimSpace(text), "://")
@@ -71,7 +72,10 @@ type urlParser struct {
 	hasMode, useTLS, noTLS, requireTLS, verify, trust bool
 }
 
-var errUnknownParameter = errors.New("is not supported")
+var (
+	errUnknownParameter = errors.New("is unknown")
+	errUnsafeParameter  = errors.New("is not supported, and ignoring it could weaken security or change data")
+)
 
 func (p *urlParser) parseQuery(query string) error {
 	ignored := ignoredByMySQL
@@ -104,12 +108,23 @@ func (p *urlParser) parseQuery(query string) error {
 		default:
 			err = set(key, value)
 		}
-		if afterPassword && errors.Is(err, errUnknownParameter) {
-			return errors.New("the URL's parameter after the password is not supported; in a password, write & as %26")
-		} else if err != nil {
-			return fmt.Errorf("the URL's parameter %.40q %w", name, err)
+		unknown := errors.Is(err, errUnknownParameter)
+		if unknown {
+			err = checkIgnorable(key, value)
 		}
-		afterPassword = strings.HasSuffix(key, "password")
+		// What follows a password may be the rest of it, so its name is not shown.
+		secret := afterPassword && unknown
+		switch {
+		case secret && (err != nil || !strings.Contains(pair, "=")):
+			return errors.New("the URL's parameter after the password is not supported; in a password, write & as %26")
+		case err != nil:
+			return fmt.Errorf("the URL's parameter %.40q %w", name, err)
+		case secret:
+			p.Ignored = append(p.Ignored, "(one after the password)")
+		case unknown:
+			p.Ignored = append(p.Ignored, name)
+		}
+		afterPassword = secret || strings.HasSuffix(key, "password")
 	}
 	p.resolveTLSMode()
 	return nil
@@ -168,9 +183,13 @@ func (p *urlParser) setPostgres(key, value string) (err error) {
 			p.Target = "primary"
 		case "secondary", "slave":
 			p.Target = "standby"
+		case "preferprimary", "prefersecondary", "preferslave":
+			p.Ignored = append(p.Ignored, "targetServerType")
 		default:
 			err = oneOf(value, "any", "primary", "secondary")
 		}
+	case "readonly":
+		p.ReadOnly, err = parseBool(value)
 	case "gssencmode":
 		err = oneOf(value, "disable", "allow")
 	default:
@@ -200,6 +219,8 @@ func (p *urlParser) setMySQL(key, value string) (err error) {
 		p.TLS.KeyPassword = value
 	case "trustcertificatekeystoretype", "clientcertificatekeystoretype", "truststoretype", "keystoretype":
 		err = oneOf(value, "JKS", "PKCS12")
+	case "enabledtlsprotocols", "tlsversions", "enabledsslprotocolsuites":
+		err = p.TLS.setVersions(value)
 	case "allowpublickeyretrieval":
 		p.AllowPublicKeyRetrieval, err = parseBool(value)
 	case "connecttimeout":
@@ -213,7 +234,7 @@ func (p *urlParser) setMySQL(key, value string) (err error) {
 		err = oneOf(value, "EXCEPTION", "CONVERT_TO_NULL", "convertToNull")
 	case "characterencoding", "charactersetresults":
 		err = oneOf(value, "UTF-8", "utf8", "utf8mb4")
-	case "allowloadlocalinfile", "allowlocalinfile", "allowurlinlocalinfile", "autodeserialize", "createdatabaseifnotexist", "tinyint1isbit":
+	case "allowloadlocalinfile", "allowlocalinfile", "allowurlinlocalinfile", "autodeserialize":
 		err = oneOf(value, "false")
 	default:
 		err = errUnknownParameter

@@ -1,0 +1,49 @@
+package dbconn
+
+import (
+	"crypto/tls"
+	"strings"
+	"testing"
+)
+
+func TestHarmlessAndUnknownParametersAreListed(t *testing.T) {
+	for url, want := range map[string]string{
+		"mysql://h/d?createDatabaseIfNotExist=true&tinyInt1isBit=true&new=1": "createDatabaseIfNotExist,tinyInt1isBit,new",
+		"mysql://h/d?jdbcCompliantTruncation=TRUE":                           "jdbcCompliantTruncation",
+		"postgresql://h/d?useSSL=false&targetServerType=preferSecondary":     "useSSL,targetServerType",
+		"postgresql://h/d?password=a&hunter=2&more=3&user=u&charSet=UTF8":    "(one after the password),(one after the password),charSet",
+	} {
+		if got, err := ParseURL("jdbc:" + url); err != nil || strings.Join(got.Ignored, ",") != want {
+			t.Errorf("%s: got %+v, %v", url, got, err)
+		}
+	}
+}
+
+func TestParametersAboutSecurityOrDataAreRefused(t *testing.T) {
+	for _, url := range []string{"postgresql://h/d?sslmod=verify-full", "postgresql://h/d?useSSL=true", "postgresql://h/d?PGHOST=other",
+		"postgresql://h/d?requireAuth=scram-sha-256", "mysql://h/d?jdbcCompliantTruncation=false", "mysql://h/d?socksProxyHost=p",
+		"mysql://h/d?enabledTLSProtocols=TLSv1.1", "mariadb://h/d?initSql=x"} {
+		_, parameter, _ := strings.Cut(url, "?")
+		name, _, _ := strings.Cut(parameter, "=")
+		if _, err := ParseURL("jdbc:" + url); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: got %v", url, err)
+		}
+	}
+}
+
+func TestURLLimitsTheTLSVersions(t *testing.T) {
+	for query, want := range map[string][2]uint16{
+		"enabledTLSProtocols=TLSv1.2":                    {tls.VersionTLS12, tls.VersionTLS12},
+		"tlsVersions=TLSv1.3":                            {tls.VersionTLS13, tls.VersionTLS13},
+		"enabledSslProtocolSuites=TLSv1,TLSv1.3,TLSv1.2": {tls.VersionTLS12, tls.VersionTLS13},
+	} {
+		c, err := ParseURL("jdbc:mysql://h/d?" + query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		config, err := c.TLS.config("h")
+		if err != nil || [2]uint16{config.MinVersion, config.MaxVersion} != want {
+			t.Errorf("%s: got %+v, %v", query, config, err)
+		}
+	}
+}
