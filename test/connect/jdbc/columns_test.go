@@ -2,6 +2,7 @@ package jdbc
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"barnabas/connect"
@@ -50,6 +51,10 @@ func TestValuesAreWrittenForTheColumnThatExists(t *testing.T) {
 		{value: double(2500000), column: "text", want: "2500000"},
 		{value: double(19.9), column: "decimal(5,2)", want: "19.90"},
 		{value: double(2.5), column: "bigint", want: rejected},
+		{value: double(70000), column: "smallint", want: rejected},
+		{value: double(123456.78), column: "decimal(5,2)", want: rejected},
+		{value: text("abcdefghij"), column: "varchar(5)", want: rejected},
+		{value: text("soon"), column: "date", want: rejected},
 		{value: text("2.5"), column: "bigint", want: rejected},
 		{value: decimalValue(0, 120), column: "decimal(5,-2)", want: rejected, postgresOnly: true},
 		{value: connect.BytesValue([]byte{2, 1}).As(named(connect.Bytes, "data.Bits")), column: "bytea", want: `\x0201`, postgresOnly: true},
@@ -77,10 +82,10 @@ func TestValuesAreWrittenForTheColumnThatExists(t *testing.T) {
 			query += fmt.Sprintf("SELECT %d, c FROM t%[1]d;", i)
 			if c.want != rejected {
 				want += fmt.Sprint(i, "|", c.want, ";")
-			} else if len(s.worker.Rejected) == 1 {
-				d.expectError(connect.Fatal(s.worker.Rejected[0].Cause), true, "of type", "column c")
-			} else {
+			} else if len(s.worker.Rejected) != 1 {
 				d.Errorf("case %d: the value was not rejected for %s", i, c.column)
+			} else if cause := s.worker.Rejected[0].Cause.Error(); !strings.Contains(cause, "of type") || !strings.Contains(cause, "column c") {
+				d.Errorf("case %d: the error names no type or column: %s", i, cause)
 			}
 		}
 		d.expect(query+"SELECT 'end'", want+"end")

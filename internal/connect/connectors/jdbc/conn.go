@@ -79,8 +79,8 @@ type column struct {
 	kind kind
 	// element is the kind of the elements of a PostgreSQL array, to which precision and scale then apply.
 	element kind
-	// precision counts the digits of a decimal, or 0 if unlimited, or bits. scale counts the digits
-	// after the point, also of a time or timestamp.
+	// precision counts the digits of a decimal, or 0 if unlimited, or bits, or on PostgreSQL the
+	// characters of a text. scale counts the digits after the point, also of a time or timestamp.
 	precision, scale int
 
 	notNull, autoIncrement bool

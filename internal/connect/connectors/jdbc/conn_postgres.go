@@ -278,6 +278,8 @@ func postgresColumn(name string, oid uint32, modifier int32) column {
 	switch {
 	case oid == pgtype.BitOID && modifier == 1:
 		c.kind = kindBool
+	case c.kind == kindText && modifier >= 4:
+		c.precision = int(modifier - 4)
 	case c.kind == kindDecimal && modifier >= 4:
 		c.precision = int((modifier - 4) >> 16)
 		c.scale = int((modifier - 4) << 21 >> 21) // the scale has 11 bits and a sign

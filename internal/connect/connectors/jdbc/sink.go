@@ -123,7 +123,7 @@ func (s *sink) write(ctx context.Context, rows []row) error {
 	case err == nil || !isBadRecord(err):
 		return err
 	case len(rows) == 1:
-		return s.reject(ctx, rows[0].record, fmt.Errorf("table %s: %w", rows[0].plan.table, err))
+		return s.reject(ctx, rows[0].record, fmt.Errorf("table %s: %w", rows[0].plan.table, s.writer.nameField(rows[0], err)))
 	}
 	if err := s.write(ctx, rows[:len(rows)/2]); err != nil {
 		return err

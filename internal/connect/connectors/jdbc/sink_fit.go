@@ -5,9 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/drivers/mysqlconn"
 )
 
 // classFor returns how a value is written to a column. Confluent's sink makes columns for the
@@ -93,4 +98,43 @@ func (f *field) misfit(cause error) error {
 		valueType = f.schema.Name()
 	}
 	return badRecordf("field %s of type %s does not fit column %s: %w", f.name, valueType, f.column.name, cause)
+}
+
+// nameField adds the field and its column to the server's error for a row, if the error shows which it is.
+func (w *statementWriter) nameField(r row, err error) error {
+	pg, fromPostgres := errors.AsType[*pgconn.PgError](err)
+	my, fromMySQL := errors.AsType[*mysqlconn.Error](err)
+	for i := range r.plan.fields {
+		f := &r.plan.fields[i]
+		if fromMySQL && (strings.Contains(my.Message, "column '"+f.column.name+"'") || strings.Contains(my.Message, "`"+f.column.name+"` at row")) {
+			return f.misfit(err)
+		}
+		if !fromPostgres {
+			continue
+		}
+		value := f.of(r.record)
+		if w.defaults {
+			value = value.OrDefault()
+		}
+		p, failure := w.encoder.encode(f.format, value, f.column)
+		if failure == nil && p.kind != paramNull && isAbout(pg, new(postgresConn).encode([]param{p})[0], f.column) {
+			return f.misfit(err)
+		}
+	}
+	return err
+}
+
+// isAbout reports whether an error is about a value in a column. PostgreSQL's data errors name no column.
+func isAbout(e *pgconn.PgError, value []byte, c column) bool {
+	const tooLong, outOfRange = "22001", "22003"
+	switch {
+	case c.kind == kindText:
+		return e.Code == tooLong && c.precision > 0 && utf8.RuneCount(bytes.TrimRight(value, " ")) > c.precision
+	case c.kind == kindDecimal && e.Code == outOfRange:
+		whole, _, _ := bytes.Cut(bytes.TrimLeft(value, "+-0"), []byte("."))
+		return c.precision > 0 && len(whole) > c.precision-c.scale
+	}
+	// Another column may have the same value, so an integer column must also be of the type that the error names.
+	typeName := map[kind]string{kindInt16: "smallint", kindInt32: "integer", kindInt64: "bigint"}[c.kind]
+	return strings.HasPrefix(e.Code, "22") && strings.Contains(e.Message, `"`+string(value)+`"`) && strings.Contains(e.Message, typeName)
 }
