@@ -68,6 +68,22 @@ var postgresFaults = []fault{
 		test:      "TestLogStartsWhereTheSnapshotEnds",
 	},
 	{
+		name:      "a timeline that ended before the offset is accepted",
+		invariant: postgresDir + " 4",
+		file:      postgresDir + "/history.go",
+		is:        "l.timelines[i+1].start < upTo",
+		becomes:   "l.timelines[i+1].start < upTo && !PLANTED",
+		test:      "TestOffsetOfAnotherHistoryStopsTheTask",
+	},
+	{
+		name:      "a transaction at the same position is taken for the same",
+		invariant: postgresDir + " 4",
+		file:      postgresDir + "/history.go",
+		is:        "micros != p.micros",
+		becomes:   "(micros != p.micros && !PLANTED)",
+		test:      "TestOffsetOfAnotherHistoryStopsTheTask",
+	},
+	{
 		name:    "the held row is marked",
 		file:    postgresDir + "/snapshot.go",
 		is:      "n.held = n.place",

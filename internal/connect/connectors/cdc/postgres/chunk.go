@@ -202,3 +202,8 @@ func isServerError(err error) bool {
 	_, ok := errors.AsType[*pgconn.PgError](err)
 	return ok
 }
+
+func isMissingFile(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == "58P01"
+}

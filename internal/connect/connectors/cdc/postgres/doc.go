@@ -9,6 +9,8 @@
 //     and the number of changes at that LSN. The server sends that transaction again in the
 //     same order.
 //  3. The log is read from a position that is not later than the state shown by any snapshot row.
+//  4. An offset is used only if the server's log is the one that was read, as far as the system
+//     identifier, the timelines and the transactions that the slot still has can show it.
 //
 // The task's goroutine owns all state. A second goroutine writes status messages to the
 // replication connection, so that the server keeps it open while the task is blocked or paused.
@@ -16,6 +18,7 @@
 //	config.go       the keys
 //	source.go       opens a task and chooses between snapshot and log
 //	offset.go       the position in the log and in the snapshot
+//	history.go      checks that the server has the history of an offset
 //	publication.go  the publication and replica identities
 //	slot.go         the replication slot
 //	catalog.go      queries about tables and columns

@@ -33,9 +33,15 @@ type position struct {
 	// The last emitted change is the count-th at the LSN change. Several may share an LSN, as in COPY.
 	change lsn
 	count  int64
-	// micros is the commit time of the last transaction that has begun. Resuming does not use it.
+	// last is the start of the commit record of the last transaction that has begun, and micros its
+	// commit time. If none has, micros is zero and last is where reading began. The server has sent
+	// no other transaction between last and commit. An older offset has no last.
+	last   lsn
 	micros int64
 }
+
+// reach returns the position up to which the log must be the one that was read.
+func (p position) reach() lsn { return max(p.commit, p.change, p.last) }
 
 // snapshotPosition is where an initial snapshot is resumed.
 type snapshotPosition struct {
@@ -51,6 +57,7 @@ type snapshotPosition struct {
 // offset is a stored offset, written by this connector or by Debezium.
 type offset struct {
 	position
+	history history
 	// snapshot is nil unless one is incomplete.
 	snapshot *snapshotPosition
 	// debezium is set for an offset of Debezium, whose driver may have confirmed the slot beyond it.
@@ -68,6 +75,11 @@ func parseOffset(stored connect.Position) (o offset, err error) {
 	o.commit = lsn(number("lsn_commit"))
 	o.change = lsn(number("lsn"))
 	o.micros = number("ts_usec")
+	o.last = lsn(number("lsn_last_tx"))
+	o.history = history{timeline: timeline{id: number("timeline"), start: lsn(number("timeline_start"))}, options: number("stream_options")}
+	if system := stored["system_id"]; system != nil {
+		o.history.system = fmt.Sprint(system)
+	}
 	o.xid = uint32(number("txId"))
 	o.count = number("lsn_events_processed")
 	o.debezium = stored["writer"] == nil
@@ -106,7 +118,23 @@ func (p position) encode() connect.Position {
 	o["lsn"] = int64(at)
 	o["lsn_proc"] = int64(at)
 	o["messageType"] = kind
+	if p.last != 0 {
+		o["lsn_last_tx"] = int64(p.last)
+	}
 	return o
+}
+
+func (h history) store(o connect.Position) {
+	if h.system != "" {
+		o["system_id"] = h.system // as text, because many JSON tools round a number of this size
+	}
+	if h.timeline.id != 0 {
+		o["timeline"] = h.timeline.id
+		o["timeline_start"] = int64(h.timeline.start)
+	}
+	if h.options != 0 {
+		o["stream_options"] = h.options
+	}
 }
 
 func (p snapshotPosition) store(o connect.Position) {

@@ -19,10 +19,12 @@ const keepLog = "lsn.flush.mode=manual"
 var partition = connect.Position{"server": "p"}
 
 func TestEachOffsetFieldSurvivesARoundTrip(t *testing.T) {
-	want := offset{position: position{commit: 1 << 40, kind: "UPDATE", xid: 1<<32 - 1, change: 3, count: 4, micros: 5},
+	want := offset{position: position{commit: 1 << 40, kind: "UPDATE", xid: 1<<32 - 1, change: 3, count: 4, last: 10, micros: 5},
+		history:  history{system: "7000000000000000001", timeline: timeline{id: 11, start: 12}, options: 13},
 		snapshot: &snapshotPosition{table: "s.t", complete: 6, row: 7, file: 8, xmin: 9}}
 	stored := want.encode()
 	want.snapshot.store(stored)
+	want.history.store(stored)
 	k := dbtest.NewTask(t, nil)
 	k.SetOffset(partition, stored)
 	if got, err := parseOffset(k.Committed(partition)); err != nil || !reflect.DeepEqual(got, want) {
@@ -57,6 +59,7 @@ func TestPartialOffsetOfAnotherTransactionSkipsNothing(t *testing.T) {
 	k.Stop()
 	k.SetOffset(partition, position{commit: s.end, kind: "INSERT", xid: 5, change: s.end + 1000, count: 1}.encode())
 	s.commit("insert a 1 x", "insert a 2 x")
+	s.Do(func() { s.end += 1000 })
 	k.Expect("a c id=1 v=x", "a c id=2 v=x")
 }
 

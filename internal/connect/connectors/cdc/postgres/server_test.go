@@ -28,6 +28,10 @@ type fakeServer struct {
 	end  lsn
 	xid  uint32 // the next one
 	slot *slotState
+	// system is the system identifier, timelines the history file of timeline, and clock the time of commits.
+	system, timelines string
+	timeline          int
+	clock             uint64
 	// reports counts the status messages that the client has sent at its interval.
 	reports  int
 	exported map[string]dbtest.Table
@@ -43,7 +47,7 @@ type loggedTransaction struct {
 const recordSize = 16
 
 func newServer(t *testing.T, changes ...string) *fakeServer {
-	s := &fakeServer{T: t, file: 1, end: 1 << 32, xid: 700}
+	s := &fakeServer{T: t, file: 1, end: 1 << 32, xid: 700, system: "7000000000000000001", timeline: 1}
 	s.Server = dbtest.StartPostgres(t, s.respond)
 	s.create("a", "id", "v")
 	s.create("b", "id", "v")
@@ -108,9 +112,15 @@ func (s *fakeServer) respond(session *dbtest.Session, sql string, args []any) *d
 	s.checkSettings(sql, session.Note)
 	switch is := func(prefix string) bool { return strings.HasPrefix(sql, prefix) }; {
 	case is("SELECT current_setting('server_version_num')"):
-		return dbtest.Rows([]any{170000, "logical", 2, s.end})
+		return dbtest.Rows([]any{170000, "logical", 2, s.end, "f"})
 	case is("SELECT " + logEnd):
 		return dbtest.Rows([]any{s.end})
+	case is("IDENTIFY_SYSTEM"):
+		return dbtest.Rows([]any{s.system, s.timeline, s.end, "d"})
+	case is("SELECT system_identifier"):
+		return dbtest.Rows([]any{s.system})
+	case is("TIMELINE_HISTORY"):
+		return dbtest.Rows([]any{"history", s.timelines})
 	case is("SELECT txid_snapshot_xmin"):
 		return dbtest.Rows([]any{s.xid})
 	case is("SELECT plugin") && s.slot != nil:
@@ -227,7 +237,8 @@ func (s *fakeServer) commit(changes ...string) { s.Do(func() { s.commitLocked(ch
 // VALUE...", "delete TABLE ID", "truncate TABLE" and "message PREFIX". "copy" is an insert that shares its LSN
 // with the next change. The value "?" is an unchanged TOAST value.
 func (s *fakeServer) commitLocked(changes ...string) {
-	messages := [][]byte{logData(s.end, "B", uint64(0), uint64(0), s.xid)}
+	start := s.end
+	messages := [][]byte{nil}
 	for _, change := range changes {
 		words := strings.Fields(change)
 		if words[0] == "message" {
@@ -239,6 +250,8 @@ func (s *fakeServer) commitLocked(changes ...string) {
 			s.end += recordSize
 		}
 	}
+	s.clock++
+	messages[0] = logData(start, "B", s.end, s.clock, s.xid)
 	messages = append(messages, logData(s.end+recordSize, "C\x00", s.end, s.end+recordSize, uint64(0)))
 	s.log = append(s.log, loggedTransaction{commit: s.end, messages: messages})
 	s.end += recordSize

@@ -72,8 +72,8 @@ func (s *source) gap(slot *slotState, o *offset) string {
 		return ""
 	case slot == nil:
 		return "does not exist: it was dropped, or this server has replaced the one that had it"
-	case o.commit > s.endAtOpen:
-		return fmt.Sprintf("belongs to a log that ends at %v, before the connector's offset %v: the database was restored or replaced", s.endAtOpen, o.commit)
+	case o.reach() > s.endAtOpen:
+		return fmt.Sprintf("belongs to a log that ends at %v, before the connector's offset %v: the database was restored or replaced", s.endAtOpen, o.reach())
 	case s.mismatch == "trust_slot" || s.mismatch == "trust_greater_lsn":
 		return ""
 	case !o.debezium && slot.confirmed > o.commit, o.debezium && slot.restart > max(o.commit, o.change),

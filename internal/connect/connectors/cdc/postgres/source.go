@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +41,9 @@ type source struct {
 	types       *types
 
 	version int64
+	standby bool
+	// history is that of the server when the task opened. It is stored with each position.
+	history history
 	// endAtOpen is the end of the log, and confirmed the position of the slot, when the task opened.
 	// They do not change afterwards, so any goroutine may read them.
 	endAtOpen, confirmed lsn
@@ -111,26 +113,31 @@ func (s *source) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	server, err := s.catalog.row(ctx, "SELECT current_setting('server_version_num'), current_setting('wal_level'), scale(0::money::numeric), "+logEnd)
+	server, err := s.catalog.row(ctx, "SELECT current_setting('server_version_num'), current_setting('wal_level'), scale(0::money::numeric), "+logEnd+", pg_is_in_recovery()")
 	if err != nil {
 		return err
 	}
 	s.version = integer(server[0])
 	s.types = newTypes(s.connector, int(integer(server[2])))
 	s.endAtOpen = parseLSN(server[3])
+	s.standby = server[4] == "t"
 	switch {
 	case s.version < 120000:
 		return connect.Fatal(fmt.Errorf("the connector needs PostgreSQL 12 or later, and the server is %d", s.version/10000))
 	case s.snapshotMode == "initial_only":
-		s.position.commit = cmp.Or(s.position.commit, s.endAtOpen)
-		if err := s.planSnapshot(ctx, stored); err != nil || s.snapshot == nil {
-			return err
-		}
-		return s.snapshot.begin(ctx, "")
+		return s.openWithoutSlot(ctx, stored)
 	case server[1] != "logical":
 		return connect.Fatal(fmt.Errorf("the server has wal_level=%s; set it to logical and restart the server", server[1]))
 	}
-	return s.openSlot(ctx, stored)
+	if err := s.openSlot(ctx, stored); err != nil {
+		return err
+	}
+	if stored == nil || s.position.last == 0 || s.position.commit != stored.commit || s.history.options != stored.history.options {
+		// Nothing is known about the transactions before this position.
+		s.position.last = s.position.commit
+		s.position.micros = 0
+	}
+	return nil
 }
 
 // openSlot finds the position from which the log is read, and begins the snapshot if one is due.
@@ -139,7 +146,11 @@ func (s *source) openSlot(ctx context.Context, stored *offset) error {
 	if err != nil {
 		return err
 	}
-	if cause := s.gap(slot, stored); cause != "" {
+	cause, err := s.checkHistory(ctx, slot, stored)
+	if err != nil {
+		return err
+	}
+	if cause != "" {
 		if slot != nil && slot.handedOver {
 			return restartError("the replication slot " + s.slot + " has just been released; the offset is read again, because the previous task may have committed it")
 		}
@@ -265,6 +276,7 @@ func (s *source) poll(ctx context.Context, b connect.Batch) (err error) {
 
 func (s *source) mark(b connect.Batch) error {
 	o := s.position.encode()
+	s.history.store(o)
 	if s.snapshot != nil {
 		s.snapshot.emitted.store(o)
 	}

@@ -53,11 +53,7 @@ type loggedTable struct {
 	relation *relation
 }
 
-func (s *source) openStream(ctx context.Context) (*stream, error) {
-	session, err := s.login(ctx, "database")
-	if err != nil {
-		return nil, err
-	}
+func (s *source) startCommand(from lsn) string {
 	options := "proto_version '1', publication_names " + literal(quote(s.publication))
 	if s.version >= 140000 {
 		options += ", messages 'true'"
@@ -65,8 +61,19 @@ func (s *source) openStream(ctx context.Context) (*stream, error) {
 	if s.origin != "" {
 		options += ", origin " + literal(s.origin)
 	}
-	command := fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %v (%s)", quote(s.slot), s.position.commit, options)
-	conn, err := startReplication(ctx, session, command, s.statusInterval, s.durable)
+	return fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %v (%s)", quote(s.slot), from, options)
+}
+
+func (s *source) openStream(ctx context.Context) (*stream, error) {
+	session, err := s.login(ctx, "database")
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkUnchanged(ctx, session); err != nil {
+		session.close()
+		return nil, err
+	}
+	conn, err := startReplication(ctx, session, s.startCommand(s.position.commit), s.statusInterval, s.durable)
 	if err != nil {
 		return nil, fmt.Errorf("read the replication slot %s: %w", s.slot, err)
 	}
@@ -199,7 +206,7 @@ func (s *stream) keepalive(sent lsn, reply byte) error {
 	s.conn.received.Store(max(s.conn.received.Load(), uint64(sent)))
 	if s.xid == 0 {
 		if s.position.kind != "" && sent >= s.endAtOpen {
-			s.position = position{commit: s.position.commit} // the transaction of the offset was not sent
+			s.position = position{commit: s.position.commit, last: s.position.commit} // the transaction of the offset was not sent
 		}
 		s.position.commit = max(s.position.commit, sent)
 	}
@@ -245,15 +252,17 @@ func (s *stream) handleData(ctx context.Context, b connect.Batch, at lsn, d *dec
 }
 
 func (s *stream) begin(b connect.Batch, at lsn, d *decoder) error {
-	d.lsn()
+	commit := d.lsn()
 	s.emitter.Source.Time = d.time()
 	s.xid = d.uint32()
 	s.change = 0
 	s.count = 0
 	s.emitter.Replaying = s.position.kind != "" && s.position.xid == s.xid
 	if !s.emitter.Replaying {
-		s.position = position{commit: s.position.commit, kind: "BEGIN", xid: s.xid, change: at, micros: s.emitter.Source.Time.UnixMicro()}
+		s.position = position{commit: s.position.commit, kind: "BEGIN", xid: s.xid, change: at}
 	}
+	s.position.last = commit
+	s.position.micros = s.emitter.Source.Time.UnixMicro()
 	if !s.Transactions() || d.err != nil {
 		return nil
 	}
@@ -276,7 +285,7 @@ func (s *stream) commit(b connect.Batch, d *decoder) (err error) {
 	}
 	s.recent[s.ended] = s.xid
 	s.ended = (s.ended + 1) % len(s.recent)
-	s.position = position{commit: end, micros: s.position.micros}
+	s.position = position{commit: end, last: s.position.last, micros: s.position.micros}
 	s.lastCommit = end
 	s.xid = 0
 	clear(s.emitter.Source.Fields[sourceOrigin:])
