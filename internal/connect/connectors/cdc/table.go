@@ -52,6 +52,11 @@ type field struct {
 // Needs reports whether events use a column. The others may be null in rows.
 func (t *Table) Needs(column int) bool { return t.needed[column] }
 
+// Masks reports whether events have a column masked, hashed or truncated.
+func (t *Table) Masks(column int) bool {
+	return slices.ContainsFunc(t.fields, func(other field) bool { return other.column == column && other.mask != nil })
+}
+
 func (t *Table) index(column string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == column })
 }

@@ -91,12 +91,22 @@ func (s *stream) row(ctx context.Context, b connect.Batch, kind byte, at lsn, d 
 	if len(t.attributes) > 0 && (kind == 'D') != (len(s.after) == 0) {
 		return errMessage
 	}
-	s.unavailable = s.unavailable[:0]
+	incomplete := false
 	for i := range s.after {
 		if s.after[i].kind == cellUnchanged && len(s.before) > 0 && s.before[i].kind == cellText {
 			s.after[i] = s.before[i]
 		}
-		s.unavailable = append(s.unavailable, s.after[i].kind == cellUnchanged)
+		incomplete = incomplete || s.after[i].kind == cellUnchanged
+	}
+	s.unavailable = s.unavailable[:0]
+	if incomplete {
+		t, err = s.completeRow(ctx, t, kind)
+		if err != nil {
+			return err
+		}
+		for _, c := range s.after {
+			s.unavailable = append(s.unavailable, c.kind == cellUnchanged)
+		}
 	}
 	before, after, err := s.convert(ctx, t, whole)
 	if err != nil {
@@ -118,8 +128,10 @@ func (s *stream) convert(ctx context.Context, t *loggedTable, whole bool) (befor
 	for {
 		forgotten := s.types.refresh()
 		if forgotten {
+			t.relation = nil
 			for _, other := range s.logged {
 				other.relation = nil
+				other.reduced = nil
 			}
 		}
 		if t.relation == nil {

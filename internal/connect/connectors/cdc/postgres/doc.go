@@ -29,6 +29,7 @@
 //	replication.go  the replication connection
 //	stream.go       follows the log
 //	change.go       turns rows, truncations and messages into events
+//	toast.go        reads the unchanged TOAST values that the log omits
 //	pgoutput.go     decodes the plugin's messages
 //	types.go        maps column types to schemas and parsers
 //	defaults.go     the defaults of columns

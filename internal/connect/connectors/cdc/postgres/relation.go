@@ -2,15 +2,13 @@ package postgres
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc"
 )
-
-var errUnchanged = errors.New("the log omits this unchanged TOAST value, and its type has no placeholder; set REPLICA IDENTITY FULL on the table")
 
 // The kinds of a cell, as pgoutput names them.
 const (
@@ -61,6 +59,9 @@ func (s *source) newRelation(ctx context.Context, conn *session, id cdc.TableID,
 		if !r.Needs(i) {
 			r.plans[i] = columnPlan{}
 		}
+		if r.Masks(i) {
+			r.plans[i].unchanged = connect.Value{} // no consumer would recognize a masked placeholder
+		}
 	}
 	return r, nil
 }
@@ -100,7 +101,8 @@ func (r *relation) convert(e *cdc.Emitter, s *cdc.Scratch, cells []cell) ([]conn
 		case c.kind == cellNull:
 			row[i] = plan.absent
 		case plan.unchanged.IsNull():
-			err = errUnchanged
+			return nil, connect.Fatal(fmt.Errorf("the log omits the unchanged TOAST value of the key column %s.%s, and it cannot be read from the table; "+
+				"set REPLICA IDENTITY FULL on the table and take a new snapshot", r.ID, r.attributes[i].name))
 		default:
 			row[i] = plan.unchanged
 		}

@@ -31,6 +31,8 @@ type stream struct {
 	// read only when none of them is still invisible to queries.
 	recent [1024]uint32
 	ended  int
+	// visible is the last transaction that queries are known to see.
+	visible uint32
 
 	// watermark is the end of the log after the open chunk of an incremental snapshot was read, or
 	// zero. The chunk is emitted between transactions, when position.commit has reached it.
@@ -51,6 +53,10 @@ type loggedTable struct {
 	relationMessage
 	captured bool
 	relation *relation
+	// reduced is the table without the columns that the last incomplete row lacked, or nil.
+	reduced *loggedTable
+	// warned is set once a failure to read the table has been logged.
+	warned bool
 }
 
 func (s *source) startCommand(from lsn) string {

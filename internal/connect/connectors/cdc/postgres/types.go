@@ -372,6 +372,8 @@ func (m *types) placeholderOf(t *dataType, schema *connect.Schema) connect.Value
 		sum[6] = sum[6]&0x0f | 0x30
 		sum[8] = sum[8]&0x3f | 0x80
 		elements = append(elements, connect.StringValue(fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:])))
+	case "timestamptz", "timetz":
+		return connect.Value{} // consumers parse the elements as times
 	case "int4":
 		for _, b := range m.placeholder {
 			elements = append(elements, connect.Int32Value(int32(int8(b))))

@@ -1,0 +1,131 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/base/retry"
+	"barnabas/internal/connect/drivers/dbconn"
+)
+
+// visibilityTimeout bounds the wait for a transaction that is in the log to become visible to queries.
+const visibilityTimeout = 30 * time.Second
+
+// completeRow replaces the unchanged TOAST values in s.after for which a placeholder will not do: those
+// that have none, and all of a row that is new to consumers. It reads them from the table. A value that has
+// changed since is followed by the event of that change, so a copy ends up equal to the table.
+//
+// It returns the table that describes s.before and s.after. That lacks the columns which have no
+// placeholder and could not be read, because a null would erase them.
+func (s *stream) completeRow(ctx context.Context, t *loggedTable, kind byte) (*loggedTable, error) {
+	if t.relation == nil {
+		if err := s.describe(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+	r := t.relation
+	newRow := kind == 'I' || len(s.before) > 0 // the row has entered a row filter, or its key has changed
+	var columns []int
+	for i, c := range s.after {
+		if c.kind == cellUnchanged && r.plans[i].parse != nil && (newRow || r.plans[i].unchanged.IsNull()) {
+			columns = append(columns, i)
+		}
+	}
+	if columns == nil {
+		return t, nil
+	}
+	if err := s.readAgain(ctx, t, columns); err != nil {
+		return nil, err
+	}
+	return s.leaveOut(t, slices.DeleteFunc(columns, func(i int) bool {
+		inKey := slices.Contains(r.Key, i) || slices.Contains(r.key, r.attributes[i].name)
+		return s.after[i].kind != cellUnchanged || !r.plans[i].unchanged.IsNull() || inKey
+	})), nil
+}
+
+// readAgain fills columns of s.after from the row as it is now, if the row and the columns still exist.
+func (s *stream) readAgain(ctx context.Context, t *loggedTable, columns []int) error {
+	var list []string
+	for _, i := range columns {
+		a := t.attributes[i]
+		list = append(list, fmt.Sprintf("CASE WHEN pg_typeof(%s)::oid = %d THEN %[1]s END", quote(a.name), a.typeOID))
+	}
+	// The name may by now belong to another table, and it includes the rows of child tables.
+	condition := fmt.Sprintf("%d::oid IN (tableoid, pg_partition_root(tableoid)::oid)", t.oid)
+	var key [][]byte
+	for i, a := range t.attributes {
+		if slices.Contains(t.identifying, a.name) && s.after[i].kind == cellText {
+			key = append(key, append([]byte{}, s.after[i].text...))
+			condition += fmt.Sprintf(" AND %s = $%d", quote(a.name), len(key))
+		}
+	}
+	if len(key) == 0 || len(key) != len(t.identifying) {
+		return nil
+	}
+	if err := s.awaitTransaction(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := s.catalog.limit(ctx)
+	defer cancel()
+	query := "SELECT " + strings.Join(list, ", ") + " FROM " + quote(t.id.Namespace, t.id.Name) + " WHERE " + condition
+	result := s.catalog.conn.ExecParams(ctx, query, key, nil, nil, nil).Read()
+	switch {
+	case result.Err != nil && dbconn.Classify(result.Err) == dbconn.Passing:
+		return fmt.Errorf("read an unchanged TOAST value from the table %s: %w", t.id, result.Err)
+	case result.Err != nil && !t.warned:
+		t.warned = true
+		s.log.Warn("unchanged TOAST values cannot be read from the table, so its events lack them; grant SELECT on it or set REPLICA IDENTITY FULL",
+			"table", t.id.String(), "error", s.explain(result.Err))
+	case result.Err == nil && len(result.Rows) == 1:
+		for at, value := range result.Rows[0] {
+			if value != nil {
+				s.after[columns[at]] = cell{kind: cellText, text: value}
+			}
+		}
+	}
+	return nil
+}
+
+// awaitTransaction waits until queries see the current transaction. Before that they would return
+// a value that the transaction has replaced.
+func (s *stream) awaitTransaction(ctx context.Context) error {
+	query := fmt.Sprintf("SELECT transactionid FROM pg_locks WHERE transactionid = '%d'::xid AND mode = 'ExclusiveLock' AND granted", s.xid)
+	for deadline := time.Now().Add(visibilityTimeout); s.visible != s.xid; {
+		rows, err := s.catalog.query(ctx, query)
+		switch {
+		case err != nil:
+			return err
+		case len(rows) == 0:
+			s.visible = s.xid
+		case time.Now().After(deadline):
+			return restartError(fmt.Sprintf("the transaction %d is still not visible after %v, so its unchanged TOAST values cannot be read; "+
+				"check the synchronous standbys, or set REPLICA IDENTITY FULL on the table", s.xid, visibilityTimeout))
+		case !retry.Sleep(ctx, 5*time.Millisecond):
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// leaveOut removes columns, given in ascending order, from s.before and s.after, and returns the table without them.
+func (s *stream) leaveOut(t *loggedTable, columns []int) *loggedTable {
+	if len(columns) == 0 {
+		return t
+	}
+	message := t.relationMessage
+	message.attributes = slices.Clone(t.attributes)
+	for _, i := range slices.Backward(columns) {
+		message.attributes = slices.Delete(message.attributes, i, i+1)
+		s.after = slices.Delete(s.after, i, i+1)
+		if len(s.before) > 0 {
+			s.before = slices.Delete(s.before, i, i+1)
+		}
+	}
+	if t.reduced == nil || !slices.Equal(t.reduced.attributes, message.attributes) {
+		t.reduced = &loggedTable{relationMessage: message, captured: true}
+	}
+	return t.reduced
+}
