@@ -58,6 +58,8 @@ type Emitter struct {
 
 	heartbeatKey, heartbeatValue *connect.Schema
 	lastHeartbeat                time.Time
+	// lastQueryWarning is when a failure of heartbeat.action.query was last logged.
+	lastQueryWarning time.Time
 
 	warned  map[string]bool
 	scratch Scratch
@@ -172,8 +174,8 @@ func (e *Emitter) read(b connect.Batch, t *Table, row []connect.Value, source *S
 
 // Create emits an insert. One into the signal table is also a signal.
 func (e *Emitter) Create(b connect.Batch, t *Table, row []connect.Value) error {
-	if t.signal && e.incremental != nil && !e.Replaying {
-		e.incremental.receive(row[0].Text(), row[1].Text(), row[2].Text())
+	if t.signal != nil && e.incremental != nil && !e.Replaying {
+		e.incremental.receive(signalID(row[t.signal[0]]), row[t.signal[1]].Text(), row[t.signal[2]].Text())
 	}
 	e.scratch.Reset()
 	return e.create(b, t, row, nil, nil)
@@ -256,6 +258,14 @@ func (e *Emitter) Heartbeat(b connect.Batch) error {
 	e.lastHeartbeat = time.Now()
 	return e.Add(b, connect.Record{Topic: cmp.Or(c.heartbeatTopic, c.heartbeatPrefix+c.delimiter+c.TopicPrefix),
 		Key: s.Struct(e.heartbeatKey, connect.StringValue(c.TopicPrefix)), Value: s.Struct(e.heartbeatValue, connect.Int64Value(e.lastHeartbeat.UnixMilli()))})
+}
+
+// HeartbeatQueryFailed logs, at most once a minute, that the server has rejected heartbeat.action.query. Capture goes on.
+func (e *Emitter) HeartbeatQueryFailed(err error) {
+	if time.Since(e.lastQueryWarning) >= time.Minute {
+		e.lastQueryWarning = time.Now()
+		e.log.Warn("heartbeat.action.query has failed; capture continues", "error", err)
+	}
 }
 
 // ErrDropped is returned by Unconvertible if the configuration asks to drop the whole change.

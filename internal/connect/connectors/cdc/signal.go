@@ -43,6 +43,39 @@ type signalData struct {
 
 func (s signal) size() int { return len(s.ID) + len(s.Type) + len(s.Data) }
 
+// planSignals finds the columns id, type and data by their names or else, as in Debezium, takes the only
+// three in order. A table without them gives no signals, and is captured like any other.
+func (e *Emitter) planSignals(t *Table) {
+	var columns []int
+	for _, name := range []string{"id", "type", "data"} {
+		columns = append(columns, slices.IndexFunc(t.Columns, func(c Column) bool { return strings.EqualFold(c.Name, name) }))
+	}
+	if slices.Contains(columns, -1) && len(t.Columns) == 3 {
+		columns = []int{0, 1, 2}
+	}
+	notText := func(i int) bool { return t.Columns[i].Schema == nil || t.Columns[i].Schema.Type() != connect.String }
+	if slices.Contains(columns, -1) || slices.ContainsFunc(columns[1:], notText) {
+		e.warnOnce("the signals in a table are ignored; it needs a column id and the text columns type and data", "table", t.name)
+		return
+	}
+	t.signal = columns
+	for _, i := range columns {
+		t.needed[i] = t.Columns[i].Schema != nil
+	}
+}
+
+// signalID returns the id of a signal for the log, or "" if it is neither a text nor an integer.
+func signalID(v connect.Value) string {
+	switch {
+	case v.IsNull():
+	case v.Type() == connect.String:
+		return v.Text()
+	case v.Type() <= connect.Int64:
+		return fmt.Sprint(v.Int())
+	}
+	return ""
+}
+
 // receive queues a signal. It is handled between transactions.
 func (n *Incremental) receive(id, kind, data string) {
 	if strings.HasPrefix(kind, "snapshot-window-") {

@@ -40,7 +40,8 @@ type Table struct {
 	fields               []field
 	needed               []bool
 	key, value, envelope *connect.Schema
-	signal               bool
+	// signal lists the columns id, type and data of the signal table. It is nil for other tables.
+	signal []int
 }
 
 // field is a field of before and after.
@@ -63,15 +64,12 @@ func (t *Table) index(column string) int {
 
 // NewTable derives the schemas of a table. Its errors are fatal.
 func (e *Emitter) NewTable(id TableID, columns []Column, primaryKey []string) (*Table, error) {
-	t := &Table{ID: id, Columns: columns, name: id.String(), topic: e.config.topic(id), needed: make([]bool, len(columns)), signal: e.config.isSignalTable(id)}
+	t := &Table{ID: id, Columns: columns, name: id.String(), topic: e.config.topic(id), needed: make([]bool, len(columns))}
 	if err := errors.Join(e.planKey(t, primaryKey), e.planValue(t)); err != nil {
 		return nil, connect.Fatal(fmt.Errorf("table %s: %w", id, err))
 	}
-	if t.signal {
-		if len(columns) != 3 || slices.ContainsFunc(columns, func(c Column) bool { return c.Schema == nil || c.Schema.Type() != connect.String }) {
-			return nil, connect.Fatal(fmt.Errorf("the signal table %s must have three text columns: id, type and data", id))
-		}
-		t.needed = []bool{true, true, true}
+	if e.config.isSignalTable(id) {
+		e.planSignals(t)
 	}
 	t.envelope = connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: e.config.SchemaName(t.topic + ".Envelope"), Version: 2, Fields: []connect.Field{
 		{Name: "before", Schema: t.value}, {Name: "after", Schema: t.value}, {Name: "source", Schema: e.sourceSchema},

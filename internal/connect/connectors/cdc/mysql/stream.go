@@ -9,6 +9,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
+	"barnabas/internal/connect/drivers/mysqlconn"
 )
 
 const (
@@ -144,7 +145,10 @@ func (s *stream) finishPoll(b *trackedBatch) error {
 	}
 	if s.emitter.HeartbeatDue() {
 		if query := s.config.common.HeartbeatQuery; query != "" {
-			if _, err := s.server.value(query); err != nil {
+			_, err := s.server.value(query)
+			if _, rejected := errors.AsType[*mysqlconn.Error](err); rejected {
+				s.emitter.HeartbeatQueryFailed(err)
+			} else if err != nil {
 				return fmt.Errorf("heartbeat.action.query: %w", err)
 			}
 		}

@@ -159,12 +159,34 @@ func (s *stream) maintain(ctx context.Context, b connect.Batch) error {
 		return nil
 	}
 	if s.HeartbeatQuery != "" {
-		if _, err := s.catalog.query(ctx, s.HeartbeatQuery); err != nil {
+		if err := s.runHeartbeatQuery(ctx); err != nil {
 			return fmt.Errorf("heartbeat.action.query: %w", err)
 		}
 	}
 	s.events++
 	return s.emitter.Heartbeat(b)
+}
+
+// runHeartbeatQuery returns an error only if the session is lost. The statement waits for a lock for one second at most.
+func (s *stream) runHeartbeatQuery(ctx context.Context) error {
+	previous, err := s.catalog.row(ctx, "SELECT current_setting('lock_timeout'), set_config('lock_timeout', '1000', false)")
+	if err != nil {
+		return err
+	}
+	restore := "SET lock_timeout = " + literal(previous[0])
+	_, err = s.catalog.query(ctx, s.HeartbeatQuery)
+	switch {
+	case err == nil:
+	case !isServerError(err) || s.catalog.conn.IsClosed():
+		return err
+	default:
+		s.emitter.HeartbeatQueryFailed(s.explain(err))
+	}
+	if s.catalog.conn.TxStatus() == 'E' {
+		restore = "ROLLBACK; " + restore
+	}
+	_, err = s.catalog.query(ctx, restore)
+	return err
 }
 
 func (s *stream) openWindow(ctx context.Context) error {
