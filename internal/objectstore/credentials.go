@@ -1,65 +1,130 @@
 package objectstore
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
 	"os"
-	"strings"
+	"slices"
+	"sync/atomic"
+	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
+	"github.com/aws/smithy-go/logging"
 )
 
-// newCredentials returns the static keys of c, or else the chain of the AWS SDKs.
-func newCredentials(c S3Config) *credentials.Credentials {
+const (
+	lookupTimeout = 20 * time.Second // of one request for credentials
+	renewalMargin = 5 * time.Minute  // before temporary credentials expire
+)
+
+// Role is an IAM role that is assumed through STS. The zero value is no role.
+type Role struct {
+	ARN, ExternalID string
+	// SessionName defaults to a generated name, and Duration to 15 minutes.
+	SessionName string
+	Duration    time.Duration
+	// Tags are the tags of the session.
+	Tags map[string]string
+}
+
+// credentialSource finds the credentials of an S3Config, and caches them until they expire.
+type credentialSource struct {
+	config S3Config
+	// provider is nil until the first request, because loading it reads files.
+	provider atomic.Pointer[aws.CredentialsProvider]
+}
+
+// retrieve returns the credentials for one request. It keeps only the text of the SDK's
+// errors, so that a 404 of the metadata service is never taken for a missing object.
+func (c *credentialSource) retrieve(ctx context.Context) (aws.Credentials, error) {
+	if source := c.config.KeySource; source != nil {
+		keys, err := source.Keys(ctx)
+		return aws.Credentials{AccessKeyID: keys.AccessKey, SecretAccessKey: keys.SecretKey, SessionToken: keys.SessionToken}, err
+	}
+	if s := c.config; s.AccessKey != "" && s.Role.ARN == "" {
+		return aws.Credentials{AccessKeyID: s.AccessKey, SecretAccessKey: s.SecretKey, SessionToken: s.SessionToken}, nil
+	}
+	keys, err := c.lookUp(ctx)
+	if err == nil {
+		return keys, nil
+	}
+	c.expire()
+	cause := err.Error()
+	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok {
+		cause = "the profile's credential_process failed or printed no valid credentials" // The SDK quotes the output.
+	}
+	return aws.Credentials{}, fmt.Errorf("no AWS credentials could be obtained: %.1000s", cause)
+}
+
+func (c *credentialSource) lookUp(ctx context.Context) (aws.Credentials, error) {
+	if provider := c.provider.Load(); provider != nil {
+		return (*provider).Retrieve(ctx)
+	}
+	provider, err := loadProvider(ctx, c.config)
+	if err != nil {
+		return aws.Credentials{}, err
+	}
+	c.provider.Store(&provider)
+	return provider.Retrieve(ctx)
+}
+
+// expire makes the next request read the environment and the shared files again.
+func (c *credentialSource) expire() { c.provider.Store(nil) }
+
+// loadProvider returns the static keys of c or the SDK's default chain, and c.Role on top of either.
+// The chain selects one source from the environment and the shared files. If that source fails, no
+// other is tried.
+func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, error) {
+	client := awshttp.NewBuildableClient().WithTimeout(lookupTimeout).WithTransportOptions(func(t *http.Transport) {
+		t.Proxy = lookupProxy
+		t.DisableKeepAlives = true
+	})
+	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalMargin }
+	options := []func(*config.LoadOptions) error{
+		config.WithRegion(cmp.Or(os.Getenv("AWS_REGION"), c.Region)),
+		config.WithSharedConfigProfile(c.Profile),
+		config.WithHTTPClient(client),
+		// The provider of a container's role does not inherit the client.
+		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
+		config.WithCredentialsCacheOptions(renewEarly),
+		config.WithLogger(logging.Nop{}),
+	}
 	if c.AccessKey != "" {
-		return credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken)
+		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(c.AccessKey, c.SecretKey, c.SessionToken)))
 	}
-	providers := []credentials.Provider{&credentials.EnvAWS{}}
-	role := &credentials.IAM{Region: c.Region}
-	profile := &credentials.FileAWSCredentials{Profile: c.Profile}
-	switch {
-	case c.Profile != "":
-		providers = []credentials.Provider{profile}
-	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
-		providers = append(providers, role, profile)
-	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-		providers = append(providers, profile, role)
-	case strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
-		providers = append(providers, profile)
-	default:
-		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
-		providers = append(providers, profile, role)
+	loaded, err := config.LoadDefaultConfig(ctx, options...)
+	if err != nil || c.Role.ARN == "" {
+		return loaded.Credentials, err
 	}
-	return credentials.New(&chain{providers: providers})
-}
-
-// chain uses the first provider that has keys. Unlike minio-go's chain it fails if none has, where
-// that one would send anonymous requests and hide the cause.
-type chain struct {
-	providers []credentials.Provider
-	current   credentials.Provider
-}
-
-func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	c.current = nil
-	var cause error
-	for _, p := range c.providers {
-		v, err := p.RetrieveWithCredContext(cc)
-		if err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
-			c.current = p
-			return v, nil
+	role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(loaded), c.Role.ARN, func(o *stscreds.AssumeRoleOptions) {
+		o.RoleSessionName = c.Role.SessionName
+		o.ExternalID = optional(c.Role.ExternalID)
+		o.Duration = c.Role.Duration
+		for _, name := range slices.Sorted(maps.Keys(c.Role.Tags)) {
+			o.Tags = append(o.Tags, ststypes.Tag{Key: new(name), Value: new(c.Role.Tags[name])})
 		}
-		// The errors of the profile may quote lines of the credentials file.
-		if _, isRole := p.(*credentials.IAM); isRole && err != nil {
-			cause = fmt.Errorf("the lookup of the role failed: %w", err)
-		}
-	}
-	return credentials.Value{}, errors.Join(errNoCredentials, cause)
+	})
+	return aws.NewCredentialsCache(role, renewEarly), nil
 }
 
-var errNoCredentials = errors.New("no AWS credentials were found in the connector's configuration, the environment, the shared credentials file or a role")
-
-func (c *chain) Retrieve() (credentials.Value, error) { return c.RetrieveWithCredContext(nil) }
-
-func (c *chain) IsExpired() bool { return c.current == nil || c.current.IsExpired() }
+// lookupProxy sends only TLS through the worker's proxy. The services for the roles of instances,
+// containers and pods are local and use plain HTTP, in which a proxy could read tokens and keys.
+func lookupProxy(r *http.Request) (*url.URL, error) {
+	if r.URL.Scheme != "https" {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(r)
+}

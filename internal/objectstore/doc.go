@@ -13,8 +13,9 @@
 //	key.go          valid keys, and escaping
 //	files.go        a directory
 //	s3.go           S3: configuration and objects
-//	s3_request.go   signing, retries and error responses
+//	s3_client.go    the settings of the AWS SDK
+//	s3_request.go   retries and error responses
 //	s3_upload.go    multipart uploads
-//	credentials.go  the chain of AWS credentials
+//	credentials.go  the chain of AWS credentials, and assumed roles
 //	key_source.go   keys that the caller renews
 package objectstore

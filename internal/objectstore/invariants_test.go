@@ -2,7 +2,6 @@ package objectstore_test
 
 import (
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -65,16 +64,7 @@ func TestErrorsShowNoCredentials(t *testing.T) {
 	static := server.Config()
 	static.SecretKey = secret
 	static.SessionToken = secret
-
-	file := filepath.Join(t.TempDir(), "credentials")
-	want(t, os.WriteFile(file, []byte("[default]\naws_secret_access_key "+secret+"\n"), 0o600), nil)
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
-	fromFile := server.Config()
-	fromFile.AccessKey = ""
-	fromFile.SecretKey = ""
-	for _, c := range []objectstore.S3Config{static, fromFile} {
-		if err := open(t, c).Put(t.Context(), "k", nil, options{}); err == nil || strings.Contains(err.Error(), secret) {
-			t.Errorf("got %v", err)
-		}
+	if err := open(t, static).Put(t.Context(), "k", nil, options{}); err == nil || strings.Contains(err.Error(), secret) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -7,15 +7,18 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
-	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"barnabas/internal/base/httpclient"
 )
@@ -36,7 +39,9 @@ type S3Config struct {
 	// file, the container's role, the instance's role.
 	AccessKey, SecretKey, SessionToken string
 	Profile                            string
-	// KeySource, if set, replaces all other credentials.
+	// Role is assumed with those credentials, if it has an ARN.
+	Role Role
+	// KeySource, if set, replaces all other credentials. It is not used if there is a Role.
 	KeySource KeySource
 
 	// Encryption is "", "AES256", "aws:kms" or "aws:kms:dsse". KMSKeyID belongs to the last two.
@@ -54,7 +59,8 @@ type S3Config struct {
 	Attempts int
 	// Backoff is the first pause between tries, and doubles. The default is 200 ms.
 	Backoff time.Duration
-	// Proxy defaults to the environment's HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
+	// Proxy carries the requests to S3, and never a lookup of credentials. It defaults to the
+	// environment's HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Proxy *url.URL
 }
 
@@ -63,9 +69,13 @@ type S3 struct {
 	config      S3Config
 	base        url.URL // of the bucket
 	client      *http.Client
-	credentials *credentials.Credentials
-	customerKey http.Header // goes with every request that reads or writes content
+	api         *s3.Client
+	credentials *credentialSource
+	customerKey customerKey
 }
+
+// customerKey goes with every request that reads or writes content. Its fields are nil without SSE-C.
+type customerKey struct{ algorithm, key, digest *string }
 
 // NewS3 checks c. It sends no request.
 func NewS3(c S3Config) (*S3, error) {
@@ -73,7 +83,10 @@ func NewS3(c S3Config) (*S3, error) {
 	c.PartSize = max(cmp.Or(c.PartSize, 32<<20), MinPartSize)
 	c.Attempts = cmp.Or(c.Attempts, 4)
 	c.Backoff = cmp.Or(c.Backoff, 200*time.Millisecond)
-	s := &S3{config: c, credentials: newCredentials(c), customerKey: http.Header{}}
+	if c.Role.ARN != "" {
+		c.KeySource = nil
+	}
+	s := &S3{config: c, credentials: &credentialSource{config: c}}
 	if err := errors.Join(s.setBase(), s.setEncryption()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
@@ -88,22 +101,29 @@ func NewS3(c S3Config) (*S3, error) {
 		ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, Proxy: proxy,
 		IdleConnections: 8, IdleTimeout: 15 * time.Second, NoCompression: true, LargeUploads: true,
 	})
+	s.api = newAPI(s.base, c.Region, s.client)
 	return s, nil
+}
+
+// validBucket also accepts the names of old buckets and of other stores, which AWS no longer gives out.
+func validBucket(name string) bool {
+	matches, _ := regexp.MatchString(`^[A-Za-z0-9][\w.:-]{1,61}[A-Za-z0-9]$`, name) // The pattern is valid.
+	return matches && net.ParseIP(name) == nil && !strings.Contains(name, "..") && !strings.Contains(name, ".-") && !strings.Contains(name, "-.")
 }
 
 func (s *S3) setBase() error {
 	c := s.config
-	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
-		return fmt.Errorf("bucket %q: %w", c.Bucket, err)
+	if !validBucket(c.Bucket) {
+		return fmt.Errorf("%q is not the name of a bucket", c.Bucket)
 	}
 	if strings.Trim(c.Region, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != "" {
 		return fmt.Errorf("%q is not the name of a region", c.Region)
 	}
-	aws := "https://s3." + c.Region + ".amazonaws.com"
+	regional := "https://s3." + c.Region + ".amazonaws.com"
 	if strings.HasPrefix(c.Region, "cn-") {
-		aws += ".cn"
+		regional += ".cn"
 	}
-	u, err := url.Parse(cmp.Or(c.Endpoint, aws))
+	u, err := url.Parse(cmp.Or(c.Endpoint, regional))
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil || u.RawQuery != "" {
 		return errors.New("the S3 endpoint must be an http or https URL without user or query")
 	}
@@ -133,17 +153,12 @@ func (s *S3) setEncryption() error {
 	}
 	sum := md5.Sum(key)
 	s.config.Encryption = ""
-	s.customerKey.Set("X-Amz-Server-Side-Encryption-Customer-Algorithm", "AES256")
-	s.customerKey.Set("X-Amz-Server-Side-Encryption-Customer-Key", c.CustomerKey)
-	s.customerKey.Set("X-Amz-Server-Side-Encryption-Customer-Key-Md5", base64.StdEncoding.EncodeToString(sum[:]))
+	s.customerKey = customerKey{algorithm: new("AES256"), key: &c.CustomerKey, digest: new(base64.StdEncoding.EncodeToString(sum[:]))}
 	return nil
 }
 
-const metadataPrefix = "X-Amz-Meta-"
-
-// objectHeader returns the headers of a request that creates an object.
-func (s *S3) objectHeader(o PutOptions) http.Header {
-	h := s.customerKey.Clone()
+// newObject returns the settings of a new object, without its content.
+func (s *S3) newObject(key string, o PutOptions) s3.PutObjectInput {
 	c := s.config
 	tags := url.Values{}
 	for _, some := range [...]map[string]string{c.Tags, o.Tags} {
@@ -151,19 +166,13 @@ func (s *S3) objectHeader(o PutOptions) http.Header {
 			tags.Set(name, value)
 		}
 	}
-	for name, value := range map[string]string{
-		"Content-Type": cmp.Or(o.ContentType, "application/octet-stream"), "X-Amz-Acl": c.ACL,
-		"X-Amz-Storage-Class": c.StorageClass, "X-Amz-Tagging": s3utils.QueryEncode(tags),
-		"X-Amz-Server-Side-Encryption": c.Encryption, "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id": c.KMSKeyID,
-	} {
-		if value != "" {
-			h.Set(name, value)
-		}
+	return s3.PutObjectInput{
+		Bucket: &s.config.Bucket, Key: &key, ContentType: new(cmp.Or(o.ContentType, "application/octet-stream")),
+		Metadata: o.Metadata, Tagging: optional(encodeQuery(tags)),
+		ACL: types.ObjectCannedACL(c.ACL), StorageClass: types.StorageClass(c.StorageClass),
+		ServerSideEncryption: types.ServerSideEncryption(c.Encryption), SSEKMSKeyId: optional(c.KMSKeyID),
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
 	}
-	for name, value := range o.Metadata {
-		h.Set(metadataPrefix+name, value)
-	}
-	return h
 }
 
 // Put implements Store.
@@ -171,41 +180,70 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 	if body.Size() > s.config.PartSize {
 		return s.putInParts(ctx, key, body, o)
 	}
-	h := s.objectHeader(o)
+	in := s.newObject(key, o)
+	in.ContentLength = new(body.Size())
+	in.ContentMD5 = contentMD5(body)
 	if o.IfAbsent {
-		h.Set("If-None-Match", "*")
+		in.IfNoneMatch = new("*")
 	}
-	_, err := s.do(ctx, request{method: http.MethodPut, key: key, header: h, body: body})
-	return err
+	return s.do(ctx, request{method: http.MethodPut, key: key, body: body, send: func(ctx context.Context, content io.Reader, sign signOption) error {
+		in.Body = content
+		out, err := s.api.PutObject(ctx, &in, sign, unsignedPayload)
+		if err == nil && aws.ToString(out.ETag) == "" {
+			return errUnconfirmed
+		}
+		return err
+	}})
 }
 
 // Get implements Store.
 func (s *S3) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
-	r, err := s.do(ctx, request{method: http.MethodGet, key: key, header: s.customerKey, limit: limit})
-	return r.body, err
+	in := s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key,
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+	var data []byte
+	err := s.do(ctx, request{method: http.MethodGet, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		out, err := s.api.GetObject(ctx, &in, sign)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = out.Body.Close() }()
+		data, err = io.ReadAll(io.LimitReader(out.Body, limit+1))
+		if int64(len(data)) > limit {
+			return fmt.Errorf("%w: the object has more than %d bytes", ErrInvalid, limit)
+		}
+		return err
+	}})
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
 }
 
 // Head implements Store. A response to HEAD has no body, so a missing bucket is also ErrNotFound.
 func (s *S3) Head(ctx context.Context, key string) (Info, error) {
-	r, err := s.do(ctx, request{method: http.MethodHead, key: key, header: s.customerKey})
-	if err != nil {
-		return Info{}, err
-	}
-	info := Info{Size: r.size, Metadata: map[string]string{}}
-	for name, values := range r.header {
-		if name, ok := strings.CutPrefix(name, metadataPrefix); ok {
-			info.Metadata[strings.ToLower(name)] = values[0]
+	in := s3.HeadObjectInput{Bucket: &s.config.Bucket, Key: &key,
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+	var info Info
+	err := s.do(ctx, request{method: http.MethodHead, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		out, err := s.api.HeadObject(ctx, &in, sign)
+		if err == nil {
+			info = Info{Size: aws.ToInt64(out.ContentLength), Metadata: out.Metadata}
 		}
-	}
-	return info, nil
+		return err
+	}})
+	return info, err
 }
 
 // Delete implements Store.
 func (s *S3) Delete(ctx context.Context, key string) error {
-	if _, err := s.do(ctx, request{method: http.MethodDelete, key: key}); !errors.Is(err, ErrNotFound) {
+	err := s.do(ctx, request{method: http.MethodDelete, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		_, err := s.api.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.config.Bucket, Key: &key}, sign)
 		return err
+	}})
+	if errors.Is(err, ErrNotFound) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // Close implements Store.

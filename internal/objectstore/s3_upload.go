@@ -2,12 +2,14 @@ package objectstore
 
 import (
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
-	"net/url"
-	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
 // MaxParts is the greatest number of parts of an Upload. It is a limit of S3.
@@ -17,66 +19,88 @@ type s3Upload struct {
 	s        *S3
 	key, id  string
 	ifAbsent bool
-	parts    []uploadedPart
-}
-
-type uploadedPart struct {
-	PartNumber int
-	ETag       string
+	parts    []types.CompletedPart
 }
 
 // Begin implements Store. If the process dies, the parts stay until a lifecycle rule of the bucket removes them.
 func (s *S3) Begin(ctx context.Context, key string, o PutOptions) (Upload, error) {
-	r, err := s.do(ctx, request{method: http.MethodPost, key: key, query: url.Values{"uploads": {""}}, header: s.objectHeader(o)})
+	object := s.newObject(key, o)
+	in := s3.CreateMultipartUploadInput{
+		Bucket: object.Bucket, Key: object.Key, ContentType: object.ContentType, Metadata: object.Metadata, Tagging: object.Tagging,
+		ACL: object.ACL, StorageClass: object.StorageClass, ServerSideEncryption: object.ServerSideEncryption, SSEKMSKeyId: object.SSEKMSKeyId,
+		SSECustomerAlgorithm: object.SSECustomerAlgorithm, SSECustomerKey: object.SSECustomerKey, SSECustomerKeyMD5: object.SSECustomerKeyMD5,
+	}
+	u := &s3Upload{s: s, key: key, ifAbsent: o.IfAbsent}
+	err := s.do(ctx, request{method: http.MethodPost, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		out, err := s.api.CreateMultipartUpload(ctx, &in, sign)
+		if err != nil {
+			return err
+		}
+		u.id = aws.ToString(out.UploadId)
+		if u.id == "" {
+			return errors.New("the response has no upload id")
+		}
+		return nil
+	}})
 	if err != nil {
 		return nil, err
 	}
-	var result struct {
-		ID string `xml:"UploadId"`
-	}
-	if err := xml.Unmarshal(r.body, &result); err != nil || result.ID == "" {
-		return nil, fmt.Errorf("start the upload of %q: the response has no upload id", key)
-	}
-	return &s3Upload{s: s, key: key, id: result.ID, ifAbsent: o.IfAbsent}, nil
+	return u, nil
 }
 
 func (u *s3Upload) Append(ctx context.Context, part Body) error {
-	number := len(u.parts) + 1
+	s := u.s
+	number := int32(len(u.parts) + 1)
 	if number > MaxParts {
 		return fmt.Errorf("%w: %q has more than %d parts", ErrInvalid, u.key, MaxParts)
 	}
-	r, err := u.s.do(ctx, request{method: http.MethodPut, key: u.key, header: u.s.customerKey, body: part,
-		query: url.Values{"uploadId": {u.id}, "partNumber": {strconv.Itoa(number)}}})
-	if err == nil {
-		u.parts = append(u.parts, uploadedPart{PartNumber: number, ETag: r.header.Get("Etag")})
+	in := s3.UploadPartInput{
+		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, PartNumber: &number, ContentLength: new(part.Size()), ContentMD5: contentMD5(part),
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
 	}
-	return err
+	return s.do(ctx, request{method: http.MethodPut, key: u.key, body: part, send: func(ctx context.Context, content io.Reader, sign signOption) error {
+		in.Body = content
+		out, err := s.api.UploadPart(ctx, &in, sign, unsignedPayload)
+		if err != nil {
+			return err
+		}
+		if aws.ToString(out.ETag) == "" {
+			return errUnconfirmed
+		}
+		u.parts = append(u.parts, types.CompletedPart{PartNumber: new(number), ETag: out.ETag})
+		return nil
+	}})
 }
 
 func (u *s3Upload) Complete(ctx context.Context) error {
+	s := u.s
 	if len(u.parts) == 0 { // S3 requires a part, which may be empty.
 		if err := u.Append(ctx, nil); err != nil {
 			return err
 		}
 	}
-	body, err := xml.Marshal(struct {
-		XMLName xml.Name `xml:"CompleteMultipartUpload"`
-		Part    []uploadedPart
-	}{Part: u.parts})
-	if err != nil {
-		return err
+	in := s3.CompleteMultipartUploadInput{
+		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
 	}
-	header := u.s.customerKey.Clone()
 	if u.ifAbsent {
-		header.Set("If-None-Match", "*")
+		in.IfNoneMatch = new("*")
 	}
-	_, err = u.s.do(ctx, request{method: http.MethodPost, key: u.key, query: url.Values{"uploadId": {u.id}}, header: header, body: Body{body}})
-	return err
+	return s.do(ctx, request{method: http.MethodPost, key: u.key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		out, err := s.api.CompleteMultipartUpload(ctx, &in, sign)
+		if err == nil && out.ETag == nil && out.Key == nil {
+			return errUnconfirmed
+		}
+		return err
+	}})
 }
 
 func (u *s3Upload) Abort(ctx context.Context) error {
-	_, err := u.s.do(ctx, request{method: http.MethodDelete, key: u.key, query: url.Values{"uploadId": {u.id}}})
-	return err
+	in := s3.AbortMultipartUploadInput{Bucket: &u.s.config.Bucket, Key: &u.key, UploadId: &u.id}
+	return u.s.do(ctx, request{method: http.MethodDelete, key: u.key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		_, err := u.s.api.AbortMultipartUpload(ctx, &in, sign)
+		return err
+	}})
 }
 
 func (s *S3) putInParts(ctx context.Context, key string, body Body, o PutOptions) error {

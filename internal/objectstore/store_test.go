@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -113,7 +112,10 @@ func TestSettingsBecomeHeaders(t *testing.T) {
 func TestBucketIsInHostUnlessPathStyle(t *testing.T) {
 	server := s3test.Start(t)
 	seen := make(chan string, 1)
-	server.Intercept(func(_ http.ResponseWriter, r *http.Request, _ http.HandlerFunc) { seen <- r.Host + r.URL.Path })
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
+		w.Header().Set("Etag", `"1"`)
+		seen <- r.Host + r.URL.Path
+	})
 	c := server.Config()
 	c.Endpoint = "http://s3.invalid"
 	c.Proxy, _ = url.Parse(server.URL)
@@ -168,43 +170,6 @@ func TestCompletionThatFailsWithStatus200IsRepeated(t *testing.T) {
 	want(t, u.Complete(t.Context()), nil)
 	if got := string(server.Objects()["k"].Data); got != "data" {
 		t.Errorf("the object holds %q", got)
-	}
-}
-
-func TestCredentialChain(t *testing.T) {
-	server := s3test.Start(t)
-	var lookups atomic.Int32
-	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		lookups.Add(1)
-		if strings.HasSuffix(r.URL.Path, "/role") {
-			_, _ = fmt.Fprint(w, `{"Code":"Success","AccessKeyId":"access","SecretAccessKey":"s","Token":"t","Expiration":"2999-01-01T00:00:00Z"}`)
-		} else {
-			_, _ = fmt.Fprint(w, "role")
-		}
-	}))
-	defer metadata.Close()
-	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata.URL)
-	file := filepath.Join(t.TempDir(), "credentials")
-	want(t, os.WriteFile(file, []byte("[default]\naws_access_key_id=access\naws_secret_access_key=s\n"), 0o600), nil)
-	c := server.Config()
-	c.AccessKey = ""
-	c.SecretKey = ""
-	err := open(t, c).Put(t.Context(), "k", nil, options{})
-	if err == nil || !strings.Contains(err.Error(), "no AWS credentials") || lookups.Load() > 0 {
-		t.Errorf("without credentials: %v, %d lookups", err, lookups.Load())
-	}
-	for name, env := range map[string][]string{
-		"environment": {"AWS_ACCESS_KEY_ID", "access", "AWS_SECRET_ACCESS_KEY", "s"},
-		"file":        {"AWS_SHARED_CREDENTIALS_FILE", file},
-		"container":   {"AWS_CONTAINER_CREDENTIALS_FULL_URI", metadata.URL + "/role"},
-		"instance":    {"AWS_EC2_METADATA_DISABLED", "false"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for i := 0; i < len(env); i += 2 {
-				t.Setenv(env[i], env[i+1])
-			}
-			want(t, open(t, c).Put(t.Context(), "k", nil, options{}), nil)
-		})
 	}
 }
 

@@ -15,9 +15,17 @@ func TestTheBinaryLinksNoHeavyLibrary(t *testing.T) {
 	if err != nil || !slices.Contains(packages, module+"/client") {
 		t.Fatalf("go list printed %d packages (%v)", len(packages), err)
 	}
-	banned := []string{module + "/streams", "github.com/cockroachdb", "github.com/apache/iceberg-go", "github.com/apache/arrow-go", "github.com/aws",
+	banned := []string{module + "/streams", "github.com/cockroachdb", "github.com/apache/iceberg-go", "github.com/apache/arrow-go",
 		"github.com/elastic", "go.opentelemetry.io/otel", "github.com/santhosh-tekuri", "github.com/go-mysql-org"}
+	// Of AWS's services, only S3 and those that the SDK's credential chain imports are linked.
+	const services = "github.com/aws/aws-sdk-go-v2/service/"
+	allowed := []string{"s3", "sts", "sso", "ssooidc", "signin", "internal"}
+	banned = append(banned, "github.com/aws/aws-sdk-go")
 	for _, pkg := range packages {
+		rest, isService := strings.CutPrefix(pkg, services)
+		if name, _, _ := strings.Cut(rest, "/"); isService && !slices.Contains(allowed, name) {
+			t.Errorf("barnabas links %s", pkg)
+		}
 		if slices.ContainsFunc(banned, func(tree string) bool { return within(pkg, tree) }) {
 			t.Errorf("barnabas links %s", pkg)
 		}

@@ -5,6 +5,7 @@ package s3test
 import (
 	"bytes"
 	"crypto/md5"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -106,6 +107,8 @@ func Fail(w http.ResponseWriter, status int, code string) {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	sum := md5.Sum(body)
+	intact := r.Header.Get("Content-Md5") == base64.StdEncoding.EncodeToString(sum[:]) ||
+		r.Header.Get("X-Amz-Content-Sha256") == fmt.Sprintf("%x", sha256.Sum256(body))
 	key, inBucket := strings.CutPrefix(r.URL.Path, "/"+Bucket+"/")
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +118,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		Fail(w, http.StatusForbidden, "InvalidAccessKeyId")
 	case !inBucket:
 		Fail(w, http.StatusNotFound, "NoSuchBucket")
-	case err != nil || (len(body) > 0 && r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:])):
+	case err != nil || (len(body) > 0 && !intact):
 		Fail(w, http.StatusBadRequest, "BadDigest")
 	case exists && r.Header.Get("If-None-Match") == "*":
 		Fail(w, http.StatusPreconditionFailed, "PreconditionFailed")
@@ -123,6 +126,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.serveUpload(w, r, key, body)
 	case r.Method == http.MethodPut:
 		s.objects[key] = Object{Data: body, Header: r.Header}
+		w.Header().Set("Etag", fmt.Sprintf(`"%x"`, sum))
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
 	case !exists:
@@ -165,5 +169,6 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request, key string,
 		}
 		s.objects[key] = Object{Data: data, Header: u.header}
 		delete(s.uploads, id)
+		_, _ = fmt.Fprintf(w, `<CompleteMultipartUploadResult><ETag>"%s-%d"</ETag></CompleteMultipartUploadResult>`, id, len(u.parts))
 	}
 }

@@ -1,0 +1,95 @@
+package objectstore
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/auth"
+	endpoints "github.com/aws/smithy-go/endpoints"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+// maxResponse is the greatest size in bytes of a response that is not an object.
+const maxResponse = 1 << 20
+
+// newAPI returns the SDK's client for the bucket at base. It takes no setting from the environment,
+// and each call brings its credentials.
+func newAPI(base url.URL, region string, client *http.Client) *s3.Client {
+	return s3.New(s3.Options{
+		// The SDK wants a host label here. Requests are signed for the region of the endpoint.
+		Region:             strings.ReplaceAll(region, "_", "-"),
+		EndpointResolverV2: bucketEndpoint{base: base, region: region},
+		HTTPClient:         boundedClient{client: client},
+		Retryer:            aws.NopRetryer{}, // S3.do retries, also when the SDK sees no error.
+		// Many other stores reject the SDK's checksum headers and trailers. Uploads have a Content-MD5.
+		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
+		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
+		// Without 100 Continue, a refusal during a large upload shows only as a broken connection.
+		ContinueHeaderThresholdBytes: 64 << 10,
+		APIOptions:                   []func(*middleware.Stack) error{removeExtras},
+	})
+}
+
+// bucketEndpoint replaces the SDK's rules, which derive hosts and signatures from a bucket's name.
+type bucketEndpoint struct {
+	base   url.URL
+	region string
+}
+
+func (b bucketEndpoint) ResolveEndpoint(context.Context, s3.EndpointParameters) (endpoints.Endpoint, error) {
+	signature := &auth.Option{SchemeID: auth.SchemeIDSigV4}
+	smithyhttp.SetSigV4SigningName(&signature.SignerProperties, "s3")
+	smithyhttp.SetSigV4SigningRegion(&signature.SignerProperties, b.region)
+	smithyhttp.SetDisableDoubleEncoding(&signature.SignerProperties, true)
+	endpoint := endpoints.Endpoint{URI: b.base}
+	auth.SetAuthOptions(&endpoint.Properties, []*auth.Option{signature})
+	return endpoint, nil
+}
+
+// removeExtras removes two additions of the SDK before a request is signed: the parameter x-id, which
+// is not part of S3's API, and Accept-Encoding, which proxies rewrite.
+func removeExtras(stack *middleware.Stack) error {
+	remove := func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
+		if r, ok := in.Request.(*smithyhttp.Request); ok {
+			query := r.URL.Query()
+			query.Del("x-id")
+			r.URL.RawQuery = encodeQuery(query)
+			r.Header.Del("Accept-Encoding")
+		}
+		return next.HandleFinalize(ctx, in)
+	}
+	return stack.Finalize.Insert(middleware.FinalizeMiddlewareFunc("RemoveExtras", remove), "Signing", middleware.Before)
+}
+
+// unsignedPayload spares an upload a second pass over its body. The signature covers Content-MD5,
+// and so the body.
+func unsignedPayload(o *s3.Options) {
+	o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
+}
+
+// boundedClient limits the responses that the SDK reads into memory. S3.Get limits objects.
+type boundedClient struct{ client *http.Client }
+
+func (c boundedClient) Do(r *http.Request) (*http.Response, error) {
+	response, err := c.client.Do(r)
+	if err == nil && (r.Method != http.MethodGet || response.StatusCode/100 != 2) {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
+	}
+	return response, err
+}
+
+func encodeQuery(values url.Values) string { return strings.ReplaceAll(values.Encode(), "+", "%20") }
+
+// optional returns nil for empty text, so that the SDK omits the field.
+func optional(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}

@@ -1,0 +1,78 @@
+package objectstore_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3test"
+)
+
+func TestWriteWithoutAResultIsNoSuccess(t *testing.T) {
+	const declaration = `<?xml version="1.0" encoding="UTF-8"?>` + "\n   "
+	for _, body := range []string{"", declaration, declaration + "<CompleteMultipartUploadResult><Key>k</Key>", "<html><body>OK</body></html>"} {
+		server := s3test.Start(t)
+		store := open(t, server.Config())
+		content := objectstore.Body{[]byte("data")}
+		u, err := store.Begin(t.Context(), "k", options{})
+		want(t, err, nil)
+		want(t, u.Append(t.Context(), content), nil)
+		server.Intercept(func(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) { _, _ = fmt.Fprint(w, body) })
+		_, beginErr := store.Begin(t.Context(), "k", options{})
+		for name, err := range map[string]error{
+			"Begin": beginErr, "Complete": u.Complete(t.Context()), "Append": u.Append(t.Context(), content), "Put": store.Put(t.Context(), "k", content, options{}),
+		} {
+			if err == nil || objectstore.Permanent(err) {
+				t.Errorf("%s with the response %q: %v", name, body, err)
+			}
+		}
+	}
+}
+
+func TestRequestsSuitOtherStores(t *testing.T) {
+	server := s3test.Start(t)
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+		headers := strings.ToLower(fmt.Sprint(r.Header))
+		for _, extra := range []string{"checksum", "trailer", "aws-chunked", "streaming-", "accept-encoding"} {
+			if strings.Contains(headers, extra) {
+				t.Errorf("%s %s has %s: %s", r.Method, r.URL, extra, headers)
+			}
+		}
+		if r.URL.Query().Has("x-id") || r.ContentLength < 0 || !strings.Contains(headers, "/my_region/s3/aws4_request") ||
+			(r.ContentLength > 1<<20 && r.Header.Get("Expect") == "") ||
+			(r.Method != http.MethodDelete && r.Header.Get("X-Amz-Server-Side-Encryption-Customer-Key") == "") {
+			t.Errorf("%s %s with %d bytes: %s", r.Method, r.URL, r.ContentLength, headers)
+		}
+		serve(w, r)
+	})
+	c := server.Config()
+	c.Region = "my_region"
+	c.PartSize = objectstore.MinPartSize
+	c.CustomerKey = base64.StdEncoding.EncodeToString(make([]byte, 32))
+	store := open(t, c)
+	for _, size := range []int{0, 1, objectstore.MinPartSize + 1} {
+		want(t, store.Put(t.Context(), "k", objectstore.Body{make([]byte, size)}, options{}), nil)
+		_, err := store.Get(t.Context(), "k", int64(size))
+		want(t, err, nil)
+		_, err = store.Head(t.Context(), "k")
+		want(t, err, nil)
+		want(t, store.Delete(t.Context(), "k"), nil)
+	}
+}
+
+func TestEndlessErrorResponseIsCutAndClassedByStatus(t *testing.T) {
+	server := s3test.Start(t)
+	server.Intercept(func(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) {
+		w.WriteHeader(http.StatusForbidden)
+		for page := make([]byte, 64<<10); ; {
+			if _, err := w.Write(page); err != nil {
+				return
+			}
+		}
+	})
+	_, err := open(t, server.Config()).Get(t.Context(), "k", 1<<40)
+	want(t, err, objectstore.ErrDenied)
+}
