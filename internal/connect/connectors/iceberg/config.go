@@ -46,6 +46,7 @@ type connector struct {
 	memory                      int64
 	// catalog holds the properties of the catalog and of its storage, without their prefix.
 	catalog map[string]string
+	role    storageRole
 }
 
 type tableConfig struct {
@@ -146,11 +147,12 @@ func (c *connector) defineCatalog(k *connect.Keys) {
 	define("s3.acl", "The canned ACL of new objects.")
 	define("s3.write.storage-class", "The storage class of new objects.")
 	prefixed("s3.write.tags.", "Tags of new objects.")
+	c.role.define(k)
 	k.Refuse(catalogPrefix+"io-impl", "only S3 and local files are implemented",
 		"org.apache.iceberg.aws.s3.S3FileIO", "org.apache.iceberg.io.ResolvingFileIO", "org.apache.iceberg.hadoop.HadoopFileIO")
 	k.Refuse(catalogPrefix+"s3.remote-signing-enabled", "requests to S3 are signed locally", "false")
-	for _, name := range []string{"client.factory", "client.credentials-provider", "client.assume-role.", "s3.access-points.", "s3.access-grants.", "encryption."} {
-		k.Refuse(catalogPrefix+name, "the sink uses static keys, the catalog's keys or the usual AWS chain, and server-side encryption", "false")
+	for _, name := range []string{"client.credentials-provider", "s3.access-points.", "s3.access-grants.", "encryption."} {
+		k.Refuse(catalogPrefix+name, "the sink uses static keys, the catalog's keys, an assumed role or the usual AWS chain, and server-side encryption", "false")
 	}
 	k.Refuse("iceberg.hadoop.", "Hadoop is not used; configure storage with the keys iceberg.catalog.s3.*")
 	k.Refuse("iceberg.hadoop-conf-dir", "Hadoop is not used; configure storage with the keys iceberg.catalog.s3.*")

@@ -37,4 +37,5 @@
 //	auth.go       its authentication
 //	storage.go    from locations to object stores
 //	keys.go       storage keys from the catalog, and their renewal
+//	role.go       the IAM role for S3
 package iceberg

@@ -49,6 +49,7 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 	if err != nil {
 		return nil, "", connect.Fatal(err)
 	}
+	config = t.sink.withRole(config)
 	cache := t.sink.stores
 	identity := jsonText(config)
 	issued, prefix := t.loaded.storageConfig(location)

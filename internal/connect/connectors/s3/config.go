@@ -27,6 +27,13 @@ const (
 	bytesFormat   = "io.confluent.connect.s3.format.bytearray.ByteArrayFormat"
 )
 
+// The keys of an assumed role, and the provider class that they belong to.
+const (
+	providerKey  = "s3.credentials.provider.class"
+	rolePrefix   = "s3.credentials.provider.sts.role."
+	roleProvider = "io.confluent.connect.s3.auth.AwsAssumeRoleCredentialsProvider"
+)
+
 // maxTags is S3's limit of 10 tags for an object, less the three of s3.object.tagging.
 const maxTags = 7
 
@@ -117,9 +124,7 @@ func (c *connector) defineAccess(k *connect.Keys) {
 	k.Group("Access")
 	k.String(&s.AccessKey, "aws.access.key.id", "", "An access key. Without one, credentials come from the worker's environment, a web identity, the shared credentials file, or the role of the container or instance.")
 	k.Password(&s.SecretKey, "aws.secret.access.key", "The secret of the access key.")
-	k.Refuse("s3.credentials.provider.class", "credentials come from aws.access.key.id or from the default chain",
-		"com.amazonaws.auth.DefaultAWSCredentialsProviderChain", "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider")
-	k.Refuse("s3.credentials.provider.", "there are no credential providers to configure; give the role to the worker")
+	c.defineRole(k)
 	k.String(&s.Encryption, "s3.ssea.name", "", "Server-side encryption: AES256, aws:kms or aws:kms:dsse.").Importance("LOW")
 	k.String(&s.KMSKeyID, "s3.sse.kms.key.id", "", "The KMS key for aws:kms.").Importance("LOW")
 	k.Password(&s.CustomerKey, "s3.sse.customer.key", "A 256-bit key in base64, for encryption with a customer key (SSE-C).").Importance("LOW")
@@ -138,6 +143,27 @@ func (c *connector) defineAccess(k *connect.Keys) {
 		}
 		if user != "" {
 			s.Proxy.User = url.UserPassword(user, password)
+		}
+		return nil
+	})
+}
+
+func (c *connector) defineRole(k *connect.Keys) {
+	r := &c.store.Role
+	k.String(&r.ARN, rolePrefix+"arn", "", "The IAM role to assume, with "+providerKey+"="+roleProvider+".")
+	k.String(&r.SessionName, rolePrefix+"session.name", "", "The name of the role's session. The default is a generated name.").Importance("LOW")
+	k.Password(&r.ExternalID, rolePrefix+"external.id", "The external id that the role's trust policy requires.").Importance("LOW")
+	k.Refuse(providerKey, "Java classes cannot be loaded; credentials come from aws.access.key.id, the default chain or an assumed role",
+		"com.amazonaws.auth.DefaultAWSCredentialsProviderChain", "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider", roleProvider)
+	k.Refuse("s3.credentials.provider.", "the only provider with settings is that of an assumed role")
+	k.Validate(func() error {
+		provider, _ := k.Lookup(providerKey)
+		assumes := strings.EqualFold(strings.TrimSpace(provider), roleProvider)
+		switch {
+		case assumes && r.ARN == "":
+			return connect.Invalid(providerKey, "this provider needs %sarn", rolePrefix)
+		case !assumes && r.ARN+r.SessionName+r.ExternalID != "":
+			return connect.Invalid(rolePrefix+"arn", "the keys of a role need %s=%s", providerKey, roleProvider)
 		}
 		return nil
 	})
