@@ -64,7 +64,8 @@ type Config struct {
 // Define declares the keys.
 func (c *Config) Define(k *connect.Keys, d Dialect) {
 	k.Group("Connection")
-	k.String(&c.TopicPrefix, "topic.prefix", "", "First part of all topic names. It also identifies the connector's offset.").Required().Check(checkTopic)
+	prefix := k.String(&c.TopicPrefix, "topic.prefix", "", "First part of all topic names. It also identifies the connector's offset.").Required().Check(checkTopic)
+	formerly(k, prefix, "topic.prefix", "database.server.name")
 	k.String(&c.Hostname, "database.hostname", "", "Host of the database server.").Required()
 	k.Int(&c.Port, "database.port", d.Port, "Port of the database server.").Min(1).Max(65535)
 	k.String(&c.User, "database.user", "", "User that reads the tables and the log.").Required()
@@ -108,20 +109,22 @@ func (c *Config) defineSelection(k *connect.Keys, d Dialect) {
 
 func (c *Config) defineEvents(k *connect.Keys, d Dialect) {
 	k.Group("Events")
+	defaults := defineEventDefaults(k)
 	k.String(&c.DecimalMode, "decimal.handling.mode", "precise", "How decimal numbers are represented.").OneOf("precise", "string", "double")
 	k.String(&c.TimeMode, "time.precision.mode", d.TimeMode, "How dates and times without a zone are represented.").
 		OneOf("adaptive", "adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds")
 	k.String(&c.BinaryMode, "binary.handling.mode", "bytes", "How binary values are represented.").OneOf("bytes", "base64", "base64-url-safe", "hex")
-	k.String(&c.Placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value", "Stands for an unchanged value that the log does not contain. After hex: it is hexadecimal.")
+	placeholder := k.String(&c.Placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value", "Stands for an unchanged value that the log does not contain. After hex: it is hexadecimal.")
+	formerly(k, placeholder, "unavailable.value.placeholder", "toasted.value.placeholder")
 	k.Bool(&c.Comments, "include.schema.comments", false, "Whether the comment of a column becomes the description of its field.")
 	k.Int(&c.BatchSize, "max.batch.size", 2048, "Most changes between two offsets. With exactly-once and transaction.boundary=poll, it bounds a Kafka transaction.").Min(1)
 	k.Bool(&c.tombstones, "tombstones.on.delete", true, "Whether a tombstone follows each delete event.")
-	k.List(&c.skipped, "skipped.operations", "t", "Operations that produce no event: c (insert), u (update), d (delete), t (truncate).").OneOf("c", "u", "d", "t", "none")
+	k.List(&c.skipped, "skipped.operations", defaults.skipped, "Operations that produce no event: c (insert), u (update), d (delete), t (truncate).").OneOf("c", "u", "d", "t", "none")
 	k.Bool(&c.skipUnchanged, "skip.messages.without.change", false, "Whether to drop updates that change no captured column. The log must contain the old row.")
 	k.Bool(&c.transactions, "provide.transaction.metadata", false, "Whether to number the events of each transaction and to write BEGIN and END events.")
 	k.Bool(&c.headers, "extended.headers.enabled", true, "Whether change events have the __debezium.context headers.")
-	k.String(&c.schemaNames, "schema.name.adjustment.mode", "none", "How to replace characters that Avro forbids in schema names.").OneOf("none", "avro", "avro_unicode")
-	k.String(&c.fieldNames, "field.name.adjustment.mode", "none", "How to replace characters that Avro forbids in field names.").OneOf("none", "avro", "avro_unicode")
+	k.String(&c.schemaNames, "schema.name.adjustment.mode", defaults.schemaNames, "How to replace characters that Avro forbids in schema names.").OneOf("none", "avro", "avro_unicode")
+	k.String(&c.fieldNames, "field.name.adjustment.mode", defaults.fieldNames, "How to replace characters that Avro forbids in field names.").OneOf("none", "avro", "avro_unicode")
 	k.String(&c.onBadValue, "event.converting.failure.handling.mode", "warn", "For a value that its optional field cannot hold: fail, or write null with (warn) or without (skip) a log line.").OneOf("fail", "warn", "skip")
 	k.String(&c.onBadEvent, "event.processing.failure.handling.mode", "fail", "For a change that cannot be converted: fail, or drop it with (warn) or without (skip) a log line.").OneOf("fail", "warn", "skip", "ignore")
 

@@ -7,6 +7,7 @@
 // types belong to the task's goroutine.
 //
 //	config.go       the common keys
+//	earlier_keys.go Debezium 1's names and defaults, and the keys of JDBC drivers
 //	patterns.go     lists of regular expressions
 //	names.go        names of topics, schemas and fields
 //	table.go        the schemas of a table's events

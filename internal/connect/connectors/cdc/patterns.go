@@ -37,8 +37,8 @@ func parsePatterns(text string) (patterns, error) {
 	return compilePatterns(expressions...)
 }
 
-func (p *patterns) define(k *connect.Keys, name, doc string) {
-	k.String(new(string), name, "", doc).Type("LIST").Check(func(text string) (err error) {
+func (p *patterns) define(k *connect.Keys, name, doc string) *connect.Key {
+	return k.String(new(string), name, "", doc).Type("LIST").Check(func(text string) (err error) {
 		*p, err = parsePatterns(text)
 		return err
 	})
@@ -59,8 +59,10 @@ func (p patterns) match(name string) (bool, error) {
 type selection struct{ include, exclude patterns }
 
 func (s *selection) define(k *connect.Keys, prefix, subject string) {
-	s.include.define(k, prefix+".include.list", "Regular expressions for "+subject+"; only what matches is captured.")
-	s.exclude.define(k, prefix+".exclude.list", "Regular expressions for "+subject+"; what matches is not captured.")
+	include := s.include.define(k, prefix+".include.list", "Regular expressions for "+subject+"; only what matches is captured.")
+	exclude := s.exclude.define(k, prefix+".exclude.list", "Regular expressions for "+subject+"; what matches is not captured.")
+	formerly(k, include, prefix+".include.list", prefix+".whitelist")
+	formerly(k, exclude, prefix+".exclude.list", prefix+".blacklist")
 	k.Validate(func() error {
 		if len(s.include) > 0 && len(s.exclude) > 0 {
 			return connect.Invalid(prefix+".exclude.list", "%s.include.list is set too; use one of them", prefix)

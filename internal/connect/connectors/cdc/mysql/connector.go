@@ -48,12 +48,12 @@ type Connector struct {
 func (c *Connector) Define(k *connect.Keys) {
 	c.common.Define(k, cdc.Dialect{Port: 3306, Namespace: "database", TimeMode: "adaptive_time_microseconds"})
 	c.defineConnection(k)
+	c.defineDriverKeys(k)
 
 	k.Group("Snapshots")
-	included, _ := k.Lookup("table.include.list")
-	c.tableOrder = crc32.ChecksumIEEE([]byte(included))
+	c.tableOrder = crc32.ChecksumIEEE([]byte(cdc.TableList(k)))
 	k.String(&c.snapshotMode, "snapshot.mode", "initial", "When the tables are read. recovery is the same as no_data, because there is no schema history.").
-		OneOf("initial", "initial_only", "no_data", "schema_only", "when_needed", "always", "recovery")
+		OneOf("initial", "initial_only", "no_data", "schema_only", "when_needed", "always", "recovery", "schema_only_recovery")
 	k.String(&c.lockingMode, "snapshot.locking.mode", "minimal", "Whether a snapshot blocks writes for a moment (minimal; MariaDB needs no lock), throughout (extended) or never (none).").
 		OneOf("minimal", "minimal_percona", "extended", "none")
 
@@ -76,11 +76,10 @@ func (c *Connector) Define(k *connect.Keys) {
 	k.Refuse("gtid.source.excludes", "transactions of all sources are captured")
 	k.Refuse("binlog.buffer.size", "transactions are not held back; a binlog in row format has only committed ones", "0")
 	k.Refuse("event.deserialization.failure.handling.mode", "a damaged event always fails the task; move the offset past it", "fail")
-	for _, name := range []string{"database.useSSL", "database.requireSSL", "database.verifyServerCertificate", "database.sslMode"} {
-		k.Refuse(name, "use database.ssl.mode")
-	}
-	k.Refuse("driver.", "there is no JDBC driver")
 	k.Validate(func() error {
+		if c.snapshotMode == "schema_only_recovery" { // its name before Debezium 2.6
+			c.snapshotMode = "recovery"
+		}
 		if c.common.TimeMode == "adaptive" {
 			return connect.Invalid("time.precision.mode", "adaptive cannot hold the range of TIME; use adaptive_time_microseconds")
 		}
@@ -90,13 +89,25 @@ func (c *Connector) Define(k *connect.Keys) {
 
 func (c *Connector) defineConnection(k *connect.Keys) {
 	k.Group("Connection")
-	k.Long(&c.serverID, "database.server.id", 0, "The connector's id as a replica. It must differ from that of every server and other connector.").Required().Min(1).Max(math.MaxUint32)
+	id := k.Long(&c.serverID, "database.server.id", 0, "The connector's id as a replica. It must differ from that of every server and other connector.").Min(1).Max(math.MaxUint32)
+	if cdc.IsVersion1(k) {
+		// Debezium 1 chose an id at random. This one survives a restart, and is far from those that people choose.
+		name, _ := k.Lookup("name")
+		server, _ := k.Lookup("database.server.name")
+		c.serverID = 1<<30 + int64(crc32.ChecksumIEEE([]byte(name+"\x00"+server))>>2)
+		id.NoDefault()
+	} else {
+		id.Required()
+	}
 	k.Millis(&c.server.ConnectTimeout, "connect.timeout.ms", 30*time.Second, "Time limit of connecting and logging in.").Min(1)
 	k.Millis(&c.keepAlive, "connect.keep.alive.interval.ms", time.Minute, "Time without events or server heartbeats after which the connection counts as lost.").Min(100)
 	k.Long(&c.writeTimeout, "binlog.net.write.timeout", 0, "Seconds that the server waits for a connector that does not read; 0 means a day.").Min(0).Max(365 * 86400)
 	k.String(&c.initialStatements, "database.initial.statements", "", "Statements to run on each connection, separated by semicolons. Two semicolons stand for one.")
 	k.Bool(&c.ignoreGTIDs, "gtid.ignore.on.recovery", false, "Whether to resume from the offset's file and position although it has GTIDs.")
-	k.Bool(&c.server.AllowPublicKeyRetrieval, "database.allowPublicKeyRetrieval", false, "Whether, without TLS, the password may be encrypted with a key that the server sends.")
+	retrieval := k.Bool(&c.server.AllowPublicKeyRetrieval, "database.allowPublicKeyRetrieval", false, "Whether, without TLS, the password may be encrypted with a key that the server sends.")
+	if _, set := k.Lookup("database.allowPublicKeyRetrieval"); !set {
+		retrieval.Alias(cdc.DriverKeys(k, "allowPublicKeyRetrieval")...)
+	}
 
 	var mode string
 	modes := []string{"preferred", "disabled", "required", "verify_ca", "verify_identity"}

@@ -15,6 +15,7 @@
 // Files:
 //
 //	connector.go      configuration
+//	driver_keys.go    the keys of Debezium's JDBC driver
 //	source.go         the task: opening, polling and marking
 //	offset.go         the offset's format
 //	server.go         connections, server settings and the end of the binlog

@@ -117,7 +117,7 @@ func TestKeysOfDebezium(t *testing.T) {
 	if c.Err() != nil || len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "no schema history") {
 		t.Error(c.Err(), c.Warnings)
 	}
-	for key, value := range map[string]string{"gtid.source.includes": "x", "time.precision.mode": "adaptive", "database.useSSL": "true", "snapshot.mode": "custom"} {
+	for key, value := range map[string]string{"gtid.source.includes": "x", "time.precision.mode": "adaptive", "database.useSSL": "perhaps", "snapshot.mode": "custom"} {
 		if _, c := connectortest.Configure(t, Plugins(), "MySqlConnector", properties(map[string]string{key: value})); c.Err() == nil || !strings.Contains(c.Err().Error(), key) {
 			t.Errorf("%s: %v", key, c.Err())
 		}

@@ -52,7 +52,7 @@ func (c *connector) Define(k *connect.Keys) {
 
 	k.Group("Snapshots")
 	k.String(&c.snapshotMode, "snapshot.mode", "initial", "When the tables are read: without an offset (initial), also when the slot is lost (when_needed), "+
-		"at each start (always), never (no_data), or once without following the log (initial_only).").OneOf("initial", "when_needed", "always", "no_data", "never", "initial_only")
+		"at each start (always), never (no_data), or once without following the log (initial_only). exported is the same as initial.").OneOf("initial", "when_needed", "always", "no_data", "never", "initial_only", "exported")
 	k.String(&c.locking, "snapshot.locking.mode", "none", "With shared, a snapshot blocks changes to the definition of all its tables from the start.").OneOf("none", "shared")
 
 	k.Group("Events")
@@ -69,11 +69,11 @@ func (c *connector) Define(k *connect.Keys) {
 	k.NoEffect("the worker restarts a task with back-off", "slot.max.retries", "slot.retry.delay.ms", "lsn.flush.timeout.ms", "lsn.flush.timeout.action")
 	k.NoEffect("TCP keepalives are always on", "database.tcpKeepAlive")
 	k.Refuse("xmin.fetch.interval.ms", "source.xmin is always null", "0")
-	k.Refuse("database.sslfactory", "use database.sslmode and database.sslrootcert")
-	const driver = "properties of the JDBC driver cannot be passed on"
-	k.Refuse("database.", driver)
-	k.Refuse("driver.", driver)
+	c.defineDriverKeys(k)
 	k.Validate(func() (err error) {
+		if c.snapshotMode == "exported" { // Debezium 1's name for a snapshot without locks
+			c.snapshotMode = "initial"
+		}
 		c.placeholder = []byte(c.Placeholder)
 		if digits, found := strings.CutPrefix(c.Placeholder, "hex:"); found {
 			c.placeholder, err = hex.DecodeString(digits)
@@ -90,17 +90,22 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	var mode string
 	k.Group("Connection")
 	k.String(&d.Database, "database.dbname", "", "The database to capture.").Required()
-	k.String(&mode, "database.sslmode", "prefer", "Whether TLS is used and what is verified.").OneOf("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
-	k.String(&d.TLS.RootFile, "database.sslrootcert", "", "File with the trusted certificates.")
-	k.String(&d.TLS.CertFile, "database.sslcert", "", "File with the client's certificate.")
-	k.String(&d.TLS.KeyFile, "database.sslkey", "", "File with the client's key.")
-	k.Password(&d.TLS.KeyPassword, "database.sslpassword", "Password of the client's key.")
+	sslmode := k.String(&mode, "database.sslmode", "prefer", "Whether TLS is used and what is verified.").OneOf("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
+	alsoForDriver(k, sslmode, "sslmode")
+	alsoForDriver(k, k.String(&d.TLS.RootFile, "database.sslrootcert", "", "File with the trusted certificates."), "sslrootcert")
+	alsoForDriver(k, k.String(&d.TLS.CertFile, "database.sslcert", "", "File with the client's certificate."), "sslcert")
+	alsoForDriver(k, k.String(&d.TLS.KeyFile, "database.sslkey", "", "File with the client's key."), "sslkey")
+	alsoForDriver(k, k.Password(&d.TLS.KeyPassword, "database.sslpassword", "Password of the client's key."), "sslpassword")
+	driverMode := defineDriverTLS(k)
 	k.String(&c.initialStatements, "database.initial.statements", "", "Statements to run on each connection other than the replication connection.")
 	k.Validate(func() (err error) {
 		d.Dialect = dbconn.Postgres
 		d.User = c.User
 		d.Password = c.Password
 		d.Addrs = []string{net.JoinHostPort(strings.Trim(c.Hostname, "[]"), strconv.Itoa(c.Port))}
+		if len(cdc.DriverKeys(k, "sslmode")) == 0 {
+			mode = driverMode()
+		}
 		d.TLS.Mode, err = dbconn.ParseTLSMode(mode)
 		return err
 	})

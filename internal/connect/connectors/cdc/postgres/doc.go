@@ -16,6 +16,7 @@
 // replication connection, so that the server keeps it open while the task is blocked or paused.
 //
 //	config.go       the keys
+//	driver_keys.go  the keys of Debezium's JDBC driver
 //	source.go       opens a task and chooses between snapshot and log
 //	offset.go       the position in the log and in the snapshot
 //	history.go      checks that the server has the history of an offset

@@ -1,0 +1,112 @@
+package mysql
+
+import (
+	"strings"
+
+	"barnabas/connect"
+	"barnabas/internal/connect/connectors/cdc"
+	"barnabas/internal/connect/drivers/dbconn"
+)
+
+// driverTLS is the strictest mode that the properties of the JDBC driver ask for. They can only
+// make database.ssl.mode stricter, so that a leftover useSSL=false does not turn TLS off.
+type driverTLS struct {
+	mode dbconn.TLSMode
+	key  string // the key that asks for mode, or "" if none requires TLS
+}
+
+func (t *driverTLS) define(k *connect.Keys, property string, ifTrue dbconn.TLSMode) {
+	for _, name := range cdc.DriverKeys(k, property) {
+		text, _ := k.Lookup(name)
+		switch strings.ToLower(strings.TrimSpace(text)) {
+		case "false", "no":
+			k.NoEffect("only database.ssl.mode can relax TLS", name)
+		default:
+			k.String(new(string), name, "", "Makes database.ssl.mode stricter.").OneOf("true", "yes")
+			t.raise(name, ifTrue)
+		}
+	}
+}
+
+func (t *driverTLS) defineMode(k *connect.Keys) {
+	for _, name := range cdc.DriverKeys(k, "sslMode") {
+		text, _ := k.Lookup(name)
+		mode, err := dbconn.ParseTLSMode(strings.TrimSpace(text))
+		if err == nil && mode < dbconn.Require {
+			k.NoEffect("only database.ssl.mode can relax TLS", name)
+			continue
+		}
+		k.String(new(string), name, "", "Makes database.ssl.mode stricter.").Check(func(string) error { return err })
+		t.raise(name, mode)
+	}
+}
+
+func (t *driverTLS) raise(key string, mode dbconn.TLSMode) {
+	if t.key == "" || mode > t.mode {
+		t.mode = mode
+		t.key = key
+	}
+}
+
+// defineDriverKeys declares the keys that Debezium passes on to its JDBC driver. One that has an
+// equivalent is honored, one that concerns security or results is refused, and the rest log a
+// warning. It must follow defineConnection, whose TLS settings it completes.
+func (c *Connector) defineDriverKeys(k *connect.Keys) {
+	var asked driverTLS
+	ifUsed := dbconn.Require
+	if c.name == "mariadb" {
+		ifUsed = dbconn.VerifyFull // as in MariaDB's driver
+	}
+	asked.define(k, "useSSL", ifUsed)
+	asked.define(k, "requireSSL", dbconn.Require)
+	asked.define(k, "verifyServerCertificate", dbconn.VerifyCA)
+	asked.defineMode(k)
+	tls := &c.server.TLS
+	if asked.key != "" {
+		defineStore(k, "trustCertificateKeyStore", &tls.RootFile, &tls.RootPassword)
+		defineStore(k, "clientCertificateKeyStore", &tls.KeyFile, &tls.KeyPassword)
+	}
+	k.Validate(func() error {
+		if asked.key == "" {
+			return nil
+		}
+		if _, set := k.Lookup("database.ssl.mode"); set && tls.Mode == dbconn.Disable {
+			return connect.Invalid(asked.key, "it requires TLS, which database.ssl.mode turns off")
+		}
+		tls.Mode = max(tls.Mode, asked.mode)
+		return nil
+	})
+
+	for _, property := range []string{"useSsl", "ssl*", "tls*", "enabledSSL*", "enabledSsl*", "trustCertificate*", "clientCertificate*", "trustStore*", "keyStore*", "serverSslCert"} {
+		k.Refuse("driver."+property, "use the keys database.ssl.*")
+	}
+	k.Refuse("driver.enabledTLSProtocols", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
+	k.Refuse("driver.tlsVersions", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
+	for _, property := range []string{"socketFactory", "socksProxyHost", "authenticationPlugins", "disabledAuthenticationPlugins", "restrictedAuth", "credentialType", "serverRSAPublicKeyFile", "user", "password"} {
+		k.Refuse("driver."+property, "the connector logs in directly, with database.user and database.password")
+	}
+	k.Refuse("driver.sessionVariables", "use database.initial.statements")
+	k.Refuse("driver.initSql", "use database.initial.statements")
+	k.NoEffect("there is no JDBC driver", "driver.")
+}
+
+// defineStore declares the driver's properties for a key store. The keys database.ssl.* take precedence.
+func defineStore(k *connect.Keys, store string, file, password *string) {
+	var location, secret string
+	for _, name := range cdc.DriverKeys(k, store+"Url") {
+		k.String(&location, name, "", "The file: URL of the store.")
+	}
+	for _, name := range cdc.DriverKeys(k, store+"Password") {
+		k.Password(&secret, name, "Password of the store.")
+	}
+	for _, name := range cdc.DriverKeys(k, store+"Type") {
+		k.NoEffect("the type of a store is detected", name)
+	}
+	k.Validate(func() error {
+		if *file == "" && location != "" {
+			*file = strings.TrimPrefix(location, "file:")
+			*password = secret
+		}
+		return nil
+	})
+}
