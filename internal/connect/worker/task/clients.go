@@ -25,7 +25,7 @@ const (
 )
 
 func (r *Runner) producerProperties(c *plugins.Settings, clientID string) client.Properties {
-	p := merged(r.Connection, client.Properties{"client.id": clientID}, r.producer, c.Producer)
+	p := withoutMonitoring(merged(r.Connection, client.Properties{"client.id": clientID}, r.producer, c.Producer))
 	if p["buffer.memory"] == "" {
 		request, _ := strconv.ParseInt(p["max.request.size"], 10, 32) // the client reports a bad one
 		p["buffer.memory"] = strconv.FormatInt(max(producerMemory, 3*request), 10)
@@ -36,9 +36,9 @@ func (r *Runner) producerProperties(c *plugins.Settings, clientID string) client
 // consumerProperties differ from Apache Kafka's in read_committed: a sink cannot take back
 // what it wrote from a transaction that was aborted.
 func (r *Runner) consumerProperties(c *plugins.Settings, clientID string) client.Properties {
-	return merged(r.Connection, client.Properties{"client.id": clientID, "group.id": "connect-" + c.Name,
+	return withoutMonitoring(merged(r.Connection, client.Properties{"client.id": clientID, "group.id": "connect-" + c.Name,
 		"auto.offset.reset": "earliest", "isolation.level": "read_committed"},
-		r.consumer, c.Consumer, client.Properties{"enable.auto.commit": "false"})
+		r.consumer, c.Consumer, client.Properties{"enable.auto.commit": "false"}))
 }
 
 func (r *Runner) adminProperties(c *plugins.Settings) client.Properties {
@@ -71,6 +71,7 @@ func (r *Runner) checkOverrides(c *plugins.Connector) {
 		prefix     string
 		properties map[string]string
 	}{{"producer.override.", c.Producer}, {"consumer.override.", c.Consumer}, {"admin.override.", c.Admin}} {
+		c.Report.Warnings = append(c.Report.Warnings, monitoringWarnings(overrides.prefix, overrides.properties)...)
 		for _, name := range slices.Sorted(maps.Keys(overrides.properties)) {
 			key := overrides.prefix + name
 			if first == "" {

@@ -19,6 +19,7 @@
 //	connector.go       building, validating and planning a connector
 //	secrets.go         hiding secrets in errors and logs
 //	clients.go         the properties of a connector's clients
+//	interceptors.go    Confluent's monitoring interceptors, which are left out
 //	token_urls.go      which OAuth token endpoints a connector may name
 //	task.go            Task: attempts, back-off, pausing and stopping
 //	attempt.go         what source and sink attempts share: transforms and error tolerance

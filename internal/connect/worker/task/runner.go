@@ -75,6 +75,8 @@ func NewRunner(config Config) (*Runner, error) {
 	}
 	report, err := r.Plugins.CheckConverters(r.converters)
 	r.warn(r.Log, report.Warnings)
+	r.warn(r.Log, monitoringWarnings("producer.", r.producer))
+	r.warn(r.Log, monitoringWarnings("consumer.", r.consumer))
 	err = errors.Join(err, r.checkClients(new(plugins.Settings)))
 	if err != nil {
 		return nil, err
