@@ -9,6 +9,8 @@ import (
 const (
 	unwrapClass = "io.debezium.transforms.ExtractNewRecordState"
 	outboxClass = "io.debezium.transforms.outbox.EventRouter"
+	// firstUnwrapClass is not in Debezium 3.7.
+	firstUnwrapClass = "io.debezium.transforms.UnwrapFromEnvelope"
 )
 
 // structOf takes names and schemas in turn. A struct with a name is optional.

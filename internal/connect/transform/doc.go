@@ -21,7 +21,7 @@
 //	routers.go          RegexRouter, TimestampRouter
 //	timestamp.go        TimestampConverter
 //	predicates.go       Filter and the predicates
-//	new_record_state.go ExtractNewRecordState
+//	new_record_state.go ExtractNewRecordState, UnwrapFromEnvelope
 //	outbox.go           EventRouter
 //	outbox_json.go      expansion of an outbox event's JSON payload
 //	logical_router.go   ByLogicalTableRouter, ToLogicalTopicRouter

@@ -36,6 +36,8 @@ func typedField(v connect.Value, name string, t connect.Type) (connect.Value, er
 // newRecordState is ExtractNewRecordState, which replaces a change event with its row.
 type newRecordState struct {
 	builder
+	// earlierDefaults is set for UnwrapFromEnvelope, its first name, which drops deletes by default.
+	earlierDefaults bool
 	// deletes is "drop", "tombstone", "rewrite" or "delete-to-tombstone".
 	deletes                   string
 	keepTombstones            bool
@@ -70,7 +72,13 @@ func (t *newRecordState) Define(k *connect.Keys) {
 	var fields, headers []string
 	var mode, oldMode, fieldPrefix, headerPrefix string
 	var dropTombstones bool
-	k.String(&mode, "delete.tombstone.handling.mode", "tombstone", "What becomes of a delete event and its tombstone.").
+	defaultMode := "tombstone"
+	dropDeletes := true
+	if t.earlierDefaults {
+		defaultMode = "drop"
+		k.Bool(&dropDeletes, "drop.deletes", true, "False means delete.handling.mode=none, unless that key is set.").Importance("LOW")
+	}
+	k.String(&mode, "delete.tombstone.handling.mode", defaultMode, "What becomes of a delete event and its tombstone.").
 		OneOf("drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone")
 	k.String(&t.routeBy, "route.by.field", "", "Column whose value replaces the topic name.").Importance("LOW")
 	k.String(&fieldPrefix, "add.fields.prefix", "__", "Prefix of the added fields.").Importance("LOW")
@@ -89,7 +97,10 @@ func (t *newRecordState) Define(k *connect.Keys) {
 	k.Validate(func() (err error) {
 		isSet := func(name string) bool { _, set := k.Lookup(name); return set }
 		t.deletes, t.keepTombstones = strings.CutSuffix(mode, "-with-tombstone")
-		if !isSet("delete.tombstone.handling.mode") && (isSet("delete.handling.mode") || isSet("drop.tombstones")) {
+		if !dropDeletes && !isSet("delete.handling.mode") {
+			oldMode = "none"
+		}
+		if !isSet("delete.tombstone.handling.mode") && (isSet("delete.handling.mode") || isSet("drop.tombstones") || !dropDeletes) {
 			t.deletes = strings.Replace(oldMode, "none", "tombstone", 1)
 			t.keepTombstones = !dropTombstones
 		}

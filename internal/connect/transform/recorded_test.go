@@ -27,6 +27,11 @@ var classpath = flag.String("record", "", "class path with Apache Kafka 4.4 and 
 // recording holds a digest of the questions, and then Java's result for each, one a line.
 const recording = "testdata/recorded.jsonl.gz"
 
+// javaPlugins returns the plugins that the recorded versions have.
+func javaPlugins() []connect.Plugin {
+	return slices.DeleteFunc(Plugins(), func(p connect.Plugin) bool { return p.Name == firstUnwrapClass })
+}
+
 func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -54,7 +59,7 @@ func inputs(t *testing.T, all []scenario) []byte {
 		}
 		fmt.Fprintln(&out, canonical(t, map[string]any{"chain": s.chain, "records": records}))
 	}
-	for _, p := range Plugins() {
+	for _, p := range javaPlugins() {
 		fmt.Fprintln(&out, canonical(t, map[string]any{"define": p.Name}))
 	}
 	return out.Bytes()
@@ -176,7 +181,7 @@ func TestResultsEqualJavas(t *testing.T) {
 		}
 	}
 	t.Logf("%d scenarios: %d records, %d dropped, %d errors, %d invalid configurations", len(all), kinds[""], kinds["dropped"], kinds["error"], kinds["invalid"])
-	for i, p := range Plugins() {
+	for i, p := range javaPlugins() {
 		compareKeys(t, p, results[len(all)+i].(map[string]any))
 	}
 }
