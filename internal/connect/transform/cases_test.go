@@ -259,7 +259,8 @@ func scenarios() (all []scenario) {
 	all = append(all, castScenarios(g)...)
 	all = append(all, dateScenarios(g)...)
 	all = append(all, namingScenarios(g)...)
-	return append(all, debeziumScenarios(g)...)
+	all = append(all, debeziumScenarios(g)...)
+	return append(all, timezoneScenarios(g)...)
 }
 
 func castScenarios(g generator) (all []scenario) {

@@ -22,6 +22,7 @@
 //	timestamp.go        TimestampConverter
 //	predicates.go       Filter and the predicates
 //	new_record_state.go ExtractNewRecordState, UnwrapFromEnvelope
+//	timezone.go         TimezoneConverter
 //	outbox.go           EventRouter
 //	outbox_json.go      expansion of an outbox event's JSON payload
 //	logical_router.go   ByLogicalTableRouter, ToLogicalTopicRouter

@@ -18,6 +18,7 @@ func Plugins() []connect.Plugin {
 		{Name: apache + "predicates.TopicNameMatches", New: func() instance { return new(topicNameMatches) }},
 		{Name: debezium + "ExtractNewRecordState", New: func() instance { return new(newRecordState) }},
 		{Name: debezium + "UnwrapFromEnvelope", New: func() instance { return &newRecordState{earlierDefaults: true} }},
+		{Name: debezium + "TimezoneConverter", New: func() instance { return new(timezoneConverter) }},
 		{Name: debezium + "outbox.EventRouter", New: func() instance { return new(eventRouter) }},
 		{Name: debezium + "ByLogicalTableRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__physicalTableIdentifier"} }},
 		{Name: debezium + "ToLogicalTopicRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__sourceIdentifier"} }},
