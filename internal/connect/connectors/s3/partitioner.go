@@ -115,7 +115,7 @@ func (p *partitioner) compile() (err error) {
 	if p.duration <= 0 {
 		return connect.Invalid("partition.duration.ms", "the TimeBasedPartitioner needs a positive duration")
 	}
-	p.pattern, err = javadate.CompileJoda(strings.TrimSuffix(p.pathFormat, p.delimiter))
+	p.pattern, err = javadate.CompileJoda(closeQuote(strings.TrimSuffix(p.pathFormat, p.delimiter)))
 	if err == nil {
 		err = objectstore.CheckKey(p.pattern.Format(time.Unix(0, 0).In(p.zone)))
 	}
@@ -251,4 +251,16 @@ func (p *partitioner) objectName(directory string, from client.TopicPartition, f
 		directory = p.root + p.delimiter + directory
 	}
 	return fmt.Sprintf("%s%s%s%s%d%s%0*d", directory, p.delimiter, objectstore.Segment(from.Topic), p.nameDelimiter, from.Partition, p.nameDelimiter, p.width, first)
+}
+
+// closeQuote ends quoted text that is still open at the end of a pattern, which Joda-Time allows.
+func closeQuote(pattern string) string {
+	trailing := len(pattern) - len(strings.TrimRight(pattern, "'"))
+	switch {
+	case strings.Count(pattern, "'")%2 == 0:
+		return pattern
+	case trailing%2 == 1:
+		return pattern[:len(pattern)-1] // the open text is empty
+	}
+	return pattern + "'"
 }

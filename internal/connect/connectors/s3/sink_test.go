@@ -41,6 +41,8 @@ func TestDirectories(t *testing.T) {
 		{"partitioner.class=" + dailyPartitioner + " timestamp.extractor=Record timezone=+02:00", `1`, "topics/t/year=2023/month=11/day=15/"},
 		{byTime + " partition.duration.ms=900000 path.format=YYYYMMdd/HHmm/ timestamp.extractor=RecordField", `{"timestamp":"2020-01-02T03:29:59.5+01:00"}`, "topics/t/20200102/0215/"},
 		{byTime + " partition.duration.ms=3600000 path.format=YYYY/HH timestamp.extractor=RecordField", `{"timestamp":"-1"}`, "topics/t/1969/23/"},
+		{byTime + " partition.duration.ms=3600000 path.format='y='YYYY'/h='HH' timestamp.extractor=RecordField", `{"timestamp":"-1"}`, "topics/t/y=1969/h=23/"},
+		{byTime + " partition.duration.ms=3600000 path.format=YYYY'/raw timestamp.extractor=RecordField", `{"timestamp":"-1"}`, "topics/t/1969/raw/"},
 		// Santiago has no midnight on this day.
 		{"partitioner.class=" + dailyPartitioner + " timestamp.extractor=RecordField timezone=America/Santiago", `{"timestamp":"2024-09-08T15:00"}`, "topics/t/year=2024/month=09/day=08/"},
 		{"partitioner.class=" + dailyPartitioner + " timestamp.extractor=RecordField", `{"timestamp":"soon"}`, "nor an ISO 8601 time"},
