@@ -43,6 +43,7 @@ func TestResumesBeforeDDLThatCanBeUndone(t *testing.T) {
 	onServers(t, func(t *testing.T, db *kit.Database) {
 		k := run(t, db, before)
 		k.stop()
+		k.dropAdditions()
 		k.sql(`INSERT INTO t VALUES (1, 10, 20, 'x'); ALTER TABLE t RENAME COLUMN a TO b, RENAME COLUMN b TO a; INSERT INTO t VALUES (2, 11, 21, 'x');
 			FLUSH BINARY LOGS; ALTER TABLE t ADD n INT AFTER id, ADD INDEX (s); RENAME TABLE t TO u; CREATE TABLE t (id INT PRIMARY KEY, b INT, a INT, s VARCHAR(5));
 			INSERT INTO u VALUES (3, 0, 12, 22, 'x'); INSERT INTO t VALUES (4, 13, 23, 'x')`)
@@ -58,6 +59,7 @@ func TestResumesBeforeDDLThatCannotBeUndone(t *testing.T) {
 			"DROP TABLE t; CREATE TABLE t (id INT PRIMARY KEY, b INT, a INT, s VARCHAR(5))"} {
 			k := run(t, db, before)
 			k.stop()
+			k.dropAdditions()
 			k.sql("INSERT INTO t VALUES (1, 10, 20, 'x');" + ddl + "; INSERT INTO t (id, b) VALUES (2, 21)")
 			if k.sql("SELECT @@binlog_row_metadata") == "FULL" {
 				k.start()
@@ -79,6 +81,7 @@ func TestResumesBeforeAColumnIsRedefined(t *testing.T) {
 	onServers(t, func(t *testing.T, db *kit.Database) {
 		k := run(t, db, "CREATE TABLE t (id INT PRIMARY KEY, a INT UNSIGNED)")
 		k.stop()
+		k.dropAdditions()
 		k.sql("INSERT INTO t VALUES (1, 4000000000); DELETE FROM t; ALTER TABLE t MODIFY a INT")
 		if k.sql("SELECT @@binlog_row_metadata") == "NO_LOG" {
 			k.expectFatal("the column a has since been redefined")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,13 +17,27 @@ import (
 // maxChangesAhead bounds the DDL that is remembered between the stream and the end of the binlog.
 const maxChangesAhead = 1 << 16
 
+// maxUncaptured bounds the definitions of tables that are not captured. All are forgotten at the limit.
+const maxUncaptured = 256
+
 // catalog tracks the definitions of the captured tables. It reads one from the server together
 // with the position at which it holds, and from there on applies the DDL that the stream passes.
-// For an earlier position it reads ahead in the binlog and undoes the DDL that it finds there.
+// The offset carries them to the next task. For an earlier position than it knows, it reads ahead
+// in the binlog and undoes the DDL that it finds there.
 type catalog struct {
 	server   *server
 	charsets *charsets
 	tables   map[cdc.TableID]*definition
+	// changed is set if tables has changed since the last mark.
+	changed bool
+
+	// restored holds the definitions of the committed offset until preload takes them.
+	restored map[cdc.TableID]*definition
+	// current holds the server's definitions of the restored tables, and is nil if none were restored.
+	// They replace those when the stream reaches currentAt, so that DDL that was not logged is
+	// noticed after a restart.
+	current   map[cdc.TableID]*definition
+	currentAt binlog.Position
 
 	// ahead holds the DDL from the stream's position up to scanned.
 	ahead   []loggedChange
@@ -33,6 +48,8 @@ type catalog struct {
 type definition struct {
 	table *ddl.Table // nil if there is no such table
 	since binlog.Position
+	// uncaptured marks a table that is followed because a migration may rename it to a captured one.
+	uncaptured bool
 }
 
 type loggedChange struct {
@@ -83,12 +100,49 @@ func (c *catalog) load(id cdc.TableID) (*definition, error) {
 	return d, nil
 }
 
+// restore reads the definitions of an offset for the next preload.
+func (c *catalog) restore(o *offset) (err error) {
+	if o.definitions == "" {
+		return nil
+	}
+	c.restored, err = decodeDefinitions(o.definitions)
+	if err != nil {
+		return connect.Fatal(fmt.Errorf("the definitions in the connector's offset are invalid; remove that key from the offset: %w", err))
+	}
+	for id, d := range c.restored {
+		captured, err := c.server.config.captures(id)
+		if err != nil {
+			return err
+		}
+		if !captured && !d.uncaptured {
+			delete(c.restored, id)
+		}
+		d.uncaptured = !captured
+		if d.since.Compare(o.position) <= 0 {
+			d.since = binlog.Position{} // it holds at the offset, on any server
+		}
+	}
+	return nil
+}
+
+// forgetPositions drops the restored definitions that hold only from a position of another server on.
+func (c *catalog) forgetPositions() {
+	maps.DeleteFunc(c.restored, func(_ cdc.TableID, d *definition) bool { return d.since != binlog.Position{} })
+}
+
 // preload reads all definitions before DDL can change them, unless only rows with names need them.
 func (c *catalog) preload() error {
 	clear(c.tables)
+	maps.Copy(c.tables, c.restored)
+	c.current = nil
+	if c.restored != nil {
+		c.current = map[cdc.TableID]*definition{}
+	}
+	c.restored = nil
+	c.changed = true
 	c.ahead = nil
 	c.scanned = binlog.Position{}
-	if c.server.hasColumnNames() && !c.server.config.schemaChanges {
+	if c.server.hasColumnNames() && !c.server.config.schemaChanges && c.current == nil {
 		return nil
 	}
 	session, err := c.server.session()
@@ -97,9 +151,27 @@ func (c *catalog) preload() error {
 	}
 	tables, err := c.server.tables(session)
 	for i := 0; i < len(tables) && err == nil; i++ {
-		_, err = c.nearest(tables[i])
+		if c.tables[tables[i]] == nil {
+			_, err = c.nearest(tables[i])
+		} else {
+			c.current[tables[i]], err = c.load(tables[i])
+		}
+	}
+	if err == nil && c.current != nil {
+		c.currentAt, err = c.server.end()
 	}
 	return err
+}
+
+// refresh replaces the restored definitions once the stream has caught up, and reports whether it did.
+func (c *catalog) refresh(at binlog.Position) bool {
+	if c.current == nil || at.Compare(c.currentAt) < 0 {
+		return false
+	}
+	maps.Copy(c.tables, c.current)
+	c.current = nil
+	c.changed = true
+	return true
 }
 
 // nearest returns the definition at the stream's position or at a later one, or nil.
@@ -110,6 +182,7 @@ func (c *catalog) nearest(id cdc.TableID) (*ddl.Table, error) {
 			return nil, err
 		}
 		c.tables[id] = d
+		c.changed = true
 	}
 	return c.tables[id].table, nil
 }
@@ -135,6 +208,7 @@ func (c *catalog) exact(id cdc.TableID, at binlog.Position) (*ddl.Table, error) 
 				}
 			}
 			c.tables[id] = d
+			c.changed = true
 		case attempt == 3:
 			return nil, passingError{fmt.Errorf("the table %s is being renamed again and again", id)}
 		default:
@@ -230,6 +304,9 @@ func (c *catalog) parse(q *binlog.Query) (string, []ddl.Change, error) {
 	}
 	text, err := c.charsets.decode(charset.name, string(q.Text))
 	changes := ddl.Parse(text, string(q.Database), ddl.Mode(q.SQLMode))
+	for i := range changes {
+		changes[i].IfAbsent = changes[i].IfAbsent && !q.Atomic
+	}
 	if c.server.settings["lower_case_table_names"] == "1" {
 		for i := range changes {
 			for _, name := range []*ddl.Name{&changes[i].Name, &changes[i].NewName, &changes[i].Like} {
@@ -252,11 +329,13 @@ func (c *catalog) concerns(change *ddl.Change) (bool, error) {
 
 // take removes and returns a definition, unless that already reflects the DDL that ends at a position.
 func (c *catalog) take(id cdc.TableID, end binlog.Position) *ddl.Table {
+	delete(c.current, id)
 	d := c.tables[id]
 	if d == nil || d.since.Compare(end) >= 0 {
 		return nil
 	}
 	delete(c.tables, id)
+	c.changed = true
 	return d.table
 }
 
@@ -286,7 +365,8 @@ func (c *catalog) apply(change *ddl.Change, end binlog.Position) (table *ddl.Tab
 		}
 	}
 	c.take(id, end)
-	if captured, err := c.server.config.captures(id); err != nil || !captured {
+	captured, err := c.server.config.captures(id)
+	if err != nil || (!captured && (table == nil || !c.admitUncaptured(id))) {
 		return table, err
 	}
 	if table == nil {
@@ -299,8 +379,36 @@ func (c *catalog) apply(change *ddl.Change, end binlog.Position) (table *ddl.Tab
 		}
 	}
 	// The definition dates from within the statement, whose later changes must still apply to it.
-	c.tables[id] = &definition{table: table, since: binlog.Position{File: end.File, Offset: end.Offset - 1}}
+	c.tables[id] = &definition{table: table, since: binlog.Position{File: end.File, Offset: end.Offset - 1}, uncaptured: !captured}
+	c.changed = true
 	return table, nil
+}
+
+// applyUncaptured records a change of a table that is not captured. Migration tools build such a
+// table beside a captured one, and then exchange the names.
+func (c *catalog) applyUncaptured(change *ddl.Change, end binlog.Position) error {
+	if change.Kind == ddl.Truncate {
+		return nil
+	}
+	_, err := c.apply(change, end)
+	return err
+}
+
+// admitUncaptured reports whether a table is in a database with captured ones, and makes space for it.
+func (c *catalog) admitUncaptured(id cdc.TableID) bool {
+	count := 0
+	admitted := false
+	for known, d := range c.tables {
+		if d.uncaptured {
+			count++
+		} else if known.Namespace == id.Namespace {
+			admitted = true
+		}
+	}
+	if admitted && count >= maxUncaptured {
+		maps.DeleteFunc(c.tables, func(_ cdc.TableID, d *definition) bool { return d.uncaptured })
+	}
+	return admitted
 }
 
 // created returns the result of CREATE TABLE, or nil if the server must be asked.

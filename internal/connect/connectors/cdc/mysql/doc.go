@@ -11,6 +11,8 @@
 //     therefore first emits the changes up to its new starting point.
 //  2. A row event is decoded only with column names that the binlog states, or with a definition
 //     that is known to hold at that position and that agrees with the table map.
+//  3. A committed offset is used only on a server that has the history before it, as far as the
+//     offset has evidence of that.
 //
 // Files:
 //
@@ -18,6 +20,8 @@
 //	driver_keys.go    the keys of Debezium's JDBC driver
 //	source.go         the task: opening, polling and marking
 //	offset.go         the offset's format
+//	history.go        whether the server has the history of an offset
+//	definitions.go    the format of table definitions in the offset
 //	server.go         connections, server settings and the end of the binlog
 //	stream.go         reading the binlog; transactions and resuming within them
 //	changes.go        table maps and row events

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"strconv"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // offset is where a task resumes. The keys file, pos, gtids, event, row, server_id, ts_sec and
-// snapshot are Debezium's; gtid and snapshot_progress are additions that Debezium ignores.
+// snapshot are Debezium's; it ignores the others. docs/formats/mysql-offset.md specifies them.
 type offset struct {
 	// position and gtids lie between transactions. gtids is nil if they are not in use.
 	position binlog.Position
@@ -22,6 +23,13 @@ type offset struct {
 	// snapshot is nil unless the initial snapshot is incomplete.
 	snapshot       *progress
 	serverID, time int64
+
+	// origin is the identity of the server that position belongs to. It and the fields below are
+	// zero in an offset that Debezium, an earlier release or an operator has written.
+	origin string
+	anchor anchor
+	// definitions is the encoded catalog, or empty.
+	definitions string
 }
 
 // partial is the part of a transaction that has been emitted: whole events, counted from BEGIN,
@@ -71,6 +79,13 @@ func parseOffset(p connect.Position) (o offset, err error) {
 			err = json.Unmarshal([]byte(text), o.snapshot)
 		}
 	}
+	if err == nil && number("position_crc") == o.checksum() {
+		o.origin, _ = p["origin"].(string)
+		o.definitions, _ = p["definitions"].(string)
+		if text, found := p["anchor"].(string); found {
+			o.anchor, err = parseAnchor(text)
+		}
+	}
 	if err == nil && !o.hasGTIDs() && (o.position.File == "" || o.position.Offset > math.MaxUint32) {
 		err = errors.New("it needs gtids, or a file and a pos below 4 GiB")
 	}
@@ -81,6 +96,16 @@ func parseOffset(p connect.Position) (o offset, err error) {
 }
 
 func (o *offset) hasGTIDs() bool { return o.gtids != nil && o.gtids.String() != "" }
+
+// checksum ties origin, anchor and definitions to the position, so that they do not apply to an
+// offset that an operator has moved.
+func (o *offset) checksum() int64 {
+	text := o.position.String() + " "
+	if o.gtids != nil {
+		text += o.gtids.String()
+	}
+	return int64(crc32.ChecksumIEEE([]byte(text)))
+}
 
 func (o *offset) encode() connect.Position {
 	p := connect.Position{"file": o.position.File, "pos": o.position.Offset}
@@ -94,6 +119,16 @@ func (o *offset) encode() connect.Position {
 	}
 	if o.partial.gtid != "" {
 		p["gtid"] = o.partial.gtid
+	}
+	if o.origin != "" {
+		p["origin"] = o.origin
+		p["position_crc"] = o.checksum()
+	}
+	if o.anchor != (anchor{}) {
+		p["anchor"] = o.anchor.String()
+	}
+	if o.definitions != "" {
+		p["definitions"] = o.definitions
 	}
 	if o.snapshot != nil {
 		text, _ := json.Marshal(o.snapshot) // strings and bytes always marshal

@@ -173,6 +173,7 @@ func TestRowsWhoseColumnsAreUnknownStopTheTask(t *testing.T) {
 		s := newServer(t, withoutGTIDs)
 		k := s.streaming()
 		k.Stop()
+		k.SetOffset(partition, withoutAdditions(k.Committed(partition)))
 		s.commit("insert a 1|x")
 		s.statement(statement)
 		s.setColumns("a", dbtest.Column{Name: "id", Type: "int"}, dbtest.Column{Name: "w"})

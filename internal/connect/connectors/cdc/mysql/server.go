@@ -140,9 +140,9 @@ func (s *server) prepare(c *session) error {
 		return err
 	}
 	// Positions of one server mean nothing on another, which a proxy may have chosen meanwhile.
-	id, err := c.value("SELECT @@global.server_id")
-	if err == nil && id != s.settings["server_id"] {
-		err = fmt.Errorf("the address now leads to server %s instead of %s", id, s.settings["server_id"])
+	settings, err := c.pairs("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_id', 'server_uuid', 'wsrep_on', 'wsrep_node_name')")
+	if err == nil && identityOf(settings) != s.identity() {
+		err = fmt.Errorf("the address now leads to server %s instead of %s", identityOf(settings), s.identity())
 	}
 	return err
 }
@@ -177,7 +177,7 @@ func (s *server) inspect() error {
 		return err
 	}
 	s.settings, err = c.pairs("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_id', 'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', " +
-		"'binlog_row_value_options', 'gtid_mode', 'lower_case_table_names', 'character_set_server', 'collation_server')")
+		"'binlog_row_value_options', 'gtid_mode', 'lower_case_table_names', 'character_set_server', 'collation_server', 'server_uuid', 'wsrep_on', 'wsrep_node_name')")
 	if err != nil {
 		return err
 	}

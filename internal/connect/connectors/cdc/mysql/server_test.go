@@ -127,8 +127,12 @@ func (s *fakeServer) respond(session *dbtest.Session, sql string, args []any) *d
 		for name, value := range s.settings {
 			rows = append(rows, []any{name, value})
 		}
-	case is("SELECT @@global.server_id"):
-		rows = append(rows, []any{s.settings["server_id"]})
+	case is("SELECT CONCAT(@@global.gtid_binlog_state"):
+		rows = append(rows, []any{fmt.Sprint("0-1-", len(s.log), ",")})
+	case is("SHOW BINARY LOGS") && s.purged > 0:
+		rows = append(rows, []any{"log.1000001"})
+	case is("SHOW BINARY LOGS"):
+		rows = append(rows, []any{"log.999999"})
 	case is("SHOW BINARY LOG STATUS"):
 		rows = append(rows, []any{s.end.File, s.end.Offset, "", "", fmt.Sprint(serverUUID, ":1-", len(s.log))})
 	case is("SHOW SESSION STATUS"):
@@ -260,7 +264,7 @@ func (s *fakeServer) statement(text string) {
 }
 
 func (s *fakeServer) rotate() {
-	s.Do(func() { s.end = binlog.Position{File: "log.1000000", Offset: 4} })
+	s.Do(func() { s.end = binlog.Position{File: "log.1000000", Offset: 126} }) // after the format description
 }
 
 func (s *fakeServer) commit(changes ...string) { s.Do(func() { s.commitLocked(changes...) }) }

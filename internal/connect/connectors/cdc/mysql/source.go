@@ -81,7 +81,7 @@ func (s *source) open(committed connect.Position) (err error) {
 		return err
 	}
 	if committed == nil {
-		return s.startSnapshot()
+		return s.startOver()
 	}
 	s.offset, err = parseOffset(committed)
 	if err != nil {
@@ -90,17 +90,53 @@ func (s *source) open(committed connect.Position) (err error) {
 	if s.config.ignoreGTIDs || !s.server.hasGTIDs() {
 		s.offset.gtids = nil
 	}
+	if s.offset.snapshot == nil && s.config.snapshotMode == "initial_only" {
+		return nil
+	}
+	err = s.adoptOffset()
+	if _, differs := errors.AsType[otherHistory](err); differs && s.config.snapshotMode == "when_needed" {
+		s.log.Warn("the server has another history than the offset, so a new snapshot starts; rows that the server lacks stay in the topics", "cause", err.Error())
+		return s.startOver()
+	}
+	if err != nil {
+		return err
+	}
 	if s.offset.snapshot != nil || s.config.snapshotMode == "always" {
 		return s.resumeSnapshot()
-	}
-	s.marked = s.markState()
-	if s.config.snapshotMode == "initial_only" {
-		return nil
 	}
 	if err := s.catalog.preload(); err != nil {
 		return err
 	}
 	return s.startStream()
+}
+
+// adoptOffset checks that the server continues the committed offset, and makes it one of this server.
+func (s *source) adoptOffset() error {
+	sameFiles, err := s.server.checkHistory(&s.offset)
+	if err != nil {
+		return err
+	}
+	if err := s.catalog.restore(&s.offset); err != nil {
+		return err
+	}
+	if !sameFiles {
+		s.offset.anchor = anchor{}
+		s.catalog.forgetPositions()
+	}
+	s.offset.origin = s.server.identity()
+	return nil
+}
+
+// startOver starts a snapshot, with an offset that owes nothing to an earlier one.
+func (s *source) startOver() (err error) {
+	if err := s.startSnapshot(); err != nil {
+		return err
+	}
+	s.offset.origin = s.server.identity()
+	if s.config.snapshotMode != "initial_only" { // which needs no privilege to read the binlog
+		s.offset.anchor, err = s.server.anchorAt(binlog.Position{File: s.offset.position.File, Offset: firstEvent})
+	}
+	return err
 }
 
 // Poll implements connect.Source.
@@ -113,7 +149,7 @@ func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
 	if s.isPositionLost(err) && s.config.snapshotMode == "when_needed" {
 		s.log.Warn("the binlog no longer has the offset, so a new snapshot starts; deletes since then are lost", "error", err)
 		s.closeReaders()
-		err = s.startSnapshot()
+		err = s.startOver()
 	}
 	return s.explain(err)
 }
@@ -158,8 +194,11 @@ func (s *source) markState() markState {
 // mark marks the offset if it has changed, or if there are records since the last mark.
 func (s *source) mark(b *trackedBatch) error {
 	state := s.markState()
-	if state == s.marked && b.records == 0 {
+	if state == s.marked && b.records == 0 && !s.catalog.changed {
 		return nil
+	}
+	if err := s.storeDefinitions(); err != nil {
+		return err
 	}
 	position := s.offset.encode()
 	s.incremental.Store(position)
@@ -167,6 +206,25 @@ func (s *source) mark(b *trackedBatch) error {
 	s.marked = state
 	b.records = 0
 	return b.err
+}
+
+// storeDefinitions brings the offset's definitions up to date.
+func (s *source) storeDefinitions() (err error) {
+	if !s.catalog.changed {
+		return nil
+	}
+	s.catalog.changed = false
+	s.offset.definitions = ""
+	if s.server.hasColumnNames() && s.catalog.current == nil {
+		return nil // the rows that follow describe themselves
+	}
+	s.offset.definitions, err = encodeDefinitions(s.catalog.tables)
+	if errors.Is(err, errDefinitionsTooLarge) {
+		s.log.Warn("the offset has no table definitions, so a migration while the task is stopped can fail it; "+
+			"set binlog_row_metadata=FULL, or divide the tables among several connectors", "cause", err.Error())
+		return nil
+	}
+	return err
 }
 
 // setSource describes an event that is read from a table instead of the binlog.
@@ -195,13 +253,17 @@ func (s *source) isPositionLost(err error) bool {
 
 func (s *source) explain(err error) error {
 	_, again := errors.AsType[passingError](err)
+	_, differs := errors.AsType[otherHistory](err)
 	switch {
 	case err == nil || again:
 		return err
+	case differs:
+		return connect.Fatal(fmt.Errorf("the server does not have the history of the connector's offset, as after a failover to a lagging replica or a restored backup: %w; "+
+			"restart the task when the address leads to a server that has it, or else reset the offset or set snapshot.mode=when_needed for a new snapshot", err))
 	case isSameServerID(err):
 		return fmt.Errorf("another replica or connector has connected with database.server.id=%d; each needs its own", s.config.serverID)
 	case s.isPositionLost(err):
-		return connect.Fatal(fmt.Errorf("the server cannot send the binlog from the connector's offset (%v), most likely because it was purged; changes are lost, "+
+		return connect.Fatal(fmt.Errorf("the server cannot send the binlog from the connector's offset (%v), most likely because it was purged or the server was restored; changes are lost, "+
 			"so reset the offset or set snapshot.mode=when_needed, and keep binlogs longer (binlog_expire_logs_seconds): %w", s.offset.position, err))
 	case errors.Is(err, binlog.ErrMalformed) && s.stream != nil:
 		return connect.Fatal(fmt.Errorf("the binlog cannot be read near %v: %w", s.stream.decoder.Position, err))

@@ -54,8 +54,11 @@ func (s *stream) handleChange(b *trackedBatch, e *binlog.Event, text string, cha
 		change.Table = nil // MySQL may ignore USING HASH, so only the server knows the key
 	}
 	captured, err := s.catalog.concerns(change)
-	if err != nil || !captured {
+	if err != nil {
 		return err
+	}
+	if !captured {
+		return s.catalog.applyUncaptured(change, s.decoder.Position)
 	}
 	s.setEventSource(id, e)
 	switch change.Kind {

@@ -71,7 +71,7 @@ func (s *source) startStream() error {
 		return err
 	}
 	s.stream = &stream{source: s, conn: conn, firstEnd: end, resuming: s.offset.partial != partial{}}
-	s.log.Info("reading the binlog", "offset", s.offset.encode())
+	s.log.Info("reading the binlog", "position", s.offset.position.String(), "gtids", s.offset.encode()["gtids"])
 	return nil
 }
 
@@ -188,6 +188,9 @@ func (s *stream) handle(b *trackedBatch, e *binlog.Event) (err error) {
 	s.emitter.Replaying = s.tx.begun && s.tx.events < s.tx.skip.events
 	switch e.Type {
 	case binlog.HeartbeatEvent, binlog.RotateEvent, binlog.FormatEvent, binlog.PayloadEvent:
+		if e.Type == binlog.FormatEvent && s.offset.anchor.position.File != s.decoder.Position.File {
+			s.offset.anchor = anchorOf(s.decoder.Position.File, e)
+		}
 		s.advance(e.Type == binlog.HeartbeatEvent)
 		return nil
 	case binlog.GTIDEvent, binlog.AnonymousGTIDEvent, binlog.TaggedGTIDEvent, binlog.MariaDBGTIDEvent:
@@ -230,6 +233,14 @@ func (s *stream) advance(accepted bool) {
 	s.resuming = false
 	s.offset.position = s.decoder.Position
 	s.offset.partial = partial{}
+	s.refreshDefinitions()
+}
+
+// refreshDefinitions is called between transactions.
+func (s *stream) refreshDefinitions() {
+	if s.catalog.refresh(s.offset.position) {
+		clear(s.byName)
+	}
 }
 
 func (s *stream) openGroup(b *trackedBatch, e *binlog.Event) error {
@@ -247,8 +258,10 @@ func (s *stream) openGroup(b *trackedBatch, e *binlog.Event) error {
 	if !group.GTID.IsZero() {
 		s.tx.gtid = group.GTID.Append(s.tx.gtid)
 	}
-	if !s.resuming {
-		s.offset.position = binlog.Position{File: s.decoder.Position.File, Offset: e.Start}
+	s.offset.anchor = anchorOf(s.decoder.Position.File, e)
+	if !s.resuming || (len(s.tx.gtid) > 0 && s.offset.partial.gtid == string(s.tx.gtid)) {
+		s.offset.position = s.offset.anchor.position
+		s.refreshDefinitions()
 	}
 	if group.Begins {
 		return s.begin(b, e)

@@ -1,5 +1,7 @@
 package binlog
 
+import "bytes"
+
 // Group is the GTID event that begins a transaction or a statement outside of one.
 type Group struct {
 	// GTID is zero in a MySQL server without GTIDs.
@@ -84,6 +86,8 @@ type Query struct {
 	Text      []byte
 	Collation int
 	SQLMode   uint64
+	// Atomic marks DDL that MySQL has committed in a storage engine, and that therefore had an effect.
+	Atomic bool
 }
 
 // Query decodes a QueryEvent or a LoadQueryEvent.
@@ -108,19 +112,34 @@ func (d *Decoder) Query(e *Event) (q Query, err error) {
 	return q, c.err()
 }
 
-// readStatus reads the status variables that both servers write first.
+// readStatus reads the status variables up to the first one that it does not know.
 func (q *Query) readStatus(c cursor) {
 	const flags, sqlMode, autoIncrement, charset, catalog = 0, 1, 3, 4, 6
+	const timeZone, locale, databaseCharset, databases, microseconds, explicitDefaults, ddlXID = 5, 7, 8, 12, 13, 16, 17
 	for len(c.data) > 0 {
 		switch c.fixed(1) {
 		case flags, autoIncrement:
 			c.take(4)
 		case sqlMode:
 			q.SQLMode = c.fixed(8)
-		case catalog:
+		case catalog, timeZone:
 			c.take(c.fixed(1))
 		case charset:
 			q.Collation = int(c.fixed(2))
+			c.take(4)
+		case locale, databaseCharset:
+			c.take(2)
+		case databases:
+			const tooMany = 254
+			for count := c.fixed(1); count > 0 && count != tooMany; count-- {
+				c.take(uint64(bytes.IndexByte(c.data, 0) + 1))
+			}
+		case microseconds:
+			c.take(3)
+		case explicitDefaults:
+			c.take(1)
+		case ddlXID:
+			q.Atomic = true
 			return
 		default:
 			return

@@ -153,6 +153,34 @@ func (s *GTIDSet) addInterval(from source, add interval) {
 	s.sources[at].intervals = slices.Replace(list, i, j, add)
 }
 
+// Within reports whether a server has all transactions of the set. executed is MySQL's
+// gtid_executed, or MariaDB's list of the last GTID of each domain and server.
+func (s *GTIDSet) Within(executed string) (bool, error) {
+	all, err := ParseGTIDSet(executed)
+	if err != nil {
+		return false, err
+	}
+	var last []GTID
+	for item := range strings.SplitSeq(executed, ",") {
+		var one GTIDSet
+		if one.parseMariaDB(strings.TrimSpace(item)) {
+			last = append(last, one.domains...)
+		}
+	}
+	for _, g := range s.domains {
+		if !slices.ContainsFunc(last, func(h GTID) bool { return h.domain == g.domain && h.server == g.server && h.number >= g.number }) {
+			return false, nil
+		}
+	}
+	before := all.String()
+	for _, e := range s.sources {
+		for _, v := range e.intervals {
+			all.addInterval(e.source, v)
+		}
+	}
+	return all.String() == before, nil
+}
+
 // String returns the set in a form that its server accepts.
 func (s *GTIDSet) String() string {
 	var text []byte

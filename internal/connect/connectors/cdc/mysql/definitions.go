@@ -1,0 +1,145 @@
+package mysql
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/connect/connectors/cdc"
+	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
+	"barnabas/internal/connect/connectors/cdc/mysql/ddl"
+)
+
+const (
+	// maxDefinitionsSize bounds the text in an offset, which must fit a record of the default 1 MiB.
+	maxDefinitionsSize = 768 << 10
+	// maxDefinitionsJSON bounds the definitions before compression.
+	maxDefinitionsJSON = 64 << 20
+)
+
+var errDefinitionsTooLarge = fmt.Errorf("the table definitions exceed %d KiB, or %d MiB before compression", maxDefinitionsSize>>10, maxDefinitionsJSON>>20)
+
+// storedTable is a definition in an offset. docs/formats/mysql-offset.md specifies the format.
+type storedTable struct {
+	Database    string         `json:"database"`
+	Table       string         `json:"table"`
+	File        string         `json:"file,omitempty"`
+	Pos         int64          `json:"pos,omitempty"`
+	Uncaptured  bool           `json:"uncaptured,omitempty"`
+	Key         []string       `json:"key,omitempty"`
+	ImpliedKey  bool           `json:"implied_key,omitempty"`
+	UnloggedKey bool           `json:"unlogged_key,omitempty"`
+	HasUnique   bool           `json:"has_unique,omitempty"`
+	Charset     string         `json:"charset,omitempty"`
+	Comment     string         `json:"comment,omitempty"`
+	Hashes      int            `json:"hashes,omitempty"`
+	Versioned   bool           `json:"versioned,omitempty"`
+	Columns     []storedColumn `json:"columns"`
+}
+
+type storedColumn struct {
+	Name          string   `json:"name"`
+	Type          string   `json:"type"`
+	Length        int      `json:"length"`
+	Scale         int      `json:"scale"`
+	Unsigned      bool     `json:"unsigned,omitempty"`
+	Zerofill      bool     `json:"zerofill,omitempty"`
+	Nullable      bool     `json:"nullable,omitempty"`
+	AutoIncrement bool     `json:"auto_increment,omitempty"`
+	Charset       string   `json:"charset,omitempty"`
+	Labels        [][]byte `json:"labels,omitempty"`
+	DefaultKind   string   `json:"default_kind,omitempty"`
+	Default       []byte   `json:"default,omitempty"`
+	Comment       string   `json:"comment,omitempty"`
+}
+
+var defaultKinds = []string{ddl.NoDefault: "", ddl.TextDefault: "text", ddl.BitsDefault: "bits", ddl.HexDefault: "hex", ddl.NowDefault: "now"}
+
+func storeTable(id cdc.TableID, d *definition) storedTable {
+	t := d.table
+	stored := storedTable{Database: id.Namespace, Table: id.Name, File: d.since.File, Pos: d.since.Offset, Uncaptured: d.uncaptured,
+		Key: t.Key, ImpliedKey: t.ImpliedKey, UnloggedKey: t.UnloggedKey, HasUnique: t.HasUnique,
+		Charset: t.Charset, Comment: t.Comment, Hashes: t.Hashes, Versioned: t.Versioned}
+	for _, c := range t.Columns {
+		column := storedColumn{Name: c.Name, Type: c.Type, Length: c.Length, Scale: c.Scale, Unsigned: c.Unsigned, Zerofill: c.Zerofill, Nullable: c.Nullable,
+			AutoIncrement: c.AutoIncrement, Charset: c.Charset, DefaultKind: defaultKinds[c.DefaultKind], Default: []byte(c.Default), Comment: c.Comment}
+		for _, label := range c.Labels {
+			column.Labels = append(column.Labels, []byte(label))
+		}
+		stored.Columns = append(stored.Columns, column)
+	}
+	return stored
+}
+
+func (s *storedTable) definition() (*definition, error) {
+	t := &ddl.Table{Key: s.Key, ImpliedKey: s.ImpliedKey, UnloggedKey: s.UnloggedKey, HasUnique: s.HasUnique,
+		Charset: s.Charset, Comment: s.Comment, Hashes: s.Hashes, Versioned: s.Versioned}
+	for _, c := range s.Columns {
+		kind := slices.Index(defaultKinds, c.DefaultKind)
+		if kind < 0 {
+			return nil, fmt.Errorf("the column %s of %s has the unknown default_kind %q", c.Name, s.Table, c.DefaultKind)
+		}
+		column := ddl.Column{Name: c.Name, Type: c.Type, Length: c.Length, Scale: c.Scale, Unsigned: c.Unsigned, Zerofill: c.Zerofill, Nullable: c.Nullable,
+			AutoIncrement: c.AutoIncrement, Charset: c.Charset, DefaultKind: ddl.DefaultKind(kind), Default: string(c.Default), Comment: c.Comment}
+		for _, label := range c.Labels {
+			column.Labels = append(column.Labels, string(label))
+		}
+		t.Columns = append(t.Columns, column)
+	}
+	if slices.ContainsFunc(t.Key, func(name string) bool { return t.Index(name) < 0 }) {
+		return nil, fmt.Errorf("the key of %s names a column that it does not have", s.Table)
+	}
+	return &definition{table: t, since: binlog.Position{File: s.File, Offset: s.Pos}, uncaptured: s.Uncaptured}, nil
+}
+
+// encodeDefinitions returns the text for an offset, or errDefinitionsTooLarge.
+func encodeDefinitions(tables map[cdc.TableID]*definition) (string, error) {
+	stored := []storedTable{}
+	for _, id := range slices.SortedFunc(maps.Keys(tables), compareNames) {
+		if tables[id].table != nil {
+			stored = append(stored, storeTable(id, tables[id]))
+		}
+	}
+	plain, err := json.Marshal(stored)
+	if err != nil {
+		return "", err
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err = w.Write(plain)
+	if err := errors.Join(err, w.Close()); err != nil {
+		return "", err
+	}
+	if len(plain) > maxDefinitionsJSON || base64.StdEncoding.EncodedLen(packed.Len()) > maxDefinitionsSize {
+		return "", errDefinitionsTooLarge
+	}
+	return base64.StdEncoding.EncodeToString(packed.Bytes()), nil
+}
+
+func decodeDefinitions(text string) (map[cdc.TableID]*definition, error) {
+	r, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
+	if err != nil {
+		return nil, err
+	}
+	plain, err := io.ReadAll(io.LimitReader(r, maxDefinitionsJSON))
+	var stored []storedTable
+	if err := cmp.Or(err, json.Unmarshal(plain, &stored)); err != nil {
+		return nil, err
+	}
+	tables := make(map[cdc.TableID]*definition, len(stored))
+	for i := range stored {
+		tables[cdc.TableID{Namespace: stored[i].Database, Name: stored[i].Table}], err = stored[i].definition()
+		if err != nil {
+			return nil, err
+		}
+	}
+	return tables, nil
+}

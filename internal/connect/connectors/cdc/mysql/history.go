@@ -1,0 +1,219 @@
+package mysql
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"path"
+	"strings"
+
+	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
+)
+
+// firstEvent is the offset of the format description, with which each binlog file begins.
+const firstEvent = 4
+
+// anchor identifies an event that the task has read: the GTID event of the last transaction or,
+// before there is one in the file, the format description. A restored server may use file
+// positions and GTIDs again, but not for an event with the same time and content.
+type anchor struct {
+	position binlog.Position
+	time     int64
+	serverID uint32
+	checksum uint32
+}
+
+func anchorOf(file string, e *binlog.Event) anchor {
+	a := anchor{position: binlog.Position{File: file, Offset: firstEvent}, time: e.Time, serverID: e.ServerID}
+	if e.Type != binlog.FormatEvent { // a server changes the body of that one when it sends it
+		a.position.Offset = e.Start
+		a.checksum = crc32.ChecksumIEEE(e.Body)
+	}
+	return a
+}
+
+const anchorFormat = "%d %d %d %d %q"
+
+func (a anchor) String() string {
+	return fmt.Sprintf(anchorFormat, a.time, a.serverID, a.checksum, a.position.Offset, a.position.File)
+}
+
+func parseAnchor(text string) (a anchor, err error) {
+	_, err = fmt.Sscanf(text, anchorFormat, &a.time, &a.serverID, &a.checksum, &a.position.Offset, &a.position.File)
+	if err != nil {
+		return a, fmt.Errorf("anchor: %w", err)
+	}
+	return a, nil
+}
+
+// otherHistory says why the server's binlog does not continue what the task has emitted.
+type otherHistory string
+
+func (e otherHistory) Error() string { return string(e) }
+
+// identity names the server whose binlog files these are.
+func (s *server) identity() string { return identityOf(s.settings) }
+
+func identityOf(settings map[string]string) string {
+	id := settings["server_id"]
+	if settings["wsrep_on"] == "ON" { // the nodes of a Galera cluster may share a server_id
+		id += "/" + settings["wsrep_node_name"]
+	}
+	return cmp.Or(settings["server_uuid"], id)
+}
+
+// checkHistory returns otherHistory unless the server has what precedes an offset, as far as the
+// offset has evidence of that (invariant 3). It reports whether the offset's file positions hold on this server.
+func (s *server) checkHistory(o *offset) (sameFiles bool, err error) {
+	sameServer := o.origin == s.identity()
+	found, err := s.hasAnchor(o.anchor)
+	if err != nil {
+		return false, err
+	}
+	if found && o.anchor.position.Offset > firstEvent {
+		// This also covers a transaction that the server has sent but does not yet list as executed.
+		return true, nil
+	}
+	if !found && sameServer {
+		if err := s.checkAnchorIsPurged(o.anchor); err != nil {
+			return false, err
+		}
+	}
+	switch {
+	case o.hasGTIDs():
+		return sameServer, s.checkGTIDs(o)
+	case o.origin == "":
+		return true, s.checkServerID(o)
+	case !sameServer && !found:
+		return false, otherHistory(fmt.Sprintf("the position %v is one of the server %s, this is the server %s, and GTIDs are not in use", o.position, o.origin, s.identity()))
+	}
+	return true, nil
+}
+
+// scan passes the events from a position on to visit, until that returns false or the binlog ends.
+func (s *server) scan(from binlog.Position, visit func(file string, e *binlog.Event) bool) error {
+	end, err := s.end()
+	if err != nil || from.Compare(end) >= 0 {
+		return err
+	}
+	conn, err := s.dump(0, &offset{position: from})
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+	var decoder binlog.Decoder
+	var event binlog.Event
+	for decoder.Position.Compare(end) < 0 {
+		err := conn.readEvent(conn.ctx, &decoder, &event)
+		switch {
+		case errors.Is(err, errEndOfBinlog):
+			_, err = s.end() // fails if the cause is a shutdown
+			return err
+		case err != nil:
+			return err
+		case event.Type != binlog.RotateEvent && !visit(decoder.Position.File, &event):
+			return nil
+		}
+	}
+	return nil
+}
+
+// anchorAt returns the anchor of the first event from a position on, or zero if there is none.
+func (s *server) anchorAt(at binlog.Position) (a anchor, err error) {
+	err = s.scan(at, func(file string, e *binlog.Event) bool {
+		if next := anchorOf(file, e); e.Type != binlog.HeartbeatEvent && next.position.Compare(at) >= 0 {
+			a = next
+			return false
+		}
+		return true
+	})
+	if hasCode(err, codeBinlog) || errors.Is(err, binlog.ErrMalformed) {
+		return anchor{}, nil
+	}
+	return a, err
+}
+
+// isReadable reports whether a dump can start at the anchor.
+func (a anchor) isReadable() bool {
+	return a.position.File != "" && a.position.Offset <= math.MaxUint32
+}
+
+func (s *server) hasAnchor(want anchor) (bool, error) {
+	if !want.isReadable() {
+		return false, nil
+	}
+	got, err := s.anchorAt(want.position)
+	return got == want, err
+}
+
+// checkAnchorIsPurged fails if the server should still have an anchor that was not found.
+func (s *server) checkAnchorIsPurged(a anchor) error {
+	if !a.isReadable() {
+		return nil
+	}
+	oldest, err := s.value("SHOW BINARY LOGS")
+	if err != nil {
+		return err
+	}
+	renamed := strings.TrimSuffix(oldest, path.Ext(oldest)) != strings.TrimSuffix(a.position.File, path.Ext(a.position.File))
+	if renamed || a.position.Compare(binlog.Position{File: oldest}) < 0 {
+		return nil
+	}
+	return otherHistory(fmt.Sprintf("its binlog does not have the event that the connector read at %v", a.position))
+}
+
+// checkGTIDs looks for the offset's transactions. MySQL itself objects only to unknown GTIDs with
+// its own UUID, and MariaDB only to those of a domain that it knows.
+func (s *server) checkGTIDs(o *offset) error {
+	c, err := s.session()
+	if err != nil {
+		return err
+	}
+	var executed string
+	if s.flavor == binlog.MariaDB {
+		executed, err = c.value("SELECT CONCAT(@@global.gtid_binlog_state, ',', @@global.gtid_slave_pos)")
+	} else {
+		_, executed, err = s.status(c)
+	}
+	if err != nil {
+		return err
+	}
+	for _, text := range []string{o.gtids.String(), o.partial.gtid} {
+		emitted, err := binlog.ParseGTIDSet(text)
+		if err != nil {
+			return err
+		}
+		within, err := emitted.Within(executed)
+		if err != nil {
+			return err
+		}
+		if !within {
+			return otherHistory(fmt.Sprintf("the connector has read the transactions %s, and the server has only %q", text, executed))
+		}
+	}
+	return nil
+}
+
+// checkServerID checks an offset that has neither GTIDs nor an origin. Its server_id names the
+// server that first wrote the last transaction, which on a replica is not the server itself.
+func (s *server) checkServerID(o *offset) error {
+	if o.serverID == 0 || fmt.Sprint(o.serverID) == s.settings["server_id"] {
+		return nil
+	}
+	var found, others bool
+	err := s.scan(binlog.Position{File: o.position.File, Offset: firstEvent}, func(file string, e *binlog.Event) bool {
+		before := file == o.position.File && e.Start < o.position.Offset
+		found = int64(e.ServerID) == o.serverID
+		others = others || (before && (e.Type == binlog.QueryEvent || e.Type == binlog.XIDEvent))
+		return before && !found
+	})
+	if hasCode(err, codeBinlog) {
+		return nil // the stream reports the missing file
+	}
+	if err == nil && others && !found {
+		return otherHistory(fmt.Sprintf("the offset follows a transaction of the server %d, and the binlog has none before %v", o.serverID, o.position))
+	}
+	return err
+}
