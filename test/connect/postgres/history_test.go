@@ -52,7 +52,7 @@ func TestServerWithAnotherHistory(t *testing.T) {
 	k.stop()
 	k.Commit()
 	if o := k.offset(); o["timeline"] != int64(2) || o["system_id"] != k.sql("select system_identifier from pg_control_system()") || len(k.Records) != 203 {
-		t.Fatalf("%d records, and the offset %v", len(k.Records), o)
+		t.Errorf("%d records, and the offset %v", len(k.Records), o)
 	}
 
 	const grow = "insert into a values (4); insert into other select generate_series(1, 20000); select pg_switch_wal()"
