@@ -62,7 +62,7 @@ func TestAnAppendThatFailsAtAnyOperationCanBeRepeated(t *testing.T) {
 	state := func(fx *fixture) string {
 		aborted, err := fx.log.Snapshot().AbortedBetween(0, fx.log.LogEnd(), nil)
 		must(t, err)
-		return fmt.Sprint(fx.contents(), fx.joined(logSuffix), aborted, fx.log.Producers(nil), fx.log.Size())
+		return fmt.Sprint(fx.contents(), string(fx.joined(logSuffix)), aborted, fx.log.Producers(nil), fx.log.Size())
 	}
 	leader := newFixture(t, small)
 	must(t, lead(t, leader))

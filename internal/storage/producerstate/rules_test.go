@@ -80,7 +80,7 @@ func TestARetryHasTheEpochAndBothSequencesOfItsBatch(t *testing.T) {
 	for _, first := range []int32{7, math.MaxInt32 - 2, math.MaxInt32 - 1, math.MaxInt32} {
 		written := newTestLog()
 		written.next = 50
-		written.append(plainBatch(1, 4, first, 3))
+		written.expect(t, "an earlier batch", plainBatch(1, 4, first, 3), kafka.ErrNone)
 		for _, l := range []*testLog{written, written.restored(t)} {
 			p := l.Get(1)
 			retry := plainBatch(1, 4, first, 3)
@@ -102,10 +102,10 @@ func TestARetryHasTheEpochAndBothSequencesOfItsBatch(t *testing.T) {
 
 func TestASnapshotRestoresEveryFieldOrNothing(t *testing.T) {
 	l := newTestLog()
-	l.append(plainBatch(1, 4, 7, 3))
-	l.append(txnBatch(2, 1, 0))
+	l.expect(t, "an earlier batch", plainBatch(1, 4, 7, 3), kafka.ErrNone)
+	l.expect(t, "an earlier batch", txnBatch(2, 1, 0), kafka.ErrNone)
 	l.abort(2, 1)
-	l.append(txnBatch(3, 2, 9))
+	l.expect(t, "an earlier batch", txnBatch(3, 2, 9), kafka.ErrNone)
 	again := l.restored(t)
 	if got, want := again.States(nil), l.States(nil); !slices.Equal(got, want) || again.FirstUnstable() != 5 {
 		t.Errorf("%+v, first unstable offset %d, want %+v", got, again.FirstUnstable(), want)
@@ -129,7 +129,7 @@ func TestTheFirstUnstableOffsetIsThatOfTheOldestUndecidedTransaction(t *testing.
 		}
 	}
 	for id := range kafka.ProducerID(3) {
-		l.append(txnBatch(id, 0, 0))
+		l.expect(t, "an earlier batch", txnBatch(id, 0, 0), kafka.ErrNone)
 	}
 	l.expect(t, "a plain batch inside a transaction", plainBatch(1, 0, 1, 1), kafka.ErrInvalidTxnState)
 	if got, want := *l.abort(1, 0), (AbortedTxn{ProducerID: 1, FirstOffset: 1, LastOffset: 3}); got != want {
@@ -145,14 +145,14 @@ func TestTheFirstUnstableOffsetIsThatOfTheOldestUndecidedTransaction(t *testing.
 	expect("its marker is committed", 2)
 	l.abort(2, 0)
 	l.ForgetEnded(6)
-	l.append(plainBatch(9, 0, 0, 1))
+	l.expect(t, "an earlier batch", plainBatch(9, 0, 0, 1), kafka.ErrNone)
 	expect("all have ended", kafka.NoOffset)
 }
 
 func TestStaleMarkersAreRefused(t *testing.T) {
 	l := newTestLog()
 	l.abort(1, 4)
-	l.append(txnBatch(1, 4, 0))
+	l.expect(t, "an earlier batch", txnBatch(1, 4, 0), kafka.ErrNone)
 	p := l.Get(1)
 	for m, want := range map[kafka.Marker]kafka.ErrorCode{
 		{ProducerEpoch: 4, CoordinatorEpoch: 3}:                        kafka.ErrNone,
@@ -169,10 +169,10 @@ func TestStaleMarkersAreRefused(t *testing.T) {
 
 func TestOnlyProducersThatAreIdleOutsideATransactionAreForgotten(t *testing.T) {
 	l := newTestLog()
-	l.append(txnBatch(1, 0, 0))
-	l.append(txnBatch(2, 0, 0))
+	l.expect(t, "an earlier batch", txnBatch(1, 0, 0), kafka.ErrNone)
+	l.expect(t, "an earlier batch", txnBatch(2, 0, 0), kafka.ErrNone)
 	l.abort(2, 0)
-	l.append(plainBatch(3, 0, 0, 1))
+	l.expect(t, "an earlier batch", plainBatch(3, 0, 0, 1), kafka.ErrNone)
 	l.Expire(109, 10)
 	if l.Len() != 2 || l.Get(3).epoch != kafka.NoProducerEpoch {
 		t.Errorf("%+v", l.States(nil))
@@ -185,7 +185,7 @@ func TestATransactionBeginsOnlyWithTheGuardOfACurrentVerification(t *testing.T) 
 		"a marker that bumps an epoch": func(l *testLog) { l.VoidBy(kafka.Marker{ProducerID: 1, ProducerEpoch: 5, TransactionVersion: 2}) },
 		"a truncation":                 func(l *testLog) { l.Clear() },
 		"a transaction": func(l *testLog) {
-			l.append(txnBatch(1, 4, 0))
+			l.expect(t, "an earlier batch", txnBatch(1, 4, 0), kafka.ErrNone)
 			l.abort(1, 4)
 		},
 		"a marker after a move": func(l *testLog) {
@@ -221,9 +221,9 @@ func TestBatchesThatWaitForAVerificationKeepTheirOrder(t *testing.T) {
 
 func TestProducersKeepTheirOwnStateWhenOthersExpire(t *testing.T) {
 	l := newTestLog()
-	l.append(plainBatch(99, 0, 0, 1))
+	l.expect(t, "an earlier batch", plainBatch(99, 0, 0, 1), kafka.ErrNone)
 	for id := range kafka.ProducerID(2 * indexFrom) {
-		l.append(txnBatch(id, 0, 0))
+		l.expect(t, "an earlier batch", txnBatch(id, 0, 0), kafka.ErrNone)
 	}
 	l.Expire(1000, 10)
 	if p := l.Get(3); p.id != 3 || l.Len() != 2*indexFrom {

@@ -79,9 +79,9 @@ func TestOnlyTheOwnerCommits(t *testing.T) {
 			// written counts the records of a commit.
 			written := func(who string) int {
 				s := stageAfter(tc.state)
-				before := len(s.rig.Log)
+				before := len(s.Log)
 				said := s.play("commit g offsets=t:0=5,t:1=5 " + who + producer)
-				records := s.rig.Log[before:]
+				records := s.Log[before:]
 				if len(records) != strings.Count(said, " NONE") {
 					t.Errorf("%s, %q%s: %d records for %s", name, who, producer, len(records), said)
 				}
@@ -133,9 +133,9 @@ func TestRequestsThatWouldDisturbAMemberChangeNothing(t *testing.T) {
 		{consumerMixed, "hold; sync g gen=2 id=" + classicID + "; fail NOT_COORDINATOR", "NOT_COORDINATOR"},
 	} {
 		s := stageAfter("commit g offsets=t:0=1;" + strings.TrimSuffix(tc.state, ";"))
-		before := len(s.rig.Log)
-		if said := s.play(tc.request); !strings.Contains(said, tc.want) || len(s.rig.Log) != before {
-			t.Errorf("%s after %s: %d records and %q, want %s", tc.request, tc.state, len(s.rig.Log)-before, said, tc.want)
+		before := len(s.Log)
+		if said := s.play(tc.request); !strings.Contains(said, tc.want) || len(s.Log) != before {
+			t.Errorf("%s after %s: %d records and %q, want %s", tc.request, tc.state, len(s.Log)-before, said, tc.want)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestOffsetOfTheOldestFormatKeepsItsAge(t *testing.T) {
 // To skip it would bring back the offset before it.
 func TestUnreadableOffsetFailsTheLoad(t *testing.T) {
 	s := stageAfter("commit g offsets=t:0=5")
-	r := s.rig.Log[0]
+	r := s.Log[0]
 	r.Value = r.Value[:len(r.Value)/2]
 	if err := s.Replay(r); err == nil {
 		t.Error("the record was accepted")
@@ -97,7 +97,7 @@ func TestDeletedGroupLeavesNoKeyWithoutATombstone(t *testing.T) {
 			t.Fatalf("%s: %s", life, said)
 		}
 		last := map[string]machine.Replayed{}
-		for _, r := range s.rig.Log {
+		for _, r := range s.Log {
 			last[string(r.Key)] = r
 		}
 		for key, r := range last {
