@@ -10,6 +10,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/auth"
+	"github.com/aws/smithy-go/encoding/httpbinding"
 	endpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -48,6 +49,8 @@ func (b bucketEndpoint) ResolveEndpoint(context.Context, s3.EndpointParameters) 
 	smithyhttp.SetSigV4SigningRegion(&signature.SignerProperties, b.region)
 	smithyhttp.SetDisableDoubleEncoding(&signature.SignerProperties, true)
 	endpoint := endpoints.Endpoint{URI: b.base}
+	// The SDK escapes only the key, but a server checks the signature against the whole path, escaped.
+	endpoint.URI.RawPath = httpbinding.EscapePath(b.base.Path, false)
 	auth.SetAuthOptions(&endpoint.Properties, []*auth.Option{signature})
 	return endpoint, nil
 }

@@ -76,3 +76,26 @@ func TestEndlessErrorResponseIsCutAndClassedByStatus(t *testing.T) {
 	_, err := open(t, server.Config()).Get(t.Context(), "k", 1<<40)
 	want(t, err, objectstore.ErrDenied)
 }
+
+// A server checks the signature against its own encoding of the path, which escapes all but the unreserved characters.
+func TestWholePathIsEscaped(t *testing.T) {
+	server := s3test.Start(t)
+	seen := make(chan string, 1)
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
+		w.Header().Set("Etag", `"1"`)
+		seen <- r.RequestURI
+	})
+	for _, step := range []struct{ path, bucket, want string }{
+		{path: "/", bucket: "bucket", want: "/bucket"},
+		{path: "", bucket: "tenant:bucket", want: "/tenant%3Abucket"},
+		{path: "/my%20store/a=b/", bucket: "bucket", want: "/my%20store/a%3Db/bucket"},
+	} {
+		c := server.Config()
+		c.Endpoint += step.path
+		c.Bucket = step.bucket
+		want(t, open(t, c).Put(t.Context(), "partition=0/t+0 %2F", nil, options{}), nil)
+		if got := <-seen; got != step.want+"/partition%3D0/t%2B0%20%252F" {
+			t.Errorf("%+v: got %s", step, got)
+		}
+	}
+}
