@@ -19,18 +19,7 @@ import (
 
 type options = objectstore.PutOptions
 
-// TestMain keeps all tests away from the user's credentials and from any metadata service.
-func TestMain(m *testing.M) {
-	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
-			_ = os.Unsetenv(name)
-		}
-	}
-	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	_ = os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
-	_ = os.Setenv("AWS_CONFIG_FILE", os.DevNull)
-	m.Run()
-}
+func TestMain(m *testing.M) { s3test.Main(m) }
 
 func open(t *testing.T, c objectstore.S3Config) *objectstore.S3 {
 	t.Helper()

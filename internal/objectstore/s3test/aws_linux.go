@@ -50,6 +50,7 @@ func WithAWS(t *testing.T, test func(*AWS)) {
 	server := httptest.NewServer(http.HandlerFunc(a.serve))
 	t.Cleanup(server.Close)
 	a.ContainerURL = server.URL + "/container"
+	t.Setenv("AWS_PROFILE", "")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "false")
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
 	t.Setenv("AWS_ENDPOINT_URL_STS", server.URL)

@@ -1,0 +1,9 @@
+package s3
+
+import (
+	"testing"
+
+	"barnabas/internal/objectstore/s3test"
+)
+
+func TestMain(m *testing.M) { s3test.Main(m) }
