@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
 	"net/url"
@@ -17,12 +18,15 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
 	"github.com/aws/smithy-go/logging"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 const (
@@ -88,6 +92,14 @@ func (c *credentialSource) expire() { c.provider.Store(nil) }
 // The chain selects one source from the environment and the shared files. If that source fails, no
 // other is tried.
 func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, error) {
+	environment, err := config.NewEnvConfig()
+	if environment.Credentials.HasKeys() && c.AccessKey == "" && c.Profile == "" && c.Role.ARN == "" {
+		// These keys need no other setting, so an invalid one, such as a missing profile, is no error.
+		return credentials.StaticCredentialsProvider{Value: environment.Credentials}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
 	client := awshttp.NewBuildableClient().WithTimeout(lookupTimeout).WithTransportOptions(func(t *http.Transport) {
 		t.Proxy = lookupProxy
 		t.DisableKeepAlives = true
@@ -97,6 +109,7 @@ func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, err
 		config.WithRegion(cmp.Or(os.Getenv("AWS_REGION"), c.Region)),
 		config.WithSharedConfigProfile(c.Profile),
 		config.WithHTTPClient(client),
+		config.WithAPIOptions([]func(*middleware.Stack) error{limitLookup}),
 		// The provider of a container's role does not inherit the client.
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
 		config.WithCredentialsCacheOptions(renewEarly),
@@ -106,6 +119,10 @@ func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, err
 		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(c.AccessKey, c.SecretKey, c.SessionToken)))
 	}
 	loaded, err := config.LoadDefaultConfig(ctx, options...)
+	if err == nil && isMachineRole(loaded.Credentials) {
+		err = errors.Join(checkSharedFile(environment.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()),
+			checkSharedFile(environment.SharedConfigFile, config.DefaultSharedConfigFilename()))
+	}
 	if err != nil || c.Role.ARN == "" {
 		return loaded.Credentials, err
 	}
@@ -120,9 +137,48 @@ func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, err
 	return aws.NewCredentialsCache(role, renewEarly), nil
 }
 
+// isMachineRole reports whether p is the role of the container or the instance, which end the chain.
+func isMachineRole(p aws.CredentialsProvider) bool {
+	return aws.IsCredentialsProvider(p, (*endpointcreds.Provider)(nil)) || aws.IsCredentialsProvider(p, (*ec2rolecreds.Provider)(nil))
+}
+
+// checkSharedFile returns an error if a shared file cannot be opened, because the SDK takes such a file
+// for an absent one. Without a named file, a home directory that the worker may not enter has no file.
+func checkSharedFile(named, standard string) error {
+	if _, err := os.Lstat(standard); err != nil && named == "" {
+		return nil
+	}
+	file, err := os.Open(cmp.Or(named, standard))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("a shared AWS file may name other credentials than the machine's role; make it readable or remove it: %w", err)
+	}
+	return file.Close()
+}
+
+// limitLookup bounds the response to a request for credentials.
+func limitLookup(stack *middleware.Stack) error {
+	limit := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
+		out, metadata, err := next.HandleDeserialize(ctx, in)
+		if response, ok := out.RawResponse.(*smithyhttp.Response); ok && err == nil {
+			response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
+		}
+		return out, metadata, err
+	}
+	return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("LimitLookup", limit), middleware.After)
+}
+
 // lookupProxy sends only TLS through the worker's proxy. The services for the roles of instances,
 // containers and pods are local and use plain HTTP, in which a proxy could read tokens and keys.
+//
+// It also stops redirects, which would take tokens to another host. The SDK's client follows them and
+// has no option for that, and AWS_CA_BUNDLE works with no other client.
 func lookupProxy(r *http.Request) (*url.URL, error) {
+	if r.Response != nil {
+		return nil, errors.New("a lookup of credentials does not follow redirects")
+	}
 	if r.URL.Scheme != "https" {
 		return nil, nil
 	}

@@ -1,9 +1,12 @@
 package objectstore_test
 
 import (
+	"bytes"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -21,6 +24,14 @@ func writeFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
 	want(t, os.WriteFile(path, []byte(text), 0o600), nil)
+	return path
+}
+
+// unreadableFile returns a link to itself, because permissions do not stop the namespace's root.
+func unreadableFile(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	want(t, os.Symlink(path, path), nil)
 	return path
 }
 
@@ -58,6 +69,10 @@ func TestCredentialChain(t *testing.T) {
 			"profile with role": {writerRole, []string{"AWS_CONFIG_FILE", roleProfile(t, writerRole)}},
 			"container":         {"container", []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", aws.ContainerURL}},
 			"instance":          {"instance", nil},
+
+			"environment with a missing profile":  {"env", []string{"AWS_ACCESS_KEY_ID", "access", "AWS_SECRET_ACCESS_KEY", "s", "AWS_SESSION_TOKEN", "env", "AWS_PROFILE", "missing"}},
+			"web identity and an unreadable file": {writerRole, []string{"AWS_WEB_IDENTITY_TOKEN_FILE", writeFile(t, "jwt"), "AWS_ROLE_ARN", writerRole, "AWS_CONFIG_FILE", unreadableFile(t)}},
+			"instance and a missing file":         {"instance", []string{"AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "missing")}},
 		} {
 			t.Run(name, func(t *testing.T) {
 				if token, err := putWith(t, c.environment...); err != nil || token != c.token {
@@ -77,6 +92,8 @@ func TestSourceOfCredentialsThatFailsIsNotReplaced(t *testing.T) {
 			"no source":           {"AWS_EC2_METADATA_DISABLED", "true"},
 			"denied role":         {"AWS_CONFIG_FILE", roleProfile(t, s3test.DeniedRole)},
 			"denied web identity": {"AWS_WEB_IDENTITY_TOKEN_FILE", writeFile(t, secret), "AWS_ROLE_ARN", s3test.DeniedRole, "AWS_SHARED_CREDENTIALS_FILE", keys},
+			"unreadable keys":     {"AWS_SHARED_CREDENTIALS_FILE", unreadableFile(t)},
+			"unreadable config":   {"AWS_CONFIG_FILE", unreadableFile(t), "AWS_CONTAINER_CREDENTIALS_FULL_URI", aws.ContainerURL},
 			"missing profile":     {"AWS_PROFILE", "missing"},
 			"missing container":   {"AWS_CONTAINER_CREDENTIALS_FULL_URI", aws.ContainerURL + "/missing"},
 			"broken process":      {"AWS_SHARED_CREDENTIALS_FILE", writeFile(t, "[default]\ncredential_process=echo "+secret+"\n")},
@@ -146,5 +163,63 @@ func TestCredentialsAreKeptUntilS3CallsThemExpired(t *testing.T) {
 		if after := len(aws.Assumed()); before != 1 || after != 2 {
 			t.Errorf("the role was assumed %d times before the expiry and %d times in all", before, after)
 		}
+	})
+}
+
+// lookupsAt returns, for each source that uses HTTP, an environment that names the given service.
+func lookupsAt(t *testing.T, service string) map[string][]string {
+	return map[string][]string{
+		"instance":     {"AWS_EC2_METADATA_SERVICE_ENDPOINT", service},
+		"pod":          {"AWS_CONTAINER_CREDENTIALS_FULL_URI", service + "/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "token"},
+		"web identity": {"AWS_ENDPOINT_URL_STS", service, "AWS_WEB_IDENTITY_TOKEN_FILE", writeFile(t, "jwt"), "AWS_ROLE_ARN", writerRole},
+	}
+}
+
+// expectFailedLookups checks that no source obtains credentials from the service.
+func expectFailedLookups(t *testing.T, service http.HandlerFunc) {
+	server := httptest.NewServer(service)
+	defer server.Close()
+	for name, environment := range lookupsAt(t, server.URL) {
+		t.Run(name, func(t *testing.T) {
+			for i := 0; i < len(environment); i += 2 {
+				t.Setenv(environment[i], environment[i+1])
+			}
+			c := withoutKeys(s3test.Start(t))
+			c.Attempts = 1
+			if err := open(t, c).Put(t.Context(), "k", nil, options{}); err == nil || !strings.Contains(err.Error(), "no AWS credentials") {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestLookupsOfCredentialsFollowNoRedirect(t *testing.T) {
+	s3test.WithAWS(t, func(*s3test.AWS) {
+		target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			t.Errorf("the redirect's target received %s %s", r.Method, r.URL)
+			w.WriteHeader(http.StatusForbidden)
+		}))
+		defer target.Close()
+		expectFailedLookups(t, func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, target.URL+r.URL.Path, http.StatusTemporaryRedirect)
+		})
+	})
+}
+
+func TestResponsesWithCredentialsAreBounded(t *testing.T) {
+	s3test.WithAWS(t, func(*s3test.AWS) {
+		service, err := url.Parse(os.Getenv("AWS_ENDPOINT_URL_STS"))
+		want(t, err, nil)
+		proxy := httputil.NewSingleHostReverseProxy(service)
+		expectFailedLookups(t, func(w http.ResponseWriter, r *http.Request) {
+			response := httptest.NewRecorder()
+			proxy.ServeHTTP(response, r)
+			if !strings.Contains(response.Body.String(), "SecretAccessKey") {
+				maps.Copy(w.Header(), response.Header())
+				_, _ = w.Write(response.Body.Bytes())
+				return
+			}
+			_, _ = w.Write(append(bytes.Repeat([]byte(" "), 2<<20), response.Body.Bytes()...))
+		})
 	})
 }
