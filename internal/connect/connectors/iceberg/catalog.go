@@ -219,7 +219,7 @@ func (c *catalog) load(ctx context.Context, id identifier) (*loaded, error) {
 }
 
 // update applies changes to a table if the requirements hold and it has not been replaced.
-// Under OAuth it uses the token that came with the table, and the connector's own if that has expired.
+// Under OAuth it uses the token that came with the table, and the connector's own if that is refused.
 func (c *catalog) update(ctx context.Context, id identifier, l *loaded, requirements []object, updates ...any) error {
 	requirements = append(requirements, object{"type": "assert-table-uuid", "uuid": l.Metadata.UUID})
 	body := object{"requirements": requirements, "updates": updates}
@@ -229,7 +229,7 @@ func (c *catalog) update(ctx context.Context, id identifier, l *loaded, requirem
 			return err
 		}
 		r.Header.Set("Authorization", "Bearer "+token)
-		if err := c.send(r, nil); !tokenRefused(err) {
+		if err := c.send(r, nil); !tokenRefused(err) && status(err) != http.StatusForbidden {
 			return err
 		}
 	}

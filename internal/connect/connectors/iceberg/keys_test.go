@@ -23,7 +23,7 @@ type vendingCatalog struct {
 	generation, refusals atomic.Int64
 	lifetime             atomic.Int64 // of the keys; zero means that it is not stated
 	commitToken          atomic.Value // the authorization of the last change of a table
-	refuseTableToken     atomic.Bool
+	tableTokenStatus     atomic.Int64 // refuses the table's token, unless it is zero
 }
 
 func newVendingCatalog(t *testing.T, status int, code string) *vendingCatalog {
@@ -42,8 +42,8 @@ func newVendingCatalog(t *testing.T, status int, code string) *vendingCatalog {
 		isTable := strings.HasSuffix(r.URL.Path, "/tables/a")
 		if isTable && r.Method == http.MethodPost {
 			c.commitToken.Store(r.Header.Get("Authorization"))
-			if c.refuseTableToken.Load() && r.Header.Get("Authorization") == "Bearer table" {
-				w.WriteHeader(http.StatusUnauthorized)
+			if refusal := c.tableTokenStatus.Load(); refusal != 0 && r.Header.Get("Authorization") == "Bearer table" {
+				w.WriteHeader(int(refusal))
 				return
 			}
 		}
@@ -114,14 +114,15 @@ func TestKeysOfAReplacedTableAreNotUsed(t *testing.T) {
 func TestChangesOfATableUseItsToken(t *testing.T) {
 	for _, step := range []struct {
 		setting, want string
-		refused       bool
+		refusal       int64
 	}{
 		{setting: "iceberg.catalog.token=own", want: "Bearer table"},
-		{setting: "iceberg.catalog.token=own", want: "Bearer own", refused: true},
+		{setting: "iceberg.catalog.token=own", want: "Bearer own", refusal: http.StatusUnauthorized},
+		{setting: "iceberg.catalog.token=own", want: "Bearer own", refusal: http.StatusForbidden},
 		{setting: "iceberg.catalog.rest.auth.type=none", want: ""},
 	} {
 		c := newVendingCatalog(t, http.StatusForbidden, "AccessDenied")
-		c.refuseTableToken.Store(step.refused)
+		c.tableTokenStatus.Store(step.refusal)
 		c.deliver(newGroup(), topic("1a"), step.setting)
 		if got := c.commitToken.Load(); got != step.want {
 			t.Errorf("%+v: the commit had %q", step, got)
