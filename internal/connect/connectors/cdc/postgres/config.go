@@ -111,9 +111,24 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	})
 }
 
+// definePlugin declares plugin.name. The error for one of Debezium's other plugins says how to keep the slot's position.
+func definePlugin(k *connect.Keys) {
+	key := k.String(new(string), "plugin.name", "pgoutput", "The output plugin. PostgreSQL includes pgoutput.")
+	name, _ := k.Lookup("plugin.name")
+	name = strings.ToLower(strings.TrimSpace(name))
+	if name != "decoderbufs" && !strings.HasPrefix(name, "wal2json") {
+		key.OneOf("pgoutput")
+		return
+	}
+	key.Check(func(string) error {
+		return errors.New("only pgoutput is supported, and a new slot would miss changes; to continue from the existing slot, " +
+			`see "From decoderbufs or wal2json" in docs/connect/cdc-postgresql.md`)
+	})
+}
+
 func (c *connector) defineReplication(k *connect.Keys) {
 	k.Group("Replication")
-	k.String(new(string), "plugin.name", "pgoutput", "The output plugin. PostgreSQL includes pgoutput.").OneOf("pgoutput")
+	definePlugin(k)
 	k.String(&c.slot, "slot.name", "debezium", "The replication slot, which is created if there is no offset. Each connector needs its own.").Check(func(name string) error {
 		if name == "" || len(name) > 63 || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 			return errors.New("a slot name has 1 to 63 lowercase letters, digits and underscores")
