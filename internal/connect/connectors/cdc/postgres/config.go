@@ -107,7 +107,10 @@ func (c *connector) defineConnection(k *connect.Keys) {
 			mode = driverMode()
 		}
 		d.TLS.Mode, err = dbconn.ParseTLSMode(mode)
-		return err
+		if err != nil {
+			return err
+		}
+		return checkFactory(k, d.TLS.Mode)
 	})
 }
 

@@ -6,9 +6,13 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc"
+	"barnabas/internal/connect/drivers/dbconn"
 )
 
-const nonValidatingFactory = "org.postgresql.ssl.NonValidatingFactory"
+const (
+	nonValidatingFactory = "org.postgresql.ssl.NonValidatingFactory"
+	defaultJavaFactory   = "org.postgresql.ssl.DefaultJavaSSLFactory"
+)
 
 // defineDriverKeys declares the keys that Debezium passes on to its JDBC driver. One that has an
 // equivalent is honored, one that concerns security or results is refused, and the rest log a warning.
@@ -35,7 +39,7 @@ func (c *connector) defineDriverKeys(k *connect.Keys) {
 	})
 
 	for _, prefix := range []string{"database.", "driver."} {
-		k.Refuse(prefix+"sslfactory", "use database.sslmode and database.sslrootcert", nonValidatingFactory, "org.postgresql.ssl.LibPQFactory", "org.postgresql.ssl.DefaultJavaSSLFactory")
+		k.Refuse(prefix+"sslfactory", "use database.sslmode and database.sslrootcert", nonValidatingFactory, "org.postgresql.ssl.LibPQFactory", defaultJavaFactory)
 		k.Refuse(prefix+"ssl*", "TLS is set by database.sslmode, database.sslrootcert, database.sslcert, database.sslkey and database.sslpassword")
 		k.Refuse(prefix+"gssEncMode", "there is no Kerberos", "disable", "allow", "prefer")
 		k.Refuse(prefix+"requireAuth", "the server chooses the method of authentication")
@@ -69,6 +73,19 @@ func defineDriverTLS(k *connect.Keys) func() string {
 		}
 		return "prefer"
 	}
+}
+
+// checkFactory refuses a mode that accepts any certificate if the driver's sslfactory would verify it in every mode.
+func checkFactory(k *connect.Keys, mode dbconn.TLSMode) error {
+	if mode != dbconn.Prefer && mode != dbconn.Require {
+		return nil
+	}
+	for _, name := range cdc.DriverKeys(k, "sslfactory") {
+		if class, _ := k.Lookup(name); strings.EqualFold(strings.TrimSpace(class), defaultJavaFactory) {
+			return connect.Invalid(name, "this class verifies the server's certificate; set database.sslmode to verify-ca or verify-full")
+		}
+	}
+	return nil
 }
 
 // alsoForDriver lets driver.PROPERTY stand for the key database.PROPERTY. If both are set, the

@@ -50,3 +50,15 @@ func TestDriverKeysForSecurityAreNotSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestFactoryThatVerifiesNeedsAModeThatVerifies(t *testing.T) {
+	for _, key := range []string{"database.sslfactory", "driver.sslfactory"} {
+		for setting, refused := range map[string]bool{"database.ssl=false": true, "database.sslmode=require": true,
+			"database.sslmode=disable": false, "database.sslmode=verify-ca": false, "database.ssl=true": false} {
+			_, err := configure(t, key+"=org.postgresql.ssl.DefaultJavaSSLFactory", setting)
+			if (err != nil) != refused || (refused && !strings.Contains(err.Error(), key)) {
+				t.Errorf("%s with %s: %v", key, setting, err)
+			}
+		}
+	}
+}
