@@ -8,11 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/drivers/dbconn"
 )
 
 // probeInterval is the time between requests for the server's position while its log is compared with an offset.
 const probeInterval = 100 * time.Millisecond
+
+// releaseTimeout bounds the wait for the server to release the slot after that comparison.
+const releaseTimeout = 5 * time.Minute
 
 // history names the log that a position belongs to. A zero field is unknown.
 type history struct {
@@ -121,15 +125,37 @@ func (s *source) checkHistory(ctx context.Context, slot *slotState, o *offset) (
 	if p == nil {
 		return "", nil
 	}
+	pid := session.conn.PID()
 	conn, err := startReplication(ctx, session, s.startCommand(p.from), probeInterval, func() lsn { return 0 })
 	if err != nil {
 		return "", fmt.Errorf("read the replication slot %s: %w", s.slot, err)
 	}
-	defer conn.close()
-	if err := p.run(ctx, conn); err != nil || !p.differs {
+	err = p.run(ctx, conn)
+	conn.close()
+	if err == nil {
+		err = s.awaitRelease(ctx, pid)
+	}
+	if err != nil || !p.differs {
 		return "", err
 	}
 	return fmt.Sprintf("has other transactions before the connector's offset %v than the connector has read: the database was restored or replaced", o.reach()), nil
+}
+
+// awaitRelease waits until the probe's server process has released the slot, or for releaseTimeout. Within a
+// large transaction that process is slow to notice a closed connection. A restart would not help, because
+// the next probe would leave it in the same transaction.
+func (s *source) awaitRelease(ctx context.Context, pid uint32) error {
+	query := fmt.Sprintf("SELECT active_pid FROM pg_replication_slots WHERE slot_name = %s AND active_pid = %d", literal(s.slot), pid)
+	for deadline := time.Now().Add(releaseTimeout); time.Now().Before(deadline); {
+		rows, err := s.catalog.query(ctx, query)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		if !retry.Sleep(ctx, probeInterval) {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // probe reads the log between the slot and the offset again. A copy of the data directory that is

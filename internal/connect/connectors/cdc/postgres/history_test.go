@@ -112,6 +112,32 @@ func TestOlderOffsetIsCheckedAndCompleted(t *testing.T) {
 	}
 }
 
+func TestTaskWaitsForItsOwnComparisonToReleaseTheSlot(t *testing.T) {
+	s, k, _ := afterTwoCommits(t)
+	// The server process of the comparison is busy, and ends only after the task has asked for it three times.
+	started := false
+	busy := 0
+	s.Do(func() {
+		s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+			switch {
+			case strings.HasPrefix(sql, "START_REPLICATION") && !started:
+				started = true
+				busy = 3
+			case strings.HasPrefix(sql, "SELECT active_pid") && busy > 0:
+				busy--
+				return dbtest.Rows([]any{42})
+			case strings.HasPrefix(sql, "SELECT plugin") && busy > 0:
+				return dbtest.Rows([]any{"pgoutput", "t", 42, s.slot.restart, s.slot.confirmed, nil})
+			case strings.Contains(sql, "pg_stat_activity"):
+				return dbtest.Rows([]any{"barnabas-connect", "1min"})
+			}
+			return nil
+		}
+	})
+	s.commit("insert a 3 x")
+	k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
+}
+
 func TestSlotThatIsRecreatedDuringTheSnapshotIsNoticed(t *testing.T) {
 	s := newServer(t, someRows...)
 	k := s.task()
