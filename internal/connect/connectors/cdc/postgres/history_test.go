@@ -138,6 +138,28 @@ func TestTaskWaitsForItsOwnComparisonToReleaseTheSlot(t *testing.T) {
 	k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
 }
 
+func TestUpgradedServerContinuesByTheManual(t *testing.T) {
+	s, k, _ := afterTwoCommits(t)
+	s.Do(func() {
+		s.system = "7"
+		s.end += 5000
+		s.slot = &slotState{restart: s.end, confirmed: s.end}
+	})
+	s.commit("insert a 3 x")
+	k.Connector = s.connector("offset.mismatch.strategy=trust_slot")
+	k.ExpectFatal(`"Failovers and restores" in docs/connect/cdc-postgresql.md`)
+	k.SetOffset(partition, connect.Position{"lsn": k.Committed(partition)["lsn_commit"]})
+	k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
+}
+
+func TestOffsetWithOnlyAPositionSkipsTransactions(t *testing.T) {
+	s, k, _ := afterTwoCommits(t)
+	s.commit("insert a 3 x")
+	k.SetOffset(partition, connect.Position{"lsn": int64(s.end)})
+	s.commit("insert a 4 x")
+	k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=4 v=x")
+}
+
 func TestSlotThatIsRecreatedDuringTheSnapshotIsNoticed(t *testing.T) {
 	s := newServer(t, someRows...)
 	k := s.task()
