@@ -87,12 +87,11 @@ func (s *source) openSnapshot(from *progress) (err error) {
 	if len(n.captured) == 0 {
 		s.log.Warn("no table is captured; check the include and exclude lists, and the user's SELECT privilege")
 	}
-	mode := s.config.snapshotMode
 	first := cdc.TableID{Namespace: from.Database, Name: from.Table}
 	for _, id := range n.captured {
 		if read, err := s.config.common.Snapshots(id); err != nil {
 			return err
-		} else if read && mode != "no_data" && mode != "schema_only" && mode != "recovery" {
+		} else if read && s.config.readsRows() {
 			n.queue = append(n.queue, id)
 		}
 	}
@@ -104,6 +103,11 @@ func (s *source) openSnapshot(from *progress) (err error) {
 	}
 	s.log.Info("a snapshot starts", "position", n.start.String(), "tables", len(n.queue))
 	return s.catalog.preload()
+}
+
+// readsRows reports whether snapshot.mode asks for rows, and not only for a starting point.
+func (c *Connector) readsRows() bool {
+	return !slices.Contains([]string{"no_data", "schema_only", "recovery"}, c.snapshotMode)
 }
 
 // begin starts the transaction and finds the position that its view corresponds to.

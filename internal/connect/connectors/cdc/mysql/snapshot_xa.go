@@ -38,6 +38,9 @@ func (n *snapshot) beginOutsideXA() error {
 	switch {
 	case !errors.Is(err, errPreparedXA) && !errors.Is(err, errHiddenXA):
 		return err
+	case !n.config.readsRows():
+		n.log.Warn("capture starts after the changes of XA transactions that are already prepared", "cause", err.Error())
+		return n.begin()
 	case n.config.lockingMode == "none":
 		n.log.Warn("the snapshot may miss changes, and starts only because of snapshot.locking.mode=none", "cause", err.Error())
 		return n.begin()

@@ -39,3 +39,35 @@ func TestSnapshotWaitsForAPreparedXATransaction(t *testing.T) {
 		}
 	})
 }
+
+func TestXATransactionsStopOnlyASnapshotThatReadsRows(t *testing.T) {
+	for name, recovered := range map[string]*dbtest.Result{
+		"prepared":     dbtest.Rows([]any{1, 1, 0, "x"}),
+		"no privilege": {Err: dbtest.Error{State: "XAE03", Code: codeXAResource}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newServer(t, withGTIDs)
+			s.Do(func() {
+				s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+					if strings.HasPrefix(sql, "SHOW GLOBAL STATUS") {
+						return dbtest.Rows([]any{"Com_xa_prepare", 1})
+					}
+					if sql == "XA RECOVER" {
+						return recovered
+					}
+					return nil
+				}
+			})
+			const noWait = "snapshot.lock.timeout.ms=1"
+			if err := s.task(noWait).Try(func() bool { return true }); err == nil || !strings.Contains(err.Error(), "XA transactions") {
+				t.Errorf("snapshot.mode=initial: %v", err)
+			}
+			for _, mode := range []string{"no_data", "schema_only", "recovery"} {
+				k := s.streaming(noWait, "snapshot.mode="+mode)
+				s.commit("insert a 1|" + mode)
+				k.Expect("a c id=1 v=" + mode)
+				k.Stop()
+			}
+		})
+	}
+}
