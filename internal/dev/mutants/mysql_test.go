@@ -72,6 +72,14 @@ var mysqlFaults = []fault{
 		test:      "TestMigrationDuringAStopKeepsEachRowsColumns",
 	},
 	{
+		name:      "the server's definition replaces a stored one despite logged DDL",
+		invariant: mysqlDir + " 2",
+		file:      mysqlDir + "/catalog.go",
+		is:        "len(later) > 0",
+		becomes:   "(len(later) > 0 && !PLANTED)",
+		test:      "TestRowsBeforeLoggedDDLKeepTheStoredDefinitionAlthoughTheCurrentOneFits",
+	},
+	{
 		name:      "GTIDs that the server lacks are accepted",
 		invariant: mysqlDir + " 3",
 		file:      mysqlDir + "/history.go",

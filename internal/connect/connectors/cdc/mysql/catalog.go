@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -172,6 +173,27 @@ func (c *catalog) refresh(at binlog.Position) bool {
 	c.current = nil
 	c.changed = true
 	return true
+}
+
+// preferCurrent replaces a restored definition before the stream has caught up, if the server has another
+// that fits the rows and the binlog has no DDL that explains the difference. That is so on a replica
+// that was altered without logging and then promoted.
+func (c *catalog) preferCurrent(id cdc.TableID, at binlog.Position, fits func(*ddl.Table) bool) error {
+	restored := c.tables[id]
+	current := c.current[id]
+	if restored == nil || current == nil || current.table == nil || reflect.DeepEqual(restored.table, current.table) || !fits(current.table) {
+		return nil
+	}
+	later, _, err := c.follow(id, at, current.since)
+	if _, unknown := errors.AsType[unknownColumns](err); unknown {
+		return nil
+	}
+	if err != nil || len(later) > 0 {
+		return err
+	}
+	c.tables[id] = &definition{table: current.table, since: at}
+	c.changed = true
+	return nil
 }
 
 // nearest returns the definition at the stream's position or at a later one, or nil.

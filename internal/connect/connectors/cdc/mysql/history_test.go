@@ -131,6 +131,51 @@ func TestRestartNoticesDDLThatWasNotLogged(t *testing.T) {
 	k.Expect("a c id=1 w=x")
 }
 
+// A rolling migration alters a replica without logging, and then promotes it.
+func TestDDLThatWasNotLoggedAppliesToTheRowsThatATaskFindsAtItsStart(t *testing.T) {
+	s := newServer(t, withoutGTIDs)
+	k := s.streaming()
+	s.commit("insert a 1|x")
+	k.Expect("a c id=1 v=x")
+	k.Stop()
+	k.Commit()
+	marks := len(k.Marks)
+	s.Do(func() { s.settings["server_id"] = "3" })
+	s.setColumns("a", dbtest.Column{Name: "id", Type: "int"}, dbtest.Column{Name: "w"})
+	s.commit("insert a 2|x", "insert a 3|x")
+	s.commit("insert a 4|x")
+	k.Expect("a c id=1 v=x", "a c id=2 w=x", "a c id=3 w=x", "a c id=4 w=x")
+	k.ExpectSameAfterAnyCrash(marks)
+}
+
+func TestRowsThatFitOnlyTheStoredDefinitionKeepIt(t *testing.T) {
+	s := newServer(t, withoutGTIDs)
+	k := s.streaming()
+	k.Stop()
+	s.commit("insert a 1|x")
+	s.setColumns("a", dbtest.Column{Name: "id", Type: "int"})
+	s.commit("insert a 2")
+	k.Expect("a c id=1 v=x", "a c id=2")
+}
+
+func TestRowsBeforeLoggedDDLKeepTheStoredDefinitionAlthoughTheCurrentOneFits(t *testing.T) {
+	for _, migration := range [][]string{
+		{"ALTER TABLE a DROP COLUMN v, ADD COLUMN w varchar(50) NOT NULL"},
+		{"DROP TABLE a", "CREATE TABLE a (id int NOT NULL PRIMARY KEY, w varchar(50) NOT NULL) CHARSET utf8mb4"},
+	} {
+		s := newServer(t, withoutGTIDs)
+		k := s.streaming()
+		k.Stop()
+		s.commit("insert a 1|x")
+		for _, statement := range migration {
+			s.statement(statement)
+		}
+		s.setColumns("a", dbtest.Column{Name: "id", Type: "int"}, dbtest.Column{Name: "w"})
+		s.commit("insert a 2|x")
+		k.Expect("a c id=1 v=x", "a c id=2 w=x")
+	}
+}
+
 // fill sets every exported field, so that one that the stored form lacks is noticed.
 func fill(v reflect.Value) {
 	switch v.Kind() {

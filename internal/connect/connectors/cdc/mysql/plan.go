@@ -109,9 +109,24 @@ func (s *source) columnsAt(id cdc.TableID, stored *binlog.Table, at binlog.Posit
 		}
 		return s.namedColumns(stored, cmp.Or(known, new(ddl.Table)))
 	}
+	fits := func(table *ddl.Table) bool {
+		_, err := s.unnamedColumns(stored, table)
+		return !errors.Is(err, errMismatch)
+	}
+	if err := s.catalog.preferCurrent(id, at, fits); err != nil {
+		return nil, err
+	}
 	known, err := s.catalog.exact(id, at)
-	if err != nil || known.Versioned {
-		return known, err
+	if err != nil {
+		return nil, err
+	}
+	return s.unnamedColumns(stored, known)
+}
+
+// unnamedColumns describes a table by its definition, which must agree with the table map.
+func (s *source) unnamedColumns(stored *binlog.Table, known *ddl.Table) (*ddl.Table, error) {
+	if known.Versioned {
+		return known, nil
 	}
 	if hidden := len(stored.Columns) - len(known.Columns); hidden < 0 || hidden > known.Hashes {
 		return nil, errMismatch
