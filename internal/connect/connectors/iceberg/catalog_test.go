@@ -31,6 +31,8 @@ type fakeCatalog struct {
 	// onCommit holds what happens instead of the next commits of snapshots. Each function returns the
 	// status to respond with, and may call apply. It runs without the lock.
 	onCommit []func(apply func() int) int // guarded by mu
+	// failedLoads is the number of the next loads that fail.
+	failedLoads int // guarded by mu
 }
 
 func must[T any](value T, err error) T {
@@ -94,6 +96,11 @@ func (c *fakeCatalog) create(w http.ResponseWriter, r *http.Request) {
 
 func (c *fakeCatalog) load(w http.ResponseWriter, r *http.Request) {
 	c.do(func() {
+		if c.failedLoads > 0 {
+			c.failedLoads--
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		m := c.tables[r.PathValue("name")]
 		if m == nil {
 			w.WriteHeader(http.StatusNotFound)

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -110,4 +111,26 @@ func TestChangesDuringACommitAreNoticed(t *testing.T) {
 		t.Errorf("got %v, want a fatal error that names the spec", err)
 	}
 	c.expect("a", "1a") // The snapshot's files stay.
+}
+
+func TestCommittedFilesStayIfTheCatalogThenFailsAndShowsOldMetadata(t *testing.T) {
+	c := newCatalog(t)
+	k := c.start(newGroup(), topic("1a"), upsertMode, byValue)
+	var old, committed *metadata
+	c.intercept(func(apply func() int) int {
+		c.do(func() { c.check(json.Unmarshal([]byte(jsonText(c.tables["a"])), &old)) })
+		status := apply()
+		c.do(func() {
+			committed = c.tables["a"]
+			c.tables["a"] = old
+			c.failedLoads = 1
+		})
+		k.group.CommitError = errors.New("the group has another generation")
+		return status
+	})
+	if k.stop() == nil {
+		t.Fatal("the task did not notice that it has lost its partitions")
+	}
+	c.do(func() { c.tables["a"] = committed })
+	c.expect("a", "1a")
 }
