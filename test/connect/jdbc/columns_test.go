@@ -30,7 +30,7 @@ func TestValuesAreWrittenForTheColumnThatExists(t *testing.T) {
 		postgresOnly bool
 	}{
 		{value: date, column: "int", want: "19782"},
-		{value: date, column: "text", want: "19782"},
+		{value: date, column: "text", want: "2024-02-29"},
 		{value: date, column: "date", want: "2024-02-29"},
 		{value: micros, column: "bigint", want: "1709210096123456"},
 		{value: micros, column: "decimal(20)", want: "1709210096123456"},

@@ -16,13 +16,14 @@ import (
 )
 
 // classFor returns how a value is written to a column. Confluent's sink makes columns for the
-// primitives of Debezium's logical types, and such a column gets the value unchanged.
+// primitives of Debezium's logical types, and such a column gets the value unchanged. It makes no
+// text column for a number, so there a date or time is written as readable text.
 func (f format) classFor(v connect.Value, target column) class {
 	if !f.debezium {
 		return f.class
 	}
 	switch t := v.Type(); {
-	case t <= connect.Int64 && (target.kind.number() || target.kind == kindText):
+	case t <= connect.Int64 && target.kind.number():
 		return classInt
 	case t == connect.String && target.kind == kindText:
 		return classText
