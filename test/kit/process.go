@@ -34,7 +34,8 @@ func startProcess(logFile, name string, env []string, args ...string) (*Process,
 	defer out.Close()
 	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true") // No server of a test may ask an instance metadata service.
+	cmd.Env = append(cmd.Env, env...)
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
