@@ -190,10 +190,25 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 		in.Body = content
 		out, err := s.api.PutObject(ctx, &in, sign, unsignedPayload)
 		if err == nil && aws.ToString(out.ETag) == "" {
-			return errUnconfirmed
+			return s.confirm(ctx, key, body.Size(), sign)
 		}
 		return err
 	}})
+}
+
+// confirm looks for an object whose upload got a response without an ETag. Some stores send none,
+// but neither does a proxy that responds in the store's place.
+func (s *S3) confirm(ctx context.Context, key string, size int64, sign signOption) error {
+	out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
+	if err != nil || out.ContentLength == nil || *out.ContentLength != size {
+		return errUnconfirmed
+	}
+	return nil
+}
+
+func (s *S3) headInput(key string) *s3.HeadObjectInput {
+	return &s3.HeadObjectInput{Bucket: &s.config.Bucket, Key: &key,
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
 }
 
 // Get implements Store.
@@ -221,11 +236,9 @@ func (s *S3) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 
 // Head implements Store. A response to HEAD has no body, so a missing bucket is also ErrNotFound.
 func (s *S3) Head(ctx context.Context, key string) (Info, error) {
-	in := s3.HeadObjectInput{Bucket: &s.config.Bucket, Key: &key,
-		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
 	var info Info
 	err := s.do(ctx, request{method: http.MethodHead, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
-		out, err := s.api.HeadObject(ctx, &in, sign)
+		out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
 		if err == nil {
 			info = Info{Size: aws.ToInt64(out.ContentLength), Metadata: out.Metadata}
 		}

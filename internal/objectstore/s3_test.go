@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -28,6 +29,26 @@ func TestWriteWithoutAResultIsNoSuccess(t *testing.T) {
 			if err == nil || objectstore.Permanent(err) {
 				t.Errorf("%s with the response %q: %v", name, body, err)
 			}
+		}
+	}
+}
+
+func TestPutWithoutAnETagSucceedsOnlyIfTheObjectIsThere(t *testing.T) {
+	server := s3test.Start(t)
+	store := open(t, server.Config())
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+		switch {
+		case r.Method != http.MethodPut:
+			serve(w, r)
+		case r.ContentLength == int64(len("stored")):
+			serve(httptest.NewRecorder(), r)
+		}
+	})
+	want(t, store.Put(t.Context(), "k", objectstore.Body{[]byte("stored")}, options{}), nil)
+	for _, key := range []string{"k", "other"} {
+		err := store.Put(t.Context(), key, objectstore.Body{[]byte("dropped")}, options{})
+		if err == nil || objectstore.Permanent(err) {
+			t.Errorf("%s: %v", key, err)
 		}
 	}
 }

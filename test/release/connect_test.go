@@ -373,18 +373,25 @@ func (p *platform) minioObjects() (objects []string) {
 }
 
 // startMockS3 starts a server that accepts uploads, and returns a function that lists them.
+// It sends no ETag, which the release did not need.
 func (p *platform) startMockS3() func() []string {
 	var mu sync.Mutex
 	objects := map[string]string{} // guarded by mu
+	sizes := map[string]int{}      // guarded by mu
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		content, err := io.ReadAll(r.Body)
-		if err != nil || r.Method != http.MethodPut {
-			w.WriteHeader(http.StatusNotFound)
-			return
-		}
 		mu.Lock()
 		defer mu.Unlock()
-		objects[r.URL.Path] = describeObject(r.URL.Path, content)
+		size, found := sizes[r.URL.Path]
+		switch {
+		case err == nil && r.Method == http.MethodPut:
+			objects[r.URL.Path] = describeObject(r.URL.Path, content)
+			sizes[r.URL.Path] = len(content)
+		case found && r.Method == http.MethodHead:
+			w.Header().Set("Content-Length", fmt.Sprint(size))
+		default:
+			w.WriteHeader(http.StatusNotFound)
+		}
 	}))
 	p.t.Cleanup(server.Close)
 	p.env["S3"] = server.URL
