@@ -166,8 +166,9 @@ func TestIdleOffsetAdvancesAndSilenceIsNoticed(t *testing.T) {
 	}, "mysql", "mariadb")
 }
 
+// The servers are not shared: one that has run an XA transaction requires a further privilege.
 func TestTLSModesAndLeastPrivileges(t *testing.T) {
-	onServers(t, func(t *testing.T, db *kit.Database) {
+	onOwnServers(t, func(t *testing.T, db *kit.Database) {
 		if db.Kind == "mariadb" { // this server has no certificate
 			newTask(t, db, oneRow, "database.ssl.mode=trust").expectFatal("TLS")
 			return
@@ -188,5 +189,5 @@ func TestTLSModesAndLeastPrivileges(t *testing.T) {
 		k.start()
 		k.sql("DELETE FROM t")
 		k.expect("t r id=1 v=1; t d id=1 v=1; t tombstone")
-	}, "mysql", "mariadb")
+	})
 }
