@@ -61,7 +61,7 @@ var mysqlFaults = []fault{
 		file:      mysqlDir + "/catalog.go",
 		is:        "d.since.Compare(at) > 0",
 		becomes:   "d.since.Compare(at) > 0 && !PLANTED",
-		test:      "TestRowsGetTheColumnsThatTheyHadWhenLogged",
+		test:      "TestLaterDDLIsUndoneForAnOffsetWithoutDefinitions",
 	},
 	{
 		name:      "the definitions of the offset are not used",

@@ -168,6 +168,18 @@ func TestRowsGetTheColumnsThatTheyHadWhenLogged(t *testing.T) {
 	})
 }
 
+func TestLaterDDLIsUndoneForAnOffsetWithoutDefinitions(t *testing.T) {
+	s := newServer(t, withoutGTIDs)
+	k := s.streaming()
+	k.Stop()
+	k.SetOffset(partition, withoutAdditions(k.Committed(partition)))
+	s.commit("insert a 1|x")
+	s.statement("ALTER TABLE a RENAME COLUMN v TO w")
+	s.setColumns("a", dbtest.Column{Name: "id", Type: "int"}, dbtest.Column{Name: "w"})
+	s.commit("insert a 2|x")
+	k.Expect("a c id=1 v=x", "a c id=2 w=x")
+}
+
 func TestRowsWhoseColumnsAreUnknownStopTheTask(t *testing.T) {
 	for _, statement := range []string{"ALTER TABLE a DROP COLUMN v, ADD COLUMN w varchar(50) NOT NULL", "DROP TABLE a"} {
 		s := newServer(t, withoutGTIDs)
