@@ -138,4 +138,11 @@ var jdbcFaults = []fault{
 		becomes:   "_, err = c.send(ctx)\nif PLANTED {\nreturn c.rollback(ctx)\n}",
 		test:      "TestSinkNoticesABadRowInATransactionThatIsSentInParts",
 	},
+	{
+		name:    "a row is rejected for a column as it was",
+		file:    jdbcDir + "/sink.go",
+		is:      "s.replanned = false",
+		becomes: "s.replanned = PLANTED",
+		test:    "TestSinkReadsTheTableAgainBeforeItRejectsAValue",
+	},
 }

@@ -91,3 +91,17 @@ func TestValuesAreWrittenForTheColumnThatExists(t *testing.T) {
 		d.expect(query+"SELECT 'end'", want+"end")
 	}, "postgresql", "mariadb", "mysql")
 }
+
+func TestRunningTaskWritesToAWidenedColumn(t *testing.T) {
+	value := decimalValue(2, 0x04, 0xb1)
+	record := connect.Record{Value: newShape(connect.Field{Name: "c", Schema: value.Schema()}).of(value)}
+	onEach(t, func(d db) {
+		d.sql("CREATE TABLE t (c decimal(5,1))")
+		s := d.openSink()
+		s.worker.Tolerate = true
+		s.put(record)
+		d.sql("ALTER TABLE t " + d.either("ALTER c TYPE", "MODIFY c") + " decimal(6,2)")
+		s.put(record)
+		d.expect("SELECT count(*), max(c) FROM t", "1|12.01")
+	})
+}

@@ -25,7 +25,7 @@ type sink struct {
 	*sinkConnector
 	task connect.SinkTask
 	conn conn
-	// plans is a cache. Put clears it when the server reports that a table may have changed.
+	// plans is a cache. Put clears it after an error that a change of a table may have caused.
 	plans   map[planKey]*plan
 	offsets *offsetsTable // nil without exactly-once
 
@@ -35,6 +35,9 @@ type sink struct {
 	// done counts the records of the current Put that are committed or rejected. They are always its
 	// first records (invariant 4), so a second attempt starts at this index.
 	done int
+	// replanned is set once the current Put has cleared plans. A row is rejected only after that,
+	// because it may fit the table as it is now.
+	replanned bool
 	// pending holds the rows of the next transaction in their order, at most batch.size of them. They
 	// are written before a later record is rejected. It is empty between calls of Put.
 	pending []row
@@ -65,10 +68,12 @@ func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (co
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	s.done = 0
+	s.replanned = false
 	err := s.put(ctx, records)
-	if class := dbconn.Classify(err); (class == dbconn.Missing || class == dbconn.Refused) && !connect.IsFatal(err) {
+	if class := dbconn.Classify(err); (class == dbconn.Missing || class == dbconn.Refused || isBadRecord(err)) && !connect.IsFatal(err) {
 		// A table may have been dropped or altered since its plans were made.
 		clear(s.plans)
+		s.replanned = true
 		err = s.conn.forget(ctx)
 		if err == nil {
 			err = s.put(ctx, records[s.done:])
@@ -113,14 +118,14 @@ func partitionOf(record *connect.Record) client.TopicPartition {
 	return client.TopicPartition{Topic: record.Origin.Topic, Partition: record.Origin.Partition}
 }
 
-// write commits the rows. If one is bad, it writes each half in turn, down to that row.
+// write commits the rows. If one is bad and the plans are new, it writes each half in turn, down to that row.
 func (s *sink) write(ctx context.Context, rows []row) error {
 	if len(rows) == 0 {
 		return nil
 	}
 	err := s.commit(ctx, rows, rows)
 	switch {
-	case err == nil || !isBadRecord(err):
+	case err == nil || !isBadRecord(err) || !s.replanned:
 		return err
 	case len(rows) == 1:
 		return s.reject(ctx, rows[0].record, fmt.Errorf("table %s: %w", rows[0].plan.table, s.writer.nameField(rows[0], err)))

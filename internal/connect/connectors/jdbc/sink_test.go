@@ -260,6 +260,37 @@ func TestSinkRejectsOnlyBadRecords(t *testing.T) {
 	})
 }
 
+func TestSinkReadsTheTableAgainBeforeItRejectsAValue(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.create("t", nil, idColumn, dbtest.Column{Name: "name", Type: "int"})
+		group := newGroup()
+		group.Tolerate = true
+		task := d.openSink(group, "batch.size=2")
+		records := items("0 1 2 3.5 4.5 5 6.5 7 8 9.5")
+		d.must(group.Put(d.Context(), task, records[0]))
+		reads := 0
+		d.Do(func() {
+			d.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+				if sql == postgresColumnsQuery || strings.HasPrefix(sql, "SHOW COLUMNS") {
+					reads++
+				}
+				return nil
+			}
+		})
+		d.must(group.Put(d.Context(), task, records[1:7]...))
+		d.Do(func() {
+			if reads != 1 || len(group.Rejected) != 3 {
+				d.Errorf("the table was read %d times for %d rejected records", reads, len(group.Rejected))
+			}
+			table := d.Tables["t"]
+			table.Columns = []dbtest.Column{idColumn, nameColumn}
+			d.Tables["t"] = table
+		})
+		d.must(group.Put(d.Context(), task, records[7:]...))
+		d.expect("t", "0|0", "1|1", "2|2", "5|5", "7|7", "8|8", "9|9.5")
+	})
+}
+
 func TestSinkContinuesAfterItsLastCommitWhenATableIsDropped(t *testing.T) {
 	onBothDialects(t, func(d *fakeDatabase) {
 		task := d.openSink(newGroup(), "auto.create=true", "batch.size=2")
