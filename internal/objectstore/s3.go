@@ -190,7 +190,7 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 		in.Body = content
 		out, err := s.api.PutObject(ctx, &in, sign, unsignedPayload)
 		if err == nil && aws.ToString(out.ETag) == "" {
-			return s.confirm(ctx, key, body.Size(), sign)
+			return s.confirm(ctx, key, Info{Size: body.Size(), Metadata: o.Metadata}, sign)
 		}
 		return err
 	}})
@@ -198,10 +198,20 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 
 // confirm looks for an object whose upload got a response without an ETag. Some stores send none,
 // but neither does a proxy that responds in the store's place.
-func (s *S3) confirm(ctx context.Context, key string, size int64, sign signOption) error {
+// A store may keep no metadata, so an object without any is recognized by its size alone.
+func (s *S3) confirm(ctx context.Context, key string, sent Info, sign signOption) error {
 	out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
-	if err != nil || out.ContentLength == nil || *out.ContentLength != size {
-		return errUnconfirmed
+	if err != nil {
+		// Only the text is kept, so that the class of this error does not end the tries of the upload.
+		return fmt.Errorf("%w, and looking for the object failed: %.500s", errUnconfirmed, err.Error())
+	}
+	if out.ContentLength == nil || *out.ContentLength != sent.Size {
+		return fmt.Errorf("%w, and the stored object does not have its size", errUnconfirmed)
+	}
+	for name, value := range sent.Metadata {
+		if len(out.Metadata) > 0 && out.Metadata[name] != value {
+			return fmt.Errorf("%w, and the stored object differs in the metadata %s", errUnconfirmed, name)
+		}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package objectstore_test
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -49,6 +50,41 @@ func TestPutWithoutAnETagSucceedsOnlyIfTheObjectIsThere(t *testing.T) {
 		err := store.Put(t.Context(), key, objectstore.Body{[]byte("dropped")}, options{})
 		if err == nil || objectstore.Permanent(err) {
 			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
+func TestPutWithoutAnETagIsNotConfirmedByAnotherObjectOfItsSize(t *testing.T) {
+	server := s3test.Start(t)
+	store := open(t, server.Config())
+	put := func(metadata map[string]string) error {
+		return store.Put(t.Context(), "k", objectstore.Body{[]byte("data")}, options{Metadata: metadata})
+	}
+	want(t, put(map[string]string{"offsets": "0-9"}), nil)
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+		if r.Method != http.MethodPut {
+			serve(w, r)
+		}
+	})
+	want(t, put(map[string]string{"offsets": "0-9"}), nil)
+	for _, metadata := range []map[string]string{{"offsets": "0-8"}, {"offsets": "0-9", "topic": "new"}} {
+		if err := put(metadata); err == nil || objectstore.Permanent(err) || !strings.Contains(err.Error(), "metadata") {
+			t.Errorf("%v: %v", metadata, err)
+		}
+	}
+}
+
+func TestUnconfirmedPutNamesTheFailureOfHeadWithoutItsClass(t *testing.T) {
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
+		server := s3test.Start(t)
+		server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
+			if r.Method == http.MethodHead {
+				w.WriteHeader(status)
+			}
+		})
+		err := open(t, server.Config()).Put(t.Context(), "k", nil, options{})
+		if err == nil || objectstore.Permanent(err) || errors.Is(err, objectstore.ErrNotFound) || !strings.Contains(err.Error(), fmt.Sprint(status)) {
+			t.Errorf("status %d: %v", status, err)
 		}
 	}
 }

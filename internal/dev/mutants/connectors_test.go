@@ -188,6 +188,13 @@ var sinksFaults = []fault{
 		test:    "TestWriteWithoutAResultIsNoSuccess",
 	},
 	{
+		name:    "another_object_confirms_an_upload",
+		file:    "internal/objectstore/s3.go",
+		is:      "out.Metadata[name] != value",
+		becomes: "out.Metadata[name] != value && !PLANTED",
+		test:    "TestPutWithoutAnETagIsNotConfirmedByAnotherObjectOfItsSize",
+	},
+	{
 		name:    "file_visible_without_a_sync",
 		file:    "internal/objectstore/files.go",
 		is:      "u.sync(u.file)",
