@@ -24,6 +24,9 @@ const (
 		"uselegacydatetimecode uselocalsessionstate useserverprepstmts useunicode "
 )
 
+// defaultJavaFactory is the sslfactory with which the Java driver verifies the certificate in every mode.
+const defaultJavaFactory = "org.postgresql.ssl.DefaultJavaSSLFactory"
+
 // ParseURL reads a jdbc:postgresql:, jdbc:mysql: or jdbc:mariadb: URL. A parameter without an equivalent
 // is listed in Ignored, unless that could weaken security or change data: then it is an error.
 // Errors quote no value, since any part of a mistyped URL may be a password.
@@ -70,6 +73,8 @@ type urlParser struct {
 	mariadb bool
 	// The older TLS parameters, which count only without sslmode.
 	hasMode, useTLS, noTLS, requireTLS, verify, trust bool
+	// factoryVerifies is set if sslfactory is defaultJavaFactory.
+	factoryVerifies bool
 }
 
 var (
@@ -127,6 +132,9 @@ func (p *urlParser) parseQuery(query string) error {
 		afterPassword = secret || strings.HasSuffix(key, "password")
 	}
 	p.resolveTLSMode()
+	if p.factoryVerifies && (p.TLS.Mode == Prefer || p.TLS.Mode == Require) {
+		return errors.New(`the URL's parameter "sslfactory" names a class that verifies the server's certificate; set sslmode to verify-ca or verify-full`)
+	}
 	return nil
 }
 
@@ -155,7 +163,8 @@ func (p *urlParser) setPostgres(key, value string) (err error) {
 		}
 	case "sslfactory":
 		p.trust = value == "org.postgresql.ssl.NonValidatingFactory"
-		err = oneOf(value, "org.postgresql.ssl.NonValidatingFactory", "org.postgresql.ssl.DefaultJavaSSLFactory", "org.postgresql.ssl.LibPQFactory")
+		p.factoryVerifies = strings.EqualFold(value, defaultJavaFactory)
+		err = oneOf(value, "org.postgresql.ssl.NonValidatingFactory", defaultJavaFactory, "org.postgresql.ssl.LibPQFactory")
 	case "sslrootcert":
 		p.TLS.RootFile = value
 	case "sslcert":

@@ -31,6 +31,20 @@ func TestParametersAboutSecurityOrDataAreRefused(t *testing.T) {
 	}
 }
 
+func TestFactoryThatVerifiesNeedsAModeThatVerifies(t *testing.T) {
+	const url = "jdbc:postgresql://h/d?sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory&"
+	for _, query := range []string{"", "sslmode=allow", "sslmode=prefer", "sslmode=require", "ssl=true&sslmode=require"} {
+		if _, err := ParseURL(url + query); err == nil || !strings.Contains(err.Error(), "sslfactory") || !strings.Contains(err.Error(), "verify-ca") {
+			t.Errorf("%s: got %v", query, err)
+		}
+	}
+	for query, want := range map[string]TLSMode{"sslmode=disable": Disable, "sslmode=verify-ca": VerifyCA, "sslmode=verify-full": VerifyFull, "ssl=true": VerifyFull} {
+		if c, err := ParseURL(url + query); err != nil || c.TLS.Mode != want {
+			t.Errorf("%s: got %+v, %v", query, c, err)
+		}
+	}
+}
+
 func TestURLLimitsTheTLSVersions(t *testing.T) {
 	for query, want := range map[string][2]uint16{
 		"enabledTLSProtocols=TLSv1.2":                    {tls.VersionTLS12, tls.VersionTLS12},
