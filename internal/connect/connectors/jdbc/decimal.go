@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
-	"strconv"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/convert/codec"
 )
 
 // unlimitedScale is the scale that Confluent's source gives a NUMERIC without a precision.
-const unlimitedScale = 127
+const unlimitedScale = codec.UnlimitedScale
 
 // decimals converts between text and Connect's decimals, and keeps its memory between calls.
 type decimals struct {
@@ -64,31 +63,9 @@ func (d *decimals) appendUnscaled(dst, text []byte, scale int) ([]byte, error) {
 
 // appendText appends the Decimal as text without an exponent.
 func (d *decimals) appendText(dst, unscaled []byte, scale int) []byte {
-	negative := len(unscaled) > 0 && unscaled[0] >= 0x80
 	d.number.SetBytes(unscaled)
-	if negative {
-		d.number.Sub(d.operand.Lsh(d.operand.SetUint64(1), uint(8*len(unscaled))), &d.number)
-		dst = append(dst, '-')
+	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
+		d.number.Sub(&d.number, d.operand.Lsh(d.operand.SetUint64(1), uint(8*len(unscaled))))
 	}
-	start := len(dst)
-	if d.number.IsUint64() {
-		dst = strconv.AppendUint(dst, d.number.Uint64(), 10)
-	} else {
-		dst = d.number.Append(dst, 10)
-	}
-	if scale <= 0 {
-		return append(dst, bytes.Repeat([]byte("0"), -scale)...)
-	}
-	if missing := scale + 1 - (len(dst) - start); missing > 0 {
-		dst = append(dst, make([]byte, missing)...)
-		copy(dst[start+missing:], dst[start:])
-		for i := range missing {
-			dst[start+i] = '0'
-		}
-	}
-	dst = slices.Insert(dst, len(dst)-scale, '.')
-	if scale == unlimitedScale { // the zeros are padding
-		dst = bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
-	}
-	return dst
+	return codec.AppendDecimalText(dst, &d.number, scale)
 }

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/convert/codec"
 )
 
 // coerce sets c to v, which is not null.
@@ -130,9 +131,9 @@ func (e *Encoder) toString(n *node, v connect.Value) ([]byte, error) {
 	if t == connect.String || (t == connect.Bytes && v.Logical() == connect.NoLogical) {
 		b = v.Bytes()
 	} else if unscaled, scale, ok := decimalOf(v); ok && n.Padded {
-		b = []byte(paddedText(unscaled, scale))
+		b = codec.AppendPaddedDecimal(nil, unscaled, scale)
 	} else if ok {
-		b = []byte(DecimalText(unscaled, scale))
+		b = codec.AppendDecimalText(nil, unscaled, scale)
 	} else {
 		grown, err := e.json.Append(e.row.scratch, v)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"math/big"
 	"strconv"
-	"strings"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/codec"
@@ -16,23 +15,12 @@ import (
 // maxDigits bounds the text and the scale of a number, and so the time to convert it.
 const maxDigits = 20_000
 
-// unlimitedScale is the scale that JDBC sources give a numeric column without a precision.
-const unlimitedScale = 127
-
 var errScale = errors.New("it has more digits after the point than the column")
 
 // DecimalText returns the exact number without an exponent. The zeros that only fill the scale of a
 // numeric column without a precision are removed.
 func DecimalText(unscaled *big.Int, scale int) string {
-	text := paddedText(unscaled, scale)
-	if scale == unlimitedScale {
-		return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
-	}
-	return text
-}
-
-func paddedText(unscaled *big.Int, scale int) string {
-	return scaled(unscaled, scale).FloatString(max(scale, 0))
+	return string(codec.AppendDecimalText(nil, unscaled, scale))
 }
 
 // decimalOf returns a Connect Decimal, or Debezium's decimal of variable scale.
