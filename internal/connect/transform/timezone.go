@@ -10,6 +10,7 @@ import (
 	_ "time/tzdata" // the container image has no zone files
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 )
 
 // timezoneConverter is TimezoneConverter, which moves the times of a change event to another zone.
@@ -214,11 +215,7 @@ func addOffset(v connect.Value, perSecond int64, offset func(seconds int64) int6
 		return v, fmt.Errorf("the time is %v and must be INT64", v.Type())
 	}
 	n := v.Int()
-	seconds := n / perSecond
-	if n%perSecond < 0 {
-		seconds--
-	}
-	by := offset(seconds) * perSecond
+	by := offset(java.FloorDiv(n, perSecond)) * perSecond
 	if (n+by > n) != (by > 0) {
 		return v, errors.New("the converted time does not fit an INT64")
 	}
