@@ -93,7 +93,7 @@ func (c *credentialSource) expire() { c.provider.Store(nil) }
 // other is tried.
 func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, error) {
 	environment, err := config.NewEnvConfig()
-	if environment.Credentials.HasKeys() && c.AccessKey == "" && c.Profile == "" && c.Role.ARN == "" {
+	if environment.Credentials.HasKeys() && c.AccessKey == "" && c.Role.ARN == "" {
 		// These keys need no other setting, so an invalid one, such as a missing profile, is no error.
 		return credentials.StaticCredentialsProvider{Value: environment.Credentials}, nil
 	}
@@ -107,7 +107,6 @@ func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, err
 	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalMargin }
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(cmp.Or(os.Getenv("AWS_REGION"), c.Region)),
-		config.WithSharedConfigProfile(c.Profile),
 		config.WithHTTPClient(client),
 		config.WithAPIOptions([]func(*middleware.Stack) error{limitLookup}),
 		// The provider of a container's role does not inherit the client.

@@ -34,11 +34,9 @@ type S3Config struct {
 	// IP address or localhost, or if the bucket's name has a dot.
 	PathStyle bool
 
-	// Without AccessKey, credentials come from Profile of the shared credentials file if that is set.
-	// Otherwise the order is that of the AWS SDKs: environment, web identity, the shared credentials
-	// file, the container's role, the instance's role.
+	// Without AccessKey, credentials are looked up in the order of the AWS SDKs: environment, web
+	// identity, the shared credentials file, the container's role, the instance's role.
 	AccessKey, SecretKey, SessionToken string
-	Profile                            string
 	// Role is assumed with those credentials, if it has an ARN.
 	Role Role
 	// KeySource, if set, replaces all other credentials. It is not used if there is a Role.
