@@ -101,7 +101,7 @@ func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, err
 		return nil, err
 	}
 	client := awshttp.NewBuildableClient().WithTimeout(lookupTimeout).WithTransportOptions(func(t *http.Transport) {
-		t.Proxy = lookupProxy
+		t.Proxy = func(r *http.Request) (*url.URL, error) { return lookupProxy(r, http.ProxyFromEnvironment) }
 		t.DisableKeepAlives = true
 	})
 	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalMargin }
@@ -174,12 +174,12 @@ func limitLookup(stack *middleware.Stack) error {
 //
 // It also stops redirects, which would take tokens to another host. The SDK's client follows them and
 // has no option for that, and AWS_CA_BUNDLE works with no other client.
-func lookupProxy(r *http.Request) (*url.URL, error) {
+func lookupProxy(r *http.Request, workerProxy func(*http.Request) (*url.URL, error)) (*url.URL, error) {
 	if r.Response != nil {
 		return nil, errors.New("a lookup of credentials does not follow redirects")
 	}
 	if r.URL.Scheme != "https" {
 		return nil, nil
 	}
-	return http.ProxyFromEnvironment(r)
+	return workerProxy(r)
 }

@@ -195,6 +195,13 @@ var sinksFaults = []fault{
 		test:    "TestPutWithoutAnETagIsNotConfirmedByAnotherObjectOfItsSize",
 	},
 	{
+		name:    "plain_lookup_goes_through_the_proxy",
+		file:    "internal/objectstore/credentials.go",
+		is:      `r.URL.Scheme != "https"`,
+		becomes: `r.URL.Scheme != "https" && !PLANTED`,
+		test:    "TestOnlyLookupsOverTLSUseTheWorkersProxy",
+	},
+	{
 		name:    "file_visible_without_a_sync",
 		file:    "internal/objectstore/files.go",
 		is:      "u.sync(u.file)",
