@@ -182,7 +182,8 @@ func (t *Tool) expandFiles(args []string) ([]string, error) {
 	var out []string
 	for i, a := range args {
 		path, isFile := strings.CutPrefix(a, "@")
-		if !isFile {
+		readByCommand := isFile && i > 0 && t.readsFile(args[i-1])
+		if !isFile || (readByCommand && isStream(path)) {
 			out = append(out, a)
 			continue
 		}
@@ -192,13 +193,19 @@ func (t *Tool) expandFiles(args []string) ([]string, error) {
 		}
 		content := strings.TrimSuffix(string(text), "\n")
 		lines := strings.Split(content, "\n")
-		if i > 0 && t.readsFile(args[i-1]) && !slices.ContainsFunc(lines, looksLikeOption) {
+		if readByCommand && !slices.ContainsFunc(lines, looksLikeOption) {
 			out = append(out, a)
 		} else if content != "" {
 			out = append(out, lines...)
 		}
 	}
 	return out, nil
+}
+
+// isStream reports whether a file, such as a pipe, can be read only once.
+func isStream(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // readsFile reports whether an argument names, or abbreviates, a command's option with ReadsFile.

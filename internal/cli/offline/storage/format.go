@@ -124,7 +124,11 @@ func (r *run) credentials(args *argparse.Args, mv kafka.MetadataVersion) ([]meta
 			if err != nil {
 				return nil, err
 			}
-			for line := range strings.Lines(strings.TrimSpace(string(content))) {
+			users := strings.TrimSpace(string(content))
+			if users == "" {
+				return nil, fmt.Errorf("%s has no value of --add-scram", path)
+			}
+			for line := range strings.Lines(users) {
 				record, err := ParseSCRAM(line, r.random)
 				if err != nil { // it may quote the password
 					return nil, fmt.Errorf("%s must have one value of --add-scram on each line.", path) //nolint:staticcheck // in the style of Apache Kafka's tool

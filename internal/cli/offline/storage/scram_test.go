@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -22,6 +25,30 @@ func TestEveryUserOfACredentialsFileIsAdded(t *testing.T) {
 		if !strings.Contains(output, "name='ann'") || !strings.Contains(output, "name='bob'") || strings.Contains(output, "hunter2") {
 			t.Errorf("%s:\n%s", option, output)
 		}
+	}
+}
+
+func TestCredentialsCanComeFromAPipe(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Close() }()
+	_, err = w.WriteString("SCRAM-SHA-256=[name=ann,password=hunter2]\n")
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	output := newStage(t).command(t, fmt.Sprint(formatStandalone, "--add-scram @/dev/fd/", r.Fd()))
+	if !strings.Contains(output, "name='ann'") {
+		t.Error(output)
+	}
+}
+
+func TestCredentialsFileWithoutAUserIsRefused(t *testing.T) {
+	s := newStage(t)
+	s.write(t, "users", "")
+	if output := s.command(t, formatStandalone+"--add-scram @/DIR/users"); !strings.Contains(output, "[exit 1]") {
+		t.Error(output)
 	}
 }
 
