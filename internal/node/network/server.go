@@ -191,7 +191,7 @@ func (s *Server) stopAccepting() ([]*Conn, error) {
 func (s *Server) connections() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.conns))
+	return slices.AppendSeq(make([]*Conn, 0, len(s.conns)), maps.Values(s.conns))
 }
 
 // add starts a connection's goroutine; false if the server has stopped.
