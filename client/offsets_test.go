@@ -72,7 +72,8 @@ func TestOffsetsAreStoredWholeAndEveryRejectionIsReported(t *testing.T) {
 	for name, commit := range committers {
 		noFailure(t, commit(p, name, offsets))
 		consumer := p.consumer("group.id", name)
-		for _, named := range [][]client.TopicPartition{nil, {a0, a1, b0, b1}} {
+		// Only a read that names the partitions waits for a transaction's markers, so it comes first.
+		for _, named := range [][]client.TopicPartition{{a0, a1, b0, b1}, nil} {
 			got, err := consumer.Committed(testContext(t), named...)
 			noFailure(t, err)
 			expectEqual(t, name+", read by Committed", got, offsets)
