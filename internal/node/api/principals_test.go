@@ -100,7 +100,7 @@ func TestTheControllerSeesTheAddressOfAForwardedClient(t *testing.T) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: from.AsSlice()}}
 	socket, err := dialer.Dial("tcp", n.Address("PLAINTEXT").String())
 	if err != nil {
-		t.Skip("this system has only one loopback address:", err)
+		t.Fatal("the test needs the loopback address 127.0.0.9:", err)
 	}
 	defer func() { _ = socket.Close() }()
 	c := &conn{Conn: socket, t: t}
