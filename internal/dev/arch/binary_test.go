@@ -20,8 +20,10 @@ func TestTheBinaryLinksNoHeavyLibrary(t *testing.T) {
 	// Of AWS's services, only S3 and those that the SDK's credential chain imports are linked.
 	const services = "github.com/aws/aws-sdk-go-v2/service/"
 	allowed := []string{"s3", "sts", "sso", "ssooidc", "signin", "internal"}
-	banned = append(banned, "github.com/aws/aws-sdk-go")
 	for _, pkg := range packages {
+		if within(pkg, "github.com/aws") && !within(pkg, "github.com/aws/aws-sdk-go-v2") && !within(pkg, "github.com/aws/smithy-go") {
+			t.Errorf("barnabas links %s", pkg)
+		}
 		rest, isService := strings.CutPrefix(pkg, services)
 		if name, _, _ := strings.Cut(rest, "/"); isService && !slices.Contains(allowed, name) {
 			t.Errorf("barnabas links %s", pkg)
