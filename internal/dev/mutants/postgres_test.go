@@ -76,6 +76,14 @@ var postgresFaults = []fault{
 		test:      "TestOffsetOfAnotherHistoryStopsTheTask",
 	},
 	{
+		name:      "an unread history file counts as another history",
+		invariant: postgresDir + " 4",
+		file:      postgresDir + "/history.go",
+		is:        "l.unread == nil",
+		becomes:   "l.unread == nil || PLANTED",
+		test:      "TestUnreadableTimelineHistoryKeepsTheSlot",
+	},
+	{
 		name:      "a transaction at the same position is taken for the same",
 		invariant: postgresDir + " 4",
 		file:      postgresDir + "/history.go",

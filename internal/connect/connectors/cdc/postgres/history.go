@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/connect"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -38,6 +39,8 @@ type timeline struct {
 type lineage struct {
 	system    string
 	timelines []timeline
+	// unread is why the history file could not be read. Only the current timeline is then known.
+	unread error
 }
 
 // identify reads the lineage on a replication connection.
@@ -48,18 +51,19 @@ func (s *session) identify(ctx context.Context) (lineage, error) {
 	}
 	current := integer(row[1])
 	var file string
+	var unread error
 	if current > 1 {
 		response, err := s.row(ctx, fmt.Sprint("TIMELINE_HISTORY ", current))
 		switch {
 		case dbconn.Classify(err) != dbconn.Passing || isMissingFile(err):
-			// A server need not have the file, as after pg_resetwal. Only the current timeline is then known.
+			unread = err // a server need not have the file, as after pg_resetwal
 		case err != nil:
 			return lineage{}, err
 		default:
 			file = response[1]
 		}
 	}
-	return lineage{system: row[0], timelines: parseTimelines(file, current)}, nil
+	return lineage{system: row[0], timelines: parseTimelines(file, current), unread: unread}, nil
 }
 
 // parseTimelines reads a history file, whose lines have an earlier timeline and the position at which it ended.
@@ -73,6 +77,18 @@ func parseTimelines(file string, current int64) (timelines []timeline) {
 		}
 	}
 	return append(timelines, timeline{id: current, start: start})
+}
+
+// checkComparable fails if only the history file can show whether the lineage includes a history, and it was not read.
+func (l lineage) checkComparable(h history) error {
+	current := l.timelines[len(l.timelines)-1].id
+	otherSystem := h.system != "" && h.system != l.system
+	if l.unread == nil || otherSystem || h.timeline.id == 0 || h.timeline.id >= current {
+		return nil
+	}
+	return connect.Fatal(fmt.Errorf("cannot check whether the server's timeline %d continues the timeline %d of the connector's offset, because TIMELINE_HISTORY failed: %w. "+
+		"The slot and the offset are kept. Allow that command or restore pg_wal/%08X.history, and restart the task; "+
+		"or drop the slot and reset the connector's offsets for a new snapshot", current, h.timeline.id, l.unread, current))
 }
 
 // conflict says why the lineage does not include a history up to a position, or returns "".
@@ -117,6 +133,9 @@ func (s *source) checkHistory(ctx context.Context, slot *slotState, o *offset) (
 	}
 	if cause := s.gap(slot, o); cause != "" || o == nil {
 		return cause, nil
+	}
+	if err := server.checkComparable(o.history); err != nil {
+		return "", err
 	}
 	if cause := server.conflict(o.history, o.reach()); cause != "" {
 		return cause, nil

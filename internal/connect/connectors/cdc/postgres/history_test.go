@@ -84,6 +84,36 @@ func TestPromotionAfterTheOffsetContinues(t *testing.T) {
 	k.ExpectFatal("does not continue the timeline 2")
 }
 
+func TestUnreadableTimelineHistoryKeepsTheSlot(t *testing.T) {
+	for name, state := range map[string]string{"denied": "42501", "missing file": "58P01", "unsupported": "0A000"} {
+		t.Run(name, func(t *testing.T) {
+			s, k, _ := afterTwoCommits(t)
+			refuse := func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+				if strings.HasPrefix(sql, "TIMELINE_HISTORY") {
+					return &dbtest.Result{Err: dbtest.Error{State: state}}
+				}
+				return nil
+			}
+			s.Do(func() {
+				s.promote(s.end)
+				s.intercept = refuse
+			})
+			s.commit("insert a 3 x")
+			k.Connector = s.connector("snapshot.mode=when_needed")
+			k.ExpectFatal(state)
+			s.Do(func() { s.intercept = nil })
+			k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
+			k.Stop()
+			k.Commit()
+
+			// An offset of the current timeline needs no history file.
+			s.Do(func() { s.intercept = refuse })
+			s.commit("insert a 4 x")
+			k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x", "a c id=4 v=x")
+		})
+	}
+}
+
 func TestOlderOffsetIsCheckedAndCompleted(t *testing.T) {
 	t.Parallel()
 	for _, variant := range []string{"release", "debezium", "restored"} {
