@@ -96,6 +96,14 @@ var mysqlFaults = []fault{
 		test:      "TestServerThatReusesPositionsStopsTheTask",
 	},
 	{
+		name:      "an unreadable binlog counts as another history",
+		invariant: mysqlDir + " 3",
+		file:      mysqlDir + "/history.go",
+		is:        "err != nil || !listed",
+		becomes:   "err != nil || !listed || PLANTED",
+		test:      "TestUnreadableBinlogKeepsTheOffset",
+	},
+	{
 		name:      "a plan outlives DDL",
 		invariant: mysqlDir + " 2",
 		file:      mysqlDir + "/changes.go",

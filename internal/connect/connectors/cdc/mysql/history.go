@@ -7,8 +7,10 @@ import (
 	"hash/crc32"
 	"math"
 	"path"
+	"slices"
 	"strings"
 
+	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
 )
 
@@ -68,7 +70,8 @@ func identityOf(settings map[string]string) string {
 // offset has evidence of that (invariant 3). It reports whether the offset's file positions hold on this server.
 func (s *server) checkHistory(o *offset) (sameFiles bool, err error) {
 	sameServer := o.origin == s.identity()
-	found, err := s.hasAnchor(o.anchor)
+	// Another server has files of its own. If there are GTIDs, they decide.
+	found, err := s.hasAnchor(o.anchor, sameServer || !o.hasGTIDs())
 	if err != nil {
 		return false, err
 	}
@@ -93,6 +96,7 @@ func (s *server) checkHistory(o *offset) (sameFiles bool, err error) {
 }
 
 // scan passes the events from a position on to visit, until that returns false or the binlog ends.
+// A dump that ends before the binlog does is an error.
 func (s *server) scan(from binlog.Position, visit func(file string, e *binlog.Event) bool) error {
 	end, err := s.end()
 	if err != nil || from.Compare(end) >= 0 {
@@ -109,8 +113,7 @@ func (s *server) scan(from binlog.Position, visit func(file string, e *binlog.Ev
 		err := conn.readEvent(conn.ctx, &decoder, &event)
 		switch {
 		case errors.Is(err, errEndOfBinlog):
-			_, err = s.end() // fails if the cause is a shutdown
-			return err
+			return fmt.Errorf("%w at %v, before the end of the binlog at %v", err, decoder.Position, end)
 		case err != nil:
 			return err
 		case event.Type != binlog.RotateEvent && !visit(decoder.Position.File, &event):
@@ -120,19 +123,50 @@ func (s *server) scan(from binlog.Position, visit func(file string, e *binlog.Ev
 	return nil
 }
 
-// anchorAt returns the anchor of the first event from a position on, or zero if there is none.
-func (s *server) anchorAt(at binlog.Position) (a anchor, err error) {
-	err = s.scan(at, func(file string, e *binlog.Event) bool {
+// isUnreadable reports that the server or the decoder could not read events. The cause may be a
+// missing file, a position within an event, damage or an I/O error, so it says nothing about the history.
+func isUnreadable(err error) bool {
+	return hasCode(err, codeBinlog) || errors.Is(err, binlog.ErrMalformed)
+}
+
+// scanForAnchor reads from a position, and returns the anchor of the first event at or after another, or zero.
+func (s *server) scanForAnchor(from, at binlog.Position) (a anchor, err error) {
+	err = s.scan(from, func(file string, e *binlog.Event) bool {
 		if next := anchorOf(file, e); e.Type != binlog.HeartbeatEvent && next.position.Compare(at) >= 0 {
 			a = next
 			return false
 		}
 		return true
 	})
-	if hasCode(err, codeBinlog) || errors.Is(err, binlog.ErrMalformed) {
-		return anchor{}, nil
+	return a, err
+}
+
+// anchorAt returns the anchor of the first event from a position on. It returns zero only if the
+// binlog ends before the position or the server does not list the file.
+func (s *server) anchorAt(at binlog.Position) (anchor, error) {
+	a, err := s.scanForAnchor(at, at)
+	if !isUnreadable(err) {
+		return a, err
+	}
+	if listed, err := s.hasFile(at.File); err != nil || !listed {
+		return anchor{}, err
+	}
+	// In another history the position may be within an event, which only the events before it can show.
+	a, err = s.scanForAnchor(binlog.Position{File: at.File, Offset: firstEvent}, at)
+	if isUnreadable(err) {
+		return a, connect.Fatal(fmt.Errorf("the server's history cannot be checked, because its binlog cannot be read up to %v: %w; "+
+			"the offset is kept, so restart the task when the file is readable, or else reset the offset for a new snapshot", at, err))
 	}
 	return a, err
+}
+
+func (s *server) hasFile(name string) (bool, error) {
+	c, err := s.session()
+	if err != nil {
+		return false, err
+	}
+	files, err := c.query(1, "SHOW BINARY LOGS")
+	return slices.ContainsFunc(files, func(row []string) bool { return row[0] == name }), err
 }
 
 // isReadable reports whether a dump can start at the anchor.
@@ -140,9 +174,17 @@ func (a anchor) isReadable() bool {
 	return a.position.File != "" && a.position.Offset <= math.MaxUint32
 }
 
-func (s *server) hasAnchor(want anchor) (bool, error) {
+// hasAnchor looks for an anchor. Unless its absence is decisive, an unreadable position counts as absent.
+func (s *server) hasAnchor(want anchor, decisive bool) (bool, error) {
 	if !want.isReadable() {
 		return false, nil
+	}
+	if !decisive {
+		a, err := s.scanForAnchor(want.position, want.position)
+		if isUnreadable(err) {
+			return false, nil
+		}
+		return a == want, err
 	}
 	got, err := s.anchorAt(want.position)
 	return got == want, err

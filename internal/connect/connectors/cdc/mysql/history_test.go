@@ -1,11 +1,13 @@
 package mysql
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 
 	"barnabas/connect"
@@ -70,6 +72,66 @@ func TestServerThatReusesPositionsStopsTheTask(t *testing.T) {
 		s.commit("insert a 9|x")
 		k.ExpectFatal("does not have the event")
 	})
+}
+
+// failScans makes the dumps that have no replica id and start at or after an offset fail.
+func (s *fakeServer) failScans(from uint32, failure *dbtest.Result) {
+	s.Do(func() {
+		s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+			if sql[0] == 0x12 && sql[7:11] == "\x00\x00\x00\x00" && binary.LittleEndian.Uint32([]byte(sql[1:])) >= from {
+				return failure
+			}
+			return nil
+		}
+	})
+}
+
+var unreadableBinlog = &dbtest.Result{Err: dbtest.Error{State: "HY000", Code: codeBinlog}}
+
+func TestUnreadableBinlogKeepsTheOffset(t *testing.T) {
+	onEachKind(t, func(t *testing.T, kind string) {
+		for cause, failure := range map[string]*dbtest.Result{
+			"HY000":                     unreadableBinlog,
+			binlog.ErrMalformed.Error(): {Next: func() [][]byte { return [][]byte{{1, 2, 3}} }},
+			errEndOfBinlog.Error():      dbtest.Rows(), // a packet that is not an event
+		} {
+			s := newServer(t, kind)
+			k, _ := stoppedAfterTwoRows(s)
+			s.commit("insert a 3|x")
+			s.failScans(firstEvent, failure)
+			k.Connector = s.connector("snapshot.mode=when_needed")
+			if err := k.Try(func() bool { return true }); err == nil || !strings.Contains(err.Error(), cause) {
+				t.Errorf("got %v; want an error with %q", err, cause)
+				continue
+			}
+			s.Do(func() { s.intercept = nil })
+			k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
+		}
+	})
+}
+
+func TestAnchorThatCannotBeReadDirectlyIsSoughtFromTheStartOfItsFile(t *testing.T) {
+	onEachKind(t, func(t *testing.T, kind string) {
+		s := newServer(t, kind)
+		k, rewind := stoppedAfterTwoRows(s)
+		s.failScans(firstEvent+1, unreadableBinlog)
+		k.Polls(1)
+		k.Stop()
+		rewind()
+		s.statement("ANALYZE TABLE a")
+		s.Do(func() { s.log[len(s.log)-1].events[0][0]++ }) // a second later
+		s.commit("insert a 9|x")
+		k.ExpectFatal("does not have the event")
+	})
+}
+
+func TestFailoverByGTIDsDoesNotNeedTheAnchorsFile(t *testing.T) {
+	s := newServer(t, withGTIDs)
+	k, _ := stoppedAfterTwoRows(s)
+	s.Do(func() { s.settings["server_id"] = "3" })
+	s.failScans(firstEvent, unreadableBinlog)
+	s.commit("insert a 3|x")
+	k.Expect("a c id=1 v=x", "a c id=2 v=x", "a c id=3 v=x")
 }
 
 func TestOffsetWithoutAdditionsIsCompletedWhileIdle(t *testing.T) {
