@@ -50,7 +50,8 @@ func TestUnchangedLargeValueIsNeverNull(t *testing.T) {
 		{"update only t set id = 2", 2, "same same same same same"},
 		{"update only t set n = 2; update only t set id = 1", 3, "absent absent absent placeholder absent"},
 		{"update only t set n = 3; alter table t rename to u; create table t as select id, '{1}'::float8[] e, z, d, s, cut from only u", 1, "absent absent absent placeholder absent"},
-		{"drop table t; alter table u rename to t; update only t set n = 4; alter table t drop d", 1, "absent absent absent placeholder absent"},
+		{"drop table t; alter table u rename to t; update only t set n = 4; alter table t drop d", 1, "same same absent placeholder same"},
+		{"update only t set n = 5; alter table t rename e to f", 1, "absent same absent placeholder same"},
 	} {
 		seen := len(k.Records)
 		k.sql("%s", c.statements)

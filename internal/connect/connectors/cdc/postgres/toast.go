@@ -68,17 +68,28 @@ func (s *stream) readAgain(ctx context.Context, t *loggedTable, columns []int) e
 	if err := s.awaitTransaction(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := s.catalog.limit(ctx)
+	limited, cancel := s.catalog.limit(ctx)
 	defer cancel()
 	query := "SELECT " + strings.Join(list, ", ") + " FROM " + quote(t.id.Namespace, t.id.Name) + " WHERE " + condition
-	result := s.catalog.conn.ExecParams(ctx, query, key, nil, nil, nil).Read()
+	result := s.catalog.conn.ExecParams(limited, query, key, nil, nil, nil).Read()
 	switch {
 	case result.Err != nil && dbconn.Classify(result.Err) == dbconn.Passing:
 		return fmt.Errorf("read an unchanged TOAST value from the table %s: %w", t.id, result.Err)
+	case result.Err != nil && len(columns) > 1:
+		// One column that is dropped, renamed or denied must not cost the values of the others.
+		for i := range columns {
+			if err := s.readAgain(ctx, t, columns[i:i+1]); err != nil {
+				return err
+			}
+		}
 	case result.Err != nil && !t.warned:
 		t.warned = true
-		s.log.Warn("unchanged TOAST values cannot be read from the table, so its events lack them; grant SELECT on it or set REPLICA IDENTITY FULL",
-			"table", t.id.String(), "error", s.explain(result.Err))
+		advice := "grant SELECT on it or set REPLICA IDENTITY FULL"
+		if dbconn.Classify(result.Err) == dbconn.Missing {
+			advice = "the table or a column has been dropped or renamed since the change"
+		}
+		s.log.Warn("an unchanged TOAST value cannot be read from the table, so events lack it; "+advice,
+			"table", t.id.String(), "column", t.attributes[columns[0]].name, "error", s.explain(result.Err))
 	case result.Err == nil && len(result.Rows) == 1:
 		for at, value := range result.Rows[0] {
 			if value != nil {
