@@ -26,7 +26,13 @@ func (c *connector) defineDriverKeys(k *connect.Keys) {
 	}
 	var target string
 	for _, name := range cdc.DriverKeys(k, "targetServerType") {
-		k.String(&target, name, "any", "The role that the server must have.").OneOf("any", "primary", "master", "secondary", "slave", "preferPrimary", "preferSecondary", "preferSlave")
+		text, _ := k.Lookup(name)
+		switch strings.ToLower(strings.TrimSpace(text)) {
+		case "preferprimary", "prefersecondary", "preferslave":
+			k.NoEffect("there is only one server, so a preferred role selects nothing", name)
+		default:
+			k.String(&target, name, "any", "The role that the server must have.").OneOf("any", "primary", "master", "secondary", "slave")
+		}
 	}
 	var seconds int
 	for _, name := range append(cdc.DriverKeys(k, "connectTimeout"), cdc.DriverKeys(k, "loginTimeout")...) {
@@ -58,8 +64,13 @@ func (c *connector) defineDriverKeys(k *connect.Keys) {
 // for a configuration without sslmode once the keys have been parsed.
 func defineDriverTLS(k *connect.Keys) func() string {
 	var wanted [2]bool
-	for i, name := range cdc.DriverKeys(k, "ssl") {
-		k.Bool(&wanted[i], name, false, "Whether database.sslmode defaults to verify-full.")
+	for i, name := range []string{"database.ssl", "driver.ssl"} {
+		switch text, set := k.Lookup(name); {
+		case strings.TrimSpace(text) != "":
+			k.Bool(&wanted[i], name, false, "Whether database.sslmode defaults to verify-full.")
+		case set:
+			wanted[i] = true // the driver reads an empty value as true
+		}
 	}
 	mode := "verify-full"
 	for _, name := range cdc.DriverKeys(k, "sslfactory") {

@@ -19,10 +19,21 @@ func TestHarmlessKeysWarnOnce(t *testing.T) {
 	}
 }
 
+func TestPreferredServerTypeWarns(t *testing.T) {
+	for _, value := range []string{"preferPrimary", "preferSecondary", "preferSlave"} {
+		_, c := connectortest.Configure(t, Plugins(), "PostgresConnector",
+			map[string]string{"topic.prefix": "pg", "database.hostname": "127.0.0.1", "database.user": "u", "database.dbname": "d", "driver.targetServerType": value})
+		if c.Err() != nil || len(c.Warnings) != 1 || !strings.HasPrefix(c.Warnings[0], "driver.targetServerType has no effect") {
+			t.Errorf("%s: %v, %q", value, c.Err(), c.Warnings)
+		}
+	}
+}
+
 func TestDriverKeysAreHonored(t *testing.T) {
 	for settings, want := range map[string]dbconn.TLSMode{
 		"database.ssl=false": dbconn.Prefer,
-		"database.ssl=":      dbconn.Prefer,
+		"database.ssl=":      dbconn.VerifyFull,
+		"driver.ssl=":        dbconn.VerifyFull,
 		"database.ssl=true":  dbconn.VerifyFull,
 		"driver.ssl=true driver.sslfactory=" + nonValidatingFactory: dbconn.Require,
 		"database.ssl=true database.sslmode=verify-ca":              dbconn.VerifyCA,
