@@ -58,11 +58,12 @@ func (c *Connector) defineDriverKeys(k *connect.Keys) {
 		ifUsed = dbconn.VerifyFull // as in MariaDB's driver
 	}
 	asked.define(k, "useSSL", ifUsed)
+	asked.define(k, "useSsl", ifUsed)
 	asked.define(k, "requireSSL", dbconn.Require)
 	asked.define(k, "verifyServerCertificate", dbconn.VerifyCA)
 	asked.defineMode(k)
 	tls := &c.server.TLS
-	if asked.key != "" {
+	if asked.key != "" || modeRequiresTLS(k) {
 		defineStore(k, "trustCertificateKeyStore", &tls.RootFile, &tls.RootPassword)
 		defineStore(k, "clientCertificateKeyStore", &tls.KeyFile, &tls.KeyPassword)
 	}
@@ -77,17 +78,31 @@ func (c *Connector) defineDriverKeys(k *connect.Keys) {
 		return nil
 	})
 
-	for _, property := range []string{"useSsl", "ssl*", "tls*", "enabledSSL*", "enabledSsl*", "trustCertificate*", "clientCertificate*", "trustStore*", "keyStore*", "serverSslCert"} {
-		k.Refuse("driver."+property, "use the keys database.ssl.*")
+	const directLogin = "the connector logs in directly, with database.user and database.password"
+	for _, prefix := range []string{"database.", "driver."} {
+		for _, property := range []string{"ssl*", "tls*", "enabledSSL*", "enabledSsl*", "trustStore*", "keyStore*", "serverSslCert"} {
+			k.Refuse(prefix+property, "use the keys database.ssl.*")
+		}
+		k.Refuse(prefix+"enabledTLSProtocols", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
+		k.Refuse(prefix+"tlsVersions", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
+		for _, property := range []string{"socketFactory", "socksProxyHost", "authenticationPlugins", "disabledAuthenticationPlugins", "restrictedAuth", "credentialType", "serverRSAPublicKeyFile"} {
+			k.Refuse(prefix+property, directLogin)
+		}
 	}
-	k.Refuse("driver.enabledTLSProtocols", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
-	k.Refuse("driver.tlsVersions", "TLS 1.2 and 1.3 are always allowed", "TLSv1.2", "TLSv1.2,TLSv1.3")
-	for _, property := range []string{"socketFactory", "socksProxyHost", "authenticationPlugins", "disabledAuthenticationPlugins", "restrictedAuth", "credentialType", "serverRSAPublicKeyFile", "user", "password"} {
-		k.Refuse("driver."+property, "the connector logs in directly, with database.user and database.password")
-	}
+	k.Refuse("driver.trustCertificate*", "use the keys database.ssl.*")
+	k.Refuse("driver.clientCertificate*", "use the keys database.ssl.*")
+	k.Refuse("driver.user", directLogin)
+	k.Refuse("driver.password", directLogin)
 	k.Refuse("driver.sessionVariables", "use database.initial.statements")
 	k.Refuse("driver.initSql", "use database.initial.statements")
 	k.NoEffect("there is no JDBC driver", "driver.")
+}
+
+// modeRequiresTLS reports whether database.ssl.mode is set to a mode that requires TLS.
+func modeRequiresTLS(k *connect.Keys) bool {
+	text, _ := k.Lookup("database.ssl.mode")
+	mode, err := dbconn.ParseTLSMode(strings.TrimSpace(text))
+	return err == nil && mode >= dbconn.Require
 }
 
 // defineStore declares the driver's properties for a key store. The keys database.ssl.* take precedence.

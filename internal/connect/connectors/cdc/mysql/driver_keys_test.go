@@ -31,6 +31,9 @@ func TestDriverKeysOnlyMakeTLSStricter(t *testing.T) {
 		{"MySqlConnector", "driver.verifyServerCertificate=true driver.useSSL=true", dbconn.VerifyCA, 0},
 		{"MySqlConnector", "driver.sslMode=VERIFY_IDENTITY driver.cachePrepStmts=true", dbconn.VerifyFull, 1},
 		{"MariaDbConnector", "database.useSSL=true", dbconn.VerifyFull, 0},
+		{"MariaDbConnector", "database.useSsl=true", dbconn.VerifyFull, 0},
+		{"MariaDbConnector", "driver.useSsl=true", dbconn.VerifyFull, 0},
+		{"MariaDbConnector", "database.useSsl=false", dbconn.Disable, 1},
 	} {
 		c, result := configureKeys(t, test.class, currentKeys+test.settings)
 		if result.Err() != nil || c.server.TLS.Mode != test.mode || len(result.Warnings) != test.warnings {
@@ -44,9 +47,22 @@ func TestDriverKeysOnlyMakeTLSStricter(t *testing.T) {
 	}
 }
 
+func TestDriverStoresApplyIfTheModeRequiresTLS(t *testing.T) {
+	const stores = " database.trustCertificateKeyStoreUrl=file:/ca.jks database.clientCertificateKeyStoreUrl=file:/key.jks"
+	c, result := configureKeys(t, "MySqlConnector", currentKeys+"database.ssl.mode=verify_ca"+stores)
+	if tls := c.server.TLS; result.Err() != nil || tls.RootFile != "/ca.jks" || tls.KeyFile != "/key.jks" {
+		t.Errorf("%+v, %v", tls, result.Err())
+	}
+	c, result = configureKeys(t, "MySqlConnector", currentKeys+"database.ssl.mode=preferred"+stores)
+	if result.Err() != nil || c.server.TLS.RootFile != "" || len(result.Unknown) != 2 {
+		t.Errorf("%+v, %v, %q", c.server.TLS, result.Err(), result.Unknown)
+	}
+}
+
 func TestDriverKeysForSecurityAreNotSkipped(t *testing.T) {
 	for _, settings := range []string{"database.useSSL=true database.ssl.mode=disabled", "database.sslMode=strict", "driver.socketFactory=x",
-		"driver.tlsVersions=TLSv1.3", "driver.serverSslCert=ca.pem", "driver.sessionVariables=sql_mode=''"} {
+		"driver.tlsVersions=TLSv1.3", "driver.serverSslCert=ca.pem", "driver.sessionVariables=sql_mode=''",
+		"database.tlsVersions=TLSv1.3", "database.serverSslCert=ca.pem", "database.trustStore=ca.jks", "database.socketFactory=x", "database.restrictedAuth=ed25519"} {
 		key, _, _ := strings.Cut(settings, "=")
 		if _, c := configureKeys(t, "MySqlConnector", currentKeys+settings); c.Err() == nil || !strings.Contains(c.Err().Error(), key) {
 			t.Errorf("%s: %v", settings, c.Err())
