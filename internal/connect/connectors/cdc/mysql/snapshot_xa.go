@@ -16,7 +16,11 @@ const (
 	codeNeedsPrivilege = 1227
 )
 
-const xaRetryWait = 50 * time.Millisecond
+// The wait between attempts doubles, because each attempt may block the server's writes.
+const (
+	xaFirstWait   = 50 * time.Millisecond
+	xaLongestWait = 2 * time.Second
+)
 
 var (
 	errPreparedXA = errors.New("XA transactions are prepared and not committed, and a snapshot that starts now would miss their changes; " +
@@ -27,12 +31,14 @@ var (
 
 // beginOutsideXA is begin at a moment when no XA transaction is prepared. The changes of such a
 // transaction precede the view's position in the binlog, but are not in the view (invariant 1).
-// It tries for snapshot.lock.timeout.ms, and holds no lock between the attempts.
+// It tries for snapshot.lock.timeout.ms, or once if no rows are read, and holds no lock between the attempts.
 func (n *snapshot) beginOutsideXA() error {
 	deadline := time.Now().Add(n.config.common.LockTimeout)
 	err := n.tryBegin()
-	for errors.Is(err, errPreparedXA) && time.Now().Before(deadline) && n.server.ctx.Err() == nil {
-		retry.Sleep(n.server.ctx, xaRetryWait)
+	wait := xaFirstWait
+	for errors.Is(err, errPreparedXA) && n.config.readsRows() && time.Now().Before(deadline) && n.server.ctx.Err() == nil {
+		retry.Sleep(n.server.ctx, min(wait, time.Until(deadline)))
+		wait = min(2*wait, xaLongestWait)
 		err = n.tryBegin()
 	}
 	switch {

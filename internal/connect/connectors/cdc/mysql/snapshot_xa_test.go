@@ -40,6 +40,33 @@ func TestSnapshotWaitsForAPreparedXATransaction(t *testing.T) {
 	})
 }
 
+func TestSteadyXATransactionsCauseFewGlobalLocks(t *testing.T) {
+	t.Parallel()
+	for settings, most := range map[string]int{"snapshot.lock.timeout.ms=1000": 6, "snapshot.mode=no_data": 2} {
+		s := newServer(t, withGTIDs)
+		commits := 0
+		locks := 0
+		s.Do(func() {
+			s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+				if strings.HasPrefix(sql, "FLUSH TABLES") {
+					locks++
+				}
+				if strings.HasPrefix(sql, "SHOW GLOBAL STATUS") {
+					commits++
+					return dbtest.Rows([]any{"Com_xa_commit", commits})
+				}
+				return nil
+			}
+		})
+		err := s.task(settings).Try(func() bool { return true })
+		s.Do(func() {
+			if locks == 0 || locks > most {
+				t.Errorf("%s: %d locks, want 1 to %d (%v)", settings, locks, most, err)
+			}
+		})
+	}
+}
+
 func TestXATransactionsStopOnlyASnapshotThatReadsRows(t *testing.T) {
 	for name, recovered := range map[string]*dbtest.Result{
 		"prepared":     dbtest.Rows([]any{1, 1, 0, "x"}),
