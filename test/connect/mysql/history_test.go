@@ -4,6 +4,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 
 	"barnabas/connect"
@@ -82,6 +84,25 @@ func expectOtherHistory(k *task) {
 		k.t.Fatalf("the task opens with %v", err)
 	}
 	k.expectFatal("does not have the history", "snapshot.mode=when_needed")
+}
+
+// After a restore, the position of the anchor is usually within an event, where the server cannot start a dump.
+func TestAnchorWithinAnEventIsAnotherHistory(t *testing.T) {
+	onServers(t, func(t *testing.T, db *kit.Database) {
+		k := run(t, db, oneRow)
+		k.sql("INSERT INTO t VALUES (2, 2)")
+		k.expect("t r id=1 v=1; t c id=2 v=2")
+		k.until(func() bool { return k.offset()["event"] == nil })
+		k.stop()
+		fields := strings.Fields(k.offset()["anchor"].(string))
+		position, err := strconv.Atoi(fields[3])
+		if err != nil {
+			t.Fatal(err)
+		}
+		fields[3] = strconv.Itoa(position + 7)
+		k.offset()["anchor"] = strings.Join(fields, " ")
+		expectOtherHistory(k)
+	}, "mysql", "mariadb")
 }
 
 func TestOffsetWithGTIDsThatTheServerLacks(t *testing.T) {
