@@ -95,7 +95,7 @@ func (c *Config) defineSelection(k *connect.Keys, d Dialect) {
 	const overrides = "snapshot.select.statement.overrides"
 	k.List(&c.overridden, overrides, "", "Tables that the initial snapshot reads with a query of their own.")
 	k.Prefixed(&c.overrides, overrides+".", "The query for the table whose name follows.")
-	k.Millis(&c.LockTimeout, "snapshot.lock.timeout.ms", 10*time.Second, "How long a snapshot waits for a table lock.").Min(0)
+	k.Millis(&c.LockTimeout, "snapshot.lock.timeout.ms", 10*time.Second, "How long a snapshot waits for a table lock and, on MySQL and MariaDB, for prepared XA transactions.").Min(0)
 	k.Int(&c.chunkSize, "incremental.snapshot.chunk.size", 1024, "Rows that an incremental snapshot reads and holds in memory at a time.").Min(1).Max(1 << 20)
 	k.Validate(func() error {
 		for _, table := range c.overridden {

@@ -54,7 +54,8 @@ func (c *Connector) Define(k *connect.Keys) {
 	c.tableOrder = crc32.ChecksumIEEE([]byte(cdc.TableList(k)))
 	k.String(&c.snapshotMode, "snapshot.mode", "initial", "When the tables are read. recovery is the same as no_data, because there is no schema history.").
 		OneOf("initial", "initial_only", "no_data", "schema_only", "when_needed", "always", "recovery", "schema_only_recovery")
-	k.String(&c.lockingMode, "snapshot.locking.mode", "minimal", "Whether a snapshot blocks writes for a moment (minimal; MariaDB needs no lock), throughout (extended) or never (none).").
+	k.String(&c.lockingMode, "snapshot.locking.mode", "minimal", "Whether a snapshot blocks writes for a moment (minimal; MariaDB needs no lock), throughout (extended) or never (none). "+
+		"With none, it starts after snapshot.lock.timeout.ms even if XA transactions are prepared, and may miss their changes.").
 		OneOf("minimal", "minimal_percona", "extended", "none")
 
 	k.Group("Events")

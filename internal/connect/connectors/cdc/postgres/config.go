@@ -52,7 +52,8 @@ func (c *connector) Define(k *connect.Keys) {
 
 	k.Group("Snapshots")
 	k.String(&c.snapshotMode, "snapshot.mode", "initial", "When the tables are read: without an offset (initial), also when the slot is lost (when_needed), "+
-		"at each start (always), never (no_data), or once without following the log (initial_only). exported is the same as initial.").OneOf("initial", "when_needed", "always", "no_data", "never", "initial_only", "exported")
+		"at each start (always), never (no_data), or once without following the log (initial_only). exported is the same as initial. "+
+		"If the server has another history than the offset, when_needed and always drop the slot and read the tables again.").OneOf("initial", "when_needed", "always", "no_data", "never", "initial_only", "exported")
 	k.String(&c.locking, "snapshot.locking.mode", "none", "With shared, a snapshot blocks changes to the definition of all its tables from the start.").OneOf("none", "shared")
 
 	k.Group("Events")
