@@ -196,7 +196,6 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 
 // confirm looks for an object whose upload got a response without an ETag. Some stores send none,
 // but neither does a proxy that responds in the store's place.
-// A store may keep no metadata, so an object without any is recognized by its size alone.
 func (s *S3) confirm(ctx context.Context, key string, sent Info, sign signOption) error {
 	out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
 	if err != nil {
@@ -207,7 +206,7 @@ func (s *S3) confirm(ctx context.Context, key string, sent Info, sign signOption
 		return fmt.Errorf("%w, and the stored object does not have its size", errUnconfirmed)
 	}
 	for name, value := range sent.Metadata {
-		if len(out.Metadata) > 0 && out.Metadata[name] != value {
+		if out.Metadata[name] != value {
 			return fmt.Errorf("%w, and the stored object differs in the metadata %s", errUnconfirmed, name)
 		}
 	}

@@ -72,6 +72,15 @@ func TestPutWithoutAnETagIsNotConfirmedByAnotherObjectOfItsSize(t *testing.T) {
 			t.Errorf("%v: %v", metadata, err)
 		}
 	}
+	server.Intercept(func(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) {
+		w.Header().Set("Content-Length", "4")
+		if _, err := w.Write([]byte("else")); err != nil {
+			t.Error(err)
+		}
+	})
+	if put(map[string]string{"offsets": "0-9"}) == nil {
+		t.Error("an object without metadata has confirmed the upload")
+	}
 }
 
 func TestUnconfirmedPutNamesTheFailureOfHeadWithoutItsClass(t *testing.T) {

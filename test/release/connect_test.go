@@ -376,19 +376,23 @@ func (p *platform) minioObjects() (objects []string) {
 // It sends no ETag, which the release did not need.
 func (p *platform) startMockS3() func() []string {
 	var mu sync.Mutex
-	objects := map[string]string{} // guarded by mu
-	sizes := map[string]int{}      // guarded by mu
+	objects := map[string]string{}      // guarded by mu
+	headers := map[string]http.Header{} // guarded by mu; of each upload
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		content, err := io.ReadAll(r.Body)
 		mu.Lock()
 		defer mu.Unlock()
-		size, found := sizes[r.URL.Path]
+		uploaded, found := headers[r.URL.Path]
 		switch {
 		case err == nil && r.Method == http.MethodPut:
 			objects[r.URL.Path] = describeObject(r.URL.Path, content)
-			sizes[r.URL.Path] = len(content)
+			headers[r.URL.Path] = r.Header.Clone()
 		case found && r.Method == http.MethodHead:
-			w.Header().Set("Content-Length", fmt.Sprint(size))
+			for name, values := range uploaded {
+				if name == "Content-Length" || strings.HasPrefix(name, "X-Amz-Meta-") {
+					w.Header()[name] = values
+				}
+			}
 		default:
 			w.WriteHeader(http.StatusNotFound)
 		}
