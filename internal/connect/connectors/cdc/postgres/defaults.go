@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -10,7 +11,7 @@ import (
 
 // defaultValue returns the default of a column's schema, or null. As in Debezium, only some
 // types have one, and a default that a function computes appears as the type's zero.
-func defaultValue(t *dataType, v mapping, expression string) connect.Value {
+func defaultValue(t *dataType, modifier int32, v mapping, expression string) connect.Value {
 	supported := t.enum || (t.known && slices.Contains([]string{"bit", "varbit", "bool", "bpchar", "varchar", "text", "numeric", "float4", "float8",
 		"int2", "int4", "int8", "json", "jsonb", "xml", "uuid", "date", "time", "timestamp", "timestamptz", "interval"}, t.name))
 	if !supported || expression == "" || v.spec.Type == connect.Struct || strings.HasPrefix(expression, "NULL::") {
@@ -33,7 +34,26 @@ func defaultValue(t *dataType, v mapping, expression string) connect.Value {
 	if err != nil {
 		return connect.Value{}
 	}
+	if t.name == "timestamptz" && modifier >= 0 {
+		micros, _ := parseTimestamp([]byte(text)) // it has just been parsed
+		return cdc.ZonedTimestamp(new(cdc.Scratch), roundTimestamp(micros, int(modifier)), int(modifier))
+	}
 	return value
+}
+
+// roundTimestamp rounds to a number of fractional digits as the server does when it stores a
+// value: a half goes away from the start of the year 2000. The catalog has a default before that rounding.
+func roundTimestamp(micros int64, digits int) int64 {
+	if micros == cdc.Infinity || micros == cdc.MinusInfinity {
+		return micros
+	}
+	const year2000 = 946_684_800_000_000
+	unit := int64(math.Pow10(max(6-digits, 0)))
+	half := unit / 2
+	if micros < year2000 {
+		half = -half
+	}
+	return year2000 + (micros-year2000+half)/unit*unit
 }
 
 // isComputed reports whether an expression begins with a call or is the current date or time.

@@ -162,7 +162,7 @@ func FuzzParsers(f *testing.F) {
 			if value, err := v.parse(new(cdc.Scratch), text); err == nil && value.As(schemas[i]).IsNull() {
 				t.Fatalf("%v gives null", v.spec)
 			}
-			defaultValue(named("text"), v, string(text)).As(schemas[i])
+			defaultValue(named("text"), -1, v, string(text)).As(schemas[i])
 		}
 		if !bytes.Equal(text, original) {
 			t.Fatal("the text has changed")

@@ -123,7 +123,7 @@ func (m *types) column(a attribute, t *dataType) (cdc.Column, columnPlan) {
 	}
 	v.spec.Optional = v.spec.Optional || !a.required
 	if t == root && !a.generated {
-		v.spec.Default = defaultValue(t, v, a.expression)
+		v.spec.Default = defaultValue(t, modifier, v, a.expression)
 	}
 	c.Schema = connect.MustSchema(v.spec)
 	plan := columnPlan{parse: v.parse, unchanged: m.placeholderOf(root, c.Schema)}
