@@ -113,7 +113,8 @@ func pointValue(s *cdc.Scratch, schema *connect.Schema, n []connect.Value) conne
 
 func shapeMapping(name string) mapping {
 	schema := connect.MustSchema(cdc.GeometrySpec())
-	zero := map[string]string{"box": "(0,0),(1,1)", "lseg": "[(0,0),(1,0)]", "path": "[(0,0),(1,0)]", "polygon": "((0,0),(1,0),(0,1))"}[name]
+	// The zero of a path has no brackets, because Debezium's is neither open nor closed.
+	zero := map[string]string{"box": "(0,0),(1,1)", "lseg": "[(0,0),(1,0)]", "path": "0,0,1,0", "polygon": "((0,0),(1,0),(0,1))"}[name]
 	return mapping{
 		spec: cdc.GeometrySpec(),
 		parse: func(s *cdc.Scratch, text []byte) (connect.Value, error) {
@@ -134,7 +135,7 @@ func shapeMapping(name string) mapping {
 			default:
 				shape = wkb(s, []uint32{wkbLineString, points}, n)
 			}
-			if name == "path" {
+			if name == "path" && text[0] != '0' {
 				extensions = append(extensions, connect.StringValue("closed"), connect.StringValue(strconv.FormatBool(text[0] == '(')))
 			}
 			return s.Struct(schema, shape, connect.Value{}, connect.MapValue(schema.Fields()[2].Schema, extensions)), nil

@@ -20,3 +20,20 @@ func TestNaNInWellKnownBinaryHasDebeziumsBits(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// As in Debezium 3.7.1, what stands for a required path that the log omits is neither open nor closed.
+func TestOmittedPathDoesNotSayWhetherItIsClosed(t *testing.T) {
+	m := geometryMapping("path", 0, 0)
+	for _, test := range [][2]string{{m.zero, "[type|path]"}, {"[(0,0),(1,0)]", "[type|path|closed|false]"}, {"((0,0),(1,0))", "[type|path|closed|true]"}} {
+		text := test[0]
+		want := test[1]
+		path, err := m.parse(new(cdc.Scratch), []byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		extensions, _ := path.As(connect.MustSchema(m.spec)).Get("extensions")
+		if got := show(extensions); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
