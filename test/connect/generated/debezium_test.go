@@ -58,6 +58,7 @@ type pair struct {
 	database string
 	columns  recorder
 	ddl      []string // all that has run
+	retyped  []string // see noteRetyped
 	markers  int      // the number of markers that catchUp has written
 
 	config map[string]string
@@ -88,7 +89,7 @@ func (p *pair) generate(seed uint64, avoided script.Counts) script.Script {
 	if isMySQL {
 		p.columns.Dialect = mysql.ForDebezium{Dialect: d, Database: p.database, Avoided: avoided}
 	} else {
-		p.columns.Dialect = withoutUnreadArrays{p.engine.dialect}
+		p.columns.Dialect = postgresForDebezium{Dialect: p.engine.dialect, config: representation("postgresql", seed)}
 	}
 	s := script.Generate(seed, p.columns)
 	avoided.Add(s.Avoided)
@@ -98,20 +99,6 @@ func (p *pair) generate(seed uint64, avoided script.Counts) script.Script {
 		}
 	}
 	return s
-}
-
-// withoutUnreadArrays is PostgreSQL's dialect without the arrays that Debezium cannot read.
-type withoutUnreadArrays struct{ script.Dialect }
-
-var unreadArray = regexp.MustCompile(`^(lseg|circle|price).*(\[|ARRAY)`)
-
-func (d withoutUnreadArrays) Type(r *script.Random, use script.Use) script.Type {
-	t := d.Dialect.Type(r, use)
-	for unreadArray.MatchString(t.SQL) {
-		r.Avoid(script.DebeziumArray)
-		t = d.Dialect.Type(r, use)
-	}
-	return t
 }
 
 func withoutBackticks(name string) string { return strings.ReplaceAll(name, "`", "") }
@@ -158,7 +145,14 @@ func (p *pair) play(server *kit.Database, machine *debezium.Machine, s script.Sc
 		}
 		p.step(step)
 	}
-	return comparison{columns: p.columns, kind: server.Kind, ours: debezium.Events(t, p.ours.Records), theirs: p.theirs.Events, failure: p.failure}
+	return comparison{columns: p.columns, kind: server.Kind, ours: debezium.Events(t, p.ours.Records), theirs: p.theirs.Events, failure: p.failure,
+		config: p.config, selectValue: p.selectValue, retyped: p.retyped, ddl: p.ddl}
+}
+
+func (p *pair) selectValue(expression string) string {
+	rows, err := p.session.query(p.t.Context(), "SELECT "+expression)
+	p.check(err)
+	return string(rows[0][0])
 }
 
 func (p *pair) check(err error) {
@@ -183,6 +177,7 @@ func (p *pair) run(statements ...string) {
 			p.ddl = append(p.ddl, statement)
 		}
 		p.check(p.session.run(p.t.Context(), statement))
+		p.noteRetyped(statement)
 	}
 }
 

@@ -19,12 +19,19 @@ type comparison struct {
 	ours, theirs []debezium.Event
 	columns      recorder
 	failure      error // has ended theirs early
+	// config is that of both tasks, and selectValue has the server compute an expression.
+	config      map[string]string
+	selectValue func(expression string) string
+	// retyped has the values that migrations on PostgreSQL have converted to text.
+	retyped []string
+	ddl     []string
 }
 
 // difference is a part of an event that Barnabas and Debezium write differently.
 type difference struct {
-	kind string // of the server
-	op   any
+	*comparison
+	index int // of the event
+	op    any
 	// path leads from the event to the part. A struct's fields are members of its schema, by name.
 	path         []string
 	ours, theirs any
@@ -116,8 +123,13 @@ func walk(path []string, ours, theirs any, report func(path []string, ours, thei
 	}
 }
 
-// sameFloat reports whether two numbers are spellings of one float. Java does not always print the fewest digits.
+// sameFloat reports whether two numbers are spellings of one float, or two arrays differ only in that.
+// Java does not always print the fewest digits.
 func sameFloat(ours, theirs any) bool {
+	if elements, isArray := ours.([]any); isArray {
+		others, isArray := theirs.([]any)
+		return isArray && slices.EqualFunc(elements, others, func(a, b any) bool { return reflect.DeepEqual(a, b) || sameFloat(a, b) })
+	}
 	a, _ := ours.(json.Number)
 	b, _ := theirs.(json.Number)
 	x, err := a.Float64()
@@ -228,7 +240,7 @@ func compareEvents(t *testing.T, c comparison) script.Counts {
 			return counts
 		}
 		walk(nil, ours, theirs, func(path []string, a, b any) {
-			d := difference{kind: c.kind, op: op, path: path, ours: a, theirs: b}
+			d := difference{comparison: &c, index: i, op: op, path: path, ours: a, theirs: b}
 			d.locate(ours)
 			d.definitions = c.columns.describe(d.column)
 			if d.isOneFloat32() {

@@ -15,7 +15,7 @@ import (
 // the values of Barnabas are the right ones.
 func tolerated(d difference) (script.Rule, bool) {
 	if d.kind == "postgresql" {
-		return script.DebeziumName, d.op != "r" && (d.theirs == nil || d.theirs == "") && slices.Contains(d.path, "payload") && d.defines(`^name\b`)
+		return toleratedOnPostgres(d)
 	}
 	isValue := slices.Contains(d.path, "payload")
 	last := d.path[len(d.path)-1]

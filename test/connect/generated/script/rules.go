@@ -119,7 +119,19 @@ var (
 	SnapshotOrder = Rule{Name: "the rows of a snapshot come in another order",
 		Page: "cdc-mysql.md", Words: "Ascending by key"}
 	DebeziumName = Rule{Name: "Debezium loses a value of the type name",
-		Page: "cdc-postgresql.md", Words: "Debezium loses a `name` from the log"}
+		Page: "cdc-postgresql.md", Words: "Loses it in changes from the log"}
+	KeyChangeValue = Rule{Name: "a change of the key has a TOAST value that Debezium lacks",
+		Page: "cdc-postgresql.md", Words: "or if the update changes the key"}
+	DebeziumNanoseconds = Rule{Name: "Debezium's text for an interval is off by a nanosecond",
+		Page: "cdc-postgresql.md", Words: "can be off by a nanosecond"}
+	DebeziumScale = Rule{Name: "Debezium misreads a negative scale",
+		Page: "cdc-postgresql.md", Words: "Adds 2048 to the scale"}
+	DebeziumEnumDefault = Rule{Name: "Debezium doubles an apostrophe in the default of an enum",
+		Page: "cdc-postgresql.md", Words: "Doubles an apostrophe"}
+	DebeziumMidnight = Rule{Name: "Debezium changes the default 24:00:00",
+		Page: "cdc-postgresql.md", Words: "Has the last instant before it"}
+	DebeziumCutDefault = Rule{Name: "Debezium cuts the default of a timestamptz(N)",
+		Page: "cdc-postgresql.md", Words: "Cuts it to N digits"}
 )
 
 // The inputs that scripts avoid when Debezium reads them.
@@ -136,8 +148,14 @@ var (
 		Page: "cdc-mysql.md", Words: "`INET4`, `INET6`, synonyms such as `REAL`"}
 	DebeziumSnapshot = Rule{Name: "no type or value that Debezium's snapshot cannot read",
 		Page: "cdc-mysql.md", Words: "reverses a `BIT` key, and fails for some `DECIMAL ZEROFILL` in MySQL and for `YEAR` 0000 in MariaDB"}
-	DebeziumArray = Rule{Name: "no array of lseg, circle or a domain of numeric",
-		Page: "cdc-postgresql.md", Words: "fails for some arrays of `lseg` and `circle`, and leaves out some arrays of domains"}
+	DebeziumArray = Rule{Name: "no array of a geometric type, tsvector or a domain",
+		Page: "cdc-postgresql.md", Words: "Arrays of geometric types, `tsvector` and domains"}
+	DebeziumNameKey = Rule{Name: "no key of the type name",
+		Page: "cdc-postgresql.md", Words: "misses a change of such a key"}
+	DebeziumInterval = Rule{Name: "no interval of 2^31 hours or more",
+		Page: "cdc-postgresql.md", Words: "Fails from 2^31 hours on"}
+	DebeziumUnchanged = Rule{Name: "no TOAST value of a type that Debezium's placeholder does not fit",
+		Page: "cdc-postgresql.md", Words: "Cannot convert it if its placeholder does not fit the schema"}
 	DebeziumTableCharset = Rule{Name: "a table's character set is named when it is created or converted",
 		Page: "cdc-mysql.md", Words: "a table's character set that is altered or implied by `COLLATE`"}
 )
