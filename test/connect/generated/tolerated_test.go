@@ -51,7 +51,7 @@ func tolerated(d difference) (script.Rule, bool) {
 	case !isValue && last == "default" && d.defines(unusualDefault):
 		return script.DebeziumDefault, true
 	}
-	return script.Rule{}, false
+	return toleratedInMySQL(d)
 }
 
 // differsInEscapes reports whether Debezium has the same text with the escapes of the statement, which it may have doubled.

@@ -30,6 +30,9 @@ var (
 	exchange      = regexp.MustCompile(`(?s)RENAME COLUMN .*RENAME COLUMN `)
 	databaseName  = regexp.MustCompile(`^(ALTER (?:DATABASE|SCHEMA)) `)
 	alteredSet    = regexp.MustCompile(`(?is)^(.*ALTER TABLE.*)DEFAULT (?:CHARACTER SET|CHARSET|COLLATE) '?\w+'?(?: COLLATE \w+)?`)
+	float4        = regexp.MustCompile(` FLOAT4\b`)
+	binaryLabels  = regexp.MustCompile(`('\) CHARACTER SET utf8mb4) BINARY`)
+	emptyHex      = regexp.MustCompile(`DEFAULT X''`)
 	onlyCollation = regexp.MustCompile(`^(.*?)COLLATE ((\w+?)_\w+)$`)
 )
 
@@ -121,6 +124,11 @@ func (d ForDebezium) rewrite(statements []string) []string {
 		replace(script.DebeziumNames, backtick, "")
 		replace(script.DebeziumNames, keyword, "CONSTRAINT `always`")
 		replace(script.DebeziumTableCharset, alteredSet, "${1}ENGINE=InnoDB")
+		replace(script.DebeziumFloat4, float4, " FLOAT")
+		replace(script.DebeziumBinaryLabels, binaryLabels, "$1 COLLATE utf8mb4_bin")
+		if d.MariaDB {
+			replace(script.DebeziumEmptyHex, emptyHex, "DEFAULT ''")
+		}
 	}
 	return statements
 }

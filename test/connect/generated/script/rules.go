@@ -94,6 +94,8 @@ var (
 		Page: "cdc-mysql.md", Words: "Debezium has 2000 in a snapshot and 1900 from the binlog"}
 	DebeziumFloat = Rule{Name: "Debezium's snapshot rounds a FLOAT",
 		Page: "cdc-mysql.md", Words: "not the server's six digits"}
+	DebeziumScaledDouble = Rule{Name: "Debezium's snapshot rounds a DOUBLE(M,D)",
+		Page: "cdc-mysql.md", Words: "six digits or D decimals"}
 	DebeziumBoolean = Rule{Name: "Debezium's schema for BOOLEAN depends on the spelling",
 		Page: "cdc-mysql.md", Words: "Always `INT8`"}
 	DebeziumTimestampKey = Rule{Name: "Debezium's snapshot shortens the fraction of a TIMESTAMP key",
@@ -146,6 +148,12 @@ var (
 		Page: "cdc-mysql.md", Words: "defaults such as `TIME DEFAULT 0`"}
 	DebeziumType = Rule{Name: "no type that Debezium lacks or takes for another",
 		Page: "cdc-mysql.md", Words: "`INET4`, `INET6`, synonyms such as `REAL`"}
+	DebeziumFloat4 = Rule{Name: "FLOAT4 is spelled FLOAT",
+		Page: "cdc-mysql.md", Words: "synonyms such as `REAL` and `FLOAT4`"}
+	DebeziumBinaryLabels = Rule{Name: "an ENUM or SET names its binary collation",
+		Page: "cdc-mysql.md", Words: "`BINARY` after the character set of an `ENUM` or `SET`"}
+	DebeziumEmptyHex = Rule{Name: "an empty default is not spelled in hexadecimal in MariaDB",
+		Page: "cdc-mysql.md", Words: "MariaDB's `DEFAULT X''`"}
 	DebeziumSnapshot = Rule{Name: "no type or value that Debezium's snapshot cannot read",
 		Page: "cdc-mysql.md", Words: "reverses a `BIT` key, and fails for some `DECIMAL ZEROFILL` in MySQL and for `YEAR` 0000 in MariaDB"}
 	DebeziumArray = Rule{Name: "no array of a geometric type, tsvector or a domain",
