@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"time"
 )
 
@@ -92,6 +93,9 @@ func (c *Conn) during(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if ctx.Done() == nil {
+		return call()
+	}
 	interrupted := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		_ = c.socket.SetDeadline(time.Unix(1, 0)) // fails only on a closed socket
@@ -149,6 +153,23 @@ func (c *Conn) ReadPacket(ctx context.Context) ([]byte, error) {
 		}
 		return packet, nil
 	}
+}
+
+// ReadPacketWithin is ReadPacket for a wait so short that nothing needs to interrupt it. Unlike a context
+// with a timeout it allocates nothing. The packet is nil if none has arrived in time.
+func (c *Conn) ReadPacketWithin(wait time.Duration) ([]byte, error) {
+	if c.Buffered() {
+		return c.ReadPacket(context.Background())
+	}
+	if err := c.socket.SetReadDeadline(time.Now().Add(wait)); err != nil {
+		return nil, err
+	}
+	packet, err := c.ReadPacket(context.Background())
+	_ = c.socket.SetReadDeadline(time.Time{}) // fails only on a closed socket
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, nil
+	}
+	return packet, err
 }
 
 // fill reads until n bytes are buffered. The buffer grows for a large frame and shrinks after it.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // replay is a server that has already sent everything.
@@ -82,6 +83,22 @@ func TestReadPacketContinuesAfterItsContextEnded(t *testing.T) {
 	}()
 	if _, err := c.ReadPacket(ctx); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
+	}
+	go func() { _, _ = far.Write(packet[6:]) }()
+	if got, err := c.ReadPacket(t.Context()); err != nil || string(got) != "hello" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestReadPacketContinuesAfterAShortWait(t *testing.T) {
+	near, far := net.Pipe()
+	c := &Conn{socket: near, stream: near}
+	packet := frames("hello")
+	go func() { _, _ = far.Write(packet[:6]) }()
+	for len(c.in) < 6 {
+		if got, err := c.ReadPacketWithin(time.Millisecond); got != nil || err != nil {
+			t.Fatalf("%q, %v from a part of a packet", got, err)
+		}
 	}
 	go func() { _, _ = far.Write(packet[6:]) }()
 	if got, err := c.ReadPacket(t.Context()); err != nil || string(got) != "hello" {

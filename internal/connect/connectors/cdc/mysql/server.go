@@ -341,6 +341,28 @@ func (s *session) readEvent(ctx context.Context, d *binlog.Decoder, e *binlog.Ev
 	if err != nil {
 		return err
 	}
+	return decodeEvent(packet, d, e)
+}
+
+// readEventWithin is readEvent that waits no longer than wait.
+func (s *session) readEventWithin(ctx context.Context, wait time.Duration, d *binlog.Decoder, e *binlog.Event) (found bool, err error) {
+	if wait <= linger || s.Buffered() {
+		packet, err := s.ReadPacketWithin(wait)
+		if packet == nil {
+			return false, err
+		}
+		return true, decodeEvent(packet, d, e)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	err = s.readEvent(ctx, d, e)
+	if err != nil && errors.Is(err, ctx.Err()) {
+		return false, nil
+	}
+	return true, err
+}
+
+func decodeEvent(packet []byte, d *binlog.Decoder, e *binlog.Event) error {
 	if packet[0] != 0 {
 		return errEndOfBinlog
 	}

@@ -189,13 +189,8 @@ func (s *stream) read(ctx context.Context, wait time.Duration) (found bool, err 
 	if found, err := s.decoder.Inner(&s.event); found || err != nil {
 		return found, err
 	}
-	if !s.conn.Buffered() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, wait)
-		defer cancel()
-	}
-	err = s.conn.readEvent(ctx, &s.decoder, &s.event)
-	if err == nil || !errors.Is(err, ctx.Err()) {
+	found, err = s.conn.readEventWithin(ctx, wait, &s.decoder, &s.event)
+	if found || err != nil {
 		s.silence = 0
 		return err == nil, err
 	}
