@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"barnabas/test/connect/debezium"
@@ -130,6 +131,15 @@ func differsInNanoseconds(ours, theirs any) bool {
 	start := strings.LastIndex(text, "M") + 1
 	seconds, err := strconv.ParseFloat(strings.TrimSuffix(text[start:], "S"), 64)
 	return err == nil && ours == text[:start]+strconv.FormatFloat(math.Round(seconds*1e6)/1e6, 'f', -1, 64)+"S"
+}
+
+func TestIntervalMayDifferOnlyBelowAMicrosecond(t *testing.T) {
+	const theirs = "P0Y9M-47DT-1H-35M-8.610365999S" // from Debezium 3.7.1
+	for ours, want := range map[string]bool{"P0Y9M-47DT-1H-35M-8.610366S": true, "P0Y9M-47DT-1H-35M-8.610365S": false, "P0Y9M-47DT-1H-36M-8.610366S": false} {
+		if got := differsInNanoseconds(ours, theirs); got != want {
+			t.Errorf("%s: got %v, want %v", ours, got, want)
+		}
+	}
 }
 
 // differsInScale reports whether Debezium has the scale 2046 for -2, or the same number with that scale.
