@@ -155,13 +155,13 @@ func (j *streamJoin[K, L, R]) open(t *task.Task) *streamJoiner[K, L, R] {
 	return task.Shared(t, j, func() *streamJoiner[K, L, R] {
 		left := t.Store(j.windows[leftSide])
 		right := t.Store(j.windows[rightSide])
-		op := &streamJoiner[K, L, R]{streamJoin: j, task: t, clock: t.Clock(j.name + "/join"), emit: j.out.open(t),
+		op := &streamJoiner[K, L, R]{streamJoin: j, task: t, clock: left.Clock(j.name + "/join"), emit: j.out.open(t),
 			stores: [2]*task.Store{leftSide: left, rightSide: right}, keys: keyCodec(t, j.key, left.Changelog.Topic()),
 			leftValues: valueCodec(t, j.left, left.Changelog.Topic()), rightValues: valueCodec(t, j.right, right.Changelog.Topic())}
 		if j.unmatched == nil {
 			return op
 		}
-		op.waiting = &unmatchedStore{task: t, store: t.Store(j.unmatched), clock: t.Clock(j.name + "/released"),
+		op.waiting = &unmatchedStore{task: t, store: t.Store(j.unmatched), clock: t.Store(j.unmatched).Clock(j.name + "/released"),
 			waitMs: [2]int64{j.aheadMs[0] + j.graceMs, j.aheadMs[1] + j.graceMs}, emit: op.emitUnmatched}
 		if !j.outer[rightSide] {
 			op.waiting.oldest[rightSide] = math.MaxInt64
@@ -236,8 +236,8 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 			return
 		}
 		if !r.NullValue {
-			if op.waiting != nil && timestamp == now {
-				op.waiting.release(now, r.Headers)
+			if op.waiting != nil && timestamp >= now {
+				op.waiting.release(timestamp, r.Headers)
 			}
 			last := max(timestamp+op.aheadMs[s], 0)
 			partners.Check(partners.Layout.(*state.Duplicates).Fetch(key, max(timestamp-op.aheadMs[s.other()], 0), last, match))
@@ -248,6 +248,9 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 			default:
 				op.waiting.add(s, timestamp, key, value)
 			}
+		}
+		if !r.NullValue && own.Layout.(*state.Duplicates).Expired(timestamp) {
+			op.task.Late(op.name, timestamp, now)
 		}
 		storeKey = binary.BigEndian.AppendUint64(append(storeKey[:0], key...), uint64(timestamp))
 		storeKey = binary.BigEndian.AppendUint32(storeKey, own.Layout.(*state.Duplicates).Next())

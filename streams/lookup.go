@@ -14,6 +14,11 @@ func Lookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind) Stream[K, 
 	out := newFlow[Record[K, Pair[L, R]]](&graph.Node{Kind: "lookup", Parents: []*graph.Node{s.flow.node, tb.flow.node},
 		Stores: tb.stores, Keyed: true, JoinsNullKeys: how == Left})
 	requireInnerOrLeft(out, how)
+	for _, n := range tb.flow.node.Upstream() {
+		if n.Source != nil {
+			n.Source.LookedUp = true
+		}
+	}
 	s.flow.subscribe(func(t *task.Task) func(Record[K, L]) {
 		return lookupIn(t, tb.lookup(t, latest), how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, out.open(t))
 	})

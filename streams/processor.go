@@ -39,7 +39,7 @@ func ProcessValues[K, V, W any](s Stream[K, V], open Processor[K, V, K, W], stor
 }
 
 func addProcessor[K, V, L, W any](in *flow[Record[K, V]], open Processor[K, V, L, W], stores []AnyStore) *flow[Record[L, W]] {
-	n := graph.Node{Kind: "process"}
+	n := graph.Node{Kind: "process", ReadsTime: true}
 	for _, s := range stores {
 		if spec, err := s.specification(); err != nil {
 			in.errorf("a store of the processor after %s: %w", in.node.Name(), err)
@@ -84,7 +84,8 @@ func (t *Task) Source() (topic string, offset int64) { return t.task.Origin().Re
 // Now returns the wall-clock time, which the test driver controls.
 func (t *Task) Now() time.Time { return t.task.Now() }
 
-// StreamTime returns the greatest timestamp that the task has processed, or the zero Time.
+// StreamTime returns the greatest timestamp that the task has processed, or the zero Time. After a
+// repartition it does not pass the time that all upstream tasks have reached.
 func (t *Task) StreamTime() time.Time {
 	if ms := t.task.StreamTime(); ms >= 0 {
 		return time.UnixMilli(ms)

@@ -62,7 +62,7 @@ func suppress[K, V any](name string, tb Table[K, V], s suppression[K], options [
 		return task.Shared(t, spec, func() *suppressBuffer[K, V] { return newSuppressBuffer(t, spec, tb, s, sendOld) })
 	}
 	out := Table[K, V]{key: tb.key, value: tb.value, stores: slices.Concat(tb.stores, []*task.StoreSpec{spec}), sendOld: func() { sendOld = true }}
-	out.flow = derive(tb.flow, graph.Node{Kind: s.kind, Stores: []*task.StoreSpec{spec}}, func(t *task.Task, emit func(change[K, V])) func(change[K, V]) {
+	out.flow = derive(tb.flow, graph.Node{Kind: s.kind, ReadsTime: true, Stores: []*task.StoreSpec{spec}}, func(t *task.Task, emit func(change[K, V])) func(change[K, V]) {
 		b := buffer(t)
 		b.emit = emit
 		if s.windows != nil {

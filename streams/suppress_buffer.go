@@ -41,7 +41,7 @@ const unloggedOverhead = 48 + mapSlotBytes
 func newSuppressBuffer[K, V any](t *task.Task, spec *task.StoreSpec, tb Table[K, V], s suppression[K], sendOld bool) *suppressBuffer[K, V] {
 	store := t.Store(spec)
 	topic := store.Changelog.Topic()
-	b := &suppressBuffer[K, V]{suppression: s, task: t, store: store, entries: store.Layout.(*state.Timed), clock: t.Clock(spec.Name),
+	b := &suppressBuffer[K, V]{suppression: s, task: t, store: store, entries: store.Layout.(*state.Timed), clock: store.Clock(spec.Name),
 		key: keyCodec(t, tb.key, topic), value: valueCodec(t, tb.value, topic), old: valueCodec(t, tb.value, topic),
 		sendOld: sendOld, partition: t.ID().Partition, positions: map[string]int{}}
 	b.account = t.AddCache(spec, b)

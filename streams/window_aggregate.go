@@ -61,14 +61,14 @@ func aggregateTimeWindows[K, A any](name string, w *windowing, groups []Group[K,
 	for i, g := range groups {
 		g.subscribe(func(t *task.Task) func(*Record[K, adder[A]]) {
 			store := open(t)
-			clock := t.Clock(w.clocks[i])
+			clock := t.Store(spec).Clock(w.clocks[i])
 			return func(r *Record[K, adder[A]]) {
 				timestamp := r.Time.UnixMilli()
 				now := clock.Advance(timestamp)
 				closed := now - grace
 				for start := max(0, timestamp-size+advance) / advance * advance; start <= timestamp; start += advance {
 					if start+size <= closed {
-						t.Counters().Late.Add(1)
+						t.Late(name, timestamp, now)
 						continue
 					}
 					if key := (Windowed[K]{Key: r.Key, Start: time.UnixMilli(start)}); g.starts(r) || store.current(key).present {

@@ -16,7 +16,7 @@ func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A]
 	for i, g := range groups {
 		g.subscribe(func(t *task.Task) func(*Record[K, adder[A]]) {
 			store := open(t)
-			clock := t.Clock(w.clocks[i])
+			clock := t.Store(spec).Clock(w.clocks[i])
 			return func(r *Record[K, adder[A]]) {
 				timestamp := r.Time.UnixMilli()
 				merged := storedWindow{start: timestamp, end: timestamp}
@@ -32,7 +32,7 @@ func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A]
 				now := clock.Advance(timestamp)
 				late := merged.end < now-closesAfter
 				if late {
-					t.Counters().Late.Add(1)
+					t.Late(name, timestamp, now)
 					return
 				}
 				aggregate, exists := mergeSessions(store, &merged, parts, first.merge, timestamp)

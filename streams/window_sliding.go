@@ -18,8 +18,8 @@ func aggregateSlidingWindows[K, A any](name string, w *windowing, groups []Group
 	table, open := newWindowTable(aggregationNode("aggregate-sliding-windows", groups), spec, w.Windows, first, WindowedSerde(first.key, w.size))
 	for i, g := range groups {
 		g.subscribe(func(t *task.Task) func(*Record[K, adder[A]]) {
-			s := &slider[K, A]{windowTable: open(t), size: w.size.Milliseconds()}
-			clock := t.Clock(w.clocks[i])
+			s := &slider[K, A]{windowTable: open(t), name: name, size: w.size.Milliseconds()}
+			clock := t.Store(spec).Clock(w.clocks[i])
 			return func(r *Record[K, adder[A]]) {
 				if r.NullValue {
 					t.Counters().Dropped.Add(1)
@@ -27,11 +27,11 @@ func aggregateSlidingWindows[K, A any](name string, w *windowing, groups []Group
 				}
 				s.add = r.Value
 				s.time = r.Time.UnixMilli()
-				now := clock.Advance(s.time)
-				s.closed = now - w.grace.Milliseconds()
+				s.now = clock.Advance(s.time)
+				s.closed = s.now - w.grace.Milliseconds()
 				switch {
 				case s.time+s.size < s.closed:
-					t.Counters().Late.Add(1)
+					t.Late(name, s.time, s.now)
 				case s.time < s.size:
 					s.insertEarly(s.fetch(r, 0, s.time+1))
 				default:
@@ -46,9 +46,11 @@ func aggregateSlidingWindows[K, A any](name string, w *windowing, groups []Group
 // slider adds the current record to sliding windows. The order of its updates is Kafka Streams'.
 type slider[K, A any] struct {
 	*windowTable[K, A]
+	name string
 	size int64
 	add  adder[A]
 	time int64
+	now  int64 // the stream time
 	// closed is the smallest end of a window that is still open.
 	closed int64
 }
@@ -153,7 +155,7 @@ func (s *slider[K, A]) openRight(latest storedWindow, near []storedWindow) {
 // update sets w to the encoded aggregate base, which may be nil, plus the record.
 func (s *slider[K, A]) update(w storedWindow, base []byte) {
 	if w.end < s.closed {
-		s.task.Counters().Late.Add(1)
+		s.task.Late(s.name, s.time, s.now)
 		return
 	}
 	w.timestamp = max(w.timestamp, s.time)

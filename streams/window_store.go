@@ -139,6 +139,13 @@ func (s *WindowState[K, V]) Put(w Windowed[K], value V) {
 		s.task.task.Fail(task.Process, fmt.Errorf("topic %s cannot have a window from %v to %v", s.store.Changelog.Topic(), w.Start, w.End))
 		return
 	}
+	indexed := w.Start.UnixMilli()
+	if s.windows.kind == sessionWindows {
+		indexed = w.End.UnixMilli()
+	}
+	if t := s.task.task; s.store.Layout.(*state.Segmented).Expired(indexed) {
+		t.Late(s.store.Changelog.Topic(), indexed, t.StreamTime())
+	}
 	s.store.Put(s.encode(w), s.value.encode(value), s.task.time)
 }
 

@@ -114,7 +114,7 @@ func (s *windowTable[K, A]) fetch(r *Record[K, adder[A]], from, to int64) []stor
 			w.timestamp, w.value = splitWindowValue(s.store, s.windows, w.end, s.values[len(s.values)-len(local):])
 			s.found = append(s.found, w)
 		}
-		return true
+		return w.start <= to // the sessions of a key do not overlap, so the rest start later too
 	}))
 	return s.found
 }

@@ -37,6 +37,8 @@ type Node struct {
 	// Keyed is true if the node relies on all records of a key being in one task. The topics
 	// that feed it must then have the same number of partitions.
 	Keyed bool
+	// ReadsTime is true if the node may act on stream time although it has no window store.
+	ReadsTime bool
 	// JoinsNullKeys is true if a record without a key can give a result here.
 	JoinsNullKeys bool
 	// Output is the node's typed output, for package streams. It may be nil.

@@ -170,11 +170,21 @@ func (t *thread) needsCommit() bool {
 	return slices.ContainsFunc(t.tasks, func(a *activeTask) bool { return a.NeedsCommit() })
 }
 
-// commit commits all of the thread's tasks: first to the cluster, then to their stores.
+// commit commits all of the thread's tasks.
 func (t *thread) commit() error {
+	if err := t.commitTasks(t.tasks); err != nil {
+		return err
+	}
+	t.lastCommit = time.Now()
+	return nil
+}
+
+// commitTasks commits tasks: first to the cluster, then to their stores. Under exactly-once they must be
+// all tasks of the thread, which share its transaction.
+func (t *thread) commitTasks(tasks []*activeTask) error {
 	started := time.Now()
 	offsets := client.Offsets{}
-	for _, a := range t.tasks {
+	for _, a := range tasks {
 		if a.NeedsCommit() {
 			if err := a.Flush(); err != nil {
 				return err
@@ -195,7 +205,7 @@ func (t *thread) commit() error {
 		t.metrics.commits.Add(1)
 		t.metrics.commitNanos.Add(int64(time.Since(started)))
 	}
-	for _, a := range t.tasks {
+	for _, a := range tasks {
 		if err := a.commitWrites(started); err != nil {
 			return err
 		}
@@ -204,6 +214,5 @@ func (t *thread) commit() error {
 		}
 	}
 	t.noteCommitted(offsets)
-	t.lastCommit = time.Now()
 	return nil
 }

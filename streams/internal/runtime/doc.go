@@ -37,6 +37,12 @@
 //	thread.go        a thread's loop and its tasks
 //	merge.go         processing the tasks of a thread in time order
 //	delay.go         max.task.idle.ms
+//	links.go         the repartition topics whose readers await their writers
+//	survey.go        how far upstream tasks have come, from their committed offsets
+//	watermarks.go    running surveys, and passing their results to the tasks
+//	ordered.go       links that are in time order
+//	retention.go     keeping the windows of restored and standby stores open
+//	gauges.go        metrics of held results
 //	commit.go        a thread's producer and commits
 //	global.go        global tables
 //	maintenance.go   purging repartition topics, flushing, watching the topics

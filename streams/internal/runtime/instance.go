@@ -30,6 +30,7 @@ type Instance struct {
 	facts    topicFacts
 	// merges is true for the sub-topologies whose tasks a thread merges by time.
 	merges  []bool
+	links   links
 	started atomic.Bool
 
 	// Set by Run before it starts a goroutine.
@@ -42,7 +43,8 @@ type Instance struct {
 
 // New returns an Instance that has touched neither the disk nor the network.
 func New(c *config.Config, topology *graph.Topology) *Instance {
-	return &Instance{config: c, topology: topology, merges: mergedSubtopologies(c, topology), facts: topicFacts{configs: map[string]map[string]string{}}}
+	return &Instance{config: c, topology: topology, merges: mergedSubtopologies(c, topology), links: findLinks(c, topology),
+		facts: topicFacts{configs: map[string]map[string]string{}}}
 }
 
 // TopicName returns a topic's name in the cluster.

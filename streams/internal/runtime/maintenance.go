@@ -30,6 +30,8 @@ func (m *membership) maintain() error {
 	flush := time.NewTicker(untilFlush)
 	purge := time.NewTicker(max(m.config.PurgeInterval, 100*time.Millisecond))
 	check := time.NewTicker(min(max(maxAge, 100*time.Millisecond), topicCheckInterval))
+	standbys := time.NewTicker(standbyTimeInterval)
+	defer standbys.Stop()
 	defer flush.Stop()
 	defer purge.Stop()
 	defer check.Stop()
@@ -44,6 +46,8 @@ func (m *membership) maintain() error {
 			err = m.db.Flush()
 		case <-purge.C:
 			m.purge(m.running)
+		case <-standbys.C:
+			m.readCommitted()
 		case <-check.C:
 			err = m.compareTopics()
 		case <-m.checkTopics:

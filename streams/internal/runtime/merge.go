@@ -15,9 +15,7 @@ import (
 func mergedSubtopologies(c *config.Config, topology *graph.Topology) []bool {
 	subs := topology.Subtopologies
 	merged := make([]bool, len(subs))
-	needsOrder := func(sub *graph.Subtopology) bool {
-		return merged[sub.ID] || len(sub.Sources) > 1 || slices.ContainsFunc(sub.Stores, func(s *task.StoreSpec) bool { return s.Retention > 0 })
-	}
+	needsOrder := func(sub *graph.Subtopology) bool { return merged[sub.ID] || dependsOnTime(sub) }
 	feeds := func(from, to *graph.Subtopology) bool {
 		return slices.ContainsFunc(from.Sinks, func(sink *graph.Sink) bool {
 			return slices.ContainsFunc(to.Sources, func(source *task.Source) bool { return source.Topic == sink.Topic })
@@ -49,6 +47,7 @@ type mergeGroup struct {
 func (t *thread) groupTasks() {
 	t.alone = nil
 	t.merged = nil
+	t.watermarks.grouped = false
 	groups := map[int]*mergeGroup{}
 	for _, a := range t.tasks {
 		sub := a.id.Subtopology

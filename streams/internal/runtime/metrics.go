@@ -15,6 +15,7 @@ type metrics struct {
 	commits, commitNanos, restarts, rebalances atomic.Int64
 	restored, restoreRemaining, standbyLag     atomic.Int64
 	assignedTasks, activeTasks, standbyTasks   atomic.Int64
+	holds                                      holdGauges
 	// joined is true between an assignment and the next rebalance.
 	joined atomic.Bool
 }
@@ -40,7 +41,7 @@ func (in *Instance) collect(out chan<- prometheus.Metric) {
 
 	counter("records_processed_total", "Records read from source and repartition topics and processed.", &m.Processed)
 	counter("records_dropped_total", "Records that an operator ignored for a null key or value.", &m.Dropped)
-	counter("records_late_total", "Records that arrived after their window had closed, once per window.", &m.Late)
+	counter("records_late_total", "Records that arrived after their window had closed or expired, once per window.", &m.Late)
 	counter("records_skipped_total", "Records that failed and were skipped.", &m.Skipped)
 	counter("dead_letters_total", "Records that failed and were sent to the dead letter topic.", &m.DeadLetters)
 	counter("punctuations_total", "Calls of punctuators.", &m.Punctuations)
@@ -51,6 +52,9 @@ func (in *Instance) collect(out chan<- prometheus.Metric) {
 	counter("restored_records_total", "Changelog records applied to active and standby stores.", &m.restored)
 	gauge("restore_remaining_offsets", "Changelog offsets that active tasks must apply before they start.", &m.restoreRemaining)
 	gauge("standby_lag_offsets", "Changelog offsets that standby replicas have not applied.", &m.standbyLag)
+	held, upstreamLag := m.holds.read()
+	send(prometheus.GaugeValue, "held_tasks", "Tasks whose event time waits for upstream tasks.", float64(held))
+	send(prometheus.GaugeValue, "upstream_lag_offsets", "Offsets that upstream tasks must process before all held results are released.", float64(upstreamLag))
 	gauge("assigned_tasks", "Active tasks in the current assignment.", &m.assignedTasks)
 	gauge("active_tasks", "Active tasks that are running.", &m.activeTasks)
 	gauge("standby_tasks", "Standby and warm-up replicas.", &m.standbyTasks)

@@ -94,16 +94,20 @@ func (m *membership) startOffsets(ctx context.Context, id task.ID) (client.Offse
 		if _, committed := start[p]; committed {
 			continue
 		}
-		policy := m.config.Consumer["auto.offset.reset"]
-		if m.isRepartitionTopic(p.Topic) {
-			policy = "earliest"
-		}
-		start[p], err = m.resetOffset(ctx, p, strings.ToLower(strings.TrimSpace(policy)))
+		start[p], err = m.resetOffset(ctx, p, m.resetPolicy(p))
 		if err != nil {
 			return nil, fromCluster("find the first offset of "+p.String(), err)
 		}
 	}
 	return start, nil
+}
+
+// resetPolicy says where a task starts in a partition without a committed offset.
+func (m *membership) resetPolicy(p client.TopicPartition) string {
+	if m.isRepartitionTopic(p.Topic) {
+		return "earliest"
+	}
+	return strings.ToLower(strings.TrimSpace(m.config.Consumer["auto.offset.reset"]))
 }
 
 func (m *membership) resetOffset(ctx context.Context, p client.TopicPartition, policy string) (client.OffsetAndMetadata, error) {
@@ -192,6 +196,7 @@ func (r *restorer) startReading(s *slot) error {
 	if len(s.readers) == 0 {
 		return nil
 	}
+	r.limitRetention(s, s.lookup.start)
 	err := r.consumer.Assign(slices.Collect(maps.Keys(r.readers))...)
 	for _, reader := range s.readers {
 		err = join(err, r.consumer.Seek(reader.changelog, reader.checkpoint.offset))
@@ -242,6 +247,7 @@ func (r *restorer) saveIfDue() error {
 		return nil
 	}
 	r.lastSave = now
+	r.limitStandbys()
 	for _, reader := range r.readers {
 		if lag, known := r.consumer.CurrentLag(reader.changelog); known && lag == 0 {
 			if reader.unsaved || now.UnixMilli()-reader.checkpoint.currentAt > time.Minute.Milliseconds() {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/client"
@@ -17,6 +18,8 @@ import (
 type restorer struct {
 	*membership
 	waker waker
+	// committed has the group's offsets until standby replicas have been limited by them.
+	committed atomic.Pointer[client.Offsets]
 
 	// Owned by run.
 	consumer *client.Consumer

@@ -53,6 +53,8 @@ type thread struct {
 	alone  []*activeTask
 	merged []*mergeGroup
 	delay  delay
+
+	watermarks watermarks
 }
 
 // activeTask is a running task with its replica.
@@ -77,7 +79,8 @@ type input struct {
 
 func newThread(m *membership, index int) *thread {
 	return &thread{membership: m, index: index, inputs: map[client.TopicPartition]*input{}, current: new(plan),
-		cache: task.NewCache(m.config.Memory.Cache, m.config.Memory.Coalesce)}
+		watermarks: watermarks{orderedFrom: map[*link]map[client.TopicPartition]int64{}},
+		cache:      task.NewCache(m.config.Memory.Cache, m.config.Memory.Coalesce)}
 }
 
 // receive takes a restored replica.
@@ -95,6 +98,7 @@ func (t *thread) run() (err error) {
 	}
 	defer func() { err = join(err, t.consumer.Close()) }()
 	defer t.delay.close()
+	defer t.watermarks.close()
 	retrier := t.newRetrier()
 	for t.running.Err() == nil {
 		t.committed = false
@@ -168,13 +172,17 @@ func (t *thread) step() (err error) {
 	if err := t.fetch(); err != nil {
 		return err
 	}
+	t.followUpstream()
 	if err := t.processTasks(); err != nil {
 		return err
 	}
-	if !t.current.rebalancing && (time.Since(t.lastCommit) >= t.config.CommitInterval || t.full()) {
+	switch {
+	case t.current.rebalancing:
+		return nil
+	case time.Since(t.lastCommit) >= t.config.CommitInterval || t.full():
 		return t.commit()
 	}
-	return nil
+	return t.announceProgress()
 }
 
 // processTasks gives each task a turn.
@@ -266,6 +274,7 @@ func (t *thread) apply(p *plan) error {
 func (t *thread) start(r *replica) error {
 	c := t.taskConfig()
 	c.Cache = t.cache
+	c.Awaited = t.links.has
 	c.Send = t.output.sender(r)
 	c.Partitions = t.output.partitions
 	c.Store = func(spec *task.StoreSpec) state.Store { return r.store(spec) }
@@ -323,6 +332,7 @@ func (t *thread) stopTasks(chosen func(*activeTask) bool) (err error) {
 		return nil
 	}
 	t.groupTasks()
+	t.forgetUpstream()
 	t.metrics.activeTasks.Add(int64(len(t.tasks) - before))
 	return join(err, t.assignInputs())
 }
@@ -374,6 +384,7 @@ func (t *thread) fetch() error {
 		if err != nil {
 			return err
 		}
+		in.task.SetFull(p.Topic, in.paused)
 	}
 	t.passNewRecords()
 	return nil
@@ -383,7 +394,7 @@ func (t *thread) pollTimeout() time.Duration {
 	if t.busy {
 		return 0
 	}
-	timeout := t.config.Poll
+	timeout := t.untilNextSurvey(t.config.Poll)
 	if !t.current.rebalancing && t.needsCommit() {
 		timeout = min(timeout, t.config.CommitInterval-time.Since(t.lastCommit))
 	}

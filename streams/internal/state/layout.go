@@ -13,6 +13,13 @@ type Layout interface {
 	Expire() error
 }
 
+// Retained is a Layout whose entries expire by event time.
+type Retained interface {
+	// Limit keeps later writes from advancing the store's time past limit, and lets that time catch up
+	// with earlier writes as far as reached.
+	Limit(limit, reached int64)
+}
+
 // OpenLayout returns the Layout of a store's current contents. A Layout that keeps variables
 // beside the store reverts them through undo, which may be nil. After Store.Abort or
 // Store.Wipe the Layout must be opened again.

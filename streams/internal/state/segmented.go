@@ -18,6 +18,7 @@ const minSegmentMs = 60_000
 const (
 	tagEntry    = 0
 	tagObserved = 1
+	tagHorizon  = 2 // only while the horizon is behind the observed time
 )
 
 // Segmented is the Layout of window and session stores. A changelog key is the record key and
@@ -26,8 +27,8 @@ const (
 //	tagEntry, time / segment length, length of the record key, record key, suffix
 //
 // so the entries of a record key are ordered by time within a segment, and a whole segment
-// expires with one range deletion. An entry expires when the greatest time that was written
-// is at least the retention ahead of its own.
+// expires with one range deletion. An entry expires when the horizon is at least the retention
+// ahead of its time. The horizon is the greatest time that was written, unless Limit holds it back.
 type Segmented struct {
 	w           Writer
 	undo        *Undo
@@ -35,8 +36,11 @@ type Segmented struct {
 	retentionMs int64
 	segmentMs   int64
 	observed    int64 // the greatest time written; -1 if there is none
-	saved       int64 // observed, as the store has it
-	from, to    []byte
+	horizon     int64
+	limit       int64
+	// saved and savedHorizon are observed and horizon as the store has them.
+	saved, savedHorizon int64
+	from, to            []byte
 }
 
 // OpenSegmented returns the OpenLayout of a Segmented store. The segment length is kept in the
@@ -44,19 +48,36 @@ type Segmented struct {
 func OpenSegmented(suffix int, retentionMs int64) OpenLayout {
 	return func(w Writer, undo *Undo) (Layout, error) {
 		s := &Segmented{w: w, undo: undo, suffix: suffix, retentionMs: retentionMs,
-			segmentMs: max(retentionMs/2, minSegmentMs), observed: -1, saved: -1}
+			segmentMs: max(retentionMs/2, minSegmentMs), observed: -1, saved: -1, limit: math.MaxInt64}
 		b, err := w.Get([]byte{tagObserved})
 		if len(b) == 16 {
 			s.observed = int64(binary.BigEndian.Uint64(b))
 			s.segmentMs = max(int64(binary.BigEndian.Uint64(b[8:])), 1)
 			s.saved = s.observed
 		}
+		s.horizon = s.observed
+		if err == nil {
+			b, err = w.Get([]byte{tagHorizon})
+		}
+		if len(b) == 8 {
+			s.horizon = min(int64(binary.BigEndian.Uint64(b)), s.observed)
+		}
+		s.savedHorizon = s.horizon
 		return s, err
 	}
 }
 
+// Limit implements Retained.
+func (s *Segmented) Limit(limit, reached int64) {
+	s.limit = limit
+	s.horizon = max(s.horizon, min(s.observed, reached))
+}
+
+// Expired reports whether Put would ignore a key with a time.
+func (s *Segmented) Expired(time int64) bool { return time < s.oldest() }
+
 // oldest returns the smallest time that has not expired.
-func (s *Segmented) oldest() int64 { return max(s.observed-s.retentionMs+1, 0) }
+func (s *Segmented) oldest() int64 { return max(s.horizon-s.retentionMs+1, 0) }
 
 func (s *Segmented) split(key []byte) (recordKey, suffix []byte, time int64, err error) {
 	n := len(key) - s.suffix
@@ -102,14 +123,22 @@ func (s *Segmented) Put(key, value []byte) error {
 	if err != nil || time < s.oldest() {
 		return err
 	}
-	if before := s.observed; time > before {
-		if s.undo != nil {
-			s.undo.Add(func() { s.observed = before })
-		}
-		s.observed = time
-	}
+	s.observe(time)
 	s.from = append(appendPrefix(s.from[:0], time/s.segmentMs, recordKey), suffix...)
 	return s.w.Put(s.from, value)
+}
+
+func (s *Segmented) observe(time int64) {
+	observed := s.observed
+	horizon := s.horizon
+	s.observed = max(observed, time)
+	s.horizon = max(horizon, min(time, s.limit))
+	if s.undo != nil && (s.observed != observed || s.horizon != horizon) {
+		s.undo.Add(func() {
+			s.observed = observed
+			s.horizon = horizon
+		})
+	}
 }
 
 // Fetch calls yield for the entries of a record key whose time is in [from, to], ordered by
@@ -173,16 +202,30 @@ func (s scanner) Scan(from, to []byte, yield func(key, value []byte) bool) error
 
 // Expire deletes the segments whose entries have all expired.
 func (s *Segmented) Expire() error {
-	if s.observed == s.saved {
+	if s.observed == s.saved && s.horizon == s.savedHorizon {
 		return nil
 	}
-	before := max(s.saved-s.retentionMs+1, 0) / s.segmentMs
+	before := max(s.savedHorizon-s.retentionMs+1, 0) / s.segmentMs
 	if now := s.oldest() / s.segmentMs; now > before {
 		if err := s.w.DeleteRange(appendSegment(nil, 0), appendSegment(nil, now)); err != nil {
 			return err
 		}
 	}
+	if err := s.saveHorizon(); err != nil {
+		return err
+	}
 	s.saved = s.observed
+	s.savedHorizon = s.horizon
 	value := binary.BigEndian.AppendUint64(nil, uint64(s.observed))
 	return s.w.Put([]byte{tagObserved}, binary.BigEndian.AppendUint64(value, uint64(s.segmentMs)))
+}
+
+func (s *Segmented) saveHorizon() error {
+	switch {
+	case s.horizon < s.observed:
+		return s.w.Put([]byte{tagHorizon}, binary.BigEndian.AppendUint64(nil, uint64(s.horizon)))
+	case s.savedHorizon < s.saved:
+		return s.w.Put([]byte{tagHorizon}, nil)
+	}
+	return nil
 }

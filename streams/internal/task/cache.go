@@ -79,6 +79,11 @@ func (a *Account) Charge(used, dirty int64) {
 	a.cache.dirty += dirty
 }
 
+// Dirty reports whether a cache of the task has an update that waits for the next flush.
+func (t *Task) Dirty() bool {
+	return slices.ContainsFunc(t.caches, func(c *cacheHandle) bool { return c != nil && c.account.dirty > 0 })
+}
+
 // Used returns the memory of the entries, in bytes.
 func (a *Account) Used() int64 { return a.used }
 

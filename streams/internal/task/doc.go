@@ -14,12 +14,18 @@
 //     must be dropped.
 //  3. After Flush, the records passed to Config.Send and the stores' uncommitted writes are
 //     exactly the effect of the input before Offsets, apart from what remains in a Backlog.
+//  4. Event time does not pass the watermark: the time that all writers of the task's awaited
+//     inputs have promised to have reached. So a record is late only if it is late in its writer.
 //
 // Files:
 //
 //	plan.go        what a task runs, and its surroundings
 //	task.go        creation, the commit cycle, and services for operators
 //	input.go       input queues and the choice of the next record
+//	upstream.go    the promises of upstream tasks, the watermark, and records that wait for them
+//	hold.go        holding event time at the watermark, and catching up
+//	clock.go       the event time of an operator
+//	late.go        counting and logging late records
 //	unit.go        units of work, failures and dead letters
 //	output.go      output records
 //	partition.go   the partition of a key
@@ -27,5 +33,6 @@
 //	cache.go       the memory limit of the operators' caches
 //	backlog.go     work that is due and runs in units of its own
 //	punctuate.go   punctuators and idle timeouts
-//	metadata.go    stream time in the metadata of committed offsets
+//	progress.go    the event times that a task commits
+//	metadata.go    their format in the metadata of committed offsets
 package task

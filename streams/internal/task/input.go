@@ -31,12 +31,17 @@ type queue struct {
 	caughtUp bool
 	heldFrom int64 // the first offset that may not be processed yet
 	passFrom int64 // the first offset that others do not wait for, or 0 for none
+
+	upstream *upstream // nil unless the topic is awaited
 }
 
 func sizeOf(r *client.Record) int { return len(r.Key) + len(r.Value) + recordOverhead }
 
 func (q *queue) pop() {
 	q.bytes -= sizeOf(q.records[0])
+	if q.upstream != nil {
+		q.upstream.notePopped(q.records[0])
+	}
 	q.records[0] = nil
 	q.records = q.records[1:]
 	q.decoded = false
@@ -60,6 +65,9 @@ func (t *Task) Add(topic string, records ...*client.Record) {
 	q.records = append(q.records, records...)
 	for _, r := range records {
 		q.bytes += sizeOf(r)
+	}
+	if q.upstream != nil && q.source.LookedUp {
+		q.upstream.noteBuffered(records)
 	}
 	last := records[len(records)-1]
 	q.position = last.Offset + 1
@@ -109,7 +117,10 @@ func (t *Task) ProcessUntil(limit int, untilMs int64) (n int, err error) {
 	now := t.config.Now()
 	t.nowMs = now.UnixMilli()
 	err = t.startDrain()
-	for ; n < limit && err == nil && t.steps > 0 && (n == 0 || !t.config.Cache.Full()); n++ {
+	if err == nil {
+		err = t.release()
+	}
+	for ; n < limit && err == nil && t.steps > 0 && !t.releasing() && (n == 0 || !t.config.Cache.Full()); n++ {
 		q := t.next()
 		if q == nil || (q.decoded && (q.headTime > untilMs || q.records[0].Offset >= q.heldFrom)) {
 			break
@@ -128,7 +139,7 @@ func (t *Task) ProcessUntil(limit int, untilMs int64) (n int, err error) {
 		t.changed = true
 		t.config.Counters.Processed.Add(int64(n))
 	}
-	if t.steps == 0 {
+	if t.steps == 0 || t.releasing() {
 		n = max(n, 1)
 	}
 	return n, err
@@ -157,6 +168,15 @@ func (t *Task) Drained() bool {
 // next returns a queue whose first record is not yet decoded, else the queue with the oldest
 // first record, or nil if the task has to wait.
 func (t *Task) next() *queue {
+	q := t.oldest()
+	if q == nil || !q.decoded || len(t.awaited) == 0 {
+		return q
+	}
+	return t.admitted(q)
+}
+
+// oldest is next without regard to what upstream tasks may still send.
+func (t *Task) oldest() *queue {
 	var oldest *queue
 	wait := false
 	for _, q := range t.queues {
@@ -200,6 +220,9 @@ func (t *Task) decodeHead(q *queue) error {
 
 func (t *Task) processHead(q *queue) error {
 	r := q.records[0]
+	if len(t.awaited) > 0 {
+		t.holdBefore(q)
+	}
 	before := t.streamTime
 	t.streamTime = max(before, q.headTime)
 	if err := t.run(Process, t.originOf(q, r.Offset), r, q.input.Process); err != nil {
@@ -214,7 +237,7 @@ func (t *Task) processHead(q *queue) error {
 	if err := t.drain(); err != nil || len(t.schedules) == 0 {
 		return err
 	}
-	return t.punctuate(false, t.streamTime)
+	return t.punctuate(false, t.StreamTime())
 }
 
 func (t *Task) originOf(q *queue, offset int64) Origin {

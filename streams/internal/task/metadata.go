@@ -12,17 +12,15 @@ import (
 // count in 4 bytes and that many entries of a name (4-byte length) and an 8-byte number.
 const metadataVersion = 2
 
-func encodeMetadata(partitionTime int64, clocks map[string]*Clock) string {
+func encodeMetadata(partitionTime int64, entries map[string]int64) string {
 	b := binary.BigEndian.AppendUint64([]byte{metadataVersion}, uint64(partitionTime))
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(clocks)), func(name string) bool {
-		return !clocks[name].used || clocks[name].time < 0
-	})
+	names := slices.Sorted(maps.Keys(entries))
 	if len(names) > 0 {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(names)))
 	}
 	for _, name := range names {
 		b = append(binary.BigEndian.AppendUint32(b, uint32(len(name))), name...)
-		b = binary.BigEndian.AppendUint64(b, uint64(clocks[name].time))
+		b = binary.BigEndian.AppendUint64(b, uint64(entries[name]))
 	}
 	return base64.StdEncoding.EncodeToString(b)
 }

@@ -47,12 +47,19 @@ type Output struct {
 	task   *Task
 	topic  string
 	limits Limits
+	// sent is the event time of the records sent, if the topic is awaited.
+	sent *Clock
 }
 
 // Output returns the task's writer for a topic.
 func (t *Task) Output(topic Topic) *Output {
 	name := t.TopicName(topic)
-	return &Output{task: t, topic: name, limits: t.config.Limits(name)}
+	o := &Output{task: t, topic: name, limits: t.config.Limits(name)}
+	if t.isAwaited(topic) {
+		o.sent = t.Clock(sentPrefix + topic.Name)
+		t.awaitedOutputs = true
+	}
+	return o
 }
 
 // Topic returns the topic's name in the cluster.
@@ -75,6 +82,9 @@ func (o *Output) Send(r client.ProducerRecord) {
 		r.Key = t.Keep(r.Key)
 		r.Value = t.Keep(r.Value)
 		t.unit.output = append(t.unit.output, r)
+		if o.sent != nil {
+			o.sent.Advance(r.Timestamp.UnixMilli())
+		}
 	}
 }
 

@@ -41,6 +41,8 @@ type Source struct {
 	// Table is true if the topic feeds a table. Among records with equal timestamps those of
 	// tables come first, so that a lookup sees an update made at the same time.
 	Table bool
+	// LookedUp is true if the topic feeds the table of a stream-table join.
+	LookedUp bool
 	// Open creates the operators that follow the source.
 	Open func(*Task) Input
 }
@@ -84,7 +86,9 @@ type Config struct {
 	Cache *Cache
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
-	Counters  *Counters
+	// Awaited reports whether the readers of a repartition topic await its writers. It may be nil.
+	Awaited  func(Topic) bool
+	Counters *Counters
 }
 
 // Counters count the work of tasks. They are safe for concurrent use.
@@ -92,7 +96,7 @@ type Counters struct {
 	Processed atomic.Int64
 	// Dropped counts records that an operator ignored for a null key or value.
 	Dropped atomic.Int64
-	// Late counts records that arrived after their window had closed.
+	// Late counts records that arrived after their window had closed or expired.
 	Late atomic.Int64
 	// Skipped and DeadLetters count failed units by the handler's verdict.
 	Skipped, DeadLetters atomic.Int64

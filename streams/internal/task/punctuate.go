@@ -43,8 +43,8 @@ type idleHook struct {
 // idleInterval is the least time between two calls of an idle hook.
 const idleInterval = 100 * time.Millisecond
 
-// OnIdle calls run repeatedly once all inputs are caught up and no record has arrived for
-// timeout. elapsed is the idle time since the previous call, or since the last record. The
+// OnIdle calls run repeatedly once all inputs and upstream tasks are caught up and no record has
+// arrived for timeout. elapsed is the idle time since the previous call, or since the last record. The
 // caches are flushed before each call.
 func (t *Task) OnIdle(timeout time.Duration, run func(elapsed time.Duration)) {
 	t.idleHooks = append(t.idleHooks, &idleHook{timeout: timeout, run: run})
@@ -52,7 +52,7 @@ func (t *Task) OnIdle(timeout time.Duration, run func(elapsed time.Duration)) {
 
 // Punctuate runs the wall-clock punctuators and idle hooks that are due.
 func (t *Task) Punctuate() error {
-	if len(t.schedules) == 0 && len(t.idleHooks) == 0 {
+	if (len(t.schedules) == 0 && len(t.idleHooks) == 0) || t.releasing() {
 		return nil
 	}
 	now := t.config.Now()
@@ -64,6 +64,10 @@ func (t *Task) Punctuate() error {
 		t.lastRecord = now
 		return nil
 	}
+	if t.Held() {
+		return nil
+	}
+	now = t.quietUntil(now)
 	for _, h := range t.idleHooks {
 		if h.last.Before(t.lastRecord) {
 			h.last = t.lastRecord

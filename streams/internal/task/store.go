@@ -45,6 +45,13 @@ func (s *StoreSpec) NewRestorer(w state.Writer) (*Restorer, error) {
 	return &Restorer{Layout: layout, timestamped: s.Timestamped}, err
 }
 
+// Limit keeps the store from expiring entries by a time after timeMs.
+func (r *Restorer) Limit(timeMs int64) {
+	if retained, ok := r.Layout.(state.Retained); ok {
+		retained.Limit(timeMs, timeMs)
+	}
+}
+
 // Apply applies one changelog record. A record without a key is ignored.
 func (r *Restorer) Apply(record *client.Record) error {
 	if record.Key == nil {
@@ -105,6 +112,7 @@ func (t *Task) Store(spec *StoreSpec) *Store {
 	s.Layout, err = spec.Layout(w, t.undo)
 	s.Check(err)
 	t.stores[spec] = s
+	t.limitStores(-1)
 	return s
 }
 

@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -17,6 +18,8 @@ type Task struct {
 	config Config
 
 	queues     []*queue
+	awaited    []*queue // those of the queues that have an upstream
+	hold       hold
 	streamTime int64 // the greatest timestamp processed; -1 before the first record
 	clocks     map[string]*Clock
 	schedules  []*schedule
@@ -33,6 +36,10 @@ type Task struct {
 	caches []*cacheHandle // in the order of Plan.Stores
 	plan   *Plan
 
+	// awaitedOutputs is true if other tasks await what this one sends.
+	awaitedOutputs bool
+	late           lateLog
+
 	unit unit
 	undo *state.Undo // nil without a handler
 	// changed is set by whatever moves an offset or a clock or sends a record, and cleared by Committed.
@@ -45,6 +52,7 @@ type Task struct {
 func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) {
 	t := &Task{id: id, config: config, plan: plan, streamTime: -1, lastRecord: config.Now(), nowMs: config.Now().UnixMilli(),
 		clocks: map[string]*Clock{}, shared: map[any]any{}, stores: map[*StoreSpec]*Store{},
+		hold:   hold{limit: notHeld, released: notHeld},
 		caches: make([]*cacheHandle, len(plan.Stores))}
 	if config.Handle != nil {
 		t.undo = new(state.Undo)
@@ -52,10 +60,11 @@ func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) 
 	for _, source := range plan.Sources {
 		q := &queue{source: source, heldFrom: math.MaxInt64, topic: source.Topic.Resolve(config.ApplicationID)}
 		if at, exists := start[client.TopicPartition{Topic: q.topic, Partition: id.Partition}]; exists {
-			t.resume(q, at)
-			t.queues = append(t.queues, q)
+			q.resume(at)
+			t.addQueue(q)
 		}
 	}
+	t.resumeTime(ProgressOf(start, slices.Collect(maps.Keys(start))))
 	err := t.runFinal(func() {
 		for _, source := range plan.Sources {
 			input := source.Open(t)
@@ -71,27 +80,36 @@ func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) 
 	return t, nil
 }
 
-func (t *Task) resume(q *queue, start client.OffsetAndMetadata) {
+func (t *Task) addQueue(q *queue) {
+	t.queues = append(t.queues, q)
+	if t.isAwaited(q.source.Topic) {
+		q.upstream = newUpstream()
+		t.awaited = append(t.awaited, q)
+	}
+}
+
+func (t *Task) isAwaited(topic Topic) bool { return t.config.Awaited != nil && t.config.Awaited(topic) }
+
+func (q *queue) resume(start client.OffsetAndMetadata) {
 	q.position = start.Offset
 	q.epoch = -1
 	if start.LeaderEpoch != nil {
 		q.epoch = *start.LeaderEpoch
 	}
-	var clocks map[string]int64
-	q.time, clocks = decodeMetadata(start.Metadata)
-	t.streamTime = max(t.streamTime, q.time)
-	for name, time := range clocks {
-		c := t.clock(name)
-		c.time = max(c.time, time)
-	}
+	q.time, _ = decodeMetadata(start.Metadata)
 }
 
-// Flush forwards the dirty cache entries, writes them to their stores and expires old
-// segments. It is the first step of a commit.
+// Flush forwards the dirty cache entries, writes them to their stores, lets event time catch up with
+// the watermark and expires old segments. It is the first step of a commit.
 func (t *Task) Flush() error {
 	if err := t.flushCaches(); err != nil {
 		return err
 	}
+	t.startRelease()
+	if err := t.release(); err != nil {
+		return err
+	}
+	t.logRemainingLate()
 	return t.runFinal(func() {
 		for _, spec := range t.plan.Stores {
 			if s := t.stores[spec]; s != nil {
@@ -102,14 +120,15 @@ func (t *Task) Flush() error {
 }
 
 // NeedsCommit reports whether anything has happened since the last call of Committed.
-func (t *Task) NeedsCommit() bool { return t.changed }
+func (t *Task) NeedsCommit() bool { return t.changed || t.releasable() }
 
 // Offsets returns the next offset to process of each source partition, with the stream time
 // in its metadata.
 func (t *Task) Offsets() client.Offsets {
 	offsets := make(client.Offsets, len(t.queues))
+	entries := t.timeEntries()
 	for _, q := range t.queues {
-		at := client.OffsetAndMetadata{Offset: q.position, Metadata: encodeMetadata(q.time, t.clocks)}
+		at := client.OffsetAndMetadata{Offset: q.position, Metadata: encodeMetadata(q.time, entries)}
 		epoch := q.epoch
 		if len(q.records) > 0 {
 			at.Offset = q.records[0].Offset
@@ -148,8 +167,9 @@ func (t *Task) Log() *slog.Logger { return t.config.Log }
 // Now returns the wall-clock time.
 func (t *Task) Now() time.Time { return t.config.Now() }
 
-// StreamTime returns the greatest timestamp that the task has processed, or -1.
-func (t *Task) StreamTime() int64 { return t.streamTime }
+// StreamTime returns the greatest timestamp that the task has processed, or -1. It does not pass the
+// watermark.
+func (t *Task) StreamTime() int64 { return min(t.streamTime, t.hold.limit) }
 
 // Counters returns the counters that operators add to.
 func (t *Task) Counters() *Counters { return t.config.Counters }
@@ -169,43 +189,4 @@ func Shared[T any](t *Task, key any, create func() T) T {
 	v := create()
 	t.shared[key] = v
 	return v
-}
-
-// Clock is the greatest timestamp that one operator has seen. It is committed with the input
-// offsets, so a window that has closed stays closed after a restart.
-type Clock struct {
-	task *Task
-	time int64
-	used bool // false for a clock that was committed by an operator that no longer exists
-}
-
-// Clock returns the clock of a name that is stable across runs.
-func (t *Task) Clock(name string) *Clock {
-	c := t.clock(name)
-	c.used = true
-	return c
-}
-
-func (t *Task) clock(name string) *Clock {
-	c := t.clocks[name]
-	if c == nil {
-		c = &Clock{task: t, time: -1}
-		t.clocks[name] = c
-	}
-	return c
-}
-
-// Time returns the clock's time in milliseconds, or -1.
-func (c *Clock) Time() int64 { return c.time }
-
-// Advance moves the clock to time unless it is already later, and returns the clock's time.
-func (c *Clock) Advance(time int64) int64 {
-	if before := c.time; time > before {
-		if undo := c.task.undo; undo != nil {
-			undo.Add(func() { c.time = before })
-		}
-		c.time = time
-		c.task.changed = true
-	}
-	return c.time
 }

@@ -123,15 +123,10 @@ func TestOffsetsStopAtTheFirstUnprocessedRecordAndCarryTheTimes(t *testing.T) {
 func FuzzMetadata(f *testing.F) {
 	f.Add("")
 	f.Add("AgAAAAAAAAAU")
-	f.Add(encodeMetadata(5, map[string]*Clock{"a": {time: 7, used: true}, "bc": {time: 9, used: true}}))
+	f.Add(encodeMetadata(5, map[string]int64{"a": 7, "bc": 9}))
 	f.Fuzz(func(t *testing.T, text string) {
 		partitionTime, times := decodeMetadata(text)
-		maps.DeleteFunc(times, func(_ string, time int64) bool { return time < 0 })
-		clocks := map[string]*Clock{}
-		for name, time := range times {
-			clocks[name] = &Clock{time: time, used: true}
-		}
-		if again, timesAgain := decodeMetadata(encodeMetadata(partitionTime, clocks)); again != partitionTime || !maps.Equal(times, timesAgain) {
+		if again, timesAgain := decodeMetadata(encodeMetadata(partitionTime, times)); again != partitionTime || !maps.Equal(times, timesAgain) {
 			t.Errorf("%d and %v became %d and %v", partitionTime, times, again, timesAgain)
 		}
 	})

@@ -1,0 +1,213 @@
+package backlogtest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+	"barnabas/streams"
+)
+
+var begin = time.Now().Add(-30 * time.Hour).Truncate(time.Hour)
+
+func at(second int) time.Time { return begin.Add(time.Duration(second) * time.Second) }
+
+func recordAt(topic, key, value string, second int) client.ProducerRecord {
+	return client.ProducerRecord{Topic: topic, Key: []byte(key), Value: []byte(value), Timestamp: at(second)}
+}
+
+func inPartition(partition int32, r client.ProducerRecord) client.ProducerRecord {
+	r.Partition = &partition
+	return r
+}
+
+func startNode(t *testing.T, partitions int) string {
+	return kafkatest.Start(t, kafkatest.Topic("left", partitions), kafkatest.Topic("right", partitions), kafkatest.Topic("out", 1)).Addr()
+}
+
+// start runs an application until the test ends.
+func start(t *testing.T, addr string, b *streams.Builder, properties client.Properties, log io.Writer) *streams.App {
+	all := client.Properties{"application.id": "app", "bootstrap.servers": addr, "state.dir": t.TempDir(), "commit.interval.ms": "50"}
+	maps.Copy(all, properties)
+	app, err := streams.New(b, all, streams.Logger(slog.New(slog.NewTextHandler(log, nil))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		if err := app.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	return app
+}
+
+func metric(t *testing.T, app *streams.App, name string) float64 {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(app.Metrics())
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		if f.GetName() == "kafka_streams_"+name {
+			return f.GetMetric()[0].GetGauge().GetValue() + f.GetMetric()[0].GetCounter().GetValue()
+		}
+	}
+	t.Fatalf("there is no metric %s", name)
+	return 0
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+	defer cancel()
+	for ; !holds(); time.Sleep(5 * time.Millisecond) {
+		if ctx.Err() != nil {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// swappedLeft reads the topic left with its values as keys. step is called for each record.
+func swappedLeft(b *streams.Builder, step func(record)) streams.Keyed[string, string] {
+	left := streams.From(b, streams.NewTopic("left", text, text)).Peek(func(r record) error {
+		step(r)
+		return nil
+	})
+	return swap(left).ByKey("left", text, text)
+}
+
+func minuteJoin() *streams.Builder {
+	b := new(streams.Builder)
+	right := streams.From(b, streams.NewTopic("right", text, text))
+	pairs := streams.Join("j", swappedLeft(b, func(record) {}), right, streams.Inner, streams.JoinWindow{Before: time.Minute, After: time.Minute, Grace: time.Minute})
+	emit("pair", pairs, func(r streams.Record[string, streams.Pair[string, string]]) string { return r.Key })
+	return b
+}
+
+func minuteCounts(step func(record)) *streams.Builder {
+	b := new(streams.Builder)
+	report("minute", streams.AggregateWindows("minutes", swappedLeft(b, step), streams.Tumbling(time.Minute, 0), streams.Count[string]()))
+	return b
+}
+
+func minuteLine(key string, minute, count int) string {
+	return fmt.Sprint("minute ", key, " ", at(60*minute).UnixMilli(), " ", count)
+}
+
+func TestJoinBehindARepartitionFindsAllPairsOfABacklog(t *testing.T) {
+	for _, properties := range []client.Properties{
+		{"commit.interval.ms": "30000"},
+		{"processing.guarantee": "exactly_once_v2", "num.stream.threads": "3"},
+		{"max.task.idle.ms": "100", "num.stream.threads": "2"},
+	} {
+		t.Run(fmt.Sprint(properties), func(t *testing.T) {
+			addr := startNode(t, 3)
+			var records []client.ProducerRecord
+			want := map[string]int{}
+			for i := range 20_000 {
+				id := fmt.Sprint("id", i)
+				records = append(records, recordAt("left", fmt.Sprint(i), id, i))
+				if i%10 == 0 {
+					records = append(records, recordAt("right", id, "r", i+1))
+					want["pair "+id] = 1
+				}
+			}
+			produce(t, addr, records)
+			start(t, addr, minuteJoin(), properties, t.Output())
+			awaitResults(t, addr, want, at(30_000))
+		})
+	}
+}
+
+func TestTwoThreadsCountAllRecordsOfABacklog(t *testing.T) {
+	addr := startNode(t, 4)
+	var records []client.ProducerRecord
+	want := map[string]int{}
+	for i := range 86_401 {
+		records = append(records, recordAt("left", fmt.Sprint(i), "k", i))
+	}
+	for minute := range 1440 {
+		want[minuteLine("k", minute, 60)] = 1
+	}
+	produce(t, addr, records)
+	start(t, addr, minuteCounts(func(record) {}), client.Properties{"num.stream.threads": "2"}, t.Output())
+	awaitResults(t, addr, want, at(90_000))
+}
+
+func TestLaggingInputHoldsResultsBackAndAnIdleOneDoesNot(t *testing.T) {
+	addr := startNode(t, 3)
+	produce(t, addr, []client.ProducerRecord{
+		inPartition(0, recordAt("left", "fast", "k", 1)), inPartition(0, recordAt("left", "fast", "k", 3600)),
+		inPartition(1, recordAt("left", "slow", "k", 2)),
+	})
+	blocked, unblock := context.WithCancel(t.Context())
+	defer unblock()
+	b := minuteCounts(func(r record) {
+		if r.Key == "slow" {
+			<-blocked.Done()
+		}
+	})
+	app := start(t, addr, b, client.Properties{"num.stream.threads": "6"}, t.Output())
+	eventually(t, "the metrics show the lagging input", func() bool {
+		return metric(t, app, "records_processed_total") == 4 && metric(t, app, "held_tasks") == 1 && metric(t, app, "upstream_lag_offsets") == 1
+	})
+	unblock()
+	awaitResults(t, addr, map[string]int{minuteLine("k", 0, 2): 1}, at(4000))
+	eventually(t, "nothing is held", func() bool { return metric(t, app, "held_tasks")+metric(t, app, "upstream_lag_offsets") == 0 })
+}
+
+func TestRecordThatIsAheadDoesNotWaitForEverForBusyWriters(t *testing.T) {
+	addr := startNode(t, 2)
+	b := new(streams.Builder)
+	var seen atomic.Bool
+	right := streams.From(b, streams.NewTopic("right", text, text)).Peek(func(record) error {
+		seen.Store(true)
+		return nil
+	})
+	streams.Join("j", swappedLeft(b, func(record) {}), right.ByKey("right", text, text), streams.Inner, streams.JoinWindow{})
+	produce(t, addr, []client.ProducerRecord{recordAt("right", "ahead", "r", 100_000)})
+	start(t, addr, b, client.Properties{"num.stream.threads": "2"}, t.Output())
+	eventually(t, "the record is processed", func() bool {
+		produce(t, addr, []client.ProducerRecord{inPartition(0, recordAt("left", "a", "k", 1)), inPartition(1, recordAt("left", "b", "k", 1))})
+		return seen.Load()
+	})
+}
+
+// lineCounter counts the log lines that contain a text.
+type lineCounter struct {
+	text  string
+	lines atomic.Int64
+}
+
+func (c *lineCounter) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), c.text) {
+		c.lines.Add(1)
+	}
+	return len(line), nil
+}
+
+func TestRecordThatIsLateInItsOwnPartitionIsCountedAndLogged(t *testing.T) {
+	for name, b := range map[string]*streams.Builder{"minutes": minuteCounts(func(record) {}), "j": minuteJoin()} {
+		t.Run(name, func(t *testing.T) {
+			addr := startNode(t, 2)
+			produce(t, addr, []client.ProducerRecord{inPartition(0, recordAt("left", "a", "k", 3600)), inPartition(0, recordAt("left", "a", "k", 1))})
+			log := &lineCounter{text: `too late for its window" operator=` + name + " topic=app-left-repartition"}
+			app := start(t, addr, b, nil, log)
+			eventually(t, "the record is counted and logged", func() bool { return metric(t, app, "records_late_total") == 1 && log.lines.Load() == 1 })
+		})
+	}
+}

@@ -1,0 +1,108 @@
+package backlogtest
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"barnabas/client"
+	"barnabas/streams"
+)
+
+// instanceVariable makes the test binary an instance, and holds its settings.
+const instanceVariable = "BACKLOG_INSTANCE"
+
+var processes = flag.Bool("processes", false, "run each instance as a process, and crash it with SIGKILL")
+
+// instance is the settings of one run of an instance.
+type instance struct {
+	Properties client.Properties
+	// CrashAfter is the number of visits after which it crashes, or 0.
+	CrashAfter int64
+}
+
+func TestMain(m *testing.M) {
+	settings := os.Getenv(instanceVariable)
+	if settings == "" {
+		os.Exit(m.Run())
+	}
+	var in instance
+	err := json.Unmarshal([]byte(settings), &in)
+	if err == nil {
+		err = in.runHere(context.Background(), os.Stderr, func() {
+			self, _ := os.FindProcess(os.Getpid())
+			_ = self.Kill()
+			select {}
+		})
+	}
+	fmt.Fprintln(os.Stderr, err)
+	os.Exit(1)
+}
+
+func (in instance) runHere(ctx context.Context, log io.Writer, crash func()) error {
+	var visits atomic.Int64
+	b := topology(func() {
+		if visits.Add(1) == in.CrashAfter {
+			crash()
+		}
+	})
+	app, err := streams.New(b, in.Properties, streams.Logger(slog.New(slog.NewTextHandler(log, nil))))
+	if err != nil {
+		return err
+	}
+	return app.Run(ctx)
+}
+
+// run runs the instance until ctx ends or it crashes. Without a process of its own, a crash is a panic
+// of one thread, which loses what that thread has not committed.
+func (in instance) run(ctx context.Context, log io.Writer) (crashed bool, err error) {
+	if !*processes {
+		var panicked atomic.Bool
+		err = in.runHere(ctx, log, func() {
+			panicked.Store(true)
+			panic("a planned crash")
+		})
+		if panicked.Load() {
+			return true, nil
+		}
+		return false, err
+	}
+	settings, err := json.Marshal(in)
+	if err != nil {
+		return false, err
+	}
+	command := exec.CommandContext(ctx, os.Args[0])
+	command.Env = append(os.Environ(), instanceVariable+"="+string(settings))
+	command.Stderr = log
+	err = command.Run()
+	if ctx.Err() != nil || (command.ProcessState != nil && !command.ProcessState.Exited()) {
+		return ctx.Err() == nil, nil
+	}
+	return false, err
+}
+
+// keepRunning starts each of the runs when the one before has crashed, until the test ends.
+func keepRunning(t *testing.T, runs []instance, crashes *atomic.Int64) {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		for _, in := range runs {
+			crashed, err := in.run(t.Context(), t.Output())
+			if err != nil {
+				t.Errorf("an instance has failed: %v", err)
+			}
+			if !crashed {
+				return
+			}
+			crashes.Add(1)
+		}
+	})
+}

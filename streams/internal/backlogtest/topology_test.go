@@ -1,0 +1,83 @@
+package backlogtest
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"barnabas/serde"
+	"barnabas/streams"
+)
+
+const (
+	// disorder is how far a visit can be behind the visits before it in its partition.
+	disorder   = 4 * time.Second
+	grace      = 5 * time.Second
+	sessionGap = 90 * time.Second
+	joinWindow = 30 * time.Second
+)
+
+var text = serde.String()
+
+type record = streams.Record[string, string]
+
+// topology reads visits (id, user), payments (user, id), badges (id, user) and logins (user, id).
+// step is called for each visit.
+func topology(step func()) *streams.Builder {
+	b := new(streams.Builder)
+	visits := streams.From(b, streams.NewTopic("visits", text, text)).Peek(func(record) error {
+		step()
+		return nil
+	})
+	byUser := swap(visits).ByKey("by-user", text, text)
+
+	minutes := streams.AggregateWindows("minutes", byUser, streams.Tumbling(time.Minute, grace), streams.Count[string]())
+	closed := report("minute", minutes)
+
+	// A second repartition, of results that the first one has held back.
+	byTeam := streams.Map(closed, func(r streams.Record[streams.Windowed[string], int64]) (string, string, error) {
+		return teamOf(r.Key.Key), "", nil
+	})
+	report("hour", streams.AggregateWindows("hours", byTeam.ByKey("by-team", text, text), streams.Tumbling(time.Hour, 2*time.Minute), streams.Count[string]()))
+
+	report("session", streams.AggregateWindows("sessions", byUser, streams.Session(sessionGap, sessionGap), streams.Count[string]()))
+
+	payments := streams.From(b, streams.NewTopic("payments", text, text))
+	paid := streams.Join("paid", byUser, payments, streams.Left, streams.JoinWindow{Before: joinWindow, After: joinWindow, Grace: grace})
+	emit("pair", paid, func(r streams.Record[string, streams.Pair[string, string]]) string {
+		return r.Value.Left + " " + r.Value.Right
+	})
+
+	// A window in the same task, of results that the join has held back.
+	pairs := streams.MapValues(paid, func(streams.Record[string, streams.Pair[string, string]]) (string, error) { return "", nil })
+	report("pairs", streams.AggregateWindows("pairs", pairs.ByKey("pairs", text, text), streams.Tumbling(time.Hour, 10*time.Minute), streams.Count[string]()))
+
+	// A table behind a repartition, whose rows a lookup must not miss.
+	badges := swap(streams.From(b, streams.NewTopic("badges", text, text)).Stream).ByKey("badges", text, text).ToTable("badges")
+	known := streams.Lookup(streams.From(b, streams.NewTopic("logins", text, text)), badges, streams.Left)
+	emit("login", known, func(r streams.Record[string, streams.Pair[string, string]]) string {
+		return r.Value.Left + " " + r.Value.Right
+	})
+	return b
+}
+
+func teamOf(user string) string { return user[len(user)-1:] }
+
+func swap(s streams.Stream[string, string]) streams.Stream[string, string] {
+	return streams.Map(s, func(r record) (string, string, error) { return r.Value, r.Key, nil })
+}
+
+// report writes the closed windows of a table to the output.
+func report(kind string, counts streams.Table[streams.Windowed[string], int64]) streams.Stream[streams.Windowed[string], int64] {
+	closed := streams.Final(kind+"-final", counts)
+	emit(kind, closed, func(r streams.Record[streams.Windowed[string], int64]) string {
+		return fmt.Sprint(r.Key.Key, " ", r.Key.Start.UnixMilli(), " ", r.Value)
+	})
+	return closed
+}
+
+func emit[K, V any](kind string, s streams.Stream[K, V], format func(streams.Record[K, V]) string) {
+	streams.Map(s, func(r streams.Record[K, V]) (string, string, error) {
+		return kind, strings.TrimSpace(kind + " " + format(r)), nil
+	}).To(streams.NewTopic("out", text, text))
+}

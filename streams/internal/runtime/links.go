@@ -1,0 +1,84 @@
+package runtime
+
+import (
+	"slices"
+
+	"barnabas/streams/internal/config"
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// link is a repartition topic whose reader awaits its writers: the reader's event time does not pass
+// what they may still send.
+type link struct {
+	topic          task.Topic
+	writer, reader *graph.Subtopology
+	// immediate is true if the writer sends each record while it processes the cause, and awaits nothing
+	// itself. Its output then has the order of its input.
+	immediate bool
+	// joined is true if the records reach a task with other inputs, whose records then wait for the writer.
+	joined bool
+}
+
+type links []*link
+
+// findLinks returns the repartition topics that lead to an operator that depends on time. It leaves
+// out those on a cycle, as in a foreign-key join, whose tasks would wait for themselves.
+func findLinks(c *config.Config, topology *graph.Topology) links {
+	if c.MaxTaskIdle < 0 {
+		return nil
+	}
+	var all links
+	for _, writer := range topology.Subtopologies {
+		for _, n := range writer.Nodes {
+			if n.Sink == nil || !n.Sink.Topic.Internal {
+				continue
+			}
+			stateful := slices.ContainsFunc(n.Upstream(), func(m *graph.Node) bool { return len(m.Stores) > 0 })
+			for _, reader := range topology.Subtopologies {
+				if slices.ContainsFunc(reader.Sources, func(s *task.Source) bool { return s.Topic == n.Sink.Topic }) {
+					all = append(all, &link{topic: n.Sink.Topic, writer: writer, reader: reader, immediate: !stateful})
+				}
+			}
+		}
+	}
+	found := slices.DeleteFunc(slices.Clone(all), func(l *link) bool {
+		downstream := all.reachable(l.reader)
+		return slices.Contains(downstream, l.writer) || !slices.ContainsFunc(downstream, dependsOnTime)
+	})
+	for _, l := range found {
+		l.immediate = l.immediate && len(found.into(l.writer)) == 0
+		l.joined = slices.ContainsFunc(found.reachable(l.reader), func(sub *graph.Subtopology) bool { return len(sub.Sources) > 1 })
+	}
+	return found
+}
+
+// dependsOnTime reports whether the results of a sub-topology depend on how far its inputs are apart in
+// event time.
+func dependsOnTime(sub *graph.Subtopology) bool {
+	return len(sub.Sources) > 1 ||
+		slices.ContainsFunc(sub.Stores, func(s *task.StoreSpec) bool { return s.Retention > 0 }) ||
+		slices.ContainsFunc(sub.Nodes, func(n *graph.Node) bool { return n.ReadsTime })
+}
+
+// reachable returns a sub-topology and all that its records reach.
+func (ls links) reachable(from *graph.Subtopology) []*graph.Subtopology {
+	subs := []*graph.Subtopology{from}
+	for i := 0; i < len(subs); i++ {
+		for _, l := range ls {
+			if l.writer == subs[i] && !slices.Contains(subs, l.reader) {
+				subs = append(subs, l.reader)
+			}
+		}
+	}
+	return subs
+}
+
+// into returns the links that a sub-topology reads.
+func (ls links) into(reader *graph.Subtopology) links {
+	return slices.DeleteFunc(slices.Clone(ls), func(l *link) bool { return l.reader != reader })
+}
+
+func (ls links) has(topic task.Topic) bool {
+	return slices.ContainsFunc(ls, func(l *link) bool { return l.topic == topic })
+}

@@ -1,0 +1,52 @@
+package runtime
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"barnabas/client"
+	"barnabas/streams/internal/task"
+)
+
+// standbyTimeInterval is how often standby replicas learn how far their windows may expire.
+const standbyTimeInterval = 10 * time.Second
+
+// limitRetention keeps a replica from expiring what its task still holds open. The changelog cannot
+// show that: it has records from far past the task's watermark.
+func (r *restorer) limitRetention(s *slot, committed client.Offsets) {
+	if len(r.links.into(r.topology.Subtopologies[s.id.Subtopology])) == 0 {
+		return
+	}
+	released := task.ProgressOf(committed, r.sourcesOf(r.topics, s.id)).Released
+	for _, reader := range s.readers {
+		reader.restorer.Limit(released)
+	}
+}
+
+// limitStandbys applies the offsets that readCommitted has read last.
+func (r *restorer) limitStandbys() {
+	committed := r.committed.Swap(nil)
+	if committed == nil {
+		return
+	}
+	for _, s := range r.slots {
+		if s.role == standbyRole && s.ready {
+			r.limitRetention(s, *committed)
+		}
+	}
+}
+
+// readCommitted reads the group's offsets if a standby replica needs them. After a failure the replicas
+// only keep their windows for longer.
+func (m *membership) readCommitted() {
+	awaits := func(id task.ID) bool { return len(m.links.into(m.topology.Subtopologies[id.Subtopology])) > 0 }
+	if !slices.ContainsFunc(sortedIDs(m.plan.Load().standby), awaits) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(m.running, probeTimeout)
+	defer cancel()
+	if committed, err := m.admin.ListConsumerGroupOffsets(ctx, m.config.ApplicationID); err == nil {
+		m.restorer.committed.Store(&committed)
+	}
+}

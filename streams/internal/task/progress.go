@@ -1,0 +1,93 @@
+package task
+
+import (
+	"strings"
+
+	"barnabas/client"
+)
+
+// The names of entries in the metadata of committed offsets. No operator's name has a slash in front.
+const (
+	// heldEntry is the event time up to which a task has sent its results. A task that has sent them
+	// all has no such entry.
+	heldEntry = "/held"
+	// sentPrefix and the name of a repartition topic name the clock of the records sent to it.
+	sentPrefix = "/sent/"
+	// seenPrefix and the name of a clock name its greatest timestamp, if the clock is behind that.
+	seenPrefix = "/seen/"
+)
+
+// Progress is what a task has committed about its event time.
+type Progress struct {
+	// StreamTime is the greatest timestamp processed, or -1.
+	StreamTime int64
+	// Released is the event time up to which the task has sent its results. It is at most StreamTime.
+	Released int64
+
+	entries map[string]int64
+}
+
+// ProgressOf reads the progress of a task from the committed offsets of its inputs.
+func ProgressOf(committed client.Offsets, inputs []client.TopicPartition) Progress {
+	p := Progress{StreamTime: -1, entries: map[string]int64{}}
+	for _, input := range inputs {
+		time, entries := decodeMetadata(committed[input].Metadata)
+		p.StreamTime = max(p.StreamTime, time)
+		for name, value := range entries {
+			if known, exists := p.entries[name]; !exists || value > known {
+				p.entries[name] = value
+			}
+		}
+	}
+	p.Released = p.StreamTime
+	if held, exists := p.entries[heldEntry]; exists {
+		p.Released = min(held, p.StreamTime)
+	}
+	return p
+}
+
+// Sent returns the event time that the task's records to a repartition topic have reached, or -1.
+func (p Progress) Sent(topic Topic) int64 {
+	if time, exists := p.entries[sentPrefix+topic.Name]; exists {
+		return time
+	}
+	return -1
+}
+
+// resumeTime sets the clocks and the watermarks from what was committed.
+func (t *Task) resumeTime(p Progress) {
+	t.streamTime = p.StreamTime
+	for name, time := range p.entries {
+		if clockName, seen := strings.CutPrefix(name, seenPrefix); seen {
+			t.clock(clockName).seen = max(t.clock(clockName).seen, time)
+		} else if name != heldEntry {
+			t.clock(name).time = time
+			t.clock(name).seen = max(t.clock(name).seen, time)
+		}
+	}
+	for _, q := range t.awaited {
+		q.upstream.reached.time = p.Released
+	}
+	if p.Released < p.StreamTime {
+		t.hold = hold{limit: p.Released, released: p.Released}
+	}
+}
+
+// timeEntries returns what ProgressOf reads, apart from the stream time.
+func (t *Task) timeEntries() map[string]int64 {
+	entries := map[string]int64{}
+	for name, c := range t.clocks {
+		if c.used && c.time >= 0 {
+			entries[name] = c.time
+		}
+		if c.used && c.seen > c.time {
+			entries[seenPrefix+name] = c.seen
+		}
+	}
+	if t.Held() {
+		entries[heldEntry] = t.hold.released
+	} else if t.awaitedOutputs && t.Backlogged() {
+		entries[heldEntry] = max(t.streamTime-1, -1)
+	}
+	return entries
+}
