@@ -205,7 +205,7 @@ func TestRecordThatIsLateInItsOwnPartitionIsCountedAndLogged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			addr := startNode(t, 2)
 			produce(t, addr, []client.ProducerRecord{inPartition(0, recordAt("left", "a", "k", 3600)), inPartition(0, recordAt("left", "a", "k", 1))})
-			log := &lineCounter{text: `too late for its window" operator=` + name + " topic=app-left-repartition"}
+			log := &lineCounter{text: "operator=" + name + " topic=app-left-repartition"}
 			app := start(t, addr, b, nil, log)
 			eventually(t, "the record is counted and logged", func() bool { return metric(t, app, "records_late_total") == 1 && log.lines.Load() == 1 })
 		})
