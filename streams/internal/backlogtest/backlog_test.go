@@ -87,39 +87,48 @@ func produce(t *testing.T, addr string, records []client.ProducerRecord) {
 	}
 }
 
+// readOutput passes the committed output to done until it returns true.
+func readOutput(t *testing.T, addr string, done func(*client.Record) bool) error {
+	c, err := client.NewConsumer(client.Properties{"bootstrap.servers": addr, "isolation.level": "read_committed", "auto.offset.reset": "earliest"})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	for err = c.Assign(client.TopicPartition{Topic: "out"}); err == nil; {
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		var records client.Records
+		records, err = c.Poll(ctx)
+		cancel()
+		for r := range records.All() {
+			if done(r) {
+				return nil
+			}
+		}
+	}
+	return err
+}
+
 // awaitResults reads the committed output until it has every missing result, and fails at any other
 // whose timestamp is not after end.
 func awaitResults(t *testing.T, addr string, missing map[string]int, end time.Time) {
 	t.Helper()
-	c, err := client.NewConsumer(client.Properties{"bootstrap.servers": addr, "isolation.level": "read_committed", "auto.offset.reset": "earliest"})
+	err := readOutput(t, addr, func(r *client.Record) bool {
+		line := string(r.Value)
+		if r.Timestamp.After(end) {
+			return false
+		}
+		if missing[line] == 0 {
+			t.Fatalf("the model does not have the result %q, or not again; it has %q", line, similar(missing, line))
+		}
+		missing[line]--
+		if missing[line] == 0 {
+			delete(missing, line)
+		}
+		return len(missing) == 0
+	})
 	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = c.Close() }()
-	if err := c.Assign(client.TopicPartition{Topic: "out"}); err != nil {
-		t.Fatal(err)
-	}
-	for len(missing) > 0 {
-		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-		records, err := c.Poll(ctx)
-		cancel()
-		if err != nil {
-			lines := slices.Sorted(maps.Keys(missing))
-			t.Fatalf("%d results are missing, such as %q and %q: %v", len(lines), lines[0], lines[len(lines)-1], err)
-		}
-		for r := range records.All() {
-			line := string(r.Value)
-			if r.Timestamp.After(end) {
-				continue
-			}
-			if missing[line] == 0 {
-				t.Fatalf("the model does not have the result %q, or not again; it has %q", line, similar(missing, line))
-			}
-			missing[line]--
-			if missing[line] == 0 {
-				delete(missing, line)
-			}
-		}
+		lines := slices.Sorted(maps.Keys(missing))
+		t.Fatalf("%d results are missing, such as %q and %q: %v", len(lines), lines[0], lines[len(lines)-1], err)
 	}
 }
 

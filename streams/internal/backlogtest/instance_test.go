@@ -1,6 +1,7 @@
 package backlogtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -27,6 +28,8 @@ type instance struct {
 	Properties client.Properties
 	// CrashAfter is the number of visits after which it crashes, or 0.
 	CrashAfter int64
+	// program is the test binary that runs it, or "" for this one.
+	program string
 }
 
 func TestMain(m *testing.M) {
@@ -75,11 +78,16 @@ func (in instance) run(ctx context.Context, log io.Writer) (crashed bool, err er
 		}
 		return false, err
 	}
+	return in.runProcess(ctx, log)
+}
+
+// runProcess kills the process when ctx ends.
+func (in instance) runProcess(ctx context.Context, log io.Writer) (crashed bool, err error) {
 	settings, err := json.Marshal(in)
 	if err != nil {
 		return false, err
 	}
-	command := exec.CommandContext(ctx, os.Args[0])
+	command := exec.CommandContext(ctx, cmp.Or(in.program, os.Args[0]))
 	command.Env = append(os.Environ(), instanceVariable+"="+string(settings))
 	command.Stderr = log
 	err = command.Run()
