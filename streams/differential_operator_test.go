@@ -89,6 +89,12 @@ func statelessCases() map[string]func(*streams.Builder) {
 			streams.MapValues(in.Stream, func(r textRecord) (string, error) { return r.Key + r.Value, nil }).To(plainTopic("map-values"))
 			selectInitial(in).To(plainTopic("select-key"))
 		},
+		"map-non-null": func(b *streams.Builder) {
+			in := plainStream(b, "in")
+			both := func(r textRecord) (string, error) { return r.Key + r.Value, nil }
+			streams.MapNonNullValues(in.Stream, both).To(plainTopic("values"))
+			streams.MapNonNullKeys(in.Stream, both).To(plainTopic("keys"))
+		},
 		"flat-map": func(b *streams.Builder) {
 			in := plainStream(b, "in")
 			streams.FlatMap(in.Stream, func(r textRecord, emit func(string, string)) error {

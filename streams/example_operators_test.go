@@ -30,6 +30,7 @@ func printTopic[K, V any](d *streamstest.Driver, topic streams.Topic[K, V]) {
 }
 
 // Stateless operators handle one record at a time. Those that change a type are functions.
+// MapValues is safe here because the filter has removed the null values.
 func ExampleMapValues() {
 	text := serde.String()
 	b := new(streams.Builder)
@@ -46,6 +47,38 @@ func ExampleMapValues() {
 	streamstest.Send(d, lines, "bob", "")
 	printTopic(d, lengths)
 	// Output: ann 5
+}
+
+// The second click extends the first session, which is deleted. The deletion reaches the output.
+func ExampleMapNonNullValues() {
+	text := serde.String()
+	b := new(streams.Builder)
+	clicks := streams.NewTopic("clicks", text, text)
+	output := streams.NewTopic("sessions", text, text)
+
+	counts := streams.AggregateWindows("counts", streams.From(b, clicks), streams.Session(time.Minute, 0), streams.Count[string]())
+	named := streams.MapNonNullKeys(counts.Stream(), func(r streams.Record[streams.Windowed[string], int64]) (string, error) {
+		return fmt.Sprintf("%s@%d-%d", r.Key.Key, r.Key.Start.Unix(), r.Key.End.Unix()), nil
+	})
+	streams.MapNonNullValues(named, func(r streams.Record[string, int64]) (string, error) {
+		return fmt.Sprintf("clicks=%d", r.Value), nil
+	}).To(output)
+
+	d := streamstest.New(exampleT{}, b, nil)
+	for _, second := range []int64{5, 40} {
+		streamstest.SendRecord(d, clicks, streams.Record[string, string]{Key: "ann", Value: "home", Time: time.Unix(second, 0)})
+	}
+	for _, r := range streamstest.Read(d, output) {
+		if r.NullValue {
+			fmt.Println(r.Key, "deleted")
+		} else {
+			fmt.Println(r.Key, r.Value)
+		}
+	}
+	// Output:
+	// ann@5-5 clicks=1
+	// ann@5-5 deleted
+	// ann@5-40 clicks=2
 }
 
 // The last branch has the records that meet no condition.

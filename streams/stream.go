@@ -101,8 +101,40 @@ func succeeded(t *task.Task, err error) bool {
 	return err == nil
 }
 
-// MapValues replaces each value and keeps the key. A tombstone is passed to f like any record,
-// and its result is not null; Process can emit tombstones.
+// MapNonNullValues replaces each value that is not null, and keeps the key. A record with a null
+// value, such as the deletion of a table's row, is passed on without a call of f.
+func MapNonNullValues[K, V, W any](s Stream[K, V], f func(Record[K, V]) (W, error)) Stream[K, W] {
+	return Stream[K, W]{flow: derive(s.flow, graph.Node{Kind: "map-values"}, func(t *task.Task, emit func(Record[K, W])) func(Record[K, V]) {
+		return func(r Record[K, V]) {
+			if r.NullValue {
+				emit(Record[K, W]{Key: r.Key, NullKey: r.NullKey, NullValue: true, Time: r.Time, Headers: r.Headers})
+			} else if value, err := f(r); succeeded(t, err) {
+				emit(withValue(&r, value))
+			}
+		}
+	}), rekeyed: s.rekeyed}
+}
+
+// MapNonNullKeys replaces each key that is not null, and keeps the value, also a null one. A record
+// with a null key is passed on without a call of f.
+func MapNonNullKeys[K, V, L any](s Stream[K, V], f func(Record[K, V]) (L, error)) Stream[L, V] {
+	return Stream[L, V]{flow: derive(s.flow, graph.Node{Kind: "select-key"}, func(t *task.Task, emit func(Record[L, V])) func(Record[K, V]) {
+		return func(r Record[K, V]) {
+			out := Record[L, V]{NullKey: r.NullKey, Value: r.Value, NullValue: r.NullValue, Time: r.Time, Headers: r.Headers}
+			var err error
+			if !r.NullKey {
+				out.Key, err = f(r)
+			}
+			if succeeded(t, err) {
+				emit(out)
+			}
+		}
+	}), rekeyed: true}
+}
+
+// MapValues replaces each value and keeps the key. The result is never null, so a tombstone becomes
+// an ordinary value and no longer deletes its key. Use MapNonNullValues where values can be null,
+// as they can after Table.Stream.
 func MapValues[K, V, W any](s Stream[K, V], f func(Record[K, V]) (W, error)) Stream[K, W] {
 	return Stream[K, W]{flow: derive(s.flow, graph.Node{Kind: "map-values"}, func(t *task.Task, emit func(Record[K, W])) func(Record[K, V]) {
 		return func(r Record[K, V]) {
@@ -114,6 +146,7 @@ func MapValues[K, V, W any](s Stream[K, V], f func(Record[K, V]) (W, error)) Str
 }
 
 // FlatMapValues replaces each record with one for every value that f emits, and keeps the key.
+// f also receives tombstones, but cannot emit one; ProcessValues can.
 func FlatMapValues[K, V, W any](s Stream[K, V], f func(r Record[K, V], emit func(W)) error) Stream[K, W] {
 	return Stream[K, W]{flow: derive(s.flow, graph.Node{Kind: "flat-map-values"}, func(t *task.Task, emit func(Record[K, W])) func(Record[K, V]) {
 		var current Record[K, V]
@@ -125,7 +158,8 @@ func FlatMapValues[K, V, W any](s Stream[K, V], f func(r Record[K, V], emit func
 	}), rekeyed: s.rekeyed}
 }
 
-// SelectKey replaces each key and keeps the value, also a null one.
+// SelectKey replaces each key and keeps the value, also a null one. A record with a null key gets
+// a key too; MapNonNullKeys leaves it without one.
 func SelectKey[K, V, L any](s Stream[K, V], f func(Record[K, V]) (L, error)) Stream[L, V] {
 	return Stream[L, V]{flow: derive(s.flow, graph.Node{Kind: "select-key"}, func(t *task.Task, emit func(Record[L, V])) func(Record[K, V]) {
 		return func(r Record[K, V]) {
@@ -136,7 +170,9 @@ func SelectKey[K, V, L any](s Stream[K, V], f func(Record[K, V]) (L, error)) Str
 	}), rekeyed: true}
 }
 
-// Map replaces each key and value.
+// Map replaces each key and value. Neither result is ever null, so a tombstone becomes an ordinary
+// value, and a record without a key gets one. Use MapNonNullValues and MapNonNullKeys where nulls
+// can occur, as they can after Table.Stream.
 func Map[K, V, L, W any](s Stream[K, V], f func(Record[K, V]) (L, W, error)) Stream[L, W] {
 	return Stream[L, W]{flow: derive(s.flow, graph.Node{Kind: "map"}, func(t *task.Task, emit func(Record[L, W])) func(Record[K, V]) {
 		return func(r Record[K, V]) {
@@ -147,7 +183,8 @@ func Map[K, V, L, W any](s Stream[K, V], f func(Record[K, V]) (L, W, error)) Str
 	}), rekeyed: true}
 }
 
-// FlatMap replaces each record with one for every key and value that f emits.
+// FlatMap replaces each record with one for every key and value that f emits. f also receives
+// null keys and values, but cannot emit them; Process can.
 func FlatMap[K, V, L, W any](s Stream[K, V], f func(r Record[K, V], emit func(L, W)) error) Stream[L, W] {
 	return Stream[L, W]{flow: derive(s.flow, graph.Node{Kind: "flat-map"}, func(t *task.Task, emit func(Record[L, W])) func(Record[K, V]) {
 		var out Record[L, W]

@@ -67,6 +67,11 @@ final class OperatorCases {
                 in.mapValues((k, v) -> text(k) + text(v)).to("map-values");
                 in.selectKey((k, v) -> initial(v)).to("select-key");
             }),
+            new Case("map-non-null", b -> {
+                KStream<String, String> in = in(b);
+                in.mapValues((k, v) -> v == null ? null : text(k) + v).to("values");
+                in.selectKey((k, v) -> k == null ? null : k + text(v)).to("keys");
+            }),
             new Case("flat-map", b -> {
                 KStream<String, String> in = in(b);
                 in.flatMap((k, v) -> characters(v).stream().map(c -> KeyValue.pair(c, text(k))).toList()).to("flat-map");
