@@ -1,13 +1,17 @@
 package streams
 
 import (
+	"time"
+
+	"barnabas/client"
 	"barnabas/serde"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
 )
 
 // Fold combines values of type V into an aggregate of type A. Its functions may change the
-// aggregate that they receive first, and return it.
+// aggregate that they receive first, and return it. To see the key, to fail or to delete the
+// aggregate, use an Aggregator.
 type Fold[V, A any] struct {
 	Serde serde.Serde[A]
 	// Add adds a value. Without First, a new aggregate is the zero value of A.
@@ -45,15 +49,19 @@ func (f *Fold[V, A]) add(aggregate A, exists bool, v V) A {
 }
 
 // adder adds the value of the current record to an aggregate. It hides the value's type, so
-// that the inputs of a cogroup can differ in it.
-type adder[A any] func(aggregate A, exists bool) A
+// that the inputs of a cogroup can differ in it. The result is the zero value if it is not present.
+type adder[A any] func(aggregate A, exists bool) (result A, present bool)
 
-// Group is a stream with the Fold that aggregates it: one input of Cogroup or CogroupWindows.
+// merger combines the aggregates of two sessions. The result is the zero value if it is not present.
+type merger[K, A any] func(t *task.Task, key K, a, b A) (result A, present bool)
+
+// Group is a stream with the Fold or Aggregator that aggregates it: one input of Cogroup or
+// CogroupWindows.
 type Group[K, A any] struct {
 	node  *graph.Node
 	key   serde.Serde[K]
 	serde serde.Serde[A]
-	merge func(A, A) A
+	merge merger[K, A]
 	// hasFirst is true if Fold.First is set.
 	hasFirst bool
 	// subscribe passes the stream's records to an operator, with their adders as values.
@@ -64,12 +72,26 @@ type Group[K, A any] struct {
 // GroupOf returns an input of Cogroup or CogroupWindows.
 func GroupOf[K, V, A any](s Keyed[K, V], f Fold[V, A]) Group[K, A] {
 	s.flow.require(f.Add != nil, "Fold.Add")
-	return Group[K, A]{node: s.flow.node, key: s.key, serde: f.Serde, merge: f.Merge, hasFirst: f.First != nil,
+	g := newGroup(s, f.Serde, func(_ *task.Task, _ *Record[K, adder[A]], value *V) adder[A] {
+		return func(aggregate A, exists bool) (A, bool) { return f.add(aggregate, exists, *value), true }
+	})
+	g.hasFirst = f.First != nil
+	if f.Merge != nil {
+		g.merge = func(_ *task.Task, _ K, a, b A) (A, bool) { return f.Merge(a, b), true }
+	}
+	return g
+}
+
+// newGroup returns a Group without a merger. newAdder is called once in each task, with the
+// variables that hold the current record and its value.
+func newGroup[K, V, A any](s Keyed[K, V], aggregates serde.Serde[A], newAdder func(*task.Task, *Record[K, adder[A]], *V) adder[A]) Group[K, A] {
+	return Group[K, A]{node: s.flow.node, key: s.key, serde: aggregates,
 		subscribe: func(open func(*task.Task) func(*Record[K, adder[A]])) {
 			s.flow.subscribe(func(t *task.Task) func(Record[K, V]) {
 				next := open(t)
 				var value V
-				current := &Record[K, adder[A]]{Value: func(aggregate A, exists bool) A { return f.add(aggregate, exists, value) }}
+				current := new(Record[K, adder[A]])
+				current.Value = newAdder(t, current, &value)
 				return func(r Record[K, V]) {
 					if r.NullKey {
 						t.Counters().Dropped.Add(1)
@@ -128,10 +150,29 @@ func Cogroup[K, A any](name string, first Group[K, A], others []Group[K, A], opt
 // accumulate adds the value of r to the aggregate of key.
 func accumulate[K, L, A any](store *tableStore[K, A], key K, r *Record[L, adder[A]]) {
 	e := store.edit(key)
-	if timestamp := r.Time.UnixMilli(); !e.present || timestamp > e.timestamp {
+	timestamp := r.Time.UnixMilli()
+	if !e.present || timestamp > e.timestamp {
 		e.timestamp = timestamp
 	}
-	e.value = r.Value(e.value, e.present)
-	e.present = true
-	store.updated(e, r.Headers)
+	e.value, e.present = r.Value(e.value, e.present)
+	if e.present {
+		store.updated(e, r.Headers)
+	} else {
+		store.deleted(e, timestamp, r.Headers)
+	}
+}
+
+// deleted is updated for an aggregate that a record with the time recordMs has deleted. As in Kafka
+// Streams, the tombstone has that time in the changelog and when it leaves the cache. Without a
+// cache it is forwarded with the aggregate's timestamp.
+func (s *tableStore[K, V]) deleted(e *entry[V], recordMs int64, headers []client.Header) {
+	aggregateMs := e.timestamp
+	e.timestamp = recordMs
+	if s.account.Coalesces() || s.task.Failed() {
+		s.updated(e, headers)
+		return
+	}
+	c := s.write(e, headers)
+	c.Time = time.UnixMilli(aggregateMs)
+	s.emit(c)
 }

@@ -61,9 +61,24 @@ func Regroup[K, V, L, W any](name string, tb Table[K, V], key serde.Serde[L], va
 // AggregateTable folds the rows of each group into the store of the given name. When a row
 // changes, its old value is removed from its group before the new one is added.
 func AggregateTable[K, V, A any](name string, g GroupedTable[K, V], f Fold[V, A], options ...StoreOption) Table[K, A] {
-	n := graph.Node{Kind: "aggregate-table", Parents: []*graph.Node{g.flow.node}}
-	table, open := newStoredTable(n, tableSpec(g.flow.node.Builder(), name, options), g.key, f.Serde)
+	table := aggregateDeltas(name, g, f.Serde, options, func(_ *task.Task, e *entry[A], r Record[K, delta[V]]) {
+		if r.Value.hasOld && e.present {
+			e.value = f.Remove(e.value, r.Value.old)
+		}
+		if r.Value.hasNew {
+			e.value = f.add(e.value, e.present, r.Value.new)
+			e.present = true
+		}
+	})
 	table.flow.require(f.Add != nil && f.Remove != nil, "Fold.Add or Fold.Remove")
+	return table
+}
+
+// aggregateDeltas returns the table of the groups' aggregates. apply changes a group's entry.
+func aggregateDeltas[K, V, A any](name string, g GroupedTable[K, V], aggregates serde.Serde[A], options []StoreOption,
+	apply func(*task.Task, *entry[A], Record[K, delta[V]])) Table[K, A] {
+	n := graph.Node{Kind: "aggregate-table", Parents: []*graph.Node{g.flow.node}}
+	table, open := newStoredTable(n, tableSpec(g.flow.node.Builder(), name, options), g.key, aggregates)
 	g.flow.subscribe(func(t *task.Task) func(Record[K, delta[V]]) {
 		store := open(t)
 		return func(r Record[K, delta[V]]) {
@@ -72,17 +87,16 @@ func AggregateTable[K, V, A any](name string, g GroupedTable[K, V], f Fold[V, A]
 				return
 			}
 			e := store.edit(r.Key)
-			if timestamp := r.Time.UnixMilli(); !e.present || timestamp > e.timestamp {
+			timestamp := r.Time.UnixMilli()
+			if !e.present || timestamp > e.timestamp {
 				e.timestamp = timestamp
 			}
-			if r.Value.hasOld && e.present {
-				e.value = f.Remove(e.value, r.Value.old)
+			apply(t, e, r)
+			if e.present {
+				store.updated(e, r.Headers)
+			} else {
+				store.deleted(e, timestamp, r.Headers)
 			}
-			if r.Value.hasNew {
-				e.value = f.add(e.value, e.present, r.Value.new)
-				e.present = true
-			}
-			store.updated(e, r.Headers)
 		}
 	})
 	return table

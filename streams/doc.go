@@ -24,7 +24,7 @@
 //
 // The functions of a topology are called by several goroutines at once, one for each of
 // num.stream.threads. Keys, values and headers are shared between operators and are read-only,
-// except the aggregate that a Fold receives.
+// except the aggregate that a Fold or an Aggregator receives.
 //
 // # Inside
 //

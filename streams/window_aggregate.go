@@ -19,7 +19,7 @@ func AggregateWindows[K, V, A any](name string, s Keyed[K, V], w Windows, f Fold
 }
 
 // CogroupWindows is AggregateWindows for several streams with one aggregate per key and window.
-// The serdes and Fold.Merge are those of the first group.
+// The serdes and the Merge function are those of the first group.
 func CogroupWindows[K, A any](name string, w Windows, first Group[K, A], others []Group[K, A], options ...StoreOption) Table[Windowed[K], A] {
 	if err := w.check(); err != nil {
 		first.node.Builder().Errorf("windows of %s: %w", name, err)

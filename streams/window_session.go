@@ -10,7 +10,7 @@ func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A]
 	first := groups[0]
 	spec := segmentedSpec(first.node.Builder(), name, state.SessionSuffix, w.closesAfter(), options)
 	table, open := newWindowTable(aggregationNode("aggregate-sessions", groups), spec, w.Windows, first, SessionSerde(first.key))
-	table.flow.require(first.merge != nil, "Fold.Merge")
+	table.flow.require(first.merge != nil, "Fold.Merge or Aggregator.Merge")
 	gap := w.size.Milliseconds()
 	closesAfter := w.closesAfter().Milliseconds()
 	for i, g := range groups {
@@ -37,9 +37,11 @@ func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A]
 				}
 				aggregate, exists := mergeSessions(store, &merged, parts, first.merge, timestamp)
 				if exists || g.starts(r) {
-					store.write(merged, r.Value(aggregate, exists), true, timestamp)
-				} else if !t.Coalesces() {
-					store.write(merged, aggregate, false, timestamp)
+					aggregate, exists = r.Value(aggregate, exists)
+				}
+				// Java's cache drops the deletion of a window that is not stored.
+				if exists || merged.value != nil || !t.Coalesces() {
+					store.write(merged, aggregate, exists, timestamp)
 				}
 			}
 		})
@@ -49,10 +51,10 @@ func aggregateSessions[K, A any](name string, w *windowing, groups []Group[K, A]
 
 // mergeSessions deletes the parts of the session merged, and returns their aggregate. If a part
 // has the same window and is not deleted, merged gets its value.
-func mergeSessions[K, A any](s *windowTable[K, A], merged *storedWindow, parts []storedWindow, merge func(A, A) A, loggedMs int64) (aggregate A, exists bool) {
+func mergeSessions[K, A any](s *windowTable[K, A], merged *storedWindow, parts []storedWindow, merge merger[K, A], loggedMs int64) (aggregate A, exists bool) {
 	for _, part := range parts {
 		if value, _ := s.decode(part.value); exists {
-			aggregate = merge(aggregate, value)
+			aggregate, exists = merge(s.task, s.recordKey, aggregate, value)
 		} else {
 			aggregate = value
 			exists = true

@@ -159,5 +159,14 @@ func (s *slider[K, A]) update(w storedWindow, base []byte) {
 		return
 	}
 	w.timestamp = max(w.timestamp, s.time)
-	s.write(w, s.add(s.decode(base)), true, w.timestamp)
+	aggregate, present := s.add(s.decode(base))
+	switch {
+	case present:
+		s.write(w, aggregate, true, w.timestamp)
+	case !s.task.Coalesces():
+		s.write(w, aggregate, false, s.time)
+	case w.value != nil: // Java's cache drops the deletion of a window that is not stored
+		w.timestamp = s.time
+		s.write(w, aggregate, false, s.time)
+	}
 }

@@ -47,7 +47,7 @@ func Sliding(size, grace time.Duration) Windows {
 // Session returns windows that span the records of a key which follow each other within gap. A
 // window reaches from its first record to its last, and the grace period begins gap after that.
 // A record that extends or joins sessions deletes them from the result, and adds the merged one.
-// The Fold needs Merge.
+// The Fold or Aggregator needs Merge.
 func Session(gap, grace time.Duration) Windows {
 	return Windows{kind: sessionWindows, size: gap, grace: grace}
 }
