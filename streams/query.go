@@ -1,7 +1,7 @@
 package streams
 
 import (
-	"context"
+	"errors"
 	"fmt"
 
 	"barnabas/serde"
@@ -29,48 +29,19 @@ func (e *NotLocalError) Error() string {
 	return fmt.Sprintf("partition %d of store %s is on the instance with application.server=%q", e.Partition, e.Store, e.Owner)
 }
 
-// keyRouter finds the partition of a record key.
-type keyRouter[K any] struct {
-	stores query.Stores
-	handle storeHandle
-	key    serde.Serde[K]
-}
+// ErrUnknownOwner reports a key that this instance does not have and any other may have, because
+// the store's keys are not where the expected partitioner puts them.
+var ErrUnknownOwner = errors.New("the key is not on this instance, and its owner is unknown")
 
-func (r keyRouter[K]) site(key bool) *serde.Site {
-	return &serde.Site{Context: context.Background(), Topic: r.stores.TopicName(r.handle.spec.Changelog()), Key: key}
-}
-
-func (r keyRouter[K]) check() error {
-	h := r.handle
-	h.ofTable = false
-	_, err := h.specification()
-	return err
-}
-
-func (r keyRouter[K]) locate(key K) (encoded []byte, at query.Location, err error) {
-	err = r.check()
-	if err != nil {
-		return nil, at, err
-	}
-	encoded, err = r.key.Append(r.site(true), []byte{}, key)
-	if err != nil {
-		return nil, at, err
-	}
-	routed := encoded
-	if partial, ok := r.key.(partialKey); ok {
-		routed = partial.partitionKey(encoded)
-	}
-	at, err = r.stores.Locate(r.handle.spec, routed)
-	return encoded, at, err
-}
-
-// local is locate for a key that must be on this instance.
-func (r keyRouter[K]) local(key K) ([]byte, state.Reader, error) {
-	encoded, at, err := r.locate(key)
-	if err == nil && at.Reader == nil {
-		err = &NotLocalError{Store: r.handle.spec.Name, Partition: at.Partition, Owner: at.Owner}
-	}
-	return encoded, at.Reader, err
+// InstanceInfo describes an instance that serves partitions of a store.
+type InstanceInfo struct {
+	// Address is the instance's application.server. Other instances that have none share one
+	// InstanceInfo with an empty Address.
+	Address string
+	// Local is true for this instance.
+	Local bool
+	// Partitions are in ascending order.
+	Partitions []int32
 }
 
 // decodeLocal decodes a value as a store holds it.
@@ -91,31 +62,46 @@ type View[K, V any] struct {
 	value  serde.Serde[V]
 }
 
-// Query returns a view of a store. It expects each key in the partition that the Java producer
-// chooses for it.
+// Query returns a view of a store. The view finds a key in any partition on this instance. It
+// expects other keys where Topic.Partition of the store's input puts them, or else the Java producer.
 func Query[K, V any](instance Instance, s Store[K, V]) View[K, V] {
 	return View[K, V]{router: keyRouter[K]{stores: query.Of(instance), handle: s.storeHandle, key: s.key}, value: s.value}
 }
 
-// Get returns the value of key. The error is a *NotLocalError if another instance has the key.
+// Get returns the value of key. The error is a *NotLocalError if another instance should have the
+// key, and wraps ErrUnknownOwner if any other may have it.
 func (v View[K, V]) Get(key K) (value V, found bool, err error) {
-	encoded, reader, err := v.router.local(key)
-	if err != nil {
-		return value, false, err
+	var local []byte
+	find := func(r state.Reader, encoded []byte) (_ bool, err error) {
+		local, err = r.Get(encoded)
+		return local != nil, err
 	}
-	local, err := reader.Get(encoded)
-	if local == nil {
+	err = v.router.search(key, keyReader{find: find, keys: scanKeys})
+	if err != nil || local == nil {
 		return value, false, err
 	}
 	value, err = decodeLocal(v.router, v.value, local)
 	return value, err == nil, err
 }
 
-// Owner returns the application.server of the instance that has key, and whether that is this one.
-func (v View[K, V]) Owner(key K) (address string, local bool, err error) {
-	_, at, err := v.router.locate(key)
-	return at.Owner, at.Reader != nil, err
+func hasKey(r state.Reader, key []byte) (bool, error) {
+	local, err := r.Get(key)
+	return local != nil, err
 }
+
+func scanKeys(r state.Reader, yield func(key []byte) bool) error {
+	return r.Scan(nil, nil, func(key, _ []byte) bool { return yield(key) })
+}
+
+// Owner returns the application.server of the instance to ask for key, and whether that is this one.
+func (v View[K, V]) Owner(key K) (address string, local bool, err error) {
+	return v.router.owner(key, hasKey)
+}
+
+// Instances returns the instances that together serve all partitions of the store, in the order of
+// their first partitions. The error wraps ErrUnavailable while a partition has no known owner or is
+// being restored here. For a global store it returns only this instance.
+func (v View[K, V]) Instances() ([]InstanceInfo, error) { return v.router.instances() }
 
 // Each calls f for the entries on this instance until it returns false: partition by partition,
 // in the order of the encoded keys. It reads in pages, which may come from different commits.

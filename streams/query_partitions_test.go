@@ -22,9 +22,13 @@ type partitionedStores struct {
 
 func (*partitionedStores) TopicName(topic task.Topic) string { return topic.Resolve("app") }
 
-func (s *partitionedStores) Locate(spec *task.StoreSpec, key []byte) (query.Location, error) {
+func (s *partitionedStores) Inputs(spec *task.StoreSpec) (query.Inputs, error) {
+	return query.Inputs{Partitions: int32(len(s.stores[spec]))}, nil
+}
+
+func (s *partitionedStores) Locate(spec *task.StoreSpec, partition int32) (query.Location, error) {
 	readers, err := s.Local(spec)
-	return query.Location{Reader: readers[task.PartitionOf(key, int32(len(readers)))]}, err
+	return query.Location{Partition: partition, Reader: readers[partition]}, err
 }
 
 func (s *partitionedStores) Local(spec *task.StoreSpec) ([]state.Reader, error) {

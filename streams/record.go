@@ -34,7 +34,8 @@ type Topic[K, V any] struct {
 	// record with its Kafka timestamp.
 	TimeFrom func(Record[K, V]) time.Time
 	// Partition, if set, chooses among n partitions for a record that is written. The default
-	// is the Java producer's: murmur2 of the key.
+	// is the Java producer's: murmur2 of the key. Queries call it with only a key, to find the
+	// owner of that key in a store that is filled from the topic.
 	Partition func(r Record[K, V], n int32) int32
 }
 

@@ -21,6 +21,7 @@ func addSource[K, V any](b *graph.Builder, topic Topic[K, V], internal bool) *fl
 	source := &task.Source{Topic: task.Topic{Name: topic.Name, Internal: internal}}
 	out := &flow[Record[K, V]]{node: b.Add(&graph.Node{Kind: "source", Source: source})}
 	out.require(topic.Key != nil && topic.Value != nil, "a serde of topic "+topic.Name)
+	source.Partition = keyPartitioner(topic.Partition)
 	source.Open = func(t *task.Task) task.Input {
 		return &input[K, V]{topic: topic, emit: out.open(t), site: serde.Site{Context: t.Context(), Topic: t.TopicName(source.Topic)}}
 	}

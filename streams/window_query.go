@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"math"
 	"time"
 
 	"barnabas/streams/internal/query"
@@ -19,20 +20,42 @@ func QueryWindows[K, V any](instance Instance, s WindowStore[K, V]) WindowView[K
 	return WindowView[K, V]{router: keyRouter[K]{stores: query.Of(instance), handle: s.storeHandle, key: s.key}, store: s}
 }
 
-// Owner returns the application.server of the instance that has key, and whether that is this one.
+// Owner returns the application.server of the instance to ask for key, and whether that is this one.
 func (v WindowView[K, V]) Owner(key K) (address string, local bool, err error) {
-	_, at, err := v.router.locate(key)
-	return at.Owner, at.Reader != nil, err
+	return v.router.owner(key, func(r state.Reader, encoded []byte) (found bool, err error) {
+		err = v.scanKeys(r, append([]byte{}, encoded...), func([]byte) bool {
+			found = true
+			return false
+		})
+		return found, err
+	})
 }
 
-// Fetch calls f for the windows that WindowState.Fetch returns, until it returns false. The error
-// is a *NotLocalError if another instance has the key.
+// Instances is View.Instances for a WindowStore.
+func (v WindowView[K, V]) Instances() ([]InstanceInfo, error) { return v.router.instances() }
+
+// Fetch calls f for the windows that WindowState.Fetch returns, until it returns false. It finds
+// the key, and fails, as View.Get does.
 func (v WindowView[K, V]) Fetch(key K, from, to time.Time, f func(Windowed[K], V) bool) error {
-	encoded, reader, err := v.router.local(key)
+	find := func(r state.Reader, encoded []byte) (found bool, err error) {
+		err = v.scan([]state.Reader{r}, append([]byte{}, encoded...), from, to, func(w Windowed[K], value V) bool {
+			found = true
+			return f(w, value)
+		})
+		return found, err
+	}
+	keys := func(r state.Reader, yield func([]byte) bool) error { return v.scanKeys(r, nil, yield) }
+	return v.router.search(key, keyReader{find: find, keys: keys})
+}
+
+// scanKeys calls yield with the key of each window of recordKey, or of all keys if that is nil.
+func (v WindowView[K, V]) scanKeys(r state.Reader, recordKey []byte, yield func(key []byte) bool) error {
+	layout, err := v.store.spec.Layout(state.ReadOnly(r), nil)
 	if err != nil {
 		return err
 	}
-	return v.scan([]state.Reader{reader}, append([]byte{}, encoded...), from, to, f)
+	visit := func(key []byte, _, _ time.Time, _ []byte) bool { return yield(key) }
+	return scanWindows(layout.(*state.Segmented), v.store.windows, recordKey, time.UnixMilli(0), time.UnixMilli(math.MaxInt64), visit)
 }
 
 // Each is Fetch for all keys on this instance. Only the windows of one key are in order. It reads

@@ -249,7 +249,12 @@ type stores struct{ d *Driver }
 
 func (s stores) TopicName(topic task.Topic) string { return topic.Resolve(s.d.config.ApplicationID) }
 
-func (s stores) Locate(spec *task.StoreSpec, _ []byte) (query.Location, error) {
+func (s stores) Inputs(spec *task.StoreSpec) (query.Inputs, error) {
+	_, err := s.Locate(spec, 0)
+	return query.Inputs{Partitions: 1}, err
+}
+
+func (s stores) Locate(spec *task.StoreSpec, _ int32) (query.Location, error) {
 	store := s.d.stores[spec]
 	if store == nil {
 		return query.Location{}, query.UnknownStore(spec)
@@ -258,6 +263,6 @@ func (s stores) Locate(spec *task.StoreSpec, _ []byte) (query.Location, error) {
 }
 
 func (s stores) Local(spec *task.StoreSpec) ([]state.Reader, error) {
-	at, err := s.Locate(spec, nil)
+	at, err := s.Locate(spec, 0)
 	return []state.Reader{at.Reader}, err
 }

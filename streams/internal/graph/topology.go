@@ -61,6 +61,21 @@ func (s *Subtopology) add(n *Node) {
 	}
 }
 
+// SourcesOf returns the sources whose records reach the first node that uses a store. For a table
+// that is the node that writes it.
+func (s *Subtopology) SourcesOf(store *task.StoreSpec) (sources []*task.Source) {
+	first := slices.IndexFunc(s.Nodes, func(n *Node) bool { return slices.Contains(n.Stores, store) })
+	if first < 0 {
+		return nil
+	}
+	for _, n := range s.Nodes[first].Upstream() {
+		if n.Source != nil {
+			sources = append(sources, n.Source)
+		}
+	}
+	return sources
+}
+
 // components returns, for each node, the index of the first node that it is connected to.
 func (b *Builder) components() []int {
 	root := make([]int, len(b.nodes))

@@ -5,6 +5,7 @@ package query
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"barnabas/streams/internal/state"
 	"barnabas/streams/internal/task"
@@ -14,10 +15,36 @@ import (
 type Stores interface {
 	// TopicName returns a topic's name in the cluster.
 	TopicName(task.Topic) string
-	// Locate returns the partition of a store that has the encoded record key.
-	Locate(store *task.StoreSpec, key []byte) (Location, error)
+	// Inputs returns what decides about the partition of a store's key.
+	Inputs(store *task.StoreSpec) (Inputs, error)
+	// Locate says where a partition of a store is.
+	Locate(store *task.StoreSpec, partition int32) (Location, error)
 	// Local returns the partitions of a store that this instance serves, in order.
 	Local(store *task.StoreSpec) ([]state.Reader, error)
+}
+
+// Inputs has the number of a store's partitions, and the topics whose records fill the store.
+type Inputs struct {
+	Partitions int32
+	Sources    []*task.Source
+}
+
+// Repartitioned reports whether the application itself has partitioned all records of the store.
+func (in Inputs) Repartitioned() bool {
+	return len(in.Sources) > 0 && !slices.ContainsFunc(in.Sources, func(s *task.Source) bool { return !s.Topic.Internal })
+}
+
+// Choose returns the partition of a key according to the first source whose partitioner accepts it.
+func (in Inputs) Choose(key any) (partition int32, chosen bool) {
+	for _, s := range in.Sources {
+		if s.Partition == nil {
+			continue
+		}
+		if p, ok := s.Partition(key, in.Partitions); ok {
+			return p, true
+		}
+	}
+	return 0, false
 }
 
 // Location says where a partition of a store is.

@@ -98,15 +98,26 @@ func (r *registry) setOwners(active []task.ID, others []owner) {
 	}
 }
 
-// Locate returns the partition of a store that has the encoded record key.
-func (in *Instance) Locate(spec *task.StoreSpec, key []byte) (query.Location, error) {
+// Inputs returns the number of a store's partitions, and the topics whose records fill it.
+func (in *Instance) Inputs(spec *task.StoreSpec) (query.Inputs, error) {
 	in.registry.mu.RLock()
 	defer in.registry.mu.RUnlock()
 	partitions, err := in.partitionsOf(spec)
 	if err != nil {
+		return query.Inputs{}, err
+	}
+	_, sub := in.topology.Store(spec.Name)
+	return query.Inputs{Partitions: partitions, Sources: sub.SourcesOf(spec)}, nil
+}
+
+// Locate says where a partition of a store is.
+func (in *Instance) Locate(spec *task.StoreSpec, partition int32) (query.Location, error) {
+	in.registry.mu.RLock()
+	defer in.registry.mu.RUnlock()
+	if _, err := in.partitionsOf(spec); err != nil {
 		return query.Location{}, err
 	}
-	return in.locate(spec, task.PartitionOf(key, partitions))
+	return in.locate(spec, partition)
 }
 
 // Local returns the partitions of a store that this instance serves. It fails unless each

@@ -55,7 +55,7 @@ func TestTaskCommitsBeforeItsGrantEndsAndResumesThere(t *testing.T) {
 		r.registry.setOwners([]task.ID{rigTask}, nil)
 		check(t, r.follow(r.activate))
 		r.expectCommitted(1, "a=1")
-		if at, _ := r.Locate(r.topology.Subtopologies[0].Stores[0], nil); len(r.thread.tasks)+len(r.thread.inputs)+len(r.registry.readers) > 0 || at.Reader != nil {
+		if at, _ := r.Locate(r.topology.Subtopologies[0].Stores[0], 0); len(r.thread.tasks)+len(r.thread.inputs)+len(r.registry.readers) > 0 || at.Reader != nil {
 			t.Fatal("the task, its inputs or its stores remain under the earlier grant")
 		}
 		r.process("b=2")
