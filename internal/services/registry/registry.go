@@ -24,7 +24,7 @@ type registry struct {
 	version string
 	// opened is closed when store is set.
 	opened chan struct{}
-	store  *store.Store
+	store  stateStore
 }
 
 // Run serves a schema registry until ctx ends or its topic can no longer be read.
