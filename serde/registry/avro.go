@@ -18,8 +18,8 @@ import (
 // github.com/twmb/avro: T is a struct with `avro` tags, a map, a primitive, or any.
 //
 // Records are read with their writer's schema, resolved to this one. If schema is empty they are
-// read as they were written, and writing needs use.latest.version or use.schema.id. ctx bounds the
-// fetching of references; without any, Avro does not contact the registry.
+// read as they were written, and writing needs use.latest.version or use.schema.id; [GenericAvro]
+// needs neither. ctx bounds the fetching of references; without any, Avro does not contact the registry.
 func Avro[T any](ctx context.Context, c *Client, schema string, references ...Reference) (serde.Serde[T], error) {
 	own, err := c.parse(ctx, schemas.Avro, schema, references)
 	if err != nil {
@@ -69,20 +69,36 @@ func compileAvro(s schemas.Schema) (*avroCodec, error) {
 		expands: slices.ContainsFunc(emptyTypes, func(t string) bool { return strings.Contains(text, t) })}, nil
 }
 
+// append appends the payload for the value that v points to.
+func (c *avroCodec) append(dst []byte, v any) ([]byte, error) {
+	out, err := c.schema.AppendEncode(dst, v)
+	if err != nil || !c.raw {
+		return out, err
+	}
+	_, n := binary.Varint(out[len(dst):])
+	return slices.Delete(out, len(dst), len(dst)+n), nil
+}
+
+// decode decodes a whole payload to where target points.
+func (c *avroCodec) decode(payload []byte, target any) error {
+	if c.raw {
+		payload = append(binary.AppendVarint(make([]byte, 0, binary.MaxVarintLen64+len(payload)), int64(len(payload))), payload...)
+	}
+	rest, err := c.schema.Decode(payload, target)
+	if err == nil && len(rest) > 0 {
+		err = fmt.Errorf("%d bytes follow the end of the record", len(rest))
+	}
+	return err
+}
+
 func (s *avroSerde[T]) Append(at *serde.Site, dst []byte, v T) ([]byte, error) {
 	w, err := writerFor(s.client, &s.writers, at, s.loadWriter)
 	if err != nil {
 		return dst, err
 	}
-	out := registryclient.AppendHeader(dst, w.id)
-	start := len(out)
-	out, err = w.schema.AppendEncode(out, &v)
+	out, err := w.append(registryclient.AppendHeader(dst, w.id), &v)
 	if err != nil {
 		return dst, err
-	}
-	if w.raw {
-		_, n := binary.Varint(out[start:])
-		out = slices.Delete(out, start, start+n)
 	}
 	return out, nil
 }
@@ -111,16 +127,9 @@ func (s *avroSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) {
 	if err != nil {
 		return zero, err
 	}
-	if r.raw {
-		payload = append(binary.AppendVarint(make([]byte, 0, binary.MaxVarintLen64+len(payload)), int64(len(payload))), payload...)
-	}
 	var v T
-	rest, err := r.schema.Decode(payload, &v)
-	if err != nil {
+	if err := r.decode(payload, &v); err != nil {
 		return zero, err
-	}
-	if len(rest) > 0 {
-		return zero, fmt.Errorf("%d bytes follow the end of the record", len(rest))
 	}
 	return v, nil
 }

@@ -44,19 +44,24 @@ type destination struct {
 }
 
 // writerFor returns what a serde needs to write to a site, and calls load if that is not cached.
-// load does not see the record, so none of its errors is the record's fault.
 func writerFor[W any](c *Client, writers *cache[destination, W], at *serde.Site, load func(context.Context, registryclient.Place) (W, error)) (W, error) {
 	ctx, place := placeOf(at)
-	return writers.get(destination{topic: place.Topic, key: place.Key}, func() (w W, err error) {
-		err = c.retry(ctx, func() (err error) {
-			w, err = load(ctx, place)
-			return err
-		})
-		if err != nil {
-			return w, unavailableError{err}
-		}
-		return w, nil
+	return writers.get(destination{topic: place.Topic, key: place.Key}, func() (W, error) {
+		return loadWithRetries(ctx, c, func() (W, error) { return load(ctx, place) })
 	})
+}
+
+// loadWithRetries loads what a serde needs to write. load sees at most a record's schema, so none
+// of its errors is the record's fault.
+func loadWithRetries[W any](ctx context.Context, c *Client, load func() (W, error)) (w W, err error) {
+	err = c.retry(ctx, func() (err error) {
+		w, err = load()
+		return err
+	})
+	if err != nil {
+		return w, unavailableError{err}
+	}
+	return w, nil
 }
 
 // maxScratch bounds a buffer that a validator keeps.

@@ -1,0 +1,166 @@
+package registry
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/formats/schemas"
+	"barnabas/serde"
+)
+
+// AvroSchema is the schema of an AvroValue. It is immutable.
+type AvroSchema struct {
+	// own has no references, so it can be registered under any subject and in any registry.
+	own   registryclient.Local
+	codec *avroCodec
+}
+
+// ParseAvro parses a schema for new values. ctx bounds the fetching of references; without any,
+// ParseAvro does not contact the registry.
+func ParseAvro(ctx context.Context, c *Client, schema string, references ...Reference) (*AvroSchema, error) {
+	if schema == "" {
+		return nil, errors.New("the schema is empty")
+	}
+	own, err := c.parse(ctx, schemas.Avro, schema, references)
+	if err != nil {
+		return nil, err
+	}
+	return newAvroSchema(own.Parsed, len(references))
+}
+
+func newAvroSchema(parsed schemas.Schema, references int) (*AvroSchema, error) {
+	codec, err := compileAvro(parsed)
+	if err != nil {
+		return nil, err
+	}
+	definition := registryclient.Definition{Type: schemas.Avro, Text: parsed.Text()}
+	if references > 0 {
+		definition.Text, err = parsed.Formatted("resolved")
+		if err != nil {
+			return nil, err
+		}
+	}
+	return &AvroSchema{own: registryclient.Local{Definition: definition, Parsed: parsed, RecordName: parsed.Name()}, codec: codec}, nil
+}
+
+// Name returns the full name of the schema's type, such as "shop.Order".
+func (s *AvroSchema) Name() string { return s.own.RecordName }
+
+// String returns the schema as JSON, with the types that it refers to written in place.
+func (s *AvroSchema) String() string { return s.own.Text }
+
+// NewValue returns v as a value of the schema. Go values map to Avro as for [Avro].
+func (s *AvroSchema) NewValue(v any) (AvroValue, error) {
+	payload, err := s.codec.append(nil, &v)
+	if err != nil {
+		return AvroValue{}, err
+	}
+	return AvroValue{schema: s, payload: payload}, nil
+}
+
+// AvroValue is a value together with its schema, like Java's GenericRecord. It is immutable. It
+// stays encoded, so writing it again keeps the branch of each union. The zero value has no schema
+// and can be neither decoded nor written.
+type AvroValue struct {
+	schema  *AvroSchema
+	payload []byte
+}
+
+var errNoAvroSchema = errors.New("the AvroValue is the zero value, which has no schema")
+
+// Schema returns the schema with which the value was written or created.
+func (v AvroValue) Schema() *AvroSchema { return v.schema }
+
+// Decode copies the value to where target points: a map[string]any, an any, or another Go value
+// that [Avro] could decode it to.
+func (v AvroValue) Decode(target any) error {
+	if v.schema == nil {
+		return errNoAvroSchema
+	}
+	return v.schema.codec.decode(v.payload, target)
+}
+
+// GenericAvro returns a serde for values of any Avro schema. It reads a record with its writer's
+// schema, and writes a value with its own, which it registers or looks up as [Avro] does. With
+// use.latest.version or use.schema.id it converts the value to that schema.
+func GenericAvro(c *Client) serde.Serde[AvroValue] { return &genericAvroSerde{client: c} }
+
+type genericAvroSerde struct {
+	client    *Client
+	writers   cache[schemaDestination, genericWriter]
+	readers   cache[*registryclient.Schema, *AvroSchema]
+	validator validator
+}
+
+type schemaDestination struct {
+	destination
+	schema *AvroSchema
+}
+
+type genericWriter struct {
+	id int32
+	// convertTo is nil if id is that of the value's own schema.
+	convertTo *avroCodec
+}
+
+func (s *genericAvroSerde) Append(at *serde.Site, dst []byte, v AvroValue) ([]byte, error) {
+	if v.schema == nil {
+		return dst, errNoAvroSchema
+	}
+	ctx, place := placeOf(at)
+	key := schemaDestination{destination: destination{topic: place.Topic, key: place.Key}, schema: v.schema}
+	w, err := s.writers.get(key, func() (genericWriter, error) {
+		return loadWithRetries(ctx, s.client, func() (genericWriter, error) { return s.loadWriter(ctx, place, v.schema) })
+	})
+	if err != nil {
+		return dst, err
+	}
+	out := registryclient.AppendHeader(dst, w.id)
+	if w.convertTo == nil {
+		return append(out, v.payload...), nil
+	}
+	var value any
+	err = v.Decode(&value)
+	if err == nil {
+		out, err = w.convertTo.append(out, &value)
+	}
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}
+
+func (s *genericAvroSerde) loadWriter(ctx context.Context, at registryclient.Place, schema *AvroSchema) (w genericWriter, err error) {
+	selection := s.client.selection
+	selected, err := s.client.registry.Select(ctx, selection, at, schema.own)
+	if err != nil {
+		return w, err
+	}
+	w.id = selected.ID
+	if (!selection.Latest && selection.ID == 0) || (len(selected.Sources) == 0 && selected.Text() == schema.own.Text) {
+		return w, nil
+	}
+	w.convertTo, err = compileAvro(selected.Schema)
+	return w, err
+}
+
+func (s *genericAvroSerde) Decode(at *serde.Site, b []byte) (AvroValue, error) {
+	writer, payload, err := s.client.split(at, schemas.Avro, b)
+	if err != nil {
+		return AvroValue{}, err
+	}
+	schema, err := s.readers.get(writer, func() (*AvroSchema, error) { return newAvroSchema(writer.Schema, len(writer.Sources)) })
+	if err == nil && schema.codec.expands {
+		err = s.validator.check(writer.Schema, schemas.Schema.AppendJSON, payload)
+	}
+	if err == nil {
+		// A malformed record must fail here, and not later when it is read from a store.
+		err = schema.codec.decode(payload, new(any))
+	}
+	if err != nil {
+		return AvroValue{}, err
+	}
+	return AvroValue{schema: schema, payload: bytes.Clone(payload)}, nil
+}
