@@ -243,7 +243,7 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			decompressor.begun = false
 			decompressor.stopped = false
 			batchBytes := limit.cut(p)
-			decoded, next := kgo.ProcessFetchPartition(options, p, limit.decompressor(), func(m kgo.FetchBatchMetrics) {
+			decoded, next := decodePartition(options, p, limit.decompressor(), func(m kgo.FetchBatchMetrics) {
 				for _, hook := range c.hooks.batchRead {
 					hook.OnFetchBatchRead(broker, t.Topic, p.Partition, m)
 				}

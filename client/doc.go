@@ -124,6 +124,7 @@
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids
 //	consumer_fetch_limit.go  the memory limit of a decoded response
+//	consumer_fetch_check.go  finding malformed records in a batch
 //	consumer_fetch.go        fetch requests, fetch sessions and decoding
 //	consumer_position.go     position, lag, seek, pause; truncation checks
 //	consumer_reset.go        auto.offset.reset
