@@ -158,6 +158,7 @@
 //	properties.go            config providers and the default client id
 //	security.go              security.protocol
 //	security_tls.go          the TLS dialer
+//	silent_brokers.go        detecting and avoiding brokers that do not respond
 //	metrics.go               metrics hooks
 //	check.go                 values, with Kafka's words for those that are wrong
 package client

@@ -53,6 +53,10 @@ func translated(kind Kind, properties Properties, options []Option) (settings, [
 	if properties["bootstrap.servers"] == "" {
 		return s, nil, fmt.Errorf("Missing required configuration %q which has no default value.", "bootstrap.servers")
 	}
+	engine, s.Engine, err = watchSilence(engine, s.Engine)
+	if err != nil {
+		return s, nil, err
+	}
 	return s, append(engine, kgo.WithLogger(engineLog{s.Log})), nil
 }
 
