@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 
@@ -134,6 +135,7 @@ func (s *genericAvroSerde) Append(at *serde.Site, dst []byte, v AvroValue) ([]by
 
 func (s *genericAvroSerde) loadWriter(ctx context.Context, at registryclient.Place, schema *AvroSchema) (w genericWriter, err error) {
 	selection := s.client.selection
+	at.Topic = cmp.Or(s.client.topic, at.Topic)
 	selected, err := s.client.registry.Select(ctx, selection, at, schema.own)
 	if err != nil {
 		return w, err

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -47,6 +48,7 @@ type destination struct {
 func writerFor[W any](c *Client, writers *cache[destination, W], at *serde.Site, load func(context.Context, registryclient.Place) (W, error)) (W, error) {
 	ctx, place := placeOf(at)
 	return writers.get(destination{topic: place.Topic, key: place.Key}, func() (W, error) {
+		place.Topic = cmp.Or(c.topic, place.Topic)
 		return loadWithRetries(ctx, c, func() (W, error) { return load(ctx, place) })
 	})
 }

@@ -33,6 +33,8 @@ type Client struct {
 	selection          registryclient.Selection
 	retries            int
 	firstWait, maxWait time.Duration
+	// topic, if set, replaces that of a site when a schema is chosen for writing.
+	topic string
 }
 
 // Reference names a registered schema that another one imports.
