@@ -112,6 +112,11 @@ func statelessCases() map[string]func(*streams.Builder) {
 			mapped := streams.MapValues(in.Stream, func(r textRecord) (string, error) { return "m" + r.Value, nil })
 			mapped.Merge(plainStream(b, "other").Stream, in.Filter(earlyKey).Stream).To(plainTopic("out"))
 		},
+		"to-chosen": func(b *streams.Builder) {
+			plainStream(b, "in").ToChosen(func(r textRecord) (streams.Topic[string, string], error) {
+				return plainTopic("out-" + initialOf(r.Value)), nil
+			})
+		},
 		"repartition": func(b *streams.Builder) {
 			plainStream(b, "in").Repartition("again", serde.String(), serde.String(), 0).To(plainTopic("out"))
 		},

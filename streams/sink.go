@@ -2,8 +2,10 @@ package streams
 
 import (
 	"fmt"
+	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/bounded"
 	"barnabas/serde"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
@@ -12,6 +14,46 @@ import (
 // To writes the stream to a topic.
 func (s Stream[K, V]) To(topic Topic[K, V]) {
 	addSink(s.flow, topic, &graph.Sink{Topic: task.Topic{Name: topic.Name}})
+}
+
+// maxChosenTopics bounds the topics whose writers one ToChosen keeps in each task.
+const maxChosenTopics = 1000
+
+// ToChosen writes each record to the topic that choose returns for it (TopicNameExtractor). The
+// application does not create these topics. An error of choose, an invalid name or a missing serde
+// fails the record. Topics of the same name must have the same serdes and Partition function.
+func (s Stream[K, V]) ToChosen(choose func(Record[K, V]) (Topic[K, V], error)) {
+	out := derive(s.flow, graph.Node{Kind: "to-chosen"}, func(t *task.Task, _ func(struct{})) func(Record[K, V]) {
+		var writers bounded.Map[string, *writer[K, V]]
+		return func(r Record[K, V]) {
+			if t.Failed() {
+				return
+			}
+			topic, err := choose(r)
+			if !succeeded(t, err) {
+				return
+			}
+			w, found := writers.Get(topic.Name)
+			if !found {
+				if err := topic.checkWritable(); err != nil {
+					t.Fail(task.Produce, err)
+					return
+				}
+				topic.Name = strings.Clone(topic.Name) // it may be part of a large value
+				w = newWriter(t, topic, t.Output(task.Topic{Name: topic.Name}))
+				writers.Put(topic.Name, w, maxChosenTopics)
+			}
+			w.write(r)
+		}
+	})
+	out.require(choose != nil, "the function that chooses a topic")
+}
+
+func (topic *Topic[K, V]) checkWritable() error {
+	if topic.Key == nil || topic.Value == nil {
+		return fmt.Errorf("a serde of topic %q is missing", topic.Name)
+	}
+	return graph.CheckName("topic", topic.Name)
 }
 
 // Repartition writes the stream to the internal topic NAME-repartition and reads it back, so
@@ -55,13 +97,17 @@ func addSink[K, V any](in *flow[Record[K, V]], topic Topic[K, V], sink *graph.Si
 	out := newFlow[struct{}](&graph.Node{Kind: "sink", Parents: []*graph.Node{in.node}, Sink: sink})
 	out.require(topic.Key != nil && topic.Value != nil, "a serde of topic "+topic.Name)
 	in.subscribe(func(t *task.Task) func(Record[K, V]) {
-		output := t.Output(sink.Topic)
-		w := &writer[K, V]{task: t, output: output, partition: topic.Partition,
-			key: keyCodec(t, topic.Key, output.Topic()), value: valueCodec(t, topic.Value, output.Topic()),
-			needsKey: sink.Topic.Internal && !out.node.ReachesNullKeyJoin()}
-		w.partial, _ = topic.Key.(partialKey)
+		w := newWriter(t, topic, t.Output(sink.Topic))
+		w.needsKey = sink.Topic.Internal && !out.node.ReachesNullKeyJoin()
 		return w.write
 	})
+}
+
+func newWriter[K, V any](t *task.Task, topic Topic[K, V], output *task.Output) *writer[K, V] {
+	w := &writer[K, V]{task: t, output: output, partition: topic.Partition,
+		key: keyCodec(t, topic.Key, output.Topic()), value: valueCodec(t, topic.Value, output.Topic())}
+	w.partial, _ = topic.Key.(partialKey)
+	return w
 }
 
 // writer encodes the records of a sink.

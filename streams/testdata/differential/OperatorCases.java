@@ -85,6 +85,7 @@ final class OperatorCases {
                 KStream<String, String> in = in(b);
                 in.mapValues(v -> "m" + text(v)).merge(b.stream("other")).merge(in.filter((k, v) -> early(k))).to("out");
             }).topics("in", "other"),
+            new Case("to-chosen", b -> in(b).to((k, v, context) -> "out-" + initial(v))),
             new Case("repartition", b -> in(b).repartition(Repartitioned.as("again")).to("out")));
     }
 
