@@ -20,7 +20,7 @@ type Aggregator[K, V, A any] struct {
 	Serde serde.Serde[A]
 	// Initial, if set, returns a new aggregate for Add. Without it that is the zero value of A.
 	Initial func(key K) A
-	// Add adds the value of r. Only tumbling, hopping and session windows pass it null values.
+	// Add adds the value of r. Only windows, except sliding ones, pass it null values.
 	Add func(aggregate A, r Record[K, V]) (A, error)
 	// Remove takes the value of r out again. r has the time and headers of the change that removes
 	// the value. Only AggregateTableWith needs it, and does not call it for a deleted aggregate.

@@ -14,8 +14,8 @@ import (
 // a timestamp that is the grace period past the window's end; see also Windows.CloseIdle.
 //
 // It is Kafka Streams' suppress(untilWindowCloses(unbounded())). As there, a window is emitted
-// again if its aggregation still accepts a record for it. That cannot happen with the tumbling or
-// hopping windows of AggregateWindows; docs/streams/windows.md lists the other cases.
+// again if its aggregation still accepts a record for it. That cannot happen with the tumbling,
+// hopping or calendar windows of AggregateWindows; docs/streams/windows.md lists the other cases.
 func Final[K, V any](name string, tb Table[Windowed[K], V], options ...StoreOption) Stream[Windowed[K], V] {
 	s := suppression[Windowed[K]]{kind: "final", windowEnd: func(w Windowed[K]) int64 { return w.End.UnixMilli() }, windows: tb.windows}
 	if tb.windows == nil {

@@ -39,6 +39,8 @@ func CogroupWindows[K, A any](name string, w Windows, first Group[K, A], others 
 	switch w.kind {
 	case slidingWindows:
 		aggregate = aggregateSlidingWindows[K, A]
+	case calendarWindows:
+		aggregate = aggregateCalendarWindows[K, A]
 	case sessionWindows:
 		aggregate = aggregateSessions[K, A]
 	}
@@ -71,14 +73,19 @@ func aggregateTimeWindows[K, A any](name string, w *windowing, groups []Group[K,
 						t.Late(name, timestamp, now)
 						continue
 					}
-					if key := (Windowed[K]{Key: r.Key, Start: time.UnixMilli(start)}); g.starts(r) || store.current(key).present {
-						accumulate(store, key, r)
-					} else {
-						store.put(&Record[Windowed[K], A]{Key: key, NullValue: true, Time: r.Time, Headers: r.Headers})
-					}
+					addToWindow(store, &g, start, r)
 				}
 			}
 		})
 	}
 	return table
+}
+
+// addToWindow adds r to the window of its key that starts at startMs.
+func addToWindow[K, A any](store *tableStore[Windowed[K], A], g *Group[K, A], startMs int64, r *Record[K, adder[A]]) {
+	if key := (Windowed[K]{Key: r.Key, Start: time.UnixMilli(startMs)}); g.starts(r) || store.current(key).present {
+		accumulate(store, key, r)
+	} else {
+		store.put(&Record[Windowed[K], A]{Key: key, NullValue: true, Time: r.Time, Headers: r.Headers})
+	}
 }

@@ -94,7 +94,7 @@ func (w Windows) parseSuffix(suffix []byte) (start, end int64) {
 	if w.kind == sessionWindows {
 		return int64(binary.BigEndian.Uint64(suffix[8:])), first
 	}
-	return first, first + w.size.Milliseconds()
+	return first, w.endOf(first)
 }
 
 // fetch makes r the current record. It returns the windows of its key that start in [from, to],

@@ -18,6 +18,8 @@ type Windows struct {
 	size, advance, grace time.Duration
 	idle                 time.Duration
 	closesIdle           bool
+	// calendar is set for calendarWindows, whose size is an upper bound.
+	calendar calendar
 }
 
 type windowKind int
@@ -26,6 +28,7 @@ const (
 	timeWindows windowKind = iota
 	slidingWindows
 	sessionWindows
+	calendarWindows
 )
 
 // Tumbling returns adjacent windows of one size, aligned to the epoch. A window includes its
@@ -71,6 +74,15 @@ func checkDurations(durations ...time.Duration) error {
 	return nil
 }
 
+// endOf returns the end of the window that starts at startMs. It does not apply to sessions.
+func (w Windows) endOf(startMs int64) int64 {
+	if w.kind == calendarWindows {
+		_, end := w.calendar.windowOf(startMs)
+		return end
+	}
+	return startMs + w.size.Milliseconds()
+}
+
 // closesAfter returns the time from a window's end until it closes.
 func (w Windows) closesAfter() time.Duration {
 	if w.kind == sessionWindows {
@@ -85,6 +97,9 @@ func (w Windows) check() error {
 	}
 	if w.closesIdle && w.idle == 0 {
 		return errors.New("the timeout of CloseIdle must be positive")
+	}
+	if w.kind == calendarWindows {
+		return w.calendar.check()
 	}
 	if w.size == 0 {
 		return errors.New("the size or gap must be positive")
