@@ -106,7 +106,12 @@ func (s *windowTable[K, A]) fetch(r *Record[K, adder[A]], from, to int64) []stor
 	s.headers = r.Headers
 	s.found = s.found[:0]
 	s.values = s.values[:0]
-	s.store.Check(s.store.Layout.(*state.Segmented).Fetch(s.encodedKey, from, s.windows.lastIndexed(to), func(suffix, local []byte) bool {
+	layout := s.store.Layout.(*state.Segmented)
+	last := to
+	if s.windows.kind == sessionWindows {
+		last = layout.LastEnd(to)
+	}
+	s.store.Check(layout.Fetch(s.encodedKey, from, last, func(suffix, local []byte) bool {
 		var w storedWindow
 		w.start, w.end = s.windows.parseSuffix(suffix)
 		if w.start <= to {
@@ -114,7 +119,7 @@ func (s *windowTable[K, A]) fetch(r *Record[K, adder[A]], from, to int64) []stor
 			w.timestamp, w.value = splitWindowValue(s.store, s.windows, w.end, s.values[len(s.values)-len(local):])
 			s.found = append(s.found, w)
 		}
-		return w.start <= to // the sessions of a key do not overlap, so the rest start later too
+		return true
 	}))
 	return s.found
 }

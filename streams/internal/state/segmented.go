@@ -38,9 +38,11 @@ type Segmented struct {
 	observed    int64 // the greatest time written; -1 if there is none
 	horizon     int64
 	limit       int64
-	// saved and savedHorizon are observed and horizon as the store has them.
-	saved, savedHorizon int64
-	from, to            []byte
+	// longest is the greatest length of a session that ends after measuredAfter.
+	longest, measuredAfter int64
+	// saved, savedHorizon and savedLongest are as the store has them.
+	saved, savedHorizon, savedLongest int64
+	from, to                          []byte
 }
 
 // OpenSegmented returns the OpenLayout of a Segmented store. The segment length is kept in the
@@ -56,21 +58,33 @@ func OpenSegmented(suffix int, retentionMs int64) OpenLayout {
 			s.saved = s.observed
 		}
 		s.horizon = s.observed
+		s.measuredAfter = s.observed
 		if err == nil {
 			b, err = w.Get([]byte{tagHorizon})
 		}
-		if len(b) == 8 {
-			s.horizon = min(int64(binary.BigEndian.Uint64(b)), s.observed)
+		// A release that does not know the entry may have written to the store since.
+		if len(b) == 32 && int64(binary.BigEndian.Uint64(b)) == s.observed {
+			s.horizon = int64(binary.BigEndian.Uint64(b[8:]))
+			s.longest = int64(binary.BigEndian.Uint64(b[16:]))
+			s.measuredAfter = int64(binary.BigEndian.Uint64(b[24:]))
 		}
 		s.savedHorizon = s.horizon
+		s.savedLongest = s.longest
 		return s, err
 	}
 }
 
 // Limit implements Retained.
 func (s *Segmented) Limit(limit, reached int64) {
-	s.limit = limit
-	s.horizon = max(s.horizon, min(s.observed, reached))
+	// Records with exactly these times may still come.
+	s.limit = limit - 1
+	s.horizon = max(s.horizon, min(s.observed, reached-1))
+}
+
+// LastEnd bounds the ends of the sessions that start at start or earlier. It keeps a search short while
+// the observed time is far ahead.
+func (s *Segmented) LastEnd(start int64) int64 {
+	return max(min(start, math.MaxInt64-s.longest)+s.longest, s.measuredAfter)
 }
 
 // Expired reports whether Put would ignore a key with a time.
@@ -124,6 +138,9 @@ func (s *Segmented) Put(key, value []byte) error {
 		return err
 	}
 	s.observe(time)
+	if s.suffix == SessionSuffix {
+		s.longest = max(s.longest, time-int64(binary.BigEndian.Uint64(suffix[8:])))
+	}
 	s.from = append(appendPrefix(s.from[:0], time/s.segmentMs, recordKey), suffix...)
 	return s.w.Put(s.from, value)
 }
@@ -202,7 +219,7 @@ func (s scanner) Scan(from, to []byte, yield func(key, value []byte) bool) error
 
 // Expire deletes the segments whose entries have all expired.
 func (s *Segmented) Expire() error {
-	if s.observed == s.saved && s.horizon == s.savedHorizon {
+	if s.observed == s.saved && s.horizon == s.savedHorizon && s.longest == s.savedLongest {
 		return nil
 	}
 	before := max(s.savedHorizon-s.retentionMs+1, 0) / s.segmentMs
@@ -216,6 +233,7 @@ func (s *Segmented) Expire() error {
 	}
 	s.saved = s.observed
 	s.savedHorizon = s.horizon
+	s.savedLongest = s.longest
 	value := binary.BigEndian.AppendUint64(nil, uint64(s.observed))
 	return s.w.Put([]byte{tagObserved}, binary.BigEndian.AppendUint64(value, uint64(s.segmentMs)))
 }
@@ -223,7 +241,11 @@ func (s *Segmented) Expire() error {
 func (s *Segmented) saveHorizon() error {
 	switch {
 	case s.horizon < s.observed:
-		return s.w.Put([]byte{tagHorizon}, binary.BigEndian.AppendUint64(nil, uint64(s.horizon)))
+		var value []byte
+		for _, n := range []int64{s.observed, s.horizon, s.longest, s.measuredAfter} {
+			value = binary.BigEndian.AppendUint64(value, uint64(n))
+		}
+		return s.w.Put([]byte{tagHorizon}, value)
 	case s.savedHorizon < s.saved:
 		return s.w.Put([]byte{tagHorizon}, nil)
 	}
