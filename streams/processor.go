@@ -84,8 +84,7 @@ func (t *Task) Source() (topic string, offset int64) { return t.task.Origin().Re
 // Now returns the wall-clock time, which the test driver controls.
 func (t *Task) Now() time.Time { return t.task.Now() }
 
-// StreamTime returns the greatest timestamp that the task has processed, or the zero Time. After a
-// repartition it does not pass the time that all upstream tasks have reached.
+// StreamTime returns the greatest timestamp that the task has processed, or the zero Time.
 func (t *Task) StreamTime() time.Time {
 	if ms := t.task.StreamTime(); ms >= 0 {
 		return time.UnixMilli(ms)

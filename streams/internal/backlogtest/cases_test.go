@@ -211,3 +211,48 @@ func TestRecordThatIsLateInItsOwnPartitionIsCountedAndLogged(t *testing.T) {
 		})
 	}
 }
+
+func TestWriterThatSkipsDeletedRecordsCountsAsIdle(t *testing.T) {
+	addr := startNode(t, 2)
+	quiet := client.TopicPartition{Topic: "left", Partition: 1}
+	old := inPartition(1, recordAt("left", "old", "k", 0))
+	produce(t, addr, []client.ProducerRecord{old, old, old, inPartition(0, recordAt("left", "a", "k", 1)), inPartition(0, recordAt("left", "a", "k", 3600))})
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = admin.Close() }()
+	if _, err := admin.DeleteRecords(t.Context(), map[client.TopicPartition]int64{quiet: 2}); err != nil {
+		t.Fatal(err)
+	}
+	if err := admin.AlterConsumerGroupOffsets(t.Context(), "app", client.Offsets{quiet: client.At(1), {Topic: "left"}: client.At(0)}); err != nil {
+		t.Fatal(err)
+	}
+	start(t, addr, minuteCounts(func(record) {}), client.Properties{"num.stream.threads": "2", "auto.offset.reset": "latest"}, t.Output())
+	awaitResults(t, addr, map[string]int{minuteLine("k", 0, 1): 1}, at(4000))
+}
+
+func TestPunctuatorInOneThreadRunsEachIntervalOfABacklog(t *testing.T) {
+	addr := startNode(t, 1)
+	var records []client.ProducerRecord
+	for hour := range 24 {
+		records = append(records, recordAt("left", "a", "k", 3600*hour))
+	}
+	produce(t, addr, records)
+	var calls atomic.Int64
+	punctuating := func(task *streams.Task, emit func(record)) func(record) error {
+		task.Schedule(time.Hour, streams.StreamTime, func(time.Time) error {
+			calls.Add(1)
+			return nil
+		})
+		return func(r record) error {
+			emit(r)
+			return nil
+		}
+	}
+	b := new(streams.Builder)
+	first := streams.Process(streams.From(b, streams.NewTopic("left", text, text)).Stream, punctuating, streams.NewStore("s", text, text))
+	streams.Process(first.ByKey("again", text, text).Stream, punctuating)
+	start(t, addr, b, nil, t.Output())
+	eventually(t, "both punctuators have run for each hour", func() bool { return calls.Load() == 48 })
+}

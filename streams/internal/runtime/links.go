@@ -42,6 +42,13 @@ func findLinks(c *config.Config, topology *graph.Topology) links {
 			}
 		}
 	}
+	for _, l := range all {
+		windowed := slices.ContainsFunc(l.reader.Stores, func(s *task.StoreSpec) bool { return s.Retention > 0 })
+		if l.writer == l.reader && windowed {
+			c.Log.Warn("a repartition topic leads back to the tasks that write it, so it has no watermark and a backlog can make its records late; "+
+				"repartition the other side of the join too", "topic", l.topic.Resolve(c.ApplicationID))
+		}
+	}
 	found := slices.DeleteFunc(slices.Clone(all), func(l *link) bool {
 		downstream := all.reachable(l.reader)
 		return slices.Contains(downstream, l.writer) || !slices.ContainsFunc(downstream, dependsOnTime)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/streams/internal/graph"
 )
 
 // orderLinks tells the readers of each link from which offset it is in time order: always if it has one
@@ -35,6 +36,20 @@ func (t *thread) orderLinks() {
 			}
 		}
 	}
+}
+
+// spread reports whether the tasks of some sub-topology upstream of reader run in several threads.
+func (t *thread) spread(reader *graph.Subtopology) bool {
+	return slices.ContainsFunc(t.links.into(reader), func(l *link) bool {
+		writers := int(t.topics.sizes.Tasks(l.writer))
+		granted := 0
+		for id, g := range t.current.active {
+			if id.Subtopology == l.writer.ID && g.thread == t.index {
+				granted++
+			}
+		}
+		return (writers > 1 && granted < writers) || t.spread(l.writer)
+	})
 }
 
 // listOrderedFrom notes the ends of a link's partitions, unless they are known. After a failure they

@@ -24,7 +24,7 @@ type survey struct {
 // span is the offsets of a partition that a task may have to read.
 type span struct {
 	start, end int64
-	// skipped is true if a task without a committed offset starts at the end.
+	// skipped is true if a task without a valid committed offset starts at the end.
 	skipped bool
 }
 
@@ -136,7 +136,7 @@ func (w *writer) done(committed client.Offsets, spans map[client.TopicPartition]
 
 func (s span) lag(committed client.Offsets, p client.TopicPartition) int64 {
 	at, exists := committed[p]
-	if !exists && s.skipped {
+	if s.skipped && (!exists || at.Offset < s.start) {
 		return 0
 	}
 	return s.end - max(at.Offset, s.start)

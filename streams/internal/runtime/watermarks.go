@@ -80,6 +80,10 @@ func (t *thread) groupReaders() {
 		if len(r.links) > 0 && len(r.tasks) > 0 {
 			t.watermarks.readers = append(t.watermarks.readers, r)
 		}
+		spread := t.spread(sub)
+		for _, a := range r.tasks {
+			a.SetSpread(spread)
+		}
 	}
 	t.watermarks.grouped = true
 }
@@ -173,7 +177,10 @@ func (t *thread) startSurvey(r *linkReader) {
 	var partitions []client.TopicPartition
 	r.marks = nil
 	for _, a := range r.tasks {
-		r.marks = append(r.marks, a.Mark())
+		r.marks = append(r.marks, a.Mark(func(topic string) int64 {
+			lag, _ := t.consumer.CurrentLag(client.TopicPartition{Topic: topic, Partition: a.id.Partition})
+			return max(lag, 0)
+		}))
 		for _, l := range r.links {
 			if p := t.partitionOf(l, a); t.inputs[p] != nil {
 				partitions = append(partitions, p)

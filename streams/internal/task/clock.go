@@ -36,6 +36,9 @@ func (t *Task) clock(name string) *Clock {
 	c := t.clocks[name]
 	if c == nil {
 		c = &Clock{task: t, time: -1, seen: -1, rank: math.MaxInt}
+		if seen, exists := t.committedSeen[seenEntry(name)]; exists {
+			c.seen = seen
+		}
 		t.clocks[name] = c
 	}
 	return c

@@ -24,6 +24,17 @@ func (t *Task) Held() bool { return t.hold.released != notHeld }
 
 func (t *Task) releasing() bool { return t.hold.released < t.hold.limit }
 
+// SetSpread notes whether upstream tasks run in several threads. Only then do punctuators wait for the
+// watermark, which can make them skip intervals.
+func (t *Task) SetSpread(spread bool) { t.spread = spread }
+
+func (t *Task) punctuationTime() int64 {
+	if t.spread {
+		return min(t.streamTime, t.hold.limit)
+	}
+	return t.streamTime
+}
+
 // holdBefore starts to hold the task if the head of q is past the watermark.
 func (t *Task) holdBefore(q *queue) {
 	if watermark := t.watermark(q); q.headTime > watermark && !t.Held() {
@@ -80,7 +91,7 @@ func (t *Task) release() error {
 		}
 		t.hold.released = t.hold.limit
 		t.limitStores(min(t.hold.limit, t.watermark(nil))) // only now can no result reach an old window
-		if err := t.punctuate(false, t.StreamTime()); err != nil {
+		if err := t.punctuate(false, t.punctuationTime()); err != nil {
 			return err
 		}
 		return t.flushCaches()

@@ -237,7 +237,7 @@ func (t *Task) processHead(q *queue) error {
 	if err := t.drain(); err != nil || len(t.schedules) == 0 {
 		return err
 	}
-	return t.punctuate(false, t.StreamTime())
+	return t.punctuate(false, t.punctuationTime())
 }
 
 func (t *Task) originOf(q *queue, offset int64) Origin {

@@ -1,6 +1,8 @@
 package task
 
 import (
+	"hash/crc32"
+	"strconv"
 	"strings"
 
 	"barnabas/client"
@@ -13,9 +15,15 @@ const (
 	heldEntry = "/held"
 	// sentPrefix and the name of a repartition topic name the clock of the records sent to it.
 	sentPrefix = "/sent/"
-	// seenPrefix and the name of a clock name its greatest timestamp, if the clock is behind that.
-	seenPrefix = "/seen/"
+	// seenPrefix starts the names of seenEntry.
+	seenPrefix = "/+"
 )
+
+// seenEntry names the greatest timestamp of a clock that is behind it. The name is short, since brokers
+// limit the metadata to 4,096 bytes by default.
+func seenEntry(clock string) string {
+	return seenPrefix + strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(clock))), 36)
+}
 
 // Progress is what a task has committed about its event time.
 type Progress struct {
@@ -57,10 +65,9 @@ func (p Progress) Sent(topic Topic) int64 {
 // resumeTime sets the clocks and the watermarks from what was committed.
 func (t *Task) resumeTime(p Progress) {
 	t.streamTime = p.StreamTime
+	t.committedSeen = p.entries
 	for name, time := range p.entries {
-		if clockName, seen := strings.CutPrefix(name, seenPrefix); seen {
-			t.clock(clockName).seen = max(t.clock(clockName).seen, time)
-		} else if name != heldEntry {
+		if name != heldEntry && !strings.HasPrefix(name, seenPrefix) {
 			t.clock(name).time = time
 			t.clock(name).seen = max(t.clock(name).seen, time)
 		}
@@ -81,7 +88,7 @@ func (t *Task) timeEntries() map[string]int64 {
 			entries[name] = c.time
 		}
 		if c.used && c.seen > c.time {
-			entries[seenPrefix+name] = c.seen
+			entries[seenEntry(name)] = c.seen
 		}
 	}
 	if t.Held() {

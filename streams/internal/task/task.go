@@ -36,6 +36,9 @@ type Task struct {
 	caches []*cacheHandle // in the order of Plan.Stores
 	plan   *Plan
 
+	spread bool // see SetSpread
+	// committedSeen has the metadata that the task started with, for the clocks that operators create.
+	committedSeen map[string]int64
 	// awaitedOutputs is true if other tasks await what this one sends.
 	awaitedOutputs bool
 	late           lateLog
@@ -167,9 +170,8 @@ func (t *Task) Log() *slog.Logger { return t.config.Log }
 // Now returns the wall-clock time.
 func (t *Task) Now() time.Time { return t.config.Now() }
 
-// StreamTime returns the greatest timestamp that the task has processed, or -1. It does not pass the
-// watermark.
-func (t *Task) StreamTime() int64 { return min(t.streamTime, t.hold.limit) }
+// StreamTime returns the greatest timestamp that the task has processed, or -1.
+func (t *Task) StreamTime() int64 { return t.streamTime }
 
 // Counters returns the counters that operators add to.
 func (t *Task) Counters() *Counters { return t.config.Counters }

@@ -11,7 +11,7 @@ import (
 // maxPromises bounds the promises that an input keeps for offsets that it has not reached.
 const maxPromises = 64
 
-// Mark is what a task had read at some moment.
+// Mark is what a task's inputs had at some moment.
 type Mark struct {
 	at         time.Time
 	streamTime int64
@@ -33,7 +33,7 @@ func (p *promise) covers(index int, q *queue) bool {
 	return q.headTime < p.time || p.passes(index, q)
 }
 
-// passes reports whether the head of a queue was read before the mark.
+// passes reports whether the head of a queue was written before the mark.
 func (p *promise) passes(index int, q *queue) bool {
 	return index < len(p.mark.positions) && q.records[0].Offset < p.mark.positions[index]
 }
@@ -118,11 +118,12 @@ func (q *queue) nextOffset() int64 {
 	return q.position
 }
 
-// Mark returns what the task has read so far, for Settle.
-func (t *Task) Mark() *Mark {
+// Mark returns what the task's inputs are known to have now, for Settle. lag returns how many offsets
+// of a topic are not fetched yet.
+func (t *Task) Mark(lag func(topic string) int64) *Mark {
 	m := &Mark{at: t.config.Now(), streamTime: t.streamTime}
 	for _, q := range t.queues {
-		m.positions = append(m.positions, q.position)
+		m.positions = append(m.positions, q.position+lag(q.topic))
 	}
 	return m
 }
