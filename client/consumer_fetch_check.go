@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -114,11 +114,13 @@ func offsetDeltaOf(record []byte) int64 {
 		return -1
 	}
 	delta, at := varintAt(record, 1+timestampBytes)
-	at = skipBytes(record, at) // key
-	at = skipBytes(record, at) // value
-	headers, at := varintAt(record, at)
+	keyBytes, at := varintAt(record, at)
+	valueBytes, at := varintAt(record, at+max(keyBytes, 0))
+	headers, at := varintAt(record, at+max(valueBytes, 0))
 	for ; headers > 0 && at < len(record); headers-- {
-		at = skipBytes(record, skipBytes(record, at))
+		keyBytes, at = varintAt(record, at)
+		valueBytes, at = varintAt(record, at+max(keyBytes, 0))
+		at = at + max(valueBytes, 0)
 	}
 	if headers != 0 || at != len(record) {
 		return -1
@@ -126,25 +128,19 @@ func offsetDeltaOf(record []byte) int64 {
 	return int64(delta)
 }
 
-// varintAt returns the varint at an index and the index after it, which exceeds len(b) if there is none.
+// varintAt returns the 32-bit varint at an index and the index after it, or len(b)+1 if there is
+// none. Unlike kbin.Varint it is small enough to be inlined, which matters for every record.
 func varintAt(b []byte, at int) (value, next int) {
-	if at >= len(b) {
-		return 0, len(b) + 1
+	var bits uint64
+	for shift := uint(0); shift < 35 && uint(at) < uint(len(b)); shift += 7 {
+		c := b[at]
+		at++
+		bits |= uint64(c&0x7f) << shift
+		if c < 0x80 && bits <= math.MaxUint32 {
+			return int(bits>>1) ^ -int(bits&1), at
+		}
 	}
-	if first := int(b[at]); first < 0x80 {
-		return (first >> 1) ^ -(first & 1), at + 1
-	}
-	long, size := kbin.Varint(b[at:])
-	if size <= 0 {
-		return 0, len(b) + 1
-	}
-	return int(long), at + size
-}
-
-// skipBytes returns the index after a field with a varint length, which exceeds len(b) if the field is incomplete.
-func skipBytes(b []byte, at int) int {
-	length, at := varintAt(b, at)
-	return at + min(max(length, 0), len(b))
+	return 0, len(b) + 1
 }
 
 // isWholeMessageSet reports whether b consists of complete messages of the formats before record batches.

@@ -82,6 +82,7 @@ func TestAMalformedBatchGivesItsIntactRecordsAndThenCorruptMessage(t *testing.T)
 		"record too short": {count: 5, records: third(0, 10), intact: 2},
 		"negative length":  {count: 5, records: third(0, 1), intact: 2},
 		"missing header":   {count: 5, records: third(testRecordBytes-1, 2), intact: 2},
+		"varint overflow":  {count: 5, records: slices.Concat(five[:2*testRecordBytes], []byte{20, 0, 0, 4, 0xff, 0xff, 0xff, 0xff, 0x1f, 1, 0}, five[3*testRecordBytes:]), intact: 2},
 		"repeated offset":  {count: 5, records: third(testDeltaAt, 2), intact: 2},
 		"offset too large": {count: 5, records: third(testDeltaAt, 16), intact: 2},
 		"count too small":  {count: 3, records: five, intact: 3},
