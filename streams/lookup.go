@@ -11,7 +11,7 @@ import (
 // those with a null key in an inner join.
 func Lookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind) Stream[K, Pair[L, R]] {
 	out := newFlow[Record[K, Pair[L, R]]](&graph.Node{Kind: "lookup", Parents: []*graph.Node{s.flow.node, tb.flow.node},
-		Stores: tb.stores, Keyed: true, JoinsNullKeys: how == Left})
+		Stores: tb.stores, Keyed: true, JoinsNullKeys: how == Left, LooksUp: true})
 	requireInnerOrLeft(out, how)
 	for _, n := range tb.flow.node.Upstream() {
 		if n.Source != nil {

@@ -41,6 +41,8 @@ type Node struct {
 	ReadsTime bool
 	// JoinsNullKeys is true if a record without a key can give a result here.
 	JoinsNullKeys bool
+	// LooksUp is true if only the records of the first parent flow into the node. It reads the stores of the other.
+	LooksUp bool
 	// Output is the node's typed output, for package streams. It may be nil.
 	Output any
 
@@ -122,8 +124,8 @@ func (n *Node) ReachesNullKeyJoin() bool {
 	reached := map[*Node]bool{n: true}
 	topics := map[task.Topic]bool{}
 	for _, m := range n.builder.nodes[n.index:] {
-		for _, parent := range m.Parents {
-			reached[m] = reached[m] || reached[parent]
+		for i, parent := range m.Parents {
+			reached[m] = reached[m] || (reached[parent] && (i == 0 || !m.LooksUp))
 		}
 		if !reached[m] && (m.Source == nil || !topics[m.Source.Topic]) {
 			continue
