@@ -77,7 +77,7 @@ type streamJoin[K, L, R any] struct {
 // The stores are named as by Java's StreamJoined.withStoreName(name); see docs/streams/joins.md.
 func Join[K, L, R any](name string, left Keyed[K, L], right Keyed[K, R], how JoinKind, w JoinWindow, options ...StoreOption) Stream[K, Pair[L, R]] {
 	b := left.flow.node.Builder()
-	o := applyStoreOptions(options)
+	o := unversionedOptions(b, name, options)
 	if err := errors.Join(graph.CheckName("join", name), w.check(how)); err != nil {
 		b.Errorf("join %s: %w", name, err)
 	}

@@ -1,27 +1,39 @@
 package streams
 
 import (
+	"slices"
+
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
 )
 
 // Lookup joins each record of a stream with the table's current value of its key. A task takes
 // its inputs in timestamp order, so that is the value as of the record's time unless records
-// arrive out of order. how is Inner or Left. Records with a null value are dropped, and so are
-// those with a null key in an inner join.
+// arrive out of order. In a table with the option Versioned it finds that value even then. how is
+// Inner or Left. Records with a null value are dropped, and so are those with a null key in an
+// inner join.
 func Lookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind) Stream[K, Pair[L, R]] {
+	out := addLookup(s, tb, how)
+	s.flow.subscribe(func(t *task.Task) func(Record[K, L]) {
+		if tb.history != nil {
+			return lookupAsOf(t, tb.history, how, out.open(t))
+		}
+		return lookupIn(t, tb.lookup(t, latest), how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, out.open(t))
+	})
+	return Stream[K, Pair[L, R]]{flow: out}
+}
+
+// addLookup adds the node of a stream-table join, which may have stores of its own.
+func addLookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind, stores ...*task.StoreSpec) *flow[Record[K, Pair[L, R]]] {
 	out := newFlow[Record[K, Pair[L, R]]](&graph.Node{Kind: "lookup", Parents: []*graph.Node{s.flow.node, tb.flow.node},
-		Stores: tb.stores, Keyed: true, JoinsNullKeys: how == Left, LooksUp: true})
+		Stores: slices.Concat(tb.stores, stores), Keyed: true, JoinsNullKeys: how == Left, LooksUp: true})
 	requireInnerOrLeft(out, how)
 	for _, n := range tb.flow.node.Upstream() {
 		if n.Source != nil {
 			n.Source.LookedUp = true
 		}
 	}
-	s.flow.subscribe(func(t *task.Task) func(Record[K, L]) {
-		return lookupIn(t, tb.lookup(t, latest), how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, out.open(t))
-	})
-	return Stream[K, Pair[L, R]]{flow: out}
+	return out
 }
 
 func requireInnerOrLeft[T any](f *flow[T], how JoinKind) {

@@ -57,19 +57,25 @@ type Store[K, V any] struct {
 // NewStore describes a key-value store for processors.
 func NewStore[K, V any](name string, key serde.Serde[K], value serde.Serde[V], options ...StoreOption) Store[K, V] {
 	o := applyStoreOptions(options)
-	h := storeHandle{spec: &task.StoreSpec{Name: name, InMemory: o.inMemory, Layout: state.OpenKeyValue}}
+	h := storeHandle{spec: &task.StoreSpec{Name: name, InMemory: o.inMemory, Layout: state.OpenUnversioned}}
 	if key == nil || value == nil || o.retention != 0 {
 		h.err = fmt.Errorf("store %s needs two serdes, and cannot have a retention", name)
+	}
+	if o.versioned {
+		h.err = fmt.Errorf("store %s: %w; see NewVersionedStore", name, errVersionedOption)
 	}
 	return Store[K, V]{storeHandle: h, key: key, value: value}
 }
 
 // Store returns the table's store, for Query. Only TableFrom, ToTable, Materialize and the
-// aggregations without windows give a table a key-value store.
+// aggregations without windows give a table a key-value store. A versioned table cannot be queried.
 func (tb Table[K, V]) Store() Store[K, V] {
 	h := storeHandle{spec: tb.own, ofTable: true}
 	if tb.own == nil || tb.own.Retention != 0 {
 		h.err = fmt.Errorf("the table of %s has no key-value store; see Materialize", tb.flow.node.Name())
+	}
+	if tb.history != nil {
+		h.err = fmt.Errorf("the table of %s is versioned; only Lookup reads it", tb.flow.node.Name())
 	}
 	return Store[K, V]{storeHandle: h, key: tb.key, value: tb.value}
 }

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"errors"
 	"time"
 
 	"barnabas/streams/internal/graph"
@@ -14,6 +15,8 @@ type StoreOption func(*storeOptions)
 type storeOptions struct {
 	inMemory  bool
 	retention time.Duration
+	versioned bool
+	history   time.Duration
 }
 
 // InMemory keeps a store in memory instead of on disk. It is restored from its changelog at
@@ -24,6 +27,28 @@ func InMemory() StoreOption { return func(o *storeOptions) { o.inMemory = true }
 // least, is the time for which a window accepts records.
 func Retention(d time.Duration) StoreOption { return func(o *storeOptions) { o.retention = d } }
 
+// Versioned makes the table of TableFrom or ToTable keep the history of each key (KIP-889), so that Lookup
+// finds the row as of a record's timestamp. The history reaches back from the greatest timestamp of the
+// task's rows, and updates that are older are dropped. The table has no cache, and supports only Lookup,
+// LookupWithGrace, Filter, MapTable and Stream.
+func Versioned(history time.Duration) StoreOption {
+	return func(o *storeOptions) {
+		o.versioned = true
+		o.history = history
+	}
+}
+
+var errVersionedOption = errors.New("only TableFrom and ToTable take the option Versioned")
+
+// unversionedOptions applies the options of an operator's store that cannot be versioned.
+func unversionedOptions(b *graph.Builder, name string, options []StoreOption) storeOptions {
+	o := applyStoreOptions(options)
+	if o.versioned {
+		b.Errorf("store %s: %w", name, errVersionedOption)
+	}
+	return o
+}
+
 func applyStoreOptions(options []StoreOption) (o storeOptions) {
 	for _, option := range options {
 		option(&o)
@@ -33,7 +58,7 @@ func applyStoreOptions(options []StoreOption) (o storeOptions) {
 
 // tableSpec describes the key-value store of a table.
 func tableSpec(b *graph.Builder, name string, options []StoreOption) *task.StoreSpec {
-	o := applyStoreOptions(options)
+	o := unversionedOptions(b, name, options)
 	if o.retention != 0 {
 		b.Errorf("store %s: only window and session stores have a retention", name)
 	}
@@ -42,7 +67,7 @@ func tableSpec(b *graph.Builder, name string, options []StoreOption) *task.Store
 
 // segmentedSpec describes a window or session store that must keep entries for least.
 func segmentedSpec(b *graph.Builder, name string, suffix int, least time.Duration, options []StoreOption) *task.StoreSpec {
-	o := applyStoreOptions(options)
+	o := unversionedOptions(b, name, options)
 	if o.retention == 0 {
 		o.retention = least
 	} else if o.retention < least {

@@ -3,6 +3,7 @@ package streams
 import (
 	"barnabas/serde"
 	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/state"
 	"barnabas/streams/internal/task"
 )
 
@@ -25,6 +26,8 @@ type Table[K, V any] struct {
 	sendOld func()
 	// windows is set for the result of a windowed aggregation.
 	windows *windowing
+	// history is set for a versioned table, which has no lookup and no old values.
+	history *tableHistory[K, V]
 }
 
 // change is an update of a table. The record is the new value; its key is never null.
@@ -58,7 +61,11 @@ func TableFrom[K, V any](b *Builder, name string, topic Topic[K, V], options ...
 // ToTable keeps the latest value of each key in the store of the given name. Records without a
 // key are dropped.
 func (s Keyed[K, V]) ToTable(name string, options ...StoreOption) Table[K, V] {
+	if o := applyStoreOptions(options); o.versioned {
+		return s.toVersionedTable(name, o)
+	}
 	spec := tableSpec(s.flow.node.Builder(), name, options)
+	spec.Layout = state.OpenUnversioned
 	table, open := newStoredTable(graph.Node{Kind: "table", Parents: []*graph.Node{s.flow.node}, Keyed: true}, spec, s.key, s.value)
 	s.flow.subscribe(func(t *task.Task) func(Record[K, V]) {
 		store := open(t)
@@ -98,6 +105,7 @@ func (tb Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
 	tb.sendOld()
 	out := tb
 	out.own = nil
+	out.history = deriveHistory(tb.history, func(key K, value V) (V, bool) { return value, keep(key, value) })
 	out.flow = derive(tb.flow, graph.Node{Kind: "filter-table"}, func(_ *task.Task, emit func(change[K, V])) func(change[K, V]) {
 		return func(c change[K, V]) {
 			var zero V
@@ -109,7 +117,8 @@ func (tb Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
 				c.old = zero
 				c.hasOld = false
 			}
-			if !c.NullValue || c.hasOld {
+			// In a versioned table each deletion is a version, even if it follows another.
+			if !c.NullValue || c.hasOld || tb.history != nil {
 				emit(c)
 			}
 		}
@@ -130,6 +139,7 @@ func (tb Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
 // values and for lookups, and must depend on its arguments alone.
 func MapTable[K, V, W any](tb Table[K, V], f func(K, V) W) Table[K, W] {
 	out := Table[K, W]{key: tb.key, stores: tb.stores, sendOld: tb.sendOld, windows: tb.windows}
+	out.history = deriveHistory(tb.history, func(key K, value V) (W, bool) { return f(key, value), true })
 	out.flow = derive(tb.flow, graph.Node{Kind: "map-table"}, func(_ *task.Task, emit func(change[K, W])) func(change[K, V]) {
 		return func(c change[K, V]) {
 			var zero W

@@ -48,6 +48,8 @@ func newWindowStore[K, V any](name string, s WindowStore[K, V], retention time.D
 	switch {
 	case s.key == nil || s.value == nil:
 		err = errors.New("a serde is missing")
+	case o.versioned:
+		err = errVersionedOption
 	case o.retention != 0:
 		err = errors.New("its retention is an argument, not an option")
 	case s.windows.size == 0 || retention < s.windows.size:

@@ -64,6 +64,9 @@ func (n *Node) Name() string { return fmt.Sprintf("%s-%d", n.Kind, n.index) }
 // Builder returns the builder that has the node.
 func (n *Node) Builder() *Builder { return n.builder }
 
+// Children returns the nodes that have n as a parent. The caller must not change the slice.
+func (n *Node) Children() []*Node { return n.children }
+
 // Add adds a node after its parents.
 func (b *Builder) Add(n *Node) *Node {
 	n.builder = b

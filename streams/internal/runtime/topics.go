@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,6 +150,9 @@ func (in *Instance) internalTopics(sizes graph.Sizes) map[string]client.NewTopic
 			retention := strconv.FormatInt(store.Retention.Milliseconds()+in.config.AdditionalRetention.Milliseconds(), 10)
 			switch {
 			case store.Global:
+			case store.Versioned:
+				add(store.Changelog(), map[string]string{"cleanup.policy": "compact"})
+				keepHistory(wanted[in.TopicName(store.Changelog())].Configs, store.History)
 			case store.Duplicates:
 				add(store.Changelog(), map[string]string{"cleanup.policy": "delete", "retention.ms": retention})
 			case store.Retention > 0:
@@ -159,6 +163,15 @@ func (in *Instance) internalTopics(sizes graph.Sizes) map[string]client.NewTopic
 		}
 	}
 	return wanted
+}
+
+// keepHistory delays the compaction of a versioned store's changelog by at least its history and a day.
+func keepHistory(configs map[string]string, history time.Duration) {
+	const key = "min.compaction.lag.ms"
+	lag := history.Milliseconds() + (24 * time.Hour).Milliseconds()
+	if numberOr(cmp.Or(configs[key], "0"), lag) < lag {
+		configs[key] = strconv.FormatInt(lag, 10)
+	}
 }
 
 // createInternalTopics returns when the cluster's metadata has every internal topic.

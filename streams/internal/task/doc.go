@@ -24,6 +24,7 @@
 //	input.go       input queues and the choice of the next record
 //	upstream.go    the promises of upstream tasks, the watermark, and records that wait for them
 //	hold.go        holding event time at the watermark, and catching up
+//	history.go     the changelog of a versioned store, and how long its history is needed
 //	clock.go       the event time of an operator
 //	late.go        counting and logging late records
 //	unit.go        units of work, failures and dead letters

@@ -22,6 +22,9 @@ type StoreSpec struct {
 	Retention time.Duration
 	// Duplicates is true for a window store whose changelog keys never repeat.
 	Duplicates bool
+	// Versioned is true for a store with the layout state.Versioned, and History is its retention.
+	Versioned bool
+	History   time.Duration
 	// Timestamped is true if a local value begins with its timestamp. The changelog has that
 	// as the record's timestamp instead.
 	Timestamped bool
@@ -56,6 +59,9 @@ func (r *Restorer) Limit(timeMs int64) {
 func (r *Restorer) Apply(record *client.Record) error {
 	if record.Key == nil {
 		return nil
+	}
+	if versions, ok := r.Layout.(*state.Versioned); ok {
+		return restoreVersion(versions, record)
 	}
 	if !r.timestamped || record.Value == nil {
 		return r.Put(record.Key, record.Value)

@@ -42,6 +42,7 @@ type Task struct {
 	// awaitedOutputs is true if other tasks await what this one sends.
 	awaitedOutputs bool
 	late           lateLog
+	versioned      bool // whether the plan has a versioned store
 
 	unit unit
 	undo *state.Undo // nil without a handler
@@ -56,7 +57,7 @@ func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) 
 	t := &Task{id: id, config: config, plan: plan, streamTime: -1, lastRecord: config.Now(), nowMs: config.Now().UnixMilli(),
 		clocks: map[string]*Clock{}, shared: map[any]any{}, stores: map[*StoreSpec]*Store{},
 		hold:   hold{limit: notHeld, released: notHeld},
-		caches: make([]*cacheHandle, len(plan.Stores))}
+		caches: make([]*cacheHandle, len(plan.Stores)), versioned: plan.hasVersionedStore()}
 	if config.Handle != nil {
 		t.undo = new(state.Undo)
 	}

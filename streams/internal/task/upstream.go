@@ -196,10 +196,10 @@ func (t *Task) admitted(q *queue) *queue {
 	return q
 }
 
-// watermark returns the event time that the writers of all awaited inputs have reached. next is the
-// queue whose head is about to be processed, or nil.
+// watermark returns the event time that the writers of all awaited inputs have reached, as far as
+// historyNeededFrom allows. next is the queue whose head is about to be processed, or nil.
 func (t *Task) watermark(next *queue) int64 {
-	lowest := int64(math.MaxInt64)
+	lowest := t.historyNeededFrom()
 	for _, q := range t.awaited {
 		u := q.upstream
 		u.reach(q.nextOffset())

@@ -1,0 +1,98 @@
+package streams
+
+import (
+	"fmt"
+	"time"
+
+	"barnabas/streams/internal/graph"
+	"barnabas/streams/internal/task"
+)
+
+// tableHistory is what a versioned table has instead of a getter.
+type tableHistory[K, V any] struct {
+	retention time.Duration
+	// open creates the function that returns the value of a key at a time.
+	open func(*task.Task) func(key K, timeMs int64) (V, bool)
+}
+
+// toVersionedTable is ToTable with the option Versioned. It forwards every update that it stores, in the
+// order of arrival.
+func (s Keyed[K, V]) toVersionedTable(name string, o storeOptions) Table[K, V] {
+	spec, err := versionedSpec(name, o.history, o)
+	if err != nil {
+		s.flow.errorf("%w", err)
+	}
+	stores := []*task.StoreSpec{spec}
+	n := graph.Node{Kind: "table", Stores: stores, Keyed: true, ReadsTime: true}
+	out := derive(s.flow, n, func(t *task.Task, emit func(change[K, V])) func(Record[K, V]) {
+		store := newVersionStore(t, spec, s.key, s.value)
+		return func(r Record[K, V]) {
+			if r.NullKey {
+				t.Counters().Dropped.Add(1)
+			} else if store.put(&r) {
+				emit(change[K, V]{Record: r})
+			}
+		}
+	})
+	out.require(s.value != nil, "the value serde of store "+name)
+	out.node.Builder().Check(func() error { return checkVersionedUses(name, out.node) })
+	open := func(t *task.Task) func(K, int64) (V, bool) {
+		store := newVersionStore(t, spec, s.key, s.value)
+		return func(key K, timeMs int64) (V, bool) {
+			value, _, found := store.asOf(key, timeMs)
+			return value, found
+		}
+	}
+	return Table[K, V]{flow: out, key: s.key, value: s.value, own: spec, stores: stores, sendOld: func() {},
+		history: &tableHistory[K, V]{retention: o.history, open: open}}
+}
+
+// checkVersionedUses refuses the operators that would take an update that is out of order for the latest
+// one. Kafka Streams gives them rules of their own (KIP-914).
+func checkVersionedUses(store string, table *graph.Node) error {
+	for _, n := range table.Children() {
+		switch n.Kind {
+		case "lookup", "to-stream":
+		case "filter-table", "map-table":
+			if err := checkVersionedUses(store, n); err != nil {
+				return err
+			}
+		default:
+			return fmt.Errorf("%s: store %s is versioned, so its table supports only Lookup, Filter, MapTable and Stream", n.Name(), store)
+		}
+	}
+	return nil
+}
+
+// deriveHistory returns the history of the rows for which f returns true. A nil history gives nil.
+func deriveHistory[K, V, W any](h *tableHistory[K, V], f func(K, V) (W, bool)) *tableHistory[K, W] {
+	if h == nil {
+		return nil
+	}
+	return &tableHistory[K, W]{retention: h.retention, open: func(t *task.Task) func(K, int64) (W, bool) {
+		get := h.open(t)
+		return func(key K, timeMs int64) (zero W, _ bool) {
+			if value, found := get(key, timeMs); found {
+				if derived, keep := f(key, value); keep {
+					return derived, true
+				}
+			}
+			return zero, false
+		}
+	}}
+}
+
+// lookupAsOf is lookupIn for the row as of each record's timestamp.
+func lookupAsOf[K, L, R any](t *task.Task, h *tableHistory[K, R], how JoinKind, emit func(Record[K, Pair[L, R]])) func(Record[K, L]) {
+	asOf := h.open(t)
+	var timeMs int64
+	get := func(key K) (R, int64, bool) {
+		value, found := asOf(key, timeMs)
+		return value, 0, found
+	}
+	join := lookupIn(t, get, how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, emit)
+	return func(r Record[K, L]) {
+		timeMs = r.Time.UnixMilli()
+		join(r)
+	}
+}
