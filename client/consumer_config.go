@@ -137,5 +137,8 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 		engine.Close()
 		return config, nil, nil, err
 	}
+	if s.OnConsumerConn != nil {
+		s.OnConsumerConn(engine)
+	}
 	return config, engine, s.Log, nil
 }

@@ -21,6 +21,9 @@ type Settings struct {
 	// OnAdminConn receives the connection of a new Admin, for requests that Admin has no
 	// method for.
 	OnAdminConn func(*adminconn.Conn)
+	// OnConsumerConn receives the franz-go client that holds the connections of a new Consumer,
+	// for requests that Consumer has no method for. It is in no group and consumes nothing.
+	OnConsumerConn func(*kgo.Client)
 	// Partitioner chooses a producer's partitions; see client.Partitioner.
 	Partitioner func(topic string, key, value []byte, partitions int) int32
 	// ReportProgress makes a consumer's Poll return when only a position has moved.

@@ -129,9 +129,10 @@ func (f *flow) withAdmins(use func(source, target *client.Admin) error) error {
 	return errors.Join(use(source, target), source.Close(), target.Close())
 }
 
-func (f *flow) newConsumer(c *cluster, properties client.Properties, log *slog.Logger) (*client.Consumer, error) {
-	consumer, err := client.NewConsumer(properties, client.Logger(log), client.ReportProgress(),
+func (f *flow) newConsumer(c *cluster, properties client.Properties, log *slog.Logger, options ...client.Option) (*client.Consumer, error) {
+	options = append(options, client.Logger(log), client.ReportProgress(),
 		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.FetchMemory = fetchMemory })))
+	consumer, err := client.NewConsumer(properties, options...)
 	return consumer, connect.Fatal(c.wrap(err))
 }
 

@@ -8,9 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/connect/drivers/recreation"
 )
 
@@ -19,6 +22,7 @@ type sourceTask struct {
 	*sourceConnector
 	task     connect.SourceTask
 	consumer *client.Consumer
+	conn     *kgo.Client // the consumer's connections
 	writer   *syncWriter // nil without offset syncs
 	copies   map[client.TopicPartition]*partitionCopy
 	// unplaced holds the partitions whose starting offset has yet to be committed.
@@ -49,7 +53,10 @@ type partitionCopy struct {
 // OpenSource implements connect.SourceConnector.
 func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTask) (_ connect.Source, err error) {
 	t := &sourceTask{sourceConnector: c, task: task, heard: time.Now(), copies: map[client.TopicPartition]*partitionCopy{}}
-	t.consumer, err = c.newConsumer(&c.source, c.consumerProperties(&c.source), t.recreations.Logger(task.Log()))
+	keepConn := clientopt.With(func(o *clientopt.Settings) {
+		o.OnConsumerConn = func(conn *kgo.Client) { t.conn = conn }
+	})
+	t.consumer, err = c.newConsumer(&c.source, c.consumerProperties(&c.source), t.recreations.Logger(task.Log()), client.EngineOption(keepConn))
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +221,7 @@ func (t *sourceTask) probe(ctx context.Context) error {
 	t.heard = time.Now()
 	limited, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	if err := t.consumer.Engine().Ping(limited); err != nil && ctx.Err() == nil {
+	if err := t.conn.Ping(limited); err != nil && ctx.Err() == nil {
 		return connect.Retry(fmt.Errorf("the consumer reaches no broker of the source cluster %s: %w", t.source.alias, err))
 	}
 	return nil

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/clientopt"
@@ -21,6 +23,7 @@ type sink struct {
 	*attempt
 	ctx      context.Context // ends when the task is abandoned
 	consumer *client.Consumer
+	conn     *kgo.Client // the consumer's connections
 	// starts holds where reading began, for partitions that may have no committed offset.
 	starts map[client.TopicPartition]int64
 	// topicIDs holds the id of each topic when a sink was last opened for it.
@@ -98,7 +101,10 @@ func runSink(a *attempt, first bool) (err error) {
 	properties := t.runner.consumerProperties(&a.Settings, a.clientID("consumer"))
 	s.startMoves = !strings.EqualFold(properties["auto.offset.reset"], "earliest")
 	s.consumer, err = client.NewConsumer(properties, client.Logger(s.recreations.Logger(t.log)), client.ReportProgress(),
-		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.FetchMemory = fetchMemory })))
+		client.EngineOption(clientopt.With(func(o *clientopt.Settings) {
+			o.FetchMemory = fetchMemory
+			o.OnConsumerConn = func(conn *kgo.Client) { s.conn = conn }
+		})))
 	if err != nil {
 		return connect.Fatal(err)
 	}
@@ -202,7 +208,7 @@ func (s *sink) probe(needless bool) {
 	s.heard = now
 	ctx, cancel := context.WithTimeout(t.stopping, probeWait)
 	defer cancel()
-	if err := s.consumer.Engine().Ping(ctx); err != nil && t.stopping.Err() == nil {
+	if err := s.conn.Ping(ctx); err != nil && t.stopping.Err() == nil {
 		t.watch.fail(retried, "the consumer reaches no broker: "+s.secrets.hide(err.Error()))
 		t.metrics.retries.Add(1)
 	}

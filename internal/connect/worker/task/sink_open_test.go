@@ -20,7 +20,7 @@ func TestSinkIsNotOpenedWithoutItsCommittedOffsets(t *testing.T) {
 	must(t, groupless.Assign(data))
 	w.put = func(_ context.Context, task connect.SinkTask, _ []connect.Record) error {
 		running := task.(*sink)
-		s := &sink{attempt: running.attempt, ctx: running.ctx, consumer: groupless}
+		s := &sink{attempt: running.attempt, ctx: running.ctx, consumer: groupless, conn: running.conn}
 		err := s.reopen()
 		if err == nil || !strings.Contains(err.Error(), "committed offsets") || s.opened != nil {
 			t.Errorf("the error is %v, and the open sink is %v", err, s.opened)

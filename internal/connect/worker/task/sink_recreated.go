@@ -38,7 +38,7 @@ func (s *sink) describeTopics(ctx context.Context, partitions []client.TopicPart
 			request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &p.Topic})
 		}
 	}
-	response, err := request.RequestWith(ctx, s.consumer.Engine())
+	response, err := request.RequestWith(ctx, s.conn)
 	if err != nil {
 		return nil, fmt.Errorf("reading the topics' ids: %w", err)
 	}
