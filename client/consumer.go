@@ -39,6 +39,8 @@ type Consumer struct {
 	polls   sync.Mutex // held by Poll, Subscribe, Assign, Unsubscribe and Close
 	polling atomic.Bool
 
+	linkOnce sync.Once // opens link
+
 	mu sync.Mutex
 	// All fields below, and all that they point to, are guarded by mu.
 	closed       bool // Close has begun
@@ -50,8 +52,9 @@ type Consumer struct {
 	ready        []*partitionState                  // partitions with fetched data, oldest first
 	fetchers     map[int32]*fetcher                 // by broker id
 	metadata     metadataCache
-	member       *member // nil unless a subscription has been polled
-	coordinator  int32   // -1 if unknown
+	member       *member     // nil unless a subscription has been polled
+	coordinator  int32       // -1 if unknown
+	link         *engineLink // nil unless Engine has been called
 
 	lastCommit     chan struct{} // closed when the newest commit has ended; nil before the first
 	nextAutoCommit time.Time
@@ -263,11 +266,15 @@ func (c *Consumer) shutDown(ctx context.Context, how departure) error {
 	c.release(ctx, how)
 	c.mu.Lock()
 	c.stopped = true
+	link := c.link
 	if c.timer != nil {
 		c.timer.Stop()
 	}
 	c.mu.Unlock()
 	c.stopRequests()
+	if link != nil {
+		link.client.Close()
+	}
 	c.tasks.Wait()
 	c.closeFetchSessions(ctx)
 	c.engine.Close()
@@ -423,14 +430,12 @@ func (c *Consumer) assignmentLocked() []TopicPartition {
 func (c *Consumer) GroupMetadata() GroupMetadata {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.identityLocked()
+}
+
+func (c *Consumer) identityLocked() GroupMetadata {
 	if c.member != nil {
 		return c.member.identity
 	}
 	return c.group
 }
-
-// Engine returns the franz-go client that holds the consumer's connections, for requests
-// that have no method here. Do not close it. It joins no group and consumes nothing, so its
-// methods for polling, committing, pausing, seeking and rebalancing do not act on the
-// Consumer; use the Consumer's own.
-func (c *Consumer) Engine() *kgo.Client { return c.engine }

@@ -301,7 +301,7 @@ func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
 	if !strings.Contains(log.String(), "options=[MaxConcurrentFetches]") || c.GroupMetadata().InstanceID != "i" {
 		t.Errorf("%+v, log: %s", c.GroupMetadata(), &log)
 	}
-	noFailure(t, c.Assign(a0), c.Engine().Ping(testContext(t)))
+	noFailure(t, c.Assign(a0), engineOf(c).Ping(testContext(t)))
 	same(t, poll(t, c, 1), "0")
 	noFailure(t, c.Close())
 	if _, err := client.NewConsumer(with(node), client.EngineOption(kgo.ShareGroup("s"))); err == nil || !strings.Contains(err.Error(), "ShareGroup") {

@@ -36,13 +36,18 @@ func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
 	defer c.runCallbacks()
 	c.mu.Lock()
 	commit, err := c.queueCommitLocked(offsets)
+	link := c.link
 	c.mu.Unlock()
 	if commit == nil {
 		return err
 	}
 	limited, cancel := c.limited(ctx)
 	defer cancel()
-	return outOfTime(ctx, c.runCommit(limited, commit, transient), "commit to group "+c.group.GroupID)
+	err = c.runCommit(limited, commit, transient)
+	if link != nil && err == nil {
+		link.reportCommits(limited)
+	}
+	return outOfTime(ctx, err, "commit to group "+c.group.GroupID)
 }
 
 // CommitAsync commits offsets without waiting and without retrying (commitAsync). Nil
@@ -156,6 +161,9 @@ func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry fu
 	return persist(ctx, metadataAgain, retry, func() error {
 		for {
 			err := c.sendCommit(ctx, commit)
+			if err == nil {
+				c.recordCommitted(commit.offsets)
+			}
 			if commit.member == nil || err == nil {
 				return memberRefused(err)
 			}
@@ -164,6 +172,17 @@ func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry fu
 			}
 		}
 	})
+}
+
+func (c *Consumer) recordCommitted(offsets Offsets) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for tp, offset := range offsets {
+		if p := c.partitions[tp]; p != nil {
+			p.committed = &offset
+		}
+	}
+	c.link.committedLocked()
 }
 
 // commitRejected handles the error of a member's commit. A commit that only raced with a

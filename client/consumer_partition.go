@@ -39,6 +39,8 @@ type partitionState struct {
 	probed       bool  // a fetch has succeeded
 	batchBytes   int32 // with fetchMemory: the largest batch of the last response
 
+	committed *OffsetAndMetadata // the last that the consumer has read or written, for Engine; may be nil
+
 	buffer *fetchedRecords // nil if nothing waits for a Poll
 
 	err      error // for the next Poll; the partition rests until then
@@ -95,6 +97,7 @@ func (p *partitionState) source(now time.Time) int32 {
 }
 
 func (c *Consumer) addPartitionsLocked(partitions []TopicPartition) {
+	c.link.assignedLocked()
 	for _, tp := range partitions {
 		if c.partitions[tp] != nil {
 			continue
@@ -116,6 +119,7 @@ func (c *Consumer) removePartitionsLocked(partitions []TopicPartition) {
 			delete(c.partitions, tp)
 		}
 	}
+	c.link.removedLocked(partitions)
 	c.inactive = true // the next Poll fetches from brokers whose buffered data was dropped
 	c.notifyLocked()
 }

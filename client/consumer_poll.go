@@ -97,7 +97,7 @@ func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 			return r, nil
 		}
 		if len(c.callbacks) == 0 && !c.failed { // both may have changed since serveLocked looked
-			c.waitLocked(ctx, c.closing.Done(), c.autoCommitDeadlineLocked())
+			c.waitLocked(ctx, c.closing.Done(), c.link.pollDeadline(c.autoCommitDeadlineLocked()))
 		}
 	}
 }
@@ -132,6 +132,7 @@ func (c *Consumer) enterPoll() error {
 }
 
 func (c *Consumer) exitPoll() {
+	c.link.syncLocked()
 	if m := c.member; m != nil {
 		m.inPoll, m.lastPoll = false, time.Now()
 	}
@@ -157,6 +158,7 @@ func (c *Consumer) serveLocked() error {
 	case !c.subscription.usesGroup() && !c.subscription.manual:
 		return illegal("Poll: nothing is subscribed to, and nothing is assigned")
 	}
+	c.link.syncLocked()
 	if len(c.callbacks) > 0 {
 		c.unlocked(c.runCallbacks)
 	}
@@ -166,6 +168,7 @@ func (c *Consumer) serveLocked() error {
 	if c.closing.Err() != nil {
 		return ErrClosed // Close must not commit records that nobody processes
 	}
+	c.link.syncLocked() // callbacks and listeners may have used Engine
 	if c.inactive {
 		c.inactive = false
 		for _, p := range c.partitions {
@@ -191,6 +194,9 @@ func (c *Consumer) serveLocked() error {
 // takeRecordsLocked removes up to max.poll.records from the buffers and moves the positions.
 func (c *Consumer) takeRecordsLocked() (r Records) {
 	if m := c.member; m != nil && (m.lost || m.committing) {
+		return r
+	}
+	if c.link.lagsLocked(c.ready) {
 		return r
 	}
 	drained := false

@@ -109,6 +109,8 @@ func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) er
 	if err != nil {
 		return err
 	}
+	c.link.syncLocked() // an earlier seek through Engine must not win
+	defer c.link.syncLocked()
 	c.seekLocked(states[0], offset)
 	if states[0].active {
 		c.advanceLocked()
@@ -147,6 +149,8 @@ func (c *Consumer) seekToTimestamp(ctx context.Context, call string, timestamp i
 	if err != nil {
 		return err
 	}
+	c.link.syncLocked() // an earlier seek through Engine must not win
+	defer c.link.syncLocked()
 	for _, p := range states {
 		c.resetLocked(p, timestamp)
 		p.active, p.begun = true, -1
@@ -171,6 +175,8 @@ func (c *Consumer) Rewind(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.link.syncLocked() // an earlier seek through Engine must not win
+	defer c.link.syncLocked()
 	for _, tp := range assigned {
 		p := c.partitions[tp]
 		if offset, ok := offsets[tp]; ok && p != nil {
@@ -207,6 +213,7 @@ func (c *Consumer) setPaused(call string, paused bool, partitions []TopicPartiti
 		changed = changed || p.paused != paused && p.active
 		p.paused, c.failed = paused, c.failed || p.err != nil
 	}
+	c.link.setPausedLocked(paused, partitions)
 	if changed {
 		c.advanceLocked()
 	}
@@ -247,6 +254,7 @@ func (c *Consumer) lookUpCommitted(partitions []partitionRequest) {
 		case failures[p.TopicPartition] != nil:
 			c.retryOrFailLocked(p, failures[p.TopicPartition])
 		case ok:
+			p.committed = &offset
 			c.setPositionLocked(p, offset.Offset, epochOrUnknown(offset.LeaderEpoch))
 		default:
 			c.resetByPolicyLocked(p, ErrNoOffset)

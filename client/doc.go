@@ -120,6 +120,9 @@
 //	consumer.go              Consumer: open, subscribe, assign, close
 //	consumer_config.go       a consumer's settings
 //	consumer_engine_options.go  franz-go's options and hooks in a Consumer
+//	consumer_engine.go       the deprecated Consumer.Engine: a linked franz-go client
+//	consumer_engine_group.go the private group of that client
+//	consumer_engine_relay.go the connections of that client
 //	consumer_poll.go         Poll, TryPoll and Records
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids
