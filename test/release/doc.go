@@ -4,6 +4,7 @@
 //
 //	releases_test.go    the list of releases; their source and binaries
 //	goapi_test.go       the public Go packages and their exported names, compared by apidiff
+//	engine_test.go      programs that use Consumer.Engine as each release allowed
 //	surface_test.go     a node's commands, flags, configuration keys, routes, metrics, request versions
 //	services_test.go    routes and metrics of the registry, the REST proxy, Connect and the console
 //	keys_test.go        configuration keys of those services and of Connect's plugins
