@@ -84,7 +84,7 @@ func (c *Consumer) openLink() {
 		held:     map[TopicPartition]bool{},
 		offsets:  map[TopicPartition]kgo.EpochOffset{},
 	}
-	client, err := kgo.NewClient(slices.Concat(c.engine.Opts(), l.options())...)
+	client, err := kgo.NewClient(l.options()...)
 	if err != nil {
 		c.log.Warn("the client of Engine cannot commit, pause, seek or rebalance with these engine options", "err", err)
 		return
@@ -108,10 +108,18 @@ func (c *Consumer) openLink() {
 	}
 }
 
-func (l *engineLink) options() []kgo.Opt {
-	dial := l.consumer.engine.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	return []kgo.Opt{
-		kgo.DialTLSConfig(nil), // dial includes TLS
+// options returns the consumer's options and those of the private group. They leave out the
+// silenceWatch, which would take the link's responses for signs of life from a broker.
+func (l *engineLink) options() (options []kgo.Opt) {
+	var dial dialFunc // includes TLS
+	for _, option := range l.consumer.engine.Opts() {
+		if hook, ok := option.(silenceHook); ok {
+			dial = hook.watch.dial
+		} else {
+			options = append(options, option)
+		}
+	}
+	return append(options,
 		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			broker, err := dial(ctx, network, address)
 			if err != nil {
@@ -131,7 +139,7 @@ func (l *engineLink) options() []kgo.Opt {
 		kgo.AdjustFetchOffsetsFn(func(context.Context, map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 			return nil, nil // without start offsets, the client fetches nothing
 		}),
-	}
+	)
 }
 
 // classicBalancer keeps the client on the classic protocol, the only one that the link

@@ -1,6 +1,10 @@
 package client
 
-import "time"
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
 // WithMaxBlock runs call with another max.block.ms, so that only a call that must time out
 // has a short timeout. No other goroutine may use the producer meanwhile.
@@ -19,3 +23,6 @@ func (c *Consumer) AutoCommitIsDue() bool {
 	due := c.autoCommitDeadlineLocked()
 	return !due.IsZero() && !time.Now().Before(due)
 }
+
+// Conn returns the franz-go client that holds the consumer's own connections.
+func (c *Consumer) Conn() *kgo.Client { return c.engine }

@@ -66,7 +66,13 @@ func watchSilence(ofProperties, ofApplication []kgo.Opt) (properties, applicatio
 	w := &silenceWatch{engines: map[*kgo.Client]bool{}, brokers: map[string]*watchedBroker{}}
 	properties = w.takeDialOptions(ofProperties)
 	application = w.takeDialOptions(ofApplication)
-	return append(properties, kgo.Dialer(w.dialUnlessSilent), kgo.WithHooks(w)), application, kgo.ValidateOpts(w.dialOptions...)
+	return append(properties, kgo.Dialer(w.dialUnlessSilent), silenceHook{Opt: kgo.WithHooks(w), watch: w}), application, kgo.ValidateOpts(w.dialOptions...)
+}
+
+// silenceHook is the option that installs a watch. Its type lets an engineLink leave it out.
+type silenceHook struct {
+	kgo.Opt
+	watch *silenceWatch
 }
 
 func (w *silenceWatch) takeDialOptions(options []kgo.Opt) (others []kgo.Opt) {

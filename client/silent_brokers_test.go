@@ -93,7 +93,7 @@ func TestRequestsForAnyBrokerAvoidASilentOne(t *testing.T) {
 	consumer := openConsumer(t, client.Properties{"bootstrap.servers": cluster.Addrs()[1], "request.timeout.ms": "1000", "retry.backoff.ms": "1"}, network.options()...)
 	askUntilRefused := func(dials int32) {
 		for ctx := testContext(t); network.refused.Load() < dials && ctx.Err() == nil; {
-			_, _ = kmsg.NewPtrMetadataRequest().RequestWith(ctx, consumer.Engine()) // a loaded machine may time out
+			_, _ = kmsg.NewPtrMetadataRequest().RequestWith(ctx, consumer.Conn()) // a loaded machine may time out
 		}
 		if network.refused.Load() < dials {
 			t.Fatalf("the silent broker got %d requests and is not avoided", network.requests.Load())
