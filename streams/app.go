@@ -42,7 +42,8 @@ func New(b *Builder, properties client.Properties, options ...Option) (*App, err
 }
 
 // Run creates the internal topics, joins the application's group and processes records. When ctx
-// ends it commits, leaves the group and returns nil. It may be called once.
+// ends it commits, leaves the group and returns nil, or an error if that commit has not finished
+// after 30 seconds. It may be called once.
 //
 // Run rides out failures of brokers and of other instances by restarting tasks from their last
 // commit, for up to task.timeout.ms without progress. It returns an error for a missing source

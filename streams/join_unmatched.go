@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"math"
 	"time"
 
@@ -101,17 +102,46 @@ func (s *unmatchedStore) release(now int64, headers []client.Header) {
 		return
 	}
 	s.task.RunAhead(func() {
-		for _, r := range s.take(releaseAheadBytes) {
-			r.headers = headers
-			s.emit(r)
+		for limit := range s.portions(releaseAheadBytes) {
+			for _, r := range s.take(limit) {
+				r.headers = headers
+				s.emit(r)
+			}
+			if s.task.Failed() {
+				return
+			}
 		}
 	})
 }
 
+// portions yields limits for take that add up to about total, while entries are due and the task is not
+// interrupted. What is taken must be emitted, however slow the next operator is, so the first portion is
+// one entry and each further one is twice as large.
+func (s *unmatchedStore) portions(total int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for limit := releaseOverhead; total > 0 && yield(min(limit, total)); limit *= 2 {
+			total -= limit
+			if !s.Due() || s.task.Interrupted() {
+				return
+			}
+		}
+	}
+}
+
 // Step emits records that are due, each in a unit of its own.
 func (s *unmatchedStore) Step() error {
+	for limit := range s.portions(releaseStepBytes) {
+		if err := s.forward(limit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forward emits about limit bytes of the entries that are due.
+func (s *unmatchedStore) forward(limit int) error {
 	var records []unmatchedRecord
-	if err := s.task.RunFinal(func() { records = s.take(releaseStepBytes) }); err != nil {
+	if err := s.task.RunFinal(func() { records = s.take(limit) }); err != nil {
 		return err
 	}
 	for _, r := range records {

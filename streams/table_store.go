@@ -205,8 +205,10 @@ func (s *tableStore[K, V]) setUpdate(e *entry[V], update int32) {
 	switch {
 	case update != 0 && e.update == 0:
 		s.account.Charge(0, int64(e.charged))
+		s.account.AddDirty(1)
 	case update == 0 && e.update != 0:
 		s.account.Charge(0, -int64(e.charged))
+		s.account.AddDirty(-1)
 	}
 	e.update = update
 }

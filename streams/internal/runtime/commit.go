@@ -183,6 +183,7 @@ func (t *thread) commit() error {
 // all tasks of the thread, which share its transaction.
 func (t *thread) commitTasks(tasks []*activeTask) error {
 	started := time.Now()
+	t.turn.begin() // for the backlogs that a flush works on
 	offsets := client.Offsets{}
 	for _, a := range tasks {
 		if a.NeedsCommit() {

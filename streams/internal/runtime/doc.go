@@ -35,6 +35,7 @@
 //	restorer.go      ownership of replicas; standby replicas
 //	restore.go       reading changelogs
 //	thread.go        a thread's loop and its tasks
+//	turn.go          sharing a thread's time among its tasks, punctuators and commits
 //	merge.go         processing the tasks of a thread in time order
 //	delay.go         max.task.idle.ms
 //	links.go         the repartition topics whose readers await their writers

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/streams/internal/task"
 )
 
 // clusterError is an error of a client, as opposed to one of a task or of the disk.
@@ -27,6 +28,9 @@ func fromCluster(action string, err error) error {
 
 // isTransient reports whether starting again from the last commit can get past err.
 func isTransient(err error) bool {
+	if errors.Is(err, task.ErrStopped) {
+		return true
+	}
 	if _, ok := errors.AsType[clusterError](err); !ok {
 		return false
 	}

@@ -145,6 +145,7 @@ type membership struct {
 
 	mu        sync.Mutex
 	err       error                           // the first failure
+	abandoned error                           // set if stopTimeout has cost a thread its last commit
 	purgeable map[client.TopicPartition]int64 // committed offsets of repartition topics
 }
 
@@ -176,7 +177,27 @@ func (in *Instance) runMembership(ctx context.Context, t *topics) error {
 	m.stop()
 	abandon()
 	others.Wait()
+	return m.result(ctx)
+}
+
+// result returns the outcome of a membership whose goroutines have ended. ctx is that of Run. An
+// abandoned commit is an error only at the stop, since otherwise the next membership repeats its work.
+func (m *membership) result(ctx context.Context) error {
+	if m.abandoned != nil && ctx.Err() != nil && (m.err == nil || errors.Is(m.err, errSourcesChanged)) {
+		return m.abandoned
+	}
 	return m.err
+}
+
+// noteUncommitted reports that a thread stops without committing its work.
+func (m *membership) noteUncommitted(cause error) {
+	m.config.Log.Warn("the last commit failed; its records will be processed again", "error", cause)
+	if m.working.Err() != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.abandoned = fmt.Errorf("the last commit did not finish within %v of the stop; its records will be processed again at the next start: %s",
+			stopTimeout, cause.Error()) // not wrapped, because callers take context.Canceled for a clean stop
+	}
 }
 
 // process runs the threads, the restorer and the coordinator until the membership stops.

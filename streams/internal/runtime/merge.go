@@ -74,7 +74,7 @@ func (t *thread) groupTasks() {
 }
 
 // process processes the oldest records of the tasks, and returns how many. It stops as soon as the
-// time of a task's next record is unknown.
+// time of a task's next record is unknown, or the tasks are interrupted.
 func (g *mergeGroup) process() (total int, err error) {
 	known := g.complete
 	for i, a := range g.tasks {
@@ -100,7 +100,7 @@ func (g *mergeGroup) process() (total int, err error) {
 		}
 		n, err := g.tasks[oldest].ProcessUntil(limit-total, until)
 		total += n
-		if err != nil || n == 0 {
+		if err != nil || n == 0 || g.tasks[oldest].Interrupted() {
 			return total, err
 		}
 		g.times[oldest], known = g.tasks[oldest].NextTime()

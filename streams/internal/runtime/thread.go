@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// batchRecords is how many records a task processes before the next task's turn.
+	// batchRecords is the most records that a task processes before the next task does.
 	batchRecords = 2000
 	// lagInterval is how often a task that waits for an input checks that input's lag.
 	lagInterval = 2 * time.Millisecond
@@ -53,6 +53,9 @@ type thread struct {
 	alone  []*activeTask
 	merged []*mergeGroup
 	delay  delay
+	turn   *turn
+	// nextProcessed and nextPunctuated are where the next turns begin.
+	nextProcessed, nextPunctuated int
 
 	watermarks watermarks
 }
@@ -78,9 +81,11 @@ type input struct {
 }
 
 func newThread(m *membership, index int) *thread {
+	cache := task.NewCache(m.config.Memory.Cache, m.config.Memory.Coalesce)
+	cache.LimitFlush(flushLimit(m.config))
 	return &thread{membership: m, index: index, inputs: map[client.TopicPartition]*input{}, current: new(plan),
 		watermarks: watermarks{orderedFrom: map[*link]map[client.TopicPartition]int64{}},
-		cache:      task.NewCache(m.config.Memory.Cache, m.config.Memory.Coalesce)}
+		cache:      cache, turn: newTurn(m.config)}
 }
 
 // receive takes a restored replica.
@@ -97,6 +102,7 @@ func (t *thread) run() (err error) {
 		return err
 	}
 	defer func() { err = join(err, t.consumer.Close()) }()
+	defer t.turn.timer.Stop()
 	defer t.delay.close()
 	defer t.watermarks.close()
 	retrier := t.newRetrier()
@@ -112,6 +118,7 @@ func (t *thread) run() (err error) {
 		if !isTransient(err) {
 			t.fail(err) // before the abort, which can be slow
 		}
+		uncommitted := t.needsCommit()
 		if dropErr := t.dropAll(); dropErr != nil {
 			return dropErr
 		}
@@ -119,6 +126,9 @@ func (t *thread) run() (err error) {
 		t.requestTopicCheck()
 		err = retrier.again(t.running, err)
 		if err != nil {
+			if uncommitted && isTransient(err) {
+				t.noteUncommitted(err)
+			}
 			return t.unlessStopped(err)
 		}
 	}
@@ -141,11 +151,14 @@ func (t *thread) idle() bool {
 // exactly-once nothing is uncommitted then, and otherwise the records are processed again.
 func (t *thread) finish() error {
 	if t.current.rebalancing || t.plan.Load().lostBefore != t.current.lostBefore {
+		if t.needsCommit() {
+			t.noteUncommitted(client.ErrRebalanceInProgress)
+		}
 		return nil
 	}
 	err := t.commit()
 	if isTransient(err) {
-		t.config.Log.Warn("the last commit failed; its records will be processed again", "error", err)
+		t.noteUncommitted(err)
 		return nil
 	}
 	return err
@@ -176,6 +189,9 @@ func (t *thread) step() (err error) {
 	if err := t.processTasks(); err != nil {
 		return err
 	}
+	if err := t.punctuateTasks(); err != nil {
+		return err
+	}
 	switch {
 	case t.current.rebalancing:
 		return nil
@@ -185,32 +201,7 @@ func (t *thread) step() (err error) {
 	return t.announceProgress()
 }
 
-// processTasks gives each task a turn.
-func (t *thread) processTasks() error {
-	t.busy = false
-	for _, a := range t.alone {
-		n, err := a.Process(batchRecords)
-		if err != nil {
-			return err
-		}
-		t.busy = t.busy || n > 0
-	}
-	for _, g := range t.merged {
-		n, err := g.process()
-		if err != nil {
-			return err
-		}
-		t.busy = t.busy || n > 0
-	}
-	for _, a := range t.tasks {
-		if err := a.Punctuate(); err != nil {
-			return err
-		}
-	}
-	return t.output.err()
-}
-
-// full reports whether the uncommitted state has used up its memory.
+// full reports whether the uncommitted state has used up its memory, or the time for its flush.
 func (t *thread) full() bool {
 	pending := 0
 	for _, a := range t.tasks {
@@ -274,6 +265,7 @@ func (t *thread) apply(p *plan) error {
 func (t *thread) start(r *replica) error {
 	c := t.taskConfig()
 	c.Cache = t.cache
+	c.TurnOver = &t.turn.over
 	c.Awaited = t.links.has
 	c.Send = t.output.sender(r)
 	c.Partitions = t.output.partitions

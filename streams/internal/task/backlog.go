@@ -23,7 +23,8 @@ func (t *Task) AddBacklog(b Backlog) { t.backlogs = append(t.backlogs, b) }
 // Backlogged reports whether Process has work to do without further input.
 func (t *Task) Backlogged() bool { return slices.ContainsFunc(t.backlogs, Backlog.Due) }
 
-// drain does the work that is due, as far as t.steps allows.
+// drain does the work that is due, as far as t.steps allows. An interruption uses up the steps, so that
+// none follows later in the same flush and changes a cache that is already flushed.
 func (t *Task) drain() error {
 	if len(t.backlogs) == 0 || t.draining {
 		return nil
@@ -33,6 +34,10 @@ func (t *Task) drain() error {
 	for ; t.steps > 0; t.steps-- {
 		i := slices.IndexFunc(t.backlogs, Backlog.Due)
 		if i < 0 {
+			break
+		}
+		if t.Interrupted() {
+			t.steps = 0
 			break
 		}
 		t.changed = true

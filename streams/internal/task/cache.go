@@ -1,7 +1,10 @@
 package task
 
 import (
+	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"barnabas/client"
 )
@@ -22,6 +25,9 @@ type Cache struct {
 	used     int64
 	dirty    int64
 	handles  []*cacheHandle
+	// flushTime is the expected time of a flush of all tasks, by costs.
+	flushTime, flushLimit time.Duration
+	costs                 map[*Plan]*flushCost
 	// slab is the block that Task.Keep fills. One for each task would add up with many partitions.
 	slab []byte
 }
@@ -33,7 +39,9 @@ type cacheHandle struct {
 
 // NewCache returns a Cache of limit bytes. If coalesce is true, the updates of a key between
 // two commits are written and forwarded as one; otherwise each is, at once.
-func NewCache(limit int64, coalesce bool) *Cache { return &Cache{limit: limit, coalesce: coalesce} }
+func NewCache(limit int64, coalesce bool) *Cache {
+	return &Cache{limit: limit, coalesce: coalesce, flushLimit: math.MaxInt64, costs: map[*Plan]*flushCost{}}
+}
 
 // Used returns the memory of all entries, in bytes.
 func (c *Cache) Used() int64 { return c.used }
@@ -42,6 +50,9 @@ func (c *Cache) Used() int64 { return c.used }
 // entries are dirty that the tasks must be flushed. It must not be called inside a unit.
 func (c *Cache) Full() bool {
 	if c.dirty > c.limit/4 { // a flush copies them to the stores' uncommitted writes
+		return true
+	}
+	if c.flushDue() {
 		return true
 	}
 	if c.used > c.limit {
@@ -54,6 +65,7 @@ func (c *Cache) Full() bool {
 
 func (c *Cache) remove(h *cacheHandle) {
 	h.account.Charge(-h.account.used, -h.account.dirty)
+	h.account.AddDirty(-h.account.entries)
 	c.handles = slices.DeleteFunc(c.handles, func(other *cacheHandle) bool { return other == h })
 }
 
@@ -61,11 +73,13 @@ func (c *Cache) remove(h *cacheHandle) {
 type Account struct {
 	cache       *Cache
 	used, dirty int64
+	entries     int // that the next flush forwards
+	cost        *flushCost
 }
 
 // AddCache registers the cache of one of the task's stores.
 func (t *Task) AddCache(spec *StoreSpec, c StoreCache) *Account {
-	h := &cacheHandle{StoreCache: c, account: &Account{cache: t.config.Cache}}
+	h := &cacheHandle{StoreCache: c, account: &Account{cache: t.config.Cache, cost: t.config.Cache.costOf(t.plan)}}
 	t.caches[slices.Index(t.plan.Stores, spec)] = h
 	t.config.Cache.handles = append(t.config.Cache.handles, h)
 	return h.account
@@ -96,6 +110,11 @@ func (t *Task) flushCaches() error {
 	if err := t.startDrain(); err != nil {
 		return err
 	}
+	if entries := t.dirtyEntries(); entries > 0 {
+		started := t.Now()
+		cache := t.config.Cache
+		defer func() { cache.noteFlush(cache.costOf(t.plan), entries, t.Now().Sub(started)) }()
+	}
 	for _, c := range t.caches {
 		if c == nil {
 			continue
@@ -111,6 +130,9 @@ func (t *Task) flushCaches() error {
 // because the entry sums up earlier records. forward passes it downstream; record describes
 // the entry to the handler if that fails.
 func (t *Task) FlushEntry(origin Origin, write, forward func(), record func() *client.Record) error {
+	if t.config.TurnOver.Load() && t.config.Context.Err() != nil {
+		return fmt.Errorf("task %s: flush the caches: %w", t.id, ErrStopped)
+	}
 	err := t.run(Process, origin, nil, func() {
 		defer t.finalizeFailure()
 		t.recovering(Process, write)

@@ -32,6 +32,7 @@
 //	partition.go   the partition of a key
 //	store.go       a store with its changelog; restoration
 //	cache.go       the memory limit of the operators' caches
+//	flush_cost.go  the time limit of a flush
 //	backlog.go     work that is due and runs in units of its own
 //	punctuate.go   punctuators and idle timeouts
 //	progress.go    the event times that a task commits

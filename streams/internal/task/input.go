@@ -108,8 +108,8 @@ func (t *Task) HasBefore(topic string, offset int64) bool {
 func (t *Task) Buffered(topic string) int { return t.queue(topic).bytes }
 
 // Process processes up to limit records, oldest first, and returns how many it consumed. It
-// stops early when it must wait for an input, or when the cache is full. A backlog comes first; if
-// some of it remains, the result is at least 1, so that the caller comes back without waiting.
+// stops early when it must wait for an input, when the cache is full, or when it is interrupted. A backlog
+// comes first; if some of it remains, the result is at least 1, so that the caller comes back without waiting.
 func (t *Task) Process(limit int) (n int, err error) { return t.ProcessUntil(limit, math.MaxInt64) }
 
 // ProcessUntil is Process that also stops before a record whose event time is after untilMs.
@@ -120,7 +120,7 @@ func (t *Task) ProcessUntil(limit int, untilMs int64) (n int, err error) {
 	if err == nil {
 		err = t.release()
 	}
-	for ; n < limit && err == nil && t.steps > 0 && !t.releasing() && (n == 0 || !t.config.Cache.Full()); n++ {
+	for ; n < limit && err == nil && t.steps > 0 && !t.releasing() && !t.Interrupted() && (n == 0 || !t.config.Cache.Full()); n++ {
 		q := t.next()
 		if q == nil || (q.decoded && (q.headTime > untilMs || q.records[0].Offset >= q.heldFrom)) {
 			break
@@ -144,6 +144,10 @@ func (t *Task) ProcessUntil(limit int, untilMs int64) (n int, err error) {
 	}
 	return n, err
 }
+
+// Interrupted reports whether the task should start no further unit, because its turn is over or the
+// caches hold as many updates as can be flushed in time.
+func (t *Task) Interrupted() bool { return t.config.TurnOver.Load() || t.config.Cache.flushDue() }
 
 // NextTime returns the event time of the record that is next, or math.MaxInt64 if all inputs are
 // used up. It is unknown while the task waits for an input, and until ProcessUntil has decoded the

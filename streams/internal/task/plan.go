@@ -86,6 +86,8 @@ type Config struct {
 	Limits func(topic string) Limits
 	// Cache is shared by the tasks of one goroutine.
 	Cache *Cache
+	// TurnOver is set, by any goroutine, when the task should return after its current unit. It may be nil.
+	TurnOver *atomic.Bool
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
 	// Awaited reports whether the readers of a repartition topic await its writers. It may be nil.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"barnabas/client"
@@ -58,6 +59,9 @@ func New(id ID, plan *Plan, config Config, start client.Offsets) (*Task, error) 
 		clocks: map[string]*Clock{}, shared: map[any]any{}, stores: map[*StoreSpec]*Store{},
 		hold:   hold{limit: notHeld, released: notHeld},
 		caches: make([]*cacheHandle, len(plan.Stores)), versioned: plan.hasVersionedStore()}
+	if config.TurnOver == nil {
+		t.config.TurnOver = new(atomic.Bool)
+	}
 	if config.Handle != nil {
 		t.undo = new(state.Undo)
 	}
@@ -124,7 +128,7 @@ func (t *Task) Flush() error {
 }
 
 // NeedsCommit reports whether anything has happened since the last call of Committed.
-func (t *Task) NeedsCommit() bool { return t.changed || t.releasable() }
+func (t *Task) NeedsCommit() bool { return t.changed || t.releasable() || t.Dirty() }
 
 // Offsets returns the next offset to process of each source partition, with the stream time
 // in its metadata.

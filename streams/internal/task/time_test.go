@@ -41,7 +41,7 @@ func (flushNoter) Evict() {}
 
 func TestTaskIsIdleOnlyWithoutAnyInputAndCountsThatTimeOnce(t *testing.T) {
 	f := newFixture(t, true, nil)
-	f.caches = []*cacheHandle{{StoreCache: flushNoter{f}}}
+	f.caches = []*cacheHandle{{StoreCache: flushNoter{f}, account: new(Account)}}
 	f.OnIdle(time.Second, func(elapsed time.Duration) { f.order = append(f.order, elapsed.String()) })
 	after := func(when string, seconds time.Duration, want ...string) {
 		f.order = nil

@@ -11,6 +11,9 @@ import (
 	"barnabas/serde"
 )
 
+// ErrStopped marks work that failed because the application is stopping. It is done again at the next start.
+var ErrStopped = errors.New("interrupted by the stop")
+
 // Stage is the step at which a unit of work failed.
 type Stage int
 

@@ -1,0 +1,91 @@
+package runtime
+
+import (
+	"sync/atomic"
+	"time"
+
+	"barnabas/streams/internal/config"
+)
+
+// minTurn and maxTurn bound the time for which tasks work before the thread attends to commits,
+// punctuators, plans and the stop.
+const (
+	minTurn = 10 * time.Millisecond
+	maxTurn = 100 * time.Millisecond
+)
+
+// turn bounds the work of a thread's tasks by time. A timer sets a flag, which the tasks read between
+// two units of work, so that they need not read the clock.
+type turn struct {
+	over   atomic.Bool
+	length time.Duration
+	timer  *time.Timer
+}
+
+func newTurn(c *config.Config) *turn {
+	t := &turn{length: min(max(min(c.CommitInterval, c.Poll), minTurn), maxTurn)}
+	t.timer = time.AfterFunc(t.length, func() { t.over.Store(true) })
+	return t
+}
+
+// begin starts a turn. The timer of the previous one may still end it early, which does no harm.
+func (t *turn) begin() {
+	t.over.Store(false)
+	t.timer.Reset(t.length)
+}
+
+// flushLimit returns the time that the flush before a commit may take: a third of the shortest
+// timeout that applies to it. A lower limit would make the caches combine fewer updates.
+func flushLimit(c *config.Config) time.Duration {
+	timeoutMs := stopTimeout.Milliseconds()
+	if c.ExactlyOnce {
+		timeoutMs = min(timeoutMs, numberOr(c.Producer["transaction.timeout.ms"], timeoutMs))
+	}
+	return time.Duration(max(timeoutMs, 1)) * time.Millisecond / 3
+}
+
+// processTasks lets the tasks process records until each has had its share or the turn is over. The
+// next call continues with the next task.
+func (t *thread) processTasks() error {
+	t.busy = false
+	t.turn.begin()
+	count := len(t.alone) + len(t.merged)
+	for range count {
+		i := t.nextProcessed % count
+		t.nextProcessed = i + 1
+		var n int
+		var err error
+		if i < len(t.alone) {
+			n, err = t.alone[i].Process(batchRecords)
+		} else {
+			n, err = t.merged[i-len(t.alone)].process()
+		}
+		if err != nil {
+			return err
+		}
+		interrupted := t.tasks[0].Interrupted() // the same for all tasks of a thread
+		t.busy = t.busy || n > 0 || interrupted
+		if interrupted {
+			break
+		}
+	}
+	return nil
+}
+
+// punctuateTasks runs the wall-clock punctuators in a turn of their own, so that they and the records
+// cannot crowd each other out. The next call continues with the next task.
+func (t *thread) punctuateTasks() error {
+	t.turn.begin()
+	for range t.tasks {
+		i := t.nextPunctuated % len(t.tasks)
+		t.nextPunctuated = i + 1
+		if err := t.tasks[i].Punctuate(); err != nil {
+			return err
+		}
+		if t.turn.over.Load() {
+			t.busy = true
+			break
+		}
+	}
+	return t.output.err()
+}
