@@ -47,8 +47,9 @@ func New(b *Builder, properties client.Properties, options ...Option) (*App, err
 //
 // Run rides out failures of brokers and of other instances by restarting tasks from their last
 // commit, for up to task.timeout.ms without progress. It returns an error for a missing source
-// topic, inputs that are not co-partitioned, a failure of the disk, a request that the cluster
-// will not accept, and a record that failed and was not skipped (a *RecordError).
+// topic, a missing output or dead letter topic that does not appear in that time, inputs that are not
+// co-partitioned, a failure of the disk, a request that the cluster will not accept, and a record
+// that failed and was not skipped (a *RecordError).
 func (a *App) Run(ctx context.Context) error { return a.instance.Run(ctx) }
 
 // Ready reports whether the instance is a member of its group, no rebalance is in progress, and

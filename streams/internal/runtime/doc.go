@@ -27,6 +27,7 @@
 //	instance.go      Instance: Run, and the goroutines of one membership
 //	directory.go     the state directory and the process id
 //	topics.go        source topics, internal topics and their limits
+//	sinks.go         checking that output topics exist
 //	coordinator.go   group events and plans
 //	protocol.go      subscriptions and assignments in the group protocol
 //	leader.go        the leader's assignment

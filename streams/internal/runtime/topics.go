@@ -48,7 +48,7 @@ func internalTopicGone(name string) error {
 		"to rebuild its contents from the input, reset the application with streams-application-reset", name)
 }
 
-// prepareTopics checks the source topics and creates the internal ones.
+// prepareTopics checks the source and output topics and creates the internal ones.
 func (in *Instance) prepareTopics(ctx context.Context) (*topics, error) {
 	described, missing, err := in.awaitTopics(ctx, in.sourceTopics())
 	if err != nil {
@@ -63,6 +63,9 @@ func (in *Instance) prepareTopics(ctx context.Context) (*topics, error) {
 	}
 	sizes, err := in.topology.Partitions(sources)
 	if err != nil {
+		return nil, err
+	}
+	if err := in.checkSinks(ctx); err != nil {
 		return nil, err
 	}
 	internalIDs, err := in.createInternalTopics(ctx, sizes)
