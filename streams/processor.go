@@ -68,8 +68,23 @@ func addProcessor[K, V, L, W any](in *flow[Record[K, V]], open Processor[K, V, L
 	})
 }
 
-// Context returns a context that ends when the application stops.
+// Context returns a context for the calls that process a record. It outlasts a request to stop, so that
+// the last records can finish and be committed: it ends after that commit, or 30 seconds after the request.
 func (t *Task) Context() context.Context { return t.task.Context() }
+
+// Lifetime returns a context that ends as soon as the application is asked to stop or the task ends.
+// It suits goroutines that belong to the task, and waits that must not delay a stop.
+//
+// Once a task's Lifetime is in use and has ended, a record that fails counts as interrupted. It is not
+// passed to the error handler or returned by Run, and the work of its thread since the last commit is done
+// again at the next start.
+func (t *Task) Lifetime() context.Context { return t.task.Lifetime() }
+
+// OnClose calls f once when the task ends (Processor.close): at a stop, when it moves to another instance,
+// before it restarts from its last commit, and after a failure, also of the Processor itself. The functions
+// run after Lifetime has ended, in reverse order. No commit follows, so f must not emit records or
+// write to stores; such changes are dropped. They and panics are logged.
+func (t *Task) OnClose(f func()) { t.task.OnClose(f) }
 
 // Logger returns the application's logger, with the task's id.
 func (t *Task) Logger() *slog.Logger { return t.task.Log().With("task", t.task.ID().String()) }

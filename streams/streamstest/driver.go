@@ -44,6 +44,7 @@ type Driver struct {
 	now      time.Time
 	stores   map[*task.StoreSpec]state.Store
 	tasks    []*task.Task
+	closes   bool           // whether closeTasks runs at the end of the test
 	readers  map[string]int // the task that reads each topic
 	// committed has the offsets of the last commit.
 	committed client.Offsets
@@ -92,6 +93,26 @@ func New(t testing.TB, b *streams.Builder, properties client.Properties, options
 	return d
 }
 
+// closeAtEnd closes the tasks at the end of the test if a processor needs that. Otherwise it does not
+// call Cleanup, which the stand-in for a testing.T in an example may lack.
+func (d *Driver) closeAtEnd() {
+	if !d.closes && slices.ContainsFunc(d.tasks, (*task.Task).NeedsClose) {
+		d.closes = true
+		d.t.Cleanup(d.closeTasks)
+	}
+}
+
+// closeTasks closes the tasks and drops their uncommitted writes.
+func (d *Driver) closeTasks() {
+	for _, t := range d.tasks {
+		t.Close()
+	}
+	d.tasks = nil
+	for _, s := range d.stores {
+		d.check(s.Abort())
+	}
+}
+
 func (d *Driver) start() error {
 	c := task.Config{
 		Context: context.WithoutCancel(d.t.Context()), ApplicationID: d.config.ApplicationID, Log: d.config.Log,
@@ -106,7 +127,8 @@ func (d *Driver) start() error {
 		},
 		Cache: task.NewCache(d.config.Memory.Cache, d.config.Memory.Coalesce), Counters: new(task.Counters),
 	}
-	d.tasks = nil
+	d.closeTasks()
+	defer d.closeAtEnd()
 	for _, sub := range d.topology.Subtopologies {
 		t, err := task.New(task.ID{Subtopology: sub.ID}, &sub.Plan, c, d.committed)
 		if err != nil {
@@ -186,6 +208,7 @@ func (d *Driver) append(r client.ProducerRecord) *client.Record {
 
 // settle commits, and processes records one at a time until none is waiting.
 func (d *Driver) settle() error {
+	defer d.closeAtEnd()
 	for {
 		if err := d.commit(); err != nil {
 			return err

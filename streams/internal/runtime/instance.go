@@ -255,7 +255,7 @@ func (m *membership) requestRejoin(reason string) {
 // taskConfig returns the parts of a task's environment that do not depend on who runs it.
 func (m *membership) taskConfig() task.Config {
 	return task.Config{
-		Context: m.working, ApplicationID: m.config.ApplicationID, Log: m.config.Log, Now: time.Now,
+		Context: m.working, Running: m.running, ApplicationID: m.config.ApplicationID, Log: m.config.Log, Now: time.Now,
 		Handle: m.config.Handler(), IgnoreLag: m.config.MaxTaskIdle < 0, Counters: &m.metrics.Counters,
 		GlobalStore: func(spec *task.StoreSpec) state.Reader { return m.globals[spec] },
 		Limits:      func(topic string) task.Limits { return m.limits(m.working, topic) },

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -118,7 +119,7 @@ func (t *thread) run() (err error) {
 		if !isTransient(err) {
 			t.fail(err) // before the abort, which can be slow
 		}
-		uncommitted := t.needsCommit()
+		uncommitted := t.needsCommit() || errors.Is(err, task.ErrStopped)
 		if dropErr := t.dropAll(); dropErr != nil {
 			return dropErr
 		}

@@ -21,6 +21,7 @@
 //
 //	plan.go        what a task runs, and its surroundings
 //	task.go        creation, the commit cycle, and services for operators
+//	close.go       the end of a task
 //	input.go       input queues and the choice of the next record
 //	upstream.go    the promises of upstream tasks, the watermark, and records that wait for them
 //	hold.go        holding event time at the watermark, and catching up

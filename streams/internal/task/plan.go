@@ -66,7 +66,9 @@ type Plan struct {
 
 // Config is the environment of a task.
 type Config struct {
-	Context       context.Context
+	Context context.Context
+	// Running ends when the application is asked to stop. If it is nil, Context stands for it.
+	Running       context.Context
 	ApplicationID string
 	Log           *slog.Logger
 	// Now returns the wall-clock time.

@@ -45,6 +45,8 @@ type Task struct {
 	late           lateLog
 	versioned      bool // whether the plan has a versioned store
 
+	lifetime lifetime
+
 	unit unit
 	undo *state.Undo // nil without a handler
 	// changed is set by whatever moves an offset or a clock or sends a record, and cleared by Committed.
@@ -152,16 +154,6 @@ func (t *Task) Offsets() client.Offsets {
 
 // Committed notes that the offsets were committed.
 func (t *Task) Committed() { t.changed = false }
-
-// Close releases the task's caches. It does not touch the stores.
-func (t *Task) Close() {
-	for _, c := range t.caches {
-		if c != nil {
-			t.config.Cache.remove(c)
-		}
-	}
-	clear(t.caches)
-}
 
 // ID returns the task's name.
 func (t *Task) ID() ID { return t.id }

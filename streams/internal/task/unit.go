@@ -180,6 +180,9 @@ func (t *Task) recovering(stage Stage, work func()) {
 }
 
 func (t *Task) handle(f *Failure) error {
+	if !f.final && t.stopping() {
+		return fmt.Errorf("%w: %w", ErrStopped, f)
+	}
 	// An error that the end of the context or a serde's resource caused is not the record's fault.
 	if f.final || t.config.Handle == nil || t.config.Context.Err() != nil || errors.Is(f.Err, serde.ErrUnavailable) {
 		return f
