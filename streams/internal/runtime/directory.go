@@ -14,9 +14,13 @@ import (
 // processIDLength is the length of crypto/rand.Text.
 const processIDLength = 26
 
+func (in *Instance) directory() string {
+	return filepath.Join(in.config.StateDir, in.config.ApplicationID)
+}
+
 // openDirectory opens STATE.DIR/APPLICATION. The database's lock also guards the process id.
 func (in *Instance) openDirectory() (err error) {
-	dir := filepath.Join(in.config.StateDir, in.config.ApplicationID)
+	dir := in.directory()
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("state.dir: %w", err)
 	}

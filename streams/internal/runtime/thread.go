@@ -266,6 +266,8 @@ func (t *thread) apply(p *plan) error {
 func (t *thread) start(r *replica) error {
 	c := t.taskConfig()
 	c.Cache = t.cache
+	c.SpillDir = t.directory()
+	c.OutputBytes = t.config.Memory.Output / 4 // writing or reading a part takes as much again
 	c.TurnOver = &t.turn.over
 	c.Awaited = t.links.has
 	c.Send = t.output.sender(r)

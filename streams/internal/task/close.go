@@ -55,6 +55,7 @@ func (t *Task) runCloser(f func()) {
 	t.unit = unit{}
 	dirty := t.config.Cache.dirty
 	t.recovering(Process, f)
+	t.dropSpilled()
 	if failure := t.unit.failure; failure != nil {
 		t.Log().Error("a processor failed to close", "task", t.id.String(), "error", failure.Err, "stack", string(failure.Stack))
 	} else if len(t.unit.output) > 0 || t.config.Cache.dirty != dirty {

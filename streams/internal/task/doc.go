@@ -30,6 +30,7 @@
 //	late.go        counting and logging late records
 //	unit.go        units of work, failures and dead letters
 //	output.go      output records
+//	spill.go       output of one unit that is too large for memory
 //	partition.go   the partition of a key
 //	store.go       a store with its changelog; restoration
 //	cache.go       the memory limit of the operators' caches

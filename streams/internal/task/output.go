@@ -77,11 +77,11 @@ func (o *Output) Send(r client.ProducerRecord) {
 		t.Fail(Produce, fmt.Errorf("topic %s is compacted, but the record has no key", o.topic))
 		return
 	}
-	if o.Accepts(wireSize(&r)-batchOverhead, r.Timestamp.UnixMilli()) {
+	if size := wireSize(&r); o.Accepts(size-batchOverhead, r.Timestamp.UnixMilli()) {
 		r.Topic = o.topic
 		r.Key = t.Keep(r.Key)
 		r.Value = t.Keep(r.Value)
-		t.unit.output = append(t.unit.output, r)
+		t.addOutput(&r, size)
 		if o.sent != nil {
 			o.sent.Advance(r.Timestamp.UnixMilli())
 		}

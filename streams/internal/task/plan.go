@@ -88,6 +88,9 @@ type Config struct {
 	Limits func(topic string) Limits
 	// Cache is shared by the tasks of one goroutine.
 	Cache *Cache
+	// SpillDir, if set, is where the output of one unit waits as far as it exceeds OutputBytes.
+	SpillDir    string
+	OutputBytes int64
 	// TurnOver is set, by any goroutine, when the task should return after its current unit. It may be nil.
 	TurnOver *atomic.Bool
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.

@@ -47,8 +47,9 @@ type Task struct {
 
 	lifetime lifetime
 
-	unit unit
-	undo *state.Undo // nil without a handler
+	unit  unit
+	spill spill
+	undo  *state.Undo // nil without a handler
 	// changed is set by whatever moves an offset or a clock or sends a record, and cleared by Committed.
 	// A task without it is left out of a commit.
 	changed bool

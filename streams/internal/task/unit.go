@@ -84,7 +84,9 @@ type unit struct {
 	// failure is the unit's first error, or its first final one.
 	failure *Failure
 	// output holds the unit's records. They reach Config.Send only if it succeeds (invariant 1).
-	output []client.ProducerRecord
+	// Those in Task.spill come before them.
+	output      []client.ProducerRecord
+	outputBytes int64 // their memory, if there are any
 	// ahead is true while RunAhead runs and after it has failed. repeated is true in the second
 	// attempt that follows.
 	ahead, repeated bool
@@ -133,6 +135,7 @@ func (t *Task) run(stage Stage, origin Origin, record *client.Record, work func(
 	u.repeated = false
 	t.recovering(stage, work)
 	if u.ahead && t.undo != nil && !u.failure.final {
+		t.dropSpilled()
 		if err := t.undo.Revert(); err != nil {
 			return fmt.Errorf("task %s: revert a record: %w", t.id, err)
 		}
@@ -142,10 +145,14 @@ func (t *Task) run(stage Stage, origin Origin, record *client.Record, work func(
 		t.recovering(stage, work)
 	}
 	if u.failure != nil {
+		t.dropSpilled()
 		u.output = u.output[:0]
 		return t.handle(u.failure)
 	}
 	t.undo.Keep()
+	if err := t.sendSpilled(); err != nil {
+		return err
+	}
 	for i := range u.output {
 		t.config.Send(u.output[i])
 		t.changed = true
