@@ -56,5 +56,16 @@ func (a *App) Run(ctx context.Context) error { return a.instance.Run(ctx) }
 // all of its active tasks are restored and running.
 func (a *App) Ready() bool { return a.instance.Ready() }
 
+// Pause makes the instance commit and then stop processing records and calling punctuators, until
+// Resume. It does not wait for that. The instance keeps its tasks, restores stores, updates global tables
+// and serves queries. Pause may be called before Run.
+func (a *App) Pause() { a.instance.Pause() }
+
+// Resume ends a pause.
+func (a *App) Resume() { a.instance.Resume() }
+
+// Paused reports whether Pause was called after the last Resume.
+func (a *App) Paused() bool { return a.instance.Paused() }
+
 // Metrics returns the instance's metrics, to register with Prometheus.
 func (a *App) Metrics() prometheus.Collector { return a.instance.Collector() }

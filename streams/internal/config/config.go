@@ -30,6 +30,8 @@ type Options struct {
 	Handle func(*task.Failure) (skip, deadLetter bool)
 	// Restored receives the progress of each store partition that is restored.
 	Restored func(store string, partition int32, done, total int64)
+	// ReadyChanged receives each change of the instance's readiness.
+	ReadyChanged func(ready bool)
 }
 
 // Config is the configuration of an application.

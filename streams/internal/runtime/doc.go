@@ -25,6 +25,7 @@
 // Files:
 //
 //	instance.go      Instance: Run, and the goroutines of one membership
+//	status.go        the readiness listener; pause and resume
 //	directory.go     the state directory and the process id
 //	topics.go        source topics, internal topics and their limits
 //	sinks.go         checking that output topics exist

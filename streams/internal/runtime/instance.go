@@ -32,6 +32,9 @@ type Instance struct {
 	merges  []bool
 	links   links
 	started atomic.Bool
+	paused  atomic.Bool
+	// readyCheck holds at most one request to look at Ready again.
+	readyCheck chan struct{}
 
 	// Set by Run before it starts a goroutine.
 	db        *disk.DB
@@ -44,7 +47,7 @@ type Instance struct {
 // New returns an Instance that has touched neither the disk nor the network.
 func New(c *config.Config, topology *graph.Topology) *Instance {
 	return &Instance{config: c, topology: topology, merges: mergedSubtopologies(c, topology), links: findLinks(c, topology),
-		facts: topicFacts{configs: map[string]map[string]string{}}}
+		readyCheck: make(chan struct{}, 1), facts: topicFacts{configs: map[string]map[string]string{}}}
 }
 
 // TopicName returns a topic's name in the cluster.
@@ -58,6 +61,7 @@ func (in *Instance) Run(ctx context.Context) (err error) {
 	if in.started.Swap(true) {
 		return errors.New("the application has already been run; create a new one")
 	}
+	defer in.watchReady(ctx)()
 	if err := in.openDirectory(); err != nil {
 		return err
 	}
@@ -160,6 +164,7 @@ func (in *Instance) runMembership(ctx context.Context, t *topics) error {
 	m.plan.Store(&plan{rebalancing: true})
 	in.registry.reset(t)
 	defer in.registry.reset(nil)
+	defer in.checkReady()
 	defer in.metrics.joined.Store(false)
 
 	var others sync.WaitGroup

@@ -36,6 +36,7 @@ func (m *membership) publish(p *plan) {
 	m.plan.Store(p)
 	m.metrics.assignedTasks.Store(int64(len(p.active)))
 	m.metrics.joined.Store(!p.rebalancing)
+	m.checkReady()
 	m.restorer.waker.wake()
 	for _, t := range m.threads {
 		t.waker.wake()

@@ -111,7 +111,7 @@ func (t *thread) run() (err error) {
 		t.committed = false
 		err = t.step()
 		if err == nil {
-			if retrier.failing() && (t.committed || t.idle()) {
+			if retrier.failing() && (t.committed || t.idle() || t.Paused()) {
 				retrier.succeeded()
 			}
 			continue
@@ -176,6 +176,9 @@ func (t *thread) step() (err error) {
 	}
 	if err := t.follow(t.plan.Load()); err != nil {
 		return err
+	}
+	if t.Paused() {
+		return t.rest()
 	}
 	// While it cannot commit, a thread processes nothing under exactly-once, and otherwise only
 	// as much as its memory holds.
@@ -295,6 +298,7 @@ func (t *thread) start(r *replica) error {
 		}
 	}
 	t.registry.add(r)
+	t.checkReady()
 	t.config.Log.Debug("started a task", "task", r.id.String(), "thread", t.index+1)
 	return nil
 }
@@ -329,6 +333,7 @@ func (t *thread) stopTasks(chosen func(*activeTask) bool) (err error) {
 	t.groupTasks()
 	t.forgetUpstream()
 	t.metrics.activeTasks.Add(int64(len(t.tasks) - before))
+	t.checkReady()
 	return join(err, t.assignInputs())
 }
 

@@ -50,6 +50,9 @@ func (t *Task) OnIdle(timeout time.Duration, run func(elapsed time.Duration)) {
 	t.idleHooks = append(t.idleHooks, &idleHook{timeout: timeout, run: run})
 }
 
+// ResetIdle makes the idle time start again now.
+func (t *Task) ResetIdle() { t.lastRecord = t.config.Now() }
+
 // Punctuate runs the wall-clock punctuators and idle hooks that are due.
 func (t *Task) Punctuate() error {
 	if (len(t.schedules) == 0 && len(t.idleHooks) == 0) || t.releasing() {
