@@ -17,6 +17,9 @@ import (
 // transactional id aborts it in any case.
 const abortTimeout = 2 * time.Second
 
+// maxCachedTopics bounds what an output remembers about topics, which a topology can choose per record.
+const maxCachedTopics = 10_000
+
 // output is a thread's producer.
 type output struct {
 	*membership
@@ -105,15 +108,18 @@ func (o *output) sender(r *replica) func(client.ProducerRecord) {
 	return func(record client.ProducerRecord) {
 		if record.Topic != topic {
 			name := record.Topic
-			if callbacks[name] == nil {
-				callbacks[name] = func(_ client.RecordMetadata, err error) {
+			callback = callbacks[name]
+			if callback == nil {
+				callback = func(_ client.RecordMetadata, err error) {
 					if err != nil {
 						o.failWith("write to "+name, err)
 					}
 				}
 			}
+			if len(callbacks) < maxCachedTopics {
+				callbacks[name] = callback
+			}
 			topic = name
-			callback = callbacks[name]
 		}
 		// After a failure nothing is sent, so that no later record overtakes the lost one.
 		o.begin()
@@ -127,6 +133,9 @@ func (o *output) sender(r *replica) func(client.ProducerRecord) {
 // matter, since nothing more is sent.
 func (o *output) partitions(topic string) int32 {
 	if o.sizes[topic] == 0 {
+		if len(o.sizes) >= maxCachedTopics {
+			clear(o.sizes)
+		}
 		infos, err := o.producer.PartitionsFor(o.working, topic)
 		o.failWith("describe "+topic, err)
 		o.sizes[topic] = max(int32(len(infos)), 1)
