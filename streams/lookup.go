@@ -18,9 +18,33 @@ func Lookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind) Stream[K, 
 		if tb.history != nil {
 			return lookupAsOf(t, tb.history, how, out.open(t))
 		}
-		return lookupIn(t, tb.lookup(t, latest), how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, out.open(t))
+		var timestamp int64
+		keyOf := func(r Record[K, L]) (K, bool) {
+			timestamp = r.Time.UnixMilli()
+			return r.Key, !r.NullKey
+		}
+		return lookupIn(t, warnOfNewerRows(t, tb.lookup(t, latest), &timestamp), how, keyOf, out.open(t))
 	})
 	return Stream[K, Pair[L, R]]{flow: out}
+}
+
+// newerRowMs is how much newer than a record a row can be through the delays of live input.
+const newerRowMs = 10_000
+
+// warnOfNewerRows logs, once in a task, that a record has found a row from well after its timestamp
+// while upstream tasks were apart.
+func warnOfNewerRows[K, V any](t *task.Task, get getter[K, V], timestamp *int64) getter[K, V] {
+	warned := false
+	return func(key K) (V, int64, bool) {
+		value, rowTime, found := get(key)
+		if found && !warned && t.Held() && rowTime-*timestamp > newerRowMs {
+			warned = true
+			topic, offset := t.Origin().Record()
+			t.Log().Warn("a lookup behind a repartition has found a row that is newer than the record; make the table Versioned to get the row of the record's time",
+				"topic", topic, "partition", t.ID().Partition, "offset", offset)
+		}
+		return value, rowTime, found
+	}
 }
 
 // addLookup adds the node of a stream-table join, which may have stores of its own.
