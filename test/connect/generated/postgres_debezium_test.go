@@ -178,7 +178,7 @@ func isPlaceholder(v any) bool {
 	const asBytes = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
 	const asUUID = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 	text := fmt.Sprint(v)
-	return slices.Contains([]string{placeholder, asBytes, "[" + placeholder + "]", "[" + asBytes + "]", "[" + asUUID + "]", fmt.Sprint([]byte(placeholder))}, text)
+	return slices.Contains([]string{placeholder, asBytes, "[" + placeholder + "]", "[" + asBytes + "]", "[" + asUUID + "]", fmt.Sprintf("%d", []byte(placeholder))}, text)
 }
 
 // oldKey returns the key that the row of an event had before, if the event is the second half of a key change.
