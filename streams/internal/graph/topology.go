@@ -43,6 +43,9 @@ func (b *Builder) Compile() (*Topology, error) {
 		}
 		sub.add(n)
 	}
+	for _, sub := range t.Subtopologies {
+		sub.QuickFlush = sub.flushesQuickly()
+	}
 	return t, nil
 }
 

@@ -22,7 +22,11 @@ func (c *Cache) flushDue() bool { return c.flushTime >= c.flushLimit }
 
 func (c *Cache) costOf(plan *Plan) *flushCost {
 	if c.costs[plan] == nil {
-		c.costs[plan] = &flushCost{each: unmeasuredCost, spent: float64(unmeasuredCost), flushed: 1}
+		each := unmeasuredCost
+		if plan.QuickFlush {
+			each = 0
+		}
+		c.costs[plan] = &flushCost{each: each, spent: float64(each), flushed: 1}
 	}
 	return c.costs[plan]
 }

@@ -62,6 +62,8 @@ type Plan struct {
 	Sources []*Source
 	// Stores lists the stores that the tasks own, upstream ones first.
 	Stores []*StoreSpec
+	// QuickFlush is true if no step of the application follows a cache.
+	QuickFlush bool
 }
 
 // Config is the environment of a task.
