@@ -34,10 +34,9 @@ func findLinks(c *config.Config, topology *graph.Topology) links {
 			if n.Sink == nil || !n.Sink.Topic.Internal {
 				continue
 			}
-			stateful := slices.ContainsFunc(n.Upstream(), func(m *graph.Node) bool { return len(m.Stores) > 0 })
 			for _, reader := range topology.Subtopologies {
 				if slices.ContainsFunc(reader.Sources, func(s *task.Source) bool { return s.Topic == n.Sink.Topic }) {
-					all = append(all, &link{topic: n.Sink.Topic, writer: writer, reader: reader, immediate: !stateful})
+					all = append(all, &link{topic: n.Sink.Topic, writer: writer, reader: reader, immediate: passesAtOnce(n)})
 				}
 			}
 		}
@@ -58,6 +57,21 @@ func findLinks(c *config.Config, topology *graph.Topology) links {
 		l.joined = slices.ContainsFunc(found.reachable(l.reader), func(sub *graph.Subtopology) bool { return len(sub.Sources) > 1 })
 	}
 	return found
+}
+
+// passesAtOnce reports whether no node on the way to n can keep a record for later. A lookup only reads
+// its table, unless it has a store of its own for a grace period.
+func passesAtOnce(n *graph.Node) bool {
+	parents := n.Parents
+	var read []*task.StoreSpec
+	if n.LooksUp {
+		parents = parents[:1]
+		for _, m := range n.Parents[1].Upstream() {
+			read = append(read, m.Stores...)
+		}
+	}
+	keeps := slices.ContainsFunc(n.Stores, func(s *task.StoreSpec) bool { return !s.Global && !slices.Contains(read, s) })
+	return !keeps && !slices.ContainsFunc(parents, func(p *graph.Node) bool { return !passesAtOnce(p) })
 }
 
 // dependsOnTime reports whether the results of a sub-topology depend on how far its inputs are apart in
