@@ -34,6 +34,7 @@ func TestExamplesAreExactUnderFaults(t *testing.T) {
 		check(t, c.CreateTopic(topic, examplePartitions, 3))
 	}
 	f := &exampleFaults{exampleLoad: newExampleLoad(t, c.Bootstrap()), cluster: c, chance: rand.New(rand.NewPCG(*seed, 3))}
+	f.spread = true
 	standbys := fmt.Sprint("num.standby.replicas=", *seed%2)
 	for _, threads := range []string{"1", "1", "2"} {
 		f.hosts = append(f.hosts, startExamples(t, programs, c.Bootstrap(), standbys, "num.stream.threads="+threads, "acceptable.recovery.lag=200",

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -49,6 +50,9 @@ type exampleLoad struct {
 	regions map[string]string // by customer
 	counts  map[string]int64
 	totals  map[window]windowTotal
+	// spread is true if the tasks run in several threads. A window then closes only when the watermark
+	// has passed it, and an order is late only from then on.
+	spread bool
 }
 
 func newExampleLoad(t *testing.T, bootstrap string) *exampleLoad {
@@ -122,9 +126,32 @@ func (l *exampleLoad) nextMinute() {
 	for i := range exampleRegions {
 		orders = append(orders, l.order(fmt.Sprint("c", i), 10*time.Second))
 	}
-	orders = append(orders, l.order("c0", -time.Second), &kgo.Record{Topic: "orders", Key: []byte("c0"), Value: []byte(`{"amount": 1.5}`), Timestamp: l.minute})
+	late := l.order("c0", -time.Second)
+	if !l.spread {
+		orders = append(orders, late)
+	}
+	orders = append(orders, &kgo.Record{Topic: "orders", Key: []byte("c0"), Value: []byte(`{"amount": 1.5}`), Timestamp: l.minute})
 	check(l.t, l.send(append(customers, &kgo.Record{Topic: "customers", Key: []byte("c1"), Value: []byte("{"), Timestamp: l.minute})...))
 	check(l.t, l.send(orders...))
+	if l.spread {
+		l.awaitWatermarks()
+		check(l.t, l.send(late))
+	}
+}
+
+// awaitWatermarks waits until the orders so far are aggregated, and no task holds results back.
+func (l *exampleLoad) awaitWatermarks() {
+	l.t.Helper()
+	l.awaitRead("orders", "orders", "orders-by-region-repartition")
+	l.await("no task is held", func(ctx context.Context) error {
+		committed, err := l.adm.FetchOffsets(ctx, "orders")
+		committed.Each(func(at kadm.OffsetResponse) {
+			if metadata, _ := base64.StdEncoding.DecodeString(at.Metadata); strings.Contains(string(metadata), "/held") {
+				err = errors.Join(err, fmt.Errorf("the task of partition %d of %s is held", at.Partition, at.Topic))
+			}
+		})
+		return err
+	})
 }
 
 // flow writes lines and orders until stop is called.
@@ -216,7 +243,7 @@ func (l *exampleLoad) checkRevenue() {
 	l.t.Helper()
 	l.awaitRead("orders", "orders")
 	l.nextMinute()
-	l.awaitRead("orders", "orders", "orders-by-region-repartition")
+	l.awaitWatermarks()
 	got := map[window]windowTotal{}
 	want := map[window]windowTotal{}
 	for _, r := range l.output("revenue") {
