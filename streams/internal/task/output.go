@@ -57,7 +57,6 @@ func (t *Task) Output(topic Topic) *Output {
 	o := &Output{task: t, topic: name, limits: t.config.Limits(name)}
 	if t.isAwaited(topic) {
 		o.sent = t.Clock(sentPrefix + topic.Name)
-		t.awaitedOutputs = true
 	}
 	return o
 }

@@ -75,7 +75,7 @@ func (t *Task) resumeTime(p Progress) {
 	for _, q := range t.awaited {
 		q.upstream.reached.time = p.Released
 	}
-	if p.Released < p.StreamTime {
+	if len(t.awaited) > 0 && p.Released < p.StreamTime {
 		t.hold = hold{limit: p.Released, released: p.Released}
 	}
 }
@@ -93,7 +93,7 @@ func (t *Task) timeEntries() map[string]int64 {
 	}
 	if t.Held() {
 		entries[heldEntry] = t.hold.released
-	} else if t.awaitedOutputs && t.Backlogged() {
+	} else if t.Backlogged() {
 		entries[heldEntry] = max(t.streamTime-1, -1)
 	}
 	return entries

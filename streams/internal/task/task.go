@@ -40,10 +40,8 @@ type Task struct {
 	spread bool // see SetSpread
 	// committedSeen has the metadata that the task started with, for the clocks that operators create.
 	committedSeen map[string]int64
-	// awaitedOutputs is true if other tasks await what this one sends.
-	awaitedOutputs bool
-	late           lateLog
-	versioned      bool // whether the plan has a versioned store
+	late          lateLog
+	versioned     bool // whether the plan has a versioned store
 
 	lifetime lifetime
 
