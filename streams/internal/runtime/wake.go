@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -44,7 +45,7 @@ func (w *waker) poll(ctx context.Context, consumer *client.Consumer, timeout tim
 		<-ctx.Done()
 	} else {
 		records, err = consumer.Poll(ctx)
-		if err != nil && err == ctx.Err() {
+		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			records, err = consumer.TryPoll()
 		}
 	}
