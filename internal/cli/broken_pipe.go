@@ -1,10 +1,6 @@
 package cli
 
-import (
-	"path/filepath"
-	"slices"
-	"strings"
-)
+import "slices"
 
 // SurvivesBrokenPipe reports whether the command in argv must see EPIPE when the reader of
 // its output is gone, because it has work to go on with or to finish: a node to run, records
@@ -15,7 +11,8 @@ func SurvivesBrokenPipe(argv []string) bool {
 	if len(argv) == 0 {
 		return false
 	}
-	called := strings.TrimSuffix(filepath.Base(argv[0]), ".sh")
+	argv = withoutEntryPoint(argv)
+	called := scriptName(argv[0])
 	for _, c := range commands() {
 		if c.script != "" && called == c.script {
 			return slices.Contains(names, c.name)

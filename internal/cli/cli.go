@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -188,7 +187,11 @@ func Main(ctx context.Context, argv []string, s Streams) int {
 	if len(argv) == 0 {
 		return usage(s.Stderr, 1)
 	}
-	called := strings.TrimSuffix(filepath.Base(argv[0]), ".sh")
+	argv = withoutEntryPoint(argv)
+	if isShellProgram(argv[0]) {
+		return refuseProgram(s.Stderr, argv[0])
+	}
+	called := scriptName(argv[0])
 	for _, c := range commands() {
 		if c.script != "" && called == c.script {
 			return c.run(ctx, argv[1:], s)
@@ -213,6 +216,9 @@ func Main(ctx context.Context, argv []string, s Streams) int {
 		if name == c.name {
 			return c.run(ctx, args, s)
 		}
+	}
+	if looksLikeFile(name) {
+		return refuseProgram(s.Stderr, name)
 	}
 	fmt.Fprintf(s.Stderr, "barnabas: unknown command %q\n\n", name)
 	return usage(s.Stderr, 1)
