@@ -11,6 +11,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/cli/dev"
+	"barnabas/internal/cli/health"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/progress"
@@ -74,6 +75,9 @@ func commands() []command {
 		}},
 		{"Run a node", "secure", "", "write the certificates and properties of a cluster with TLS, SCRAM and ACLs", offline(secure.Run)},
 		{"Run a node", "storage", "kafka-storage", "format and inspect log directories", offline(storage.Run)},
+		{"Run a node", "health", "", "check that the nodes and services in this container are ready", func(ctx context.Context, args []string, s Streams) int {
+			return health.Run(ctx, args, s.Stdout, s.Stderr)
+		}},
 		{"Run a service", "schema-registry", "schema-registry-start", "run a schema registry", schemaRegistry},
 		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},
 		{"Run a service", "console", "", "run the web console", webConsole},

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/cli/completion"
 	"barnabas/internal/cli/connectworker"
 	"barnabas/internal/cli/dev"
+	"barnabas/internal/cli/health"
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/run"
@@ -42,6 +43,7 @@ func completions() []completion.Command {
 	tables["connect-standalone"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-mirror-maker"] = completion.OfSet(run.ServiceOptions(connectworker.MirrorMakerOptions()...))
 	tables["secure"] = completion.OfSet(secure.Options())
+	tables["health"] = completion.OfSet(health.Options())
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

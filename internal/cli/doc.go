@@ -5,6 +5,7 @@
 //	run/             the server and the HTTP services
 //	connectworker/   the commands that run a Connect worker
 //	dev/             a local cluster of server processes
+//	health/          the health check of a container
 //	secure/          the credentials and properties of a new secured cluster
 //	tools/           tools that connect to a cluster, one package for each family
 //	tool/            what those tools share

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/cli/health"
 	"barnabas/internal/config"
 	"barnabas/internal/node"
 	"barnabas/internal/node/datadirs"
@@ -48,6 +49,8 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	reporter := health.Start("server", log)
+	defer reporter.Close()
 	notices := noticeLog(log, os.Environ())
 	budget, err := limitMemory(a.memory, os.Environ(), cgroupMemoryLimit(os.DirFS("/")), notices)
 	if err != nil {
@@ -64,6 +67,7 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	reporter.Set(nodeStatus(n))
 	c := o.Config
 	if o.Cluster.ID != "" && o.Cluster.ID != n.ClusterID() {
 		notices.Warn("the given cluster id is not applied: the log directories are formatted for another cluster, and the node keeps that id", "formatted", n.ClusterID(), "given", o.Cluster.ID)

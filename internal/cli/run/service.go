@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/cli/health"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/httpd"
 )
@@ -87,6 +88,8 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 	if err != nil {
 		return err
 	}
+	reporter := health.Start(s.Name, log)
+	defer reporter.Close()
 	if _, err := limitMemory("", os.Environ(), cgroupMemoryLimit(os.DirFS("/")), log); err != nil {
 		return err
 	}
@@ -109,6 +112,7 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 		settings[key] = value
 	}
 	env := httpd.Environment{Log: log, Version: s.Version, Ready: func(urls []string) {
+		reporter.Set(serviceStatus(ctx, s.Name))
 		greet(urls)
 		if err := notify(os.Environ(), notifyReady); err != nil {
 			log.Warn("cannot notify the service manager", "error", err)
