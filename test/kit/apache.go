@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -22,6 +23,8 @@ const ApacheVersion = "4.4.0"
 // Apache is an installed Apache Kafka.
 type Apache struct {
 	home string
+	// Version is the release, such as "3.9.1".
+	Version string
 	// Heap is the maximum heap of a server, such as "512m".
 	Heap string
 	// JVM holds further flags for the server's virtual machine.
@@ -29,13 +32,15 @@ type Apache struct {
 }
 
 // InstallApache fetches Apache Kafka's jars with Maven, once per user and list of jars.
-func InstallApache() (*Apache, error) {
+func InstallApache() (*Apache, error) { return installApache(ApacheVersion, pomXML) }
+
+func installApache(version string, pom []byte) (*Apache, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
 	}
-	folder := fmt.Sprintf("apache-kafka-%s-%.4x", ApacheVersion, sha256.Sum256(pomXML))
-	a := &Apache{home: filepath.Join(cache, "barnabas-test", folder), Heap: "512m"}
+	folder := fmt.Sprintf("apache-kafka-%s-%.4x", version, sha256.Sum256(pom))
+	a := &Apache{home: filepath.Join(cache, "barnabas-test", folder), Version: version, Heap: "512m"}
 	mark := filepath.Join(a.home, "complete")
 	if _, err := os.Stat(mark); err == nil {
 		return a, a.writeLogConfig()
@@ -43,13 +48,13 @@ func InstallApache() (*Apache, error) {
 	if err := os.MkdirAll(a.home, 0o755); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(filepath.Join(a.home, "pom.xml"), pomXML, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(a.home, "pom.xml"), pom, 0o644); err != nil {
 		return nil, err
 	}
 	cmd := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs")
 	cmd.Dir = a.home
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("fetch Apache Kafka %s with mvn: %w\n%s", ApacheVersion, err, out)
+		return nil, fmt.Errorf("fetch Apache Kafka %s with mvn: %w\n%s", version, err, out)
 	}
 	if err := a.writeLogConfig(); err != nil {
 		return nil, err
@@ -58,6 +63,9 @@ func InstallApache() (*Apache, error) {
 }
 
 func (a *Apache) writeLogConfig() error {
+	if a.Before(4, 0) {
+		return os.WriteFile(filepath.Join(a.home, "log4j.properties"), []byte(log4jProperties), 0o644)
+	}
 	return os.WriteFile(filepath.Join(a.home, "log4j2.yaml"), log4jYAML, 0o644)
 }
 
@@ -68,6 +76,9 @@ func (a *Apache) ClassPath() string { return filepath.Join(a.home, "libs", "*") 
 func (a *Apache) java(heap, level string, flags []string, args ...string) *exec.Cmd {
 	line := append([]string{"-Xmx" + heap, "-Dkit.log=" + level,
 		"-Dlog4j2.configurationFile=" + filepath.Join(a.home, "log4j2.yaml")}, flags...)
+	if a.Before(4, 0) {
+		line = append(line, "-Dlog4j.configuration=file:"+filepath.Join(a.home, "log4j.properties"))
+	}
 	line = append(line, "-cp", a.ClassPath())
 	return exec.Command("java", append(line, args...)...)
 }
@@ -87,7 +98,7 @@ func (a *Apache) ToolWithInput(input, name string, args ...string) (Output, erro
 	if !ok {
 		return Output{}, fmt.Errorf("Apache Kafka has no tool %q in this kit", name)
 	}
-	cmd := a.java("512m", "WARN", fastStart, append([]string{class}, args...)...)
+	cmd := a.java("512m", "WARN", fastStart, append([]string{a.classInRelease(class)}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
 	return Run(cmd)
 }
@@ -140,7 +151,14 @@ var toolClasses = map[string]string{
 func (a *Apache) flavor() flavor { return a }
 
 func (a *Apache) format(n *Node, clusterID string) error {
-	out, err := Run(a.java("256m", "WARN", fastStart, append([]string{toolClasses["storage"]}, n.formatCommand(clusterID)...)...))
+	command := n.formatCommand(clusterID)
+	if a.Before(3, 9) {
+		if err := n.configureBefore39(); err != nil {
+			return err
+		}
+		command = slices.DeleteFunc(command, func(arg string) bool { return arg == "--standalone" })
+	}
+	out, err := Run(a.java("256m", "WARN", fastStart, append([]string{toolClasses["storage"]}, command...)...))
 	if err == nil && out.Exit != 0 {
 		err = fmt.Errorf("Apache's storage format: exit %d: %s%s", out.Exit, out.Stdout, out.Stderr)
 	}
