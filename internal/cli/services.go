@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/cli/connectworker"
 	"barnabas/internal/cli/dev"
+	"barnabas/internal/cli/imagevars"
 	"barnabas/internal/cli/run"
 	"barnabas/internal/services/registry"
 	"barnabas/internal/services/restproxy"
@@ -13,7 +14,7 @@ import (
 
 // schemaRegistry is the command schema-registry.
 func schemaRegistry(ctx context.Context, args []string, s Streams) int {
-	return runService(ctx, args, s, run.Service{Name: "schema-registry", Run: registry.Run,
+	return runService(ctx, args, s, run.Service{Name: "schema-registry", Run: registry.Run, Variables: imagevars.Registry(),
 		About: "Runs a schema registry for Avro, Protobuf and JSON Schema, with the HTTP interface and the\n" +
 			"keys of Confluent's. It needs kafkastore.bootstrap.servers, and listens on\n" +
 			"http://127.0.0.1:8081 unless listeners is set."})
@@ -21,7 +22,7 @@ func schemaRegistry(ctx context.Context, args []string, s Streams) int {
 
 // restProxy is the command rest-proxy.
 func restProxy(ctx context.Context, args []string, s Streams) int {
-	return runService(ctx, args, s, run.Service{Name: "rest-proxy", Run: restproxy.Run,
+	return runService(ctx, args, s, run.Service{Name: "rest-proxy", Run: restproxy.Run, Variables: imagevars.Proxy(),
 		About: "Runs a REST proxy with the HTTP interfaces (v2 and v3) and the keys of Confluent's. It needs\n" +
 			"bootstrap.servers, and schema.registry.url for the formats with schemas. It listens on\n" +
 			"http://127.0.0.1:8082 unless listeners is set."})

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"barnabas/connect"
+	"barnabas/internal/cli/imagevars"
 	"barnabas/internal/cli/run"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
@@ -13,7 +14,7 @@ import (
 
 // Distributed returns the command connect-distributed.
 func Distributed(plugins []connect.Plugin) run.Service {
-	return run.Service{Name: "connect-distributed",
+	return run.Service{Name: "connect-distributed", Variables: imagevars.Connect(),
 		About: "Runs a Kafka Connect worker that shares connectors with the other workers of its group.id, with\n" +
 			"Apache Kafka's keys, REST API and internal topics. It listens on http://127.0.0.1:8083 unless\n" +
 			"listeners or rest.advertised.host.name is set.",

@@ -11,6 +11,7 @@
 //	scram.go         --add-scram
 //	server.go        a node from start to end
 //	service.go       an HTTP service, such as the schema registry, from start to end
+//	settings.go      a service's settings, from a file or from variables
 //	welcome.go       the start line
 //	notify.go        notifications to a service manager
 //	log.go           the log and its level

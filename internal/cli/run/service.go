@@ -3,15 +3,14 @@ package run
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"time"
 
-	"barnabas/internal/base/properties"
 	"barnabas/internal/cli/health"
+	"barnabas/internal/cli/imagevars"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/httpd"
 )
@@ -32,6 +31,8 @@ type Service struct {
 	// Options are further flags. Parsed, if set, receives all flags before the service runs.
 	Options []options.Option
 	Parsed  func(*options.Set)
+	// Variables, if set, are those of the service's container images.
+	Variables *imagevars.Service
 }
 
 // ServiceOptions returns the flags of every Service, after those of one.
@@ -56,7 +57,7 @@ func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writ
 	err := set.Parse(args)
 	switch {
 	case err == nil && set.HasAny("help", "h"):
-		printf(stdout, "Usage: %s %s [--override key=value]...\n\n%s\n\n%s sets the log level: debug, info, warn or error.\n\n", command, files, s.About, levelVariable)
+		printf(stdout, "Usage: %s %s [--override key=value]...\n\n%s\n\n%s sets the log level: debug, info, warn or error.\n\n", command, files, s.about(), levelVariable)
 		set.Usage(stdout)
 		return 0
 	case err == nil && set.Has("version"):
@@ -83,8 +84,16 @@ func (s Service) Main(ctx context.Context, args []string, stdout, stderr io.Writ
 	return 0
 }
 
+func (s Service) about() string {
+	if s.Variables == nil {
+		return s.About
+	}
+	return s.About + "\n\nWithout FILE and without an --override of the bootstrap servers, the variables of its container\n" +
+		"image configure it (" + s.Variables.Prefix + "*), and it listens on all interfaces."
+}
+
 func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, greet func(urls []string)) error {
-	log, _, err := newLog(stderr, os.Environ())
+	log, level, err := newLog(stderr, os.Environ())
 	if err != nil {
 		return err
 	}
@@ -94,22 +103,16 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 		return err
 	}
 	defer keepMemory(os.Environ()).close()
-	settings := map[string]string{}
 	files := set.Rest()
-	if len(files) > 0 {
-		list, err := properties.Read(files[0])
-		if err != nil {
-			return err
-		}
-		settings = properties.Map(list)
-		files = files[1:]
+	c, err := s.configure(files, set.All("override"), os.Environ(), noticeLog(log, os.Environ()))
+	if err != nil {
+		return err
 	}
-	for _, override := range set.All("override") {
-		key, value, found := strings.Cut(override, "=")
-		if !found || key == "" {
-			return errors.New("each --override must be key=value") // the text may have a password
-		}
-		settings[key] = value
+	if c.Image != "" && lookup(os.Environ(), levelVariable) == "" {
+		level.Set(imageLevel(cmp.Or(c.LogLevel, lookup(os.Environ(), log4jVariable)), log))
+	}
+	if err := c.AwaitKafka(ctx, log); err != nil || (c.Image != "" && ctx.Err() != nil) {
+		return err
 	}
 	env := httpd.Environment{Log: log, Version: s.Version, Ready: func(urls []string) {
 		reporter.Set(serviceStatus(ctx, s.Name))
@@ -119,7 +122,7 @@ func (s Service) run(ctx context.Context, set *options.Set, stderr io.Writer, gr
 		}
 	}}
 	if s.MoreFiles != "" {
-		return s.RunWithFiles(ctx, settings, files, env)
+		return s.RunWithFiles(ctx, c.Properties, files[min(1, len(files)):], env)
 	}
-	return s.Run(ctx, settings, env)
+	return s.Run(ctx, c.Properties, env)
 }
