@@ -15,7 +15,6 @@ import (
 	"barnabas/internal/cli/offline/dumplog"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/progress"
-	"barnabas/internal/cli/run"
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/acls"
@@ -66,10 +65,7 @@ type command struct {
 // together.
 func commands() []command {
 	return []command{
-		{"Run a node", "server", "kafka-server-start", "run a node", func(ctx context.Context, args []string, s Streams) int {
-			dev.ExitWithParent(s.Stdin)
-			return run.Server(ctx, args, s.Stdout, s.Stderr)
-		}},
+		{"Run a node", "server", "kafka-server-start", "run a node", serverCommand},
 		{"Run a node", "dev", "", "run a cluster of three nodes on this machine", func(ctx context.Context, args []string, s Streams) int {
 			return dev.Run(ctx, args, s.Stdout, s.Stderr, s.plugins()...)
 		}},
