@@ -15,6 +15,7 @@ x-node: &node
   image: barnabas
   pull_policy: never
   command: [server, --auto-format, --memory=512M]
+  healthcheck: {test: [CMD, /barnabas, health], interval: 2s, timeout: 10s, start_period: 10m}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -24,6 +24,7 @@ services:
       - --memory=512M
     ports: ["127.0.0.1:9092:9092"]
     volumes: ["kafka-data:/data"]
+    healthcheck: {test: [CMD, /barnabas, health], interval: 2s, timeout: 10s, start_period: 10m}
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
