@@ -53,6 +53,7 @@ require (
 require (
 	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
+	go.yaml.in/yaml/v3 v3.0.5
 )
 
 require (
