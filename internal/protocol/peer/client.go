@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/kafka"
-	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -70,8 +69,8 @@ type Client struct {
 	formatter   *kmsg.RequestFormatter
 	correlation int32
 	out         []byte
-	versions    map[int16]wire.VersionRange // of the current connection
-	replaceAt   time.Time                   // halfway through its SASL session; zero if that does not end
+	versions    *servedVersions // of the current connection
+	replaceAt   time.Time       // halfway through its SASL session; zero if that does not end
 
 	mu   sync.Mutex
 	conn net.Conn // guarded by mu; nil while there is none
@@ -100,7 +99,8 @@ func NewClient(address string, o Options) *Client {
 func (c *Client) Address() string { return c.address }
 
 // Do sends req and returns its response. It sets the version of req to the highest one
-// that both nodes serve; a version above zero in req is an upper bound. Ending ctx during
+// that both nodes serve; a version above zero in req is an upper bound. If that is below
+// LowestVersion, nothing is sent and the error is ErrUnsupportedVersion. Ending ctx during
 // the exchange closes the connection.
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	var buf []byte
@@ -120,7 +120,15 @@ func (c *Client) DoInto(ctx context.Context, req kmsg.Request, buf *[]byte) (kms
 	if err != nil {
 		return nil, err
 	}
-	if err := c.chooseVersion(req); err != nil {
+	err = c.chooseVersion(req)
+	if err != nil && time.Since(c.versions.at) > refusalLifetime {
+		c.disconnect()
+		conn, err = c.connect(ctx)
+		if err == nil {
+			err = c.chooseVersion(req)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	return c.roundTrip(ctx, conn, req, buf)
@@ -207,24 +215,7 @@ func (c *Client) negotiate(ctx context.Context, conn net.Conn) error {
 	if code := kafka.ErrorCode(served.ErrorCode); code != kafka.ErrNone {
 		return fmt.Errorf("ApiVersions to %s: %w", c.address, code)
 	}
-	c.versions = make(map[int16]wire.VersionRange, len(served.ApiKeys))
-	for _, k := range served.ApiKeys {
-		c.versions[k.ApiKey] = wire.VersionRange{Key: k.ApiKey, Min: k.MinVersion, Max: k.MaxVersion}
-	}
-	return nil
-}
-
-func (c *Client) chooseVersion(req kmsg.Request) error {
-	own, known := wire.Lookup(req.Key())
-	theirs, served := c.versions[req.Key()]
-	version := min(own.Max, theirs.Max)
-	if bound := req.GetVersion(); bound > 0 {
-		version = min(version, bound)
-	}
-	if !known || !served || version < max(own.Min, theirs.Min) {
-		return fmt.Errorf("%s to %s: %w", kmsg.NameForKey(req.Key()), c.address, ErrUnsupportedVersion)
-	}
-	req.SetVersion(version)
+	c.versions = newServedVersions(served)
 	return nil
 }
 

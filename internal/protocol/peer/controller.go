@@ -35,6 +35,9 @@ type ControllerOptions struct {
 	Connections int
 	// QueueLimit bounds the requests that wait for a connection.
 	QueueLimit int
+	// Versions, if not nil, is updated before the callback of each request that a remote active
+	// controller has responded to.
+	Versions *ControllerVersions
 }
 
 // ControllerChannel sends requests to the active controller. It retries a request after
@@ -136,7 +139,11 @@ func (c *ControllerChannel) attempt(ctx, term context.Context, l *link, req kmsg
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(term, cancel)()
-	return l.do(ctx, address, req)
+	resp, err := l.do(ctx, address, req)
+	if err == nil && c.options.Versions != nil && !notController(resp) {
+		c.options.Versions.latest.Store(l.client.versions) // no other goroutine uses the link's client
+	}
+	return resp, err
 }
 
 // notController reports whether resp comes from a controller that is not the active one.

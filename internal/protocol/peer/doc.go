@@ -20,10 +20,12 @@
 //     Options.MaxResponseBytes.
 //  3. The callback of a queued request runs exactly once, and never under a lock.
 //  4. A queue has a goroutine only while it has requests.
+//  5. A request is never lowered to a version that changes its meaning.
 //
 // Files:
 //
 //	client.go      Client: dialing, version negotiation, cancellation
+//	versions.go    the version of a request, and what the controller serves
 //	security.go    TLS, SASL, and what follows a failed authentication
 //	frame.go       one request and its response as bytes
 //	queue.go       the bounded queue behind Sender and ControllerChannel
