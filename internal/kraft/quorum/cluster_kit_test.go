@@ -54,6 +54,7 @@ type member struct {
 	directory  kafka.UUID
 	port       uint16
 	brokerOnly bool
+	before4    bool // see sendBefore4
 	disk       *vfs.Mem
 	log        bytes.Buffer
 	q          *Quorum
@@ -197,6 +198,9 @@ func (m *member) Send(address string, req kmsg.Request, _ time.Duration, done fu
 		return
 	}
 	to := c.members[at]
+	if !m.sendBefore4(to, req, done) {
+		return
+	}
 	c.transmit(m.id, to.id, func() {
 		fail := func(err error) { c.transmit(to.id, m.id, func() { done(nil, err) }) }
 		if to.q == nil {

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"errors"
 	"log/slog"
 
 	"barnabas/internal/kraft/metadata/metarec"
@@ -80,6 +81,11 @@ func (q *Quorum) send(e raft.Send) {
 		q.submit(func() error {
 			if err == nil {
 				q.machine.Receive(q.opts.Now(), e.ID, decodeResponse(resp, q.opts.ListenerName))
+				return nil
+			}
+			if errors.Is(err, peer.ErrUnsupportedVersion) {
+				q.logLimited(slog.LevelInfo, "a node of the metadata quorum runs an older release", e.Address, "address", e.Address, "detail", err)
+				q.machine.Fail(q.opts.Now(), e.ID, raft.Unsupported)
 				return nil
 			}
 			q.logLimited(slog.LevelInfo, "a node of the metadata quorum does not respond", e.Address, "address", e.Address, "error", err)

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 type Transport interface {
 	// Send must not block, and requests must not wait for each other. It may call done
 	// from any goroutine, late, twice or never: the quorum has its own timeouts. An error
-	// for which peer.Refused is true starts an early election.
+	// for which peer.Refused is true starts an early election. A request that the node cannot
+	// be sent in its peer.LowestVersion ends with peer.ErrUnsupportedVersion.
 	Send(address string, req kmsg.Request, timeout time.Duration, done func(kmsg.Response, error))
 	// Close ends the requests in flight.
 	Close()
@@ -50,10 +52,11 @@ func (t *peerTransport) Send(address string, req kmsg.Request, timeout time.Dura
 		defer cancel()
 		c := t.take(address)
 		resp, err := c.Do(ctx, req)
-		if err != nil || !t.keep(c) {
+		broken := err != nil && !errors.Is(err, peer.ErrUnsupportedVersion)
+		if broken || !t.keep(c) {
 			c.Close()
 		}
-		if err != nil {
+		if broken {
 			// The other connections are probably broken too, and the retry should dial.
 			t.closeIdle(address)
 		}

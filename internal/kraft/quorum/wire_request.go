@@ -174,6 +174,7 @@ func decodeVote(m *kmsg.VoteRequest, r *raft.Request) bool {
 	r.Kind = raft.Vote
 	r.Epoch = kafka.LeaderEpoch(p.CandidateEpoch)
 	r.PreVote = p.PreVote
+	r.SkippedPreVote = m.Version < 2
 	r.From.ReplicaKey = replicaKey(p.CandidateID, p.CandidateDirectoryID)
 	r.Position = position(p.LastOffset, p.LastOffsetEpoch)
 	if m.Version >= 1 {

@@ -31,6 +31,7 @@
 //	R7  The latest voter set in the log is in force. A leader changes it by one voter
 //	    at a time, after the previous change and a record of its epoch are committed.
 //	R8  The epoch rises by this node's own decision only after a majority of pre-votes.
+//	    A voter without pre-votes counts if it reports no leader that may still lead.
 //	R9  A node that may have forgotten a vote or an acknowledged record grants no vote
 //	    that it would have denied with its memory intact, and does not campaign.
 //	R10 A leader stores another voter's address only after that voter has responded there,
@@ -49,6 +50,7 @@
 //	machine.go   state, role changes, timers
 //	link.go      requests in flight and their backoff
 //	election.go  pre-votes, votes, BeginQuorumEpoch and EndQuorumEpoch received
+//	without_pre_vote.go  elections with voters before Apache Kafka 4.0
 //	follower.go  leader discovery, fetching, truncation, snapshots
 //	leader.go    fetches served, the high watermark, check-quorum
 //	resign.go    resignation and graceful shutdown

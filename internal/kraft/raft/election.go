@@ -200,7 +200,7 @@ func (m *Machine) handleVote(now time.Time, r Request) Response {
 		m.campaign(now)
 	}
 	if r.Epoch > m.election.Epoch {
-		m.enterEpoch(now, r.Epoch)
+		m.enterEpochOf(now, r)
 	}
 	var grant bool
 	if r.PreVote {

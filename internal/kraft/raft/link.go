@@ -19,6 +19,8 @@ type link struct {
 	id      uint64         // of the request in flight, or 0
 	to      kafka.BrokerID // its receiver, or kafka.NoBroker
 	expires time.Time
+	// replacesPreVote says that the request in flight is the Fetch of askForLeader.
+	replacesPreVote bool
 
 	retryAt  time.Time
 	failures int // in a row
@@ -29,8 +31,9 @@ type Failure int8
 
 // The failures that the machine tells apart.
 const (
-	Broken  Failure = iota // a timeout or a broken connection
-	Refused                // the peer's address refused a new connection
+	Broken      Failure = iota // a timeout or a broken connection
+	Refused                    // the peer's address refused a new connection
+	Unsupported                // the peer serves no version that can express the request, so it was not sent
 )
 
 // ready returns the link if a request may be sent on it now, else nil.
@@ -57,6 +60,7 @@ func (m *Machine) send(now time.Time, l *link, to kafka.BrokerID, r Request) {
 	m.lastID++
 	l.id = m.lastID
 	l.to = to
+	l.replacesPreVote = false
 	l.expires = now.Add(timeout)
 	m.wakeAt(l.expires)
 	m.emit(Send{ID: l.id, Address: l.address, Request: r, Timeout: timeout})
@@ -121,6 +125,10 @@ func (m *Machine) Receive(now time.Time, id uint64, r Response) {
 		kafka.ErrClusterAuthorizationFailed, kafka.ErrUnknownServerError:
 		m.warn("a node rejected a quorum request", "%s to %s: %s %s", l.kind, l.address, r.Err, r.Message)
 	}
+	if l.replacesPreVote {
+		m.receiveLeaderReport(now, l, r)
+		return
+	}
 	switch l.kind {
 	case Vote:
 		m.receiveVote(now, l, r)
@@ -147,6 +155,10 @@ func (m *Machine) Fail(now time.Time, id uint64, why Failure) {
 	if l == nil {
 		return
 	}
+	if why == Unsupported && l.kind == Vote && m.role == Prospective && !l.replacesPreVote {
+		m.askForLeader(now, l)
+		return
+	}
 	m.backOff(now, l)
 	if l.failures == 1 && why == Broken {
 		// The connection may have been stale. A new one also shows at once whether
@@ -160,6 +172,8 @@ func (m *Machine) Fail(now time.Time, id uint64, why Failure) {
 		m.loseLeader(now, m.stagger())
 	case l.kind == EndEpoch && why == Refused:
 		m.lead.voter(l.to).notified = unreachable
+	case l.kind == UpdateVoter && why == Unsupported:
+		m.epoch.reported = true // a leader before Apache Kafka 3.9 has no use for it
 	case l.kind == APIVersions || l.kind == joinProbe:
 		m.probeFailed(l, why)
 	case l.kind == addressProbe && l.failures > 1:

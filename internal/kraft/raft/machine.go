@@ -96,12 +96,13 @@ type Machine struct {
 
 // epochState is volatile knowledge that is dropped when the epoch changes.
 type epochState struct {
-	endpoints []Endpoint // of the leader, as a message named them
-	address   string     // where the leader itself has responded
-	ended     bool       // the leader said that it no longer leads
-	yielded   bool       // this node has delayed its campaign for another's
-	reported  bool       // the leader has accepted this node's UpdateVoter
-	timedOut  bool       // a round of pre-votes has ended without a decision
+	endpoints  []Endpoint // of the leader, as a message named them
+	address    string     // where the leader itself has responded
+	ended      bool       // the leader said that it no longer leads
+	yielded    bool       // this node has delayed its campaign for another's
+	reported   bool       // the leader has accepted this node's UpdateVoter
+	timedOut   bool       // a round of pre-votes has ended without a decision
+	unknownLog bool       // a voter without pre-votes has responded to this Blank node
 }
 
 // New returns a machine that waits for Start. The whole log must be durable by the

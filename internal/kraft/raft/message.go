@@ -48,6 +48,7 @@ type Request struct {
 	Wait time.Duration
 
 	PreVote          bool         // Vote
+	SkippedPreVote   bool         // Vote: the sender's software has no pre-votes
 	Successors       []ReplicaKey // EndEpoch: the most up-to-date voter first
 	HighWatermark    kafka.Offset // Fetch: the one that the sender knows
 	MaxBytes         int          // Fetch, FetchSnapshot

@@ -65,7 +65,11 @@ func (m *Machine) mayVoteFor(end Position) bool {
 
 // mayFound keeps Blank voters from electing each other while a voter that may have the
 // cluster's history has yet to respond. A silent voter delays that by one round per epoch.
+// A voter that cannot say whether it has a log must win the first election itself.
 func (m *Machine) mayFound() bool {
+	if m.recovery.Blank && m.epoch.unknownLog {
+		return false
+	}
 	return !m.recovery.Blank || m.epoch.timedOut || len(m.ballot.voters(m.members.Voters, awaited)) == 0
 }
 
