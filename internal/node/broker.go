@@ -132,6 +132,7 @@ func (n *broker) handlerOptions() api.Options {
 	o.Effective = n.effective.Load
 	o.Image = n.Image
 	o.Forwarding = n.toController.forwarding
+	o.ControllerVersions = n.controllerVersions
 	o.AwaitMetadata = n.awaitMetadata
 	o.Replicas = n.replicas
 	o.ProducerIDs = n.producerIDs

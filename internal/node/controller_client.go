@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/broker/producerid"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -29,6 +30,15 @@ func (n *shared) findController() (address string, local bool) {
 	return address, n.serveLocal != nil && (leader == n.config.Node.ID || (leader == kafka.NoBroker && n.soleVoter()))
 }
 
+// controllerVersions returns what the active controller serves, or nil if that is this process or
+// none has responded yet.
+func (n *shared) controllerVersions() []wire.VersionRange {
+	if _, local := n.findController(); local {
+		return nil
+	}
+	return n.remoteVersions.Load()
+}
+
 func (n *shared) hasController() bool {
 	leader, _, _ := n.quorum.Leader()
 	return leader != kafka.NoBroker
@@ -47,6 +57,7 @@ func (n *shared) controllerTimeout() time.Duration {
 func (n *shared) newChannel(connections, queueLimit int) *peer.ControllerChannel {
 	c := peer.NewControllerChannel(peer.ControllerOptions{
 		Options: n.peers, Find: n.findController, Local: n.serveLocal, Connections: connections, QueueLimit: queueLimit,
+		Versions: &n.remoteVersions,
 	})
 	n.channels = append(n.channels, c)
 	return c

@@ -93,6 +93,8 @@ type shared struct {
 	channels   []*peer.ControllerChannel
 	serveLocal func(kmsg.Request, func(kmsg.Response)) // nil without the controller role
 
+	remoteVersions peer.ControllerVersions // shared by the channels
+
 	// renewingID is set, before the first image is published, if checkIdentity has renewed the id.
 	renewingID bool
 

@@ -8,17 +8,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// apiVersions serves ApiVersions v0-v5, in every version that a client may send.
-func (b *Broker) apiVersions(c *call) { b.answerApiVersions(c, b.served, wire.Broker) }
-
-func (c *Controller) apiVersions(call *call) {
-	c.answerApiVersions(call, c.served, wire.Controller)
+// apiVersions serves ApiVersions v0-v5, in every version that a client may send. Forwarded
+// requests are advertised in the versions that the active controller serves too.
+func (b *Broker) apiVersions(c *call) {
+	var controller []wire.VersionRange
+	if b.ControllerVersions != nil {
+		controller = b.ControllerVersions()
+	}
+	b.answerApiVersions(c, b.served, wire.Broker, controller)
 }
 
-func (o *Options) answerApiVersions(c *call, served *wire.Served, scope wire.Scope) {
+func (c *Controller) apiVersions(call *call) {
+	c.answerApiVersions(call, c.served, wire.Controller, nil)
+}
+
+func (o *Options) answerApiVersions(c *call, served *wire.Served, scope wire.Scope, controller []wire.VersionRange) {
 	img := o.Image()
 	a := wire.ApiVersions{
-		Served: served, Scope: scope, ClusterID: o.ClusterID, NodeID: o.NodeID,
+		Served: served, Scope: scope, Controller: controller, ClusterID: o.ClusterID, NodeID: o.NodeID,
 		Supported: SupportedFeatures(), Finalized: o.finalized(img), FinalizedEpoch: int64(img.Position.Offset),
 	}
 	req := c.Msg.(*kmsg.ApiVersionsRequest)

@@ -57,6 +57,9 @@ type Options struct {
 
 	// Forwarding leads to the active controller; Broker alone needs it.
 	Forwarding ControllerChannel
+	// ControllerVersions returns what the active controller serves. Nil, as the function or as its
+	// result, stands for the versions of this release.
+	ControllerVersions func() []wire.VersionRange
 	// AwaitMetadata calls done when this broker serves what the controller has committed
 	// so far, or after a bounded wait. It lets a client read its own admin changes.
 	AwaitMetadata func(done func())
