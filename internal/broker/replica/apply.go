@@ -190,7 +190,7 @@ func (m *Manager) settingsFor(c *config.Broker, img *image.Image, topic string, 
 		return defaults
 	}
 	overrides := maps.Collect(set.All())
-	for _, w := range m.told.New(config.TopicWithoutEffect(overrides)) {
+	for _, w := range m.told.New(append(config.TopicWithoutEffect(overrides), unknownTopicKeys(overrides)...)) {
 		m.env.log.Warn("a topic setting has no effect in this release", "key", w.Key, "reason", w.Text, "first_topic", topic)
 	}
 	return m.newSettings(c, topic, overrides)

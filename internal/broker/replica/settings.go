@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"barnabas/internal/broker/replica/throttle"
@@ -74,6 +76,20 @@ func invalidRetentionKey(c *config.Broker, overrides map[string]string) string {
 		}
 	}
 	return ""
+}
+
+// unknownTopicKeys names the keys that another release has set on a topic, such as those that
+// Apache Kafka 4.0 removed.
+func unknownTopicKeys(overrides map[string]string) (unknown []config.Warning) {
+	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		switch {
+		case key == "message.timestamp.difference.max.ms":
+			unknown = append(unknown, config.Warning{Key: key, Text: "was removed; set message.timestamp.before.max.ms and message.timestamp.after.max.ms"})
+		case config.TopicKeys().Lookup(key) == nil:
+			unknown = append(unknown, config.Warning{Key: key, Text: "is not a known key and has no effect"})
+		}
+	}
+	return unknown
 }
 
 // keepAllRecords turns off retention, and makes every record too young for compaction.

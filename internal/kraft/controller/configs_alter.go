@@ -114,7 +114,7 @@ func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]met
 		refused = a.checkCordonChange(resource, existing, wanted)
 	}
 	if refused == nil {
-		refused = a.validateConfig(resource, wanted, existing)
+		refused = a.validateConfig(resource, withoutInheritedKeys(resource, wanted, named), existing)
 	}
 	if refused == nil {
 		refused = a.checkResourceExists(resource)

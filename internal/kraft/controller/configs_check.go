@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +48,20 @@ func (a *active) checkCordonChange(resource image.ConfigResource, existing, want
 		}
 	}
 	return nil
+}
+
+// withoutInheritedKeys returns wanted without the topic keys that this release does not know and
+// the request does not name, such as message.format.version from Apache Kafka 3.x. They are not
+// described and block no change (KAFKA-19851). They stay in the log for the nodes that know them.
+func withoutInheritedKeys(resource image.ConfigResource, wanted map[string]string, named []string) map[string]string {
+	if resource.Type != image.TopicResource {
+		return wanted
+	}
+	checked := maps.Clone(wanted)
+	maps.DeleteFunc(checked, func(key, _ string) bool {
+		return config.TopicKeys().Lookup(key) == nil && !slices.Contains(named, key)
+	})
+	return checked
 }
 
 // validateConfig checks a resource's name and all of its values (class
