@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/kafka"
 )
 
 // maxQuorumLag is how long ago a node may have last been caught up with the metadata log. It is
@@ -37,8 +40,51 @@ func describeQuorum(ctx context.Context, broker kmsg.Requestor) quorumView {
 	return quorumView{DescribeQuorumResponseTopicPartition: r.Topics[0].Partitions[0], nodes: r.Nodes}
 }
 
+// comparableRoutes returns routes that describe one quorum alike. Brokers before Apache Kafka 3.9
+// lack DescribeQuorum v2, so if there is one, the directory ids and addresses that other brokers
+// report are left out.
+func comparableRoutes(ctx context.Context, routes map[string]kmsg.Requestor) map[string]kmsg.Requestor {
+	var older atomic.Bool
+	inParallel(slices.Collect(maps.Values(routes)), func(_ int, route kmsg.Requestor) {
+		req := kmsg.NewPtrApiVersionsRequest()
+		req.ClientSoftwareName = "barnabas"
+		req.ClientSoftwareVersion = kafka.Release
+		served, err := req.RequestWith(ctx, route)
+		if err == nil && slices.ContainsFunc(served.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+			return kmsg.Key(k.ApiKey) == kmsg.DescribeQuorum && k.MaxVersion < 2
+		}) {
+			older.Store(true)
+		}
+	})
+	if !older.Load() {
+		return routes
+	}
+	reduced := map[string]kmsg.Requestor{}
+	for address, route := range routes {
+		reduced[address] = adminconn.Route(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			resp, err := route.Request(ctx, req)
+			if r, ok := resp.(*kmsg.DescribeQuorumResponse); ok && err == nil {
+				dropDetailsOfVersion2(r)
+			}
+			return resp, err
+		})
+	}
+	return reduced
+}
+
+func dropDetailsOfVersion2(r *kmsg.DescribeQuorumResponse) {
+	r.Nodes = nil
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			for i := range p.CurrentVoters {
+				p.CurrentVoters[i].ReplicaDirectoryID = [16]byte{}
+			}
+		}
+	}
+}
+
 func (e *exam) checkQuorum(ctx context.Context) {
-	view := e.compareQuorums(ctx, e.quorumRoutes(ctx), splitObservation)[e.seed]
+	view := e.compareQuorums(ctx, comparableRoutes(ctx, e.quorumRoutes(ctx)), splitObservation)[e.seed]
 	switch err := view.err; {
 	case e.split:
 		return
