@@ -40,6 +40,9 @@ func readProxy(r *reader) {
 	maps.Copy(r.Properties, r.overrides)
 	r.requireBrokers("bootstrap.servers", "zookeeper.connect")
 	r.readHTTP("8082")
+	if protocol := r.text("security.protocol"); protocol != "" && !strings.EqualFold(protocol, "PLAINTEXT") && r.text("client.security.protocol") == "" {
+		r.failf("KAFKA_REST_SECURITY_PROTOCOL does not protect the connection to Kafka: set KAFKA_REST_CLIENT_SECURITY_PROTOCOL and the other KAFKA_REST_CLIENT_* variables")
+	}
 	// Confluent's proxy hands the keys of its Kafka clients to its serializers too.
 	for _, key := range r.keysBelow("client.") {
 		if strings.HasPrefix(key, "schema.registry.") || strings.HasPrefix(key, "basic.auth.") || strings.HasPrefix(key, "bearer.auth.") {

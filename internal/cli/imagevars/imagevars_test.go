@@ -123,6 +123,7 @@ func TestRefusalsNameTheVariable(t *testing.T) {
 		confluent + "CONNECT_CUB_KAFKA_TIMEOUT=soon":              "CONNECT_CUB_KAFKA_TIMEOUT",
 		confluent + "KAFKA_OPTS=-Djava.security.manager":          "KAFKA_OPTS: -Djava.security.manager",
 		debezium + "APICURIO_REGISTRY=http://a":                   "APICURIO_REGISTRY is not supported",
+		proxy + "KAFKA_REST_SECURITY_PROTOCOL=SSL":                "set KAFKA_REST_CLIENT_SECURITY_PROTOCOL",
 		"KAFKA_REST_ZOOKEEPER_CONNECT=z":                          "set KAFKA_REST_BOOTSTRAP_SERVERS",
 		proxy + "KAFKA_REST_DOS_FILTER_ENABLED=true":              "KAFKA_REST_DOS_FILTER_ENABLED is not supported",
 		proxy + "KAFKA_REST_LISTENER_NAME_A_SSL_CLIENT_AUTH=true": "KAFKA_REST_LISTENER_NAME_A_SSL_CLIENT_AUTH is not supported",
