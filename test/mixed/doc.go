@@ -1,11 +1,15 @@
-// Package mixed tests clusters in which Apache Kafka 4.4 and Barnabas nodes run side by side.
+// Package mixed tests clusters in which Apache Kafka and Barnabas nodes run side by side.
 //
-//	go test -timeout 20m .                    both kinds of quorum
+//	go test -timeout 90m .                    everything
 //	go test -run 'TestRollingReplacement/dynamic' .
+//	go test -timeout 20m -v -run 'TestTakeover/3.9.1/combined' .
 //
 // Files:
 //
 //	replace_test.go  nodes are replaced one at a time, and back
+//	takeover_test.go the same from earlier releases, with leaders killed at each mixed stage
+//	takeover_admin_test.go  the administrative requests that must work meanwhile
+//	injected_loss_test.go   losses that the load must notice
 //	guide_test.go    the migration guide, step by step and back
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
 //	repair_test.go   Barnabas repairs its replicas from Apache Kafka

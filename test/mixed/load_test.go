@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 const (
@@ -38,6 +39,9 @@ type load struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	offsets *offsetReader // of offsetsGroup
+	// before4 says that the cluster has the features of Apache Kafka 3.x: classic groups only, and
+	// transactions whose clients add the partitions.
+	before4 bool
 
 	stopProducer func()
 	acknowledged atomic.Int64 // records in each partition
@@ -58,15 +62,21 @@ type group struct {
 	next    [partitions]atomic.Int64 // offsets that it has committed
 }
 
-func startLoad(t *testing.T, c *kit.Cluster) *load {
-	l := &load{t: t, c: c, offset: -1}
+func startLoad(t *testing.T, c *kit.Cluster) *load { return startLoadFor(t, c, false) }
+
+func startLoadFor(t *testing.T, c *kit.Cluster, before4 bool) *load {
+	l := &load{t: t, c: c, offset: -1, before4: before4}
 	check(t, c.CreateTopic(recordsTopic, partitions, 3))
 	check(t, c.CreateTopic(transactionsTopic, partitions, 3))
 	l.client = l.newClient()
 	l.admin = kadm.NewClient(l.client)
 	l.offsets = l.newOffsetReader(offsetsGroup)
 	l.stopProducer = l.background(l.produce)
-	for name, protocol := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
+	protocols := map[string][]kgo.Opt{"classic": nil}
+	if !before4 {
+		protocols["consumer"] = []kgo.Opt{kgo.ServerSideBalancer()}
+	}
+	for name, protocol := range protocols {
 		g := &group{name: name, offsets: l.newOffsetReader(name)}
 		g.client = l.newClient(append(protocol, kgo.ConsumerGroup(name), kgo.ConsumeTopics(recordsTopic), kgo.DisableAutoCommit(),
 			kgo.SessionTimeout(kit.Patience), kgo.FetchMaxWait(200*time.Millisecond))...)
@@ -236,7 +246,16 @@ func (l *load) openTransaction() (end func()) {
 	number := l.transactions
 	ctx := l.t.Context()
 	id := fmt.Sprint("transaction-", number) // each lands on another coordinator partition
-	cl := l.newClient(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
+	options := []kgo.Opt{kgo.TransactionalID(id), kgo.TransactionTimeout(15 * time.Minute)}
+	if l.before4 {
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 4) // later ones need transaction.version 2
+		options = append(options, kgo.MaxVersions(versions))
+	}
+	cl := l.newClient(options...)
+	if l.offset >= 0 {
+		l.awaitTransactionalOffset("the offset before " + id)
+	}
 	write := func(value string) string {
 		for p := range int32(partitions) {
 			check(l.t, cl.ProduceSync(ctx, &kgo.Record{Topic: transactionsTopic, Partition: p, Value: []byte(value)}).FirstErr())
@@ -245,7 +264,7 @@ func (l *load) openTransaction() (end func()) {
 	}
 	check(l.t, cl.BeginTransaction())
 	before := write(id + " before")
-	check(l.t, l.c.Await("the transaction's offset", func() error { return commitOffset(ctx, cl, id, int64(number)) }))
+	check(l.t, l.c.Await("the transaction's offset", func() error { return l.commitOffset(ctx, cl, id, int64(number)) }))
 	return func() {
 		after := write(id + " after")
 		commit := number%3 != 0
@@ -255,17 +274,22 @@ func (l *load) openTransaction() (end func()) {
 			l.committed = append(l.committed, before, after)
 			l.offset = int64(number)
 		}
-		check(l.t, l.c.Await("the offset of "+id, func() error {
-			stored, err := l.offsets.fetch(kadm.RequireStable(ctx))
-			if got, _ := stored.Lookup(recordsTopic, 0); err != nil || got.Err != nil || got.At != l.offset {
-				return errors.Join(err, fmt.Errorf("got %+v, want offset %d", got, l.offset))
-			}
-			return nil
-		}))
+		l.awaitTransactionalOffset("the offset of " + id)
 	}
 }
 
-func commitOffset(ctx context.Context, cl *kgo.Client, id string, offset int64) error {
+// awaitTransactionalOffset waits until offsetsGroup has the offset of the last committed transaction.
+func (l *load) awaitTransactionalOffset(what string) {
+	check(l.t, l.c.Await(what, func() error {
+		stored, err := l.offsets.fetch(kadm.RequireStable(l.t.Context()))
+		if got, _ := stored.Lookup(recordsTopic, 0); err != nil || got.Err != nil || got.At != l.offset {
+			return errors.Join(err, fmt.Errorf("got %+v, want offset %d", got, l.offset))
+		}
+		return nil
+	}))
+}
+
+func (l *load) commitOffset(ctx context.Context, cl *kgo.Client, id string, offset int64) error {
 	topics, err := kadm.NewClient(cl).ListTopics(ctx, recordsTopic)
 	if err != nil {
 		return err
@@ -276,6 +300,16 @@ func commitOffset(ctx context.Context, cl *kgo.Client, id string, offset int64) 
 	req.ProducerID, req.ProducerEpoch, err = cl.ProducerID(ctx)
 	if err != nil {
 		return err
+	}
+	if l.before4 {
+		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch, Group: offsetsGroup}
+		added, err := add.RequestWith(ctx, cl)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(added.ErrorCode); err != nil {
+			return err
+		}
 	}
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
 		Topic: recordsTopic, TopicID: topics[recordsTopic].ID,
@@ -290,9 +324,13 @@ func commitOffset(ctx context.Context, cl *kgo.Client, id string, offset int64) 
 
 // finish stops the producer and checks that no record, member or transaction was lost.
 func (l *load) finish() {
-	l.openTransaction()() // a committed one comes last, so that reading has an end
+	l.openTransaction()()
+	if l.transactions%3 == 0 {
+		l.openTransaction()() // a committed one comes last, so that reading has an end
+	}
 	l.stopProducer()
 	l.awaitRead(l.acknowledged.Load())
+	l.readAllRecords()
 	for _, g := range l.groups {
 		if member, _ := g.client.GroupMetadata(); member != g.member {
 			l.t.Errorf("the member of group %s had to join again: it was %s and is %s", g.name, g.member, member)
@@ -311,5 +349,24 @@ func (l *load) finish() {
 	if len(read) != partitions || slices.ContainsFunc(slices.Collect(maps.Values(read)), func(got []string) bool { return !slices.Equal(got, l.committed) }) {
 		l.t.Errorf("read_committed saw %q, want in each partition %q", read, l.committed)
 	}
-	l.t.Logf("%d records acknowledged and read by both groups; %d transactions", partitions*l.acknowledged.Load(), l.transactions)
+	l.t.Logf("%d records acknowledged and read by each group; %d transactions", partitions*l.acknowledged.Load(), l.transactions)
+}
+
+// readAllRecords checks that the acknowledged records are still there, from the first one on.
+func (l *load) readAllRecords() {
+	reader := l.newClient(kgo.ConsumeTopics(recordsTopic))
+	ctx, cancel := context.WithTimeout(l.t.Context(), kit.Patience)
+	defer cancel()
+	var next [partitions]int64
+	for slices.Min(next[:]) < l.acknowledged.Load() {
+		for r := range reader.PollFetches(ctx).RecordsAll() {
+			if want := next[r.Partition]; r.Offset != want || string(r.Value) != strconv.FormatInt(want, 10) {
+				l.t.Fatalf("partition %d has %q at offset %d, want record %d", r.Partition, r.Value, r.Offset, want)
+			}
+			next[r.Partition]++
+		}
+		if ctx.Err() != nil {
+			l.t.Fatalf("the partitions end at %v, and %d records of each were acknowledged", next, l.acknowledged.Load())
+		}
+	}
 }

@@ -119,7 +119,7 @@ func (r *replacement) controlBy(kind kit.Server) {
 func (r *replacement) settle() {
 	check(r.t, r.c.WaitFullISR())
 	check(r.t, r.c.Await("preferred leaders", func() error {
-		partitions, err := r.c.Node(1).Partitions()
+		partitions, err := r.c.Brokers()[0].Partitions()
 		if err != nil {
 			return err
 		}
