@@ -66,5 +66,6 @@
 //	telemetry.go            metrics that clients push
 //	quotas.go               client quotas: publishing them, and new connections
 //	admin.go, readiness.go  the admin listener
+//	health.go               the node's state for a container's health check
 //	metrics.go              metrics of the node as a whole
 package node

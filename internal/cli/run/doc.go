@@ -13,6 +13,7 @@
 //	service.go       an HTTP service, such as the schema registry, from start to end
 //	settings.go      a service's settings, from a file or from variables
 //	welcome.go       the start line
+//	health.go        a node's status for barnabas health
 //	notify.go        notifications to a service manager
 //	log.go           the log and its level
 //	memory.go        when garbage is collected and memory is released
