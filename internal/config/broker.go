@@ -34,6 +34,7 @@ type Broker struct {
 	Telemetry      Telemetry
 	Tokens         Tokens
 	Authorization  Authorization
+	Audit          Audit
 
 	layers layers // where the values come from
 	values values // of every key; topics are resolved from them

@@ -51,6 +51,7 @@
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation
 //	docs.go docs/               what each key is for, in words
+//	audit.go                    the settings of the audit log
 //	tokens.go                   the settings of delegation tokens
 //	security.go                 the TLS and SASL settings of a listener
 //	effect.go                   settings that have no effect

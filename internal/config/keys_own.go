@@ -5,6 +5,8 @@ func ownKeys() []Key {
 	return []Key{
 		{"barnabas.admin.listener", String, defaultAdminListener, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.admin.security.file", String, "", nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.audit.file", String, "", nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.audit.file.bytes", Long, "104857600", atLeast(-1), Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.fast.failover.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.jaas.file", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.oauthbearer.allowed.urls", List, "", nil, Medium, ReadOnly, Honoured, public, nil},

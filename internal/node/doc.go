@@ -13,6 +13,7 @@
 //	api           one thin handler for each API, and forwarding to the controller
 //	datadirs      the log directories: locks, formatting and ids
 //	listenerauth  TLS stores and SASL mechanisms of the listeners
+//	audit         the audit log of logins, denials and changes
 //	adminhttp     metrics, health and profiles over HTTP
 //	metrics       metric names and counters
 //	watch         samples the lag of groups and open transactions
@@ -49,6 +50,7 @@
 //	repair_metadata.go      the schedule of scrubs of the metadata log and the log directories' own files
 //	descriptors.go          the budget of file descriptors
 //	security.go             the SCRAM credentials of each role, and the options for secured connections
+//	audit.go                the audit log and its metrics
 //	listeners.go            the server of one role
 //	overridden.go           settings of the file that protect records and are not in force
 //	dynamic_config.go       configuration overrides from the metadata log

@@ -49,6 +49,9 @@ func (n *shared) listen(r role, c *config.Broker) (*network.Server, error) {
 			n.meters.requests.Observe(o.Connection, o.Key, o.Queue, o.Serve, o.Send)
 		},
 	}
+	if n.audit != nil {
+		o.Login = n.auditLogin
+	}
 	if r.scope == wire.Broker {
 		o.ThrottleConnection = n.throttleConnection
 	}

@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/kraft/quorum"
 	"barnabas/internal/node/adminhttp"
 	"barnabas/internal/node/api"
+	"barnabas/internal/node/audit"
 	"barnabas/internal/node/datadirs"
 	"barnabas/internal/node/listenerauth"
 	"barnabas/internal/node/network"
@@ -87,6 +88,7 @@ type shared struct {
 
 	// set while the node is assembled
 	adminPort  atomic.Int32 // 0 while the admin listener is not bound
+	audit      *audit.Log   // nil without barnabas.audit.file
 	dirs       *datadirs.Set
 	quorum     *quorum.Quorum
 	loader     *loader.Loader
@@ -180,6 +182,9 @@ func Start(o Options) (*Node, error) {
 		n.auth.Close()
 		return nil, err
 	}
+	if err := n.openAudit(); err != nil {
+		return nil, errors.Join(err, n.discard())
+	}
 	if err := n.listenAdmin(o.Level); err != nil {
 		return nil, errors.Join(err, n.discard())
 	}
@@ -245,6 +250,7 @@ func (n *Node) discard() error {
 		errs = append(errs, n.admin.Close())
 	}
 	n.auth.Close()
+	errs = append(errs, n.audit.Close())
 	return errors.Join(append(errs, n.dirs.Release(false))...)
 }
 
@@ -252,7 +258,7 @@ func (n *Node) discard() error {
 func (n *shared) apiOptions() api.Options {
 	return api.Options{
 		NodeID: n.config.Node.ID, ClusterID: n.dirs.ClusterID(), Config: n.config, KRaftVersion: n.kraftVersion, Quorum: n.quorum.Status,
-		HandleQuorum: n.quorum.Handle, Quotas: n.quotas,
+		HandleQuorum: n.quorum.Handle, Quotas: n.quotas, Audit: n.audit,
 		Log: n.log.With("part", "api"), Errors: n.meters.errors, Loggers: n.loggers,
 		ValidateSecurity: n.auth.Validate,
 		AdminPort:        func() int { return int(n.adminPort.Load()) },

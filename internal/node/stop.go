@@ -84,6 +84,7 @@ func (n *Node) closeAll() error {
 	close(n.stop)
 	n.tasks.Wait()
 	n.auth.Close()
+	errs = append(errs, n.audit.Close())
 	if n.admin != nil {
 		errs = append(errs, n.admin.Close())
 	}

@@ -30,7 +30,9 @@ func (c *call) may(op kmsg.ACLOperation, resource kmsg.ACLResourceType, name str
 	if c.authorizer.Allows(client, op, resource, name) {
 		return true
 	}
-	c.authorizer.ReportDenial(security.Denial{Client: client, Operation: op, Resource: resource, Name: name, Request: c.API.Name})
+	denial := security.Denial{Client: client, Operation: op, Resource: resource, Name: name, Request: c.API.Name}
+	c.authorizer.ReportDenial(denial)
+	c.audit.Denial(c.auditClient(), denial)
 	return false
 }
 

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/quorum"
+	"barnabas/internal/node/audit"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/node/network"
 	"barnabas/internal/node/quota"
@@ -44,6 +45,7 @@ type Options struct {
 	HandleQuorum func(req kmsg.Request, listener string, reply func(kmsg.Response))
 	Authorizer   security.Authorizer
 	ACLs         *acl.Authorizer // the authorizer of this role; nil without authorizer.class.name
+	Audit        *audit.Log      // nil: there is no audit log
 	Quotas       *quota.Manager  // nil: there are none
 	Loggers      *loglevel.Loggers
 	Errors       *metrics.Errors // counts the errors of answers; nil: they are not counted
@@ -198,10 +200,10 @@ func (b *Broker) serve(c *network.Conn, run []*network.Request, delay time.Durat
 	}
 	for _, r := range run {
 		if r.Header.Key == int16(kmsg.Fetch) { // called directly, so that the call stays on the stack
-			b.fetch(&call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors, delay: delay})
+			b.fetch(&call{Request: r, conn: c, authorizer: b.Authorizer, audit: b.Audit, errors: b.errors, delay: delay})
 			continue
 		}
-		b.functions[r.Header.Key](b, &call{Request: r, conn: c, authorizer: b.Authorizer, errors: b.errors, delay: delay})
+		b.functions[r.Header.Key](b, &call{Request: r, conn: c, authorizer: b.Authorizer, audit: b.Audit, errors: b.errors, delay: delay})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/kraft/metadata/image"
+	"barnabas/internal/node/audit"
 	"barnabas/internal/node/network"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
@@ -18,6 +19,7 @@ type call struct {
 	*network.Request
 	conn       *network.Conn // nil for a request from this process
 	authorizer security.Authorizer
+	audit      *audit.Log
 	errors     *errorCounter
 	delay      time.Duration // for which a quota throttles the client
 
@@ -32,6 +34,7 @@ type call struct {
 // ReplyMessage answers, and counts the errors in the answer.
 func (c *call) ReplyMessage(resp kmsg.Response) {
 	c.errors.count(c.Header.Key, resp)
+	c.auditChanges(resp)
 	c.applyThrottle(resp)
 	if c.reply != nil {
 		resp.SetVersion(c.Header.Version)

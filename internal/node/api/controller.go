@@ -85,7 +85,7 @@ func (c *Controller) Served() *wire.Served { return c.served }
 // Serve answers a run of requests of one connection.
 func (c *Controller) Serve(conn *network.Conn, run []*network.Request) {
 	for _, r := range run {
-		call := &call{Request: r, conn: conn, authorizer: c.Authorizer, errors: c.errors}
+		call := &call{Request: r, conn: conn, authorizer: c.Authorizer, audit: c.Audit, errors: c.errors}
 		if err := c.checkACLsLoaded(call); err != nil {
 			r.Abort(err)
 			continue

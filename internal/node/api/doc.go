@@ -21,6 +21,7 @@
 //	broker.go, controller.go   the handlers and their tables
 //	call.go                    what is known of one request
 //	authorize.go               the authorization checks
+//	audit.go                   what the audit log learns of a request
 //	forward.go                 a broker sends admin requests to the active controller
 //	forward_errors.go          responses to requests that could not be forwarded
 //	envelope.go                a controller serves forwarded and in-process requests

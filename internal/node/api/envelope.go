@@ -86,7 +86,7 @@ func (c *Controller) unwrap(outer *call, envelope *kmsg.EnvelopeRequest) (*call,
 	}
 	return &call{
 		Request: &network.Request{Header: header, API: row, Msg: msg, Arrived: time.Now(), Size: len(envelope.RequestData)},
-		conn:    outer.conn, authorizer: c.Authorizer, errors: c.uncounted,
+		conn:    outer.conn, authorizer: c.Authorizer, audit: c.Audit, errors: c.uncounted,
 		onBehalfOf: &security.Client{Principal: identity.Principal, Address: address}, forwarded: true, forwardedToken: identity.Token,
 	}, kafka.ErrNone, nil
 }

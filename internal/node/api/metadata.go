@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/kraft/metadata/image"
+	"barnabas/internal/node/audit"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 
@@ -285,8 +286,10 @@ func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
 	}
 	var sent kmsg.Request = req
 	var correlationID int32
+	var client audit.Client
 	if c != nil {
 		sent, correlationID = c.envelope(req), c.Header.CorrelationID
+		client = c.auditClient()
 	}
 	b.Forwarding.Send(sent, forwardTimeout, func(resp kmsg.Response, err error) {
 		if envelope, ok := resp.(*kmsg.EnvelopeResponse); ok && err == nil {
@@ -298,6 +301,9 @@ func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
 			resp = errorResponse(req, kafka.ErrRequestTimedOut, err.Error())
 		}
 		b.autoCreate.end(asked)
+		if c != nil {
+			b.Audit.Changes(client, kmsg.Metadata.Name(), req, resp)
+		}
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
 				b.notCreated(t, code, now)

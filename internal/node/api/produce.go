@@ -77,7 +77,7 @@ func (p *produceCall) prepareTopic(in *kmsg.ProduceRequestTopic, out *kmsg.Produ
 	if p.Version < 13 {
 		out.Topic = topic // not the request's: its bytes are gone when an answer has waited
 	}
-	c := call{Request: p.request, conn: p.conn, authorizer: p.b.Authorizer}
+	c := call{Request: p.request, conn: p.conn, authorizer: p.b.Authorizer, audit: p.b.Audit}
 	switch {
 	case may != kafka.ErrNone:
 		code = may
@@ -117,7 +117,7 @@ func (p *produceCall) mayWrite(req *kmsg.ProduceRequest) kafka.ErrorCode {
 	if !found {
 		return kafka.ErrNone
 	}
-	c := call{Request: p.request, conn: p.conn, authorizer: p.b.Authorizer}
+	c := call{Request: p.request, conn: p.conn, authorizer: p.b.Authorizer, audit: p.b.Audit}
 	switch {
 	case req.TransactionID == nil || !c.mayTransactionalID(kmsg.ACLOperationWrite, *req.TransactionID):
 		return kafka.ErrTransactionalIDAuthorizationFailed

@@ -60,6 +60,8 @@ const (
 	// Authorization.
 	ACLCount
 	AuthorizationDenials
+	AuditDropped
+	AuditFailing
 
 	// Records.
 	MessagesIn
@@ -382,6 +384,8 @@ var table = [idCount]Metric{
 
 	ACLCount:             {"barnabas_authorizer_acls", Gauge, "", "ACLs that this node enforces. Absent without an authorizer.", "kafka.server:type=plugins,config=authorizer.class.name: acls-total-count"},
 	AuthorizationDenials: {"barnabas_authorizer_denials_total", Counter, "resource_type", "Denied checks that failed a request or a part of it. Resources left out of a list are not counted.", "kafka.server:type=plugins,config=authorizer.class.name: authorization-denied-rate-per-minute"},
+	AuditDropped:         {"barnabas_audit_dropped_events_total", Counter, "", "Events that got no line in the audit log because of a limit. Absent without an audit log.", ""},
+	AuditFailing:         {"barnabas_audit_write_failing", Gauge, "", "1 while the audit log cannot be written. Absent without an audit log.", ""},
 
 	ControllerActive:   {"kafka_controller_kafkacontroller_activecontrollercount", Gauge, "", "1 on the active controller. The sum over all nodes should be 1.", "kafka.controller:type=KafkaController,name=ActiveControllerCount"},
 	BrokersActive:      {"kafka_controller_kafkacontroller_activebrokercount", Gauge, "", "Brokers that are registered and not fenced.", "kafka.controller:type=KafkaController,name=ActiveBrokerCount"},

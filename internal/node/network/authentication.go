@@ -59,7 +59,17 @@ func (c *Conn) establishedTLS(state tls.ConnectionState) (err error) {
 	}
 	c.identify(&id)
 	c.listener.stats.Authenticated.Add(1)
+	c.reportLogin(tlsMechanism, nil)
 	return nil
+}
+
+// tlsMechanism stands for the TLS handshake where a SASL mechanism is expected.
+const tlsMechanism = "SSL"
+
+func (c *Conn) reportLogin(mechanism string, failure error) {
+	if login := c.server.options.Login; login != nil {
+		login(c, mechanism, failure)
+	}
 }
 
 // admitBeforeAuth checks a request of a connection that is authenticating.

@@ -200,6 +200,7 @@ func (c *Conn) loop() (sleeps bool) {
 			case err != nil:
 				if _, ok := errors.AsType[handshakeError](err); ok && readReason(err) != nil {
 					c.listener.stats.AuthenticationFailed.Add(1)
+					c.reportLogin(tlsMechanism, err)
 				}
 				c.stop(readReason(err))
 			}

@@ -106,6 +106,10 @@ type Options struct {
 	// protected. One for which it returns a positive time is closed after that time, unserved.
 	ThrottleConnection func(netip.Addr) time.Duration
 
+	// Login, if not nil, is called on a connection's goroutine when its client has authenticated, or has
+	// failed to. The mechanism is that of SASL, "SSL" for the TLS handshake, or empty if none was agreed.
+	Login func(c *Conn, mechanism string, failure error)
+
 	// Observe, if not nil, is told of each request whose answer has been written.
 	Observe func(Observation)
 

@@ -159,6 +159,7 @@ func (c *Conn) beginSession(proved *security.Identity, again bool) time.Duration
 		s.expires = at.Add(lifetime)
 	}
 	c.identify(proved)
+	c.reportLogin(s.mechanism.Name, nil)
 	if again {
 		c.listener.stats.Reauthenticated.Add(1)
 	} else {
@@ -175,6 +176,11 @@ func (c *Conn) noteRefusal(cause error) {
 	}
 	c.sasl.refused = true
 	c.listener.stats.AuthenticationFailed.Add(1)
+	mechanism := ""
+	if c.sasl.mechanism != nil {
+		mechanism = c.sasl.mechanism.Name
+	}
+	c.reportLogin(mechanism, cause)
 	c.setReason(fmt.Errorf("authentication failed: %w", cause))
 	chans.Sleep(c.server.closing, c.server.options.FailedAuthDelay)
 }
