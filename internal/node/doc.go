@@ -69,5 +69,6 @@
 //	quotas.go               client quotas: publishing them, and new connections
 //	admin.go, readiness.go  the admin listener
 //	health.go               the node's state for a container's health check
+//	catch_up.go             whether the node has caught up since its start
 //	metrics.go              metrics of the node as a whole
 package node

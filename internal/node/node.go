@@ -120,6 +120,8 @@ type Node struct {
 
 	lastLeader quorum.LeaderChange // owned by the quorum's loop
 
+	caughtUp catchUp
+
 	stopOnce  sync.Once
 	stopError error
 }

@@ -4,7 +4,8 @@
 //	/metrics        Prometheus's text format
 //	/livez          200 while the process is worth keeping, else 500 and why
 //	/readyz         200 when clients are served and everything is recovered, else
-//	                503; either way a JSON object that says how far the node is
+//	                503; either way a JSON object that says how far the node is;
+//	                with ?caught-up=true, 503 also until its replicas and its voter are in sync
 //	/groups/why     ?group=NAME, JSON: a group's last rebalances, lag, stuck partitions
 //	/loglevel       GET says it, PUT with debug, info, warn or error sets it: a page in
 //	                a browser can send a POST to any address, a PUT only to its own

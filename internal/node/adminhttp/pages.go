@@ -55,7 +55,8 @@ type Progress struct {
 // index is what "/" answers.
 const index = `/metrics        metrics in Prometheus's text format
 /livez          liveness: 200 unless the process cannot continue
-/readyz         readiness: 200 when clients are served and all logs are open
+/readyz         readiness: 200 when clients are served and all logs are open;
+                ?caught-up=true: and the node has caught up since its start
 /groups/why     ?group=NAME: the group's recent rebalances and its lag
 /loglevel       GET returns the log level, PUT sets it (debug, info, warn, error)
 /topics/why     ?topic=NAME: when the topic's old records are deleted, and why
@@ -112,8 +113,20 @@ func (s *Server) live(w http.ResponseWriter, _ *http.Request) {
 	s.text(w, http.StatusOK, "ok\n")
 }
 
-func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) ready(w http.ResponseWriter, request *http.Request) {
+	query := request.URL.Query()
+	wait, err := strconv.ParseBool(query.Get("caught-up"))
+	if err != nil && query.Has("caught-up") {
+		s.text(w, http.StatusBadRequest, "caught-up must be true or false\n")
+		return
+	}
 	r := s.options.Ready()
+	if wait && r.Ready {
+		if lack := s.options.CatchingUp(); lack != "" {
+			r.Ready = false
+			r.WaitingFor = lack
+		}
+	}
 	status := http.StatusOK
 	if !r.Ready {
 		status = http.StatusServiceUnavailable

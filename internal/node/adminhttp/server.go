@@ -26,6 +26,8 @@ type Options struct {
 	// Failure is why the process is not worth keeping, or nil.
 	Failure func() error
 	Ready   func() Readiness
+	// CatchingUp names what a ready node has yet to catch up with since its start, or is "".
+	CatchingUp func() string
 	// TopicsWhy says why old records of a topic are still there, and GroupsWhy what
 	// became of a group lately; both as something that becomes JSON. An Absent is the
 	// answer that there is no such thing here; any other error that it cannot be told
