@@ -60,6 +60,11 @@ type Node struct {
 	// Adopted says that the node's directories, id or quorum come from settings that the
 	// first release ignored. The server then creates AdoptedFile.
 	Adopted bool
+	// KeepsReleased says that the sources were read as the release did that ran on the node's
+	// data. If it is false, the server creates RulesFile.
+	KeepsReleased bool
+	// Unapplied names the settings that are not in effect because of the node's stored data.
+	Unapplied []Warning
 }
 
 // Network holds the listeners and the limits of their connections.

@@ -47,6 +47,8 @@
 //	environment_security.go     those for TLS and SASL
 //	defaults.go                 defaults of a node without a file
 //	stored.go                   data of a release that ignored a setting
+//	released.go                 keeping the settings that a release gave a node with data
+//	image.go                    what a container shows of the image that it was written for
 //	load.go layers.go           the sources put together; the dynamic layer
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation

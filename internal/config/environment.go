@@ -135,6 +135,8 @@ func (v variable) reportSpecial(n *notes) bool {
 		// ReadFormatting reads them.
 	case v.name == "BARNABAS_LOG_LEVEL", v.name == "KAFKA_LOG4J_ROOT_LOGLEVEL":
 		// The server reads them before there is a configuration.
+	case v.name == adoptVariable:
+		// chooseReading reads it.
 	case is("KAFKA_HOME", "KAFKA_VERSION"):
 		// They describe an installation and request nothing.
 	case is("ALLOW_PLAINTEXT_LISTENER", "KAFKA_ENABLE_KRAFT") && isYes(v.value):

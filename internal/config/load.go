@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -16,6 +17,9 @@ type Options struct {
 
 	// DefaultLogDir is the log directory if no source sets log.dirs or log.dir.
 	DefaultLogDir string
+	// Root is the directory below which the fixed paths of other images are looked for. If it is
+	// empty, that is / with the image's DefaultLogDir, and otherwise they are not looked for.
+	Root string
 	// ClusterID is the id that the node is asked to format for, or "".
 	ClusterID string
 
@@ -37,10 +41,18 @@ type Warning struct {
 
 func (w Warning) String() string { return w.Origin + ": " + w.Key + ": " + w.Text }
 
-// notes collects what reading the sources has to report.
+// notes holds the rules of one reading of the sources, and collects what it has to report.
 type notes struct {
+	// released selects the rules of release e911f70. A rule that gives other settings for
+	// sources which that release accepted must not apply if it is set. See released.go.
+	released bool
+	// image is what the container shows of another image.
+	image image
+
 	warnings []Warning
 	refusals []error
+	// unapplied are the warnings about settings that give way to stored data.
+	unapplied []Warning
 }
 
 func (n *notes) warn(o origin, key, text string) {
@@ -50,36 +62,79 @@ func (n *notes) warn(o origin, key, text string) {
 // Load reads the configuration of a node. The error names every wrong setting,
 // a line each, with the place where it was written.
 func Load(o Options) (*Broker, []Warning, error) {
+	if o.Root == "" && o.DefaultLogDir == imageLogDir {
+		o.Root = "/"
+	}
 	set := settings{}
 	file, err := set.readFile(o.File)
 	if err != nil {
 		return nil, nil, err
 	}
-	var n, kept notes
-	if err := set.readRest(o, &n); err != nil {
-		return nil, nil, err
+	current := newReading(o, file, maps.Clone(set), false)
+	r := chooseReading(current, newReading(o, file, set, true))
+	warnings := slices.Concat(r.unapplied, r.warnings)
+	if o.Tool {
+		warnings = r.unapplied
 	}
-	adopted := set.keepStored(o, file, &kept)
-	b, err := set.buildFor(o)
+	if r.err != nil {
+		return nil, warnings, r.err
+	}
+	node := &r.broker.Node
+	node.FromDefaults = o.File == ""
+	node.Adopted = r.adopted
+	node.KeepsReleased = r.released
+	node.Unapplied = r.unapplied
+	return r.broker, warnings, nil
+}
+
+// reading is the result of reading all sources by one set of rules.
+type reading struct {
+	notes
+	options Options
+	set     settings
+	adopted bool
+	broker  *Broker // nil before finish
+	err     error
+}
+
+// newReading adds the other sources to set, which has the settings of the file.
+func newReading(o Options, file []byte, set settings, released bool) *reading {
+	r := &reading{notes: notes{released: released}, options: o, set: set}
+	if !released {
+		r.image = findImage(o)
+	}
+	r.err = set.readRest(r.options, &r.notes)
+	if r.err != nil {
+		return r
+	}
+	var kept notes
+	r.adopted = set.keepStored(o, file, &kept)
+	r.unapplied = append(r.unapplied, kept.warnings...)
+	return r
+}
+
+// finish builds and checks the configuration. It may resolve host names.
+func (r *reading) finish() *reading {
+	if r.err != nil {
+		return r
+	}
+	b, err := r.set.buildFor(r.options)
 	if err == nil {
 		var added bool
-		if added, err = set.readListenerVariables(b, o.Environ, &n); added {
-			b, err = set.buildFor(o)
+		added, err = r.set.readListenerVariables(b, r.options.Environ, &r.notes)
+		if added {
+			b, err = r.set.buildFor(r.options)
 		}
 	}
-	if err != nil {
-		return nil, kept.warnings, err
+	r.broker = b
+	r.err = err
+	if err != nil || r.options.Tool {
+		return r
 	}
-	b.Node.FromDefaults, b.Node.Adopted = o.File == "", adopted
-	if o.Tool {
-		return b, kept.warnings, nil
-	}
-	unused, invalid := b.checkSecurity(set)
-	warnings := slices.Concat(kept.warnings, n.warnings, set.warnings(), unused)
-	if err := errors.Join(errors.Join(n.refusals...), set.refused(), errors.Join(invalid...)); err != nil {
-		return nil, warnings, err
-	}
-	return b, warnings, nil
+	unused, invalid := b.checkSecurity(r.set)
+	r.warnings = slices.Concat(r.warnings, r.set.warnings(), unused)
+	r.err = errors.Join(errors.Join(r.refusals...), r.set.refused(), errors.Join(invalid...))
+	return r
 }
 
 // readRest adds all sources but the file.

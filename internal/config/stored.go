@@ -44,7 +44,7 @@ func readFirstRelease(o Options, file []byte) (settings, error) {
 	}
 	o.Environ = environ
 	o.Controllers = nil
-	return s, s.readRest(o, &notes{})
+	return s, s.readRest(o, &notes{released: true})
 }
 
 // keepStored replaces the identity keys in s by the values that the first release used, if

@@ -69,6 +69,9 @@ func oneIf(b bool) float64 {
 func (n *Node) tellNode(s *metrics.Scrape) {
 	s.Set(metrics.BuildInfo, 1, kafka.Release, revision(), runtime.Version())
 	s.Set(metrics.NodeInfo, 1, fmt.Sprint(n.config.Node.ID), n.ClusterID())
+	for _, w := range n.config.Node.Unapplied {
+		s.Set(metrics.UnappliedSetting, 1, w.Key, w.Origin)
+	}
 	s.Set(metrics.Ready, oneIf(n.readiness().Ready))
 }
 

@@ -205,7 +205,7 @@ func TestEveryMetricIsTold(t *testing.T) {
 			if family != nil {
 				t.Errorf("%s is reported by a node without security", m.Name)
 			}
-		case metrics.ID(id) == metrics.DamagedLastOffset || metrics.ID(id) == metrics.TruncatedCommittedBytes || metrics.ID(id) == metrics.StrayBytes:
+		case metrics.ID(id) == metrics.DamagedLastOffset || metrics.ID(id) == metrics.TruncatedCommittedBytes || metrics.ID(id) == metrics.StrayBytes || metrics.ID(id) == metrics.UnappliedSetting:
 			if family != nil {
 				t.Errorf("%s is reported by a node without damage", m.Name)
 			}

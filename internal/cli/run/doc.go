@@ -8,6 +8,7 @@
 // Files:
 //
 //	arguments.go     the command line
+//	directories.go   the log directories before the node opens them
 //	scram.go         --add-scram
 //	server.go        a node from start to end
 //	service.go       an HTTP service, such as the schema registry, from start to end

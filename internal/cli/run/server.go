@@ -63,6 +63,9 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 		return err
 	}
 	o.Log, o.Level, o.RequestBudget = log, level, budget
+	if err := markRules(o); err != nil {
+		return err
+	}
 	n, err := node.Start(o)
 	if err != nil {
 		return err

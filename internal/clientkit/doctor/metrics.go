@@ -34,6 +34,8 @@ func metricRules() []metricRule {
 			"They are kept for up to 7 days in the files *.committed.cut of the log directory. Copy them to a safe place, produce them again with barnabas restore-records, and delete them."},
 		{"barnabas_metadata_damaged_files", Critical, "Damaged files of the metadata log that are not repaired yet", "The node's log names them. Keep the other voters running, and check its disk."},
 		{"barnabas_quorum_recovering", Warning, "Voters that lost metadata and cannot vote yet", "It votes again when it has caught up and reached the other voters. Keep all of them running."},
+		{"barnabas_setting_unapplied", Warning, "Settings that are not in effect, because the node keeps what an earlier start gave it",
+			`The warnings at the top of the node's log name each, with the remedy. See "Nodes with data of an earlier release" in docs/operate/containers.md.`},
 		{"barnabas_log_repairs_total", Note, "Damaged files of partitions that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
 		{"barnabas_metadata_repairs_total", Note, "Damaged metadata files that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
 		{"kafka_server_replicafetchermanager_failedpartitionscount", Warning, "Followers that cannot apply what their leader sends", "The node's log names each partition and the error."},

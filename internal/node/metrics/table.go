@@ -28,6 +28,7 @@ const (
 	// What node this is.
 	BuildInfo ID = iota
 	NodeInfo
+	UnappliedSetting
 	BrokerState
 	Ready
 
@@ -222,8 +223,11 @@ const (
 func Table() []Metric { return append([]Metric(nil), table[:]...) }
 
 var table = [idCount]Metric{
-	BuildInfo:   {"barnabas_build_info", Gauge, "version revision go", "Always 1. The labels identify the build.", ""},
-	NodeInfo:    {"barnabas_node_info", Gauge, "node_id cluster_id", "Always 1. The labels identify the node and its cluster.", "kafka.server:type=KafkaServer,name=ClusterId"},
+	BuildInfo: {"barnabas_build_info", Gauge, "version revision go", "Always 1. The labels identify the build.", ""},
+	NodeInfo:  {"barnabas_node_info", Gauge, "node_id cluster_id", "Always 1. The labels identify the node and its cluster.", "kafka.server:type=KafkaServer,name=ClusterId"},
+
+	UnappliedSetting: {"barnabas_setting_unapplied", Gauge, "key origin", "Always 1, for each setting that is not in effect because the node keeps what an earlier start gave it. There is no sample without such settings.", ""},
+
 	BrokerState: {"kafka_server_kafkaserver_brokerstate", Gauge, "", "State of the broker: 1 starting, 2 recovery, 3 running, 6 pending controlled shutdown, 7 shutting down.", "kafka.server:type=KafkaServer,name=BrokerState"},
 	Ready:       {"barnabas_ready", Gauge, "", "1 if the node serves clients and every log found at startup is open, as /readyz reports.", ""},
 

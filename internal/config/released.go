@@ -1,0 +1,111 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"barnabas/internal/base/vfs"
+)
+
+// Release e911f70 took fewer defaults and files from the other images than the current rules do.
+// An upgrade must not move a node's data or lock its clients out, so Load reads the sources by
+// both rules, and a node on whose data a release has run keeps the released reading until the two
+// agree or the operator sets adoptVariable.
+
+// RulesFile is the name of an empty file in the metadata log directory. It records that the node
+// was started by the current rules. The name has no leading dot, so that a copy of DIR/* has it.
+const RulesFile = "barnabas-settings-v2"
+
+const (
+	adoptVariable = "BARNABAS_ADOPT_SETTINGS"
+	keptText      = "the node keeps the settings that an earlier release gave it; to change that, set " + adoptVariable + "=true"
+)
+
+// chooseReading finishes and returns the reading that the node runs with.
+func chooseReading(current, released *reading) *reading {
+	current.finish()
+	then := released.set.placement()
+	now := current.set.placement()
+	_, stored := then.readStored()
+	if released.err != nil || !stored || exists(filepath.Join(now.metadataDir, RulesFile)) {
+		return current
+	}
+	adopt := isYes(lookupVariable(current.options.Environ, adoptVariable).value)
+	if !adopt && ranRelease(released, current) && released.finish().err == nil {
+		differences := listDifferences(released, current)
+		if len(differences) == 0 {
+			return current
+		}
+		released.unapplied = distinct(append(released.unapplied, differences...))
+		return released
+	}
+	if current.err == nil && !sameDir(then.metadataDir, now.metadataDir) {
+		current.err = fmt.Errorf("%s holds the data of node %s, but the settings put the log directories at %s: move the data there, or set KAFKA_LOG_DIRS=%[1]s; to start without it, move it away",
+			then.metadataDir, then.nodeID, strings.Join(now.logDirs, ","))
+	}
+	return current
+}
+
+// ranRelease reports whether a release of Barnabas, and not Apache Kafka, last ran on the data that
+// the released reading points to. Both write the same bytes, so the evidence is the seal of
+// quorum-state, or else a default directory that only Barnabas would have used.
+func ranRelease(released, current *reading) bool {
+	dir := released.set.placement().metadataDir
+	switch {
+	case exists(filepath.Join(dir, RulesFile)):
+		return false
+	case isSealed(filepath.Join(dir, "__cluster_metadata-0", "quorum-state")):
+		return true
+	case exists(filepath.Join(dir, "bootstrap.checkpoint")):
+		return false // only Apache Kafka writes it
+	}
+	named := current.set["log.dirs"].origin.name != productDefault && sameDir(dir, current.set.placement().metadataDir)
+	return !named && (released.set["log.dirs"].origin.name == productDefault || sameDir(dir, released.options.DefaultLogDir))
+}
+
+// isSealed reports whether a file has the extended attribute that package logdir gives it.
+func isSealed(path string) bool {
+	f, err := vfs.NewOS(nil).Open(path, vfs.Read)
+	if err != nil {
+		return false
+	}
+	n, err := f.Attribute("user.barnabas.seal", make([]byte, 2048))
+	return errors.Join(err, f.Close()) == nil && n > 0
+}
+
+// listDifferences returns a warning for each key that the readings disagree on. It quotes no value,
+// because that may be a secret.
+func listDifferences(released, current *reading) (out []Warning) {
+	if current.err != nil {
+		text := "would be refused on a new node (" + strings.ReplaceAll(current.err.Error(), "\n", "; ") + "); " + keptText
+		return []Warning{{Origin: "all sources", Key: "*", Text: text}}
+	}
+	both := maps.Clone(released.set)
+	maps.Copy(both, current.set)
+	for _, key := range both.names() {
+		if !isKnown(key) || released.broker.Text(key) == current.broker.Text(key) {
+			continue
+		}
+		text := "is not applied: "
+		if !current.set.has(key) {
+			text = "would not apply to a new node: "
+		}
+		out = append(out, Warning{Origin: cmp.Or(both[key].origin.String(), productDefault), Key: key, Text: text + keptText})
+	}
+	return append(out, current.unapplied...)
+}
+
+// distinct returns the first warning for each key and origin.
+func distinct(warnings []Warning) (out []Warning) {
+	for _, w := range warnings {
+		if !slices.ContainsFunc(out, func(o Warning) bool { return o.Key == w.Key && o.Origin == w.Origin }) {
+			out = append(out, w)
+		}
+	}
+	return out
+}
