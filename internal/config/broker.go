@@ -65,6 +65,10 @@ type Node struct {
 	KeepsReleased bool
 	// Unapplied names the settings that are not in effect because of the node's stored data.
 	Unapplied []Warning
+	// MountedFile is the server.properties that was found where another image reads it, or "".
+	MountedFile string
+	// DefaultClusterID is the id to format with because none was given, or "".
+	DefaultClusterID string
 }
 
 // Network holds the listeners and the limits of their connections.

@@ -12,7 +12,8 @@
 // It does not know what a value is for, nor does it watch files. A Broker is
 // immutable and may be shared; With makes a new one. The package starts no
 // goroutine and writes nothing; Load reads the configuration file, the files
-// that config providers and *_FILE variables name, and meta.properties (stored.go).
+// that config providers and *_FILE variables name, meta.properties (stored.go), and in
+// the image the mount table and the fixed paths of other images (image*.go).
 //
 // # Sources
 //
@@ -49,6 +50,11 @@
 //	stored.go                   data of a release that ignored a setting
 //	released.go                 keeping the settings that a release gave a node with data
 //	image.go                    what a container shows of the image that it was written for
+//	image_files.go              that image's mounted files and scripts
+//	image_data.go mounts.go     its log directory; the container's volumes
+//	image_defaults.go           its listeners, replication and cluster id
+//	environment_value.go        the properties syntax in a variable
+//	zookeeper.go                configurations that were written for ZooKeeper
 //	load.go layers.go           the sources put together; the dynamic layer
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation

@@ -76,7 +76,16 @@ func (s settings) readEnvironment(environ []string, n *notes) error {
 	slices.SortStableFunc(all, func(a, b variable) int { return strength(a) - strength(b) })
 	for _, v := range all {
 		key, prefix := v.key()
-		if base, ok := strings.CutSuffix(key, ".file"); ok && prefix == bitnamiPrefix && lookupNode(base) != nil {
+		if alias := bitnamiAlias(v.name); alias != "" && n.image.bitnami {
+			key = alias
+		}
+		base, inFile := strings.CutSuffix(key, ".file")
+		inFile = inFile && prefix == bitnamiPrefix && lookupNode(base) != nil
+		if n.image.fileOnly && prefix != ownPrefix && (inFile || isKnown(key)) {
+			n.warn(v.origin(), v.name, "has no effect: as in Bitnami's image, a mounted server.properties replaces the variables")
+			continue
+		}
+		if inFile {
 			value, err := v.readFile()
 			if err != nil {
 				return err
@@ -93,6 +102,13 @@ func (s settings) readEnvironment(environ []string, n *notes) error {
 		case blank && (key == "listeners" || key == "advertised.listeners" || key == "log.dirs"):
 			// The images treat these as not set.
 		case key != "" && isKnown(key):
+			if !n.released && !inFile && prefix != ownPrefix {
+				value, err := v.propertyValue()
+				if err != nil {
+					return err
+				}
+				v.value = value
+			}
 			s.set(key, setting{value: v.value, origin: v.origin()}, n)
 		case v.injected() || v.reportSpecial(n) || key == "":
 		default:
@@ -167,7 +183,11 @@ func (v variable) reportSpecial(n *notes) bool {
 	case is("KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND", "BROKER_ID_COMMAND", "KAFKA_INITIAL_CONTROLLERS_COMMAND",
 		"KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND"):
 		refused = "the server runs no shell commands; set the value itself"
-	case is("KAFKA_MOUNTED_CONF_DIR"):
+	case is("KAFKA_EXTRA_FLAGS") && !n.released:
+		refused = "give each --override as a variable, or in the container's command"
+	case is(mountedDirVariable) && n.image.root != "":
+		// readMountedFile reads it.
+	case is(mountedDirVariable):
 		refused = "pass the configuration file as an argument: barnabas server FILE"
 	default:
 		return false

@@ -20,12 +20,14 @@ type image struct {
 	// fileOnly says that Bitnami's server.properties is mounted. That image then takes no
 	// setting from a variable.
 	fileOnly bool
+	mounts   []mount
 }
 
 func findImage(o Options) image {
 	i := image{container: o.DefaultLogDir != "" && o.File == ""}
-	if i.container {
+	if i.container && o.Root != "" {
 		i.root = o.Root
+		i.mounts = readMounts(i.path("/proc/self/mountinfo"))
 	}
 	i.bitnami = slices.ContainsFunc(variables(o.Environ), func(v variable) bool {
 		return (strings.HasPrefix(v.name, bitnamiPrefix) && !v.injected()) ||

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -84,6 +85,8 @@ func Load(o Options) (*Broker, []Warning, error) {
 	node.Adopted = r.adopted
 	node.KeepsReleased = r.released
 	node.Unapplied = r.unapplied
+	node.MountedFile = r.mounted
+	node.DefaultClusterID = r.defaultClusterID()
 	return r.broker, warnings, nil
 }
 
@@ -92,9 +95,12 @@ type reading struct {
 	notes
 	options Options
 	set     settings
-	adopted bool
-	broker  *Broker // nil before finish
-	err     error
+	mounted string // the file that the container has in place of an argument
+	// namedDir is the metadata log directory that the sources ask for, or "" if it is a default.
+	namedDir string
+	adopted  bool
+	broker   *Broker // nil before finish
+	err      error
 }
 
 // newReading adds the other sources to set, which has the settings of the file.
@@ -102,10 +108,20 @@ func newReading(o Options, file []byte, set settings, released bool) *reading {
 	r := &reading{notes: notes{released: released}, options: o, set: set}
 	if !released {
 		r.image = findImage(o)
+		r.mounted, r.err = set.readMountedFile(o.Environ, &r.notes)
+		r.options.File = cmp.Or(r.mounted, o.File)
 	}
-	r.err = set.readRest(r.options, &r.notes)
+	if r.err == nil {
+		r.err = set.readRest(r.options, &r.notes)
+	}
 	if r.err != nil {
 		return r
+	}
+	if set["log.dirs"].origin.name != productDefault {
+		r.namedDir = set.placement().metadataDir
+	}
+	if r.mounted != "" {
+		return r // no release read that file; chooseReading compares with what they did read
 	}
 	var kept notes
 	r.adopted = set.keepStored(o, file, &kept)
@@ -153,9 +169,17 @@ func (s settings) readRest(o Options, n *notes) error {
 	if !s.has("controller.quorum.bootstrap.servers") && len(o.Controllers) > 0 {
 		s["controller.quorum.bootstrap.servers"] = setting{strings.Join(o.Controllers, ","), origin{name: "initial controllers"}}
 	}
-	if o.DefaultLogDir != "" && !s.has("log.dir") {
-		s.setDefault("log.dirs", o.DefaultLogDir)
+	if o.DefaultLogDir != "" {
+		if err := s.chooseLogDir(o.DefaultLogDir, n); err != nil {
+			return err
+		}
 	}
+	if !n.released {
+		if err := s.checkZooKeeper(o, n); err != nil {
+			return err
+		}
+	}
+	s.addImageDefaults(o, n)
 	if o.File != "" {
 		return nil
 	}

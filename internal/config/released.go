@@ -45,7 +45,7 @@ func chooseReading(current, released *reading) *reading {
 		return released
 	}
 	if current.err == nil && !sameDir(then.metadataDir, now.metadataDir) {
-		current.err = fmt.Errorf("%s holds the data of node %s, but the settings put the log directories at %s: move the data there, or set KAFKA_LOG_DIRS=%[1]s; to start without it, move it away",
+		current.err = fmt.Errorf("%s holds the data of node %s, but the settings put the log directories at %s: move the data there, or set log.dirs to %[1]s; to start without it, move it away",
 			then.metadataDir, then.nodeID, strings.Join(now.logDirs, ","))
 	}
 	return current
@@ -64,8 +64,7 @@ func ranRelease(released, current *reading) bool {
 	case exists(filepath.Join(dir, "bootstrap.checkpoint")):
 		return false // only Apache Kafka writes it
 	}
-	named := current.set["log.dirs"].origin.name != productDefault && sameDir(dir, current.set.placement().metadataDir)
-	return !named && (released.set["log.dirs"].origin.name == productDefault || sameDir(dir, released.options.DefaultLogDir))
+	return !sameDir(dir, current.namedDir) && (released.namedDir == "" || sameDir(dir, released.options.DefaultLogDir))
 }
 
 // isSealed reports whether a file has the extended attribute that package logdir gives it.

@@ -10,6 +10,29 @@ import (
 	"barnabas/internal/node"
 )
 
+// startNode checks and marks the metadata log directory, and starts the node.
+func startNode(o node.Options) (*node.Node, error) {
+	c := &o.Config.Node
+	dirs := append([]string{c.MetadataLogDir}, c.LogDirs...)
+	if err := checkWritable(c.MetadataLogDir); err != nil {
+		return nil, explainPermission(unusable(c.MetadataLogDir, err), dirs)
+	}
+	if err := markRules(o); err != nil {
+		return nil, explainPermission(unusable(c.MetadataLogDir, err), dirs)
+	}
+	for _, dir := range c.LogDirs {
+		if err := checkWritable(dir); err != nil {
+			o.Log.Warn("a log directory cannot be written", "error", explainPermission(err, dirs))
+		}
+	}
+	n, err := node.Start(o)
+	return n, explainPermission(err, dirs)
+}
+
+func unusable(dir string, err error) error {
+	return fmt.Errorf("log directory %s, which holds the metadata log, cannot be used: %w", dir, err)
+}
+
 // markRules creates config.RulesFile, unless the node keeps the settings of a release. It must
 // precede the node's first write: the next start would take unmarked data for that of a release.
 func markRules(o node.Options) error {
@@ -22,12 +45,8 @@ func markRules(o node.Options) error {
 	if formatted, _ := vfs.Exists(fsys, filepath.Join(dir, "meta.properties")); !formatted && !o.AutoFormat {
 		return nil // the node reports it
 	}
-	err := metalog.MakeDir(fsys, dir)
-	if err == nil {
-		err = vfs.WriteFileAtomic(fsys, path, nil)
+	if err := metalog.MakeDir(fsys, dir); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("log directory %s, which holds the metadata log, cannot be used: %w", dir, err)
-	}
-	return nil
+	return vfs.WriteFileAtomic(fsys, path, nil)
 }

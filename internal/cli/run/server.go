@@ -60,13 +60,10 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 	defer memory.close()
 	o, err := configure(a, os.Environ(), notices)
 	if err != nil {
-		return err
+		return explainPermission(err, nil)
 	}
 	o.Log, o.Level, o.RequestBudget = log, level, budget
-	if err := markRules(o); err != nil {
-		return err
-	}
-	n, err := node.Start(o)
+	n, err := startNode(o)
 	if err != nil {
 		return err
 	}
@@ -112,6 +109,13 @@ func configure(a arguments, environ []string, log *slog.Logger) (o node.Options,
 	})
 	if report(warnings); err != nil {
 		return o, err
+	}
+	if file := o.Config.Node.MountedFile; file != "" {
+		log.Info("the settings come from a mounted file", "file", file)
+	}
+	if id := o.Config.Node.DefaultClusterID; id != "" && !formatting.Skip {
+		o.Cluster.ID = id
+		log.Warn("no cluster id is given, so the node takes the built-in one of the apache/kafka image; give each new cluster a CLUSTER_ID of its own, so that no node can join the wrong one", "cluster", id)
 	}
 	if formatting.Skip {
 		log.Info("log directories are not formatted automatically, because KAFKA_SKIP_KRAFT_STORAGE_INIT is set")

@@ -1,0 +1,51 @@
+package run
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"barnabas/internal/config"
+	"barnabas/internal/node"
+)
+
+func TestRulesAreMarkedBeforeTheFirstStart(t *testing.T) {
+	for _, c := range []struct {
+		name                        string
+		autoFormat, released, wants bool
+	}{
+		{"a new node", true, false, true},
+		{"a node that keeps a release's settings", true, true, false},
+		{"a directory that will be refused", false, false, false},
+	} {
+		dir := filepath.Join(t.TempDir(), "data")
+		o := node.Options{AutoFormat: c.autoFormat, Config: &config.Broker{Node: config.Node{MetadataLogDir: dir, KeepsReleased: c.released}}}
+		if err := markRules(o); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(filepath.Join(dir, config.RulesFile)); (err == nil) != c.wants {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+func TestPermissionErrorsGiveTheCommand(t *testing.T) {
+	dir := "/etc" // root's
+	want := `user: "0:0"`
+	if os.Geteuid() == 0 {
+		dir = t.TempDir()
+		want = `user: "1001:0"`
+		if err := os.Chown(dir, 1001, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	denied := &fs.PathError{Op: "mkdir", Path: filepath.Join(dir, "orders-0"), Err: syscall.EACCES}
+	err := explainPermission(denied, []string{dir})
+	if text := err.Error(); !errors.Is(err, fs.ErrPermission) || !strings.Contains(text, want) || !strings.Contains(text, "chown -R ") || !strings.HasSuffix(text, " "+dir) {
+		t.Errorf("got %v", err)
+	}
+}

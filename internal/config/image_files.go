@@ -1,0 +1,128 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// The configuration files that the other images read.
+const (
+	apacheMountedFile  = "/mnt/shared/config/server.properties"
+	apacheFallbackFile = "/etc/kafka/docker/server.properties"
+	bitnamiOwnFile     = "/opt/bitnami/kafka/config/server.properties"
+	bitnamiMountedDir  = "/bitnami/kafka/config"
+	mountedDirVariable = "KAFKA_MOUNTED_CONF_DIR"
+)
+
+// readMountedFile adds the server.properties that another image would read, and returns its name
+// or "". It reports the other mounted files that those images act on.
+func (s settings) readMountedFile(environ []string, n *notes) (string, error) {
+	i := &n.image
+	if i.root == "" {
+		return "", nil
+	}
+	dir := lookupVariable(environ, mountedDirVariable).value
+	if file := lookupVariable(environ, mountedDirVariable+"_FILE"); file.value != "" {
+		var err error
+		dir, err = file.readFile()
+		if err != nil {
+			return "", err
+		}
+	}
+	if dir == "" {
+		dir = bitnamiMountedDir
+	}
+	bitnami := i.present(bitnamiOwnFile, filepath.Join(dir, "server.properties"))
+	apache := i.present(apacheMountedFile)
+	if len(bitnami) > 0 && len(apache) > 0 {
+		return "", fmt.Errorf("both %s and %s exist, and it is not known which one to read: remove one, or give it as an argument: barnabas server FILE --auto-format", bitnami[0], apache[0])
+	}
+	found := slices.Concat(bitnami, apache)
+	if len(found) == 0 && !slices.ContainsFunc(variables(environ), variable.setsApacheKey) {
+		found = i.present(apacheFallbackFile)
+	}
+	file := ""
+	if len(found) > 0 {
+		file = found[0]
+	}
+	i.fileOnly = len(bitnami) > 0
+	i.bitnami = i.fileOnly || (i.bitnami && file == "")
+	i.reportUnreadFiles(file, found, n)
+	i.refuseScripts(n)
+	_, err := s.readFile(file)
+	return file, err
+}
+
+// setsApacheKey reports whether apache/kafka takes the variable for a key.
+func (v variable) setsApacheKey() bool {
+	key, prefix := v.key()
+	return prefix == kafkaPrefix && isKnown(key)
+}
+
+// present returns the paths of those fixed paths that exist, or of which that cannot be told.
+func (i image) present(fixed ...string) (paths []string) {
+	for _, name := range fixed {
+		if _, err := os.Lstat(i.path(name)); !isAbsent(err) {
+			paths = append(paths, i.path(name))
+		}
+	}
+	return paths
+}
+
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// reportUnreadFiles warns of files in the images' configuration directories that have no effect.
+func (i image) reportUnreadFiles(read string, candidates []string, n *notes) {
+	servers := i.present(apacheFallbackFile, "/opt/kafka/config/server.properties", "/opt/kafka/config/kraft/server.properties",
+		"/etc/kafka/server.properties", "/etc/kafka/kafka.properties", "/etc/kafka/kraft/server.properties",
+		"/opt/bitnami/kafka/config/kraft/server.properties", "/opt/bitnami/kafka/conf/server.properties")
+	for _, path := range slices.Concat(candidates, servers) {
+		if path != read {
+			n.warn(origin{name: path}, filepath.Base(path), "is not read, as in the other images; to use it, mount it at "+apacheMountedFile)
+		}
+	}
+	for _, dir := range []string{"/mnt/shared/config", "/etc/kafka/docker", bitnamiMountedDir, "/opt/bitnami/kafka/config"} {
+		for _, path := range i.present(dir+"/log4j.properties", dir+"/log4j2.yaml") {
+			if _, err := os.Stat(path); err == nil {
+				n.warn(origin{name: path}, filepath.Base(path), "has no effect: set the log level with BARNABAS_LOG_LEVEL")
+			}
+		}
+	}
+}
+
+// refuseScripts refuses the scripts and templates that another image would run before its server.
+// They can change any setting.
+func (i image) refuseScripts(n *notes) {
+	var found []string
+	for _, m := range i.mounts {
+		dir, name := filepath.Split(m.point)
+		script := slices.Contains([]string{"configure", "configureDefaults", "ensure", "launch", "kafka.properties.template"}, name)
+		if script && (dir == "/etc/kafka/docker/" || dir == "/etc/confluent/docker/") {
+			found = append(found, i.path(m.point))
+		}
+		entry := slices.Contains([]string{"/etc/kafka/docker/run", "/etc/confluent/docker/run", "/opt/bitnami/scripts/kafka/run.sh"}, m.point)
+		if entry || m.point == "/opt/bitnami/scripts/kafka/setup.sh" || m.point == "/opt/bitnami/scripts/libkafka.sh" {
+			found = append(found, i.path(m.point))
+		}
+	}
+	if !exists(i.path("/bitnami/kafka/.user_scripts_initialized")) { // Bitnami runs them once
+		dir := i.path("/docker-entrypoint-initdb.d")
+		entries, _ := os.ReadDir(dir) // no directory, no scripts
+		for _, e := range entries {
+			if strings.HasSuffix(e.Name(), ".sh") {
+				found = append(found, filepath.Join(dir, e.Name()))
+			}
+		}
+	}
+	for _, path := range found {
+		n.refusals = append(n.refusals, fmt.Errorf("%s is not supported: the server runs no scripts or templates; give its settings as variables, run its commands in another container, and remove the mount", path))
+	}
+}

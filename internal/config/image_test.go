@@ -1,0 +1,300 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// box is the root file system of a container with the image's command.
+type box struct {
+	t    *testing.T
+	root string
+}
+
+func newBox(t *testing.T) box { return box{t: t, root: t.TempDir()} }
+
+func (b box) path(name string) string { return filepath.Join(b.root, name) }
+
+func (b box) write(name, text string) {
+	b.t.Helper()
+	if err := os.MkdirAll(filepath.Dir(b.path(name)), 0o755); err != nil {
+		b.t.Fatal(err)
+	}
+	if err := os.WriteFile(b.path(name), []byte(strings.ReplaceAll(text, "ROOT", b.root)), 0o644); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// mount writes the mount table. A point may have the prefix "anonymous:" or "tmpfs:".
+func (b box) mount(points string) {
+	table := "1 0 0:40 / / rw - overlay overlay rw\n"
+	for _, point := range strings.Fields("anonymous:/data " + points) {
+		source := "/var/lib/docker/volumes/app_kafka/_data"
+		kind := "ext4"
+		prefix, point, _ := strings.Cut(point, "/")
+		switch prefix {
+		case "anonymous:":
+			source = "/var/lib/docker/volumes/" + strings.Repeat("3f", 32) + "/_data"
+		case "tmpfs:":
+			kind = "tmpfs"
+		}
+		table += fmt.Sprintf("2 1 8:1 %s /%s rw,relatime master:1 - %s /dev/sda1 rw\n", source, point, kind)
+	}
+	b.write("/proc/self/mountinfo", table)
+}
+
+// storeKafka leaves the data of Apache Kafka's node 1 in dir.
+func (b box) storeKafka(dir string) {
+	store(b.t, b.path(dir), "1", "kafka")
+	b.write(dir+"/bootstrap.checkpoint", "")
+}
+
+func (b box) load(environ ...string) (*Broker, []Warning, error) {
+	for i := range environ {
+		environ[i] = strings.ReplaceAll(environ[i], "ROOT", b.root)
+	}
+	return Load(Options{Environ: environ, DefaultLogDir: b.path("/data"), Root: b.root})
+}
+
+// outcome returns the summary and the warnings, or the error, with paths as the container sees them.
+func (b box) outcome(environ string) string {
+	c, warnings, err := b.load(strings.Fields(environ)...)
+	if err != nil {
+		return strings.ReplaceAll("error: "+err.Error(), b.root, "")
+	}
+	return strings.ReplaceAll(fmt.Sprint(summary(c), " ", warnings), b.root, "")
+}
+
+func (b box) expect(environ string, parts ...string) {
+	b.t.Helper()
+	got := b.outcome(environ)
+	for _, part := range parts {
+		if !strings.Contains(got, part) || strings.HasPrefix(got, "error:") != strings.HasPrefix(parts[0], "error:") {
+			b.t.Errorf("%s:\n got %s\nwant %s", environ, got, part)
+		}
+	}
+}
+
+func TestLogDirectoriesOfOtherImages(t *testing.T) {
+	for _, c := range []struct{ mounts, data, environ, want string }{
+		{"", "", "", "[/data] []"},
+		{"/var/lib/kafka/data", "", "", "[/var/lib/kafka/data] []"},
+		{"/var/lib/kafka /data", "", "", "[/var/lib/kafka/data] []"},
+		{"/bitnami", "", "", "[/bitnami/kafka/data] []"},
+		{"/bitnami/kafka /var/lib/kafka/data", "", "KAFKA_CFG_NODE_ID=1", "[/bitnami/kafka/data] []"},
+		{"/bitnami/kafka/config /var/lib/kafka-connect", "", "", "[/data] []"},
+		{"/tmp/kraft-combined-logs /tmp", "", "", "[/tmp/kraft-combined-logs] []"},
+		{"/tmp", "", "", "[/tmp/kafka-logs] []"},
+		{"/tmp /data", "", "", "[/data] []"},
+		{"tmpfs:/tmp anonymous:/var/lib/kafka/data", "", "", "[/data] []"},
+		{"/var/lib/kafka/data", "/tmp/kafka-logs", "", "[/tmp/kafka-logs] []"},
+		{"", "/var/lib/kafka/data", "", "[/var/lib/kafka/data] []"},
+		{"/bitnami", "/data", "", "[/data] [volume for /bitnami/kafka/data: log.dirs: is not applied"},
+		{"", "/var/lib/kafka/data", "KAFKA_LOG_DIRS=ROOT/x", "[/x] []"},
+		{"", "", "KAFKA_CFG_NODE_ID=1 KAFKA_LOGS_DIRS=ROOT/x", "[/x] []"},
+		{"", "/var/lib/kafka/data /bitnami/kafka/data", "", "error: log.dirs is not set, and several"},
+		{"", "/var/lib/kafka/data /data", "", "error: log.dirs is not set, and several"},
+		{"", "/var/lib/kafka/data", "KAFKA_LOG_DIR=ROOT/x", "error: environment variable KAFKA_LOG_DIR names a directory without data"},
+		{"/var/lib/kafka/data", "", "KAFKA_CFG_LOG_DIRS=ROOT/x", "error: environment variable KAFKA_CFG_LOG_DIRS names a directory on no volume"},
+		{"", "/bitnami/kafka/data", "KAFKA_LOG_RETENTION_MS=1", "error: environment variable KAFKA_LOG_RETENTION_MS had no effect"},
+		{"", "/var/lib/kafka/data", "KAFKA_CFG_LOG_RETENTION_HOURS=1", "error: environment variable KAFKA_CFG_LOG_RETENTION_HOURS had no effect"},
+		{"", "/bitnami/kafka/data", "KAFKA_LOG_RETENTION_HOURS=1 KAFKA_CFG_LOG_RETENTION_MS=1", "[/bitnami/kafka/data] []"},
+	} {
+		b := newBox(t)
+		b.mount(c.mounts)
+		for _, dir := range strings.Fields(c.data) {
+			b.storeKafka(dir)
+		}
+		b.expect(c.environ, c.want)
+	}
+	b := newBox(t)
+	b.write("/bitnami/kafka/data/orders-0/00000000000000000000.log", "")
+	b.expect("", "[/bitnami/kafka/data]") // the node then refuses to format it
+}
+
+const mountedFile = `process.roles=broker,controller
+node.id=7
+controller.quorum.voters=7@localhost:9093
+controller.listener.names=CONTROLLER
+listeners=PLAINTEXT://:7000,CONTROLLER://:9093
+log.dirs=ROOT/named
+`
+
+func TestMountedFiles(t *testing.T) {
+	const fromFile = "7 [PLAINTEXT://:7000 CONTROLLER://:9093] PLAINTEXT [/named] "
+	for _, c := range []struct{ files, environ, want string }{
+		{apacheMountedFile, "", fromFile + "[]"},
+		{apacheMountedFile, "KAFKA_LOG_DIRS=ROOT/x", "PLAINTEXT [/x] []"},
+		{apacheMountedFile, "KAFKA_PROCESS_ROLES=broker KAFKA_NODE_ID=8 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://h:1", "8 [PLAINTEXT://:1]"},
+		{apacheFallbackFile, "KAFKA_HEAP_OPTS=", fromFile + "[]"},
+		{apacheFallbackFile, "KAFKA_NODE_ID=2", "[/data] [/etc/kafka/docker/server.properties: server.properties: is not read"},
+		{"/etc/kafka/server.properties", "", "[/data] [/etc/kafka/server.properties: server.properties: is not read"},
+		{bitnamiOwnFile, "BARNABAS_LOG_DIRS=ROOT/x", "PLAINTEXT [/x] []"},
+		{"/bitnami/kafka/config/server.properties", "KAFKA_CFG_NODE_ID=2", fromFile + "[environment variable KAFKA_CFG_NODE_ID: KAFKA_CFG_NODE_ID: has no effect"},
+		{"/conf/server.properties", "KAFKA_MOUNTED_CONF_DIR=/conf", fromFile + "[]"},
+		{bitnamiOwnFile + " " + apacheMountedFile, "", "error: both"},
+		{apacheMountedFile + "/x", "", "error: configuration file"}, // Docker makes a directory for a missing file
+		{"/docker-entrypoint-initdb.d/users.sh", "", "error: /docker-entrypoint-initdb.d/users.sh is not supported"},
+		{"/docker-entrypoint-initdb.d/users.sh /bitnami/kafka/.user_scripts_initialized", "", "[/data] []"},
+		{"/mnt/shared/config/log4j2.yaml", "", "log4j2.yaml: has no effect"},
+		{"", "KAFKA_EXTRA_FLAGS=--override=a=b", "error: environment variable KAFKA_EXTRA_FLAGS"},
+	} {
+		b := newBox(t)
+		for _, name := range strings.Fields(c.files) {
+			b.write(name, mountedFile)
+		}
+		b.expect(c.environ, c.want)
+	}
+	b := newBox(t)
+	b.mount("/etc/confluent/docker/kafka.properties.template")
+	b.expect("", "error: /etc/confluent/docker/kafka.properties.template is not supported")
+}
+
+func TestZooKeeperConfigurations(t *testing.T) {
+	const several = "may be one of several"
+	for environ, want := range map[string]string{
+		"KAFKA_BROKER_ID=2":     several,
+		"KAFKA_CFG_BROKER_ID=0": several,
+		"KAFKA_BROKER_ID=1 KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3":                               several,
+		"KAFKA_CFG_DEFAULT_REPLICATION_FACTOR=2":                                                   several,
+		"KAFKA_ZOOKEEPER_CONNECT=a:2181,b:2181":                                                    several,
+		"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka-2.svc:9092":                                  several,
+		"KAFKA_PROCESS_ROLES=broker,controller KAFKA_CFG_ZOOKEEPER_METADATA_MIGRATION_ENABLE=true": "zookeeper.metadata.migration.enable=true is not supported",
+	} {
+		newBox(t).expect("KAFKA_ZOOKEEPER_CONNECT=z:2181 "+environ, "error: environment variable", want)
+	}
+	for environ, want := range map[string]string{
+		"KAFKA_BROKER_ID=1 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka1:29092":                                 "1 [PLAINTEXT://:29092 ",
+		"KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://10.0.0.2:29092":                                             "1 [PLAINTEXT://:9092 ",
+		"KAFKA_NODE_ID=2 KAFKA_PROCESS_ROLES=broker,controller KAFKA_ZOOKEEPER_METADATA_MIGRATION_ENABLE=false": "2 [",
+	} {
+		newBox(t).expect("KAFKA_ZOOKEEPER_CONNECT=z:2181 "+environ, want, "ZooKeeper is not supported")
+	}
+	b := newBox(t)
+	b.write("/var/lib/kafka/data/meta.properties", "version=0\nbroker.id=1\ncluster.id=a\n")
+	b.expect("KAFKA_ZOOKEEPER_CONNECT=z:2181", "error:", "/var/lib/kafka/data holds data whose metadata is in ZooKeeper")
+	for text, want := range map[string]string{
+		"broker.id=0\nzookeeper.connect=z:2181\n":              "server.properties:2: ZooKeeper is not supported",
+		shipped + "zookeeper.metadata.migration.enable=true\n": "zookeeper.metadata.migration.enable=true is not supported",
+	} {
+		if _, _, err := Load(Options{File: writeFile(t, "server.properties", text)}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestValuesFollowPropertiesSyntax(t *testing.T) {
+	for pair, want := range map[string]string{
+		"KAFKA_BROKER_RACK=a \\\n    b\n":         "a b",
+		"KAFKA_CFG_BROKER_RACK=a \\\r\n\tb\r\n":   "a b",
+		`KAFKA_BROKER_RACK=a\\b\=\u00e9\nc`:       "a\\b=é\nc",
+		"KAFKA_BROKER_RACK=a\\\\\n b \\\n c\nd\n": "a\\\n b c\nd",
+		`KAFKA_BROKER_RACK=a\`:                    "a",
+		`BARNABAS_BROKER_RACK=a\\b`:               `a\\b`,
+	} {
+		if c, _, err := newBox(t).load(pair); err != nil || c.Node.Rack != want {
+			t.Errorf("%q: %v, want %q", pair, err, want)
+		}
+	}
+	for _, pair := range []string{`KAFKA_BROKER_RACK=secret\user`, "KAFKA_BROKER_RACK=secret\nauthorizer.class.name=a.B"} {
+		if _, _, err := newBox(t).load(pair); err == nil || !strings.Contains(err.Error(), "KAFKA_BROKER_RACK") || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: %v", pair, err)
+		}
+	}
+}
+
+func FuzzPropertyValue(f *testing.F) {
+	f.Add("a \\\n b\nc\\u00e9\r")
+	f.Fuzz(func(t *testing.T, text string) {
+		got, err := variable{name: "KAFKA_X", value: text}.propertyValue()
+		if !strings.ContainsAny(text, "\\\r\n") && (err != nil || got != text) {
+			t.Errorf("%q became %q, %v", text, got, err)
+		}
+	})
+}
+
+func TestBuiltInClusterID(t *testing.T) {
+	const broker = "KAFKA_PROCESS_ROLES=broker KAFKA_NODE_ID=4 "
+	const static = broker + "KAFKA_CONTROLLER_QUORUM_VOTERS=1@127.0.0.1:9093 "
+	for environ, want := range map[string]string{
+		static:                                  apacheClusterID,
+		static + "KAFKA_CFG_NUM_PARTITIONS=1":   "",
+		static + "KAFKA_LOG_DIRS=ROOT/a,ROOT/b": "", // b is formatted
+		broker + "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=127.0.0.1:9093": "",
+	} {
+		b := newBox(t)
+		store(t, b.path("/b"), "4", "other")
+		if c, _, err := b.load(strings.Fields(environ)...); err != nil || c.Node.DefaultClusterID != want {
+			t.Errorf("%s: %v, want %q", environ, err, want)
+		}
+	}
+	if c, _ := mustLoad(t, Options{Environ: strings.Fields(static + "HOME=/nonexistent")}); c.Node.DefaultClusterID != "" {
+		t.Error("a node outside the image has the built-in id")
+	}
+}
+
+func TestBitnamiReplication(t *testing.T) {
+	for environ, want := range map[string]string{
+		"KAFKA_CFG_PROCESS_ROLES=broker KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@a:9093": "1",
+		"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093":                       "1",
+		"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093,3@c:9093":              "3",
+		"KAFKA_PROCESS_ROLES=broker KAFKA_CONTROLLER_QUORUM_VOTERS=0@a:9093":         "3",
+	} {
+		c, warnings, err := newBox(t).load(strings.Fields(environ)...)
+		if err != nil || c.Text("offsets.topic.replication.factor") != want || (len(warnings) > 0) != (want == "1") {
+			t.Errorf("%s: %v, %v, want %s", environ, warnings, err, want)
+		}
+	}
+}
+
+func TestReleasedNodeKeepsItsSettings(t *testing.T) {
+	const kept = "1 [PLAINTEXT://:9092 CONTROLLER://127.0.0.1:9093] PLAINTEXT [/data]"
+	released := func() box {
+		b := newBox(t)
+		store(t, b.path("/data"), "1", "released")
+		return b
+	}
+	b := released()
+	b.expect("", kept+" []")
+	b.expect("KAFKA_ZOOKEEPER_CONNECT=a:1,b:1", kept, "would be refused on a new node")
+	c, _, err := b.load(`KAFKA_BROKER_RACK=secret\\b`)
+	if err != nil || c.Node.Rack != `secret\\b` || !c.Node.KeepsReleased || len(c.Node.Unapplied) != 1 || strings.Contains(c.Node.Unapplied[0].String(), "secret") {
+		t.Errorf("%+v, %v", c, err)
+	}
+	c, _, err = b.load(`KAFKA_BROKER_RACK=a\\b`, "BARNABAS_ADOPT_SETTINGS=true")
+	if err != nil || c.Node.Rack != `a\b` || c.Node.KeepsReleased || len(c.Node.Unapplied) > 0 {
+		t.Errorf("adopted: %+v, %v", c, err)
+	}
+	b.write("/data/"+RulesFile, "")
+	if c, _, err := b.load(`KAFKA_BROKER_RACK=a\\b`); err != nil || c.Node.Rack != `a\b` {
+		t.Errorf("marked: %+v, %v", c, err)
+	}
+
+	b = released()
+	b.storeKafka(confluentLogDir)
+	b.expect("", kept, "several default directories hold data")
+
+	b = released()
+	b.write(apacheMountedFile, mountedFile)
+	b.expect("", kept, apacheMountedFile+":5: listeners: is not applied")
+	c, _, _ = b.load()
+	if !slices.ContainsFunc(c.Node.Unapplied, func(w Warning) bool { return w.Key == "log.dirs" }) {
+		t.Errorf("log.dirs is not named: %v", c.Node.Unapplied)
+	}
+
+	// Adopting never leaves the data behind.
+	b = newBox(t)
+	store(t, b.path("/data"), "7", "released")
+	b.write(apacheMountedFile, mountedFile)
+	b.expect("KAFKA_NODE_ID=7 BARNABAS_ADOPT_SETTINGS=true KAFKA_LOG_DIRS=ROOT/data", "7 [PLAINTEXT://:7000", "[/data] []")
+	b.expect("KAFKA_CFG_NODE_ID=7 BARNABAS_ADOPT_SETTINGS=true", "error: /data holds the data of node 7")
+
+	// Apache Kafka's data is not a release's, also where the file puts it into /data.
+	b = released()
+	b.write(apacheMountedFile, strings.NewReplacer("ROOT/named", "ROOT/data", "node.id=7", "node.id=1", "=7@", "=1@").Replace(mountedFile))
+	b.expect("", "1 [PLAINTEXT://:7000 CONTROLLER://:9093] PLAINTEXT [/data] []")
+}
