@@ -10,12 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"barnabas/internal/security/certs"
 )
 
 // Config is the part of a service's configuration that concerns HTTP.
 type Config struct {
 	Listeners []Listener
-	TLS       *tls.Config // of the https listeners
+	TLS       *tls.Config  // of the https listeners
+	stores    *certs.HTTPS // what TLS follows, if ReadConfig has set it
 	// Authentication applies to all listeners.
 	Authentication Authentication
 	// HostName is a further name that a loopback listener accepts in the Host header.
@@ -77,7 +80,8 @@ func ReadConfigWith(s *Settings, defaultPort int, serviceMethod string) Config {
 		s.Fail(fmt.Errorf("listeners: the list is empty"))
 	}
 	if slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.HTTPS }) {
-		c.TLS = ReadTLS(s)
+		c.stores = ReadTLS(s)
+		c.TLS = c.stores.Server()
 	} else {
 		// The operator believes that clients need a certificate.
 		s.Refuse("ssl.client.auth", "it needs an https listener", "false")

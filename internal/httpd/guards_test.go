@@ -91,7 +91,7 @@ func TestABufferIsReleasedOnlyAfterItHasBeenSentWhole(t *testing.T) {
 
 func TestOnlyTheEnabledTLSVersionsAreOffered(t *testing.T) {
 	for enabled, want := range map[string][2]uint16{"TLSv1.3": {tls.VersionTLS13, 0}, "TLSv1.2": {tls.VersionTLS12, tls.VersionTLS12}} {
-		if c := ReadTLS(NewSettings(map[string]string{"ssl.enabled.protocols": enabled})); [2]uint16{c.MinVersion, c.MaxVersion} != want {
+		if c := ReadTLS(NewSettings(map[string]string{"ssl.enabled.protocols": enabled})).Server(); [2]uint16{c.MinVersion, c.MaxVersion} != want {
 			t.Errorf("%s: from %x to %x", enabled, c.MinVersion, c.MaxVersion)
 		}
 	}

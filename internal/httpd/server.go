@@ -34,6 +34,10 @@ type Server struct {
 func Start(c Config, service Service, log *slog.Logger) (*Server, error) {
 	s := &Server{config: c, service: service, log: log, metrics: newMetrics(service), loopback: true}
 	s.sockets.Log = log
+	s.sockets.Stores = c.stores
+	if c.stores != nil {
+		s.metrics.registry.MustRegister(newExpiryCollector(c.stores))
+	}
 	s.sockets.Limits = Limits{
 		MaxConnections: c.MaxConnections, MaxHeaderBytes: maxHeaderBytes,
 		HeaderTimeout: c.ClientTimeout, ReadTimeout: c.ClientTimeout, WriteTimeout: c.ClientTimeout,

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"barnabas/internal/security/certs"
 )
 
 // Limits bound the connections of Sockets. The first four timeouts are those of http.Server.
@@ -29,6 +31,8 @@ type Limits struct {
 type Sockets struct {
 	Limits Limits
 	Log    *slog.Logger
+	// Stores, if set, are reloaded from Serve until Close.
+	Stores *certs.HTTPS
 
 	listeners []net.Listener
 	http      *http.Server // nil before Serve
@@ -73,6 +77,11 @@ func (s *Sockets) Serve(handler http.HandlerFunc) {
 		ConnState:      newConnections(s.Limits).track,
 		ConnContext:    withGatherConn,
 		ErrorLog:       slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+	}
+	if s.Stores != nil {
+		stop := make(chan struct{})
+		s.http.RegisterOnShutdown(func() { close(stop) })
+		s.serving.Go(func() { s.Stores.Watch(stop, s.Log) })
 	}
 	for _, listener := range s.listeners {
 		s.serving.Go(func() {

@@ -2,26 +2,22 @@ package httpd
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"barnabas/internal/security/credentials/keystore"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/internal/security/certs"
 )
 
 // ReadTLS reads the ssl.* keys. The formats of the stores are detected, so their types only have
 // to be known ones.
-func ReadTLS(s *Settings) *tls.Config {
+func ReadTLS(s *Settings) *certs.HTTPS {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	s.Choice("ssl.keystore.type", "JKS", "PKCS12", "PEM")
 	s.Choice("ssl.truststore.type", "JKS", "PKCS12", "PEM")
-	identity, err := readIdentity(s.Text("ssl.keystore.location", ""), s.Text("ssl.keystore.password", ""), s.Text("ssl.key.password", ""))
-	if err != nil {
-		s.Fail(fmt.Errorf("ssl.keystore.location: %w", err))
-	}
-	c.Certificates = []tls.Certificate{identity}
 
 	required := s.Bool("ssl.client.auth", false)
 	switch s.Choice("ssl.client.authentication", "NONE", "REQUESTED", "REQUIRED") {
@@ -33,41 +29,38 @@ func ReadTLS(s *Settings) *tls.Config {
 	if required {
 		c.ClientAuth = tls.RequireAndVerifyClientCert
 	}
-	if c.ClientAuth != tls.NoClientCert {
-		c.ClientCAs, err = readTrusted(s.Text("ssl.truststore.location", ""), s.Text("ssl.truststore.password", ""))
-		if err != nil {
-			s.Fail(fmt.Errorf("ssl.truststore.location: %w", err))
-		}
-	}
-	readProtocols(s, c)
-	return c
+	stores, err := openStores(s, c)
+	s.Fail(err)
+	return stores
 }
 
-func readIdentity(path, storePassword, keyPassword string) (tls.Certificate, error) {
-	if path == "" {
-		return tls.Certificate{}, errors.New("an https listener needs it")
-	}
-	data, err := keystore.ReadFile(path)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return keystore.Identity(data, storePassword, keyPassword)
+func openStores(s *Settings, base *tls.Config) (*certs.HTTPS, error) {
+	readProtocols(s, base)
+	return certs.OpenHTTPS(certs.Files{
+		KeyStore: s.Text("ssl.keystore.location", ""), KeyStorePassword: s.Text("ssl.keystore.password", ""), KeyPassword: s.Text("ssl.key.password", ""),
+		TrustStore: s.Text("ssl.truststore.location", ""), TrustStorePassword: s.Text("ssl.truststore.password", ""),
+	}, base)
 }
 
-func readTrusted(path, password string) (*x509.CertPool, error) {
-	if path == "" {
-		return nil, errors.New("client authentication needs it")
+// expiryCollector reports when the stores of the https listeners expire, under the name that a node uses.
+type expiryCollector struct {
+	stores      *certs.HTTPS
+	description *prometheus.Desc
+}
+
+func newExpiryCollector(stores *certs.HTTPS) expiryCollector {
+	return expiryCollector{stores: stores, description: prometheus.NewDesc("barnabas_tls_certificate_expiry_timestamp_seconds",
+		"When the first certificate of the keystore or truststore in use expires, in Unix time.", []string{"store"}, prometheus.Labels{"listener": "https"})}
+}
+
+func (c expiryCollector) Describe(out chan<- *prometheus.Desc) { out <- c.description }
+
+func (c expiryCollector) Collect(out chan<- prometheus.Metric) {
+	keyStore, trustStore := c.stores.Expiry()
+	out <- prometheus.MustNewConstMetric(c.description, prometheus.GaugeValue, float64(keyStore.Unix()), "keystore")
+	if !trustStore.IsZero() {
+		out <- prometheus.MustNewConstMetric(c.description, prometheus.GaugeValue, float64(trustStore.Unix()), "truststore")
 	}
-	data, err := keystore.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	certificates, err := keystore.Trusted(data, password)
-	pool := x509.NewCertPool()
-	for _, certificate := range certificates {
-		pool.AddCert(certificate)
-	}
-	return pool, err
 }
 
 func readProtocols(s *Settings, c *tls.Config) {

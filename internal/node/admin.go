@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/base/chans"
 	"barnabas/internal/node/adminhttp"
+	"barnabas/internal/node/listenerauth"
 	"barnabas/internal/node/metrics"
 )
 
@@ -17,14 +18,20 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 	if c.Address == "" {
 		return nil
 	}
-	registry, err := metrics.NewRegistry(n.metricSources()...)
-	if err != nil {
-		return err
-	}
 	log := n.log.With("part", "admin")
 	security, err := adminhttp.ReadSecurity(c.SecurityFile, log)
 	if err != nil {
 		return fmt.Errorf("barnabas.admin.security.file: %w", err)
+	}
+	sources := n.metricSources()
+	if stores := security.Stores(); stores != nil {
+		stores.Trusts = n.auth.Trusts
+		// The names of Kafka's listeners are in upper case, so none is "admin".
+		sources = append(sources, func(s *metrics.Scrape) { listenerauth.CollectExpiry(s, "admin", stores.Expiry) })
+	}
+	registry, err := metrics.NewRegistry(sources...)
+	if err != nil {
+		return err
 	}
 	topicsWhy, groupsWhy := notABroker, notABroker
 	if n.broker != nil {

@@ -9,11 +9,13 @@ import (
 
 	"barnabas/internal/base/properties"
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/certs"
 )
 
 // Security is the TLS and the authentication of the listener. The zero value has neither.
 type Security struct {
 	tls            *tls.Config
+	stores         *certs.HTTPS // nil without TLS
 	authentication httpd.Authentication
 }
 
@@ -29,7 +31,8 @@ func ReadSecurity(path string, log *slog.Logger) (security Security, err error) 
 	}
 	s := httpd.NewSettings(properties.Map(list))
 	if len(s.Peek("ssl.")) > 0 {
-		security.tls = httpd.ReadTLS(s)
+		security.stores = httpd.ReadTLS(s)
+		security.tls = security.stores.Server()
 	}
 	security.authentication = httpd.ReadAuthentication(s, "")
 	if security.tls == nil && !security.authentication.Required() {
@@ -37,6 +40,9 @@ func ReadSecurity(path string, log *slog.Logger) (security Security, err error) 
 	}
 	return security, s.Finish(log)
 }
+
+// Stores returns the key store and the trust store, or nil without TLS.
+func (s Security) Stores() *certs.HTTPS { return s.stores }
 
 // UsesTLS reports whether the listener serves HTTPS.
 func (s *Server) UsesTLS() bool { return s.options.Security.tls != nil }

@@ -1,6 +1,7 @@
 package listenerauth
 
 import (
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -20,9 +21,6 @@ import (
 	"barnabas/internal/security/credentials/props"
 	"barnabas/internal/security/dn"
 )
-
-// storeCheckInterval is how often key stores and trust stores are checked for changes.
-const storeCheckInterval = time.Second
 
 // Options are what the listeners are secured with.
 type Options struct {
@@ -79,7 +77,8 @@ func (s *Set) openListener(l *securedListener) (err error) {
 	settings := props.Map(s.opts.Config.SecuritySettings(l.Secured, ""))
 	outgoing := &peer.Security{Log: l.log}
 	if l.TLS() {
-		l.stores, err = certs.Open(settings, certs.Options{Serves: l.Served, InterBroker: interBroker, Log: l.log})
+		l.stores, err = certs.Open(settings, certs.Options{Serves: l.Served, InterBroker: interBroker,
+			Controller: slices.Contains(network.ControllerListenerNames, l.Name), Log: l.log})
 		if err != nil {
 			return err
 		}
@@ -147,22 +146,15 @@ func (s *Set) Secure(o *network.Listener) {
 // its goroutines to tasks.
 func (s *Set) WatchStores(tasks *sync.WaitGroup, stop <-chan struct{}) {
 	for _, l := range s.secured {
-		if l.stores == nil {
-			continue
+		if l.stores != nil {
+			tasks.Go(func() { l.stores.Watch(stop) })
 		}
-		tasks.Go(func() {
-			ticker := time.NewTicker(storeCheckInterval)
-			defer ticker.Stop()
-			for {
-				select {
-				case now := <-ticker.C:
-					l.stores.Refresh(now)
-				case <-stop:
-					return
-				}
-			}
-		})
 	}
+}
+
+// Trusts reports whether the trust store of a listener accepts a server's chain.
+func (s *Set) Trusts(chain []*x509.Certificate) bool {
+	return slices.ContainsFunc(s.secured, func(l *securedListener) bool { return l.stores != nil && l.stores.Trusts(chain) })
 }
 
 // UpdateStores applies the dynamic configuration to the listeners with TLS. While the node

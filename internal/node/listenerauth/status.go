@@ -3,6 +3,7 @@ package listenerauth
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/node/metrics"
@@ -49,15 +50,19 @@ func (s *Set) CollectMetrics(scrape *metrics.Scrape, servers []*network.Server) 
 				}
 			}
 		}
-		if l.stores == nil {
-			continue
+		if l.stores != nil {
+			CollectExpiry(scrape, l.Name, l.stores.Expiry)
 		}
-		keyStore, trustStore := l.stores.Expiry()
-		if !keyStore.IsZero() {
-			scrape.Set(metrics.CertificateExpiry, float64(keyStore.Unix()), l.Name, "keystore")
-		}
-		if !trustStore.IsZero() {
-			scrape.Set(metrics.CertificateExpiry, float64(trustStore.Unix()), l.Name, "truststore")
-		}
+	}
+}
+
+// CollectExpiry reports when the stores of a listener expire.
+func CollectExpiry(scrape *metrics.Scrape, listener string, expiry func() (keyStore, trustStore time.Time)) {
+	keyStore, trustStore := expiry()
+	if !keyStore.IsZero() {
+		scrape.Set(metrics.CertificateExpiry, float64(keyStore.Unix()), listener, "keystore")
+	}
+	if !trustStore.IsZero() {
+		scrape.Set(metrics.CertificateExpiry, float64(trustStore.Unix()), listener, "truststore")
 	}
 }

@@ -1,6 +1,6 @@
 // Package certs holds the TLS configuration of one listener, for accepting connections and for
 // opening them, and replaces it when its settings or files change. Open connections are not
-// affected. The package starts no goroutine: the owner calls Refresh.
+// affected. The package starts no goroutine: the owner calls Watch.
 package certs
 
 import (
@@ -30,7 +30,10 @@ type Options struct {
 	// InterBroker says that brokers with these stores connect to each other, so the trust store
 	// must accept the key store.
 	InterBroker bool
-	Log         *slog.Logger
+	// Controller says that nodes reach the controllers with these stores. If the trust store accepts
+	// the key store, changes are checked as for InterBroker.
+	Controller bool
+	Log        *slog.Logger
 }
 
 // Store is the current TLS configuration of a listener. It is safe for concurrent use.
@@ -42,6 +45,7 @@ type Store struct {
 	settings props.Map // guarded by mu; the latest, which may have been refused
 	seen     digest    // guarded by mu; of the files when they were last tried
 	warnedAt time.Time // guarded by mu; of the last warning about expiry
+	retryAt  time.Time // guarded by mu; when a refused certificate becomes valid, or zero
 }
 
 type version struct {
@@ -55,7 +59,7 @@ type digest [2][sha256.Size]byte
 func Open(settings props.Map, o Options) (*Store, error) {
 	s := &Store{options: o, settings: settings, seen: digestFiles(settings)}
 	v, err := s.load(settings)
-	if err == nil {
+	if err == nil && o.InterBroker {
 		err = s.checkMutualTrust(v, v)
 	}
 	// Expiry alone does not stop the start: the node warns, and recovers when the file
@@ -70,7 +74,7 @@ func Open(settings props.Map, o Options) (*Store, error) {
 		o.Log.Warn("ssl.client.auth is set without a trust store, so certificates of all public authorities are accepted")
 	}
 	s.current.Store(v)
-	s.warnOfExpiry(time.Now())
+	s.warnedAt = warnOfExpiry(o.Log, v.Chain, s.warnedAt, time.Now())
 	return s, nil
 }
 
@@ -146,12 +150,30 @@ func (s *Store) Replace(settings props.Map) {
 	s.updateLocked(settings, s.load)
 }
 
+// Watch calls Refresh periodically until stop closes.
+func (s *Store) Watch(stop <-chan struct{}) { watch(stop, s.paths, s.Refresh) }
+
+func (s *Store) paths() [2]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return storePaths(s.settings)
+}
+
+// Trusts reports whether there is a trust store, and it accepts a server's chain.
+func (s *Store) Trusts(chain []*x509.Certificate) bool {
+	v := s.current.Load()
+	return len(v.Trusted) > 0 && v.Verify(chain, x509.ExtKeyUsageServerAuth) == nil
+}
+
 // Refresh loads files that have changed, and warns of expiry.
 func (s *Store) Refresh(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !s.retryAt.IsZero() && now.After(s.retryAt) {
+		s.seen = digest{}
+	}
 	s.updateLocked(s.settings, s.successor)
-	s.warnOfExpiry(now)
+	s.warnedAt = warnOfExpiry(s.options.Log, s.current.Load().Chain, s.warnedAt, now)
 }
 
 func (s *Store) updateLocked(settings props.Map, load func(props.Map) (*version, error)) {
@@ -161,7 +183,11 @@ func (s *Store) updateLocked(settings props.Map, load func(props.Map) (*version,
 	}
 	s.settings = settings
 	s.seen = files
+	s.retryAt = time.Time{}
 	v, err := load(settings)
+	if early, ok := errors.AsType[notYetValidError](err); ok {
+		s.retryAt = early.from
+	}
 	if err != nil {
 		s.options.Log.Error("the new TLS configuration is refused, and the previous one stays in use", "error", err)
 		return
@@ -179,11 +205,16 @@ func (s *Store) successor(settings props.Map) (*version, error) {
 	return next, s.checkChange(s.current.Load(), next, settings)
 }
 
-// digestFiles identifies the content of the stores. Unlike modification times, that also sees
+func storePaths(settings props.Map) [2]string {
+	return [2]string{settings.Text("ssl.keystore.location", ""), settings.Text("ssl.truststore.location", "")}
+}
+
+func digestFiles(settings props.Map) digest { return digestPaths(storePaths(settings)) }
+
+// digestPaths identifies the content of the stores. Unlike modification times, that also sees
 // a symbolic link that points to another, older file. A file that cannot be read has no digest.
-func digestFiles(settings props.Map) (d digest) {
-	for i, key := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
-		path := settings.Text(key, "")
+func digestPaths(paths [2]string) (d digest) {
+	for i, path := range paths {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
@@ -211,13 +242,13 @@ func earliestExpiry(certificates []*x509.Certificate) (earliest time.Time) {
 }
 
 // warnOfExpiry warns once a day in the last 30 days of a certificate, or in the last fifth of a
-// shorter life: automatic renewal comes earlier than that.
-func (s *Store) warnOfExpiry(now time.Time) {
+// shorter life: automatic renewal comes earlier than that. It returns the time of the last warning.
+func warnOfExpiry(log *slog.Logger, chain []*x509.Certificate, warnedAt, now time.Time) time.Time {
 	const day = 24 * time.Hour
-	if now.Sub(s.warnedAt) < day {
-		return
+	if now.Sub(warnedAt) < day {
+		return warnedAt
 	}
-	for _, c := range s.current.Load().Chain {
+	for _, c := range chain {
 		var state string
 		switch left := c.NotAfter.Sub(now); {
 		case left < 0:
@@ -229,7 +260,8 @@ func (s *Store) warnOfExpiry(now time.Time) {
 		default:
 			continue
 		}
-		s.warnedAt = now
-		s.options.Log.Warn(fmt.Sprint("a certificate of the key store ", state), "subject", c.Subject.String(), "not_before", c.NotBefore, "not_after", c.NotAfter)
+		warnedAt = now
+		log.Warn(fmt.Sprint("a certificate of the key store ", state), "subject", c.Subject.String(), "not_before", c.NotBefore, "not_after", c.NotAfter)
 	}
+	return warnedAt
 }

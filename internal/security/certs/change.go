@@ -23,16 +23,21 @@ func (s *Store) checkChange(old, next *version, settings props.Map) error {
 		if err := checkNames(old.Chain[0], next.Chain[0], settings); err != nil {
 			return err
 		}
-		now := time.Now()
-		if c := next.Chain[0]; !c.Equal(old.Chain[0]) && now.After(c.NotAfter) {
-			return fmt.Errorf("the new certificate expired at %v", c.NotAfter)
+		if err := checkValidity(old.Chain[0], next.Chain[0], time.Now()); err != nil {
+			return err
 		}
+	}
+	// Controllers and brokers can have separate authorities, and then the stores of one node
+	// say nothing about what the others accept.
+	trustsItself := s.checkMutualTrust(old, old) == nil
+	if !s.options.InterBroker && (!s.options.Controller || !trustsItself) {
+		return nil
 	}
 	if err := s.checkMutualTrust(next, next); err != nil {
 		return err
 	}
-	if earliestExpiry(old.Chain).Before(time.Now()) {
-		return nil // nobody accepts the old certificate, so there is nothing to stay compatible with
+	if !trustsItself || earliestExpiry(old.Chain).Before(time.Now()) {
+		return nil // the old certificate or its authority has expired, so there is nothing to stay compatible with
 	}
 	if err := errors.Join(s.checkMutualTrust(old, next), s.checkMutualTrust(next, old)); err != nil {
 		return fmt.Errorf("brokers with the old and the new stores could not connect; add the new authority to the trust store first, and remove the old one last: %w", err)
@@ -40,20 +45,40 @@ func (s *Store) checkChange(old, next *version, settings props.Map) error {
 	return nil
 }
 
+// notYetValidError refuses a certificate until a time.
+type notYetValidError struct{ from time.Time }
+
+func (e notYetValidError) Error() string {
+	return fmt.Sprintf("the new certificate is not valid before %v", e.from)
+}
+
+// checkValidity refuses another certificate than old if it is not valid now.
+func checkValidity(old, next *x509.Certificate, now time.Time) error {
+	switch {
+	case next.Equal(old):
+	case now.After(next.NotAfter):
+		return fmt.Errorf("the new certificate expired at %v", next.NotAfter)
+	case now.Before(next.NotBefore):
+		return notYetValidError{from: next.NotBefore}
+	}
+	return nil
+}
+
 // checkMutualTrust checks that a broker with the trust store of truster accepts one with the
 // key store of holder.
 func (s *Store) checkMutualTrust(truster, holder *version) error {
+	listener := "inter-broker"
 	if !s.options.InterBroker {
-		return nil
+		listener = "controller"
 	}
 	if err := truster.Verify(holder.Chain, x509.ExtKeyUsageServerAuth); err != nil {
-		return fmt.Errorf("the trust store of the inter-broker listener rejects its certificate: %w", err)
+		return fmt.Errorf("the trust store of the %s listener rejects its certificate: %w", listener, err)
 	}
 	if truster.server.ClientAuth == tls.NoClientCert {
 		return nil
 	}
 	if err := truster.Verify(holder.Chain, x509.ExtKeyUsageClientAuth); err != nil {
-		return fmt.Errorf("the inter-broker listener rejects its own certificate as a client certificate: %w", err)
+		return fmt.Errorf("the %s listener rejects its own certificate as a client certificate: %w", listener, err)
 	}
 	return nil
 }
@@ -67,12 +92,17 @@ func checkNames(old, next *x509.Certificate, settings props.Map) error {
 	if !strings.EqualFold(before, after) && !settings.IsTrue("ssl.allow.dn.changes") {
 		return fmt.Errorf("the subject changes from %q to %q, and ssl.allow.dn.changes is false", before, after)
 	}
-	kept := alternativeNames(next)
-	lost := slices.DeleteFunc(alternativeNames(old), func(name string) bool { return slices.Contains(kept, name) })
+	lost := lostNames(old, next)
 	if len(lost) > 0 && !settings.IsTrue("ssl.allow.san.changes") {
 		return fmt.Errorf("the new certificate lacks the subject alternative names %q, and ssl.allow.san.changes is false", lost)
 	}
 	return nil
+}
+
+// lostNames returns the subject alternative names that old has and next lacks.
+func lostNames(old, next *x509.Certificate) []string {
+	kept := alternativeNames(next)
+	return slices.DeleteFunc(alternativeNames(old), func(name string) bool { return slices.Contains(kept, name) })
 }
 
 func alternativeNames(c *x509.Certificate) []string {
