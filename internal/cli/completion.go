@@ -30,6 +30,16 @@ func completionCommand(_ context.Context, args []string, s Streams) int {
 	return 0
 }
 
+func secureCompletion() completion.Command {
+	c := completion.OfSet(secure.Options())
+	for _, command := range secure.Commands() {
+		sub := completion.OfSet(command.Options)
+		sub.Name = command.Name
+		c.Commands = append(c.Commands, sub)
+	}
+	return c
+}
+
 // completions are what may be completed of each command.
 func completions() []completion.Command {
 	tables := tools.Completion()
@@ -42,8 +52,8 @@ func completions() []completion.Command {
 	tables["connect-distributed"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-standalone"] = completion.OfSet(run.ServiceOptions())
 	tables["connect-mirror-maker"] = completion.OfSet(run.ServiceOptions(connectworker.MirrorMakerOptions()...))
-	tables["secure"] = completion.OfSet(secure.Options())
 	tables["health"] = completion.OfSet(health.Options())
+	tables["secure"] = secureCompletion()
 	tables["dev"] = completion.OfSet(dev.Options())
 	var shells completion.Command
 	for _, name := range completion.Shells() {

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/security/credentials/jaas"
 )
 
@@ -100,15 +99,14 @@ type file struct {
 func (d Dir) Create(hosts []string, servers string, days int) error {
 	now := time.Now()
 	password := rand.Text()
-	authority, err := ca.New("Barnabas CA "+rand.Text()[:8], now.AddDate(0, 0, authorityDays))
+	authority, err := newAuthority(now)
 	if err != nil {
 		return err
 	}
-	files := []file{{d.File(TrustFile), authority.CertPEM, 0o644}, {d.File("ca-key.pem"), authority.KeyStore(), 0o600}}
+	files := []file{{d.File(TrustFile), authority.CertPEM, 0o644}, {d.File(authorityKeyFile), authority.KeyStore(), 0o600}}
 	for i, host := range hosts {
 		id := i + 1
-		names := slices.Compact(slices.Sorted(slices.Values([]string{host, "localhost", "127.0.0.1"})))
-		pair, err := authority.Issue(pkix.Name{CommonName: nodeName}, names, now.AddDate(0, 0, days))
+		pair, err := authority.Issue(pkix.Name{CommonName: nodeName}, nodeNames(host), now.AddDate(0, 0, days))
 		if err != nil {
 			return err
 		}
@@ -131,6 +129,11 @@ func (d Dir) Create(hosts []string, servers string, days int) error {
 		}
 	}
 	return nil
+}
+
+// nodeNames returns the alternative names of a node's certificate.
+func nodeNames(host string) []string {
+	return slices.Compact(slices.Sorted(slices.Values([]string{host, "localhost", "127.0.0.1"})))
 }
 
 func (d Dir) clientFiles(servers, password string) []file {

@@ -3,8 +3,13 @@
 //
 // Files:
 //
-//	secure.go  the command line, and the configuration of nodes
-//	files.go   the certificates, the administrator, and the settings that use them
+//	secure.go     the command line, and the configuration of nodes
+//	files.go      the certificates, the administrator, and the settings that use them
+//	commands.go   the command lines of the subcommands, which work on an existing directory
+//	inventory.go  the certificates and authorities of such a directory
+//	add.go        add-node and add-client
+//	renew.go      renew and change-authority
+//	write.go      atomic changes of files
 package secure
 
 import (
@@ -27,11 +32,14 @@ import (
 )
 
 const about = `Usage: barnabas secure --dir DIR [--hosts HOST,HOST,... | --nodes N] [--port PORT]
+       barnabas secure add-node|add-client|renew|change-authority --dir DIR ...
 
 Writes the files of a new cluster with TLS, SCRAM and ACLs: a certificate authority, a
 certificate and server.properties for each node, the user admin, and that user's client
 properties for Java and librdkafka. It prints the commands that start the cluster, and
 never overwrites a file.
+
+The subcommands work on that directory later, and each has its own --help.
 
 `
 
@@ -42,11 +50,12 @@ const (
 	portStride = 100
 )
 
+func valued(name, value, fallback, help string) options.Option {
+	return options.Option{Name: name, Argument: options.Required, Value: value, Default: fallback, Help: help}
+}
+
 // Options returns the command's flags.
 func Options() *options.Set {
-	valued := func(name, value, fallback, help string) options.Option {
-		return options.Option{Name: name, Argument: options.Required, Value: value, Default: fallback, Help: help}
-	}
 	return options.New(
 		valued("dir", "directory", "", "Where to write; it must be new or empty. The files name each other by this path."),
 		valued("hosts", "list", "", "The DNS name or IP address of each node. The first three nodes are also the controllers."),
@@ -60,17 +69,28 @@ func Options() *options.Set {
 // Run runs the command and returns its exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
 	set := Options()
+	usage := about
+	execute := func(out *strings.Builder) error { return generate(set, out) }
+	for _, c := range Commands() {
+		if len(args) > 0 && args[0] == c.Name {
+			set = c.Options
+			usage = fmt.Sprintf("Usage: barnabas secure %s %s\n\n", c.Name, c.usage)
+			execute = c.execute
+			args = args[1:]
+			break
+		}
+	}
 	var out strings.Builder
 	err := set.Parse(args)
 	switch {
 	case err != nil:
 	case set.Has("help"):
-		out.WriteString(about)
+		out.WriteString(usage)
 		set.Usage(&out)
 	case set.Has("version"):
 		out.WriteString(kafka.Release + "\n")
 	default:
-		err = generate(set, &out)
+		err = execute(&out)
 	}
 	if err == nil {
 		_, err = io.WriteString(stdout, out.String())
@@ -116,9 +136,8 @@ func readPlan(set *options.Set) (p plan, err error) {
 	if set.Has("hosts") {
 		p.hosts = strings.Split(strings.ToLower(set.Get("hosts")), ",")
 	}
-	name := regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)*$`)
 	for i, host := range p.hosts {
-		if ip := net.ParseIP(host); ip.IsUnspecified() || (ip == nil && !name.MatchString(host)) {
+		if !isHost(host) {
 			return p, fmt.Errorf("--hosts: %q is not the DNS name or IP address of a machine", host)
 		}
 		if last := p.portOf(i+1) + 3; last > 65535 {
@@ -136,6 +155,16 @@ func readPlan(set *options.Set) (p plan, err error) {
 	}
 	return p, err
 }
+
+// isHost reports whether text, in lower case, is the DNS name or IP address of a machine.
+func isHost(text string) bool {
+	if ip := net.ParseIP(text); ip != nil {
+		return !ip.IsUnspecified()
+	}
+	return regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)*$`).MatchString(text)
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // portOf returns a node's client port.
 func (p plan) portOf(id int) int {
@@ -167,26 +196,28 @@ func (p plan) servers() string {
 
 // settings returns the configuration of a node.
 func (p plan) settings(id int) map[string]string {
-	host := p.hosts[id-1]
-	port := p.portOf(id)
+	s := p.dir.NodeSettings(id)
+	setIdentity(s, id, p.hosts[id-1], p.portOf(id), id <= maxControllers)
+	s["log.dirs"] = filepath.Join(p.dataDir, fmt.Sprint("node-", id), "data")
+	s[quorumServersKey] = p.join(maxControllers, func(id int) string { return p.address(id, 1) })
+	maps.Copy(s, ReplicationSettings(len(p.hosts)))
+	return s
+}
+
+// setIdentity sets the id, the roles and the addresses of a node.
+func setIdentity(s map[string]string, id int, host string, port int, controller bool) {
 	bind := "" // a public name is often not that of an interface
-	if host == "localhost" || net.ParseIP(host).IsLoopback() {
+	if isLoopback(host) {
 		bind = host
 	}
-	controller := id <= maxControllers
-	s := p.dir.NodeSettings(id)
+	s["node.id"] = strconv.Itoa(id)
 	s["process.roles"] = "broker"
-	s["listeners"] = Listeners(bind, port, controller)
-	s["advertised.listeners"] = Listeners(host, port, controller)
 	if controller {
 		s["process.roles"] = "broker,controller"
 	}
-	s["node.id"] = strconv.Itoa(id)
-	s["log.dirs"] = filepath.Join(p.dataDir, fmt.Sprint("node-", id), "data")
-	s["controller.quorum.bootstrap.servers"] = p.join(maxControllers, func(id int) string { return p.address(id, 1) })
+	s["listeners"] = Listeners(bind, port, controller)
+	s["advertised.listeners"] = Listeners(host, port, controller)
 	s["barnabas.admin.listener"] = net.JoinHostPort(bind, strconv.Itoa(port+3))
-	maps.Copy(s, ReplicationSettings(len(p.hosts)))
-	return s
 }
 
 // ReplicationSettings returns the default replication factors and minimum ISR sizes of a cluster:
@@ -225,7 +256,7 @@ func generate(set *options.Set, out *strings.Builder) error {
 		return err
 	}
 	for id := 1; id <= len(p.hosts); id++ {
-		if err := createFile(p.dir.NodeFile(id, "server.properties"), formatProperties(p.settings(id)), 0o644); err != nil {
+		if err := createFile(p.dir.NodeFile(id, serverFile), formatProperties(p.settings(id)), 0o644); err != nil {
 			return err
 		}
 	}
@@ -247,7 +278,7 @@ Format each node once, then start it:
 `)
 	voters := p.join(maxControllers, func(id int) string { return fmt.Sprintf("%d@%s:%s", id, p.address(id, 1), ids[id]) })
 	for id := 1; id <= len(p.hosts); id++ {
-		file := shellWord(p.dir.NodeFile(id, "server.properties"))
+		file := shellWord(p.dir.NodeFile(id, serverFile))
 		role := "--no-initial-controllers"
 		if id <= maxControllers {
 			role = "--initial-controllers " + shellWord(voters) + " --add-scram " + shellWord("@"+p.dir.NodeFile(id, ScramFile))
@@ -265,7 +296,9 @@ Then create a topic, and a user who may write to it:
   barnabas topics %[1]s --create --topic orders
   barnabas configs %[1]s --alter --entity-type users --entity-name alice --add-config 'SCRAM-SHA-512=[password=CHOOSE-ONE]'
   barnabas acls %[1]s --add --allow-principal User:alice --producer --topic orders
-`, admin)
+
+The certificates expire in %[2]d days. Keep this directory: "barnabas secure renew" and "barnabas secure add-node" need it.
+`, admin, p.days)
 }
 
 // shellWord quotes text if a shell would not take it as it is.

@@ -73,6 +73,23 @@ func (a *Authority) Issue(subject pkix.Name, hosts []string, notAfter time.Time)
 	if len(hosts) > 0 {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
+	addHosts(template, hosts)
+	return create(template, &a.Pair)
+}
+
+// Renew creates a certificate for a new key with the subject, the alternative names and the extended
+// key usages of old, and with hosts as further names.
+func (a *Authority) Renew(old *x509.Certificate, hosts []string, notAfter time.Time) (Pair, error) {
+	template := &x509.Certificate{
+		RawSubject: old.RawSubject, NotAfter: notAfter,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: old.ExtKeyUsage, UnknownExtKeyUsage: old.UnknownExtKeyUsage,
+		DNSNames: slices.Clone(old.DNSNames), IPAddresses: slices.Clone(old.IPAddresses), EmailAddresses: old.EmailAddresses, URIs: old.URIs,
+	}
+	addHosts(template, slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return old.VerifyHostname(host) == nil }))
+	return create(template, &a.Pair)
+}
+
+func addHosts(template *x509.Certificate, hosts []string) {
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -80,7 +97,6 @@ func (a *Authority) Issue(subject pkix.Name, hosts []string, notAfter time.Time)
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	return create(template, &a.Pair)
 }
 
 // create signs template for a new key, with that key itself if issuer is nil.
