@@ -79,7 +79,8 @@ options:
 
 Makes a running controller a voter. Run it on that node, with the node's
 configuration file as --command-config before the word add-controller.
-With TLS or SASL, use a copy of that file with the client's properties appended.
+If the controller listener is SSL, the node's certificate is the login. For
+another login, use a copy of that file with a client's properties appended.
 
 options:
   -h, --help            show this text
@@ -136,7 +137,11 @@ func metadataQuorum(args *argparse.Args, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	a, err := tool.OpenAdmin(o, tool.TargetOfArgs(args))
+	open := tool.OpenAdmin
+	if args.Command == "add-controller" {
+		open = openAsNode
+	}
+	a, err := open(o, tool.TargetOfArgs(args))
 	if err != nil {
 		return err
 	}
