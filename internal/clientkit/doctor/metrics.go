@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -43,8 +44,11 @@ func metricRules() []metricRule {
 }
 
 const (
-	certificateMetric = "barnabas_tls_certificate_expiry_timestamp_seconds"
-	certificateNotice = 14 * 24 * time.Hour
+	certificateMetric  = "barnabas_tls_certificate_expiry_timestamp_seconds"
+	certificateWarning = 14 * 24 * time.Hour
+	// A note begins when the shipped alerts do.
+	certificateNotice = 28 * 24 * time.Hour
+	authorityNotice   = 90 * 24 * time.Hour
 	maxMetricsBytes   = 64 << 20
 )
 
@@ -115,17 +119,44 @@ func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time
 			e.add(rule.severity, fmt.Sprintf("Node %d: %s: %.0f.", id, rule.problem, total), rule.action, examples...)
 		}
 	}
-	for _, s := range samples[certificateMetric] {
-		severity := Warning
+	e.judgeCertificates(id, samples[certificateMetric], now)
+}
+
+// judgeCertificates makes one finding of the stores of a node that expire together.
+func (e *exam) judgeCertificates(id int32, samples []sample, now time.Time) {
+	type group struct {
+		expiry    int64
+		authority bool
+	}
+	var groups []group
+	stores := map[group][]string{}
+	for _, s := range samples {
+		g := group{expiry: int64(s.value), authority: strings.Contains(s.labels, `store="truststore"`)}
+		if stores[g] == nil {
+			groups = append(groups, g)
+		}
+		stores[g] = append(stores[g], s.labels)
+	}
+	for _, g := range groups {
+		notice := certificateNotice
+		action := "Replace the key store's file, for example with barnabas secure renew; the node loads it without a restart."
+		if g.authority {
+			notice = authorityNotice
+			action = "It is an authority in the trust store. Remove it if no certificate depends on it. Otherwise replace it, for example with barnabas secure change-authority."
+		}
+		severity := Note
 		verb := "expires"
-		expiry := time.Unix(int64(s.value), 0).UTC()
-		if expiry.Before(now) {
+		expiry := time.Unix(g.expiry, 0).UTC()
+		switch left := expiry.Sub(now); {
+		case left < 0:
 			severity = Critical
 			verb = "expired"
+		case left < certificateWarning:
+			severity = Warning
+		case left >= notice:
+			continue
 		}
-		if expiry.Sub(now) < certificateNotice {
-			e.add(severity, fmt.Sprintf("Node %d: a certificate %s on %s.", id, verb, expiry.Format(time.DateOnly)), "Replace the store's file; the node loads it without a restart.", s.labels)
-		}
+		e.add(severity, fmt.Sprintf("Node %d: a certificate %s on %s.", id, verb, expiry.Format(time.DateOnly)), action, stores[g]...)
 	}
 }
 
@@ -178,6 +209,12 @@ func (e *exam) scrape(ctx context.Context, id int32, listener string) (map[strin
 	resp, err := httpclient.New(options).Transport.RoundTrip(req)
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return nil, fmt.Errorf("%s does not use HTTPS; remove the ssl.* keys from the file of --admin-config", address)
+	}
+	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+			return nil, fmt.Errorf("%s has a certificate or an authority that is not valid now (%w); see barnabas secure renew", address, invalid)
+		}
+		return nil, fmt.Errorf("%s has a certificate that this client rejects (%w); it must name this host, and ssl.truststore.location in the file of --admin-config must have its authority", address, rejected.Err)
 	}
 	if err != nil {
 		return nil, err
