@@ -172,6 +172,25 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has repaired a damaged file of kind {{ $labels.kind }}; check its disk"
+      # 28 days is after the usual automatic renewal, which comes 30 days before the end.
+      - alert: KafkaCertificateExpiresSoon
+        expr: min without (listener) (barnabas_tls_certificate_expiry_timestamp_seconds{store="keystore"}) - time() < 28 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+      - alert: KafkaCertificateExpiring
+        expr: min without (listener) (barnabas_tls_certificate_expiry_timestamp_seconds{store="keystore"}) - time() < 7 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} expires within a week, or has expired"
+      - alert: KafkaAuthorityExpiresSoon
+        expr: min without (listener) (barnabas_tls_certificate_expiry_timestamp_seconds{store="truststore"}) - time() < 90 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "an authority that {{ $labels.instance }} trusts expires in {{ $value | humanizeDuration }}"
       # These two need the /metrics of the Connect workers.
       - alert: KafkaConnectTaskStalled
         expr: kafka_connect_task_stalled > 0
