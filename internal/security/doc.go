@@ -2,7 +2,8 @@
 // (Authorizer). It knows nothing of requests.
 //
 //	plain, scram, oauthbearer, token  the server side of the SASL mechanisms
+//	gssapi                            that of Kerberos, with its name rules
 //	certs, dn                         a listener's current stores, and the principals of certificates
 //	acl                               the authorizer
-//	credentials                       for clients and nodes alike: key stores, ssl.* keys, JAAS, logins, a CA
+//	credentials                       for clients and nodes alike: key stores, ssl.* keys, JAAS, logins, Kerberos, a CA
 package security
