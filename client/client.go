@@ -88,7 +88,7 @@ func Options(kind Kind, properties map[string]string) (options []kgo.Opt, warnin
 	case ForConsumer:
 		more, err = values(properties).ofConsumer()
 	}
-	return append(append(options, more...), given...), idle.warnings(), err
+	return append(append(options, more...), given...), append(idle.warnings(), values(properties).loginWarnings()...), err
 }
 
 // idleProperties are the names of properties that have no effect, by the reason.

@@ -73,7 +73,7 @@
 // # Properties
 //
 // Each property of Apache Kafka's clients takes effect, is logged as having no effect, or
-// makes the constructor fail. TLS (ssl.*), SASL (sasl.*, except Kerberos) and the file,
+// makes the constructor fail. TLS (ssl.*), SASL (sasl.*) and the file,
 // directory and environment config providers are supported. The Metrics option installs
 // hooks for a metrics library.
 //

@@ -60,9 +60,22 @@ func (v values) securityIgnores(name string) string {
 		return ""
 	case v.text("sasl.mechanism", "") == "OAUTHBEARER" && slices.Contains(oauthProperties, name):
 		return ""
+	case v.text("sasl.mechanism", "GSSAPI") == "GSSAPI" && slices.Contains(kerberosProperties, name):
+		return ""
 	}
-	return "this client does not use them for sasl.mechanism " + v.text("sasl.mechanism", "")
+	return "this client does not use them for sasl.mechanism " + v.text("sasl.mechanism", "GSSAPI")
 }
+
+// loginWarnings name the options in sasl.jaas.config that have no effect.
+func (v values) loginWarnings() []string {
+	if !v.usesSASL() {
+		return nil
+	}
+	return login.Warnings(props.Map(v))
+}
+
+// kerberosProperties have an effect with GSSAPI. The list is read only.
+var kerberosProperties = []string{"sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.window.factor", "sasl.kerberos.min.time.before.relogin"}
 
 // oauthProperties have an effect with OAUTHBEARER. The list is read only.
 var oauthProperties = []string{"sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.client.credentials.client.id",

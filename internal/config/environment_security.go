@@ -39,13 +39,15 @@ func (s settings) readSecurityVariable(v variable, n *notes) (handled bool, err 
 			case "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls":
 				value = strings.Trim(text, `"'`) // a URL may end in an equals sign
 				set("barnabas.oauthbearer.allowed.urls")
+			case "-Djava.security.krb5.conf", "-Djava.security.krb5.realm", "-Djava.security.krb5.kdc":
+				// Package krb5conf reads these from the environment, as it does for clients.
 			default:
 				continue
 			}
 			read++
 		}
 		if read > 0 && read < len(options) {
-			n.warn(v.origin(), v.name, "has options for a JVM beside those for JAAS and OAUTHBEARER, and there is no JVM")
+			n.warn(v.origin(), v.name, "has options for a JVM beside those for JAAS, Kerberos and OAUTHBEARER, and there is no JVM")
 		}
 		return read > 0, nil
 	case "KAFKA_SSL_KEYSTORE_FILENAME", "KAFKA_SSL_TRUSTSTORE_FILENAME":

@@ -97,7 +97,6 @@ const (
 	needsTwoPhaseCommit
 	needsTiering
 	needsQuotaCallback
-	needsKerberos
 	needsAssertions
 	loginOnDemand
 	refusedPolicy
@@ -126,12 +125,10 @@ func (s Status) Reason() string {
 		return "tiered storage is not part of this release"
 	case needsQuotaCallback:
 		return "Java classes cannot be loaded; the quotas that are set with barnabas configs apply"
-	case needsKerberos:
-		return "GSSAPI (Kerberos) is not supported"
 	case needsAssertions:
 		return "nodes get tokens with client credentials or from a file, not with JWT assertions"
 	case loginOnDemand:
-		return "a node gets a token when a connection needs one, and retries with the connection"
+		return "a node gets a token or a ticket when a connection needs one, and retries with the connection"
 	case refusedPrincipalBuilder:
 		return "Java classes cannot be loaded; ssl.principal.mapping.rules maps certificates to principals"
 	case refusedPolicy:

@@ -80,6 +80,13 @@ func (b *Broker) Text(name string) string {
 	return ""
 }
 
+// mayUseKerberos reports whether a listener offers GSSAPI, or the node may log in to it with GSSAPI.
+func (b *Broker) mayUseKerberos(l Secured) bool {
+	set := b.SecuritySettings(l, "")
+	enabled, named := set["sasl.enabled.mechanisms"]
+	return l.SASL() && (!named || strings.Contains(enabled, "GSSAPI") || set["sasl.mechanism.controller.protocol"] == "GSSAPI")
+}
+
 // checkSecurity checks the types of the settings with a listener's prefix, and warns of TLS and
 // SASL settings that no listener uses.
 func (b *Broker) checkSecurity(set settings) (warnings []Warning, errs []error) {
@@ -104,6 +111,8 @@ func (b *Broker) checkSecurity(set settings) (warnings []Warning, errs []error) 
 			why = "this node has no listener " + listener + " with " + protocol
 		case !slices.ContainsFunc(secured, uses):
 			why = "no listener uses " + protocol
+		case strings.HasPrefix(k.Name, "sasl.kerberos.") && !slices.ContainsFunc(secured, b.mayUseKerberos):
+			why = "no listener uses GSSAPI"
 		case name == "ssl.client.auth" && !slices.ContainsFunc(secured, func(l Secured) bool { return l.Protocol == kafka.SSL }):
 			why = "on a SASL_SSL listener it needs the prefix listener.name.<name>."
 		}

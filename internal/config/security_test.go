@@ -28,7 +28,7 @@ func TestSecuritySettingsThatNoListenerUsesAreNamed(t *testing.T) {
 	for _, setting := range []string{"listener.name.controller.ssl.client.auth=required", "listener.name.IN.ssl.client.auth=required",
 		"listener.name.out.plain.sasl.jaas.config=x", "sasl.kerberos.service.name=kafka", "ssl.provider=x"} {
 		o := securedOptions()
-		o.Overrides = append(o.Overrides, setting)
+		o.Overrides = append(o.Overrides, "sasl.enabled.mechanisms=PLAIN", setting)
 		if _, warnings := mustLoad(t, o); len(warnings) != 1 || !strings.HasPrefix(setting, warnings[0].Key+"=") {
 			t.Errorf("%s: %v", setting, warnings)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/base/budget"
 	"barnabas/internal/config"
+	"barnabas/internal/node/listenerauth"
 	"barnabas/internal/node/network"
 	"barnabas/internal/protocol/wire"
 )
@@ -64,6 +65,9 @@ func (n *shared) listen(r role, c *config.Broker) (*network.Server, error) {
 			Scope: r.scope, Handler: r.handler, Served: r.handler.Served(), Protected: cl.Name == c.Network.InterBrokerListenerName,
 		}
 		n.auth.Secure(&listener)
+		if o.MaxFrameAuth == 0 {
+			o.MaxFrameAuth = listenerauth.DefaultMaxMessage(listener.Mechanisms)
+		}
 		o.Listeners = append(o.Listeners, listener)
 	}
 	return network.Listen(o)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/security/credentials/kerberos/krb5conf"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -34,6 +35,8 @@ func (r *reader) readJVM() systemProperties {
 				p[property] = value
 			case property == tokenProperty && name == "KAFKA_OPTS":
 				// The worker reads it.
+			case krb5conf.IsJavaProperty(property):
+				// A GSSAPI login reads it.
 			case property == "java.security.manager" && value != "allow" && value != "disallow":
 				r.failf("%s: -Djava.security.manager is not supported: there is no JVM that could apply a policy", name)
 			default:
@@ -41,7 +44,7 @@ func (r *reader) readJVM() systemProperties {
 			}
 		}
 		if unused {
-			r.warnf("%s has options without effect: %s, and only a JAAS file, a trust store and a key store are taken from it", name, noJVM)
+			r.warnf("%s has options without effect: %s, and only a JAAS file, the Kerberos configuration, a trust store and a key store are taken from it", name, noJVM)
 		}
 	}
 	if p[storePrefix+"trustStore"] != "" && r.service.Prefix == "CONNECT_" {

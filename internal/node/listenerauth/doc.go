@@ -16,6 +16,7 @@
 //	listeners.go        Set: opening, and changes of the stores
 //	sasl.go             the SASL settings of a listener, and logging in to other nodes
 //	sasl_mechanisms.go  the server side of each mechanism
+//	sasl_kerberos.go    that of GSSAPI, and the node's replay cache
 //	credentials.go      SCRAM users and delegation tokens for logins
 //	status.go           the warning about open listeners, and the metrics of authentication
 package listenerauth

@@ -26,22 +26,27 @@ const (
 	jaasConfig        = "sasl.jaas.config"
 )
 
-// checkMechanism refuses a name that is not one of the mechanisms that are built in.
-func checkMechanism(key, name string) error {
-	if slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, name) {
-		return nil
+// jaasKey returns sasl.jaas.config with the prefix of a listener and a mechanism.
+func jaasKey(listener, mechanism string) string {
+	return strings.ToLower("listener.name."+listener+"."+mechanism+".") + jaasConfig
+}
+
+// mechanismsOf returns the enabled mechanisms, or Kafka's default if the key is not set.
+func mechanismsOf(settings props.Map) []string {
+	if _, set := settings[enabledMechanisms]; !set {
+		return []string{"GSSAPI"}
 	}
-	return props.Invalid(key, name, errors.New("must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI (Kerberos), which is Kafka's default, is not supported"))
+	return settings.List(enabledMechanisms)
 }
 
 // openMechanisms makes the mechanisms that a listener offers.
 func (s *Set) openMechanisms(l *securedListener) error {
-	names := props.Map(s.opts.Config.SecuritySettings(l.Secured, "")).List(enabledMechanisms)
+	names := mechanismsOf(s.opts.Config.SecuritySettings(l.Secured, ""))
 	if len(names) == 0 {
-		return checkMechanism(enabledMechanisms, "GSSAPI")
+		return errors.New(enabledMechanisms + " is empty")
 	}
 	for i, name := range names {
-		if err := checkMechanism(enabledMechanisms, name); err != nil {
+		if err := login.CheckMechanism(enabledMechanisms, name); err != nil {
 			return err
 		}
 		if slices.Contains(names[:i], name) {
@@ -61,7 +66,7 @@ func (s *Set) openMechanism(l *securedListener, name string) error {
 	}
 	handlers := map[string][]string{
 		"PLAIN": {"PlainServerCallbackHandler"}, "SCRAM-SHA-256": {"ScramServerCallbackHandler"}, "SCRAM-SHA-512": {"ScramServerCallbackHandler"},
-		"OAUTHBEARER": {"OAuthBearerValidatorCallbackHandler"},
+		"OAUTHBEARER": {"OAuthBearerValidatorCallbackHandler"}, "GSSAPI": {"SaslServerCallbackHandler"},
 	}
 	if err := errors.Join(c.settings.RefuseClass("sasl.server.callback.handler.class", handlers[name]...), c.settings.RefuseClass("sasl.login.class", "DefaultLogin")); err != nil {
 		return err
@@ -87,8 +92,10 @@ func readMechanismConfig(c *config.Broker, l config.Secured, name string) (mecha
 	// Of several modules for one mechanism, the first takes precedence.
 	for _, module := range slices.Backward(modules) {
 		switch kind := module.Kind(); {
-		case strings.HasSuffix(module.Class, ".Krb5LoginModule"):
-			return m, fmt.Errorf("%s: Krb5LoginModule is for GSSAPI (Kerberos), which is not supported", source)
+		case kind == "GSSAPI" && name != kind && source == jaasConfig && c.Text(jaasKey(l.Name, name)) != "":
+			return m, fmt.Errorf("%s: Krb5LoginModule is only for the mechanism GSSAPI", source)
+		case kind == "GSSAPI" && name == kind:
+			m.options = module.Options // The options of two Kerberos logins do not combine.
 		case kind == "":
 			return m, fmt.Errorf("%s: %w", source, jaas.ErrUnknownModule)
 		case strings.HasPrefix(name, kind):
@@ -97,7 +104,7 @@ func readMechanismConfig(c *config.Broker, l config.Secured, name string) (mecha
 	}
 	// In Java, PLAIN and SCRAM log in with the credentials of either module.
 	for _, module := range modules {
-		if name != "OAUTHBEARER" && m.options["username"] == "" {
+		if name != "OAUTHBEARER" && name != "GSSAPI" && m.options["username"] == "" {
 			m.options["username"] = module.Options["username"]
 			m.options["password"] = module.Options["password"]
 		}
@@ -110,7 +117,7 @@ func readMechanismConfig(c *config.Broker, l config.Secured, name string) (mecha
 // KafkaServer. Where Apache Kafka finds none and stops, sasl.jaas.config with a shorter prefix applies.
 func loginModules(c *config.Broker, l config.Secured, m mechanismConfig) (modules []jaas.Module, source string, err error) {
 	listener := strings.ToLower(l.Name)
-	source = "listener.name." + listener + "." + strings.ToLower(m.name) + "." + jaasConfig
+	source = jaasKey(l.Name, m.name)
 	if path := c.Network.JAASFile; path != "" && c.Text(source) == "" {
 		text, err := textfile.Read(path)
 		if err != nil {
@@ -143,13 +150,32 @@ func refusePropertyReferences(modules []jaas.Module) error {
 	return nil
 }
 
-// peerMechanism returns how this node logs in to the same listener of other nodes. If key does
-// not name a mechanism, it is the listener's first.
+// defaultPeerMechanism is Kafka's default, GSSAPI, where the listener has it with a login module.
+// Otherwise it is the listener's first mechanism. For a listener that the node does not serve, a
+// first mechanism that has its credentials takes precedence, as it did in the releases without GSSAPI.
+func (s *Set) defaultPeerMechanism(l *securedListener, enabled []string) string {
+	if len(enabled) == 0 || enabled[0] == "GSSAPI" {
+		return "GSSAPI"
+	}
+	first := enabled[0]
+	kerberos, err := readMechanismConfig(s.opts.Config, l.Secured, "GSSAPI")
+	if err != nil || len(kerberos.options) == 0 || !slices.Contains(enabled, "GSSAPI") {
+		return first
+	}
+	if c, err := readMechanismConfig(s.opts.Config, l.Secured, first); err == nil && !l.Served {
+		if _, err := login.New(first, c.settings, c.options); err == nil {
+			return first
+		}
+	}
+	return "GSSAPI"
+}
+
+// peerMechanism returns how this node logs in to the same listener of other nodes.
 func (s *Set) peerMechanism(l *securedListener, key string) (sasl.Mechanism, error) {
 	settings := props.Map(s.opts.Config.SecuritySettings(l.Secured, ""))
-	enabled := settings.List(enabledMechanisms)
-	name := cmp.Or(settings[key], append(enabled, "GSSAPI")[0])
-	if err := checkMechanism(key, name); err != nil {
+	enabled := mechanismsOf(settings)
+	name := cmp.Or(settings[key], s.defaultPeerMechanism(l, enabled))
+	if err := login.CheckMechanism(key, name); err != nil {
 		return nil, err
 	}
 	if l.Served && !slices.Contains(enabled, name) {
@@ -164,7 +190,12 @@ func (s *Set) peerMechanism(l *securedListener, key string) (sasl.Mechanism, err
 			return nil, err
 		}
 	}
-	mechanism, err := login.New(name, c.settings, c.options)
+	var mechanism sasl.Mechanism
+	if name == "GSSAPI" {
+		mechanism, err = login.NewGSSAPI(c.settings, c.options, l.log)
+	} else {
+		mechanism, err = login.New(name, c.settings, c.options)
+	}
 	if err == nil {
 		return mechanism, nil
 	}

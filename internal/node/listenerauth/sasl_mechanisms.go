@@ -25,6 +25,8 @@ type mechanismConfig struct {
 // open. What must be closed when the node stops goes into l.closers.
 func (s *Set) newMechanism(l *securedListener, c mechanismConfig) (security.Mechanism, error) {
 	switch c.name {
+	case "GSSAPI":
+		return s.gssapiMechanism(l, c)
 	case "PLAIN":
 		return plainMechanism(l, c)
 	case "SCRAM-SHA-256":

@@ -23,13 +23,14 @@ const (
 	PlainModule       = "org.apache.kafka.common.security.plain.PlainLoginModule"
 	ScramModule       = "org.apache.kafka.common.security.scram.ScramLoginModule"
 	OAuthBearerModule = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+	KerberosModule    = "com.sun.security.auth.module.Krb5LoginModule"
 )
 
 // ErrUnknownModule refuses a login module that is not built in.
-var ErrUnknownModule = errors.New("the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, with its package")
+var ErrUnknownModule = errors.New("the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, or Java's Krb5LoginModule, with its package")
 
-// Kind returns what the names of the module's mechanisms start with: PLAIN, SCRAM or
-// OAUTHBEARER. It is empty for every other module.
+// Kind returns what the names of the module's mechanisms start with: PLAIN, SCRAM,
+// OAUTHBEARER or GSSAPI. It is empty for every other module.
 func (m Module) Kind() string {
 	switch m.Class {
 	case PlainModule:
@@ -38,6 +39,8 @@ func (m Module) Kind() string {
 		return "SCRAM"
 	case OAuthBearerModule:
 		return "OAUTHBEARER"
+	case KerberosModule:
+		return "GSSAPI"
 	}
 	return ""
 }

@@ -32,13 +32,25 @@ const (
 	tokenEndpoint = "sasl.oauthbearer.token.endpoint.url"
 )
 
+// CheckMechanism refuses a value of key that is not one of the mechanisms that are built in.
+func CheckMechanism(key, name string) error {
+	if slices.Contains([]string{"GSSAPI", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, name) {
+		return nil
+	}
+	return props.Invalid(key, name, errors.New("must be GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"))
+}
+
 // FromProperties returns the mechanism that sasl.mechanism and sasl.jaas.config describe.
 func FromProperties(v props.Map) (sasl.Mechanism, error) {
 	name := v.Text("sasl.mechanism", "GSSAPI")
-	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, name) {
-		return nil, props.Invalid("sasl.mechanism", name, errors.New("must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI (Kerberos), which is Kafka's default, is not supported"))
+	if err := CheckMechanism("sasl.mechanism", name); err != nil {
+		return nil, err
 	}
-	options, err := jaasOptions(v)
+	readOptions := jaasOptions
+	if name == "GSSAPI" {
+		readOptions = kerberosOptions
+	}
+	options, err := readOptions(v)
 	if err != nil {
 		return nil, props.InvalidSecret(jaasConfig, err)
 	}
@@ -47,8 +59,10 @@ func FromProperties(v props.Map) (sasl.Mechanism, error) {
 
 // New returns a supported mechanism with the options of its login module.
 func New(name string, v, options props.Map) (sasl.Mechanism, error) {
-	if err := errors.Join(v.RefuseClass("sasl.login.class"), v.RefuseClass("sasl.client.callback.handler.class"),
-		v.RefuseClass("sasl.login.callback.handler.class", "OAuthBearerLoginCallbackHandler")); err != nil {
+	if name == "GSSAPI" {
+		return NewGSSAPI(v, options, nil)
+	}
+	if err := refuseClasses(v); err != nil {
 		return nil, err
 	}
 	if name == "OAUTHBEARER" {
@@ -67,6 +81,11 @@ func New(name string, v, options props.Map) (sasl.Mechanism, error) {
 		return auth.AsSha512Mechanism(), nil
 	}
 	return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
+}
+
+func refuseClasses(v props.Map) error {
+	return errors.Join(v.RefuseClass("sasl.login.class"), v.RefuseClass("sasl.client.callback.handler.class"),
+		v.RefuseClass("sasl.login.callback.handler.class", "OAuthBearerLoginCallbackHandler"))
 }
 
 func jaasOptions(v props.Map) (props.Map, error) {

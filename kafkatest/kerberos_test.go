@@ -1,0 +1,82 @@
+package kafkatest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"barnabas/internal/security/credentials/ca/catest"
+	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/security/credentials/kerberos/kerberostest"
+	"barnabas/kafkatest"
+)
+
+const kerberosUser = "alice@" + kerberostest.Realm
+
+func kerberosModule(t *testing.T, principal string, keys ...kerberostest.Key) string {
+	return fmt.Sprintf("%s required useKeyTab=true storeKey=true keyTab=%q principal=%q;", jaas.KerberosModule, kerberostest.File(t, kerberostest.Keytab(keys...)), principal)
+}
+
+// The mechanisms are left at Kafka's default everywhere.
+func TestKerberosBetweenNodesAndFromClients(t *testing.T) {
+	const node = "kafka/127.0.0.1@" + kerberostest.Realm
+	kdc := kerberostest.StartKDC(t, time.Now, node, kerberosUser)
+	cache := kerberostest.File(t, kerberostest.TicketCache(kerberosUser, time.Now(), 0))
+	file := kerberostest.File(t, fmt.Appendf(nil, "KafkaClient { %s required useTicketCache=true ticketCache=%q; };", jaas.KerberosModule, cache))
+	t.Setenv("KAFKA_OPTS", "-Djava.security.krb5.conf="+kerberostest.Conf(t, kdc.Realms())+" -Djava.security.auth.login.config="+file)
+	module := kerberosModule(t, node, kerberostest.KeyOf(node))
+	cluster := kafkatest.StartCluster(t, 2, kafkatest.Topic("t", 1, "min.insync.replicas=2"),
+		kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"), kafkatest.Config("sasl.kerberos.service.name", "kafka"),
+		kafkatest.Config("listener.name.plaintext.gssapi.sasl.jaas.config", module), kafkatest.Config("listener.name.controller.gssapi.sasl.jaas.config", module))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	user := map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka"}
+	noError(t, securedClient(t, cluster.Addrs(), user).ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+	user["sasl.jaas.config"] = kerberosModule(t, kerberosUser, kerberostest.KeyOf(kerberosUser))
+	noError(t, securedClient(t, cluster.Addrs(), user).ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+	user["sasl.jaas.config"] = kerberosModule(t, kerberosUser, kerberostest.Key{Principal: kerberosUser, Version: 2, Type: kerberostest.AES256})
+	if err := securedClient(t, cluster.Addrs(), user).Ping(ctx); !errors.Is(err, kerr.SaslAuthenticationFailed) || !strings.Contains(err.Error(), "keytab may be out of date") {
+		t.Errorf("with a wrong key: %v", err)
+	}
+}
+
+// recordedLogin sends the same messages on each connection.
+type recordedLogin struct{ token, choice []byte }
+
+func (recordedLogin) Name() string { return "GSSAPI" }
+
+func (r recordedLogin) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
+	return r, r.token, nil
+}
+
+func (r recordedLogin) Challenge([]byte) (bool, []byte, error) { return true, r.choice, nil }
+
+func TestLargestKerberosTokenPassesOnce(t *testing.T) {
+	t.Setenv("KAFKA_OPTS", "-Djava.security.krb5.conf="+kerberostest.Conf(t, ""))
+	for _, protocol := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
+		options, user := secured(catest.New(t), protocol)
+		n := kafkatest.Start(t, append(options, kafkatest.Config("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN,GSSAPI"),
+			kafkatest.Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+			kafkatest.Config("listener.name.plaintext.gssapi.sasl.jaas.config", kerberosModule(t, kerberostest.Service, kerberostest.KeyOf(kerberostest.Service))))...)
+		l := kerberostest.NewLogin(kerberosUser, time.Now())
+		l.AddPAC(48_000)
+		login := recordedLogin{token: l.Token(), choice: l.Choice(1, "")}
+		if protocol == "SASL_SSL" {
+			user["security.protocol"] = "SSL"
+		} else {
+			user["security.protocol"] = "PLAINTEXT"
+		}
+		for _, want := range []error{nil, kerr.SaslAuthenticationFailed} {
+			if err := securedClient(t, []string{n.Addr()}, user, kgo.SASL(login)).Ping(t.Context()); !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", protocol, err, want)
+			}
+		}
+	}
+}
