@@ -29,6 +29,7 @@
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	duckdb.go   DuckDB's command-line client: install
 //	security.go certificates and stores from openssl and keytool; further listeners
+//	kerberos.go an MIT Kerberos KDC with two realms
 //	node.go     what both have in common
 //	cluster.go  several nodes of either kind: format, start, stop
 //	cluster_state.go  the active controller, leaders, coordinators, the ISR

@@ -14,5 +14,6 @@
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
 //	repair_test.go   Barnabas repairs its replicas from Apache Kafka
 //	load_test.go     the clients that run meanwhile, and what they must have seen
+//	kerberos_test.go GSSAPI with an MIT KDC: a mixed cluster, and the logins that a node refuses
 //	secure_test.go   TLS, SCRAM, ACLs, tokens and quotas in a mixed cluster and after a takeover
 package mixed
