@@ -69,6 +69,8 @@ type Node struct {
 	MountedFile string
 	// DefaultClusterID is the id to format with because none was given, or "".
 	DefaultClusterID string
+	// SCRAMUsers are the users in Bitnami's variables, if the node is a controller that is not formatted yet.
+	SCRAMUsers []SCRAMUser
 }
 
 // Network holds the listeners and the limits of their connections.

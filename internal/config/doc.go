@@ -46,6 +46,10 @@
 //	source.go provider.go       settings with their origin; config providers
 //	environment.go              variables of the container images
 //	environment_security.go     those for TLS and SASL
+//	environment_tls.go          the images' stores and client authentication
+//	environment_sasl.go         Bitnami's users, mechanisms and JAAS file
+//	environment_security_released.go
+//	                            Bitnami's variables as release e911f70 read them
 //	defaults.go                 defaults of a node without a file
 //	stored.go                   data of a release that ignored a setting
 //	released.go                 keeping the settings that a release gave a node with data

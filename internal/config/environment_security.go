@@ -3,7 +3,8 @@ package config
 import (
 	"cmp"
 	"errors"
-	"fmt"
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,9 @@ const secretsDir = "/etc/kafka/secrets"
 // readSecurityVariable handles the variables of the container images that stand for TLS or SASL
 // keys. A key that is set itself takes precedence. It returns false for all other variables.
 func (s settings) readSecurityVariable(v variable, n *notes) (handled bool, err error) {
+	if !n.released && dependsOnListeners(v.name) {
+		return true, nil
+	}
 	value := strings.TrimSpace(v.value)
 	if value == "" {
 		return false, nil
@@ -26,6 +30,15 @@ func (s settings) readSecurityVariable(v variable, n *notes) (handled bool, err 
 	}
 	store := strings.ToLower(strings.Split(strings.TrimPrefix(v.name, "KAFKA_SSL_"), "_")[0])
 	switch v.name {
+	case "KAFKA_OPTS_FILE":
+		if n.released {
+			return false, nil
+		}
+		options, err := v.readFile()
+		if err != nil {
+			return false, nil //nolint:nilerr // Bitnami's image goes on too, and reportSpecial names the variable.
+		}
+		return s.readSecurityVariable(variable{name: "KAFKA_OPTS", value: options}, n)
 	case "KAFKA_OPTS":
 		options := strings.Fields(value)
 		read := 0
@@ -74,90 +87,243 @@ func listenerVariables() []string {
 		"KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "KAFKA_TLS_CLIENT_AUTH"}
 }
 
-// readListenerVariables adds the keys for listenerVariables, and reports whether there are any.
-// The users become those of PLAIN.
-func (s settings) readListenerVariables(b *Broker, environ []string, n *notes) (added bool, err error) {
-	set := map[string]variable{}
-	for _, v := range variables(environ) {
-		name, inFile := strings.CutSuffix(v.name, "_FILE")
-		v.value = strings.TrimSpace(v.value)
-		if v.value == "" || !slices.Contains(listenerVariables(), name) {
-			continue
-		}
-		if inFile {
-			v.value, err = v.readFile()
-			if err != nil {
-				return false, err
-			}
-		}
-		set[name] = v
+// dependsOnListeners reports whether readListenerVariables reads a variable.
+func dependsOnListeners(name string) bool {
+	if slices.ContainsFunc(secretVariables(), func(v secretVariable) bool { return v.name == name }) {
+		return true
 	}
-	if len(set) == 0 {
-		return false, nil
-	}
-	used := map[string]bool{"KAFKA_TLS_CLIENT_AUTH": set["KAFKA_TLS_CLIENT_AUTH"].value == "none"}
-	for _, l := range b.SecuredListeners() {
-		prefix := listenerPrefix + strings.ToLower(l.Name) + "."
-		if v, ok := set["KAFKA_TLS_CLIENT_AUTH"]; ok && l.TLS() && b.SecuritySettings(l, "")["ssl.client.auth"] == "" {
-			s[prefix+"ssl.client.auth"] = setting{value: v.value, origin: v.origin()}
-			used["KAFKA_TLS_CLIENT_AUTH"] = true
-		}
-		if !l.SASL() || s.has(prefix+"plain.sasl.jaas.config") {
-			continue
-		}
-		module, err := b.plainModule(l, set, used)
-		if err != nil {
-			return false, err
-		}
-		if module.value != "" {
-			s[prefix+"plain.sasl.jaas.config"] = module
-			s.setDefault("sasl.enabled.mechanisms", "PLAIN")
-		}
-	}
-	for _, name := range listenerVariables() {
-		if v, ok := set[name]; ok && !used[name] {
-			n.warn(v.origin(), v.name, "has no effect: no listener needs it")
-		} else if ok && name == "KAFKA_CLIENT_USERS" && strings.Contains(s["sasl.enabled.mechanisms"].value, "SCRAM") {
-			n.warn(v.origin(), v.name, "defines users for PLAIN only; add SCRAM credentials with barnabas configs")
-		}
-	}
-	return true, nil
+	return isBitnamiSecurityVariable(name) || isBitnamiSecurityVariable(strings.TrimSuffix(name, "_FILE"))
 }
 
-// plainModule returns the JAAS configuration of a listener, and notes the variables in used.
-// Clients' users cannot log in to a controller listener.
-func (b *Broker) plainModule(l Secured, set map[string]variable, used map[string]bool) (module setting, err error) {
-	groups := [][2]string{{"KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS"}}
-	if slices.Contains(b.Network.ControllerListenerNames, l.Name) {
-		groups = [][2]string{{"KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD"}}
-	} else if l.Name == b.Network.InterBrokerListenerName {
-		groups = append(groups, [2]string{"KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD"})
+func isBitnamiSecurityVariable(name string) bool {
+	others := []string{tlsTypeVariable, trustStoreVariable, bootstrapSCRAMVariable, "KAFKA_BROKER_USER", "KAFKA_BROKER_PASSWORD"}
+	return slices.Contains(listenerVariables(), name) || clientAuthListener(name) != "" ||
+		slices.Contains(others, name) || slices.Contains(clientFileVariables(), name)
+}
+
+// clientFileVariables only shape the producer.properties and consumer.properties that Bitnami's image writes.
+func clientFileVariables() []string {
+	return []string{"KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_LISTENER", "KAFKA_CLIENT_SASL_MECHANISM"}
+}
+
+// bitnamiDefault is the origin of the settings that Bitnami's image makes without being asked.
+const bitnamiDefault = "default of Bitnami's image"
+
+// securityReader adds the TLS and SASL settings that the entry scripts of the images derive from a
+// node's listeners. It reads files, and is used once.
+type securityReader struct {
+	set     settings
+	node    *Broker // built from set before the reader changed it
+	environ []string
+	notes   *notes
+
+	// given has Bitnami's variables that are not empty, by their names without the suffix _FILE.
+	given map[string]variable
+	// used has the names in given that had an effect.
+	used map[string]bool
+	// hasFile says that there is a configuration file. Bitnami's defaults do not apply to one.
+	hasFile bool
+	// bitnami says that the listeners or roles are set in the way of Bitnami's image. This is narrower
+	// than image.bitnami, because definitions for other images often have a stray variable of Bitnami's.
+	bitnami bool
+	changed bool
+	errs    []error
+}
+
+// readListenerVariables adds the keys that depend on the node's listeners, and reports whether it
+// has changed s.
+func (s settings) readListenerVariables(b *Broker, environ []string, n *notes) (changed bool, err error) {
+	if n.released {
+		return s.readReleasedListenerVariables(b, environ, n)
 	}
-	quote := func(s string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"` }
-	for _, names := range groups {
-		users := []string{set[names[0]].value}
-		passwords := []string{set[names[1]].value}
-		if users[0] == "" && passwords[0] == "" {
+	r := &securityReader{set: s, node: b, environ: environ, notes: n, given: map[string]variable{}, used: map[string]bool{}}
+	if err := r.readGiven(); err != nil {
+		return false, err
+	}
+	r.hasFile = n.image.fileOnly || slices.ContainsFunc(s.names(), func(key string) bool { return s[key].origin.file != "" })
+	r.bitnami = !r.hasFile && r.anySet("KAFKA_CFG_LISTENERS", "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP", "KAFKA_CFG_PROCESS_ROLES", "KAFKA_CFG_CONTROLLER_LISTENER_NAMES")
+	r.refuseIgnoredVariables()
+	r.followCopiedFiles()
+	r.readTLS()
+	r.readSASL()
+	r.warnOfUnused()
+	if err := errors.Join(r.errs...); err != nil {
+		return false, err
+	}
+	return r.changed, nil
+}
+
+// readGiven fills given. As in Bitnami's image, NAME_FILE takes precedence over NAME.
+func (r *securityReader) readGiven() (err error) {
+	for _, v := range variables(r.environ) {
+		v.value = strings.TrimSpace(v.value)
+		name := strings.TrimSuffix(v.name, "_FILE")
+		switch {
+		case v.value == "":
+		case isBitnamiSecurityVariable(v.name):
+			if r.given[v.name].value == "" {
+				r.given[v.name] = v
+			}
+		case isBitnamiSecurityVariable(name):
+			v.value, err = v.readFile()
+			if err != nil {
+				return err
+			}
+			if v.value == "" {
+				return &located{origin: v.origin(), err: errors.New("the file is empty")}
+			}
+			r.given[name] = v
+		}
+	}
+	return nil
+}
+
+// take returns one of Bitnami's variables, and notes that it has an effect. Its value is empty if it is not set.
+func (r *securityReader) take(name string) variable {
+	r.used[name] = true
+	return r.given[name]
+}
+
+func (r *securityReader) anySet(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return r.text(name) != "" })
+}
+
+// text returns the value of any variable.
+func (r *securityReader) text(name string) string { return lookupVariable(r.environ, name).value }
+
+func (r *securityReader) put(key, value string, o origin) {
+	r.set[key] = setting{value: value, origin: o}
+	r.changed = true
+}
+
+func (r *securityReader) fail(o origin, text string) {
+	r.errs = append(r.errs, &located{origin: o, err: errors.New(text)})
+}
+
+func prefixOf(l Secured) string { return listenerPrefix + strings.ToLower(l.Name) + "." }
+
+// value returns what a key is set to for a listener.
+func (r *securityReader) value(l Secured, key string) string {
+	if own, ok := r.set[prefixOf(l)+key]; ok {
+		return strings.TrimSpace(own.value)
+	}
+	if key == clientAuthKey && l.SASL() {
+		return "" // see SecuritySettings
+	}
+	return strings.TrimSpace(r.set[key].value)
+}
+
+func (r *securityReader) isControllerListener(l Secured) bool {
+	return slices.Contains(r.node.Network.ControllerListenerNames, l.Name)
+}
+
+func (r *securityReader) isInterBrokerListener(l Secured) bool {
+	return r.node.Node.IsBroker && l.Name == r.node.Network.InterBrokerListenerName
+}
+
+func (r *securityReader) warnOfUnused() {
+	for _, name := range slices.Sorted(maps.Keys(r.given)) {
+		why := "no listener needs it"
+		switch {
+		case r.used[name]:
+			continue
+		case slices.Contains(clientFileVariables(), name):
+			why = "no producer.properties or consumer.properties is written"
+		case r.notes.image.fileOnly:
+			why = "the mounted server.properties has all settings"
+		case name == tlsTypeVariable:
+			why = "the format of a store is detected from its content"
+		}
+		r.notes.warn(r.given[name].origin(), r.given[name].name, "has no effect: "+why)
+	}
+}
+
+// refuseIgnoredVariables refuses a variable that grants access, if the image that the definition was
+// written for ignores it. Bitnami's image reads these keys only with the prefix KAFKA_CFG_, and the
+// other images only with KAFKA_.
+func (r *securityReader) refuseIgnoredVariables() {
+	other := r.anySet("KAFKA_CONTROLLER_LISTENER_NAMES")
+	if !r.notes.image.container || r.bitnami == other {
+		return // nothing says which image it was
+	}
+	own := kafkaPrefix
+	if r.bitnami {
+		own = bitnamiPrefix
+	}
+	authorizes := r.anySet(own + "AUTHORIZER_CLASS_NAME")
+	for _, v := range variables(r.environ) {
+		key, prefix := v.key()
+		if prefix == own || prefix == ownPrefix || r.set[key].origin != v.origin() {
 			continue
 		}
-		module.origin = cmp.Or(set[names[0]], set[names[1]]).origin()
-		used[names[0]] = true
-		used[names[1]] = true
-		if names[0] == "KAFKA_CLIENT_USERS" {
-			users = parseList(users[0])
-			passwords = parseList(passwords[0])
-		} else {
-			module.value += " username=" + quote(users[0]) + " password=" + quote(passwords[0])
-		}
-		if len(users) != len(passwords) || slices.Contains(users, "") || slices.Contains(passwords, "") {
-			return setting{}, &located{origin: module.origin, err: errors.New(names[1] + " must have one password for each user in " + names[0])}
-		}
-		for i, user := range users {
-			module.value += fmt.Sprintf(" %s=%s", quote("user_"+user), quote(passwords[i]))
+		value := strings.TrimSpace(v.value)
+		twin := own + strings.TrimPrefix(v.name, prefix)
+		if value != r.text(twin) && r.grantsAccess(key, value, authorizes) {
+			r.fail(v.origin(), "the image that the other variables are written for ignores it, and it would weaken security: remove it, or rename it to "+twin)
 		}
 	}
-	if module.value != "" {
-		module.value = "org.apache.kafka.common.security.plain.PlainLoginModule required" + module.value + ";"
+}
+
+func (r *securityReader) grantsAccess(key, value string, authorizes bool) bool {
+	switch key {
+	case "allow.everyone.if.no.acl.found":
+		return authorizes && strings.EqualFold(value, "true")
+	case "super.users":
+		return authorizes && value != ""
 	}
-	return module, nil
+	return value != "required" && slices.ContainsFunc(r.node.SecuredListeners(), func(l Secured) bool {
+		if !l.TLS() || l.SASL() {
+			return false
+		}
+		if key == clientAuthKey {
+			return r.bitnami && r.given[clientAuthVariable].value != value
+		}
+		return key == prefixOf(l)+clientAuthKey && (r.bitnami || r.text("KAFKA_SSL_CLIENT_AUTH") == "required")
+	})
+}
+
+// bitnamiConfigDir is where Bitnami's image has its configuration. At each start it copies a mounted
+// directory there.
+const bitnamiConfigDir = "/opt/bitnami/kafka/config"
+
+// findBitnamiFile returns the path of the file that Bitnami's image would have under that name in
+// bitnamiConfigDir, or "".
+func (r *securityReader) findBitnamiFile(name string) string {
+	if r.notes.image.root == "" {
+		return ""
+	}
+	mounted := cmp.Or(r.text(mountedDirVariable), bitnamiMountedDir)
+	if file := lookupVariable(r.environ, mountedDirVariable+"_FILE"); file.value != "" {
+		dir, _ := file.readFile() // readMountedFile has reported an error
+		mounted = cmp.Or(dir, bitnamiMountedDir)
+	}
+	for _, dir := range []string{mounted, "/opt/bitnami/kafka/conf", bitnamiConfigDir} {
+		if path := r.notes.image.path(filepath.Join(dir, name)); !isMissing(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+// isMissing reports whether there is certainly no file at path. A file that cannot be examined counts as
+// present, so that reading it reports why. Docker mounts a directory in place of a file that the host lacks.
+func isMissing(path string) bool {
+	info, err := os.Stat(path)
+	return isAbsent(err) || (err == nil && info.IsDir())
+}
+
+// followCopiedFiles points the keys that name a copy in bitnamiConfigDir to the mounted original.
+func (r *securityReader) followCopiedFiles() {
+	for _, key := range r.set.names() {
+		if key != jaasFileKey && !strings.HasSuffix(key, "store.location") {
+			continue
+		}
+		name, ok := strings.CutPrefix(strings.TrimSpace(r.set[key].value), bitnamiConfigDir+"/")
+		if !ok {
+			continue
+		}
+		if path := r.findBitnamiFile(name); path != "" {
+			r.put(key, path, r.set[key].origin)
+		}
+	}
 }

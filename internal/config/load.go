@@ -54,6 +54,8 @@ type notes struct {
 	refusals []error
 	// unapplied are the warnings about settings that give way to stored data.
 	unapplied []Warning
+	// scramUsers become Node.SCRAMUsers.
+	scramUsers []SCRAMUser
 }
 
 func (n *notes) warn(o origin, key, text string) {
@@ -87,6 +89,7 @@ func Load(o Options) (*Broker, []Warning, error) {
 	node.Unapplied = r.unapplied
 	node.MountedFile = r.mounted
 	node.DefaultClusterID = r.defaultClusterID()
+	node.SCRAMUsers = r.scramUsers
 	return r.broker, warnings, nil
 }
 

@@ -10,7 +10,7 @@
 //	arguments.go     the command line
 //	directories.go   the log directories before the node opens them
 //	permissions.go   files of another user, and what to do about them
-//	scram.go         --add-scram
+//	scram.go         --add-scram, and the SCRAM users in variables
 //	server.go        a node from start to end
 //	service.go       an HTTP service, such as the schema registry, from start to end
 //	settings.go      a service's settings, from a file or from variables

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/offline/storage"
+	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/metarec"
 )
 
@@ -29,6 +30,18 @@ func readSCRAMUsers(values []string) (records []metarec.Versioned, err error) {
 			}
 			records = append(records, metarec.Versioned{Message: record})
 		}
+	}
+	return records, nil
+}
+
+// hashSCRAMUsers returns the records for the users that variables define.
+func hashSCRAMUsers(users []config.SCRAMUser) (records []metarec.Versioned, err error) {
+	for _, user := range users {
+		record, err := storage.NewSCRAM(user.Mechanism, user.Name, user.Password, rand.Reader)
+		if err != nil {
+			return nil, fmt.Errorf("SCRAM user %q: %w", user.Name, err)
+		}
+		records = append(records, metarec.Versioned{Message: record})
 	}
 	return records, nil
 }

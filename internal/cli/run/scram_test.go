@@ -1,11 +1,15 @@
 package run
 
 import (
+	"bytes"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"barnabas/internal/kraft/metadata/metarec"
+	"barnabas/internal/security/scram"
 )
 
 func TestAddSCRAMReachesTheFormatAndQuotesNoPassword(t *testing.T) {
@@ -26,5 +30,24 @@ func TestAddSCRAMReachesTheFormatAndQuotesNoPassword(t *testing.T) {
 	}
 	if _, err := parse([]string{"server.properties", "--add-scram", "x"}); err == nil {
 		t.Error("--add-scram is accepted where nothing is formatted")
+	}
+}
+
+func TestUsersInBitnamisVariablesReachTheFormat(t *testing.T) {
+	const password = `a,"b]=`
+	environ := []string{"HOME=" + t.TempDir(), "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512",
+		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=SASL_PLAINTEXT:SASL_PLAINTEXT", "KAFKA_INTER_BROKER_USER=node", "KAFKA_INTER_BROKER_PASSWORD=" + password}
+	a, err := parse([]string{"--add-scram", "SCRAM-SHA-256=[name=c,password=p]"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := configure(a, environ, slog.New(slog.DiscardHandler))
+	if err != nil || len(o.Cluster.Credentials) != 2 {
+		t.Fatalf("%d credentials, %v", len(o.Cluster.Credentials), err)
+	}
+	record := o.Cluster.Credentials[0].Message.(*metarec.UserScramCredentialRecord)
+	salted, err := scram.SHA512.SaltPassword(password, record.Salt, record.Iterations)
+	if stored, _ := scram.SHA512.Keys(salted); err != nil || record.Name != "node" || !bytes.Equal(stored, record.StoredKey) {
+		t.Errorf("the record of %s does not have the password (%v)", record.Name, err)
 	}
 }

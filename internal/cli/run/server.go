@@ -117,6 +117,11 @@ func configure(a arguments, environ []string, log *slog.Logger) (o node.Options,
 		o.Cluster.ID = id
 		log.Warn("no cluster id is given, so the node takes the built-in one of the apache/kafka image; give each new cluster a CLUSTER_ID of its own, so that no node can join the wrong one", "cluster", id)
 	}
+	users, err := hashSCRAMUsers(o.Config.Node.SCRAMUsers)
+	if err != nil {
+		return o, err
+	}
+	o.Cluster.Credentials = append(users, o.Cluster.Credentials...) // the later record of a user counts
 	if formatting.Skip {
 		log.Info("log directories are not formatted automatically, because KAFKA_SKIP_KRAFT_STORAGE_INIT is set")
 	}

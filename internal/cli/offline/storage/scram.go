@@ -44,6 +44,16 @@ func ParseSCRAM(arg string, random io.Reader) (*metarec.UserScramCredentialRecor
 	return scramRecord(mechanism, fields, random)
 }
 
+// NewSCRAM returns the record for a user whose name and password may contain any character. No error
+// quotes the password.
+func NewSCRAM(mechanism, name, password string, random io.Reader) (*metarec.UserScramCredentialRecord, error) {
+	hash := scram.HashNamed(mechanism)
+	if !hash.Known() {
+		return nil, fmt.Errorf("%s is not a SCRAM mechanism", mechanism)
+	}
+	return scramRecord(hash, map[string]string{"name": name, "password": password}, random)
+}
+
 // scramFields divides a=b,c="d".
 func scramFields(config string) (map[string]string, error) {
 	fields := map[string]string{}

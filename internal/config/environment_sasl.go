@@ -1,0 +1,358 @@
+package config
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"barnabas/internal/base/textfile"
+)
+
+const (
+	jaasFileKey   = "barnabas.jaas.file"
+	jaasConfigKey = "sasl.jaas.config"
+	mechanismsKey = "sasl.enabled.mechanisms"
+
+	bootstrapSCRAMVariable = "KAFKA_KRAFT_BOOTSTRAP_SCRAM_USERS"
+
+	plainLoginModule = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	scramLoginModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+
+	// bitnamiPassword is the default password of all of Bitnami's users. Everybody knows it, so it is
+	// used only where the node cannot start without it.
+	bitnamiPassword = "bitnami"
+)
+
+// SCRAMUser is a user that a new cluster is formatted with.
+type SCRAMUser struct {
+	Mechanism string // SCRAM-SHA-256 or SCRAM-SHA-512
+	Name      string
+	Password  string
+}
+
+type account struct{ name, password string }
+
+// accountGroup is a pair of Bitnami's variables for users and passwords.
+type accountGroup struct {
+	userVariable     string
+	passwordVariable string
+	defaultUser      string
+	isList           bool
+	// mechanismKey names the mechanism with which nodes log in as this user. It is empty for clients.
+	mechanismKey string
+
+	// accounts and the fields after it are set by the first call of saslReader.accounts that finds any.
+	accounts    []account
+	origin      origin
+	usesDefault bool // of the password
+	failed      bool
+}
+
+// saslReader turns Bitnami's users into JAAS configurations and SCRAM users.
+type saslReader struct {
+	*securityReader
+	clients, brokers, controllers accountGroup
+	// mountedJAAS is the path of a mounted kafka_jaas.conf, which replaces all generated JAAS configurations.
+	mountedJAAS string
+}
+
+func (r *securityReader) readSASL() {
+	s := &saslReader{
+		securityReader: r,
+		clients:        accountGroup{userVariable: "KAFKA_CLIENT_USERS", passwordVariable: "KAFKA_CLIENT_PASSWORDS", defaultUser: "user", isList: true},
+		brokers: accountGroup{userVariable: "KAFKA_INTER_BROKER_USER", passwordVariable: "KAFKA_INTER_BROKER_PASSWORD", defaultUser: "user",
+			mechanismKey: "sasl.mechanism.inter.broker.protocol"},
+		controllers: accountGroup{userVariable: "KAFKA_CONTROLLER_USER", passwordVariable: "KAFKA_CONTROLLER_PASSWORD", defaultUser: "controller_user",
+			mechanismKey: "sasl.mechanism.controller.protocol"},
+	}
+	if r.anySet("KAFKA_BROKER_USER", "KAFKA_BROKER_PASSWORD") && !s.isGiven(&s.clients) { // their older names
+		s.clients.userVariable = "KAFKA_BROKER_USER"
+		s.clients.passwordVariable = "KAFKA_BROKER_PASSWORD"
+	}
+	listeners := slices.DeleteFunc(r.node.SecuredListeners(), func(l Secured) bool { return !l.SASL() })
+	if len(listeners) > 0 {
+		s.findMountedJAAS()
+		s.addMechanisms(listeners)
+	}
+	if s.mountedJAAS == "" && !r.notes.image.fileOnly {
+		for _, l := range listeners {
+			s.addModules(l)
+		}
+	}
+	s.addSCRAMUsers(listeners)
+	s.checkDefaultPasswords()
+}
+
+// findMountedJAAS applies kafka_jaas.conf. As in Bitnami's image, it replaces the file that KAFKA_OPTS names.
+func (s *saslReader) findMountedJAAS() {
+	path := s.findBitnamiFile("kafka_jaas.conf")
+	old, isSet := s.set[jaasFileKey]
+	if path == "" || (isSet && !s.jaasFileIsFromOptions()) {
+		return
+	}
+	if isSet && old.value != path {
+		s.notes.warn(old.origin, jaasFileKey, overriddenBy+path)
+	}
+	s.mountedJAAS = path
+	s.put(jaasFileKey, path, origin{name: bitnamiDefault})
+}
+
+func (s *saslReader) jaasFileIsFromOptions() bool {
+	return s.set[jaasFileKey].origin == variable{name: "KAFKA_OPTS"}.origin()
+}
+
+// addMechanisms applies Bitnami's mechanisms. A controller listener offers only the one that nodes use,
+// because SCRAM would let every client's user in.
+func (s *saslReader) addMechanisms(listeners []Secured) {
+	if !s.bitnami {
+		return
+	}
+	from := origin{name: bitnamiDefault}
+	if !s.set.has(mechanismsKey) {
+		mechanisms := "SCRAM-SHA-256,SCRAM-SHA-512"
+		if s.mayHavePlainUsers() {
+			mechanisms = "PLAIN," + mechanisms
+		}
+		s.put(mechanismsKey, mechanisms, from)
+	}
+	for _, l := range listeners {
+		key := prefixOf(l) + mechanismsKey
+		mechanism := s.loginMechanism(l, &s.controllers)
+		if l.Served && s.isControllerListener(l) && !s.set.has(key) && s.value(l, mechanismsKey) != mechanism {
+			s.put(key, mechanism, from)
+		}
+	}
+}
+
+// mayHavePlainUsers is false if a mounted JAAS file leaves PLAIN without users. A listener would refuse that.
+func (s *saslReader) mayHavePlainUsers() bool {
+	if s.mountedJAAS == "" || slices.ContainsFunc(s.set.names(), func(key string) bool { return strings.HasSuffix(key, ".plain."+jaasConfigKey) }) {
+		return true
+	}
+	text, err := textfile.Read(s.mountedJAAS)
+	return err != nil || strings.Contains(string(text), "PlainLoginModule") // the listener reports the error
+}
+
+func (s *saslReader) mechanisms(l Secured) []string { return parseList(s.value(l, mechanismsKey)) }
+
+// loginMechanism returns the mechanism with which nodes log in to a listener.
+func (s *saslReader) loginMechanism(l Secured, nodes *accountGroup) string {
+	return cmp.Or(s.value(l, nodes.mechanismKey), append(s.mechanisms(l), "PLAIN")[0])
+}
+
+func isSCRAM(mechanism string) bool {
+	return mechanism == "SCRAM-SHA-256" || mechanism == "SCRAM-SHA-512"
+}
+
+func moduleKey(l Secured, mechanism string) string {
+	return prefixOf(l) + strings.ToLower(mechanism) + "." + jaasConfigKey
+}
+
+// hasJAAS reports whether the configuration names any source of a mechanism's users.
+func (s *saslReader) hasJAAS(l Secured, mechanism string) bool {
+	return s.set.has(jaasFileKey) || s.set.has(moduleKey(l, mechanism)) || s.value(l, jaasConfigKey) != ""
+}
+
+// nodesOf returns the group with which nodes log in to a listener, or nil if it is only for clients.
+func (s *saslReader) nodesOf(l Secured) *accountGroup {
+	switch {
+	case s.isControllerListener(l):
+		return &s.controllers
+	case s.isInterBrokerListener(l):
+		return &s.brokers
+	}
+	return nil
+}
+
+// mustLogIn reports whether the node cannot start without credentials for a mechanism.
+func (s *saslReader) mustLogIn(l Secured, nodes *accountGroup, mechanism string) bool {
+	if !s.bitnami || s.isGiven(nodes) || s.hasJAAS(l, mechanism) || s.loginMechanism(l, nodes) != mechanism {
+		return false
+	}
+	_, clustered := s.node.OtherController()
+	return clustered || !s.node.Node.IsController
+}
+
+// addModules adds the JAAS configurations of a listener that are not set.
+func (s *saslReader) addModules(l Secured) {
+	nodes := s.nodesOf(l)
+	if !s.set.has(moduleKey(l, "PLAIN")) {
+		s.addPlainModule(l, nodes)
+	}
+	if nodes != nil {
+		if mechanism := s.loginMechanism(l, nodes); isSCRAM(mechanism) && !s.set.has(moduleKey(l, mechanism)) {
+			for _, a := range s.accounts(nodes, s.mustLogIn(l, nodes, mechanism)) {
+				s.put(moduleKey(l, mechanism), scramLoginModule+a.login()+";", nodes.origin)
+			}
+		}
+	}
+	// Bitnami's image sets a module for every mechanism, so it never opens the file that KAFKA_OPTS names.
+	file := s.set[jaasFileKey]
+	if !s.bitnami || !s.jaasFileIsFromOptions() || !isMissing(file.value) {
+		return
+	}
+	for _, mechanism := range s.mechanisms(l) {
+		if isSCRAM(mechanism) && !s.set.has(moduleKey(l, mechanism)) {
+			s.put(moduleKey(l, mechanism), scramLoginModule+";", origin{name: bitnamiDefault})
+		}
+	}
+	warning := Warning{Origin: file.origin.String(), Key: jaasFileKey, Text: "has no effect: there is no file " + file.value}
+	if !slices.Contains(s.notes.warnings, warning) {
+		s.notes.warnings = append(s.notes.warnings, warning)
+	}
+}
+
+// addPlainModule gives a listener its users of PLAIN. Clients' users cannot log in to a controller listener.
+func (s *saslReader) addPlainModule(l Secured, nodes *accountGroup) {
+	needsUsers := l.Served && slices.Contains(s.mechanisms(l), "PLAIN") && !s.hasJAAS(l, "PLAIN")
+	var options string
+	var from origin
+	var own []account
+	if nodes != nil {
+		own = s.accounts(nodes, s.mustLogIn(l, nodes, "PLAIN") || (needsUsers && nodes == &s.controllers))
+	}
+	if nodes != &s.controllers {
+		for _, a := range s.accounts(&s.clients, needsUsers && len(own) == 0) {
+			options += a.entry()
+			from = s.clients.origin
+		}
+	}
+	for _, a := range own {
+		options += a.login() + a.entry()
+		from = nodes.origin
+	}
+	if options != "" {
+		s.put(moduleKey(l, "PLAIN"), plainLoginModule+options+";", from)
+		s.set.setDefault(mechanismsKey, "PLAIN")
+	}
+}
+
+func quoteJAAS(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
+}
+
+// login returns the options of a module with which a node logs in.
+func (a account) login() string {
+	return " username=" + quoteJAAS(a.name) + " password=" + quoteJAAS(a.password)
+}
+
+// entry returns the option with which PLAIN accepts the account.
+func (a account) entry() string { return " " + quoteJAAS("user_"+a.name) + "=" + quoteJAAS(a.password) }
+
+func (s *saslReader) isGiven(g *accountGroup) bool {
+	return s.given[g.userVariable].value != "" || s.given[g.passwordVariable].value != ""
+}
+
+// accounts returns the users of a group. If none of its variables is set, there are none, unless needed
+// asks for Bitnami's default user.
+func (s *saslReader) accounts(g *accountGroup, needed bool) []account {
+	if !s.isGiven(g) && (!needed || !s.bitnami) {
+		return nil
+	}
+	if g.accounts != nil || g.failed {
+		return g.accounts
+	}
+	user := s.take(g.userVariable)
+	password := s.take(g.passwordVariable)
+	g.origin = origin{name: bitnamiDefault}
+	if s.isGiven(g) {
+		g.origin = cmp.Or(user, password).origin()
+	}
+	if s.bitnami {
+		g.usesDefault = password.value == ""
+		user.value = cmp.Or(user.value, g.defaultUser)
+		password.value = cmp.Or(password.value, bitnamiPassword)
+	}
+	names := []string{user.value}
+	passwords := []string{password.value}
+	if g.isList {
+		names, passwords = splitAccounts(user.value, password.value)
+	}
+	if len(names) == 0 || len(names) != len(passwords) || slices.Contains(names, "") || slices.Contains(passwords, "") {
+		g.failed = true
+		s.fail(g.origin, g.passwordVariable+" must have one password for each user in "+g.userVariable)
+		return nil
+	}
+	for i, name := range names {
+		g.accounts = append(g.accounts, account{name: name, password: passwords[i]})
+	}
+	return g.accounts
+}
+
+// splitAccounts splits two lists at commas, semicolons and white space, as Bitnami's image does. If commas
+// alone pair the users with passwords, a password may contain the other two.
+func splitAccounts(userList, passwordList string) (names, passwords []string) {
+	separates := func(c rune) bool { return c == ',' || c == ';' || unicode.IsSpace(c) }
+	names = strings.FieldsFunc(userList, separates)
+	passwords = strings.FieldsFunc(passwordList, separates)
+	namesByComma := comma.Split(userList, -1)
+	passwordsByComma := comma.Split(passwordList, -1)
+	if len(namesByComma) != len(passwordsByComma) || slices.Contains(namesByComma, "") {
+		return names, passwords
+	}
+	if len(names) > len(namesByComma) && len(names) == len(passwords) {
+		return names, passwords
+	}
+	return namesByComma, passwordsByComma
+}
+
+// addSCRAMUsers notes the users that Bitnami's image formats a controller with.
+func (s *saslReader) addSCRAMUsers(listeners []Secured) {
+	if !s.node.Node.IsController {
+		return
+	}
+	if asked := isYes(s.take(bootstrapSCRAMVariable).value); !asked && (s.hasFile || len(listeners) == 0) {
+		if v := s.given[s.clients.userVariable]; s.used[s.clients.userVariable] && v.value != "" && slices.ContainsFunc(s.set.list(mechanismsKey), isSCRAM) {
+			s.notes.warn(v.origin(), v.name, "defines users for PLAIN only; add SCRAM credentials with barnabas configs")
+		}
+		return
+	}
+	var users []SCRAMUser
+	add := func(g *accountGroup, mechanism string) {
+		if !isSCRAM(mechanism) {
+			return
+		}
+		for _, a := range s.accounts(g, g.usesDefault) {
+			users = slices.DeleteFunc(users, func(u SCRAMUser) bool { return u.Mechanism == mechanism && u.Name == a.name })
+			users = append(users, SCRAMUser{Mechanism: mechanism, Name: a.name, Password: a.password})
+		}
+	}
+	enabled := s.set.list(mechanismsKey)
+	if !s.set.has(mechanismsKey) {
+		enabled = []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
+	}
+	for _, mechanism := range enabled {
+		add(&s.clients, mechanism)
+	}
+	for _, nodes := range []*accountGroup{&s.brokers, &s.controllers} {
+		add(nodes, strings.TrimSpace(s.set[nodes.mechanismKey].value))
+	}
+	for _, l := range listeners {
+		if nodes := s.nodesOf(l); nodes != nil {
+			add(nodes, s.loginMechanism(l, nodes))
+		}
+	}
+	if readMeta(s.node.Node.MetadataLogDir)["cluster.id"] != "" {
+		return
+	}
+	s.notes.scramUsers = users
+	if set := s.set[mechanismsKey]; s.bitnami && len(s.clients.accounts) == 0 && set.origin.name != bitnamiDefault && slices.ContainsFunc(enabled, isSCRAM) {
+		s.notes.warn(set.origin, mechanismsKey, "has SCRAM, but the cluster is formatted without Bitnami's default user; set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS")
+	}
+}
+
+// checkDefaultPasswords warns of each user with the default password. It refuses one that would replace
+// the password of a client's user.
+func (s *saslReader) checkDefaultPasswords() {
+	for _, g := range []*accountGroup{&s.clients, &s.brokers, &s.controllers} {
+		if !g.usesDefault || g.failed {
+			continue
+		}
+		a := g.accounts[0]
+		if slices.ContainsFunc(s.clients.accounts, func(client account) bool { return client.name == a.name && client != a }) {
+			s.fail(g.origin, "the default password would replace that of the client's user "+a.name+": set "+g.userVariable+" and "+g.passwordVariable)
+		}
+		s.notes.warn(origin{name: bitnamiDefault}, g.passwordVariable, "is not set, so the user "+a.name+" has a password that everybody knows")
+	}
+}
