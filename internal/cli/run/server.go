@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"time"
 
 	"barnabas/internal/base/vfs"
@@ -80,10 +82,20 @@ func run(ctx context.Context, a arguments, stdout, stderr io.Writer) error {
 			log.Warn("cannot notify the service manager", "state", state, "error", err)
 		}
 	}
-	return serve(ctx, n, func() {
+	err = serve(ctx, n, func() {
 		fmt.Fprint(stdout, greetingOf(n, c, time.Since(started)))
 		tell(notifyReady)
 	}, func() { tell(notifyStopping) })
+	return explainPort(err)
+}
+
+// explainPort adds a likely cause to the error of a listener on the default port of the admin
+// listener. Several nodes on one machine often count their ports up from 9092.
+func explainPort(err error) error {
+	if errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), ":9095: ") {
+		return fmt.Errorf("%w\nPort 9095 is the default of the admin listener: if other nodes run on this machine, set barnabas.admin.listener on each to a port of its own, or to none", err)
+	}
+	return err
 }
 
 // configure reads the node's configuration and how to format, and logs the warnings.
