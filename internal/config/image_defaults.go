@@ -10,12 +10,24 @@ const apacheClusterID = "5L6g3nShT-eMCtK--X86sw"
 
 // addImageDefaults adds the defaults in which another image differs from the product's.
 func (s settings) addImageDefaults(o Options, n *notes) {
+	if n.image.container && o.File == "" {
+		s.mapPlaintextHost()
+	}
 	switch {
 	case !n.image.container || n.image.fileOnly:
 	case n.image.bitnami:
 		s.addBitnamiReplication(n)
 	case slices.Equal(s.list("process.roles"), []string{"broker"}) || (o.File == "" && usesZooKeeper(s, o.Environ)):
 		s.listenOnAdvertisedPorts()
+	}
+}
+
+// mapPlaintextHost gives the listener PLAINTEXT_HOST the protocol that confluent-local gives it, if
+// there is no protocol map. Any other name could be meant for TLS or SASL, and stays an error.
+func (s settings) mapPlaintextHost() {
+	names := slices.Concat(s.listenerNames("listeners"), s.listenerNames("advertised.listeners"))
+	if slices.Contains(names, "PLAINTEXT_HOST") {
+		s.setDefault("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT")
 	}
 }
 

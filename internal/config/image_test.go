@@ -7,6 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/vfs"
+	"barnabas/internal/storage/logdir"
 )
 
 // box is the root file system of a container with the image's command.
@@ -234,6 +239,32 @@ func TestBuiltInClusterID(t *testing.T) {
 	}
 	if c, _ := mustLoad(t, Options{Environ: strings.Fields(static + "HOME=/nonexistent")}); c.Node.DefaultClusterID != "" {
 		t.Error("a node outside the image has the built-in id")
+	}
+}
+
+func TestListenerOfConfluentLocal(t *testing.T) {
+	b := newBox(t)
+	b.expect("KAFKA_LISTENERS=PLAINTEXT://:1,PLAINTEXT_HOST://:2", "[PLAINTEXT://:1 PLAINTEXT_HOST://:2 CONTROLLER:")
+	b.expect("KAFKA_LISTENERS=PLAINTEXT_HOST://:1,EXTERNAL://:2", "error:", "No security protocol defined for listener EXTERNAL")
+}
+
+// In a directory that the settings name, only the seal tells a release's data from Apache Kafka's.
+func TestSealIdentifiesARelease(t *testing.T) {
+	b := newBox(t)
+	b.storeKafka("/named")
+	environ := []string{"KAFKA_LOG_DIRS=ROOT/named", `KAFKA_BROKER_RACK=a\\b`}
+	if c, _, err := b.load(environ...); err != nil || c.Node.Rack != `a\b` {
+		t.Errorf("after Apache Kafka: %+v, %v", c, err)
+	}
+	state := b.path("/named/__cluster_metadata-0/quorum-state")
+	if err := logdir.WriteSealed(vfs.NewOS(nil), state, []byte("{}")); err != nil {
+		t.Fatal(err)
+	}
+	if n, _ := unix.Listxattr(state, nil); n <= 0 {
+		t.Skip("the temporary directory has no extended attributes")
+	}
+	if c, _, err := b.load(environ...); err != nil || c.Node.Rack != `a\\b` {
+		t.Errorf("after a release: %+v, %v", c, err)
 	}
 }
 
