@@ -18,7 +18,7 @@ It is generated from 'internal/config' by 'go run ./internal/dev/gen/configdoc >
 
 A node reads these sources. A later source overrides an earlier one.
 
-1. The file given to 'barnabas server FILE'.
+1. The file given to 'barnabas server FILE', or in the image a [mounted file](../operate/containers.md#mounted-files).
 2. The environment: 'KAFKA_CFG_LOG_DIRS', then 'KAFKA_LOG_DIRS', then 'BARNABAS_LOG_DIRS' set 'log.dirs'. See [containers](../operate/containers.md).
 3. '--override key=value'.
 4. Values set with 'barnabas configs': first the default for all brokers, then the value for this broker.
