@@ -78,7 +78,7 @@ func (s *Set) openListener(l *securedListener) (err error) {
 	outgoing := &peer.Security{Log: l.log}
 	if l.TLS() {
 		l.stores, err = certs.Open(settings, certs.Options{Serves: l.Served, InterBroker: interBroker,
-			Controller: slices.Contains(network.ControllerListenerNames, l.Name), Log: l.log})
+			Controller: slices.Contains(network.ControllerListenerNames, l.Name), InterBrokerStore: s.interBrokerStore, Log: l.log})
 		if err != nil {
 			return err
 		}
@@ -111,6 +111,16 @@ func (s *Set) openListener(l *securedListener) (err error) {
 		outgoing.SASL, err = s.peerMechanism(l, mechanismKey)
 	}
 	return err
+}
+
+// interBrokerStore returns the stores of the inter-broker listener, or nil if it has none.
+func (s *Set) interBrokerStore() *certs.Store {
+	for _, l := range s.secured {
+		if l.Name == s.opts.Config.Network.InterBrokerListenerName {
+			return l.stores
+		}
+	}
+	return nil
 }
 
 // ToBrokers secures connections to the inter-broker listener. It is nil for plain text.

@@ -33,7 +33,10 @@ type Options struct {
 	// Controller says that nodes reach the controllers with these stores. If the trust store accepts
 	// the key store, changes are checked as for InterBroker.
 	Controller bool
-	Log        *slog.Logger
+	// InterBrokerStore, if set, returns the store of the inter-broker listener, or nil. A listener
+	// with the same two files checks changes as for Controller, so that both refuse a wrong file.
+	InterBrokerStore func() *Store
+	Log              *slog.Logger
 }
 
 // Store is the current TLS configuration of a listener. It is safe for concurrent use.

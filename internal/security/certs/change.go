@@ -30,7 +30,7 @@ func (s *Store) checkChange(old, next *version, settings props.Map) error {
 	// Controllers and brokers can have separate authorities, and then the stores of one node
 	// say nothing about what the others accept.
 	trustsItself := s.checkMutualTrust(old, old) == nil
-	if !s.options.InterBroker && (!s.options.Controller || !trustsItself) {
+	if !s.options.InterBroker && (!trustsItself || !s.connectsNodes(settings)) {
 		return nil
 	}
 	if err := s.checkMutualTrust(next, next); err != nil {
@@ -43,6 +43,17 @@ func (s *Store) checkChange(old, next *version, settings props.Map) error {
 		return fmt.Errorf("brokers with the old and the new stores could not connect; add the new authority to the trust store first, and remove the old one last: %w", err)
 	}
 	return nil
+}
+
+// connectsNodes reports whether nodes connect to each other with the stores of a listener that is
+// not the inter-broker listener.
+func (s *Store) connectsNodes(settings props.Map) bool {
+	if s.options.Controller || s.options.InterBrokerStore == nil {
+		return s.options.Controller
+	}
+	other := s.options.InterBrokerStore()
+	paths := storePaths(settings)
+	return other != nil && paths[0] != "" && paths == other.paths()
 }
 
 // notYetValidError refuses a certificate until a time.
@@ -68,7 +79,7 @@ func checkValidity(old, next *x509.Certificate, now time.Time) error {
 // key store of holder.
 func (s *Store) checkMutualTrust(truster, holder *version) error {
 	listener := "inter-broker"
-	if !s.options.InterBroker {
+	if !s.options.InterBroker && s.options.Controller {
 		listener = "controller"
 	}
 	if err := truster.Verify(holder.Chain, x509.ExtKeyUsageServerAuth); err != nil {

@@ -156,3 +156,21 @@ func TestACertificateThatIsNotValidYetWaits(t *testing.T) {
 		}
 	}
 }
+
+func TestAListenerWithTheInterBrokerFilesRefusesAnotherClustersKey(t *testing.T) {
+	authority := catest.New(t)
+	shared := props.Map(authority.Properties("node"))
+	interBroker, _, err := open(shared)
+	must(t, err)
+	options := Options{Serves: true, InterBrokerStore: func() *Store { return interBroker }, Log: slog.New(slog.DiscardHandler)}
+	s, err := Open(shared, options)
+	must(t, err)
+	foreign := catest.New(t).Loopback("node").KeyStore()
+	must(t, s.Validate(with(shared, keyStore, catest.File(t, foreign)))) // a file of its own
+	must(t, os.WriteFile(shared[keyStore], foreign, 0o600))
+	if s.Validate(shared) == nil {
+		t.Error("the key store of another cluster is accepted")
+	}
+	must(t, os.WriteFile(shared[keyStore], authority.Loopback("node").KeyStore(), 0o600))
+	must(t, s.Validate(shared))
+}
