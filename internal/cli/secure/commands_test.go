@@ -218,3 +218,20 @@ func TestEveryStepOfAChangeOfAuthorityKeepsTrust(t *testing.T) {
 		}
 	}
 }
+
+func TestANewAuthorityKeepsThePreviousKeyOnce(t *testing.T) {
+	d := newCluster(t, "")
+	previous := contents(t, d)[d.NodeFile(1, KeyStoreFile)]
+	for _, step := range []string{stepTrust, stepIssue, stepIssue} {
+		expect(t, d, "change-authority --step "+step, 0, "")
+	}
+	var kept []string
+	for path, text := range contents(t, d) {
+		if strings.Contains(path, ".pem.old-") {
+			kept = append(kept, text)
+		}
+	}
+	if !slices.Equal(kept, []string{previous}) {
+		t.Errorf("%d files are kept, want only the first key store", len(kept))
+	}
+}

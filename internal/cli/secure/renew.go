@@ -1,7 +1,9 @@
 package secure
 
 import (
+	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -55,6 +57,7 @@ func renew(s *session) error {
 // reissue replaces the key stores of holders. It writes nothing unless all can be signed.
 func (s *session) reissue(holders []holder, hosts []string, signer func(holder) (*ca.Authority, error)) error {
 	var files []file
+	var moved []holder // to another authority
 	var report strings.Builder
 	for _, h := range holders {
 		authority, err := signer(h)
@@ -65,13 +68,39 @@ func (s *session) reissue(holders []holder, hosts []string, signer func(holder) 
 		if err != nil {
 			return fmt.Errorf("%s: %w", h.keyStore, err)
 		}
+		if !h.signedBy(authority.Certificate) {
+			moved = append(moved, h)
+		}
 		files = append(files, file{path: h.keyStore, content: pair.KeyStore(), mode: 0o660})
 		fmt.Fprintf(&report, "  %s  valid until %s\n", h.keyStore, day(pair.Certificate.NotAfter))
+	}
+	for _, h := range moved {
+		if err := s.keepKeyStore(h); err != nil {
+			return err
+		}
 	}
 	if err := replaceFiles(files); err != nil {
 		return err
 	}
 	s.printf("These files have a new key and certificate:\n\n%s\nCopy each to its host. %s", &report, loadedNotice)
+	return nil
+}
+
+// keepKeyStore copies a key store that the new authority replaces. The former authority may be unable
+// to sign another, and a node that has missed a step needs it to go back.
+func (s *session) keepKeyStore(h holder) error {
+	data, err := os.ReadFile(h.keyStore)
+	if err != nil {
+		return err
+	}
+	sum := sha256.Sum256(data)
+	path := fmt.Sprintf("%s.old-%x", h.keyStore, sum[:4])
+	if kept, err := os.ReadFile(path); err != nil || !bytes.Equal(kept, data) {
+		if err := errors.Join(createFile(path, data, 0o600), syncDir(filepath.Dir(path))); err != nil {
+			return err
+		}
+	}
+	s.printf("The previous key and certificate are kept in %s.\n", path)
 	return nil
 }
 
@@ -211,7 +240,7 @@ func (s *session) retireAuthorities(holders []holder, trusted []*x509.Certificat
 	if err != nil {
 		return err
 	}
-	s.printf("Then the change is complete, and you can delete the old authority's key.\n")
+	s.printf("Then the change is complete, and you can delete the old authority's key and the files *.pem.old-*.\n")
 	return nil
 }
 
