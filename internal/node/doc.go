@@ -71,4 +71,5 @@
 //	health.go               the node's state for a container's health check
 //	catch_up.go             whether the node has caught up since its start
 //	metrics.go              metrics of the node as a whole
+//	strimzi_metrics.go      those that only Strimzi's dashboards ask for
 package node

@@ -135,7 +135,12 @@ func TestClientsWaitForLogsThatAreAboutToOpen(t *testing.T) {
 // scrape reads and parses the metrics page.
 func (f *fixture) scrape() map[string]*dto.MetricFamily {
 	f.t.Helper()
-	status, body := f.get("/metrics")
+	return f.scrapeAt("/metrics")
+}
+
+func (f *fixture) scrapeAt(path string) map[string]*dto.MetricFamily {
+	f.t.Helper()
+	status, body := f.get(path)
 	if status != 200 {
 		f.t.Fatalf("metrics: %d %s", status, body)
 	}
@@ -198,8 +203,15 @@ func TestEveryMetricIsTold(t *testing.T) {
 	families := n.scrape()
 	onlyWithSecurity := []metrics.ID{metrics.Authentications, metrics.AuthenticationFailures, metrics.Reauthentications, metrics.SessionsExpired,
 		metrics.CertificateExpiry, metrics.ACLCount, metrics.AuthorizationDenials}
+	strimzi := n.scrapeAt(strimziPage)
 	for id, m := range metrics.Table() {
 		family := families[m.Name]
+		if strings.HasPrefix(m.Help, "Strimzi page only.") {
+			if family != nil {
+				t.Errorf("%s is on the usual page", m.Name)
+			}
+			family = strimzi[m.Name]
+		}
 		switch {
 		case slices.Contains(onlyWithSecurity, metrics.ID(id)):
 			if family != nil {

@@ -56,6 +56,8 @@ func (p *Partition) appendLeader(from writer, epoch kafka.LeaderEpoch, in []reco
 	p.appendFailed(r, err, full)
 	p.env.count.bytesIn.Add(bytes)
 	p.env.count.messagesIn.Add(messages)
+	p.traffic.bytesIn.Add(bytes)
+	p.traffic.messagesIn.Add(messages)
 	p.settle(e, woken)
 	return at, kafka.ErrNone
 }

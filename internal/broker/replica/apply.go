@@ -252,7 +252,7 @@ func (m *Manager) host(topic *image.Topic, number int32, s *settings) *Partition
 	m.seq++
 	p := &Partition{
 		id:  kafka.TopicIDPartition{ID: topic.ID, Topic: topic.Name, Partition: number},
-		env: m.env, seq: m.seq,
+		env: m.env, seq: m.seq, traffic: &t.traffic,
 	}
 	p.role.Store(&role{phase: opening, settings: t.settings, leaderID: kafka.NoBroker, leaderEpoch: kafka.NoLeaderEpoch, code: kafka.ErrNotLeaderOrFollower})
 	p.wanted.PartitionEpoch, p.wanted.LeaderEpoch = -1, kafka.NoLeaderEpoch

@@ -131,4 +131,5 @@
 //	damage.go              damage that reads, followers and the start come across
 //	repairs.go             a partition as package repair sees it
 //	stats.go               numbers
+//	topic_stats.go         numbers by topic and partition
 package replica

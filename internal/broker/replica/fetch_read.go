@@ -337,6 +337,7 @@ func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
 			if e.unknown != unknown {
 				continue
 			}
+			e.count(f)
 			told := e.told()
 			if s.Incremental() && !e.slot.IsNews(told) {
 				continue

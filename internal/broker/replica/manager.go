@@ -114,7 +114,7 @@ type Manager struct {
 
 	mu     sync.RWMutex
 	topics map[string]*hostedTopic // guarded by mu
-	seq    uint64                  // guarded by mu
+	seq    uint32                  // guarded by mu
 
 	cleaners  *compaction.Scheduler
 	progress  progress
@@ -134,6 +134,7 @@ type hostedTopic struct {
 	settings   *settings
 	partitions []*Partition // by number; nil: not here
 	count      int
+	traffic    topicCounters // needs no lock
 }
 
 // Open reads what lies in the log directories. The logs are opened by the first

@@ -16,7 +16,8 @@ import (
 type Partition struct {
 	id  kafka.TopicIDPartition
 	env *env
-	seq uint64 // creation order; a run of appends is grouped by it
+
+	traffic *topicCounters
 
 	role atomic.Pointer[role] // written under mu
 
@@ -33,6 +34,7 @@ type Partition struct {
 
 	flushed  atomic.Int64    // kafka.Offset: all below it is synced; written under mu
 	belowMin atomic.Bool     // fewer in sync than min.insync.replicas; written under mu
+	seq      uint32          // creation order; a run of appends is grouped by it
 	slot     logmanager.Slot // owned by the log directory
 
 	mu sync.Mutex // THE append lock: log, and all below

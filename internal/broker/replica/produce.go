@@ -148,6 +148,7 @@ func (m *Manager) placeRun(s *produceScratch, run []*Produce) {
 // It is false when the append is refused.
 func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions) bool {
 	a.acks, a.awaitHigh, a.awaitFlush = p.Acks, false, false
+	a.partition = nil
 	if a.Out.ErrorCode != 0 {
 		return false
 	}
@@ -219,7 +220,12 @@ func (a *Append) refuseRecords(refusal *record.Refusal, logStart kafka.Offset) b
 // does not lead, or stopped leading while they waited, name the leader (KIP-951).
 func (m *Manager) answerProduce(p *Produce) {
 	for i := range p.Appends {
-		if a := &p.Appends[i]; kafka.ErrorCode(a.Out.ErrorCode) == kafka.ErrNotLeaderOrFollower {
+		a := &p.Appends[i]
+		code := kafka.ErrorCode(a.Out.ErrorCode)
+		if a.partition != nil {
+			a.partition.traffic.countProduce(code)
+		}
+		if code == kafka.ErrNotLeaderOrFollower {
 			leader, epoch := m.otherLeader(a.Topic, a.Out.Partition)
 			a.Out.CurrentLeader.LeaderID, a.Out.CurrentLeader.LeaderEpoch = int32(leader), int32(epoch)
 		}

@@ -54,6 +54,7 @@ func (q *Quorum) commitWritten(written []record.Batch) error {
 	if err := q.log.LearnVoters(written); err != nil {
 		return err
 	}
+	q.countAppended(written[0].BaseOffset())
 	q.releaseFetches()
 	if err := q.flush(); err != nil {
 		return err

@@ -15,6 +15,7 @@ func (q *Quorum) deliver(written []record.Batch) error {
 		return nil
 	}
 	q.log.SetHighWatermark(hw)
+	q.countCommitted(hw)
 	if q.delivered == kafka.NoOffset {
 		if err := q.loadSnapshot(); err != nil {
 			return err

@@ -31,6 +31,7 @@
 //	quorum.go         options, listener, Append
 //	settings.go       defaults, and the options of the machine and the log
 //	status.go         Status and Leader
+//	traffic.go        counters for the metrics
 //	open.go           Open: the log and the machine
 //	log.go            the part of the log that the rest of the node may use
 //	recovery.go       lost votes and records; a new directory id

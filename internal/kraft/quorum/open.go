@@ -38,6 +38,7 @@ func Open(o Options) (*Quorum, error) {
 	q.log.RefillReserve()
 	q.transport = o.Transport
 	if q.transport == nil {
+		o.Peer.Traffic = &q.traffic.Channel
 		q.transport = newPeerTransport(o.Peer)
 	}
 	return q, nil

@@ -131,6 +131,7 @@ const maxPending = 64 << 20
 type Quorum struct {
 	opts      Options
 	transport Transport
+	traffic   Traffic
 
 	// Owned by the loop, after Open.
 	log        *metalog.Log // it says which of its methods anyone may call
@@ -147,6 +148,7 @@ type Quorum struct {
 	limiter    logLimiter
 	problem    string // see Status.Problem
 	lastStep   time.Time
+	timed      timedWrite
 	leaderless time.Duration // how long this node has run without a working leader
 
 	lastCommitted committedBatch

@@ -24,6 +24,7 @@ func (q *Quorum) replicate(raw []byte) error {
 			return fmt.Errorf("appending at offset %d: %w", batches[0].BaseOffset(), lack)
 		}
 		end := q.log.LogEnd()
+		q.traffic.Fetched.Add(int64(end - batches[0].BaseOffset()))
 		if err := q.log.LearnVoters(slices.DeleteFunc(batches, func(b record.Batch) bool { return b.BaseOffset() >= end })); err != nil {
 			return err
 		}

@@ -24,14 +24,16 @@
 //
 //  1. The values of a label come from a fixed set or from the configuration:
 //     kinds of requests, error codes, listeners, log directories, features. Never
-//     topics, clients or addresses, but where a bound on their number is told: where
-//     groups stand, and what clients push of theirs (package telemetry).
+//     topics, clients or addresses, but where a bound on their number is told: records
+//     by topic, where groups stand, and what clients push of theirs (package telemetry).
 //  2. A source is called by one scrape at a time and waits for nothing.
 //
 // Files:
 //
 //	table.go      the metrics
 //	registry.go   Registry, Scrape: sources to Prometheus
+//	strimzi.go    the page with the names of Strimzi's dashboards
+//	window.go     Window: the recent rate of a counter
 //	labels.go     label values of arbitrary bytes
 //	durations.go  Durations: a histogram of times
 //	requests.go   Requests, Errors: counted per kind of request

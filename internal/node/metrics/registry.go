@@ -18,16 +18,22 @@ import (
 type Source func(*Scrape)
 
 // Registry is all metrics of a node, and of the process that it runs in.
-type Registry struct{ prometheus *prometheus.Registry }
+type Registry struct{ prometheus, strimzi *prometheus.Registry }
 
 // NewRegistry makes a registry of its own: nothing that a library registers
 // somewhere gets in.
 func NewRegistry(sources ...Source) (*Registry, error) {
-	r := &Registry{prometheus.NewRegistry()}
+	r := &Registry{prometheus: prometheus.NewRegistry(), strimzi: prometheus.NewRegistry()}
+	scraping := new(sync.Mutex)
+	runtime := collectors.NewGoCollector()
+	process := collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})
 	return r, errors.Join(
-		r.prometheus.Register(&collector{descriptions: descriptions(), sources: sources}),
-		r.prometheus.Register(collectors.NewGoCollector()),
-		r.prometheus.Register(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})),
+		r.prometheus.Register(&collector{descriptions: descriptions(), sources: sources, scraping: scraping}),
+		r.prometheus.Register(runtime),
+		r.prometheus.Register(process),
+		r.strimzi.Register(unchecked{&collector{descriptions: strimziDescriptions(), sources: sources, scraping: scraping, strimzi: true}}),
+		r.strimzi.Register(runtime),
+		r.strimzi.Register(process),
 	)
 }
 
@@ -37,9 +43,21 @@ const (
 	scrapeTimeout = 10 * time.Second
 )
 
-// Handler answers with the page. What goes wrong in making it is logged.
+// Handler answers with the page that the parameter names asks for. What goes wrong in making it is logged.
 func (r *Registry) Handler(log *slog.Logger) http.Handler {
-	return promhttp.HandlerFor(r.prometheus, promhttp.HandlerOpts{
+	pages := map[string]http.Handler{"": pageHandler(r.prometheus, log), "strimzi": pageHandler(r.strimzi, log)}
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		page, ok := pages[req.URL.Query().Get("names")]
+		if !ok {
+			http.Error(w, "the parameter names must be strimzi, or absent", http.StatusBadRequest)
+			return
+		}
+		page.ServeHTTP(w, req)
+	})
+}
+
+func pageHandler(registry *prometheus.Registry, log *slog.Logger) http.Handler {
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(log.Handler(), slog.LevelError),
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: scrapesAtOnce,
@@ -51,7 +69,8 @@ func (r *Registry) Handler(log *slog.Logger) http.Handler {
 type collector struct {
 	descriptions [len(table)]*prometheus.Desc
 	sources      []Source
-	scraping     sync.Mutex // held by the scrape that reads the sources (invariant 2)
+	strimzi      bool
+	scraping     *sync.Mutex // held by the scrape that reads the sources (invariant 2)
 }
 
 func descriptions() (out [len(table)]*prometheus.Desc) {
@@ -73,7 +92,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 func (c *collector) Collect(out chan<- prometheus.Metric) {
 	c.scraping.Lock()
 	defer c.scraping.Unlock()
-	s := &Scrape{out: out, descriptions: &c.descriptions}
+	s := &Scrape{out: out, descriptions: &c.descriptions, strimzi: c.strimzi}
 	for _, tell := range c.sources {
 		tell(s)
 	}
@@ -83,6 +102,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 type Scrape struct {
 	out          chan<- prometheus.Metric
 	descriptions *[len(table)]*prometheus.Desc
+	strimzi      bool
 }
 
 // Set tells the value of a gauge or counter; the labels are in the order of the

@@ -76,6 +76,17 @@ const (
 	FetcherFailedPartitions
 	FetcherRequests
 
+	// Records by topic.
+	TopicSize
+	TopicMessagesIn
+	TopicBytesIn
+	TopicBytesOut
+	TopicProduces
+	TopicFailedProduces
+	TopicFetches
+	TopicFailedFetches
+	TopicsDropped
+
 	// Replicas of this node.
 	PartitionCount
 	LeaderCount
@@ -215,6 +226,24 @@ const (
 	ControllerActivations
 	BrokerFencings
 
+	// Only on the page for Strimzi's dashboards.
+	PartitionSize
+	PartitionReplicas
+	PartitionAtMinISR
+	PartitionUnderMinISR
+	PartitionsDropped
+	NetworkIdle
+	HandlersIdle
+	DiskRead
+	DiskWritten
+	QuorumAppendRate
+	QuorumFetchRate
+	QuorumCommitLatency
+	QuorumBytesIn
+	QuorumBytesOut
+	QuorumRequests
+	QuorumResponses
+
 	idCount
 )
 
@@ -268,6 +297,16 @@ var table = [idCount]Metric{
 	FetcherMaxLag:           {"kafka_server_replicafetchermanager_maxlag", Gauge, "clientId", "The most offsets by which a follower on this node is behind the high watermark that its leader reported last.", "kafka.server:type=ReplicaFetcherManager,name=MaxLag"},
 	FetcherFailedPartitions: {"kafka_server_replicafetchermanager_failedpartitionscount", Gauge, "clientId", "Followers on this node that could not apply their leader's last response. They keep retrying, and the log says why.", "kafka.server:type=ReplicaFetcherManager,name=FailedPartitionsCount"},
 	FetcherRequests:         {"kafka_server_fetcherstats_requests_total", Counter, "", "Fetch requests of the followers on this node, to all leaders.", "kafka.server:type=FetcherStats,name=RequestsPerSec"},
+
+	TopicSize:           {"barnabas_topic_size_bytes", Gauge, "topic", "Bytes of the topic's replicas on this broker, without indexes.", "kafka.log:type=Log,name=Size,topic=*,partition=* (their sum)"},
+	TopicMessagesIn:     {"barnabas_topic_messages_in_total", Counter, "topic", "Records appended for producers.", "kafka.server:type=BrokerTopicMetrics,name=MessagesInPerSec,topic=*"},
+	TopicBytesIn:        {"barnabas_topic_bytes_in_total", Counter, "topic", "Bytes of batches appended for producers.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*"},
+	TopicBytesOut:       {"barnabas_topic_bytes_out_total", Counter, "topic", "Bytes of batches in responses to consumers.", "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec,topic=*"},
+	TopicProduces:       {"barnabas_topic_produce_requests_total", Counter, "topic", "Produce requests for partitions led here, counted for each partition.", "kafka.server:type=BrokerTopicMetrics,name=TotalProduceRequestsPerSec,topic=*"},
+	TopicFailedProduces: {"barnabas_topic_failed_produce_requests_total", Counter, "topic", "Those that ended with another error than a change of leader.", "kafka.server:type=BrokerTopicMetrics,name=FailedProduceRequestsPerSec,topic=*"},
+	TopicFetches:        {"barnabas_topic_fetch_requests_total", Counter, "topic", "Fetch requests of consumers and followers, counted for each partition that was read. A fetch session does not read idle partitions.", "kafka.server:type=BrokerTopicMetrics,name=TotalFetchRequestsPerSec,topic=*"},
+	TopicFailedFetches:  {"barnabas_topic_failed_fetch_requests_total", Counter, "topic", "Those that failed because the log could not be read.", "kafka.server:type=BrokerTopicMetrics,name=FailedFetchRequestsPerSec,topic=*"},
+	TopicsDropped:       {"barnabas_topic_metrics_dropped", Gauge, "", "Topics omitted because of the limit of 1,000. Those with the most bytes in and out since the start are kept.", ""},
 
 	PartitionCount:         {"kafka_server_replicamanager_partitioncount", Gauge, "", "Replicas on this broker, including offline ones.", "kafka.server:type=ReplicaManager,name=PartitionCount"},
 	LeaderCount:            {"kafka_server_replicamanager_leadercount", Gauge, "", "Partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=LeaderCount"},
@@ -405,4 +444,21 @@ var table = [idCount]Metric{
 	HeartbeatsTimedOut:    {"kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount_total", Counter, "", "Broker heartbeats that timed out in this controller's queue.", "kafka.controller:type=KafkaController,name=TimedOutBrokerHeartbeatCount"},
 	ControllerActivations: {"barnabas_controller_activations_total", Counter, "", "Times that this controller became the active one.", ""},
 	BrokerFencings:        {"barnabas_controller_broker_fencings_total", Counter, "reason", "Brokers that this controller fenced as dead: connection_refused (fast failover) or session_timeout.", ""},
+
+	PartitionSize:        {"kafka_log_log_size", Gauge, "topic partition", "Strimzi page only. Bytes of the replica, without indexes.", "kafka.log:type=Log,name=Size,topic=*,partition=*"},
+	PartitionReplicas:    {"kafka_cluster_partition_replicascount", Gauge, "topic partition", "Strimzi page only. Replicas of a partition that is led here; otherwise 0.", "kafka.cluster:type=Partition,name=ReplicasCount,topic=*,partition=*"},
+	PartitionAtMinISR:    {"kafka_cluster_partition_atminisr", Gauge, "topic partition", "Strimzi page only. 1 if the partition is led here and has exactly min.insync.replicas in-sync replicas.", "kafka.cluster:type=Partition,name=AtMinIsr,topic=*,partition=*"},
+	PartitionUnderMinISR: {"kafka_cluster_partition_underminisr", Gauge, "topic partition", "Strimzi page only. 1 if the partition is led here and has fewer in-sync replicas than min.insync.replicas.", "kafka.cluster:type=Partition,name=UnderMinIsr,topic=*,partition=*"},
+	PartitionsDropped:    {"barnabas_partition_metrics_dropped", Gauge, "", "Strimzi page only. Replicas omitted because of the limit of 4,000. Those under min ISR are kept first, then the largest.", ""},
+	NetworkIdle:          {"kafka_network_socketserver_networkprocessoravgidle_percent", Gauge, "", "Strimzi page only. The share, from 0 to 1, of the node's processors that it has not used lately. There are no thread pools, so a wait for a disk counts as idle. Linux only.", "kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent"},
+	HandlersIdle:         {"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", Gauge, "", "Strimzi page only. The same share of unused processors. Linux only.", "kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent"},
+	DiskRead:             {"kafka_server_kafkaserver_linux_disk_read_bytes", Gauge, "", "Strimzi page only. Bytes that the process has read from disks. Linux only.", "kafka.server:type=KafkaServer,name=linux-disk-read-bytes"},
+	DiskWritten:          {"kafka_server_kafkaserver_linux_disk_write_bytes", Gauge, "", "Strimzi page only. Bytes that the process has written to disks. Linux only.", "kafka.server:type=KafkaServer,name=linux-disk-write-bytes"},
+	QuorumAppendRate:     {"kafka_server_raftmetrics_append_records_rate", Gauge, "", "Strimzi page only. Metadata records per second that this node has lately written as the leader.", "kafka.server:type=raft-metrics: append-records-rate"},
+	QuorumFetchRate:      {"kafka_server_raftmetrics_fetch_records_rate", Gauge, "", "Strimzi page only. Metadata records per second that this node has lately fetched.", "kafka.server:type=raft-metrics: fetch-records-rate"},
+	QuorumCommitLatency:  {"kafka_server_raftmetrics_commit_latency_avg", Gauge, "", "Strimzi page only. Recent mean time in milliseconds from the leader's write to its commit; NaN without writes.", "kafka.server:type=raft-metrics: commit-latency-avg"},
+	QuorumBytesIn:        {"kafka_server_raftchannelmetrics_incoming_byte_total", Counter, "", "Strimzi page only. Bytes of responses from other nodes of the metadata quorum.", "kafka.server:type=raft-channel-metrics: incoming-byte-total"},
+	QuorumBytesOut:       {"kafka_server_raftchannelmetrics_outgoing_byte_total", Counter, "", "Strimzi page only. Bytes of requests to other nodes of the metadata quorum.", "kafka.server:type=raft-channel-metrics: outgoing-byte-total"},
+	QuorumRequests:       {"kafka_server_raftchannelmetrics_request_total", Counter, "", "Strimzi page only. Requests to other nodes of the metadata quorum.", "kafka.server:type=raft-channel-metrics: request-total"},
+	QuorumResponses:      {"kafka_server_raftchannelmetrics_response_total", Counter, "", "Strimzi page only. Responses from other nodes of the metadata quorum.", "kafka.server:type=raft-channel-metrics: response-total"},
 }

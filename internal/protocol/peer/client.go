@@ -36,6 +36,8 @@ type Options struct {
 	// MaxResponseBytes bounds one response. Zero means 1 GiB: a replica fetch returns its
 	// first batch whole, however large the topic allows it to be.
 	MaxResponseBytes int
+	// Traffic, if not nil, counts the requests and responses.
+	Traffic *Traffic
 }
 
 const (

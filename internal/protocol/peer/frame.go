@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 
 	"barnabas/internal/protocol/wire"
 
@@ -21,6 +22,12 @@ const (
 	keptRequestBuffer = 64 << 10
 )
 
+// Traffic counts requests and responses, and their bytes without those of TLS.
+type Traffic struct {
+	Requests, BytesOut atomic.Int64
+	Responses, BytesIn atomic.Int64
+}
+
 // exchange writes req and reads its response into buf.
 func (c *Client) exchange(conn net.Conn, req kmsg.Request, buf *[]byte) (kmsg.Response, error) {
 	c.correlation++
@@ -31,9 +38,18 @@ func (c *Client) exchange(conn net.Conn, req kmsg.Request, buf *[]byte) (kmsg.Re
 	if _, err := conn.Write(out); err != nil {
 		return nil, err
 	}
+	traffic := c.options.Traffic
+	if traffic != nil {
+		traffic.Requests.Add(1)
+		traffic.BytesOut.Add(int64(len(out)))
+	}
 	frame, err := readFrame(conn, buf, c.options.MaxResponseBytes)
 	if err != nil {
 		return nil, err
+	}
+	if traffic != nil {
+		traffic.Responses.Add(1)
+		traffic.BytesIn.Add(int64(wire.LengthBytes + len(frame)))
 	}
 	return DecodeResponse(req, c.correlation, frame)
 }
