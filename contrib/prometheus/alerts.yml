@@ -191,6 +191,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "an authority that {{ $labels.instance }} trusts expires in {{ $value | humanizeDuration }}"
+      - alert: KafkaAuditLogIncomplete
+        expr: barnabas_audit_write_failing > 0 or increase(barnabas_audit_dropped_events_total[15m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log, or has left events out of it"
       # These two need the /metrics of the Connect workers.
       - alert: KafkaConnectTaskStalled
         expr: kafka_connect_task_stalled > 0

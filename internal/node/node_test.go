@@ -202,7 +202,7 @@ func TestEveryMetricIsTold(t *testing.T) {
 	})
 	families := n.scrape()
 	onlyWithSecurity := []metrics.ID{metrics.Authentications, metrics.AuthenticationFailures, metrics.Reauthentications, metrics.SessionsExpired,
-		metrics.CertificateExpiry, metrics.ACLCount, metrics.AuthorizationDenials}
+		metrics.CertificateExpiry, metrics.ACLCount, metrics.AuthorizationDenials, metrics.AuditDropped, metrics.AuditFailing}
 	strimzi := n.scrapeAt(strimziPage)
 	for id, m := range metrics.Table() {
 		family := families[m.Name]
