@@ -60,6 +60,9 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := addFileLogin(props); err != nil {
+		return nil, err
+	}
 	delete(props, "bootstrap.servers")
 	delete(props, "bootstrap.controllers")
 	if target.Controllers != "" {

@@ -19,6 +19,9 @@ import (
 func OpenProducer(o IO, props map[string]string) (*client.Producer, error) {
 	delete(props, "key.serializer")
 	delete(props, "value.serializer")
+	if err := addFileLogin(props); err != nil {
+		return nil, err
+	}
 	p, err := client.NewProducer(props, o.ClientLogger())
 	return p, AsConfigError(err)
 }
@@ -27,6 +30,9 @@ func OpenProducer(o IO, props map[string]string) (*client.Producer, error) {
 func OpenConsumer(o IO, props map[string]string) (*client.Consumer, error) {
 	delete(props, "key.deserializer")
 	delete(props, "value.deserializer")
+	if err := addFileLogin(props); err != nil {
+		return nil, err
+	}
 	c, err := client.NewConsumer(props, o.ClientLogger())
 	return c, AsConfigError(err)
 }
