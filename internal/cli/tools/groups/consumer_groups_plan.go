@@ -65,7 +65,7 @@ func parsePlan(text, only string) (resetPlan, error) {
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}
-	reader := csv.NewReader(strings.NewReader(text))
+	reader := csv.NewReader(strings.NewReader(trimAfterQuotes(text)))
 	reader.FieldsPerRecord = -1
 	plan := resetPlan{}
 	columns := 0
@@ -95,6 +95,19 @@ func parsePlan(text, only string) (resetPlan, error) {
 		}
 		plan[group] = append(plan[group], offset)
 	}
+}
+
+// trimAfterQuotes removes the white space between a closing quote and the end of its field, which
+// Apache Kafka's tool skips and package csv rejects.
+func trimAfterQuotes(text string) string {
+	parts := strings.Split(text, `"`)
+	for i := 2; i < len(parts); i += 2 { // the even parts are outside quotes
+		rest := strings.TrimLeft(parts[i], " \t")
+		if rest != "" || i == len(parts)-1 { // two quotes must not join into an escaped one
+			parts[i] = rest
+		}
+	}
+	return strings.Join(parts, `"`)
 }
 
 func parsePlanLine(fields []string, columns int, group string) (string, newOffset, error) {

@@ -57,6 +57,20 @@ func TestPlansAreReadAsTheyAreExported(t *testing.T) {
 	}
 }
 
+// The groups are those that Apache Kafka 4.4 reads. It rejects the lines without one.
+func TestPlansMayHaveWhiteSpaceAfterAQuote(t *testing.T) {
+	for line, group := range map[string]string{
+		`"g"  ,t,1,7`: "g", "\"g\"\t,\"t\" ,1,\"7\"  ": "g", `"a"" ,b" ,t,1,7`: `a" ,b`, `"g " ,t,1,7`: "g ",
+		`"g" x,t,1,7`: "", `"g" "h",t,1,7`: "",
+	} {
+		plan, err := parsePlan(line, "")
+		want := resetPlan{group: {{client.TopicPartition{Topic: "t", Partition: 1}, 7}}}
+		if (err != nil) != (group == "") || (err == nil && fmt.Sprint(plan) != fmt.Sprint(want)) {
+			t.Errorf("%s: %v, %v", line, plan, err)
+		}
+	}
+}
+
 func TestRegularExpressionsAreValidated(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"a.*b": "The regular expression `a.*b` is valid.\n",
