@@ -283,7 +283,8 @@ func (u *run) start(ctx context.Context, batch []plan.Move) error {
 	if err := u.throttleReplicas(ctx, moving); err != nil {
 		return err
 	}
-	if err := u.reassign(ctx, targets, skipped); err != nil {
+	grows := slices.ContainsFunc(batch, func(m plan.Move) bool { return len(m.Target) > len(m.Replicas) })
+	if err := u.reassign(ctx, targets, grows, skipped); err != nil {
 		return err
 	}
 	for _, m := range batch {
@@ -318,9 +319,10 @@ func checkMove(s *State, p *Partition, m plan.Move) error {
 	return nil
 }
 
-// reassign adds the partitions that the controller rejects to rejected.
-func (u *run) reassign(ctx context.Context, targets map[client.TopicPartition][]int32, rejected map[string]error) error {
-	err := u.Admin.AlterPartitionReassignments(ctx, targets, client.ReassignmentOptions{KeepReplicationFactor: true})
+// reassign adds the partitions that the controller rejects to rejected. Unless grows is set,
+// the controller rejects a change of the replication factor.
+func (u *run) reassign(ctx context.Context, targets map[client.TopicPartition][]int32, grows bool, rejected map[string]error) error {
+	err := u.Admin.AlterPartitionReassignments(ctx, targets, client.ReassignmentOptions{KeepReplicationFactor: !grows})
 	if errors.Is(err, kerr.UnsupportedVersion) { // before Kafka 4.1
 		err = u.Admin.AlterPartitionReassignments(ctx, targets, client.ReassignmentOptions{})
 	}

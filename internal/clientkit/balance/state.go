@@ -315,6 +315,9 @@ type Goal struct {
 	Exclude       []int32 // brokers that keep their replicas and receive none
 	IgnoreRacks   bool
 	SizeTolerance int // see plan.Options
+	// If there are Topics, the plan only adds replicas to them, up to ReplicationFactor.
+	Topics            []string
+	ReplicationFactor int
 }
 
 // The defaults for sizes: brokers may differ by a fifth, and always by 256 MiB.
@@ -361,6 +364,14 @@ func (s *State) Plan(goal Goal) (*plan.Plan, error) {
 		target := p.Target()
 		pinned := p.Leader < 0 || (p.Moving() && len(without(target, goal.Drain)) == len(target))
 		partitions[i] = plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: target, Size: p.Size, Pinned: pinned}
+	}
+	for _, topic := range goal.Topics {
+		if !slices.ContainsFunc(partitions, func(p plan.Partition) bool { return p.Topic == topic }) {
+			return nil, fmt.Errorf("topic %q does not exist, or this user may not describe it", topic)
+		}
+	}
+	if len(goal.Topics) > 0 {
+		return plan.Grow(brokers, partitions, goal.Topics, goal.ReplicationFactor)
 	}
 	return plan.Make(brokers, partitions, plan.Options{OnlyDrain: len(goal.Drain) > 0, SizeTolerance: goal.SizeTolerance, SizeSlack: SizeSlack})
 }

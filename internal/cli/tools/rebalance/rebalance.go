@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,7 @@ func Options(command string) *options.Set {
 	value := func(name, value, byDefault, help string) options.Option {
 		return options.Option{Name: name, Argument: options.Required, Value: value, Default: byDefault, Help: help}
 	}
-	set := options.New(
+	list := []options.Option{
 		value("bootstrap-server", "server to connect to", "", "REQUIRED: Brokers to connect to, as host:port, separated by commas."),
 		value("command-config", "command config property file", "", "Properties for the admin client."),
 		options.Option{Name: "execute", Help: "Run the plan. Without it, the command asks on a terminal, and otherwise only prints the plan."},
@@ -36,7 +37,13 @@ func Options(command string) *options.Set {
 		options.Option{Name: "disable-rack-aware", Help: "Ignore broker.rack."},
 		options.Option{Name: "verbose", Help: "List every move of the plan."},
 		tool.OutputOption,
-	)
+	}
+	if command == "rebalance" {
+		list = append(list,
+			value("replication-factor", "replicas", "", "Only add replicas to the topics of --topic, until each partition has this many."),
+			options.Option{Name: "topic", Argument: options.Required, Value: "topic", Many: true, Help: "A topic for --replication-factor. May be repeated."})
+	}
+	set := options.New(list...)
 	set.About = "Usage: barnabas cluster rebalance --bootstrap-server HOST:PORT [--execute]\n\n" +
 		"Evens out racks, replicas, bytes and leaders with the fewest moves. Run it again to resume."
 	if command == "drain" {
@@ -108,6 +115,13 @@ func (c *command) readOptions(name string) (err error) {
 	c.runner.BatchSize = int(number("batch-size", 1, 1000))
 	c.goal = balance.Goal{Drain: ids(c.set.Rest()...), Exclude: ids(c.set.Get("exclude")),
 		IgnoreRacks: c.set.Has("disable-rack-aware"), SizeTolerance: int(number("size-tolerance", 1, 100)) % 100}
+	if name == "rebalance" && c.set.HasAny("topic", "replication-factor") {
+		if !c.set.Has("topic") || !c.set.Has("replication-factor") || c.set.HasAny("cancel", "size-tolerance") {
+			return errors.New("give --topic and --replication-factor together, and without --cancel or --size-tolerance")
+		}
+		c.goal.Topics = c.set.All("topic")
+		c.goal.ReplicationFactor = int(number("replication-factor", 1, math.MaxInt16))
+	}
 	switch {
 	case name == "rebalance" && len(c.set.Rest()) > 0:
 		return fmt.Errorf("unexpected argument %q", c.set.Rest()[0])
@@ -221,7 +235,7 @@ func (c *command) confirm() bool {
 
 // elects selects the partitions that get a preferred election even if they do not move.
 func (c *command) elects(p *balance.Partition) bool {
-	return len(c.goal.Drain) == 0 && !slices.Contains(c.goal.Exclude, p.Replicas[0])
+	return len(c.goal.Drain) == 0 && len(c.goal.Topics) == 0 && !slices.Contains(c.goal.Exclude, p.Replicas[0])
 }
 
 // drainRounds bounds how often a drain plans again for topics that were created meanwhile.
@@ -239,7 +253,7 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 				"Run the command again for a new plan.")
 		}
 		if len(c.goal.Drain) == 0 {
-			return nil
+			return c.checkFactor(s)
 		}
 		s, p, err = c.plan(slices.Concat(c.goal.Drain, c.goal.Exclude))
 		if err != nil {
@@ -251,6 +265,17 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 		c.o.Printf("Replicas were placed on the drained brokers meanwhile.\n")
 		c.printPlan(s, p)
 	}
+}
+
+// checkFactor fails if the plan from s has left out a partition that needs more replicas.
+func (c *command) checkFactor(s *balance.State) error {
+	for _, p := range s.Partitions {
+		if (p.Leader < 0 || p.Moving()) && slices.Contains(c.goal.Topics, p.Topic) && len(p.Target()) < c.goal.ReplicationFactor {
+			return tool.WithHint(fmt.Errorf("%s still has %s", p.String(), tool.Counted(len(p.Target()), "replica")),
+				"It had no leader, or was being reassigned. Run the command again when it has a leader.")
+		}
+	}
+	return nil
 }
 
 func (c *command) checkEmpty(s *balance.State) error {

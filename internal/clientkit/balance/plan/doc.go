@@ -22,4 +22,5 @@
 //	replicas.go  goals 1 to 4
 //	sizes.go     goal 5
 //	leaders.go   goal 6
+//	grow.go      Grow, a separate plan that only raises replication factors
 package plan
