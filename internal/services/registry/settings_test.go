@@ -35,7 +35,8 @@ func TestAnInstanceMakesOnlyTheChangesThatItsSettingsAllow(t *testing.T) {
 func TestTheTopicIsCreatedCompactedWithTheGivenSettings(t *testing.T) {
 	t.Parallel()
 	addr := kafkatest.Start(t).Addr()
-	registrytest.Start(t, addr, "kafkastore.topic.config.segment.ms=7000000", "kafkastore.topic.config.cleanup.policy=delete")
+	registrytest.Start(t, addr, "kafkastore.topic.config.segment.ms=7000000", "kafkastore.topic.config.cleanup.policy=delete",
+		"kafkastore.topic.replication.factor=-1")
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr})
 	if err != nil {
 		t.Fatal(err)
