@@ -77,6 +77,7 @@ func commands() []command {
 		{"Run a service", "schema-registry", "schema-registry-start", "run a schema registry", schemaRegistry},
 		{"Run a service", "rest-proxy", "kafka-rest-start", "run a REST proxy", restProxy},
 		{"Run a service", "console", "", "run the web console", webConsole},
+		{"Run a service", "kubernetes-updater", "", "replace the outdated pods of the Helm chart, one at a time", kubernetesUpdater},
 		{"Connect", "connect-distributed", "connect-distributed", "run a Connect worker in a group", connectDistributed},
 		{"Connect", "connect-standalone", "connect-standalone", "run a single Connect worker", connectStandalone},
 		{"Connect", "connect-mirror-maker", "connect-mirror-maker", "mirror topics and group offsets between clusters", connectMirrorMaker},

@@ -52,7 +52,7 @@ func TestFlagsAreApaches(t *testing.T) {
 		}
 	}
 	for _, c := range completions() {
-		if slices.Contains([]string{"server", "dev", "health", "doctor", "restore-records", "secure", "completion", "schema-registry", "rest-proxy", "console", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect"}, c.Name) {
+		if slices.Contains([]string{"server", "dev", "health", "doctor", "restore-records", "secure", "completion", "schema-registry", "rest-proxy", "console", "kubernetes-updater", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect"}, c.Name) {
 			continue
 		}
 		compare(c.Name, c)

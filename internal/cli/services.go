@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/cli/run"
 	"barnabas/internal/services/registry"
 	"barnabas/internal/services/restproxy"
+	"barnabas/internal/services/updater"
 )
 
 // schemaRegistry is the command schema-registry.
@@ -26,6 +27,13 @@ func restProxy(ctx context.Context, args []string, s Streams) int {
 		About: "Runs a REST proxy with the HTTP interfaces (v2 and v3) and the keys of Confluent's. It needs\n" +
 			"bootstrap.servers, and schema.registry.url for the formats with schemas. It listens on\n" +
 			"http://127.0.0.1:8082 unless listeners is set."})
+}
+
+// kubernetesUpdater is the command kubernetes-updater.
+func kubernetesUpdater(ctx context.Context, args []string, s Streams) int {
+	return runService(ctx, args, s, run.Service{Name: "kubernetes-updater", Run: updater.Run,
+		About: "Replaces the outdated pods of the Helm chart's nodes, each when all others are ready. The chart\n" +
+			"runs this command; its settings are internal to the chart and may change between releases."})
 }
 
 // connectDistributed is the command connect-distributed.

@@ -1,0 +1,19 @@
+// Package updater replaces the outdated pods of the Helm chart's StatefulSets, one at a time.
+//
+// The StatefulSets have the strategy OnDelete. Kubernetes' own rolling update does not coordinate
+// two StatefulSets, and under the policy Parallel it stops a pod while another is down. The updater
+// keeps no state and never connects to a node: a pod's readiness says that its node has caught up.
+//
+// Invariants:
+//
+//  1. A ready pod is stopped only while all pods are ready, and only by an eviction. The disruption
+//     budget therefore serializes it with node drains and with a second updater.
+//  2. A pod that is not ready is replaced only if no updated pod is waiting to become ready, or if the
+//     quorum cannot have a majority without it. A bad revision therefore stops after one pod.
+//
+// Files:
+//
+//	updater.go     the loop and its readiness page
+//	plan.go        the choice of the next pod
+//	kubernetes.go  the requests to the API server
+package updater

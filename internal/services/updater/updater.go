@@ -1,0 +1,138 @@
+package updater
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/httpd"
+)
+
+const (
+	defaultPort  = 8080
+	pollInterval = 2 * time.Second
+	// checksumAnnotation identifies the rendering of the chart that a StatefulSet is from.
+	checksumAnnotation = "barnabas/checksum"
+)
+
+type updater struct {
+	api *apiClient
+	log *slog.Logger
+	// sets names the StatefulSets, that of the voters first, and selector matches their pods.
+	sets     []string
+	selector string
+	// checksum is that of the updater's own rendering. Helm applies the updater before the
+	// StatefulSets, whose old pods would otherwise pass for a complete update.
+	checksum string
+}
+
+// Run updates pods until ctx ends. Its page /readyz succeeds while all pods are updated and ready,
+// which lets Helm wait for an update. With prepare=true it only calls prepare, and returns.
+func Run(ctx context.Context, properties map[string]string, env httpd.Environment) error {
+	s := httpd.NewSettings(properties)
+	config := httpd.ReadConfig(s, defaultPort)
+	u := &updater{log: env.Log, sets: s.List("statefulsets", ""), selector: s.Text("selector", ""), checksum: s.Text("checksum", "")}
+	onlyPrepare := s.Bool("prepare", false)
+	if len(u.sets) == 0 {
+		s.Fail(errors.New("statefulsets is required"))
+	}
+	err := s.Finish(env.Log)
+	if err != nil {
+		return err
+	}
+	if u.api, err = newAPIClient(); err != nil {
+		return err
+	}
+	if onlyPrepare {
+		return u.prepare(ctx)
+	}
+	var waitingFor atomic.Pointer[string]
+	waitingFor.Store(new("the API server"))
+	server, err := httpd.Start(config, httpd.Service{Name: "updater", Title: "Barnabas updater", Version: env.Version, ContentType: "application/json",
+		Ready: func() error {
+			if text := *waitingFor.Load(); text != "" {
+				return errors.New("waiting for " + text)
+			}
+			return nil
+		}}, env.Log)
+	if err != nil {
+		return err
+	}
+	env.Ready(server.URLs())
+	u.loop(ctx, &waitingFor)
+	return server.Close()
+}
+
+// prepare removes the defaults of the strategy RollingUpdate from the StatefulSets, which changes no
+// pod. The API server refuses them beside OnDelete, and a server-side apply cannot remove them.
+func (u *updater) prepare(ctx context.Context) error {
+	for _, name := range u.sets {
+		if err := u.api.clearRollingUpdate(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loop advances the update until ctx ends, and logs each change of waitingFor.
+func (u *updater) loop(ctx context.Context, waitingFor *atomic.Pointer[string]) {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for {
+		text, err := u.advance(ctx)
+		if err != nil {
+			text = "the API server: " + err.Error()
+		}
+		switch last := waitingFor.Swap(&text); {
+		case *last == text || ctx.Err() != nil:
+		case err != nil:
+			u.log.Warn("a request failed and will be repeated", "error", err)
+		case text == "":
+			u.log.Info("all pods are updated and ready")
+		default:
+			u.log.Info("waiting", "for", text)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+// advance stops at most one pod. It returns what the update waits for, or "" if it is complete.
+func (u *updater) advance(ctx context.Context) (waitingFor string, err error) {
+	var sets []statefulSet
+	for _, name := range u.sets {
+		set, err := u.api.getSet(ctx, name)
+		switch {
+		case err != nil:
+			return "", err
+		case set.Metadata.Annotations[checksumAnnotation] != u.checksum || set.Spec.UpdateStrategy.Type != "OnDelete":
+			return "StatefulSet " + name + " to be applied from the same chart and values as the updater", nil
+		case set.Status.ObservedGeneration < set.Metadata.Generation:
+			return "the controller to observe StatefulSet " + name, nil
+		}
+		sets = append(sets, set)
+	}
+	pods, err := u.api.listPods(ctx, u.selector)
+	if err != nil {
+		return "", err
+	}
+	next := nextStep(listMembers(sets, pods))
+	if next.replace == nil {
+		return next.waitingFor, nil
+	}
+	// The budget would refuse to evict one of several pods that are not ready.
+	stop := u.api.deletePod
+	if next.replace.ready {
+		stop = u.api.evictPod
+	}
+	if err := stop(ctx, next.replace.pod); err != nil {
+		return "", err
+	}
+	u.log.Info("replacing an outdated pod", "pod", next.replace.pod.Name, "ready", next.replace.ready)
+	return "pod " + next.replace.pod.Name + " to be created", nil
+}
