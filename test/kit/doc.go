@@ -24,6 +24,7 @@
 //	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
 //	helm.go     helm
+//	kubernetes.go  etcd and the control plane of Kubernetes
 //	search.go   OpenSearch and Elasticsearch
 //	avro.go     fastavro, a reader of Avro files: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB

@@ -6,10 +6,19 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Nodes that are both broker and controller: 1, 3 or 5. Do not change it after the installation.
+# Nodes that are both broker and controller: 1, 3 or 5. It cannot be changed after the installation.
 replicas: 3
-# Further nodes that are only brokers, with ids from 100. Drain a broker before you lower it.
+# Further nodes that are only brokers, with ids from 100.
 brokers: 0
+# To lower brokers, drain those that go away and list their ids here.
+drainedBrokers: []
+
+# The updater replaces the nodes' pods one at a time. It needs a Role and access to the API server.
+updater:
+  # true or false. Unset means true, unless a release without an updater keeps its image.
+  enabled: null
+  podAnnotations: {}
+  podLabels: {}
 
 # The default is derived from the namespace and the release. "barnabas storage random-uuid" prints one.
 clusterId: ""
@@ -18,10 +27,17 @@ clusterDomain: cluster.local
 # Server properties, which override the chart's own. Put secrets into env instead.
 config: {}
 # Further environment variables, volumes and mounts of the nodes, in Kubernetes' format.
+# A variable replaces the chart's of the same name.
 env: []
 volumes: []
 volumeMounts: []
+# Of the nodes' pods.
+podAnnotations: {}
+podLabels: {}
+# HTTPS if the admin listener has TLS.
+probeScheme: HTTP
 
+# Kubernetes refuses a change after the installation.
 persistence:
   size: 20Gi
   storageClass: ""
@@ -30,8 +46,13 @@ resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 2Gi}
 
+# These four apply to all pods. A security context replaces the chart's, which has the user 65532
+# and meets the pod security level "restricted".
+podSecurityContext: {}
+securityContext: {}
 nodeSelector: {}
 tolerations: []
+
 # The default prefers a different machine for each node.
 affinity: {}
 
@@ -39,6 +60,30 @@ affinity: {}
 serviceMonitor:
   enabled: false
 
-# The web console listens only on its pod's loopback address: reach it with kubectl port-forward.
+# Each of the four services below also takes these values:
+#
+#   replicas: 1
+#   config: {}          Properties, which override the chart's own. Put secrets into env or volumes.
+#   env: []             A variable replaces the chart's of the same name.
+#   envFrom: []
+#   volumes: []
+#   volumeMounts: []
+#   podAnnotations: {}
+#   podLabels: {}
+#   affinity: {}
+#   serviceAccountName: ""
+#   probeScheme: HTTP
+#   resources: {}       The default limit of memory is 1Gi for Connect and 512Mi for the others.
+#   allowFrom: []       NetworkPolicy peers that may connect, besides the release's own pods. Unless it
+#                       is set, all pods of the namespace may connect to the registry and the proxy.
+connect:
+  enabled: false
+schemaRegistry:
+  enabled: false
+restProxy:
+  enabled: false
 console:
   enabled: true
+  # Without a Service, the console listens only on its pod's loopback address, for kubectl port-forward.
+  # A Service needs authentication.method in config.
+  service: false

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,41 +16,6 @@ import (
 	"barnabas/test/chaos/rig"
 	"barnabas/test/kit"
 )
-
-// helmVariable passes the path of helm into the namespaces, from which nothing can be installed.
-const helmVariable = "CHART_HELM"
-
-func TestMain(m *testing.M) {
-	code, err := prepareAndRun(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = 1
-	}
-	os.Exit(code)
-}
-
-func prepareAndRun(m *testing.M) (code int, err error) {
-	if os.Getenv(helmVariable) != "" {
-		return rig.Isolate(m.Run)
-	}
-	dir, err := os.MkdirTemp("", "chart-")
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	built, err := kit.BuildBarnabas(dir)
-	if err != nil {
-		return 0, err
-	}
-	path, err := kit.InstallHelm()
-	if err != nil {
-		return 0, err
-	}
-	if err := errors.Join(os.Setenv(helmVariable, path), os.Setenv(kit.BinaryVariable, built.Binary)); err != nil {
-		return 0, err
-	}
-	return rig.Isolate(m.Run)
-}
 
 // kubelet runs pods. The pod at index i is host i+1 of the router.
 type kubelet struct {
@@ -130,15 +96,15 @@ func (k *kubelet) exec(input, line string) (string, error) {
 	return output.String(), err
 }
 
-func (k *kubelet) eventually(what string, check func() error) {
-	k.t.Helper()
+func eventually(t *testing.T, what string, check func() error) {
+	t.Helper()
 	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		err := check()
 		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			k.t.Fatalf("%s: %v", what, err)
+			t.Fatalf("%s: %v", what, err)
 		}
 	}
 }
@@ -146,7 +112,7 @@ func (k *kubelet) eventually(what string, check func() error) {
 // shows waits until a tool succeeds and prints the text so many times.
 func (k *kubelet) shows(line, text string, times int) {
 	k.t.Helper()
-	k.eventually(line, func() error {
+	eventually(k.t, line, func() error {
 		out, err := k.exec("", line)
 		if err != nil || strings.Count(out, text) != times {
 			return fmt.Errorf("%v, want %q %d times:\n%s", err, text, times, out)
@@ -157,7 +123,7 @@ func (k *kubelet) shows(line, text string, times int) {
 
 func (k *kubelet) awaitReady(i int) {
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	k.eventually(k.pods[i].name+" is ready", func() error {
+	eventually(k.t, k.pods[i].name+" is ready", func() error {
 		response, err := client.Get("http://" + rig.Address(i+1, 0) + k.pods[i].probe)
 		if err != nil {
 			return err
@@ -171,6 +137,8 @@ func (k *kubelet) awaitReady(i int) {
 
 func TestPodsFormACluster(t *testing.T) {
 	k := &kubelet{t: t, dir: t.TempDir(), pods: render(t, "--set", "brokers=1", "--set-json", `config={"log.retention.bytes":10000000000}`)}
+	// The updater needs an API server.
+	k.pods = slices.DeleteFunc(k.pods, func(p pod) bool { return slices.Contains(p.argv, "kubernetes-updater") })
 	if len(k.pods) != 5 {
 		t.Fatalf("%d pods, want the console, three combined nodes and a broker", len(k.pods))
 	}
@@ -202,7 +170,7 @@ func TestPodsFormACluster(t *testing.T) {
 	k.shows("console-consumer --topic orders --partition 0 --offset earliest --max-messages 2", "one\ntwo\n", 1)
 
 	// The console listens on its pod's loopback address, which only a process in the pod reaches.
-	k.eventually("the console serves", func() error {
+	eventually(k.t, "the console serves", func() error {
 		cmd := exec.Command("curl", "--fail", "--silent", "--noproxy", "*", "http://127.0.0.1:8080/readyz")
 		k.must(k.router.Start(1, cmd))
 		return cmd.Wait()

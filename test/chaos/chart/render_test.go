@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,17 +29,28 @@ type object struct {
 		Ordinals    struct{ Start int }
 		Template    struct {
 			Metadata struct{ Labels map[string]string }
-			Spec     struct {
-				SecurityContext struct {
-					RunAsUser uint32 `yaml:"runAsUser"`
-				} `yaml:"securityContext"`
-				Containers []container
-			}
+			Spec     podSpec
 		}
 	}
 }
 
+// podSpec is read from Helm's YAML, and from the API server's JSON. Only the latter fills the
+// fields with compound names and no tag.
+type podSpec struct {
+	SecurityContext struct {
+		RunAsUser uint32 `yaml:"runAsUser"`
+	} `yaml:"securityContext"`
+	Containers                                  []container
+	NodeName, RestartPolicy, ServiceAccountName string
+	Volumes                                     []struct {
+		Name      string
+		Secret    struct{ SecretName string }
+		Projected any // the service account's credentials
+	}
+}
+
 type container struct {
+	Image         string
 	Command, Args []string
 	Env           []struct {
 		Name, Value string
@@ -46,6 +58,7 @@ type container struct {
 			FieldRef struct {
 				FieldPath string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
+			SecretKeyRef struct{ Name, Key string }
 		} `yaml:"valueFrom"`
 	}
 	Ports []struct {
@@ -53,6 +66,7 @@ type container struct {
 		ContainerPort int `yaml:"containerPort"`
 	}
 	VolumeMounts []struct {
+		Name      string
 		MountPath string `yaml:"mountPath"`
 	} `yaml:"volumeMounts"`
 	ReadinessProbe struct {
@@ -121,21 +135,30 @@ func (o object) selects(workload object) bool {
 var reference = regexp.MustCompile(`\$\(\w+\)`)
 
 func (o object) pod(t *testing.T, ordinal int) pod {
-	c := o.Spec.Template.Spec.Containers[0]
-	p := pod{name: fmt.Sprint(o.Metadata.Name, "-", ordinal), user: o.Spec.Template.Spec.SecurityContext.RunAsUser}
-	fields := map[string]string{"metadata.name": p.name, "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(ordinal)}
+	name := fmt.Sprint(o.Metadata.Name, "-", ordinal)
+	return o.Spec.Template.Spec.pod(t, name, map[string]string{"metadata.name": name, "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(ordinal)})
+}
+
+// pod resolves the container's variables. fields has the values of field paths, and those of secrets by NAME/KEY.
+func (s podSpec) pod(t *testing.T, name string, fields map[string]string) pod {
+	c := s.Containers[0]
+	p := pod{name: name, user: s.SecurityContext.RunAsUser}
 	variables := map[string]string{}
 	expand := func(text string) string {
 		return reference.ReplaceAllStringFunc(text, func(r string) string {
 			value, ok := variables[strings.Trim(r, "$()")]
 			if !ok {
-				t.Fatalf("%s is not defined before %q", r, text)
+				t.Errorf("%s is not defined before %q", r, text)
 			}
 			return value
 		})
 	}
 	for _, e := range c.Env {
-		variables[e.Name] = expand(e.Value) + fields[e.ValueFrom.FieldRef.FieldPath]
+		if _, ok := variables[e.Name]; ok && !strings.HasSuffix(c.Image, ":"+releasedTag) {
+			t.Errorf("%s has the variable %s twice", name, e.Name)
+		}
+		from := e.ValueFrom
+		variables[e.Name] = expand(e.Value) + fields[from.FieldRef.FieldPath] + fields[from.SecretKeyRef.Name+"/"+from.SecretKeyRef.Key]
 		p.env = append(p.env, e.Name+"="+variables[e.Name])
 	}
 	for _, arg := range append(c.Command, c.Args...) {
@@ -153,12 +176,27 @@ func (o object) pod(t *testing.T, ordinal int) pod {
 }
 
 func TestLint(t *testing.T) {
-	if out, err := helm("lint", "--strict", chartDir, "--set", "brokers=2,serviceMonitor.enabled=true"); err != nil {
+	if out, err := helm("lint", "--strict", chartDir, "--set", "brokers=2,serviceMonitor.enabled=true,connect.enabled=true,schemaRegistry.enabled=true,restProxy.enabled=true"); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
-	for _, wrong := range []string{"replicas=2", "replicaCount=3", "clusterId=short"} {
-		if _, err := helm("template", chartDir, "--set", wrong); err == nil {
-			t.Errorf("%s was accepted", wrong)
+	for wrong, want := range map[string]string{
+		"replicas=2": "replicas", "replicaCount=3": "replicaCount", "clusterId=short": "clusterId", "connect.replica=2": "replica",
+		"podLabels.barnabas/pool=x":                                "podLabels cannot set",
+		"brokers=1,drainedBrokers={100}":                           "still one of the brokers",
+		"console.service=true":                                     "needs authentication.method",
+		`connect.enabled=true,connect.config.bootstrap\.servers=x`: "in connect.env",
+	} {
+		if out, err := helm("template", chartDir, "--set", wrong); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: %v, want %q in:\n%s", wrong, err, want, out)
 		}
+	}
+}
+
+func TestValuesReplaceTheChartsOwn(t *testing.T) {
+	pods := render(t, "--set", "podSecurityContext.runAsUser=1000", "--set-json",
+		`env=[{"name":"PORT","value":"9094"},{"name":"KAFKA_LISTENERS","value":"$(KAFKA_LISTENERS),SSL://$(POD_NAME):$(PORT)"},{"name":"POD_NAME","value":"own"}]`)
+	node := pods[len(pods)-1]
+	if want := "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093,SSL://own:9094"; !slices.Contains(node.env, want) || node.user != 1000 {
+		t.Errorf("user %d, and want %s in %q", node.user, want, node.env)
 	}
 }

@@ -1,0 +1,83 @@
+{{/*
+Refuses values that would lose data or the quorum. Without an API server, as in helm template, lookup
+finds nothing and only the values themselves are checked.
+*/}}
+{{- define "barnabas.guards" -}}
+{{- $name := include "barnabas.name" . -}}
+{{- $voters := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $installed := include "barnabas.installedReplicas" $voters | int -}}
+{{- if not $installed -}}
+{{- include "barnabas.guardClaims" . -}}
+{{- else if ne $installed (int .Values.replicas) -}}
+{{- fail (printf "replicas cannot change from %d to %d: these nodes are the voters of the metadata quorum. Add nodes with the value brokers." $installed (int .Values.replicas)) -}}
+{{- end -}}
+{{- include "barnabas.guardBrokers" . -}}
+{{- /* While no node is ready, the running settings may be the wrong ones. */ -}}
+{{- if dig "status" "readyReplicas" 0 $voters -}}
+{{- include "barnabas.guardData" (dict "old" $voters.spec.template "new" (include "barnabas.nodePod" (dict "root" . "pool" "combined") | fromYaml)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The pods of a StatefulSet according to the chart that applied it; 0 if there is none. */}}
+{{- define "barnabas.installedReplicas" -}}
+{{ dig "metadata" "annotations" "barnabas/replicas" (dig "spec" "replicas" 0 .) . }}
+{{- end -}}
+
+{{/* Volumes outlive a release. Those of the voters must be a majority of the new voters, and no more than all. */}}
+{{- define "barnabas.guardClaims" -}}
+{{- $claims := list -}}
+{{- $surplus := false -}}
+{{- range until 5 -}}
+{{- $claim := printf "data-%s-%d" (include "barnabas.name" $) . -}}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim -}}
+{{- $claims = append $claims $claim -}}
+{{- $surplus = ge . (int $.Values.replicas) -}}
+{{- end -}}
+{{- end -}}
+{{- if or $surplus (and $claims (le (len $claims) (div .Values.replicas 2))) -}}
+{{- fail (printf "replicas=%d does not fit the existing volumes %s. Set the number of voters that wrote them, or use another release name." (int .Values.replicas) (join ", " $claims)) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "barnabas.guardBrokers" -}}
+{{- $end := add 100 .Values.brokers | int -}}
+{{- $drained := list -}}
+{{- range .Values.drainedBrokers -}}
+{{- if lt (int .) $end }}{{ fail (printf "drainedBrokers lists %d, which is still one of the brokers" (int .)) }}{{ end -}}
+{{- $drained = append $drained (int .) -}}
+{{- end -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-broker" (include "barnabas.name" .)) -}}
+{{- range untilStep $end (max (include "barnabas.installedReplicas" $live) (dig "spec" "replicas" 0 $live) | add 100 | int) 1 -}}
+{{- if not (has . $drained) -}}
+{{- fail (printf "brokers=%d would remove broker %d with its replicas. Run \"barnabas cluster drain %d --execute\", and then add %d to drainedBrokers." (int $.Values.brokers) . . .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Compares the settings by which a node finds its data. It takes the pod templates old and new. */}}
+{{- define "barnabas.guardData" -}}
+{{- $old := include "barnabas.dataSettings" .old | fromJson -}}
+{{- $new := include "barnabas.dataSettings" .new | fromJson -}}
+{{- if and $old.clusterId $new.clusterId (ne $old.clusterId $new.clusterId) -}}
+{{- fail (printf "the cluster id cannot change from %q to %q: the volumes belong to the first. Set clusterId to it." $old.clusterId $new.clusterId) -}}
+{{- end -}}
+{{- if and $old.logDirs $new.logDirs -}}
+{{- if ne (nospace $old.logDirs | splitList "," | first | clean) (nospace $new.logDirs | splitList "," | first | clean) -}}
+{{- fail (printf "log.dirs cannot change from %q to %q: the first directory has the metadata log." $old.logDirs $new.logDirs) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The cluster id and log directories of a pod template, as JSON. One that is given by reference is empty. */}}
+{{- define "barnabas.dataSettings" -}}
+{{- $container := first .spec.containers -}}
+{{- $settings := dict -}}
+{{- range $container.env -}}
+{{- if eq .name "CLUSTER_ID" }}{{ $_ := set $settings "clusterId" .value }}{{ end -}}
+{{- if eq .name "KAFKA_LOG_DIRS" }}{{ $_ := set $settings "logDirs" .value }}{{ end -}}
+{{- end -}}
+{{- range $container.args -}}
+{{- if hasPrefix "--override=log.dirs=" . }}{{ $_ := set $settings "logDirs" (trimPrefix "--override=log.dirs=" .) }}{{ end -}}
+{{- end -}}
+{{ toJson $settings }}
+{{- end -}}

@@ -1,0 +1,94 @@
+{{/* The chart's variables of a node. It takes root, and pool: "combined" or "broker". */}}
+{{- define "barnabas.nodeEnv" -}}
+{{- $root := .root }}
+{{- $combined := eq .pool "combined" }}
+{{- $domain := include "barnabas.domain" $root }}
+{{- $copies := include "barnabas.copies" $root }}
+{{- $voters := list }}
+{{- $controllers := list }}
+{{- range until (int $root.Values.replicas) }}
+{{- $controllers = append $controllers (printf "%s-%d.%s:9093" (include "barnabas.name" $root) . $domain) }}
+{{- $voters = append $voters (printf "%d@%s" . (last $controllers)) }}
+{{- end }}
+- {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: KAFKA_NODE_ID, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
+- {name: CLUSTER_ID, value: {{ include "barnabas.clusterId" $root | quote }}}
+{{- if $combined }}
+- {name: KAFKA_PROCESS_ROLES, value: "broker,controller"}
+- {name: KAFKA_INITIAL_CONTROLLERS, value: {{ join "," $voters | quote }}}
+- {name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, value: "true"}
+- {name: KAFKA_LISTENERS, value: "PLAINTEXT://:9092,CONTROLLER://:9093"}
+- {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://$(POD_NAME).{{ $domain }}:9092,CONTROLLER://$(POD_NAME).{{ $domain }}:9093"}
+{{- else }}
+- {name: KAFKA_PROCESS_ROLES, value: broker}
+- {name: KAFKA_LISTENERS, value: "PLAINTEXT://:9092"}
+- {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://$(POD_NAME).{{ $domain }}:9092"}
+{{- end }}
+- {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
+- {name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, value: {{ join "," $controllers | quote }}}
+# The root of a volume may have a directory lost+found.
+- {name: KAFKA_LOG_DIRS, value: /data/kafka}
+- {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "{{ $copies }}"}
+- {name: KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR, value: "{{ $copies }}"}
+- {name: KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, value: "{{ $copies }}"}
+- {name: KAFKA_MIN_INSYNC_REPLICAS, value: "{{ max 1 (sub $copies 1) }}"}
+- {name: KAFKA_TRANSACTION_STATE_LOG_MIN_ISR, value: "{{ max 1 (sub $copies 1) }}"}
+- {name: BARNABAS_ADMIN_LISTENER, value: ":9095"}
+{{- end -}}
+
+{{/* The pod template of a node. It takes root and pool. */}}
+{{- define "barnabas.nodePod" -}}
+{{- $root := .root }}
+{{- $combined := eq .pool "combined" }}
+{{- $scheme := $root.Values.probeScheme | default "HTTP" }}
+{{- /* An image that may lack the updater may also ignore the query, which would only restart its pods. */}}
+{{- $ready := eq (include "barnabas.updates" $root) "earlier" | ternary "/readyz" "/readyz?caught-up=true" -}}
+metadata:
+  {{- $labels := printf "%s\nbarnabas/pool: %s" (include "barnabas.nodeLabels" $root) .pool }}
+  {{- include "barnabas.podMetadata" (dict "own" $root.Values "labels" $labels) | nindent 2 }}
+spec:
+  automountServiceAccountToken: false
+  {{- include "barnabas.pod" $root | nindent 2 }}
+  # A controlled shutdown may take five minutes.
+  terminationGracePeriodSeconds: 360
+  affinity:
+    {{- with $root.Values.affinity }}
+    {{- toYaml . | nindent 4 }}
+    {{- else }}
+    podAntiAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+        - weight: 100
+          podAffinityTerm:
+            topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: {{- include "barnabas.nodeLabels" $root | nindent 16 }}
+    {{- end }}
+  containers:
+    - name: barnabas
+      {{- include "barnabas.container" $root | nindent 6 }}
+      args:
+        - server
+        - --auto-format
+        {{- include "barnabas.overrides" $root.Values.config | indent 8 }}
+      env: {{ include "barnabas.env" (dict "chart" (include "barnabas.nodeEnv" .) "user" $root.Values.env) }}
+      ports:
+        - {name: kafka, containerPort: 9092}
+        - {name: admin, containerPort: 9095}
+        {{- if $combined }}
+        - {name: controller, containerPort: 9093}
+        {{- end }}
+      # Recovering logs after a crash can take minutes.
+      startupProbe: {httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}, periodSeconds: 2, failureThreshold: 300}
+      livenessProbe: {httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+      readinessProbe: {httpGet: {path: {{ quote $ready }}, port: admin, scheme: {{ $scheme }}}, periodSeconds: 2, timeoutSeconds: 2}
+      resources: {{ toJson $root.Values.resources }}
+      volumeMounts:
+        - {name: data, mountPath: /data}
+        {{- with $root.Values.volumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
+  volumes: {{ toJson $root.Values.volumes }}
+{{- end -}}
+
+{{/* Identifies what the StatefulSets are rendered from. */}}
+{{- define "barnabas.checksum" -}}
+{{ print (include "barnabas.nodePod" (dict "root" . "pool" "combined")) (include "barnabas.nodePod" (dict "root" . "pool" "broker")) .Values.brokers | sha256sum }}
+{{- end -}}

@@ -1,0 +1,149 @@
+{{- /* Connect, the schema registry, the REST proxy and the console. helm upgrade --reuse-values omits new defaults, so any value may be absent. */}}
+{{- $name := include "barnabas.name" . }}
+{{- $bootstrap := include "barnabas.bootstrap" . }}
+{{- $services := list
+  (dict "value" "connect" "component" "connect" "command" "connect-distributed" "port" 8083 "memory" "1Gi")
+  (dict "value" "schemaRegistry" "component" "schema-registry" "command" "schema-registry" "port" 8081 "memory" "512Mi" "forNamespace" true)
+  (dict "value" "restProxy" "component" "rest-proxy" "command" "rest-proxy" "port" 8082 "memory" "512Mi" "forNamespace" true "sticky" true)
+  (dict "value" "console" "component" "console" "command" "console" "port" 8080 "memory" "512Mi" "sticky" true) }}
+{{- $urls := dict }}
+{{- range $services }}
+{{- $_ := set . "own" (get $.Values .value | default dict) }}
+{{- $_ := set . "scheme" (.own.probeScheme | default "HTTP") }}
+{{- if .own.enabled }}
+{{- $_ := set $urls .value (printf "%s://%s-%s.%s.svc.%s:%d" (lower .scheme) $name .component $.Release.Namespace $.Values.clusterDomain .port) }}
+{{- end }}
+{{- end }}
+
+{{- range $services }}
+{{- if .own.enabled }}
+{{- $own := .own }}
+{{- $labels := printf "%s\napp.kubernetes.io/component: %s" (include "barnabas.labels" $) .component }}
+{{- $listener := printf "%s://:%d" (lower .scheme) .port }}
+{{- $config := deepCopy ($own.config | default dict) }}
+{{- $exposed := or (ne .value "console") $own.service }}
+{{- if eq .value "console" }}
+{{- if and $exposed (not (get $config "authentication.method")) }}
+{{- fail "console.service needs authentication.method in console.config: BASIC, KAFKA, or NONE to give every visitor full access" }}
+{{- end }}
+{{- $defaults := dict "bootstrap.servers" $bootstrap "schema.registry.url" $urls.schemaRegistry "connect.url" $urls.connect "listeners" (ternary $listener "" (not (not $exposed))) }}
+{{- range $key, $value := $defaults }}
+{{- if and $value (not (hasKey $config $key)) }}{{ $_ := set $config $key $value }}{{ end }}
+{{- end }}
+{{- else if or (hasKey $config "bootstrap.servers") (hasKey $config "kafkastore.bootstrap.servers") }}
+{{- fail (printf "set the bootstrap servers in %s.env: in config they would turn off all variables" .value) }}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}-{{ .component }}
+  labels: {{- include "barnabas.labels" $ | nindent 4 }}
+spec:
+  replicas: {{ dig "replicas" 1 $own }}
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+  template:
+    metadata:
+      {{- include "barnabas.podMetadata" (dict "own" $own "labels" $labels) | nindent 6 }}
+    spec:
+      automountServiceAccountToken: false
+      {{- with $own.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- include "barnabas.pod" $ | nindent 6 }}
+      {{- with $own.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      {{- if eq .value "connect" }}
+      # The tasks flush and commit their offsets.
+      terminationGracePeriodSeconds: 120
+      {{- end }}
+      containers:
+        - name: {{ .component }}
+          {{- include "barnabas.container" $ | nindent 10 }}
+          args:
+            - {{ .command }}
+            {{- include "barnabas.overrides" $config | indent 12 }}
+          {{- $env := include (printf "barnabas.%sEnv" .value) (dict "name" $name "bootstrap" $bootstrap "listener" $listener "registry" $urls.schemaRegistry) }}
+          env: {{ include "barnabas.env" (dict "chart" $env "user" $own.env) }}
+          envFrom: {{ toJson ($own.envFrom | default list) }}
+          {{- if $exposed }}
+          ports:
+            - {name: http, containerPort: {{ .port }}}
+          # A service listens once it has reached the brokers and read its topics.
+          startupProbe: {httpGet: {path: /livez, port: http, scheme: {{ .scheme }}}, periodSeconds: 2, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /livez, port: http, scheme: {{ .scheme }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http, scheme: {{ .scheme }}}, periodSeconds: 5, timeoutSeconds: 5}
+          {{- end }}
+          resources: {{ $own.resources | default (dict "requests" (dict "cpu" "50m" "memory" "64Mi") "limits" (dict "memory" .memory)) | toJson }}
+          volumeMounts: {{ toJson ($own.volumeMounts | default list) }}
+      volumes: {{ toJson ($own.volumes | default list) }}
+{{- if $exposed }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-{{ .component }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  selector: {{- $labels | nindent 4 }}
+  {{- if .sticky }}
+  # Consumer instances and sessions are in the memory of one pod.
+  sessionAffinity: ClientIP
+  {{- end }}
+  ports:
+    - {name: http, port: {{ .port }}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-{{ .component }}
+  labels: {{- include "barnabas.labels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- $labels | nindent 6 }}
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "barnabas.labels" $ | nindent 14 }}
+        {{- if and .forNamespace (not (hasKey $own "allowFrom")) }}
+        - podSelector: {}
+        {{- end }}
+        {{- with $own.allowFrom }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* The chart's variables of each service. A replication factor of -1 is the brokers' default. */}}
+{{- define "barnabas.connectEnv" }}
+- {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: CONNECT_BOOTSTRAP_SERVERS, value: {{ quote .bootstrap }}}
+- {name: CONNECT_LISTENERS, value: {{ quote .listener }}}
+- {name: CONNECT_REST_ADVERTISED_HOST_NAME, value: $(POD_IP)}
+- {name: CONNECT_GROUP_ID, value: connect}
+- {name: CONNECT_CONFIG_STORAGE_TOPIC, value: _connect-configs}
+- {name: CONNECT_OFFSET_STORAGE_TOPIC, value: _connect-offsets}
+- {name: CONNECT_STATUS_STORAGE_TOPIC, value: _connect-status}
+- {name: CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR, value: "-1"}
+- {name: CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR, value: "-1"}
+- {name: CONNECT_STATUS_STORAGE_REPLICATION_FACTOR, value: "-1"}
+- {name: CONNECT_KEY_CONVERTER, value: org.apache.kafka.connect.json.JsonConverter}
+- {name: CONNECT_VALUE_CONVERTER, value: org.apache.kafka.connect.json.JsonConverter}
+{{- end }}
+
+{{- define "barnabas.schemaRegistryEnv" }}
+- {name: SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS, value: {{ quote .bootstrap }}}
+- {name: SCHEMA_REGISTRY_LISTENERS, value: {{ quote .listener }}}
+- {name: SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR, value: "-1"}
+{{- end }}
+
+{{- define "barnabas.restProxyEnv" }}
+- {name: KAFKA_REST_BOOTSTRAP_SERVERS, value: {{ quote .bootstrap }}}
+- {name: KAFKA_REST_LISTENERS, value: {{ quote .listener }}}
+{{- with .registry }}
+- {name: KAFKA_REST_SCHEMA_REGISTRY_URL, value: {{ quote . }}}
+{{- end }}
+{{- end }}
+
+{{- define "barnabas.consoleEnv" }}[]{{ end }}

@@ -1,0 +1,109 @@
+package chart
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"barnabas/test/chaos/rig"
+)
+
+// platformValues turn on all services. The registry has a password, which the proxy reads from a Secret.
+const platformValues = `
+brokers: 1
+env: [{name: KAFKA_LISTENERS, value: "$(KAFKA_LISTENERS)"}]
+connect: {enabled: true, replicas: 2}
+schemaRegistry:
+  enabled: true
+  config: {authentication.method: BASIC, authentication.users.file: /secret/users, authentication.roles: "**"}
+  volumes: [{name: secret, secret: {secretName: registry}}]
+  volumeMounts: [{name: secret, mountPath: /secret}]
+restProxy:
+  enabled: true
+  env: [{name: KAFKA_REST_BASIC_AUTH_USER_INFO, valueFrom: {secretKeyRef: {name: registry, key: login}}}]
+console:
+  service: true
+  config: {authentication.method: NONE}
+`
+
+func TestInstallation(t *testing.T) {
+	o := newObserver(t)
+	o.write("values.yaml", platformValues)
+	values := "--values=" + o.dir + "/values.yaml"
+	must(t, o.send("POST", corePath+"/secrets", `{"metadata": {"name": "registry"}, "stringData": {"users": "proxy: sesame", "login": "proxy:sesame"}}`, nil))
+
+	// No voter of the first revision starts, and its cluster id may still be corrected.
+	must(t, o.helm("install", release, chartDir, values, "--set", `config.log\.retention\.ms=soon,clusterId=AAAAAAAAAAAAAAAAAAAAAg`))
+	o.await(nodePods[0], "the first node fails", func(r *running) bool { return r.starts >= 2 })
+	must(t, o.helm("upgrade", release, chartDir, values, "--wait"))
+	o.awaitNodes(anyPod)
+	o.takeStops()
+	o.expectServices()
+
+	for value, want := range map[string]string{
+		"replicas=1": "replicas cannot change from 3 to 1", "replicas=5": "replicas cannot change from 3 to 5",
+		"brokers=0": "would remove broker 100", "clusterId=AAAAAAAAAAAAAAAAAAAAAg": "the cluster id cannot change",
+		`config.log\.dirs=/data/other`: "log.dirs cannot change",
+	} {
+		expectRefusal(t, o.upgrade("--set", value), want)
+	}
+	o.expectStops("refused values", "")
+	must(t, o.upgrade("--wait", "--set", "brokers=0,drainedBrokers={100}"))
+
+	must(t, o.helm("uninstall", release, "--wait"))
+	expectRefusal(t, o.helm("install", release, chartDir, "--set", "replicas=1"), "does not fit the existing volumes")
+	must(t, o.helm("install", release, chartDir, "--dry-run=server"))
+}
+
+func expectRefusal(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func (o *observer) expectServices() {
+	o.expectResponse("rest-proxy", "POST", ":8082/topics/orders", `{"value_schema": "\"string\"", "records": [{"value": "tea"}]}`, `"value_schema_id":1`)
+	o.expectResponse("schema-registry", "GET", ":8081/subjects", "", "401")
+	o.expectResponse("connect", "GET", ":8083/connectors", "", "[]")
+	o.expectResponse("console", "GET", ":8080/", "", "<html")
+	names := []string{"_schemas", "_connect-configs", "_connect-offsets", "_connect-status"}
+	topics, err := kadm.NewClient(connect(o.t)).ListTopics(o.t.Context(), names...)
+	must(o.t, err)
+	for _, name := range names {
+		if replicas := topics[name].Partitions.NumReplicas(); replicas != 3 {
+			o.t.Errorf("%s has %d replicas", name, replicas)
+		}
+	}
+}
+
+// expectResponse repeats a request to a pod of a component until the response contains want.
+func (o *observer) expectResponse(component, method, portAndPath, body, want string) {
+	host := 0
+	o.locked(func() {
+		for _, r := range o.pods {
+			if r.Metadata.Labels["app.kubernetes.io/component"] == component {
+				host = r.host
+			}
+		}
+	})
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	eventually(o.t, component+" responds", func() error {
+		request, err := http.NewRequest(method, "http://"+rig.Address(host, 0)+portAndPath, strings.NewReader(body))
+		must(o.t, err)
+		request.Header.Set("Content-Type", "application/vnd.kafka.avro.v2+json")
+		response, err := client.Do(request)
+		if err != nil {
+			return err
+		}
+		defer func() { must(o.t, response.Body.Close()) }()
+		if text, err := io.ReadAll(response.Body); err != nil || !strings.Contains(string(text), want) {
+			return fmt.Errorf("%v, want %q in %s", err, want, text)
+		}
+		return nil
+	})
+}
