@@ -103,7 +103,9 @@ func (c *Client) loginWithKeytab(ctx context.Context) (*credential, error) {
 	if len(offered) == 0 {
 		return nil, fmt.Errorf("%w: the newest keys in the keytab have no type of default_tkt_enctypes", ErrRejected)
 	}
-	request := &messages.ASReq{KDCReqFields: c.newRequest(msgtype.KRB_AS_REQ, service, offered)}
+	// The session key has one of the listed types too, and the KDC may make none of the keytab's.
+	others := slices.DeleteFunc(slices.Clone(c.opts.Config.ForLogin), func(t int32) bool { return slices.Contains(offered, t) })
+	request := &messages.ASReq{KDCReqFields: c.newRequest(msgtype.KRB_AS_REQ, service, slices.Concat(offered, others))}
 	request.ReqBody.CName = client.clientName()
 	response, err := c.exchange(ctx, client.Realm, request)
 	if e, ok := errors.AsType[*kdcError](err); ok && e.code == errorcode.KDC_ERR_PREAUTH_REQUIRED {
