@@ -43,11 +43,12 @@ func load(environment map[string]string) (*Config, error) {
 func TestFormsOfOneFileMeanTheSame(t *testing.T) {
 	const want = "MAIN.TEST 2m0s 26h0m0s [18 20 19] [one.main.test:750 two.main.test] OTHER.TEST [OTHER.TEST]"
 	for name, text := range map[string]string{
-		"plain":      sample,
-		"Windows":    "\ufeff" + strings.ReplaceAll(sample, "\n", "\r\n"),
-		"brace":      strings.ReplaceAll(sample, "= {", "=\n{"),
-		"include":    "include " + write(t, sample),
-		"includedir": "includedir " + filepath.Dir(write(t, sample)),
+		"plain":       sample,
+		"Windows":     "\ufeff" + strings.ReplaceAll(sample, "\n", "\r\n"),
+		"brace":       strings.ReplaceAll(sample, "= {", "=\n{"),
+		"after brace": strings.ReplaceAll(sample, "= {\n", "=\n{"),
+		"include":     "include " + write(t, sample),
+		"includedir":  "includedir " + filepath.Dir(write(t, sample)),
 	} {
 		// The JVM's option takes precedence.
 		c, err := load(map[string]string{"KAFKA_OPTS": "-Xmx1g -Djava.security.krb5.conf=" + write(t, text), "KRB5_CONFIG": write(t, "")})

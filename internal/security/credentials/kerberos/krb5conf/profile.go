@@ -122,7 +122,10 @@ func (r *parser) parseLine(line string) error {
 	case len(r.path) == 0:
 		return nil // Text before the first section is a comment.
 	case line[0] == '{' && previous != "":
-		return r.open(previous)
+		if err := r.open(previous); err != nil {
+			return err
+		}
+		return r.parseLine(strings.TrimSpace(line[1:])) // Java takes a setting after the brace.
 	case line[0] == '}' && len(r.path) > 1:
 		r.path = r.path[:len(r.path)-1]
 		return nil
