@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
+	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -111,6 +113,24 @@ func FuzzAccept(f *testing.F) {
 		}
 		if size := len(fmt.Sprint(err)); size > 4096 {
 			t.Errorf("the error has %d bytes", size)
+		}
+	})
+}
+
+// Any user of the realm can choose the plaintext of an authenticator.
+func FuzzAuthenticator(f *testing.F) {
+	a := newAcceptor(f)
+	l := kerberostest.NewLogin(alice, epoch)
+	plain, err := l.Authenticator.Marshal()
+	check(f, err)
+	f.Add(plain)
+	f.Fuzz(func(t *testing.T, plain []byte) {
+		encrypted, err := crypto.GetEncryptedData(plain, l.Ticket.Key, keyusage.AP_REQ_AUTHENTICATOR, 0)
+		check(t, err)
+		l.Change = func(r *messages.APReq) { r.EncryptedAuthenticator = encrypted }
+		accepted, err := a.Accept(l.Token(), epoch)
+		if err == nil && (accepted.Client.String() != alice || accepted.Time.Sub(epoch).Abs() > a.opts.Config.ClockSkew) {
+			t.Errorf("accepted as %s at %v", accepted.Client, accepted.Time)
 		}
 	})
 }
