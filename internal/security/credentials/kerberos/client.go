@@ -20,10 +20,6 @@ import (
 const (
 	// loginTimeout bounds all exchanges with KDCs for one ticket.
 	loginTimeout = 30 * time.Second
-	// failureBackoff is how long a failure is returned again, so that callers who retry do not flood a KDC.
-	failureBackoff = time.Second
-	// doubtAfter is how long a ticket may go unaccepted before it is replaced: its service may have a new key.
-	doubtAfter = 5 * time.Second
 	// maxHosts bounds the hosts whose tickets are kept.
 	maxHosts = 4096
 )
@@ -54,7 +50,9 @@ type Client struct {
 	opts   ClientOptions
 	keytab *keytab // nil without one
 	tgt    *slot
-	// cached is the ticket that the cache had when it was last read. It belongs to the caller whose turn it is at tgt.
+	// patience is defaultPatience, except in tests.
+	patience time.Duration
+	// cached is the ticket that the cache had when it was last read. It belongs to the fetch of tgt.
 	cached *credential
 	// scheduled is whether a check of the ticket-granting ticket is pending.
 	scheduled atomic.Bool
@@ -63,25 +61,10 @@ type Client struct {
 	hosts map[string]*slot // guarded by mu
 }
 
-// slot keeps one ticket. Only one caller at a time replaces it.
-type slot struct {
-	turn chan struct{} // holds a value while a caller is in get
-
-	mu         sync.Mutex
-	unaccepted time.Time // guarded by mu; since when the ticket is presented without success
-
-	// These belong to the caller whose turn it is.
-	ticket  *credential
-	renewAt time.Time
-	err     error
-	retryAt time.Time
-}
-
-func newSlot() *slot { return &slot{turn: make(chan struct{}, 1)} }
-
 // NewClient checks the keytab and the type of the ticket cache. It does not contact a KDC.
 func NewClient(o ClientOptions) (*Client, error) {
-	c := &Client{opts: o, tgt: newSlot(), hosts: map[string]*slot{}}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	c := &Client{opts: o, tgt: new(slot), patience: defaultPatience, hosts: map[string]*slot{}}
 	var cacheErr, keytabErr error
 	if o.TicketCache != "" {
 		if _, err := cachePath(o.TicketCache); err != nil {
@@ -95,66 +78,6 @@ func NewClient(o ClientOptions) (*Client, error) {
 	return c, keytabErr
 }
 
-// get returns the slot's ticket, and replaces it first if that is due.
-func (c *Client) get(ctx context.Context, s *slot, fetch func(context.Context) (*credential, error)) (*credential, error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	now := c.opts.Now()
-	doubted := s.takeDoubt(now)
-	valid := s.ticket != nil && now.Before(s.ticket.end)
-	switch {
-	case valid && !doubted && now.Before(s.renewAt):
-		return s.ticket, nil
-	case !valid && now.Before(s.retryAt):
-		return nil, s.err
-	}
-	fresh, err := fetch(ctx)
-	now = c.opts.Now()
-	switch {
-	case err == nil:
-		s.ticket = fresh
-		s.renewAt = now.Add(time.Duration(float64(fresh.end.Sub(now)) * c.opts.RenewFactor))
-	case valid:
-		s.renewAt = now.Add(c.opts.RenewBackoff)
-	case ctx.Err() != nil:
-		return nil, err
-	default:
-		s.err = err
-		s.retryAt = now.Add(failureBackoff)
-		return nil, err
-	}
-	return s.ticket, nil
-}
-
-// takeDoubt reports whether the ticket has gone unaccepted for too long, and if so starts over.
-func (s *slot) takeDoubt(now time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unaccepted.IsZero() || now.Sub(s.unaccepted) < doubtAfter {
-		return false
-	}
-	s.unaccepted = time.Time{}
-	return true
-}
-
-func (s *slot) notePresented(now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unaccepted.IsZero() {
-		s.unaccepted = now
-	}
-}
-
-func (s *slot) noteAccepted() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.unaccepted = time.Time{}
-}
-
 func (c *Client) slotOf(host string) *slot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,7 +85,7 @@ func (c *Client) slotOf(host string) *slot {
 		if len(c.hosts) == maxHosts {
 			clear(c.hosts)
 		}
-		c.hosts[host] = newSlot()
+		c.hosts[host] = new(slot)
 	}
 	return c.hosts[host]
 }
@@ -170,8 +93,6 @@ func (c *Client) slotOf(host string) *slot {
 // fetchServiceTicket gets a ticket for the first name of a host that the KDC knows.
 func (c *Client) fetchServiceTicket(ctx context.Context, host string) (_ *credential, err error) {
 	defer recoverMalformed(&err)
-	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
-	defer cancel()
 	tgt, err := c.currentTGT(ctx)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,8 @@
 //  3. Bytes of a peer reach the library only below recoverMalformed, because it can panic on them.
 //  4. Tickets are obtained when a connection needs one. Only a renewable ticket from a cache has a
 //     timer, which ends once its Client is unreachable.
+//  5. The exchanges for a ticket have their own goroutine, which ends within 30 seconds. They outlast
+//     the connection that started them, whose deadline may be too short for a slow KDC at every attempt.
 //
 // Files:
 //
@@ -22,7 +24,8 @@
 //	ticket_cache.go  credential caches
 //	transport.go     finding and reaching a KDC
 //	kdc.go           the AS and TGS exchanges, and the path to another realm
-//	client.go        Client: which tickets are kept, and when they are replaced
+//	client.go        Client, and the names of a host's service
+//	slot.go          when a ticket is replaced, and who waits for that
 //	tgt.go           the ticket-granting ticket: from a cache or a keytab, and its renewal
 //	initiator.go     the client's side of a security context
 //	acceptor.go      the service's side

@@ -36,9 +36,7 @@ func (c *Client) scheduleCheck(tgt *credential) {
 			return
 		}
 		c.scheduled.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
-		defer cancel()
-		_, _ = c.currentTGT(ctx) // The next connection that needs a ticket reports the error.
+		_, _ = c.currentTGT(context.Background()) // The next connection that needs a ticket reports the error.
 	})
 }
 
@@ -73,7 +71,7 @@ func (c *Client) cachedTGT() (tgt *credential, known bool, err error) {
 	tgt = cached
 	known = c.cached != nil && bytes.Equal(c.cached.key.KeyValue, cached.key.KeyValue) && c.cached.end.Equal(cached.end)
 	if known && c.keytab == nil {
-		tgt = c.tgt.ticket
+		tgt = c.tgt.current()
 	}
 	switch {
 	case !c.opts.Principal.IsZero() && !tgt.client.equalFold(c.opts.Principal):

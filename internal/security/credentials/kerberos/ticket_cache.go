@@ -24,6 +24,9 @@ type credential struct {
 
 func (c *credential) renewable() bool { return c.renewUntil.After(c.end) }
 
+// validAt reports whether there is a ticket, and it has not expired.
+func (c *credential) validAt(now time.Time) bool { return c != nil && now.Before(c.end) }
+
 // cachePath returns the file of a ticket cache with a name such as FILE:/tmp/krb5cc_0.
 func cachePath(name string) (string, error) {
 	kind, rest, typed := strings.Cut(name, ":")

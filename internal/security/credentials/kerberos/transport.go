@@ -3,7 +3,6 @@ package kerberos
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -37,7 +36,7 @@ func (c *Client) findKDCs(ctx context.Context, realm string) (all []endpoint, er
 	for _, network := range []string{"tcp", "udp"} {
 		for _, entry := range entries {
 			if strings.Contains(entry, "://") {
-				err = errors.New("KDC proxies (https://) are not supported")
+				err = fmt.Errorf("%w: KDC proxies (https://) are not supported", ErrRejected)
 			} else if only, address, restricted := strings.Cut(entry, "/"); !restricted {
 				all = append(all, endpoint{network: network, address: withPort(entry)})
 			} else if only == network {
@@ -59,7 +58,7 @@ func (c *Client) findKDCs(ctx context.Context, realm string) (all []endpoint, er
 		return all[:min(len(all), maxKDCs)], nil
 	}
 	if err == nil {
-		err = errors.New("add one to [realms] in krb5.conf")
+		err = fmt.Errorf("%w: add one to [realms] in krb5.conf", ErrRejected)
 	}
 	return nil, fmt.Errorf("no KDC of the realm %q is known: %w", realm, err)
 }
