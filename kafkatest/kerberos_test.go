@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"barnabas/client"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/kerberos/kerberostest"
@@ -45,6 +48,45 @@ func TestKerberosBetweenNodesAndFromClients(t *testing.T) {
 	if err := securedClient(t, cluster.Addrs(), user).Ping(ctx); !errors.Is(err, kerr.SaslAuthenticationFailed) || !strings.Contains(err.Error(), "keytab may be out of date") {
 		t.Errorf("with a wrong key: %v", err)
 	}
+}
+
+// A KDC that is down is like a broker that is down: records wait for their delivery timeout.
+func TestProducerWaitsForTheKDC(t *testing.T) {
+	const node = "kafka/127.0.0.1@" + kerberostest.Realm
+	kdc := kerberostest.StartKDC(t, time.Now, node, kerberosUser)
+	t.Setenv("KAFKA_OPTS", "-Djava.security.krb5.conf="+kerberostest.Conf(t, kdc.Realms()))
+	n := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+		kafkatest.Config("sasl.kerberos.service.name", "kafka"), kafkatest.Config("sasl.jaas.config", kerberosModule(t, node, kerberostest.KeyOf(node))))
+	user := client.Properties{"bootstrap.servers": n.Addr(), "security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka",
+		"sasl.jaas.config": kerberosModule(t, kerberosUser, kerberostest.KeyOf(kerberosUser))}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	// The tickets expire at once, so each connection needs the KDC.
+	var down atomic.Bool
+	kdc.Change(func(r *kerberostest.Reply) []byte {
+		if down.Load() {
+			return kerberostest.Refusal(errorcode.KDC_ERR_SVC_UNAVAILABLE)
+		}
+		r.EndTime = r.AuthTime
+		return nil
+	})
+	producer, err := client.NewProducer(user)
+	noError(t, err)
+	_, err = producer.PartitionsFor(ctx, "t")
+	noError(t, err)
+
+	down.Store(true)
+	if err := securedClient(t, []string{n.Addr()}, user).Ping(ctx); !client.IsRetriable(err) || !strings.Contains(err.Error(), "no KDC of the realm") {
+		t.Errorf("got %v, want a retriable error that names the KDC", err)
+	}
+	kdc.Requests()
+	sent := make(chan error, 1)
+	producer.Send(ctx, client.ProducerRecord{Topic: "t"}, func(_ client.RecordMetadata, err error) { sent <- err })
+	for attempts := 0; attempts < 2 && len(sent) == 0 && ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		attempts += len(kdc.Requests())
+	}
+	down.Store(false)
+	noError(t, errors.Join(<-sent, producer.Close()))
 }
 
 // recordedLogin sends the same messages on each connection.

@@ -168,10 +168,14 @@ func (m gssapi) Authenticate(ctx context.Context, address string) (sasl.Session,
 		return nil, nil, err
 	}
 	initiation, token, err := m.client.Initiate(ctx, host)
-	if errors.Is(err, kerberos.ErrRejected) {
-		err = fmt.Errorf("%w: %w", kerr.SaslAuthenticationFailed, err)
+	switch {
+	case errors.Is(err, kerberos.ErrRejected):
+		return nil, nil, fmt.Errorf("%w: %w", kerr.SaslAuthenticationFailed, err)
+	case err != nil:
+		// Clients try again after a failed dial. Any other error would fail their buffered records.
+		return nil, nil, &net.OpError{Op: "dial", Net: "KDC", Err: err}
 	}
-	return &gssapiSession{initiation: initiation}, token, err
+	return &gssapiSession{initiation: initiation}, token, nil
 }
 
 // gssapiSession takes the server's token, its security layers, and its empty last response.
