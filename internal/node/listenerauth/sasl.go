@@ -192,7 +192,7 @@ func (s *Set) peerMechanism(l *securedListener, key string) (sasl.Mechanism, err
 	}
 	var mechanism sasl.Mechanism
 	if name == "GSSAPI" {
-		mechanism, err = login.NewGSSAPI(c.settings, c.options, l.log)
+		mechanism, err = gssapiLogin(l, c)
 	} else {
 		mechanism, err = login.New(name, c.settings, c.options)
 	}

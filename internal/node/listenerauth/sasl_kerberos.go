@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/sasl"
+
 	"barnabas/internal/security"
 	"barnabas/internal/security/credentials/kerberos"
 	"barnabas/internal/security/credentials/login"
@@ -42,13 +44,25 @@ func (s *Set) gssapiMechanism(l *securedListener, c mechanismConfig) (security.M
 	if err != nil {
 		return security.Mechanism{}, err
 	}
-	for _, warning := range login.KerberosWarnings(c.options) {
-		l.log.Warn(warning)
-	}
+	warnOfKerberosOptions(l, c)
 	if k.Config.DefaultRealm == "" {
 		l.log.Warn("krb5.conf has no default_realm, so the rule DEFAULT maps no Kerberos principal")
 	}
 	return gssapi.Mechanism(gssapi.Options{Acceptor: acceptor, Rules: rules, Replays: s.replayCache(k.Config.ClockSkew), Now: s.opts.Now}), nil
+}
+
+// gssapiLogin returns how this node logs in to the same listener of other nodes.
+func gssapiLogin(l *securedListener, c mechanismConfig) (sasl.Mechanism, error) {
+	if !l.Served { // Otherwise gssapiMechanism logs the warnings.
+		warnOfKerberosOptions(l, c)
+	}
+	return login.NewGSSAPI(c.settings, c.options, l.log)
+}
+
+func warnOfKerberosOptions(l *securedListener, c mechanismConfig) {
+	for _, warning := range login.KerberosWarnings(c.options) {
+		l.log.Warn(warning)
+	}
 }
 
 // replayCache returns the node's only cache, so that a token for one listener fails on the others.
