@@ -2,6 +2,7 @@ package network
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"time"
 
@@ -13,6 +14,11 @@ import (
 )
 
 var anonymous = security.Identity{Principal: security.Anonymous}
+
+// gssTokenTag is the first byte of a GSS-API token. No API key starts with it.
+const gssTokenTag = 0x60
+
+var errBareKerberosToken = errors.New("a Kerberos token without SaslHandshake, which Apache Kafka 4 refuses too; upgrade the client library")
 
 // Identity returns who the client is. It is empty until the client has authenticated, and
 // anonymous on a listener that does not authenticate. The result is read-only.

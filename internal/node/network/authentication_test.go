@@ -160,6 +160,14 @@ func TestFailedSASLEndsTheConnection(t *testing.T) {
 	}
 }
 
+func TestKerberosTokenWithoutHandshakeIsExplained(t *testing.T) {
+	s := start(t, sayPrincipal, withSASL(0))
+	c := s.dial(t)
+	c.send([]byte("\x00\x00\x00\x0f\x60\x0d\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00"))
+	c.closed()
+	eventually(t, "the cause in the log", func() bool { return strings.Contains(s.log.String(), "Kerberos token without SaslHandshake") })
+}
+
 // challengingExchange refuses in a reply, as OAUTHBEARER does.
 type challengingExchange struct{ refused error }
 

@@ -113,6 +113,9 @@ func (c *Conn) frameLimit() (int, error) {
 	if len(p) < wire.LengthBytes+2 || c.sasl.bare {
 		return c.server.options.MaxFrameAuth, nil
 	}
+	if p[0] == 0 && p[wire.LengthBytes] == gssTokenTag {
+		return 0, errBareKerberosToken
+	}
 	a, ok := wire.Lookup(int16(binary.BigEndian.Uint16(p[wire.LengthBytes:])))
 	if !ok || a.BeforeAuth == wire.ConfiguredLimit || c.interruptsExchange(a.Key.Int16()) {
 		return c.server.options.MaxFrameAuth, nil
