@@ -199,6 +199,10 @@ func ClientError(err error) error {
 	if explained, ok := errors.AsType[*adminconn.Error](err); ok {
 		return CodeFailure(kafka.ErrorCode(code.Code), explained.Message)
 	}
+	// A login that fails in the client, as with an expired ticket, has its cause after the code.
+	if _, cause, found := strings.Cut(err.Error(), code.Error()+": "); found && code == kerr.SaslAuthenticationFailed {
+		return CodeFailure(kafka.ErrSaslAuthenticationFailed, cause)
+	}
 	return CodeError(code.Code, nil)
 }
 
