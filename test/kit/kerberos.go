@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -24,7 +25,9 @@ type KDC struct {
 	// Conf is the krb5.conf for clients and nodes. It switches lookups in DNS off.
 	Conf string
 
-	dir string
+	dir     string
+	address string
+	proc    *Process // nil while it is stopped
 }
 
 // StartKDC creates the realms in dir and starts their KDC, which is killed when the test ends. The
@@ -39,9 +42,8 @@ func StartKDC(t Test, dir string, lines ...string) (*KDC, error) {
 	if err != nil {
 		return nil, err
 	}
-	address := fmt.Sprint("127.0.0.1:", ports[0])
-	k := &KDC{Conf: filepath.Join(dir, "krb5.conf"), dir: dir}
-	if err := k.configure(address, lines); err != nil {
+	k := &KDC{Conf: filepath.Join(dir, "krb5.conf"), dir: dir, address: fmt.Sprint("127.0.0.1:", ports[0])}
+	if err := k.configure(k.address, lines); err != nil {
 		return nil, err
 	}
 	for _, realm := range []string{Realm, OtherRealm} {
@@ -54,20 +56,36 @@ func StartKDC(t Test, dir string, lines ...string) (*KDC, error) {
 			}
 		}
 	}
-	log := filepath.Join(dir, "kdc.log")
-	proc, err := startProcess(log, "/usr/sbin/krb5kdc", k.Env(), "-n", "-r", Realm, "-r", OtherRealm)
-	if err != nil {
-		return nil, err
-	}
 	t.Cleanup(func() {
-		if err := proc.Signal(syscall.SIGKILL); err != nil {
+		if err := k.Kill(); err != nil {
 			t.Error(err)
 		}
 		if t.Failed() {
-			t.Logf("log of the KDC:\n%s", tail(log))
+			t.Logf("log of the KDC:\n%s", tail(k.logFile()))
 		}
 	})
-	return k, proc.waitPort(address)
+	return k, k.Start()
+}
+
+func (k *KDC) logFile() string { return filepath.Join(k.dir, "kdc.log") }
+
+// Start starts a KDC that was killed, and waits until it listens.
+func (k *KDC) Start() (err error) {
+	k.proc, err = startProcess(k.logFile(), "/usr/sbin/krb5kdc", k.Env(), "-n", "-r", Realm, "-r", OtherRealm)
+	if err != nil {
+		return err
+	}
+	return k.proc.waitPort(k.address)
+}
+
+// Kill ends the KDC's process, if it runs.
+func (k *KDC) Kill() error {
+	if k.proc == nil {
+		return nil
+	}
+	err := k.proc.Signal(syscall.SIGKILL)
+	k.proc = nil
+	return err
 }
 
 func (k *KDC) configure(address string, lines []string) error {
@@ -77,7 +95,7 @@ func (k *KDC) configure(address string, lines []string) error {
 	server := fmt.Sprintf("[kdcdefaults]\nkdc_listen = \"\"\nkdc_tcp_listen = %s\n[logging]\ndefault = STDERR\n[realms]\n", address)
 	for _, realm := range []string{Realm, OtherRealm} {
 		clients += fmt.Sprintf("%s = {\nkdc = %s\n}\n", realm, address)
-		server += fmt.Sprintf("%s = {\ndatabase_name = %s\nkey_stash_file = %[2]s.stash\nacl_file = %[2]s.acl\n}\n", realm, filepath.Join(k.dir, realm))
+		server += fmt.Sprintf("%s = {\ndatabase_name = %s\nkey_stash_file = %[2]s.stash\nacl_file = %[2]s.acl\nmax_renewable_life = 1d\n}\n", realm, filepath.Join(k.dir, realm))
 	}
 	return errors.Join(os.WriteFile(k.Conf, []byte(clients), 0o600), os.WriteFile(filepath.Join(k.dir, "kdc.conf"), []byte(server), 0o600))
 }
@@ -116,10 +134,10 @@ func (k *KDC) Add(principal string, options ...string) error {
 	return k.Admin(realm, "ktadd", "-norandkey", "-k", k.Keytab(principal), principal)
 }
 
-// Kinit logs a principal in, and returns the path of its ticket cache.
-func (k *KDC) Kinit(principal string) (string, error) {
+// Kinit logs a principal in with options of kinit, and returns the path of its ticket cache.
+func (k *KDC) Kinit(principal string, options ...string) (string, error) {
 	cache := k.Keytab(principal) + ".cache"
-	return cache, k.run("/usr/bin/kinit", "-k", "-t", k.Keytab(principal), "-c", "FILE:"+cache, principal)
+	return cache, k.run("/usr/bin/kinit", slices.Concat(options, []string{"-k", "-t", k.Keytab(principal), "-c", "FILE:" + cache, principal})...)
 }
 
 // JAAS returns the value of sasl.jaas.config for a principal and its keytab.

@@ -14,6 +14,8 @@
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
 //	repair_test.go   Barnabas repairs its replicas from Apache Kafka
 //	load_test.go     the clients that run meanwhile, and what they must have seen
-//	kerberos_test.go GSSAPI with an MIT KDC: a mixed cluster, and the logins that a node refuses
+//	kerberos_test.go GSSAPI with an MIT KDC: a mixed cluster, and a KDC that is down
+//	kerberos_logins_test.go  the logins that both servers accept and refuse
+//	kerberos_token_test.go   tokens that no client would send
 //	secure_test.go   TLS, SCRAM, ACLs, tokens and quotas in a mixed cluster and after a takeover
 package mixed
