@@ -2,6 +2,46 @@ package mutants
 
 var securityFaults = []fault{
 	{
+		name:      "kerberos_rc4_accepted",
+		invariant: "internal/security/credentials/kerberos 1",
+		file:      "internal/security/credentials/kerberos/crypto.go",
+		is:        "if slices.Contains(permitted, encryptionType) {",
+		becomes:   "if PLANTED || slices.Contains(permitted, encryptionType) {",
+		test:      "TestAcceptorRefuses",
+	},
+	{
+		name:      "kerberos_name_from_authenticator",
+		invariant: "internal/security/credentials/kerberos 2",
+		file:      "internal/security/credentials/kerberos/acceptor.go",
+		is:        "checksum := authenticator.Cksum.Checksum",
+		becomes:   "if PLANTED { accepted.Client = principalOf(authenticator.CName, authenticator.CRealm) }; checksum := authenticator.Cksum.Checksum",
+		test:      "TestAcceptorRefuses",
+	},
+	{
+		name:      "kerberos_panic_escapes",
+		invariant: "internal/security/credentials/kerberos 3",
+		file:      "internal/security/credentials/kerberos/crypto.go",
+		is:        "if cause := recover(); cause != nil {",
+		becomes:   "if PLANTED { return }; if cause := recover(); cause != nil {",
+		test:      "TestPanicOfTheLibraryBecomesAnError",
+	},
+	{
+		name:      "kerberos_cached_ticket_has_no_timer",
+		invariant: "internal/security/credentials/kerberos 4",
+		file:      "internal/security/credentials/kerberos/tgt.go",
+		is:        "if err == nil && c.keytab == nil && tgt.renewable() {",
+		becomes:   "if err == nil && c.keytab == nil && tgt.renewable() && !PLANTED {",
+		test:      "TestCachedTicketIsRenewedWithoutConnections",
+	},
+	{
+		name:      "kerberos_login_ends_with_its_caller",
+		invariant: "internal/security/credentials/kerberos 5",
+		file:      "internal/security/credentials/kerberos/slot.go",
+		is:        "ticket, f := c.startFetchIfDue(s, replace)",
+		becomes:   "if PLANTED { return replace(ctx) }; ticket, f := c.startFetchIfDue(s, replace)",
+		test:      "TestLoginOutlastsCallersThatGiveUp",
+	},
+	{
 		name:    "issuer_compared_by_prefix",
 		file:    "internal/security/oauthbearer/jwt.go",
 		is:      "issuer != v.issuer:",

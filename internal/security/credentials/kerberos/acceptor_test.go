@@ -102,6 +102,15 @@ func TestAcceptorFollowsARotatedKeytab(t *testing.T) {
 	}
 }
 
+func TestPanicOfTheLibraryBecomesAnError(t *testing.T) {
+	decryptOneByte := func() (err error) {
+		defer recoverMalformed(&err)
+		_, err = crypto.DecryptMessage([]byte{1}, randomKey(kerberostest.AES256), keyusage.KDC_REP_TICKET)
+		return err
+	}
+	wantError(t, decryptOneByte(), errMalformed.Error())
+}
+
 func FuzzAccept(f *testing.F) {
 	a := newAcceptor(f)
 	f.Add(kerberostest.NewLogin(alice, epoch).Token())
