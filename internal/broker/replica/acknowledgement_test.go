@@ -22,7 +22,7 @@ var committedWrites = map[string]func(*node) outcome{
 	"produce": func(n *node) outcome { return n.submit(AcksAll, batch(3, nil)) },
 	"retried produce": func(n *node) outcome {
 		records := batch(3, &record.Producer{ID: 7})
-		if !n.m.Partition("a", 0).belowMin.Load() {
+		if !n.m.Partition("a", 0).flags.has(belowMinISR) {
 			n.submit(AcksLeader, bytes.Clone(records))
 		}
 		return n.submit(AcksAll, records)

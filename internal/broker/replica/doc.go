@@ -130,6 +130,7 @@
 //	explain.go             why old records are there; package why has the reasons
 //	damage.go              damage that reads, followers and the start come across
 //	repairs.go             a partition as package repair sees it
+//	flags.go               the conditions of a partition that are read without its lock
 //	stats.go               numbers
 //	topic_stats.go         numbers by topic and partition
 package replica

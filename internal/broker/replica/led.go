@@ -70,7 +70,7 @@ func (l *Led) MaxBatchBytes() int {
 // returns the offset behind the batch and the high watermark as it is then, or 0 if the
 // leadership is over by then. guard is that of BeginVerification, for a batch of a transaction.
 func (l *Led) Append(batch record.Batch, guard producerstate.Guard) (end, highWatermark kafka.Offset, code kafka.ErrorCode) {
-	if l.p.belowMin.Load() {
+	if l.p.flags.has(belowMinISR) {
 		return 0, 0, kafka.ErrNotEnoughReplicas
 	}
 	in, guards, out := [1]record.Batch{batch}, [1]producerstate.Guard{guard}, [1]commitlog.Appended{}

@@ -166,7 +166,7 @@ func TestCoordinatorNeedsMinISR(t *testing.T) {
 	n.create("a", 1)
 	n.start()
 	defer n.close()
-	n.m.Partition("a", 0).belowMin.Store(true)
+	n.m.Partition("a", 0).flags.set(belowMinISR, true)
 	if _, _, code := n.led("a", 0).Append(batch(1, nil), producerstate.NoGuard); code != kafka.ErrNotEnoughReplicas {
 		t.Errorf("append: %v", code)
 	}

@@ -82,7 +82,7 @@ func (p *Partition) appendMarkers(epoch kafka.LeaderEpoch, markers []kafka.Marke
 	p.mu.Lock()
 	r := p.role.Load()
 	code := p.checkAppendLocked(r, epoch)
-	if code == kafka.ErrNone && p.belowMin.Load() {
+	if code == kafka.ErrNone && p.flags.has(belowMinISR) {
 		code = kafka.ErrNotEnoughReplicas
 	}
 	if code != kafka.ErrNone {

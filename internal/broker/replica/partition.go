@@ -32,12 +32,14 @@ type Partition struct {
 	reportsDue atomic.Uint32
 	deleting   atomic.Int32 // deletions that are in startWaits or on their way there
 
-	flushed  atomic.Int64    // kafka.Offset: all below it is synced; written under mu
-	belowMin atomic.Bool     // fewer in sync than min.insync.replicas; written under mu
-	seq      uint32          // creation order; a run of appends is grouped by it
-	slot     logmanager.Slot // owned by the log directory
+	flushed atomic.Int64 // kafka.Offset: all below it is synced; written under mu
+	flags   flags
+	seq     uint32          // creation order; a run of appends is grouped by it
+	slot    logmanager.Slot // owned by the log directory
 
 	mu sync.Mutex // THE append lock: log, and all below
+	// reportsAsked is the value of reportsDue for which followers' sessions were marked.
+	reportsAsked uint32
 	// wanted is what the metadata says, which a log that is still being opened
 	// waits to hear.
 	wanted registration
@@ -58,10 +60,6 @@ type Partition struct {
 
 	// The small fields are adjacent, because a broker has many partitions.
 
-	// reportsAsked is the value of reportsDue for which followers' sessions were marked.
-	reportsAsked uint32
-	// refused says that the topic is tiered. The caller of Apply writes it, without mu.
-	refused atomic.Bool
 	// startUnsynced says that the partition is in env.starts.
 	startUnsynced bool
 	// newLeader says that the followers of this leadership are still to be hurried.
@@ -251,7 +249,7 @@ func (p *Partition) advanceLocked(r *role, e *effects) {
 		e.lowWatermark, e.lowKnown = p.lowWatermarkLocked(r), true
 	}
 	next := p.leader.LocalEnd(counted)
-	p.belowMin.Store(p.leader.BelowMinISR())
+	p.flags.set(belowMinISR, p.leader.BelowMinISR())
 	if !p.unsettled && p.leader.Replicas() > 1 && !p.leader.Idle() {
 		p.unsettled = true
 		p.env.unsettled.add(p)

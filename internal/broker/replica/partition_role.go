@@ -82,7 +82,7 @@ func (p *Partition) assumeLocked(old, next *role) error {
 	next.recovering = next.leaderID == p.env.self && !leading && p.wanted.Recovery == kafka.Recovering && len(p.wanted.Replicas) > 1
 	if next.leaderID != p.env.self || next.recovering {
 		p.leader = nil
-		p.belowMin.Store(false)
+		p.flags.set(belowMinISR, false)
 		return nil
 	}
 	next.code = kafka.ErrNone
@@ -174,7 +174,7 @@ func (p *Partition) leave(to phase) *commitlog.Log {
 	next.phase, next.code = to, code
 	next.recovering = false
 	p.leader = nil
-	p.belowMin.Store(false)
+	p.flags.set(belowMinISR, false)
 	p.role.Store(&next)
 	p.followLocked(&next)
 	p.mu.Unlock()

@@ -174,7 +174,7 @@ func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions) bo
 		return a.refuse(code)
 	}
 	a.partition, a.epoch = part, r.leaderEpoch
-	if p.Acks == AcksAll && part.belowMin.Load() {
+	if p.Acks == AcksAll && part.flags.has(belowMinISR) {
 		a.Out.LogStartOffset = int64(r.log.Snapshot().LogStart())
 		return a.refuse(kafka.ErrNotEnoughReplicas)
 	}

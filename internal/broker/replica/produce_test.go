@@ -237,7 +237,7 @@ func TestTooFewReplicasAfterTheAppend(t *testing.T) {
 		part.mu.Lock()
 		part.role.Load().log.SetHighWatermark(1)
 		part.mu.Unlock()
-		part.belowMin.Store(true)
+		part.flags.set(belowMinISR, true)
 		part.highWaits.Reached(1).Complete(kafka.ErrNone)
 		p.wait(t)
 		if p.code(0) != kafka.ErrNotEnoughReplicasAfterAppend {

@@ -78,7 +78,7 @@ func (a *Append) waits() bool {
 
 // checkMinISR refuses to acknowledge what too few replicas may have.
 func (a *Append) checkMinISR() {
-	if a.partition.belowMin.Load() {
+	if a.partition.flags.has(belowMinISR) {
 		a.refuse(kafka.ErrNotEnoughReplicasAfterAppend)
 	}
 }

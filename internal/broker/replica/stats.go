@@ -139,7 +139,7 @@ func (s *Stats) add(p *Partition, r *role) {
 	if r.code == kafka.ErrNone {
 		s.Leaders++
 	}
-	if p.belowMin.Load() {
+	if p.flags.has(belowMinISR) {
 		s.BelowMinISR++
 	}
 }

@@ -16,7 +16,7 @@ const remoteStorageKey = "remote.storage.enable"
 
 // isRefused reports whether the replica is offline because its topic is tiered. That lasts
 // until the replica is removed or the broker restarts.
-func (p *Partition) isRefused() bool { return p.refused.Load() }
+func (p *Partition) isRefused() bool { return p.flags.has(refusedAsTiered) }
 
 // isTiered reports whether an image has remote.storage.enable=true for a topic.
 func (m *Manager) isTiered(topic string, img *image.Image) bool {
@@ -57,7 +57,7 @@ func (m *Manager) refuseTiered(topic string, img *image.Image) {
 
 // refuse takes a replica offline without writing to its directory.
 func (m *Manager) refuse(p *Partition) {
-	p.refused.Store(true)
+	p.flags.set(refusedAsTiered, true)
 	m.moves.Cancel(movePartition{m: m, p: p})
 	m.withdrawals.remove(p)
 	d := p.role.Load().dir

@@ -65,7 +65,7 @@ func (m *Manager) partitionStats(p *Partition) PartitionStats {
 		return s
 	}
 	s.Replicas = len(registered.Replicas)
-	s.BelowMinISR = p.belowMin.Load()
+	s.BelowMinISR = p.flags.has(belowMinISR)
 	s.AtMinISR = len(registered.ISR) == min(r.settings.topic.MinInsyncReplicas, len(registered.Replicas))
 	return s
 }

@@ -1,0 +1,26 @@
+package replica
+
+import "sync/atomic"
+
+// partitionFlag is a condition of a partition that is read without its lock.
+type partitionFlag uint32
+
+const (
+	// belowMinISR says that fewer replicas are in sync than min.insync.replicas. It is written under mu.
+	belowMinISR partitionFlag = 1 << iota
+	// refusedAsTiered says that the topic is tiered. The caller of Apply writes it, without mu.
+	refusedAsTiered
+)
+
+// flags holds a partition's flags in one word, because a broker has many partitions.
+type flags struct{ word atomic.Uint32 }
+
+func (s *flags) has(f partitionFlag) bool { return partitionFlag(s.word.Load())&f != 0 }
+
+func (s *flags) set(f partitionFlag, on bool) {
+	if on {
+		s.word.Or(uint32(f))
+		return
+	}
+	s.word.And(^uint32(f))
+}
