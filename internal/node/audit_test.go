@@ -21,7 +21,7 @@ func TestANodeWritesItsAuditLogBeforeItStops(t *testing.T) {
 	}
 	n.stop()
 	text, err := os.ReadFile(file)
-	if err != nil || strings.Count(string(text), `"audited"`) != 1 {
+	if err != nil || strings.Count(string(text), `"TOPIC:audited"`) != 1 {
 		t.Errorf("the audit log holds %q, %v", text, err)
 	}
 }
