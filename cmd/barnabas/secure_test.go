@@ -17,11 +17,12 @@ import (
 	"barnabas/internal/connect/worker/rest"
 )
 
-// freeNodePorts returns a --port at which the ports of n nodes are free. It is below the ephemeral range.
+// freeNodePorts returns a --port at which the ports of n nodes are free. They are below the ephemeral range,
+// and above those that barnabas dev chooses for the tests that run meanwhile.
 func freeNodePorts(t *testing.T, n int) int {
 	t.Helper()
 	for random := rand.New(rand.NewPCG(1, uint64(os.Getpid()))); ; {
-		port := 10000 + random.IntN(20000)
+		port := 31000 + random.IntN(1200)
 		free := true
 		for i := 0; i < 4*n && free; i++ {
 			l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+i/4*100+i%4))
