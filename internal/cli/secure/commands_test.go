@@ -100,7 +100,7 @@ func TestRenewalKeepsNamesOwnersAndLinks(t *testing.T) {
 	before := verified(t, d)
 	expect(t, d, "renew", 0, "client.pem")
 	names := func(c *x509.Certificate) string {
-		return fmt.Sprint(c.RawSubject, c.DNSNames, c.IPAddresses, c.ExtKeyUsage)
+		return fmt.Sprint(string(c.RawSubject), c.DNSNames, c.IPAddresses, c.ExtKeyUsage)
 	}
 	for i, c := range verified(t, d) {
 		if names(c) != names(before[i]) || time.Until(c.NotAfter) < 700*24*time.Hour || slices.Equal(c.RawSubjectPublicKeyInfo, before[i].RawSubjectPublicKeyInfo) {

@@ -92,7 +92,7 @@ func (k *KDC) Requests() []string {
 }
 
 func (k *KDC) serve(conn net.Conn) {
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // The client notices a response that did not arrive.
 	var size uint32
 	if binary.Read(conn, binary.BigEndian, &size) != nil {
 		return
