@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,6 +59,29 @@ func TestInstallation(t *testing.T) {
 	must(t, o.helm("uninstall", release, "--wait"))
 	expectRefusal(t, o.helm("install", release, chartDir, "--set", "replicas=1"), "does not fit the existing volumes")
 	must(t, o.helm("install", release, chartDir, "--dry-run=server"))
+}
+
+// TestUpgradeAndBack upgrades the released chart and its image in one step, and rolls that back.
+func TestUpgradeAndBack(t *testing.T) {
+	o := newObserver(t)
+	const variable = "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR"
+	value := "3"
+	var values []string
+	if strings.HasPrefix(*helmVersion, "3.") { // Helm 4 refuses the variable that the released chart then has twice
+		value = "2"
+		values = []string{"--set-json", `env=[{"name": "` + variable + `", "value": "2"}]`}
+	}
+	o.installReleased(values...)
+	must(t, o.upgrade("--wait", "--set", "image.tag=next"))
+	o.expectStops("the upgrade", "broker-100 2 1 0")
+	if p, err := o.prepare(o.find(nodePods[0])); err != nil || !slices.Contains((&exec.Cmd{Env: p.env}).Environ(), variable+"="+value) { // the last entry of a name counts
+		t.Errorf("%v, want %s=%s in %q", err, variable, value, p.env)
+	}
+
+	must(t, o.helm("rollback", release))
+	o.await(nodePods[2], "Kubernetes updates the pods again", func(r *running) bool {
+		return strings.HasSuffix(r.Spec.Containers[0].Image, releasedTag) && r.ready
+	})
 }
 
 func expectRefusal(t *testing.T, err error, want string) {

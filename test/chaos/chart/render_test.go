@@ -135,6 +135,13 @@ func (o object) selects(workload object) bool {
 var reference = regexp.MustCompile(`\$\(\w+\)`)
 
 func (o object) pod(t *testing.T, ordinal int) pod {
+	seen := map[string]bool{}
+	for _, e := range o.Spec.Template.Spec.Containers[0].Env {
+		if seen[e.Name] {
+			t.Errorf("%s has the variable %s twice", o.Metadata.Name, e.Name)
+		}
+		seen[e.Name] = true
+	}
 	name := fmt.Sprint(o.Metadata.Name, "-", ordinal)
 	return o.Spec.Template.Spec.pod(t, name, map[string]string{"metadata.name": name, "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(ordinal)})
 }
@@ -154,9 +161,6 @@ func (s podSpec) pod(t *testing.T, name string, fields map[string]string) pod {
 		})
 	}
 	for _, e := range c.Env {
-		if _, ok := variables[e.Name]; ok && !strings.HasSuffix(c.Image, ":"+releasedTag) {
-			t.Errorf("%s has the variable %s twice", name, e.Name)
-		}
 		from := e.ValueFrom
 		variables[e.Name] = expand(e.Value) + fields[from.FieldRef.FieldPath] + fields[from.SecretKeyRef.Name+"/"+from.SecretKeyRef.Key]
 		p.env = append(p.env, e.Name+"="+variables[e.Name])

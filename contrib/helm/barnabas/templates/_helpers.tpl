@@ -111,15 +111,20 @@ securityContext:
 A container's variables as JSON, each name once. It takes chart (a list, as YAML) and user. The user's
 come last, so that they can refer to the chart's; one that replaces the chart's can refer to that value too.
 POD_NAME and POD_IP stay in front, because the chart's refer to them.
+
+A name that the optional list live has twice stays twice: a client-side patch would delete both entries.
 */}}
 {{- define "barnabas.env" -}}
 {{- $chart := dict -}}
 {{- $user := dict -}}
 {{- $list := list -}}
 {{- range .user }}{{ $_ := set $user .name . }}{{ end -}}
+{{- $seen := dict -}}
+{{- $twice := dict -}}
+{{- range .live }}{{ $_ := set (hasKey $seen .name | ternary $twice $seen) .name true }}{{ end -}}
 {{- range fromYamlArray .chart -}}
 {{- $_ := set $chart .name . -}}
-{{- if not (hasKey $user .name) -}}
+{{- if or (not (hasKey $user .name)) (hasKey $twice .name) -}}
 {{- $list = append $list . -}}
 {{- else if hasPrefix "POD_" .name -}}
 {{- $list = append $list (get $user .name) -}}
@@ -130,7 +135,7 @@ POD_NAME and POD_IP stay in front, because the chart's refer to them.
 {{- if hasKey $user .name -}}
 {{- $variable := deepCopy (get $user .name) -}}
 {{- $replaced := get $chart .name | default dict -}}
-{{- if and $replaced.value (kindIs "string" $variable.value) -}}
+{{- if and $replaced.value (not (hasKey $twice .name)) (kindIs "string" $variable.value) -}}
 {{- $_ := set $variable "value" (replace (printf "$(%s)" .name) $replaced.value $variable.value) -}}
 {{- end -}}
 {{- $list = append $list $variable -}}

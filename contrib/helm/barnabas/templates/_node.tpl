@@ -70,7 +70,9 @@ spec:
         - server
         - --auto-format
         {{- include "barnabas.overrides" $root.Values.config | indent 8 }}
-      env: {{ include "barnabas.env" (dict "chart" (include "barnabas.nodeEnv" .) "user" $root.Values.env) }}
+      {{- $set := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (print (include "barnabas.name" $root) (ternary "" "-broker" $combined)) }}
+      {{- $live := dig "spec" "template" "spec" "containers" (list dict) $set | first }}
+      env: {{ include "barnabas.env" (dict "chart" (include "barnabas.nodeEnv" .) "user" $root.Values.env "live" $live.env) }}
       ports:
         - {name: kafka, containerPort: 9092}
         - {name: admin, containerPort: 9095}
