@@ -154,7 +154,8 @@ func (c *apiClient) newRequest(ctx context.Context, method, path string, body an
 	}
 	var content []byte
 	if body != nil {
-		if content, err = json.Marshal(body); err != nil {
+		content, err = json.Marshal(body)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -69,7 +69,7 @@ func nextStep(members []member) step {
 // lacksMajority reports whether the voters would have no majority even if all updated ones worked.
 // No pod can become ready then, so waiting for one would never end.
 func lacksMajority(members []member) bool {
-	voters, usable := 0, 0
+	var voters, usable int
 	for _, m := range members {
 		if !m.voter {
 			continue

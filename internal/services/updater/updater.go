@@ -42,7 +42,8 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 	if err != nil {
 		return err
 	}
-	if u.api, err = newAPIClient(); err != nil {
+	u.api, err = newAPIClient()
+	if err != nil {
 		return err
 	}
 	if onlyPrepare {

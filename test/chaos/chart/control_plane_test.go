@@ -59,7 +59,8 @@ func startControlPlane(t *testing.T) *controlPlane {
 		"--secure-port="+apiPort, "--token-auth-file=tokens.csv", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/24",
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key", "--service-account-issuer="+c.url())
 	eventually(t, "the API server is ready", func() (err error) {
-		if c.authority, err = os.ReadFile(filepath.Join(c.dir, "apiserver.crt")); err != nil {
+		c.authority, err = os.ReadFile(filepath.Join(c.dir, "apiserver.crt"))
+		if err != nil {
 			return err
 		}
 		roots := x509.NewCertPool()

@@ -83,7 +83,8 @@ func prepareKubernetes(dir string) error {
 	}
 	released := &kit.Barnabas{Binary: *prebuiltRelease}
 	if released.Binary == "" {
-		if released, err = kit.BuildBarnabasFrom(source, source); err != nil {
+		released, err = kit.BuildBarnabasFrom(source, source)
+		if err != nil {
 			return err
 		}
 	}

@@ -79,7 +79,8 @@ func (o *observer) otherNodeDown(stopping *running) string {
 func (o *observer) takeStops() (stopped string, violations []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	stopped, violations = strings.Join(o.stopped, " "), o.violations
+	stopped = strings.Join(o.stopped, " ")
+	violations = o.violations
 	o.stopped = nil
 	o.violations = nil
 	return stopped, violations
