@@ -258,10 +258,16 @@ func (r *securityReader) refuseIgnoredVariables() {
 		}
 		value := strings.TrimSpace(v.value)
 		twin := own + strings.TrimPrefix(v.name, prefix)
-		if value != r.text(twin) && r.grantsAccess(key, value, authorizes) {
-			r.fail(v.origin(), "the image that the other variables are written for ignores it, and it would weaken security: remove it, or rename it to "+twin)
+		if value != r.text(twin) && (r.grantsAccess(key, value, authorizes) || (r.text(twin) != "" && controlsAccess(key))) {
+			r.fail(v.origin(), "the image that the other variables are written for ignores it, and it could weaken security: remove it, or rename it to "+twin)
 		}
 	}
+}
+
+// controlsAccess reports whether another value of a key can change who may connect or what they may do.
+func controlsAccess(key string) bool {
+	return key == "authorizer.class.name" || key == "listener.security.protocol.map" ||
+		strings.Contains("."+key, ".sasl.") || strings.Contains(key, "ssl.truststore.") || strings.HasSuffix(key, "ssl.principal.mapping.rules")
 }
 
 func (r *securityReader) grantsAccess(key, value string, authorizes bool) bool {

@@ -137,6 +137,10 @@ func TestBitnamisTLS(t *testing.T) {
 		{name: "no private key", environ: ssl + "KAFKA_TLS_TYPE=PEM", files: bitnamiCerts + "kafka.keystore.pem", refusal: "kafka.keystore.key"},
 		{name: "no trust store", environ: ssl, files: bitnamiCerts + "kafka.keystore.jks", refusal: "need a trust store"},
 		{name: "a key that the image ignores", environ: ssl + "KAFKA_SSL_CLIENT_AUTH=none", files: bothStores, refusal: "rename it to KAFKA_CFG_SSL_CLIENT_AUTH"},
+		{name: "an ignored trust store", environ: ssl + "KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/a KAFKA_SSL_TRUSTSTORE_LOCATION=/b", files: bothStores,
+			refusal: "rename it to KAFKA_CFG_SSL_TRUSTSTORE_LOCATION"},
+		{name: "an ignored authorizer", environ: ssl + "KAFKA_CFG_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer KAFKA_AUTHORIZER_CLASS_NAME=",
+			files: bothStores, refusal: "rename it to KAFKA_CFG_AUTHORIZER_CLASS_NAME"},
 	})
 }
 

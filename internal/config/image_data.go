@@ -30,6 +30,12 @@ func (i image) logDirs() []string {
 func (s settings) chooseLogDir(own string, n *notes) error {
 	i := n.image
 	if s.has("log.dirs") || s.has("log.dir") {
+		for _, dir := range s.placement().logDirs {
+			if i.root != "" && holdsData(dir) {
+				s.refuseDormantRetention(dir, n)
+				break
+			}
+		}
 		return s.checkNamedLogDir(n)
 	}
 	if i.root == "" {
@@ -119,14 +125,19 @@ func (s settings) checkNamedLogDir(n *notes) error {
 // refuseDormantRetention refuses, at the first start on another image's data, the variables that
 // this image ignored and that can delete records.
 func (s settings) refuseDormantRetention(dir string, n *notes) {
-	if exists(filepath.Join(dir, RulesFile)) {
+	if exists(filepath.Join(dir, RulesFile)) || exists(filepath.Join(s.placement().metadataDir, RulesFile)) {
 		return
 	}
+	// The directory shows the image, and so does the prefix of the variable that every image needs.
+	roles, _ := strings.CutPrefix(s["process.roles"].origin.name, "environment variable ")
+	bitnami := sameDir(dir, n.image.path(bitnamiLogDir)) || roles == "KAFKA_CFG_PROCESS_ROLES"
+	other := sameDir(dir, n.image.path(confluentLogDir)) && roles != "KAFKA_CFG_PROCESS_ROLES"
+	other = other || (roles == "KAFKA_PROCESS_ROLES" && !bitnami)
 	for _, key := range []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "log.cleanup.policy", "offsets.retention.minutes"} {
 		name, _ := strings.CutPrefix(s[key].origin.name, "environment variable ")
 		_, prefix := variable{name: name}.key()
 		aliased := key == "log.retention.hours" || key == "log.retention.bytes"
-		if (dir == n.image.path(bitnamiLogDir) && prefix == kafkaPrefix && !aliased) || (dir == n.image.path(confluentLogDir) && prefix == bitnamiPrefix) {
+		if (bitnami && prefix == kafkaPrefix && !aliased) || (other && prefix == bitnamiPrefix) {
 			n.refusals = append(n.refusals, fmt.Errorf("%s had no effect in the image that wrote %s, and here it can delete records: remove it, or rename it to %s to apply it",
 				s[key].origin, dir, ownPrefix+strings.TrimPrefix(name, prefix)))
 		}

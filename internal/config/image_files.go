@@ -54,6 +54,7 @@ func (s settings) readMountedFile(environ []string, n *notes) (string, error) {
 	i.fileOnly = len(bitnami) > 0
 	i.bitnami = i.fileOnly || (i.bitnami && file == "")
 	i.reportUnreadFiles(file, found, n)
+	i.reportUnknownMounts(file, environ, n)
 	i.refuseScripts(n)
 	_, err := s.readFile(file)
 	return file, err
@@ -79,12 +80,40 @@ func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
+// unreadServerFiles returns the configuration files that the other images may overwrite or ignore.
+func unreadServerFiles() []string {
+	return []string{apacheFallbackFile, "/opt/kafka/config/server.properties", "/opt/kafka/config/kraft/server.properties",
+		"/etc/kafka/server.properties", "/etc/kafka/kafka.properties", "/etc/kafka/kraft/server.properties",
+		"/opt/bitnami/kafka/config/kraft/server.properties", "/opt/bitnami/kafka/conf/server.properties"}
+}
+
+// reportUnknownMounts reports a mounted server.properties at a path that no known image has. If nothing
+// else configures the node, the definition was written for an image that reads it, and the node stops.
+func (i image) reportUnknownMounts(read string, environ []string, n *notes) {
+	configured := read != "" || slices.ContainsFunc(variables(environ), func(v variable) bool {
+		key, _ := v.key()
+		return key == "process.roles" || key == "listeners" || key == "advertised.listeners"
+	})
+	for _, m := range i.mounts {
+		fixed := m.point
+		if filepath.Base(fixed) != "server.properties" {
+			fixed = filepath.Join(fixed, "server.properties")
+		}
+		path := i.path(fixed)
+		if path == read || slices.Contains(unreadServerFiles(), fixed) || !exists(path) {
+			continue
+		}
+		if configured {
+			n.warn(origin{name: path}, filepath.Base(path), "is not read; to use it, mount it at "+apacheMountedFile)
+			continue
+		}
+		n.refusals = append(n.refusals, fmt.Errorf("%s is not read, and nothing else configures the node: mount it at %s, or remove it", path, apacheMountedFile))
+	}
+}
+
 // reportUnreadFiles warns of files in the images' configuration directories that have no effect.
 func (i image) reportUnreadFiles(read string, candidates []string, n *notes) {
-	servers := i.present(apacheFallbackFile, "/opt/kafka/config/server.properties", "/opt/kafka/config/kraft/server.properties",
-		"/etc/kafka/server.properties", "/etc/kafka/kafka.properties", "/etc/kafka/kraft/server.properties",
-		"/opt/bitnami/kafka/config/kraft/server.properties", "/opt/bitnami/kafka/conf/server.properties")
-	for _, path := range slices.Concat(candidates, servers) {
+	for _, path := range slices.Concat(candidates, i.present(unreadServerFiles()...)) {
 		if path != read {
 			n.warn(origin{name: path}, filepath.Base(path), "is not read, as in the other images; to use it, mount it at "+apacheMountedFile)
 		}
@@ -108,8 +137,8 @@ func (i image) refuseScripts(n *notes) {
 		if script && (dir == "/etc/kafka/docker/" || dir == "/etc/confluent/docker/") {
 			found = append(found, i.path(m.point))
 		}
-		entry := slices.Contains([]string{"/etc/kafka/docker/run", "/etc/confluent/docker/run", "/opt/bitnami/scripts/kafka/run.sh"}, m.point)
-		if entry || m.point == "/opt/bitnami/scripts/kafka/setup.sh" || m.point == "/opt/bitnami/scripts/libkafka.sh" {
+		whole := []string{"/etc/kafka/docker/run", "/etc/confluent/docker/run", "/etc/confluent/docker", bitnamiOwnFile + ".original"}
+		if slices.Contains(whole, m.point) || strings.HasPrefix(m.point+"/", "/opt/bitnami/scripts/") {
 			found = append(found, i.path(m.point))
 		}
 	}

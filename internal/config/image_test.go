@@ -107,6 +107,10 @@ func TestLogDirectoriesOfOtherImages(t *testing.T) {
 		{"/var/lib/kafka/data", "", "KAFKA_CFG_LOG_DIRS=ROOT/x", "error: environment variable KAFKA_CFG_LOG_DIRS names a directory on no volume"},
 		{"", "/bitnami/kafka/data", "KAFKA_LOG_RETENTION_MS=1", "error: environment variable KAFKA_LOG_RETENTION_MS had no effect"},
 		{"", "/var/lib/kafka/data", "KAFKA_CFG_LOG_RETENTION_HOURS=1", "error: environment variable KAFKA_CFG_LOG_RETENTION_HOURS had no effect"},
+		{"", "/bitnami/kafka/data", "KAFKA_CFG_LOG_DIRS=ROOT/bitnami/kafka/data KAFKA_LOG_RETENTION_MS=1", "error: environment variable KAFKA_LOG_RETENTION_MS had no effect"},
+		{"", "/x", "KAFKA_CFG_PROCESS_ROLES=broker,controller KAFKA_CFG_LOG_DIRS=ROOT/x KAFKA_LOG_RETENTION_MS=1", "error: environment variable KAFKA_LOG_RETENTION_MS had no effect"},
+		{"", "/x", "KAFKA_PROCESS_ROLES=broker,controller KAFKA_LOG_DIRS=ROOT/x KAFKA_CFG_LOG_RETENTION_MS=1", "error: environment variable KAFKA_CFG_LOG_RETENTION_MS had no effect"},
+		{"", "/x", "KAFKA_PROCESS_ROLES=broker,controller KAFKA_LOG_DIRS=ROOT/x KAFKA_LOG_RETENTION_MS=1", "[/x] []"},
 		{"", "/bitnami/kafka/data", "KAFKA_LOG_RETENTION_HOURS=1 KAFKA_CFG_LOG_RETENTION_MS=1", "[/bitnami/kafka/data] []"},
 	} {
 		b := newBox(t)
@@ -154,16 +158,30 @@ func TestMountedFiles(t *testing.T) {
 		}
 		b.expect(c.environ, c.want)
 	}
-	b := newBox(t)
-	b.mount("/etc/confluent/docker/kafka.properties.template")
-	b.expect("", "error: /etc/confluent/docker/kafka.properties.template is not supported")
+	for _, point := range []string{"/etc/confluent/docker/kafka.properties.template", "/etc/confluent/docker", bitnamiOwnFile + ".original",
+		"/opt/bitnami/scripts/kafka-env.sh", "/opt/bitnami/scripts/kafka/entrypoint.sh", "/opt/bitnami/scripts/kafka/run.sh"} {
+		b := newBox(t)
+		b.mount(point)
+		b.expect("", "error: "+point+" is not supported")
+	}
+}
+
+func TestFileMountedAtAnUnknownPath(t *testing.T) {
+	for _, point := range []string{"/kafka/config/server.properties", "/kafka/config"} {
+		b := newBox(t)
+		b.mount(point)
+		b.write("/kafka/config/server.properties", mountedFile)
+		b.expect("KAFKA_HEAP_OPTS=", "error: /kafka/config/server.properties is not read")
+		b.expect("KAFKA_LISTENERS=PLAINTEXT://:9092", "[/data] [/kafka/config/server.properties: server.properties: is not read")
+	}
 }
 
 func TestZooKeeperConfigurations(t *testing.T) {
 	const several = "may be one of several"
 	for environ, want := range map[string]string{
-		"KAFKA_BROKER_ID=2":     several,
-		"KAFKA_CFG_BROKER_ID=0": several,
+		"KAFKA_BROKER_ID=2":                                                                        several,
+		"KAFKA_CREATE_TOPICS=orders:3:1:compact":                                                   "the server creates no topics",
+		"KAFKA_CFG_BROKER_ID=0":                                                                    several,
 		"KAFKA_BROKER_ID=1 KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3":                               several,
 		"KAFKA_CFG_DEFAULT_REPLICATION_FACTOR=2":                                                   several,
 		"KAFKA_ZOOKEEPER_CONNECT=a:2181,b:2181":                                                    several,

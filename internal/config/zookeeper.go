@@ -55,6 +55,10 @@ func (s settings) checkZooKeeper(o Options, n *notes) error {
 	if sign := s.signOfOtherBrokers(connect.value); sign != "" {
 		return refuse("this broker may be one of several (%s), each of which would found a cluster of its own: "+kraft+"; if it is the only broker, remove this setting", sign)
 	}
+	// Automatic creation would give these topics other partitions and another cleanup policy.
+	if v := lookupVariable(o.Environ, "KAFKA_CREATE_TOPICS"); v.value != "" && n.image.container {
+		return &located{origin: v.origin(), err: errors.New("the server creates no topics at its start: remove the variable, and run kafka-topics --create --if-not-exists for each in another container")}
+	}
 	return nil
 }
 
