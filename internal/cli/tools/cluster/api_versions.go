@@ -3,12 +3,16 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
 	"barnabas/internal/base/workers"
@@ -70,7 +74,7 @@ func printAPIVersions(a *tool.Admin, asJSON bool) error {
 	all := make([]nodeAPIs, len(nodes.Brokers))
 	workers.Each(len(all), len(all), func(i int) {
 		n := nodes.Brokers[i]
-		apis, err := apisOf(ctx, a, n.NodeID)
+		apis, err := apisOf(ctx, a, n.NodeID, len(all) > 1)
 		all[i] = nodeAPIs{ID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack, APIs: apis}
 		if err != nil {
 			all[i].Error = tool.ExceptionText(tool.ClientError(err))
@@ -85,8 +89,20 @@ func printAPIVersions(a *tool.Admin, asJSON bool) error {
 	return nil
 }
 
-func apisOf(ctx context.Context, a *tool.Admin, id int32) ([]apiVersion, error) {
-	versions, err := adminconn.APIVersionsRequest().RequestWith(ctx, a.Conn.ToNode(id))
+// requestVersions sends ApiVersions to a node. One of several brokers gets no second try if it refuses the
+// connection, as in Apache Kafka's tool: in a container, a health check cannot reach the others' published ports.
+func requestVersions(ctx context.Context, a *tool.Admin, id int32, several bool) (*kmsg.ApiVersionsResponse, error) {
+	if several && !a.Conn.Controllers {
+		versions, err := adminconn.APIVersionsRequest().RequestWith(ctx, a.Conn.Engine.Broker(int(id)))
+		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			return versions, err
+		}
+	}
+	return adminconn.APIVersionsRequest().RequestWith(ctx, a.Conn.ToNode(id))
+}
+
+func apisOf(ctx context.Context, a *tool.Admin, id int32, several bool) ([]apiVersion, error) {
+	versions, err := requestVersions(ctx, a, id, several)
 	if err != nil {
 		return nil, err
 	}

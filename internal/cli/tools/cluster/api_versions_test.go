@@ -1,8 +1,42 @@
 package cluster
 
 import (
+	"net"
+	"regexp"
+	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/cli/tooltest"
 )
+
+// In a container, the published ports of the other brokers refuse connections. A health check must not wait for them.
+func TestRefusingBrokerIsReportedWithoutRetries(t *testing.T) {
+	open := tooltest.Listen(t)
+	closed := tooltest.Listen(t)
+	ports := []int32{int32(open.Addr().(*net.TCPAddr).Port), int32(closed.Addr().(*net.TCPAddr).Port)}
+	if err := closed.Close(); err != nil {
+		t.Fatal(err)
+	}
+	go tooltest.FakeNode{
+		MaxVersions: map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.DescribeCluster: 1},
+		Fill: func(response kmsg.Response) {
+			for id, port := range ports {
+				switch r := response.(type) {
+				case *kmsg.MetadataResponse:
+					r.Brokers = append(r.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(id), Host: "127.0.0.1", Port: port})
+				case *kmsg.DescribeClusterResponse:
+					r.Brokers = append(r.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(id), Host: "127.0.0.1", Port: port})
+				}
+			}
+		},
+	}.Serve(open)
+	out, stderr, exit := tooltest.Call(BrokerAPIVersions, "--bootstrap-server", open.Addr().String())
+	if exit != 0 || !regexp.MustCompile(`(?s)id: 0 .*Metadata\(3\).*id: 1 .* -> ERROR: [^\n]*refused`).MatchString(out) || strings.Contains(out, "Timeout") {
+		t.Errorf("exit %d: %s%s", exit, out, stderr)
+	}
+}
 
 func TestApiVersionIsTold(t *testing.T) {
 	n := func(v int16) *int16 { return &v }
