@@ -34,18 +34,20 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	// The deprecated key gives the default of the current one.
 	level := s.Choice("avro.compatibility.level", catalog.Levels()...)
 	level = s.Choice("schema.compatibility.level", append([]string{level}, slices.DeleteFunc(catalog.Levels(), func(l string) bool { return l == level })...)...)
+	const replicationKey = "kafkastore.topic.replication.factor"
+	leastReplicas := int64(1)
+	if strings.TrimSpace(properties[replicationKey]) == "-1" { // the brokers' default
+		leastReplicas = -1
+	}
 	c.store = store.Config{
 		Topic:             s.Text("kafkastore.topic", "_schemas"),
-		ReplicationFactor: int16(s.Int("kafkastore.topic.replication.factor", 3, -1, 1<<15-1)),
+		ReplicationFactor: int16(s.Int(replicationKey, 3, leastReplicas, 1<<15-1)),
 		SkipValidation:    s.Bool("kafkastore.topic.skip.validation", false),
 		TopicConfigs:      s.Prefixed("kafkastore.topic.config."),
 		// Confluent's default of 500 ms is a limit for each step, and too short for a failover.
 		WriteTimeout: max(s.Millis("kafkastore.timeout.ms", time.Second), 20*time.Second),
 		Defaults:     catalog.Defaults{Level: catalog.Level(level), ModesAreFixed: !s.Bool("mode.mutability", true)},
 		Log:          log,
-	}
-	if c.store.ReplicationFactor == 0 {
-		s.Fail(errors.New("kafkastore.topic.replication.factor must be positive, or -1 for the brokers' default"))
 	}
 	s.Refuse("kafkastore.connection.url", "ZooKeeper is not supported; set kafkastore.bootstrap.servers")
 	for _, name := range []string{"resource.extension.class", "schema.registry.resource.extension.class", "init.resource.extension.class",

@@ -233,7 +233,7 @@ func TestAnUnsuitableTopicOrSettingStopsTheStart(t *testing.T) {
 	for setting, want := range map[string]string{
 		"kafkastore.topic=wide": "one partition", "kafkastore.topic=expiring": "cleanup.policy=delete",
 		"schema.compatibility.level=some": "BACKWARD", "kafkastore.bootstrap.servers=": "is required",
-		"kafkastore.bootstrap.servers=SSL://" + addr: "kafkastore.security.protocol", "kafkastore.topic.replication.factor=0": "or -1",
+		"kafkastore.bootstrap.servers=SSL://" + addr: "kafkastore.security.protocol", "kafkastore.topic.replication.factor=0": "from 1 to 32767",
 	} {
 		properties := map[string]string{"listeners": "http://127.0.0.1:0", "kafkastore.bootstrap.servers": addr}
 		key, value, _ := strings.Cut(setting, "=")
