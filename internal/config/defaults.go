@@ -95,6 +95,11 @@ func (s settings) addDefaultListeners(n *notes) {
 	names := s.listenerNames("listeners")
 	if strings.Contains(roles, "controller") && (!named || !given) && !slices.Contains(names, controllers[0]) {
 		s.appendItem("listeners", s.defaultControllerListener(controllers[0]))
+		// Kafka's default map has no controller listener if another listener is secured.
+		secured := slices.ContainsFunc(names, func(name string) bool { return name == "SSL" || name == "SASL_SSL" || name == "SASL_PLAINTEXT" })
+		if secured && !named && n.image.container && !n.released {
+			s.setDefault(protocolMap, "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT")
+		}
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(controllers, name) })
 	if len(names) > 0 && !slices.Contains(names, "PLAINTEXT") && !s.has("security.inter.broker.protocol") {

@@ -192,6 +192,7 @@ func TestZooKeeperConfigurations(t *testing.T) {
 	}
 	for environ, want := range map[string]string{
 		"KAFKA_BROKER_ID=1 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka1:29092":                                 "1 [PLAINTEXT://:29092 ",
+		"KAFKA_LISTENERS=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093":                                              "SASL_PLAINTEXT://:9093 CONTROLLER://127.0.0.1:",
 		"KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://10.0.0.2:29092":                                             "1 [PLAINTEXT://:9092 ",
 		"KAFKA_NODE_ID=2 KAFKA_PROCESS_ROLES=broker,controller KAFKA_ZOOKEEPER_METADATA_MIGRATION_ENABLE=false": "2 [",
 	} {
