@@ -30,9 +30,6 @@ func (c *call) auditChanges(resp kmsg.Response) {
 // isFromCoordinator tells the markers of a transaction coordinator from those of an operator's tool,
 // by the client ids of Barnabas and of Apache Kafka and by the right that only nodes need.
 func (c *call) isFromCoordinator() bool {
-	if c.Header.Key != int16(kmsg.WriteTxnMarkers) {
-		return false
-	}
 	id := c.Header.ClientID
-	return (strings.HasPrefix(id, "barnabas-node-") || strings.HasSuffix(id, "-txn-marker-sender")) && c.allowsCluster(kmsg.ACLOperationClusterAction)
+	return c.markersFromNode && (strings.HasPrefix(id, "barnabas-node-") || strings.HasSuffix(id, "-txn-marker-sender"))
 }

@@ -29,6 +29,9 @@ type call struct {
 	onBehalfOf     *security.Client
 	forwarded      bool // it came in an Envelope
 	forwardedToken bool // whose client logged in with a delegation token
+
+	// markersFromNode says that the request is WriteTxnMarkers, from a client with the right that only nodes need.
+	markersFromNode bool
 }
 
 // ReplyMessage answers, and counts the errors in the answer.

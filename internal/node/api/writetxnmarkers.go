@@ -15,7 +15,8 @@ import (
 // appear in it.
 func (b *Broker) writeTxnMarkers(c *call) {
 	req := c.Msg.(*kmsg.WriteTxnMarkersRequest)
-	may := c.allowsCluster(kmsg.ACLOperationAlter) || c.mayCluster(kmsg.ACLOperationClusterAction)
+	c.markersFromNode = c.allowsCluster(kmsg.ACLOperationClusterAction)
+	may := c.markersFromNode || c.allowsCluster(kmsg.ACLOperationAlter) || c.mayCluster(kmsg.ACLOperationClusterAction)
 	req.Markers = slices.DeleteFunc(req.Markers, func(m kmsg.WriteTxnMarkersRequestMarker) bool { return len(markedPartitions(&m)) == 0 })
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(req.Markers))
