@@ -116,7 +116,7 @@ func (e endpoint) roundTrip(ctx context.Context, request []byte, timeout time.Du
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = conn.Close() }() // The exchange has its result by then.
+	defer func() { _ = conn.Close() }()                                              // The exchange has its result by then.
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // It fails only once conn is closed.
 	defer stop()
 	exchange := exchangeOnStream
