@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestReplicasCountUntilTheyAreFirstInSync(t *testing.T) {
@@ -102,7 +103,14 @@ func TestReadyzCanWaitForARestartedBrokerToCatchUp(t *testing.T) {
 	}
 	throttle("1")
 	nodes[2].stop()
-	nodes[1].produce("t", 0, 1000)
+	// The throttle lets the first fetch pass, so the backlog has to be larger than one fetch.
+	producer, done := nodes[1].client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	defer done()
+	for range 6 {
+		if err := producer.ProduceSync(nodes[1].context(), kgo.SliceRecord(make([]byte, 512<<10))).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	restarted := p.start(2)[2]
 	eventually(t, "the broker is ready", func() bool { return status(restarted, "") == http.StatusOK })
