@@ -13,10 +13,7 @@ package schemas
 import (
 	"fmt"
 
-	"barnabas/internal/formats/schemas/avro"
-	"barnabas/internal/formats/schemas/jsonschema"
 	"barnabas/internal/formats/schemas/limits"
-	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // Type is a schema format, as the registry's API names it.
@@ -63,16 +60,16 @@ type Schema interface {
 // Parse parses and validates a schema. references holds all its direct and
 // transitive references, dependencies first.
 func Parse(t Type, text string, references []Source) (Schema, error) {
-	return parse(t, text, references, avro.Options{})
+	return parse(t, text, references, false)
 }
 
 // ParseStored is Parse for a schema that a registry has already accepted. It
 // tolerates the invalid Avro names and defaults that older registries stored.
 func ParseStored(t Type, text string, references []Source) (Schema, error) {
-	return parse(t, text, references, avro.Options{Lenient: true})
+	return parse(t, text, references, true)
 }
 
-func parse(t Type, text string, references []Source, options avro.Options) (Schema, error) {
+func parse(t Type, text string, references []Source, stored bool) (Schema, error) {
 	size := len(text)
 	for _, r := range references {
 		size += len(r.Name) + len(r.Text)
@@ -92,60 +89,15 @@ func parse(t Type, text string, references []Source, options avro.Options) (Sche
 	}
 	switch t {
 	case Avro:
-		s, err := avro.Parse(text, sources, options)
-		if err != nil {
-			return nil, err
-		}
-		return avroSchema{s}, nil
+		return parseAvro(text, sources, stored)
 	case Protobuf:
-		s, err := protobuf.Parse(text, sources)
-		if err != nil {
-			return nil, err
-		}
-		return protobufSchema{s}, nil
+		return parseProtobuf(text, sources, stored)
 	case JSON:
-		s, err := jsonschema.Parse(text, sources)
-		if err != nil {
-			return nil, err
-		}
-		return jsonSchema{s}, nil
+		return parseJSON(text, sources, stored)
 	}
 	return nil, fmt.Errorf("unsupported schema type %s", limits.Quote(string(t)))
 }
 
 func otherType(reader, writer Schema) []string {
 	return []string{fmt.Sprintf("the reader's schema type is %s and the writer's is %s", reader.Type(), writer.Type())}
-}
-
-type avroSchema struct{ *avro.Schema }
-
-func (avroSchema) Type() Type { return Avro }
-
-func (s avroSchema) Incompatibilities(writer Schema) []string {
-	if w, ok := writer.(avroSchema); ok {
-		return s.Schema.Incompatibilities(w.Schema)
-	}
-	return otherType(s, writer)
-}
-
-type protobufSchema struct{ *protobuf.Schema }
-
-func (protobufSchema) Type() Type { return Protobuf }
-
-func (s protobufSchema) Incompatibilities(writer Schema) []string {
-	if w, ok := writer.(protobufSchema); ok {
-		return s.Schema.Incompatibilities(w.Schema)
-	}
-	return otherType(s, writer)
-}
-
-type jsonSchema struct{ *jsonschema.Schema }
-
-func (jsonSchema) Type() Type { return JSON }
-
-func (s jsonSchema) Incompatibilities(writer Schema) []string {
-	if w, ok := writer.(jsonSchema); ok {
-		return s.Schema.Incompatibilities(w.Schema)
-	}
-	return otherType(s, writer)
 }
