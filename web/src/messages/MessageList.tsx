@@ -1,6 +1,7 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useLayoutEffect, useRef } from 'react';
 import { formatBytes, formatTime } from '../ui';
+import { idOf, type Selection } from './selection';
 import type { Datum, Message } from './stream';
 
 const ROW_HEIGHT = 36;
@@ -24,7 +25,17 @@ function Preview({ datum }: { datum: Datum }) {
 }
 
 /** Only the rows in view are in the document. */
-export function MessageList({ messages, live, onOpen }: { messages: Message[]; live: boolean; onOpen: (message: Message) => void }) {
+export function MessageList({
+  messages,
+  live,
+  selection,
+  onOpen,
+}: {
+  messages: Message[];
+  live: boolean;
+  selection: Selection;
+  onOpen: (message: Message) => void;
+}) {
   const scroller = useRef<HTMLDivElement>(null);
   const rows = useVirtualizer({
     count: messages.length,
@@ -33,6 +44,7 @@ export function MessageList({ messages, live, onOpen }: { messages: Message[]; l
     overscan: 6,
   });
   const items = rows.getVirtualItems();
+  const selected = selection.positions.length;
 
   // A live tail adds rows at the top. A user who has scrolled down keeps seeing the same ones.
   const first = useRef(messages[0]);
@@ -47,6 +59,19 @@ export function MessageList({ messages, live, onOpen }: { messages: Message[]; l
       <table aria-label="Records" aria-rowcount={messages.length + 1}>
         <thead>
           <tr aria-rowindex={1}>
+            <th className="select">
+              <label>
+                <input
+                  type="checkbox"
+                  aria-label="Select all records of the list"
+                  checked={selected === messages.length}
+                  ref={(input) => {
+                    if (input) input.indeterminate = selected > 0 && selected < messages.length;
+                  }}
+                  onChange={(event) => selection.set(messages, event.target.checked)}
+                />
+              </label>
+            </th>
             <th className="time">Timestamp</th>
             <th className="number">Partition</th>
             <th className="number offset">Offset</th>
@@ -61,7 +86,23 @@ export function MessageList({ messages, live, onOpen }: { messages: Message[]; l
           {items.map(({ index }) => {
             const m = messages[index]!;
             return (
-              <tr key={`${m.partition}-${m.offset}`} aria-rowindex={index + 2} style={{ height: ROW_HEIGHT }} onClick={() => onOpen(m)}>
+              <tr
+                key={idOf(m)}
+                className={selection.has(m) ? 'selected' : undefined}
+                aria-rowindex={index + 2}
+                style={{ height: ROW_HEIGHT }}
+                onClick={() => onOpen(m)}
+              >
+                <td className="select" onClick={(event) => event.stopPropagation()}>
+                  <label>
+                    <input
+                      type="checkbox"
+                      aria-label={`Select offset ${m.offset} of partition ${m.partition}`}
+                      checked={selection.has(m)}
+                      onChange={(event) => selection.set([m], event.target.checked)}
+                    />
+                  </label>
+                </td>
                 <td className="time">{formatTime(m.timestampMs, 'ms')}</td>
                 <td className="number">{m.partition}</td>
                 <td className="number">

@@ -22,6 +22,7 @@ import { DownloadDialog } from './DownloadDialog';
 import { MessageDialog } from './MessageDialog';
 import { MessageList } from './MessageList';
 import { type Draft, emptyDraft, ProduceDialog } from './ProduceDialog';
+import { useSelection } from './selection';
 import { MAX_KEPT, type Query, type Scan, useScan } from './stream';
 import './messages.css';
 
@@ -70,6 +71,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   const live = query.from === 'live';
   const [generation, setGeneration] = useState(0);
   const { scan, stop, resume } = useScan(topic, query, generation);
+  const selection = useSelection(scan.messages, JSON.stringify([topic, query, generation]));
   const [draft, setDraft] = useState<Draft>();
   const [downloaded, setDownloaded] = useState<Scan['messages']>();
   const opened = /^(\d+)-(\d+)$/.exec(search.get('record') ?? '');
@@ -115,9 +117,26 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
           </div>
         </header>
         {scan.messages.length > 0 ? (
-          <MessageList messages={scan.messages} live={live} onOpen={(m) => setSearch({ record: `${m.partition}-${m.offset}` })} />
+          <MessageList
+            messages={scan.messages}
+            live={live}
+            selection={selection}
+            onOpen={(m) => setSearch({ record: `${m.partition}-${m.offset}` })}
+          />
         ) : (
           <Nothing scan={scan} query={query} />
+        )}
+        {/* Below the list, so that no row moves under the pointer when it appears. */}
+        {selection.positions.length > 0 && (
+          <div className="selection-bar" role="group" aria-label="Selected records">
+            <b>{formatCount(selection.positions.length)} selected</b>
+            <div className="actions">
+              <Button icon={Download} onClick={() => setDownloaded(scan.messages.filter(selection.has))}>
+                Download selected
+              </Button>
+              <Button onClick={selection.clear}>Clear the selection</Button>
+            </div>
+          </div>
         )}
       </section>
       {opened && (
