@@ -16,6 +16,12 @@ func parseProtobuf(text string, references iter.Seq2[string, string], _ bool) (S
 	return protobufSchema{s}, nil
 }
 
+// AsProtobuf returns s with the methods that only Protobuf has, or nil for another format.
+func AsProtobuf(s Schema) *protobuf.Schema {
+	p, _ := s.(protobufSchema)
+	return p.Schema
+}
+
 func (protobufSchema) Type() Type { return Protobuf }
 
 func (s protobufSchema) Incompatibilities(writer Schema) []string {

@@ -27,6 +27,8 @@ type decoder struct {
 	end    int // the length that out must not exceed
 	steps  int
 	values []value // a stack: the values of the open messages
+
+	unknown bool // a field was left out
 }
 
 // value is one occurrence of a field.
@@ -49,6 +51,15 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
+	dst, _, err = s.decode(dst, m, data)
+	return dst, err
+}
+
+// decode appends the JSON of a message, and reports whether it has unknown fields.
+func (s *Schema) decode(dst []byte, m *message, data []byte) (out []byte, unknown bool, err error) {
+	if len(data) > limits.DataBytes {
+		return dst, false, limits.TooLarge()
+	}
 	d := decoders.Get().(*decoder)
 	defer func() {
 		d.pop(0)
@@ -62,13 +73,14 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	d.out = dst
 	d.end = len(dst) + limits.DataBytes
 	d.steps = 0
+	d.unknown = false
 	if err := d.message(m, data, 0); err != nil {
-		return dst, err
+		return dst, false, err
 	}
 	if len(d.out) > d.end {
-		return dst, limits.TooLarge()
+		return dst, false, limits.TooLarge()
 	}
-	return d.out, nil
+	return d.out, d.unknown, nil
 }
 
 // indexed reads the path to a message: a count and that many indexes, as zigzag
@@ -156,6 +168,8 @@ func (d *decoder) split(m *message, data []byte) ([]value, error) {
 			v.field = f.index
 			v.packed = t != f.wireType
 			d.values = append(d.values, v)
+		} else {
+			d.unknown = true
 		}
 	}
 	values := d.values[base:]

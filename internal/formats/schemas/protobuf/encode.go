@@ -41,6 +41,11 @@ func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 	if s.first == nil {
 		return dst, errors.New("the schema has no message")
 	}
+	return s.encode(dst, []byte{0}, s.first, json)
+}
+
+// encode appends prefix, and json as the message m.
+func (s *Schema) encode(dst, prefix []byte, m *message, json []byte) ([]byte, error) {
 	e := encoders.Get().(*encoder)
 	defer func() {
 		e.parser.Reset()
@@ -57,8 +62,8 @@ func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 		return dst, err
 	}
 	e.schema = s
-	e.out = append(dst, 0)
-	if err := e.message(s.first, v); err != nil {
+	e.out = append(dst, prefix...)
+	if err := e.message(m, v); err != nil {
 		return dst, err
 	}
 	if len(e.out)-len(dst) > limits.DataBytes {

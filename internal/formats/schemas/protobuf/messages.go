@@ -1,0 +1,104 @@
+package protobuf
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"barnabas/internal/formats/schemas/limits"
+)
+
+// Messages returns the full names of the messages that the file declares, each
+// followed by its nested messages. Map entries and imports are left out.
+func (s *Schema) Messages() []string {
+	var names []string
+	eachScope(s.file, func(d scope) {
+		if m, ok := d.(protoreflect.MessageDescriptor); ok && !m.IsMapEntry() {
+			names = append(names, string(m.FullName()))
+		}
+	})
+	return names
+}
+
+// SplitPayload returns the full name of the message that a payload's indexes
+// select, and the bytes after the indexes.
+func (s *Schema) SplitPayload(payload []byte) (name string, data []byte, err error) {
+	m, data, err := s.indexed(payload)
+	if err != nil {
+		return "", nil, err
+	}
+	return string(m.name), data, nil
+}
+
+// AppendIndexes appends the indexes that select a message of the file. On error
+// it returns dst unchanged.
+func (s *Schema) AppendIndexes(dst []byte, name string) ([]byte, error) {
+	m, err := s.named(name)
+	if err != nil {
+		return dst, err
+	}
+	if path := m.descriptor.ParentFile().Path(); path != s.file.Path() {
+		return dst, fmt.Errorf("the message %s is declared in the import %s; a record can name only a message of the schema's own file", m.name, limits.Quote(path))
+	}
+	if m == s.first {
+		return append(dst, 0), nil
+	}
+	var indexes []int
+	for d := protoreflect.Descriptor(m.descriptor); d.Parent() != nil; d = d.Parent() {
+		indexes = append(indexes, d.Index())
+	}
+	dst = binary.AppendVarint(dst, int64(len(indexes)))
+	for _, i := range slices.Backward(indexes) {
+		dst = binary.AppendVarint(dst, int64(i))
+	}
+	return dst, nil
+}
+
+// AppendFromJSONAs is AppendFromJSON for the message of the file that has a full name.
+func (s *Schema) AppendFromJSONAs(dst []byte, name string, json []byte) ([]byte, error) {
+	indexes, err := s.AppendIndexes(nil, name)
+	if err != nil {
+		return dst, err
+	}
+	m, err := s.named(name)
+	if err != nil {
+		return dst, err
+	}
+	return s.encode(dst, indexes, m, json)
+}
+
+// EncodeMessage appends json as a message of the file or its imports, without
+// indexes. On error it returns dst unchanged.
+func (s *Schema) EncodeMessage(dst []byte, name string, json []byte) ([]byte, error) {
+	m, err := s.named(name)
+	if err != nil {
+		return dst, err
+	}
+	return s.encode(dst, nil, m, json)
+}
+
+// DecodeMessage appends the JSON of a message of the file or its imports; data
+// has no indexes. unknown reports whether the JSON omits fields, at any depth,
+// whose number or wire type the schema does not have. On error it returns dst unchanged.
+func (s *Schema) DecodeMessage(dst []byte, name string, data []byte) (out []byte, unknown bool, err error) {
+	m, err := s.named(name)
+	if err != nil {
+		return dst, false, err
+	}
+	return s.decode(dst, m, data)
+}
+
+// named returns a message of the file or its imports. The name may have a leading dot.
+func (s *Schema) named(name string) (*message, error) {
+	if m := s.messages[protoreflect.FullName(strings.TrimPrefix(name, "."))]; m != nil && !m.descriptor.IsMapEntry() {
+		return m, nil
+	}
+	declared := strings.Join(s.Messages(), ", ")
+	if declared == "" {
+		declared = "none"
+	}
+	return nil, fmt.Errorf("the schema has no message %s; it declares %s", limits.Quote(name), limits.Shorten(declared, 300))
+}
