@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'react';
-import { api, Button, Dialog, download, downloadCsv, ErrorNotice, plural, Progress, SelectField, useAction } from '../ui';
-import { type Datum, type Formats, type Message, recordPath } from './stream';
+import { Button, Dialog, download, downloadCsv, ErrorNotice, plural, Progress, SelectField, useAction } from '../ui';
+import { type Datum, type Formats, type Message, readRecord } from './record';
 
 /** Bounds the text of one download, which the browser holds in memory. */
 const MAX_CHARACTERS = 64 << 20;
@@ -57,9 +57,7 @@ export function DownloadDialog({
       let characters = 0;
       for (const shown of messages) {
         // The list has only the beginning of a large record.
-        const m = shown.truncated
-          ? await api<Message>('GET', recordPath(topic, shown.partition, shown.offset), { params: { ...formats }, signal })
-          : shown;
+        const m = shown.truncated ? await readRecord(topic, shown.partition, shown.offset, formats, signal) : shown;
         characters += m.key.text.length + m.value.text.length + m.headers.reduce((n, h) => n + h.value.text.length, 0);
         if (m.truncated || characters > MAX_CHARACTERS)
           throw new Error('The records are too large to download here. Choose fewer, or use barnabas console-consumer.');

@@ -1,8 +1,8 @@
+import { useQuery } from '@tanstack/react-query';
 import { Download, Send } from 'lucide-react';
-import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table, useGet } from '../ui';
-import { FORMAT_NAMES } from './MessageList';
+import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table } from '../ui';
 import { type Draft, draftOf } from './ProduceDialog';
-import { type Datum, type Formats, type Message, recordPath } from './stream';
+import { type Datum, FORMAT_NAMES, type Formats, readRecord } from './record';
 
 const SHOWN_CHARACTERS = 200_000;
 
@@ -22,7 +22,10 @@ function bytesOf({ format, text, raw }: Datum) {
 }
 
 export function MessageDialog({ topic, partition, offset, formats, onClose, onProduce }: Props) {
-  const query = useGet<Message>(recordPath(topic, partition, offset), { ...formats });
+  const query = useQuery({
+    queryKey: ['record', topic, partition, offset, formats],
+    queryFn: ({ signal }) => readRecord(topic, partition, offset, formats, signal),
+  });
   const whole = query.data?.truncated === false ? query.data : undefined;
   return (
     <Dialog

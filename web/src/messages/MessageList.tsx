@@ -2,22 +2,11 @@ import { useVirtualizer } from '@tanstack/react-virtual';
 import { useLayoutEffect, useRef } from 'react';
 import { formatBytes, formatTime } from '../ui';
 import { idOf, type Selection } from './selection';
-import type { Datum, Message } from './stream';
+import { type Datum, FORMAT_NAMES, type Message } from './record';
 
 const ROW_HEIGHT = 36;
 /** More than a row can show. */
 const SHOWN_CHARACTERS = 300;
-
-export const FORMAT_NAMES = {
-  null: 'null',
-  text: 'Text',
-  json: 'JSON',
-  hex: 'Hex',
-  integer: 'Integer',
-  avro: 'Avro',
-  protobuf: 'Protobuf',
-  jsonschema: 'JSON Schema',
-};
 
 function Preview({ datum }: { datum: Datum }) {
   if (datum.bytes === 0) return <i className="muted">{datum.format === 'null' ? 'null' : 'empty'}</i>;

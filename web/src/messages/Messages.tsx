@@ -19,6 +19,7 @@ import {
   useLocation,
 } from '../ui';
 import { DownloadDialog } from './DownloadDialog';
+import { FormatFields, useFormats } from './FormatFields';
 import { MessageDialog } from './MessageDialog';
 import { MessageList } from './MessageList';
 import { type Draft, emptyDraft, ProduceDialog } from './ProduceDialog';
@@ -46,10 +47,6 @@ type Form = typeof DEFAULTS;
 const STARTS = Object.entries({ newest: 'Newest', oldest: 'Oldest', offset: 'From offset', time: 'From time', live: 'Live tail' }).map(
   ([value, label]) => ({ value, label }),
 );
-const FORMATS = Object.entries({ auto: 'Detect', text: 'Text', hex: 'Hex', integer: 'Integer' }).map(([value, label]) => ({
-  value,
-  label,
-}));
 
 function toQuery({ time, ...form }: Form): Query {
   return {
@@ -67,10 +64,10 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   const search = new URLSearchParams(useLocation().search);
   const applied = Object.fromEntries(Object.entries(DEFAULTS).map(([name, value]) => [name, search.get(name) ?? value])) as Form;
   const query = toQuery(applied);
-  const formats = { keyFormat: query.keyFormat, valueFormat: query.valueFormat };
+  const formats = useFormats(topic, applied);
   const live = query.from === 'live';
   const [generation, setGeneration] = useState(0);
-  const { scan, stop, resume } = useScan(topic, query, generation);
+  const { scan, stop, resume } = useScan(topic, { ...query, ...formats }, generation);
   const selection = useSelection(scan.messages, JSON.stringify([topic, query, generation]));
   const [draft, setDraft] = useState<Draft>();
   const [downloaded, setDownloaded] = useState<Scan['messages']>();
@@ -85,7 +82,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   }
   return (
     <>
-      <QueryForm applied={applied} partitions={partitions} onApply={apply} />
+      <QueryForm topic={topic} applied={applied} partitions={partitions} onApply={apply} />
       <ErrorNotice error={scan.error} retry={restart} />
       {scan.last?.offline && (
         <Notice tone="warn">These partitions have no leader and are left out: {scan.last.offline.slice(0, 20).join(', ')}.</Notice>
@@ -166,7 +163,17 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   );
 }
 
-function QueryForm({ applied, partitions, onApply }: { applied: Form; partitions: number; onApply: (form: Form) => void }) {
+function QueryForm({
+  topic,
+  applied,
+  partitions,
+  onApply,
+}: {
+  topic: string;
+  applied: Form;
+  partitions: number;
+  onApply: (form: Form) => void;
+}) {
   // Typed text waits here until the form is submitted. A choice applies at once.
   const [typed, setTyped] = useState<Partial<Form>>({});
   const form = { ...applied, ...typed };
@@ -208,8 +215,7 @@ function QueryForm({ applied, partitions, onApply }: { applied: Form; partitions
         </div>
         {more && (
           <div className="query-row">
-            <SelectField label="Key format" options={FORMATS} {...choice('keyFormat')} />
-            <SelectField label="Value format" options={FORMATS} {...choice('valueFormat')} />
+            <FormatFields topic={topic} choice={form} onChange={submit} />
             <SelectField label="Records per page" options={['50', '200', '500']} disabled={form.from === 'live'} {...choice('limit')} />
             <Checkbox label="Filters are regular expressions" {...flag('regex')} />
             <Checkbox label="Only committed transactions" {...flag('committed')} />

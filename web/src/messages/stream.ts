@@ -1,30 +1,8 @@
 import { useEffect, useRef, useState } from 'react';
 import { ApiError, request } from '../ui';
+import type { Datum, Formats, Message } from './record';
 
-export interface Datum {
-  format: 'null' | 'text' | 'json' | 'hex' | 'integer' | 'avro' | 'protobuf' | 'jsonschema';
-  text: string;
-  bytes: number;
-  schemaId?: number;
-  problem?: string;
-  /** Base64, in a whole record whose text differs from its bytes. */
-  raw?: string;
-}
-
-export interface Message {
-  partition: number;
-  offset: number;
-  timestampMs: number;
-  key: Datum;
-  value: Datum;
-  headers: { name: string; value: Datum }[];
-  truncated: boolean;
-}
-
-export interface Formats {
-  keyFormat: string;
-  valueFormat: string;
-}
+export type { Datum, Formats, Message };
 
 export interface Query extends Formats {
   from: string;
@@ -66,9 +44,6 @@ export interface Scan {
 
 /** Bounds the browser's memory. The server bounds the size of each message. */
 export const MAX_KEPT = 2000;
-
-export const recordPath = (topic: string, partition: number | string, offset: number | string) =>
-  `/api/topics/${encodeURIComponent(topic)}/records/${Number(partition)}/${Number(offset)}`;
 
 async function* updates(response: Response): AsyncGenerator<Update> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();

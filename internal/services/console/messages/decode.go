@@ -17,6 +17,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/backend"
 )
 
 const (
@@ -58,6 +59,17 @@ type datum struct {
 	Problem string `json:"problem,omitempty"`
 	// Raw is set in a whole record if Text, unless it is hex, is not the same as the bytes.
 	Raw []byte `json:"raw,omitempty"`
+}
+
+// formats is a user's choice of how keys and values are decoded.
+type formats struct {
+	KeyFormat   string `json:"keyFormat"`
+	ValueFormat string `json:"valueFormat"`
+}
+
+func openDecoder(r *backend.Request, chosen formats) (*decoder, error) {
+	registry, _ := r.Schemas() // without one, such records are binary
+	return newDecoder(registry, chosen.KeyFormat, chosen.ValueFormat)
 }
 
 // decoder belongs to one request.

@@ -24,8 +24,9 @@ func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "POST", Path: base + "search", Summary: "Search records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(search)},
 		{Method: "POST", Path: base + "tail", Summary: "Follow new records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(tail)},
-		{Method: "GET", Path: base + "records/{partition}/{offset}", Summary: "One whole record", Response: message{}, Handle: readOne,
+		{Method: "GET", Path: base + "records/{partition}/{offset}", Summary: "One whole record", Response: message{}, Handle: getOne,
 			Params: []httpd.Param{{Name: "keyFormat", Type: "string"}, {Name: "valueFormat", Type: "string"}}},
+		{Method: "POST", Path: base + "records/{partition}/{offset}", Summary: "One whole record, with the formats in the body", Safe: true, Body: formats{}, Response: message{}, Handle: backend.WithBody(readOne)},
 		{Method: "POST", Path: base + "records", Summary: "Produce a record", Body: newRecord{}, Response: position{}, Handle: backend.WithBody(produce)},
 	}
 }
@@ -48,8 +49,7 @@ type query struct {
 	Header string `json:"header"`
 	Regex  bool   `json:"regex"`
 
-	KeyFormat   string `json:"keyFormat"`
-	ValueFormat string `json:"valueFormat"`
+	formats
 }
 
 // update is one line of a stream.
@@ -90,8 +90,7 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	if rd.Limit < 1 || rd.Limit > maxLimit {
 		return nil, httpd.Errorf(400, "limit must be from 1 to %d.", maxLimit)
 	}
-	registry, _ := r.Schemas() // without one, such records are binary
-	rd.decoder, err = newDecoder(registry, q.KeyFormat, q.ValueFormat)
+	rd.decoder, err = openDecoder(r, q.formats)
 	if err != nil {
 		return nil, err
 	}
@@ -196,13 +195,17 @@ func finish(stream httpd.Stream, u update, err error) error {
 	return send(stream, u)
 }
 
-func readOne(r *backend.Request) (any, error) {
+func getOne(r *backend.Request) (any, error) {
+	return readOne(r, formats{KeyFormat: r.Query("keyFormat"), ValueFormat: r.Query("valueFormat")})
+}
+
+func readOne(r *backend.Request, chosen formats) (any, error) {
 	partition, err := strconv.ParseInt(r.PathValue("partition"), 10, 32)
 	offset, err2 := strconv.ParseInt(r.PathValue("offset"), 10, 64)
 	if err != nil || err2 != nil {
 		return nil, httpd.Errorf(400, "The partition and the offset must be integers.")
 	}
-	rd, err := openReader(r, query{Partition: new(int32(partition)), KeyFormat: r.Query("keyFormat"), ValueFormat: r.Query("valueFormat")})
+	rd, err := openReader(r, query{Partition: new(int32(partition)), formats: chosen})
 	if err != nil {
 		return nil, err
 	}
