@@ -65,13 +65,18 @@ func (list problems) all() *problem {
 	return &problem{below: list}
 }
 
-// Incompatibilities returns the reasons why s may refuse a value that writer accepts.
-func (s *Schema) Incompatibilities(writer *Schema) []string {
-	c := checker{anything: newNode(), nothing: newNode(), ids: map[*node]uint32{}, results: map[string]*problem{},
+func newChecker(steps int) *checker {
+	c := &checker{anything: newNode(), nothing: newNode(), ids: map[*node]uint32{}, results: map[string]*problem{},
 		equal: map[[2]*node]bool{}, restated: map[sideKey]*node{}, unions: map[string]*node{}}
-	c.left = 10 * limits.CompareSteps
+	c.left = steps
 	c.nothing.types = 0
 	c.nothing.signature = "false"
+	return c
+}
+
+// Incompatibilities returns the reasons why s may refuse a value that writer accepts.
+func (s *Schema) Incompatibilities(writer *Schema) []string {
+	c := newChecker(10 * limits.CompareSteps)
 	p := c.covers(s.root, []*node{writer.root})
 	if c.left < 0 {
 		return []string{limits.TooComplex}

@@ -121,6 +121,7 @@ func (c *compiler) enqueue(s *site) *node {
 		s.res = owner
 	}
 	s.node = newNode()
+	s.node.source = s.source
 	c.nodes[id] = s.node
 	c.queue = append(c.queue, s)
 	return s.node

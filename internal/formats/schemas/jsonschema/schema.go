@@ -102,6 +102,8 @@ type dependency struct {
 // node is one compiled schema, in the terms of draft 2020-12. A nil subschema
 // accepts everything.
 type node struct {
+	source jsontree.Value // for its annotations; nil in the nodes that a checker makes
+
 	types types
 	enums []enum // from enum and const
 
