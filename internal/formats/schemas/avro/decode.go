@@ -16,6 +16,7 @@ type decoder struct {
 	out    []byte
 	end    int // the length that out must not exceed
 	values int
+	forms  forms // set for the readable form
 }
 
 // AppendJSON converts the binary encoding to Avro's JSON encoding.
@@ -30,6 +31,11 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	} else if err := d.value(s.root, 0); err != nil {
 		return dst, err
 	}
+	return d.finish(dst)
+}
+
+// finish returns the output, or dst if input remains or the output is too large.
+func (d *decoder) finish(dst []byte) ([]byte, error) {
 	if len(d.in.Data) > 0 {
 		return dst, fmt.Errorf("%d bytes follow the end of the record", len(d.in.Data))
 	}
@@ -58,6 +64,14 @@ func (d *decoder) value(n *Node, depth int) error {
 	if depth > limits.Depth {
 		return limits.TooDeep()
 	}
+	if d.forms != nil {
+		return d.readable(n, depth)
+	}
+	return d.plain(n, depth)
+}
+
+// plain writes the outermost level of a value in Avro's JSON encoding.
+func (d *decoder) plain(n *Node, depth int) error {
 	switch n.Kind {
 	case Record:
 		d.out = append(d.out, '{')
@@ -70,7 +84,7 @@ func (d *decoder) value(n *Node, depth int) error {
 		d.out = append(d.out, '}')
 		return nil
 	case Array, Map:
-		return d.collection(n, depth+1)
+		return d.collection(n, depth+1, nil)
 	case Union:
 		i, err := d.index(n, len(n.Branches))
 		if err != nil {
@@ -99,9 +113,9 @@ func (d *decoder) scalar(n *Node) error {
 		}
 		d.out = strconv.AppendBool(d.out, b == 1)
 	case Int, Long:
-		x := d.in.Long()
-		if n.Kind == Int && x != int64(int32(x)) {
-			return fmt.Errorf("%d is not a valid int", x)
+		x, err := d.integer(n)
+		if err != nil {
+			return err
 		}
 		d.out = strconv.AppendInt(d.out, x, 10)
 	case Float:
@@ -124,7 +138,16 @@ func (d *decoder) scalar(n *Node) error {
 	return d.in.Err
 }
 
-func (d *decoder) collection(n *Node, depth int) error {
+func (d *decoder) integer(n *Node) (int64, error) {
+	x := d.in.Long()
+	if n.Kind == Int && x != int64(int32(x)) {
+		return 0, fmt.Errorf("%d is not a valid int", x)
+	}
+	return x, d.in.Err
+}
+
+// collection writes an array or a map. It adds the keys of a map to keys, unless that is nil.
+func (d *decoder) collection(n *Node, depth int, keys *[][]byte) error {
 	brackets := "[]"
 	if n.Kind == Map {
 		brackets = "{}"
@@ -147,6 +170,9 @@ func (d *decoder) collection(n *Node, depth int) error {
 				key := d.in.Bytes()
 				if d.in.Err != nil {
 					return d.in.Err
+				}
+				if keys != nil {
+					*keys = append(*keys, key)
 				}
 				d.out = append(jsontree.AppendString(d.out, key), ':')
 			}

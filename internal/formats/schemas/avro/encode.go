@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 	"unicode/utf8"
@@ -20,6 +21,7 @@ type encoder struct {
 	end    int              // the length that out must not exceed
 	steps  int              // values and fields visited
 	slots  []jsontree.Value // a stack: the members of the open records, in field order
+	forms  forms            // set for the readable form
 
 	// inDefault is set for the defaults of a schema, where a union's value has no wrapper.
 	inDefault    bool
@@ -31,12 +33,15 @@ var encoders = sync.Pool{New: func() any { return new(encoder) }}
 // AppendFromJSON converts Avro's JSON encoding to the binary one. A missing
 // field takes its default. The payload of the schema "bytes" has no length
 // prefix, as the registry's serializers write it.
-func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
+func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) { return s.encode(dst, json, nil) }
+
+func (s *Schema) encode(dst, json []byte, readable forms) ([]byte, error) {
 	e := encoders.Get().(*encoder)
 	defer func() {
 		e.parser.Reset()
 		clear(e.slots)
 		e.out = nil
+		e.forms = nil
 		e.slots = e.slots[:0]
 		encoders.Put(e)
 	}()
@@ -47,13 +52,13 @@ func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 	e.out = dst
 	e.end = len(dst) + limits.DataBytes
 	e.steps = 0
-	if s.root.Kind == Bytes && v.Kind() == jsontree.String {
-		err = e.codePoints(v.Text())
-	} else {
-		err = e.value(s.root, v, 0)
-	}
-	if err != nil {
+	e.forms = readable
+	if err := e.value(s.root, v, 0); err != nil {
 		return dst, err
+	}
+	if s.root.Kind == Bytes {
+		_, prefix := binary.Varint(e.out[len(dst):])
+		e.out = slices.Delete(e.out, len(dst), len(dst)+prefix)
 	}
 	return e.out, nil
 }
@@ -89,6 +94,15 @@ func (e *encoder) value(n *Node, v jsontree.Value, depth int) error {
 	switch {
 	case depth > 2*limits.Depth: // only defaults that hold defaults get here
 		return limits.TooDeep()
+	case e.forms != nil:
+		return e.readable(n, v, depth)
+	}
+	return e.plain(n, v, depth)
+}
+
+// plain reads the outermost level of a value in Avro's JSON encoding.
+func (e *encoder) plain(n *Node, v jsontree.Value, depth int) error {
+	switch {
 	case n.Kind == Union:
 		return e.union(n, v, depth)
 	case n.Kind == Float || n.Kind == Double:
@@ -139,6 +153,12 @@ func (e *encoder) codePoints(s string) error {
 	return nil
 }
 
+// The NaNs that Java writes.
+const (
+	floatNaN  = 0x7fc00000
+	doubleNaN = 0x7ff8000000000000
+)
+
 func (e *encoder) float(n *Node, v jsontree.Value) error {
 	text := v.Text()
 	if v.Kind() != jsontree.Number && text != "NaN" && text != "Infinity" && text != "-Infinity" {
@@ -149,6 +169,9 @@ func (e *encoder) float(n *Node, v jsontree.Value) error {
 		bits = 32
 	}
 	x, err := strconv.ParseFloat(text, bits)
+	if math.IsNaN(x) {
+		x = math.Float64frombits(doubleNaN)
+	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s is out of range for a %s", limits.Shorten(text, 40), n.Name)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"sync"
 
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -95,6 +96,28 @@ func (n *Node) Property(name string) string { return n.Source.Get(name).Text() }
 
 func (n *Node) hasEnumDefault() bool { return n.Source.Get("default").Kind() == jsontree.String }
 
+// all yields n and every type that it contains, each once.
+func (n *Node) all() iter.Seq[*Node] {
+	return func(yield func(*Node) bool) {
+		seen := map[*Node]bool{}
+		for pending := []*Node{n}; len(pending) > 0; {
+			next := pending[len(pending)-1]
+			pending = pending[:len(pending)-1]
+			if next == nil || seen[next] {
+				continue
+			}
+			seen[next] = true
+			if !yield(next) {
+				return
+			}
+			pending = append(append(pending, next.Element), next.Branches...)
+			for _, f := range next.Fields {
+				pending = append(pending, f.Type)
+			}
+		}
+	}
+}
+
 // describe names the type for a message.
 func (n *Node) describe() string {
 	if n.Named() {
@@ -119,6 +142,7 @@ type Schema struct {
 	root      *Node
 	text      string
 	recursive string
+	forms     func() forms // computed at the first use
 }
 
 // Options adjusts Parse.
@@ -142,7 +166,9 @@ func Parse(text string, references iter.Seq2[string, string], options Options) (
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{root: root, text: (&printer{}).print(root), recursive: p.recursive}, nil
+	s := &Schema{root: root, text: (&printer{}).print(root), recursive: p.recursive}
+	s.forms = sync.OnceValue(func() forms { return formsOf(root) })
+	return s, nil
 }
 
 // Root returns the top-level type.
