@@ -120,8 +120,8 @@ func registryEncoders(ctx context.Context, class, topic string, props formatProp
 	return keys, values, err
 }
 
-// encoderSource makes encoders from the properties PART.schema, PART.schema.file, PART.schema.id
-// and PART.refs, where PART is key or value.
+// encoderSource makes encoders from the properties PART.schema, PART.schema.file, PART.schema.id,
+// PART.refs and PART.schema.full.name, where PART is key or value.
 type encoderSource struct {
 	registry   *registryclient.Client
 	selection  registryclient.Selection
@@ -146,17 +146,44 @@ func (e encoderSource) encoder(ctx context.Context, part string) (encoder, error
 	if own.Parsed == nil && selection.ID == 0 && !selection.Latest {
 		return nil, fmt.Errorf("set one of the reader properties %s.schema, %[1]s.schema.file, %[1]s.schema.id and use.latest.version", part)
 	}
+	message := ""
+	if e.schemaType == schemas.Protobuf {
+		message = strings.TrimPrefix(strings.TrimSpace(e.props.text(part+".schema.full.name", "")), ".")
+		own.RecordName = cmp.Or(message, own.RecordName)
+	}
+	if own.Parsed != nil { // so that a wrong name registers nothing
+		if _, err := jsonWriter(own.Parsed, part, message); err != nil {
+			return nil, err
+		}
+	}
 	schema, err := e.registry.Select(ctx, selection, registryclient.Place{Topic: e.topic, Key: part == "key"}, own)
 	if err != nil {
 		return nil, err
 	}
+	write, err := jsonWriter(schema.Schema, part, message)
+	if err != nil {
+		return nil, err
+	}
 	return func(text []byte) ([]byte, error) {
-		data, err := schema.AppendFromJSON(registryclient.AppendHeader(make([]byte, 0, len(text)+8), schema.ID), text)
+		data, err := write(registryclient.AppendHeader(make([]byte, 0, len(text)+8), schema.ID), text)
 		if err != nil {
 			return nil, fmt.Errorf("the %s does not fit schema %d: %w", part, schema.ID, err)
 		}
 		return data, nil
 	}, nil
+}
+
+// jsonWriter returns the function that converts JSON to a payload. message is the full name of a
+// Protobuf message, or empty for the schema's default.
+func jsonWriter(schema schemas.Schema, part, message string) (func(dst, text []byte) ([]byte, error), error) {
+	if message == "" {
+		return schema.AppendFromJSON, nil
+	}
+	file := schemas.AsProtobuf(schema)
+	if _, err := file.AppendIndexes(nil, message); err != nil {
+		return nil, fmt.Errorf("%s.schema.full.name: %w", part, err)
+	}
+	return func(dst, text []byte) ([]byte, error) { return file.AppendFromJSONAs(dst, message, text) }, nil
 }
 
 func (e encoderSource) ownSchema(ctx context.Context, part string) (own registryclient.Local, err error) {

@@ -74,3 +74,31 @@ func TestRegistryFormats(t *testing.T) {
 		t.Errorf("with an unavailable registry: exit %d\n%s", exit, stderr)
 	}
 }
+
+func TestProducerWritesTheNamedProtobufMessage(t *testing.T) {
+	node := startNode(t, kafkatest.Topic("bank", 1))
+	url, _ := registrytest.Start(t, node.Addr())
+	file := filepath.Join(t.TempDir(), "bank.proto")
+	text := `syntax = "proto3"; package bank; message Deposited { int64 cents = 2; } message Withdrawn { int64 cents = 2; }`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const reader = " --reader-property "
+	flags := "--topic bank --line-reader io.confluent.kafka.formatter.protobuf.ProtobufMessageReader" + reader + "schema.registry.url=" + url
+	own := flags + reader + "value.schema.file=" + file + reader
+	mustProduce(t, node, own+"value.schema.full.name=bank.Withdrawn"+reader+"value.subject.name.strategy=RecordNameStrategy"+
+		reader+"parse.key=true"+reader+"key.schema.file="+file+reader+"key.schema.full.name=bank.Withdrawn", `{"cents":1}`+"\t"+`{"cents":2}`+"\n")
+	mustProduce(t, node, flags+reader+"use.latest.version=true"+reader+"value.subject.name.strategy=RecordNameStrategy"+
+		reader+"value.schema.full.name=bank.Withdrawn", `{"cents":3}`+"\n")
+	const withdrawn = "\x00\x00\x00\x00\x01\x02\x02\x10"
+	got := mustConsume(t, node, "--topic bank --partition 0 --from-beginning --max-messages 2 --formatter-property print.key=true")
+	if want := withdrawn + "\x01\t" + withdrawn + "\x02\nnull\t" + withdrawn + "\x03\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for _, source := range []string{own, flags + reader + "value.schema.id=1" + reader} {
+		stderr, exit := run(t, Producer, node, source+"value.schema.full.name=bank.Lent", "{}\n", io.Discard)
+		if exit != 1 || !strings.Contains(stderr, `value.schema.full.name: the schema has no message "bank.Lent"`) {
+			t.Errorf("exit %d\n%s", exit, stderr)
+		}
+	}
+}
