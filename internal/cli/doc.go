@@ -13,7 +13,6 @@
 //	offline/         tools that read and write log directories
 //	options/         command lines of the tools that Apache Kafka parses with joptsimple
 //	argparse/        and of those that it parses with argparse4j
-//	internaltopics/  records of internal topics as JSON, for dump-log and console-consumer
 //	completion/      completion for bash, zsh and fish, from the same tables
 //	progress/        a status line on a terminal during a slow command
 //	levels/          feature levels of releases, for the tools storage and features

@@ -5,7 +5,7 @@ import (
 
 	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 )
 
 // Is says whether records of a type are those of consumer groups.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"barnabas/internal/broker/coordinator/assign"
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 )
 
 // Draft is a group that is being decided on.

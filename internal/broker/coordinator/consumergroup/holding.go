@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 )
 

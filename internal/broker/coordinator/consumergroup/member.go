@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/broker/coordinator/assign"
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 )
 
 // State is where a member is on its way to its target (MemberState).

@@ -2,7 +2,7 @@ package consumergroup
 
 import (
 	"barnabas/internal/broker/coordinator/assign"
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 )
 

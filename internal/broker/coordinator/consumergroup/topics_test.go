@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
 	"barnabas/internal/base/ptr"

@@ -3,8 +3,8 @@ package group
 import (
 	"time"
 
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
 	"barnabas/internal/base/ptr"

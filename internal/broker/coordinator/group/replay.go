@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"barnabas/internal/broker/coordinator/consumergroup"
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
 	"barnabas/internal/base/ptr"

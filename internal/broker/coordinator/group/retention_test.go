@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 )
 
 var storedOffset = regexp.MustCompile(`(\w+):\d+ at \d`)

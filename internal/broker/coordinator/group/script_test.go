@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"barnabas/internal/base/script"
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

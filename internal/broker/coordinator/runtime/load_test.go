@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/coordinator/group"
-	"barnabas/internal/broker/coordinator/grouprec"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )

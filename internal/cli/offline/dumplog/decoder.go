@@ -7,9 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/broker/coordinator/grouprec"
-	"barnabas/internal/cli/internaltopics"
 	"barnabas/internal/cli/options"
+	"barnabas/internal/formats/internaltopics"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/record"
 )
@@ -21,7 +20,7 @@ type decoder func(r *record.Record) (key, value *string, err error)
 func newDecoder(set *options.Set) (decoder, error) {
 	switch {
 	case set.Has("offsets-decoder"):
-		return coordinatorRecord(internaltopics.GroupKey, groupValue), nil
+		return coordinatorRecord(internaltopics.GroupKey, internaltopics.GroupValueWithMembers), nil
 	case set.Has("transaction-log-decoder"):
 		return coordinatorRecord(internaltopics.TransactionKey, internaltopics.TransactionValue), nil
 	case set.Has("cluster-metadata-decoder"):
@@ -121,17 +120,4 @@ func coordinatorRecord(key func([]byte) (int16, []byte, error), value func(t int
 		k, v := string(keyJSON), string(valueJSON)
 		return &k, &v, nil
 	}
-}
-
-// groupValue is the value's JSON with what clients put into it decoded.
-func groupValue(t int16, b []byte) ([]byte, error) {
-	m, version, err := grouprec.DecodeValue(grouprec.RecordType(t), b)
-	if err != nil {
-		return nil, err
-	}
-	plain := grouprec.AppendValueJSON(nil, m, version)
-	if g, ok := m.(*grouprec.GroupMetadataValue); ok {
-		return groupMetadata(plain, g)
-	}
-	return plain, nil
 }

@@ -24,7 +24,6 @@
 //	segment.go  entries of a log; their lines
 //	records.go  records and control records
 //	decoder.go  keys and values: text, metadata, offsets
-//	members.go  what the members of a classic group want and have
 //	index.go    .index and .timeindex
 //	state.go    .snapshot and .txnindex
 //	java.go     Java's words: optional numbers, text from bytes

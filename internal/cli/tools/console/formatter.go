@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"barnabas/client"
-	"barnabas/internal/cli/internaltopics"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/formats/internaltopics"
 	"barnabas/internal/protocol/kafka"
 )
 

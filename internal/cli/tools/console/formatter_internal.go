@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"barnabas/client"
-	"barnabas/internal/cli/internaltopics"
+	"barnabas/internal/formats/internaltopics"
 )
 
 // coordinatorFormatter prints records of an internal topic as JSON, one document

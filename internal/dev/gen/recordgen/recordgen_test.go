@@ -11,7 +11,7 @@ import (
 var outputs = []struct{ def, pkg, out string }{
 	{"../../../../schema/metadata.def", "metarec", "../../../kraft/metadata/metarec/metadata.gen.go"},
 	{"../../../../schema/raftcontrol.def", "metarec", "../../../kraft/metadata/metarec/raftcontrol.gen.go"},
-	{"../../../../schema/group.def", "grouprec", "../../../broker/coordinator/grouprec/group.gen.go"},
+	{"../../../../schema/group.def", "grouprec", "../../../protocol/grouprec/group.gen.go"},
 }
 
 func TestCommittedCodeIsWhatTheDefinitionsGive(t *testing.T) {

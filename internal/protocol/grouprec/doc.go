@@ -23,4 +23,4 @@
 //	group.gen.go  the messages (generated)
 package grouprec
 
-//go:generate go run barnabas/internal/dev/gen/recordgen -def ../../../../schema/group.def -out group.gen.go
+//go:generate go run barnabas/internal/dev/gen/recordgen -def ../../../schema/group.def -out group.gen.go

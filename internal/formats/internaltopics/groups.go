@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"barnabas/internal/broker/coordinator/grouprec"
+	"barnabas/internal/protocol/grouprec"
 )
 
 // GroupKey decodes a key of __consumer_offsets.

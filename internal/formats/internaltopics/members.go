@@ -1,4 +1,4 @@
-package dumplog
+package internaltopics
 
 import (
 	"bytes"
@@ -6,8 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/broker/coordinator/grouprec"
-	"barnabas/internal/cli/internaltopics"
+	"barnabas/internal/protocol/grouprec"
 )
 
 // consumerProtocol is the protocol type whose subscriptions and assignments are
@@ -39,6 +38,19 @@ type assignmentJSON struct {
 // its exception has none.
 var errTooShort = errors.New("null")
 
+// GroupValueWithMembers is the value's JSON with what clients put into it decoded.
+func GroupValueWithMembers(t int16, b []byte) ([]byte, error) {
+	m, version, err := grouprec.DecodeValue(grouprec.RecordType(t), b)
+	if err != nil {
+		return nil, err
+	}
+	plain := grouprec.AppendValueJSON(nil, m, version)
+	if g, ok := m.(*grouprec.GroupMetadataValue); ok {
+		return groupMetadata(plain, g)
+	}
+	return plain, nil
+}
+
 // groupMetadata is the JSON of a classic group's value. Where the group is one of
 // consumers, what the members want and have is shown in place of its bytes.
 func groupMetadata(plain []byte, m *grouprec.GroupMetadataValue) ([]byte, error) {
@@ -63,7 +75,7 @@ func groupMetadata(plain []byte, m *grouprec.GroupMetadataValue) ([]byte, error)
 			name := []byte(`"` + field.name + `":`)
 			at := bytes.Index(plain, append(name, '"')) + len(name)
 			end := at + 1 + bytes.IndexByte(plain[at+1:], '"') + 1
-			out = append(append(out, plain[:at]...), internaltopics.Marshal(v)...)
+			out = append(append(out, plain[:at]...), Marshal(v)...)
 			plain = plain[end:]
 		}
 	}
