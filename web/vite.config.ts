@@ -2,6 +2,8 @@ import { defineConfig } from 'vite';
 
 export default defineConfig({
   logLevel: 'warn',
+  // The server adds a path prefix only to the page, so the other files refer to each other relatively.
+  experimental: { renderBuiltUrl: (file, { hostType }) => (hostType === 'html' ? `/${file}` : { relative: true }) },
   build: {
     // The content security policy allows no inline code and no data: URLs.
     assetsInlineLimit: 0,

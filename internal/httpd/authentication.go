@@ -23,6 +23,8 @@ const UsersFileKey = "authentication.users.file"
 
 // Authentication decides who may use a service. The zero value lets everybody in.
 type Authentication struct {
+	// Method is the value of authentication.method.
+	Method string
 	// Users are those of HTTP Basic authentication, or nil.
 	Users *Users
 	// ByService is true if Service.Authenticate checks the credentials.
@@ -88,14 +90,12 @@ func (u *Users) Check(r *http.Request) *Error {
 	return nil
 }
 
-// ReadAuthentication reads the authentication.* keys. serviceMethod, unless empty, is the value of
-// authentication.method that leaves the check to the service.
-func ReadAuthentication(s *Settings, serviceMethod string) (a Authentication) {
-	methods := []string{"NONE", "BASIC"}
-	if serviceMethod != "" {
-		methods = append(methods, serviceMethod)
-	}
-	switch s.Choice("authentication.method", methods...) {
+// ReadAuthentication reads the authentication.* keys. serviceMethods, unless empty, are the values
+// of authentication.method that leave the check to the service.
+func ReadAuthentication(s *Settings, serviceMethods ...string) (a Authentication) {
+	methods := slices.DeleteFunc(append([]string{"NONE", "BASIC"}, serviceMethods...), func(m string) bool { return m == "" })
+	a.Method = s.Choice("authentication.method", methods...)
+	switch a.Method {
 	case "NONE":
 		// A warning is too little for a service that its operator believes to be protected.
 		s.Refuse(UsersFileKey, "it needs authentication.method=BASIC")

@@ -16,7 +16,7 @@ func (s *Server) checkBrowser(r *Request) (done bool) {
 		return true
 	}
 	origin := r.Header.Get("Origin")
-	if origin == "" || origin == "http://"+r.Host || origin == "https://"+r.Host {
+	if origin == "" || s.isOwnOrigin(origin, r.Host) {
 		return false
 	}
 	header := r.writer.Header()
@@ -36,13 +36,23 @@ func (s *Server) checkBrowser(r *Request) (done bool) {
 	return true
 }
 
+// isOwnOrigin reports whether a page was served by this service. Under the name of a proxy, only
+// the proxy's scheme counts, because anybody on the network can forge its pages over plain HTTP.
+func (s *Server) isOwnOrigin(origin, host string) bool {
+	if _, public, ok := strings.Cut(s.config.PublicOrigin, "://"); ok && strings.HasSuffix(origin, "://"+public) {
+		return origin == s.config.PublicOrigin
+	}
+	return origin == "http://"+host || origin == "https://"+host
+}
+
 // isOwnHost reports whether a Host header cannot come from a name that somebody else resolves.
 func (s *Server) isOwnHost(hostPort string) bool {
 	host := hostOf(hostPort)
 	if _, err := netip.ParseAddr(host); err == nil || host == "" {
 		return true
 	}
-	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, s.config.HostName) ||
+	_, public, _ := strings.Cut(s.config.PublicOrigin, "://")
+	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, s.config.HostName) || strings.EqualFold(host, hostOf(public)) ||
 		slices.ContainsFunc(s.config.Listeners, func(l Listener) bool { return strings.EqualFold(host, hostOf(l.Address)) })
 }
 

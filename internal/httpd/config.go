@@ -25,6 +25,9 @@ type Config struct {
 	HostName string
 	// AlwaysCheckHost refuses unknown names in the Host header on every listener.
 	AlwaysCheckHost bool
+	// PublicOrigin, if set, is the origin of a reverse proxy as browsers spell it. Its pages count
+	// as the service's own, whatever Host header the proxy sends.
+	PublicOrigin string
 
 	MaxConnections int
 	// MaxBodyBytes bounds one request body, and MaxBufferedBytes all that are in memory.
@@ -52,8 +55,8 @@ type Listener struct {
 // ReadConfig reads the keys that all services share. Mistakes are recorded in s.
 func ReadConfig(s *Settings, defaultPort int) Config { return ReadConfigWith(s, defaultPort, "") }
 
-// ReadConfigWith is ReadConfig for a service with an authentication method of its own.
-func ReadConfigWith(s *Settings, defaultPort int, serviceMethod string) Config {
+// ReadConfigWith is ReadConfig for a service with authentication methods of its own.
+func ReadConfigWith(s *Settings, defaultPort int, serviceMethods ...string) Config {
 	c := Config{
 		HostName:       s.Text("host.name", ""),
 		MaxConnections: int(s.Int("server.connection.limit", 1000, 0, 1<<20)),
@@ -87,7 +90,7 @@ func ReadConfigWith(s *Settings, defaultPort int, serviceMethod string) Config {
 		s.Refuse("ssl.client.auth", "it needs an https listener", "false")
 		s.Refuse("ssl.client.authentication", "it needs an https listener", "NONE")
 	}
-	c.Authentication = ReadAuthentication(s, serviceMethod)
+	c.Authentication = ReadAuthentication(s, serviceMethods...)
 	s.Refuse("csrf.prevention.enable", "requests from other origins are refused without a token", "false")
 	s.Refuse("proxy.protocol.enabled", "the PROXY protocol is not implemented", "false")
 	for _, name := range []string{"resource.extension.classes", "rest.servlet.initializor.classes", "websocket.servlet.initializor.classes"} {

@@ -63,6 +63,9 @@ func EncodeJSON(v any) ([]byte, error) {
 // SetHeader sets a header of the response.
 func (r *Request) SetHeader(name, value string) { r.writer.Header().Set(name, value) }
 
+// SetCookie adds a cookie to the response.
+func (r *Request) SetCookie(cookie *http.Cookie) { http.SetCookie(r.writer, cookie) }
+
 // statusClientGone is logged, as nginx does, when the client has left before the response.
 const statusClientGone = 499
 
@@ -108,10 +111,10 @@ func (r *Request) asError(err error) *Error {
 }
 
 func (r *Request) writeHeader(status int, contentType string) {
-	if status == http.StatusUnauthorized {
-		r.SetHeader("WWW-Authenticate", cmp.Or(r.server.service.Challenge, Challenge))
-	}
 	header := r.writer.Header()
+	if status == http.StatusUnauthorized {
+		r.SetHeader("WWW-Authenticate", cmp.Or(header.Get("WWW-Authenticate"), r.server.service.Challenge, Challenge))
+	}
 	if contentType != "" {
 		header["Content-Type"] = []string{contentType}
 		header["X-Content-Type-Options"] = []string{"nosniff"}

@@ -113,6 +113,19 @@ func (s *Settings) Peek(prefix string) map[string]string {
 	return found
 }
 
+// Section passes read the properties that begin with prefix, without it. A property that read does
+// not take is a mistake. All mistakes name the prefix.
+func (s *Settings) Section(prefix string, read func(*Settings)) {
+	section := &Settings{rest: s.Prefixed(prefix)}
+	read(section)
+	for _, err := range section.errs {
+		s.Fail(fmt.Errorf("%s*: %w", prefix, err))
+	}
+	for _, name := range slices.Sorted(maps.Keys(section.rest)) {
+		s.Fail(fmt.Errorf("%q is unknown or has no effect", prefix+name))
+	}
+}
+
 // Refuse records a mistake if a property is set to anything but one of the harmless values.
 func (s *Settings) Refuse(name, why string, harmless ...string) {
 	value := s.Text(name, "")

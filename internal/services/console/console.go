@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/assets"
-	"barnabas/internal/services/console/backend"
 )
 
 type console struct {
-	config  config
-	version string
-	// own is the session of every request if there is no sign-in. Otherwise sessions is set.
-	own      *backend.Session
-	sessions *sessions
+	config   config
+	version  string
+	clusters []*cluster
 }
 
 // Run serves a console until ctx ends.
@@ -26,27 +24,47 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 	if err != nil {
 		return err
 	}
-	// With sign-in, this session only checks the clients' properties.
-	c.own, err = backend.Open(c.config.backend, backend.Login{})
+	defer func() {
+		for _, cl := range c.clusters {
+			err = errors.Join(err, cl.close())
+		}
+	}()
+	for _, config := range c.config.clusters {
+		cl, err := openCluster(config, c.config.public)
+		if err != nil {
+			return err
+		}
+		c.clusters = append(c.clusters, cl)
+	}
+	listener := c.config.http
+	listener.Authentication.ByService = listener.Authentication.Required() || c.hasSignIn()
+	server, err := httpd.Start(listener, c.service(), env.Log)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, c.own.Close()) }()
-	service := httpd.Service{Name: "console", Title: "Barnabas console", Version: env.Version, ContentType: "application/json",
-		Rewrite: routePagesToIndex, Routes: append(assets.Routes(), c.sessionRoutes()...)}
-	if c.config.signIn.mechanism != "" {
-		c.sessions = newSessions(c.config)
-		defer c.sessions.close()
-		// A Basic challenge would open the browser's own dialog.
-		service.Challenge = "Cookie"
-		service.Authenticate = func(r *httpd.Request) error {
-			_, err := c.sessions.find(r)
-			return err
+	for _, cl := range c.clusters {
+		if listener.Authentication.ByService && cl.config.method == methodNone {
+			cl.config.log.Warn("unlike other parts of the console, this cluster has no authentication")
 		}
 	}
+	env.Ready(server.URLs())
+	<-ctx.Done()
+	return server.Close()
+}
+
+func (c *console) hasSignIn() bool {
+	return slices.ContainsFunc(c.clusters, func(cl *cluster) bool { return cl.sessions != nil })
+}
+
+func (c *console) service() httpd.Service {
+	service := httpd.Service{Name: "console", Title: "Barnabas console", Version: c.version, ContentType: "application/json",
+		Rewrite: c.config.public.rewrite, Authenticate: c.authenticate,
+		Challenge: "Cookie", // a Basic challenge would open the browser's own dialog
+		Routes:    append(assets.Routes(c.config.public.prefix), c.sessionRoutes()...)}
 	for _, route := range areaRoutes() {
 		service.Routes = append(service.Routes, httpd.Route{Method: route.Method, Path: route.Path, Summary: route.Summary, Params: route.Params,
-			Body: route.Body, Response: route.Response, Status: http.StatusOK, Handle: func(r *httpd.Request) (any, error) { return c.serve(route, r) }})
+			Body: route.Body, Response: route.Response, Status: http.StatusOK,
+			Handle: c.inCluster(func(cl *cluster, r *httpd.Request) (any, error) { return cl.serve(route, r) })})
 	}
 	for i, route := range service.Routes {
 		if strings.HasPrefix(route.Path, "/api/") {
@@ -54,23 +72,58 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 			service.Routes[i].Consumes = []string{"application/json"}
 		}
 	}
-	server, err := httpd.Start(c.config.http, service, env.Log)
-	if err != nil {
-		return err
-	}
-	env.Ready(server.URLs())
-	<-ctx.Done()
-	return server.Close()
+	return service
 }
 
-// routePagesToIndex serves the application for every deep link.
-func routePagesToIndex(r *http.Request) {
-	switch first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); first {
-	case "api", "assets", "livez", "readyz", "metrics", "openapi.json":
-	default:
-		r.URL.Path = "/"
-		r.URL.RawPath = ""
+// clusterOf returns the cluster that a request's path names, or nil. Named clusters have no default.
+func (c *console) clusterOf(r *httpd.Request) *cluster {
+	for _, cl := range c.clusters {
+		if cl.config.name == r.PathValue(clusterValue) {
+			return cl
+		}
 	}
+	return nil
+}
+
+// inCluster makes a handler that passes the request's cluster to handle.
+func (c *console) inCluster(handle func(*cluster, *httpd.Request) (any, error)) func(*httpd.Request) (any, error) {
+	return func(r *httpd.Request) (any, error) {
+		if cl := c.clusterOf(r); cl != nil {
+			return handle(cl, r)
+		}
+		return nil, errNoCluster()
+	}
+}
+
+func errNoCluster() error {
+	return httpd.Errorf(404, "The path names no cluster of this console. With several clusters it begins with /clusters/NAME. Reload the page.")
+}
+
+// authenticate applies the authentication.method of the request's cluster.
+func (c *console) authenticate(r *httpd.Request) error {
+	switch cl := c.clusterOf(r); {
+	case cl != nil && cl.sessions != nil:
+		_, err := cl.sessions.find(r)
+		return err
+	case cl != nil || c.config.http.Authentication.Users != nil:
+		return c.checkBasic(r, cl)
+	case firstSegment(r.URL.Path) == "api":
+		return errNoCluster()
+	}
+	return httpd.Errorf(401, "Sign in to a cluster and use this path below /clusters/NAME, or list it in authentication.skip.paths.")
+}
+
+// checkBasic checks the user's password if the cluster, or without one the console, asks for it.
+func (c *console) checkBasic(r *httpd.Request, cl *cluster) error {
+	a := c.config.http.Authentication
+	if a.Users == nil || a.IsOpen(r.URL) || (cl != nil && cl.config.method != methodBasic) {
+		return nil
+	}
+	if refusal := a.Users.Check(r.Request); refusal != nil {
+		r.SetHeader("WWW-Authenticate", httpd.Challenge)
+		return refusal
+	}
+	return nil
 }
 
 // sameOriginOnly refuses the requests of other sites that have no Origin header, such as those for
@@ -82,48 +135,4 @@ func sameOriginOnly(handle func(*httpd.Request) (any, error)) func(*httpd.Reques
 		}
 		return handle(r)
 	}
-}
-
-// serve runs a handler in the session of its user.
-func (c *console) serve(route backend.Route, r *httpd.Request) (result any, err error) {
-	session := c.own
-	if c.sessions != nil {
-		session, err = c.sessions.find(r)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if route.Changes() && session.ReadOnly {
-		return nil, httpd.Errorf(403, "The console is in read-only mode.")
-	}
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(session.Ended(), cancel)()
-	if !route.Changes() {
-		defer context.AfterFunc(r.Stopping(), cancel)()
-	}
-	if !route.Streams {
-		var stop context.CancelFunc
-		ctx, stop = context.WithTimeout(ctx, backend.Timeout)
-		defer stop()
-	} else if c.sessions != nil {
-		c.sessions.watch(ctx, keyOf(r))
-	}
-	original := r.Request
-	r.Request = original.WithContext(ctx)
-	result, err = route.Handle(&backend.Request{Request: r, Session: session})
-	r.Request = original
-	if errors.Is(err, context.Canceled) && original.Context().Err() == nil {
-		err = httpd.Errorf(503, "The session has ended, or the console is stopping.")
-	}
-	err = backend.HTTPError(err)
-	if route.Changes() {
-		session.DropCache()
-		user := session.User
-		if c.config.http.Authentication.Users != nil {
-			user, _, _ = r.BasicAuth()
-		}
-		c.config.log.Info("change requested", "user", user, "client", r.RemoteAddr, "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
-	}
-	return result, err
 }

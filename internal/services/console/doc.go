@@ -9,10 +9,13 @@
 //  1. Read-only mode is enforced here, before a handler runs.
 //  2. With sign-in, every request to Kafka carries the credentials of the user who caused it.
 //  3. Only the console's own pages can use the API from a browser.
+//  4. A request acts on the cluster in its path. Clusters share no sessions, clients or limits.
 //
 // Files:
 //
-//	console.go   Run, and what surrounds every handler
+//	console.go   Run, the routes and authentication
+//	cluster.go   one cluster, and what surrounds every handler
+//	paths.go     the path prefix and the cluster in a URL
 //	areas.go     the routes of all areas
 //	config.go    the properties
 //	sessions.go  the bounded table of users who have signed in

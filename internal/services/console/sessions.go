@@ -31,7 +31,7 @@ type signedIn struct {
 
 // sessions holds the users who have signed in. Only credentials that a broker has accepted get in.
 type sessions struct {
-	config     config
+	config     clusterConfig
 	logins     logincheck.Checker
 	stop       context.CancelFunc
 	background sync.WaitGroup
@@ -40,7 +40,7 @@ type sessions struct {
 	byKey map[sessionKey]*signedIn
 }
 
-func newSessions(c config) *sessions {
+func newSessions(c clusterConfig) *sessions {
 	ctx, stop := context.WithCancel(context.Background())
 	ss := &sessions{config: c, stop: stop, byKey: map[sessionKey]*signedIn{}, logins: logincheck.Checker{
 		Slots:       make(chan struct{}, logincheck.MaxLogins),

@@ -28,8 +28,8 @@ func startSessions(t *testing.T) *sessions {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.signIn.recheck = 0
-	ss := newSessions(c)
+	c.clusters[0].signIn.recheck = 0
+	ss := newSessions(c.clusters[0])
 	t.Cleanup(ss.close)
 	return ss
 }

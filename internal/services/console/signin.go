@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"net/http"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +24,9 @@ const unnamedUser = "token"
 
 // sessionInfo is what the application needs before it shows a page.
 type sessionInfo struct {
+	// Cluster is empty if the path names none of Clusters, which is empty if the only one has no name.
+	Cluster  string   `json:"cluster"`
+	Clusters []string `json:"clusters"`
 	// Mechanism is the SASL mechanism with which users sign in, or empty.
 	Mechanism string `json:"mechanism"`
 	User      string `json:"user"`
@@ -42,20 +44,43 @@ type credentials struct {
 
 func (c *console) sessionRoutes() []httpd.Route {
 	const path = "/api/session"
-	routes := []httpd.Route{{Method: "GET", Path: path, Summary: "Describe the console and the user", Response: sessionInfo{}, Handle: c.describeSession}}
-	if c.config.signIn.mechanism != "" {
-		routes[0].Open = true
-		routes = append(routes, httpd.Route{Method: "POST", Path: path, Summary: "Sign in", Open: true, Body: credentials{}, Handle: c.signIn},
-			httpd.Route{Method: "DELETE", Path: path, Summary: "Sign out", Open: true, Handle: c.signOut})
+	routes := []httpd.Route{{Method: "GET", Path: path, Summary: "Describe the console and the user", Open: true, Response: sessionInfo{}, Handle: c.describeSession}}
+	if c.hasSignIn() {
+		routes = append(routes, httpd.Route{Method: "POST", Path: path, Summary: "Sign in", Open: true, Body: credentials{}, Handle: c.withSignIn((*cluster).signIn)},
+			httpd.Route{Method: "DELETE", Path: path, Summary: "Sign out", Open: true, Handle: c.withSignIn((*cluster).signOut)})
 	}
 	return routes
 }
 
+// withSignIn is inCluster for a route that only the clusters with sign-in have.
+func (c *console) withSignIn(handle func(*cluster, *httpd.Request) (any, error)) func(*httpd.Request) (any, error) {
+	return c.inCluster(func(cl *cluster, r *httpd.Request) (any, error) {
+		if cl.sessions == nil {
+			return nil, httpd.Errorf(404, "This cluster has no sign-in.")
+		}
+		return handle(cl, r)
+	})
+}
+
 func (c *console) describeSession(r *httpd.Request) (any, error) {
-	info := sessionInfo{Mechanism: c.config.signIn.mechanism}
-	session := c.own
-	if c.sessions != nil {
-		session, _ = c.sessions.find(r)
+	cl := c.clusterOf(r)
+	if err := c.checkBasic(r, cl); err != nil {
+		return nil, err
+	}
+	info := sessionInfo{Clusters: []string{}}
+	for _, other := range c.clusters {
+		if other.config.name != "" {
+			info.Clusters = append(info.Clusters, other.config.name)
+		}
+	}
+	if cl == nil {
+		return info, nil
+	}
+	info.Cluster = cl.config.name
+	info.Mechanism = cl.config.signIn.mechanism
+	session := cl.own
+	if cl.sessions != nil {
+		session, _ = cl.sessions.find(r)
 		if session == nil {
 			return info, nil
 		}
@@ -68,7 +93,7 @@ func (c *console) describeSession(r *httpd.Request) (any, error) {
 	return info, nil
 }
 
-func (c *console) signIn(r *httpd.Request) (any, error) {
+func (c *cluster) signIn(r *httpd.Request) (any, error) {
 	if r.ContentLength < 0 || r.ContentLength > maxCredentialBytes {
 		return nil, httpd.Errorf(413, "A sign-in needs a Content-Length of at most %d.", maxCredentialBytes)
 	}
@@ -80,7 +105,7 @@ func (c *console) signIn(r *httpd.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := c.config.log.With("user", user.User, "client", r.RemoteAddr)
+	log := c.logFor(r, user.User)
 	if refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(user)); refusal != nil {
 		log.Warn("sign-in failed", "error", refusal)
 		return nil, refusal
@@ -91,21 +116,14 @@ func (c *console) signIn(r *httpd.Request) (any, error) {
 		return nil, err
 	}
 	log.Info("signed in")
-	setCookie(r, cookie, 0)
+	r.SetCookie(c.cookie(r, cookieName(r), cookie))
 	return nil, nil
 }
 
-func (c *console) signOut(r *httpd.Request) (any, error) {
+func (c *cluster) signOut(r *httpd.Request) (any, error) {
 	c.sessions.remove(keyOf(r))
-	setCookie(r, "", -1)
+	r.SetCookie(c.cookie(r, cookieName(r), ""))
 	return nil, nil
-}
-
-func setCookie(r *httpd.Request, value string, maxAge int) {
-	// The Origin shows HTTPS also when a proxy in front of the console ends it.
-	secure := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:")
-	cookie := http.Cookie{Name: cookieName(r), Value: value, Path: "/", MaxAge: maxAge, HttpOnly: true, Secure: secure, SameSite: http.SameSiteStrictMode}
-	r.SetHeader("Set-Cookie", cookie.String())
 }
 
 func (c credentials) login(mechanism string) (backend.Login, error) {

@@ -2,6 +2,7 @@ import { Component, type ReactNode, useEffect, useRef } from 'react';
 import {
   type Area,
   Button,
+  CLUSTER,
   Empty,
   Link,
   Loaded,
@@ -17,6 +18,7 @@ import {
   useGet,
   useLocation,
 } from '../ui';
+import { ChooseCluster } from './Clusters';
 import { Sidebar } from './Sidebar';
 import { SignIn } from './SignIn';
 import './shell.css';
@@ -35,6 +37,7 @@ export function App({ areas }: { areas: Area[] }) {
         <Loaded query={query}>{() => null}</Loaded>
       </main>
     );
+  if (session.cluster === '' && (CLUSTER !== '' || session.clusters.length > 0)) return <ChooseCluster clusters={session.clusters} />;
   if (signedOut) return <SignIn mechanism={session.mechanism} />;
   return (
     <SessionContext value={session}>

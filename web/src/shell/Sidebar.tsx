@@ -4,12 +4,14 @@ import {
   api,
   Badge,
   Button,
+  CLUSTER,
   Dialog,
   ErrorNotice,
   Facts,
   Link,
   type NavItem,
   navigate,
+  ROOT,
   SESSION_PATH,
   setTheme,
   useAction,
@@ -17,6 +19,7 @@ import {
   useSession,
   useTheme,
 } from '../ui';
+import { ClusterSwitcher } from './Clusters';
 import logo from './logo.svg';
 
 const SECTIONS = ['Cluster', 'Data', 'Integration', 'Security'] as const;
@@ -34,6 +37,7 @@ export function Sidebar({ items }: { items: NavItem[] }) {
         <img src={logo} alt="" width={26} height={26} />
         Barnabas
       </Link>
+      {CLUSTER && <ClusterSwitcher />}
       {session.readOnly && <Badge tone="warn">Read-only mode</Badge>}
       <nav aria-label="Main">
         {SECTIONS.filter((section) => items.some((item) => item.section === section)).map((section) => (
@@ -67,7 +71,7 @@ export function Sidebar({ items }: { items: NavItem[] }) {
         <Dialog
           title="Keyboard shortcuts"
           onClose={() => setHelp(false)}
-          footer={<a href="/assets/licenses.txt">Licenses of the libraries</a>}
+          footer={<a href={`${ROOT}/assets/licenses.txt`}>Licenses of the libraries</a>}
         >
           <Facts
             items={[

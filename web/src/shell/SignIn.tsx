@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { api, Button, ErrorNotice, SESSION_PATH, TextField, useAction } from '../ui';
+import { api, Button, CLUSTER, ErrorNotice, ROOT, SESSION_PATH, TextField, useAction } from '../ui';
 import logo from './logo.svg';
 
 export function SignIn({ mechanism }: { mechanism: string }) {
@@ -18,7 +18,7 @@ export function SignIn({ mechanism }: { mechanism: string }) {
       >
         <img src={logo} alt="" width={40} height={40} />
         <div>
-          <h1>Sign in to Barnabas</h1>
+          <h1>Sign in to {CLUSTER || 'Barnabas'}</h1>
           <p className="muted">Use your Kafka credentials ({mechanism}). You get the permissions of that user.</p>
         </div>
         {!token && <TextField label="User name" value={user} onChange={setUser} autoComplete="username" required />}
@@ -34,6 +34,7 @@ export function SignIn({ mechanism }: { mechanism: string }) {
         <Button type="submit" kind="primary" disabled={signIn.isPending}>
           Sign in
         </Button>
+        {CLUSTER && <a href={`${ROOT}/`}>Choose another cluster</a>}
       </form>
     </main>
   );

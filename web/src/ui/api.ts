@@ -1,5 +1,6 @@
 import { keepPreviousData, QueryClient, useMutation, useQuery } from '@tanstack/react-query';
 import { createContext, useContext } from 'react';
+import { BASE } from './address';
 import { toast } from './toast';
 
 /** A refusal by the console's server. The status is 0 if there was no response. */
@@ -39,7 +40,7 @@ export async function request(method: string, path: string, { params = {}, body,
   for (const [name, value] of Object.entries(params)) {
     for (const item of value === undefined ? [] : [value].flat()) search.append(name, String(item));
   }
-  const response = await fetch(search.size > 0 ? `${path}?${search}` : path, {
+  const response = await fetch(BASE + (search.size > 0 ? `${path}?${search}` : path), {
     method,
     signal,
     ...(body !== undefined && { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
@@ -91,6 +92,9 @@ export function useAction<Input = void, Output = unknown>(
 }
 
 export interface Session {
+  /** Empty if the address names none of the clusters, or the only one has no name. */
+  cluster: string;
+  clusters: string[];
   /** The SASL mechanism with which users sign in, or empty. */
   mechanism: string;
   user: string;
@@ -101,6 +105,8 @@ export interface Session {
 }
 
 export const SessionContext = createContext<Session>({
+  cluster: '',
+  clusters: [],
   mechanism: '',
   user: '',
   readOnly: false,

@@ -1,10 +1,11 @@
 import { X } from 'lucide-react';
 import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react';
 import { createPortal } from 'react-dom';
+import { CLUSTER } from './address';
 import { useAction } from './api';
 import { Button } from './button';
 import { TextField } from './fields';
-import { ErrorNotice } from './status';
+import { Badge, ErrorNotice } from './status';
 
 interface DialogProps {
   title: string;
@@ -35,6 +36,7 @@ function Modal({ title, onClose, wide, children }: DialogProps) {
     >
       <header>
         <h2 id={id}>{title}</h2>
+        {CLUSTER && <Badge tone="info">Cluster {CLUSTER}</Badge>}
         <Button kind="ghost" icon={X} label="Close" onClick={onClose} />
       </header>
       {children}

@@ -2,6 +2,7 @@
 import './theme.css';
 import './ui.css';
 
+export * from './address';
 export * from './api';
 export * from './button';
 export * from './chart';

@@ -1,4 +1,5 @@
 import { Fragment, type ReactNode, useEffect } from 'react';
+import { CLUSTER } from './address';
 import { Link } from './router';
 import type { Tone } from './status';
 
@@ -12,7 +13,7 @@ interface PageProps {
 
 export function Page({ title, crumbs, subtitle, actions, children }: PageProps) {
   useEffect(() => {
-    document.title = `${title} · Barnabas`;
+    document.title = [title, CLUSTER, 'Barnabas'].filter(Boolean).join(' · ');
   }, [title]);
   return (
     <div className="page">

@@ -1,5 +1,6 @@
 import type { LucideIcon } from 'lucide-react';
 import { type AnchorHTMLAttributes, type ComponentType, createContext, useContext } from 'react';
+import { BASE } from './address';
 import { createStore } from './store';
 
 export interface NavItem {
@@ -18,14 +19,15 @@ export interface Area {
   routes: Record<string, ComponentType>;
 }
 
-const current = () => ({ path: location.pathname, search: location.search });
+// The paths of this file leave out the prefix and the cluster.
+const current = () => ({ path: location.pathname.slice(BASE.length) || '/', search: location.search });
 const store = createStore(current());
 addEventListener('popstate', () => store.set(current()));
 
 export const useLocation = store.useValue;
 
 export function navigate(to: string, options: { replace?: boolean } = {}) {
-  history[options.replace ? 'replaceState' : 'pushState'](null, '', to);
+  history[options.replace ? 'replaceState' : 'pushState'](null, '', BASE + to);
   store.set(current());
 }
 
@@ -69,7 +71,7 @@ export function setSearch(changes: Record<string, string>) {
     if (value === '') search.delete(name);
     else search.set(name, value);
   }
-  navigate(location.pathname + (search.size > 0 ? `?${search}` : ''), { replace: true });
+  navigate(current().path + (search.size > 0 ? `?${search}` : ''), { replace: true });
 }
 
 /** State in the query string, so that a link restores it. A change returns a table to its first page. */
@@ -82,7 +84,7 @@ export function Link({ to, children, ...rest }: { to: string } & AnchorHTMLAttri
   return (
     <a
       {...rest}
-      href={to}
+      href={BASE + to}
       onClick={(event) => {
         if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
         event.preventDefault();

@@ -16,14 +16,25 @@ import (
 //go:embed dist
 var dist embed.FS
 
-// Routes returns the routes of the application's files. They need no sign-in.
-func Routes() []httpd.Route {
+// Routes returns the routes of the application's files. They need no sign-in. prefix is the path
+// below which browsers see the console; it must need no escaping in HTML.
+func Routes(prefix string) []httpd.Route {
 	return []httpd.Route{
 		{Method: "GET", Path: "/", Summary: "The application", Open: true, Status: 200,
-			Handle: func(r *httpd.Request) (any, error) { return serve(r, "index.html") }},
+			Handle: func(r *httpd.Request) (any, error) { return serveIndex(prefix) }},
 		{Method: "GET", Path: "/assets/{file}", Summary: "A file of the application", Open: true, Status: 200,
 			Handle: func(r *httpd.Request) (any, error) { return serve(r, r.PathValue("file")) }},
 	}
+}
+
+// serveIndex points the page to its files. They find each other, and the API, by relative URLs.
+func serveIndex(prefix string) (any, error) {
+	page, err := dist.ReadFile("dist/index.html.gz")
+	if err == nil {
+		page, err = decompress(page)
+	}
+	page = bytes.ReplaceAll(page, []byte(`="/assets/`), []byte(`="`+prefix+`/assets/`))
+	return httpd.Raw{ContentType: "text/html; charset=utf-8", Body: page}, err
 }
 
 func serve(r *httpd.Request, name string) (any, error) {
@@ -50,9 +61,14 @@ func serve(r *httpd.Request, name string) (any, error) {
 		r.SetHeader("Content-Encoding", "gzip")
 		return httpd.Raw{ContentType: contentType, Body: body}, nil
 	}
-	reader, err := gzip.NewReader(bytes.NewReader(body))
-	if err == nil {
-		body, err = io.ReadAll(reader)
-	}
+	body, err = decompress(body)
 	return httpd.Raw{ContentType: contentType, Body: body}, err
+}
+
+func decompress(compressed []byte) ([]byte, error) {
+	reader, err := gzip.NewReader(bytes.NewReader(compressed))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(reader)
 }

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/cookiejar"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +26,32 @@ type Console struct {
 	// Body is that of the last response.
 	Body []byte
 	t    testing.TB
+	log  *logBuffer
+}
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *logBuffer) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(line)
+}
+
+// Log returns what the console has logged so far, at all levels.
+func (c *Console) Log() string {
+	c.log.mu.Lock()
+	defer c.log.mu.Unlock()
+	return c.log.text.String()
+}
+
+// At returns the same browser with another URL in front of its paths.
+func (c *Console) At(url string) *Console {
+	other := *c
+	other.URL = url
+	return &other
 }
 
 // Start runs a console on a free port until the test ends.
@@ -35,10 +62,11 @@ func Start(t testing.TB, properties map[string]string) *Console {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
+	c := &Console{t: t, log: new(logBuffer)}
+	log := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	go func() {
-		done <- console.Run(ctx, all, httpd.Environment{Log: slog.New(slog.DiscardHandler), Version: "test", Ready: func(urls []string) { ready <- urls[0] }})
+		done <- console.Run(ctx, all, httpd.Environment{Log: log, Version: "test", Ready: func(urls []string) { ready <- urls[0] }})
 	}()
-	c := &Console{t: t}
 	select {
 	case c.URL = <-ready:
 	case err := <-done:
@@ -56,7 +84,7 @@ func Start(t testing.TB, properties map[string]string) *Console {
 // Browser returns the same console with no cookies.
 func (c *Console) Browser() *Console {
 	jar, _ := cookiejar.New(nil) // it never fails
-	return &Console{URL: c.URL, t: c.t, HTTP: &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}}
+	return &Console{URL: c.URL, t: c.t, log: c.log, HTTP: &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
 
 // Do sends body as JSON and returns the status. It decodes a success into response. Either may be nil.

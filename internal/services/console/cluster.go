@@ -1,0 +1,117 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/backend"
+)
+
+// cluster is one Kafka cluster with its registry, its Connect workers and its users. Clusters share
+// no state.
+type cluster struct {
+	config clusterConfig
+	public publicURL
+	// own is the session of every request if there is no sign-in. Otherwise sessions is set.
+	own      *backend.Session
+	sessions *sessions
+}
+
+// openCluster does not wait for the cluster.
+func openCluster(config clusterConfig, public publicURL) (*cluster, error) {
+	// With sign-in, this session only checks the clients' properties.
+	own, err := backend.Open(config.backend, backend.Login{})
+	if err != nil {
+		if config.name != "" {
+			err = fmt.Errorf("cluster.%s.client.*: %w", config.name, err)
+		}
+		return nil, err
+	}
+	c := &cluster{config: config, public: public, own: own}
+	if config.signIn.mechanism != "" {
+		c.sessions = newSessions(config)
+	}
+	return c, nil
+}
+
+// close closes all clients. No request may be in progress.
+func (c *cluster) close() error {
+	if c.sessions != nil {
+		c.sessions.close()
+	}
+	return c.own.Close()
+}
+
+// logFor returns the log for what a user does. X-Forwarded-For is only what the client or the proxy
+// claims, so it is logged beside the peer's address.
+func (c *cluster) logFor(r *httpd.Request, user string) *slog.Logger {
+	log := c.config.log.With("user", user, "client", r.RemoteAddr)
+	if forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", "); forwarded != "" && c.public.origin != "" {
+		const maxBytes = 200 // proxies append, so the end is what they wrote
+		log = log.With("forwarded_for", forwarded[max(0, len(forwarded)-maxBytes):])
+	}
+	return log
+}
+
+// cookie returns a cookie that scripts cannot read, and that the browser sends only to this cluster.
+func (c *cluster) cookie(r *httpd.Request, name, value string) *http.Cookie {
+	// The Origin and public.url show HTTPS also when a proxy in front of the console ends it.
+	secure := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") || strings.HasPrefix(c.public.origin, "https:")
+	cookie := &http.Cookie{Name: name, Value: value, Path: c.public.base(c.config.name) + "/", HttpOnly: true, Secure: secure, SameSite: http.SameSiteStrictMode}
+	if value == "" {
+		cookie.MaxAge = -1
+	}
+	return cookie
+}
+
+// serve runs a handler in the session of its user.
+func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err error) {
+	session := c.own
+	if c.sessions != nil {
+		session, err = c.sessions.find(r)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if route.Changes() && session.ReadOnly {
+		return nil, httpd.Errorf(403, "The console is in read-only mode.")
+	}
+	if route.Streams {
+		r.SetHeader("X-Accel-Buffering", "no") // nginx would hold records back
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(session.Ended(), cancel)()
+	if !route.Changes() {
+		defer context.AfterFunc(r.Stopping(), cancel)()
+	}
+	if !route.Streams {
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeout(ctx, backend.Timeout)
+		defer stop()
+	} else if c.sessions != nil {
+		c.sessions.watch(ctx, keyOf(r))
+	}
+	original := r.Request
+	r.Request = original.WithContext(ctx)
+	result, err = route.Handle(&backend.Request{Request: r, Session: session})
+	r.Request = original
+	if errors.Is(err, context.Canceled) && original.Context().Err() == nil {
+		err = httpd.Errorf(503, "The session has ended, or the console is stopping.")
+	}
+	err = backend.HTTPError(err)
+	if route.Changes() {
+		session.DropCache()
+		user := session.User
+		if c.config.method == methodBasic {
+			user, _, _ = r.BasicAuth()
+		}
+		c.logFor(r, user).Info("change requested", "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
+	}
+	return result, err
+}
