@@ -47,6 +47,7 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		// Confluent's default of 500 ms is a limit for each step, and too short for a failover.
 		WriteTimeout: max(s.Millis("kafkastore.timeout.ms", time.Second), 20*time.Second),
 		Defaults:     catalog.Defaults{Level: catalog.Level(level), ModesAreFixed: !s.Bool("mode.mutability", true)},
+		ReadOnly:     !c.writable,
 		Log:          log,
 	}
 	s.Refuse("kafkastore.connection.url", "ZooKeeper is not supported; set kafkastore.bootstrap.servers")

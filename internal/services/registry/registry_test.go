@@ -57,6 +57,8 @@ func record(name string, fields ...string) string {
 //	let NAME RECORD FIELD...            $NAME is that Avro record as a JSON string
 //	METHOD PATH [BODY] => STATUS PART...   the response contains each part; =TEXT is all of it
 //	produce KEY [VALUE]                 writes a record to the topic
+//	await KEY                           waits until the topic's last record with that key is a tombstone
+//	compact                             starts a new instance on a cluster with the compacted topic
 //	restart                             starts a new instance
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -83,6 +85,12 @@ func TestScripts(t *testing.T) {
 					names[words[1]] = record(words[2], words[3:]...)
 				case words[0] == "produce":
 					produce(t, addr, words[1], expand(strings.Join(words[2:], " ")))
+				case words[0] == "await":
+					awaitTombstone(t, addr, words[1])
+				case words[0] == "compact":
+					stop()
+					addr = compactedCopy(t, addr)
+					url, stop = registrytest.Start(t, addr)
 				case words[0] == "restart":
 					stop()
 					url, stop = registrytest.Start(t, addr)

@@ -34,6 +34,18 @@ type Config struct {
 	Level Level `json:"compatibilityLevel,omitempty"`
 }
 
+// storedConfig is the value of a CONFIG record.
+type storedConfig struct {
+	Config
+	// members has all members of the value, also those that Config does not know.
+	members map[string]json.RawMessage
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *storedConfig) UnmarshalJSON(value []byte) error {
+	return cmp.Or(json.Unmarshal(value, &c.members), json.Unmarshal(value, &c.Config))
+}
+
 // ConfigUpdate changes the settings that it has.
 type ConfigUpdate struct {
 	Settings
@@ -80,7 +92,7 @@ func (s *Snapshot) ConfigInScope(scope string) (c Config) {
 		normalize := cmp.Or(own.Normalize, c.Normalize)
 		group := cmp.Or(own.Group, c.Group)
 		if c.unsupported() == "" {
-			c = *own
+			c = own.Config
 		}
 		c.Alias = own.Alias
 		c.Level = level
@@ -100,7 +112,7 @@ func (s *Snapshot) Config(scope string) (Config, error) {
 	if !set {
 		return Config{}, httpd.Errorf(CodeNoSubjectConfig, "Subject '%s' has no compatibility level of its own.", scope)
 	}
-	c := *own
+	c := own.Config
 	c.Level = s.ConfigInScope(scope).Level
 	return c, nil
 }
@@ -132,7 +144,7 @@ func (s *Snapshot) UpdateConfig(scope string, u ConfigUpdate) (records []Record,
 	}
 	var c Config
 	if old, set := s.configs.Get(scope); set {
-		c = *old
+		c = old.Config
 	}
 	if u.Level != nil {
 		c.Level, err = parseLevel(*u.Level)
@@ -154,5 +166,5 @@ func (s *Snapshot) DeleteConfig(scope string) (Config, []Record, error) {
 	if err != nil {
 		return old, nil, subjectNotFound(scope)
 	}
-	return old, []Record{newRecord(key{Type: keyConfig, Subject: scope}, nil)}, s.checkWritable(scope)
+	return old, s.tombstones(key{Type: keyConfig, Subject: scope}), s.checkWritable(scope)
 }

@@ -57,10 +57,10 @@ func (s *Snapshot) deletion(versions []*Version, permanent bool) ([]Record, erro
 	records, err := s.removal(versions, permanent)
 	if permanent && len(versions) == len(s.Versions(subject, All)) {
 		if _, set := s.configs.Get(subject); set {
-			records = append(records, newRecord(key{Type: keyConfig, Subject: subject}, nil))
+			records = append(records, s.tombstones(key{Type: keyConfig, Subject: subject})...)
 		}
 		if _, set := s.modes.Get(subject); set {
-			records = append(records, newRecord(key{Type: keyMode, Subject: subject}, nil))
+			records = append(records, s.tombstones(key{Type: keyMode, Subject: subject})...)
 		}
 	}
 	return records, err
@@ -72,7 +72,7 @@ func (s *Snapshot) removal(versions []*Version, permanent bool) (records []Recor
 	filter := Live
 	if context := ContextOf(versions[0].Subject); permanent {
 		filter = All
-		records = []Record{newRecord(key{Type: keyNoop, Context: context}, maxIDValue{s.MaxID(context)})}
+		records = []Record{s.maxIDRecord(context)}
 	}
 	for _, v := range versions {
 		for _, referrer := range s.Referrers(v, filter) {
@@ -82,7 +82,7 @@ func (s *Snapshot) removal(versions []*Version, permanent bool) (records []Recor
 			}
 		}
 		if permanent {
-			records = append(records, newRecord(v.key(), nil))
+			records = append(records, s.tombstones(v.key())...)
 		} else {
 			deleted := *v
 			deleted.Deleted = true
@@ -100,5 +100,5 @@ func (s *Snapshot) DeleteContext(context string) ([]Record, error) {
 	if _, exists := s.contexts.Get(context); !exists {
 		return nil, nil
 	}
-	return []Record{newRecord(contextKey(context), nil)}, nil
+	return s.tombstones(contextKey(context)), nil
 }

@@ -12,6 +12,8 @@
 //  2. A new id is above every id that was ever written to the context, also after permanent
 //     deletions and compaction.
 //  3. A version that a live version refers to cannot be deleted.
+//  4. Once a topic has the records of Repairs, every compacted form of it gives the same state,
+//     whichever registry wrote the rest.
 //
 // Files:
 //
@@ -19,6 +21,8 @@
 //	version.go        definitions and versions
 //	records.go        keys and values in the topic
 //	state.go          replay and indexes
+//	spellings.go      keys that are equal for replay and differ for compaction
+//	repair.go         records that keep compaction from changing the state
 //	snapshot.go       queries
 //	parse.go          references and the cache of parsed schemas
 //	lookup.go         finding a schema that is registered

@@ -84,11 +84,11 @@ func (s *Snapshot) DeleteMode(scope string, recursive bool) (Mode, []Record, err
 	if err != nil {
 		return "", nil, subjectNotFound(scope)
 	}
-	records := []Record{newRecord(key{Type: keyMode, Subject: scope}, nil)}
+	records := s.tombstones(key{Type: keyMode, Subject: scope})
 	if context, name := Split(scope); recursive && name == "" {
 		for _, other := range s.modes.Keys() {
 			if other != scope && ContextOf(other) == context {
-				records = append(records, newRecord(key{Type: keyMode, Subject: other}, nil))
+				records = append(records, s.tombstones(key{Type: keyMode, Subject: other})...)
 			}
 		}
 	}

@@ -27,7 +27,34 @@ type key struct {
 	Version int32  `json:"version,omitempty"`
 	Tenant  string `json:"tenant,omitempty"`
 	Context string `json:"context,omitempty"`
+	// Skipped makes a NOOP record the copy of a skipped record with these key bytes.
+	Skipped string `json:"skipped,omitempty"`
 	Magic   int    `json:"magic"`
+}
+
+// usual returns the key as this registry writes it.
+func (k key) usual() key {
+	switch k.Type {
+	case keySchema:
+		return key{Type: keySchema, Subject: k.Subject, Version: k.Version, Magic: 1}
+	case keyConfig, keyMode:
+		return key{Type: k.Type, Subject: k.Subject}
+	case keyContext:
+		return contextKey(k.Context)
+	}
+	return k
+}
+
+// position is what Redpanda adds to a key: the offset that the record was meant to get, and its writer.
+type position struct {
+	Seq  *int64 `json:"seq"`
+	Node int64  `json:"node"`
+}
+
+// collidesWith reports whether two nodes have written for one offset. Redpanda ignores the later
+// record. The real offsets are not used, because they change when a topic is copied.
+func (p position) collidesWith(earlier position) bool {
+	return earlier.Seq != nil && *p.Seq == *earlier.Seq && p.Node != earlier.Node
 }
 
 // subjectValue is the value of a MODE or DELETE_SUBJECT record.

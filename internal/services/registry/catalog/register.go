@@ -179,7 +179,7 @@ func (s *Snapshot) recordsOf(v *Version) (records []Record) {
 	records = append(records, newRecord(v.key(), v))
 	for _, old := range s.Versions(v.Subject, DeletedOnly) {
 		if old.ID == v.ID && old.Version < v.Version && len(s.Referrers(old, All)) == 0 {
-			records = append(records, newRecord(old.key(), nil))
+			records = append(records, s.tombstones(old.key())...)
 		}
 	}
 	return records

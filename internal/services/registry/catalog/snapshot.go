@@ -20,10 +20,17 @@ type Snapshot struct {
 	// context and id, GUID, and the subject and version that are referred to.
 	versions, byID, byGUID, referrers versionIndex
 
-	configs  btree.Map[string, *Config] // by scope
-	modes    btree.Map[string, Mode]    // by scope
-	contexts btree.Map[string, bool]
-	maxIDs   btree.Map[string, int32] // by context
+	configs btree.Map[string, *storedConfig] // by scope
+	modes   btree.Map[string, Mode]          // by scope
+	// A context exists while it has a CONTEXT record or a version.
+	contexts    btree.Map[string, bool]
+	populations btree.Map[string, int] // the number of versions, by context
+	// maxIDs has the greatest id of each context, and recordedIDs that of its NOOP record.
+	maxIDs, recordedIDs btree.Map[string, int32]
+
+	spellings btree.Map[string, spelling] // by name
+	// rewrites has the versions whose records compaction can change or invalidate, by name.
+	rewrites btree.Map[string, key]
 }
 
 // Filter selects versions by whether they are soft-deleted.
@@ -138,7 +145,7 @@ func (s *Snapshot) Find(id int32, subject string) *Version {
 	if name == "" || context != DefaultContext || (found != nil && found.Subject == subject) {
 		return found
 	}
-	for _, other := range s.contexts.Keys() {
+	for _, other := range s.populations.Keys() {
 		if v := s.ByID(other, id, Qualify(other, name)); v != nil && v.Subject == Qualify(other, name) {
 			return v
 		}
@@ -158,7 +165,9 @@ func (s *Snapshot) Referrers(v *Version, filter Filter) []*Version {
 
 // Contexts returns the names of all contexts.
 func (s *Snapshot) Contexts() []string {
-	return slices.Compact(append([]string{DefaultContext}, s.contexts.Keys()...))
+	names := slices.Concat([]string{DefaultContext}, s.contexts.Keys(), s.populations.Keys())
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // MaxID returns the greatest id that a context has had, or 0.

@@ -1,15 +1,25 @@
 package catalog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // State replays the records of the topic. One goroutine uses it at a time.
-type State struct{ current Snapshot }
+type State struct {
+	current Snapshot
+	// rivals is keyed by the id and the name of the spelling.
+	rivals btree.Map[string, rival]
+	// last is the position of the last record from Redpanda.
+	last      position
+	unsettled bool
+}
 
 // Defaults are the settings that apply while no record sets them.
 type Defaults struct {
@@ -20,7 +30,7 @@ type Defaults struct {
 
 // NewState returns the state of an empty topic.
 func NewState(defaults Defaults) *State {
-	return &State{Snapshot{defaults: defaults, parsed: &parseCache{turns: make(chan struct{}, maxParsing)}}}
+	return &State{current: Snapshot{defaults: defaults, parsed: &parseCache{turns: make(chan struct{}, maxParsing)}}}
 }
 
 // Snapshot returns the current state, which any goroutine may read. It costs a few allocations.
@@ -28,39 +38,114 @@ func (s *State) Snapshot() *Snapshot {
 	c := &s.current
 	return &Snapshot{defaults: c.defaults, parsed: c.parsed,
 		versions: *c.versions.Copy(), byID: *c.byID.Copy(), byGUID: *c.byGUID.Copy(), referrers: *c.referrers.Copy(),
-		configs: *c.configs.Copy(), modes: *c.modes.Copy(), contexts: *c.contexts.Copy(), maxIDs: *c.maxIDs.Copy()}
+		configs: *c.configs.Copy(), modes: *c.modes.Copy(), contexts: *c.contexts.Copy(), maxIDs: *c.maxIDs.Copy(),
+		populations: *c.populations.Copy(), recordedIDs: *c.recordedIDs.Copy(), spellings: *c.spellings.Copy(), rewrites: *c.rewrites.Copy()}
 }
 
-// Apply replays one record. After an error the record has had no effect and should be skipped.
-// Records of unknown types are ignored.
+// Apply replays one record. After an error the record has been skipped. Records of unknown types
+// are ignored.
 func (s *State) Apply(r Record) error {
-	var k key
-	if err := json.Unmarshal(r.Key, &k); err != nil {
+	var read struct {
+		key
+		position
+	}
+	if err := json.Unmarshal(r.Key, &read); err != nil {
 		return fmt.Errorf("the key is not that of a registry record: %w", err)
 	}
+	k := read.usual()
 	if strings.Contains(k.Subject+k.Context, separator) {
 		return errors.New("the key has a zero byte")
 	}
+	// Redpanda and Karapace also take an empty value for a deletion.
+	if len(r.Value) == 0 || string(r.Value) == "null" || string(r.Value) == `""` {
+		r.Value = nil
+	}
+	lost := false
+	if read.Seq != nil && r.Value != nil {
+		lost = read.collidesWith(s.last)
+		if !lost {
+			s.last = read.position
+		}
+	}
 	c := &s.current
 	switch k.Type {
-	case keySchema:
-		return s.applySchema(k, r.Value)
-	case keyConfig:
-		return replace(r.Value, func(config Config) { c.configs.Set(k.Subject, &config) }, func() { c.configs.Delete(k.Subject) })
-	case keyMode:
-		return replace(r.Value, func(v subjectValue) { c.modes.Set(k.Subject, v.Mode) }, func() { c.modes.Delete(k.Subject) })
-	case keyContext:
-		return replace(r.Value, func(contextValue) { c.contexts.Set(k.Context, true) }, func() { c.contexts.Delete(k.Context) })
+	case keySchema, keyConfig, keyMode, keyContext:
+		// A setting that has lost is repeated by its writer, and displaces nothing until then.
+		return s.applySpelling(spelling{key: k, bytes: string(r.Key), evict: lost && k.Type == keySchema}, r.Value)
 	case keyDeleteSubject:
-		return replace(r.Value, func(v subjectValue) { s.softDelete(k.Subject, v.Version) }, func() {})
+		var v subjectValue
+		err := replace(r.Value, func(decoded subjectValue) { v = decoded }, func() {})
+		s.softDelete(k.Subject, v.Version, string(r.Key))
+		return err
 	case keyClearSubject:
 		return replace(r.Value, func(subjectValue) { s.clearDeleted(k.Subject) }, func() {})
 	case keyNoop:
 		if k.Context != "" {
-			return replace(r.Value, func(v maxIDValue) { s.raiseMaxID(k.Context, v.MaxID) }, func() {})
+			return replace(r.Value, func(v maxIDValue) {
+				s.raiseMaxID(k.Context, v.MaxID)
+				c.recordedIDs.Set(k.Context, v.MaxID)
+			}, func() {})
 		}
 	}
 	return nil
+}
+
+// applySpelling replays a record that sets or deletes the value of its key.
+func (s *State) applySpelling(p spelling, value []byte) (err error) {
+	c := &s.current
+	k := p.key
+	var v *Version
+	if k.Type == keySchema && value != nil {
+		v, err = decodeVersion(k, value)
+	}
+	if v != nil {
+		s.raiseMaxID(ContextOf(v.Subject), v.ID)
+		err = s.checkID(v)
+		p.claims = []claim{v.claim()}
+	}
+	if p.evict {
+		err = errors.New("another Redpanda node has written first")
+	}
+	usual := p.bytes == string(newRecord(k, nil).Key)
+	if !usual {
+		s.listSpellings(k)
+	}
+	if err == nil && k.Type != keySchema {
+		err = s.applySetting(k, value)
+	}
+	if err != nil {
+		p.skipped = bytes.Clone(value)
+		p.reason = err.Error()
+		s.noteSkipped(p)
+		return err
+	}
+	listed := !usual || c.hasSpellings(k)
+	contested := v != nil && s.evictRivals(v)
+	old, _ := s.forget(p)
+	if k.Type == keySchema {
+		s.applySchema(k, v)
+	}
+	switch {
+	case contested && listed:
+		// A compacted topic can skip this record, and then the one that it replaces stays in effect.
+		p.evict = true
+		s.succeed(p, old)
+	case listed && value != nil:
+		c.spellings.Set(p.name(), p)
+	}
+	s.unsettled = s.unsettled || value == nil
+	return nil
+}
+
+func (s *State) applySetting(k key, value []byte) error {
+	c := &s.current
+	switch k.Type {
+	case keyConfig:
+		return replace(value, func(config storedConfig) { c.configs.Set(k.Subject, &config) }, func() { c.configs.Delete(k.Subject) })
+	case keyMode:
+		return replace(value, func(v subjectValue) { c.modes.Set(k.Subject, v.Mode) }, func() { c.modes.Delete(k.Subject) })
+	}
+	return replace(value, func(contextValue) { c.contexts.Set(k.Context, true) }, func() { c.contexts.Delete(k.Context) })
 }
 
 // replace calls set with the decoded value, or remove for a tombstone.
@@ -87,46 +172,69 @@ func IDIn(r Record) (context string, id int32, ok bool) {
 	return ContextOf(k.Subject), v.ID, ok
 }
 
-func (s *State) applySchema(k key, value []byte) error {
-	c := &s.current
-	old, _ := c.versions.Get(versionKey(k.Subject, k.Version))
-	if value == nil {
-		s.remove(old)
-		return nil
-	}
+func decodeVersion(k key, value []byte) (*Version, error) {
 	v := new(Version)
 	if err := json.Unmarshal(value, v); err != nil {
-		return fmt.Errorf("the value is malformed: %w", err)
+		return nil, fmt.Errorf("the value is malformed: %w", err)
 	}
 	if k.Version < 1 || v.ID < 0 {
-		return errors.New("the version or the id is out of range")
+		return nil, errors.New("the version or the id is out of range")
 	}
 	v.Subject = k.Subject
 	v.Version = k.Version
 	v.tidy()
 	v.guid = v.GUID()
-	if holder := c.ByID(ContextOf(v.Subject), v.ID, ""); holder != nil {
-		if holder.Schema != v.Schema {
-			return fmt.Errorf("id %d already belongs to another schema, in version %d of subject %q", v.ID, holder.Version, holder.Subject)
-		}
+	return v, nil
+}
+
+// checkID enforces invariant 1.
+func (s *State) checkID(v *Version) error {
+	holder := s.current.ByID(ContextOf(v.Subject), v.ID, "")
+	switch {
+	case holder == nil:
+	case holder.Schema == v.Schema:
 		v.Schema = holder.Schema // one copy of the text
+	case !sameText(holder.Schema, v.Schema):
+		return fmt.Errorf("id %d already belongs to another schema, in version %d of subject %q", v.ID, holder.Version, holder.Subject)
 	}
-	s.remove(old)
-	s.add(v)
 	return nil
 }
 
-func (s *State) add(v *Version) {
-	s.eachIndex(v, func(index *versionIndex, key string) { index.Set(key, v) })
-	s.raiseMaxID(ContextOf(v.Subject), v.ID)
-	if context := ContextOf(v.Subject); context != DefaultContext {
-		s.current.contexts.Set(context, true)
+// applySchema gives a key the version v, or none if v is nil.
+func (s *State) applySchema(k key, v *Version) {
+	c := &s.current
+	c.rewrites.Delete(k.name())
+	if old, exists := c.versions.Get(versionKey(k.Subject, k.Version)); exists {
+		s.evictRivals(old)
+		if v == nil || v.ID != old.ID {
+			s.noteReplaced(old)
+			s.unsettled = true
+		}
+		s.eachIndex(old, func(index *versionIndex, key string) { index.Delete(key) })
+		s.count(old, -1)
+	}
+	if v == nil {
+		return
+	}
+	s.index(v)
+	s.count(v, 1)
+	if s.evictRivals(v) {
+		c.rewrites.Set(k.name(), k)
 	}
 }
 
-func (s *State) remove(v *Version) {
-	if v != nil {
-		s.eachIndex(v, func(index *versionIndex, key string) { index.Delete(key) })
+func (s *State) index(v *Version) {
+	s.eachIndex(v, func(index *versionIndex, key string) { index.Set(key, v) })
+}
+
+// count changes the number of versions in the context of v.
+func (s *State) count(v *Version, change int) {
+	populations := &s.current.populations
+	context := ContextOf(v.Subject)
+	if n, _ := populations.Get(context); n+change == 0 {
+		populations.Delete(context)
+	} else {
+		populations.Set(context, n+change)
 	}
 }
 
@@ -149,19 +257,27 @@ func (s *State) raiseMaxID(context string, id int32) {
 	}
 }
 
-func (s *State) softDelete(subject string, upTo int32) {
-	for _, v := range s.current.Versions(subject, Live) {
-		if v.Version <= upTo {
+// softDelete replays a DELETE_SUBJECT record with the given key bytes. A version that only an
+// earlier record with these bytes has deleted would be live again after compaction.
+func (s *State) softDelete(subject string, upTo int32, keyBytes string) {
+	for _, v := range s.current.Versions(subject, All) {
+		switch {
+		case v.Version <= upTo && !v.Deleted:
 			deleted := *v
 			deleted.Deleted = true
-			s.add(&deleted)
+			deleted.deletedBy = keyBytes
+			s.index(&deleted)
+		case v.Version > upTo && v.deletedBy == keyBytes:
+			s.current.rewrites.Set(v.key().name(), v.key())
+			s.unsettled = true
 		}
 	}
 }
 
 func (s *State) clearDeleted(scope string) {
 	for _, v := range s.current.inScope(scope, DeletedOnly) {
-		s.remove(v)
+		s.listSpellings(v.key())
+		s.applySchema(v.key(), nil)
 	}
 }
 

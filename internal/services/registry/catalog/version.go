@@ -10,9 +10,11 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/jsontree"
 )
 
 // Reference names a version that a schema imports.
@@ -89,6 +91,20 @@ func sameJSON(a, b json.RawMessage) bool {
 	return bytes.Equal(a, b) || (json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y))
 }
 
+// sameText reports whether two texts differ only in spacing, or in the order of JSON members.
+// Redpanda and Karapace store such texts under one id.
+func sameText(a, b string) bool {
+	if a == b {
+		return true
+	}
+	x, errA := jsontree.ParseSchema(a)
+	y, errB := jsontree.ParseSchema(b)
+	if errA != nil || errB != nil {
+		return slices.Equal(strings.Fields(a), strings.Fields(b))
+	}
+	return bytes.Equal(jsontree.Append(nil, x, jsontree.Sorted), jsontree.Append(nil, y, jsontree.Sorted))
+}
+
 // digest returns the hash from which a GUID is made. Without rules it equals Confluent's, so
 // records that carry a GUID stay readable after a takeover. Equality never rests on it.
 func (d *Definition) digest() []byte {
@@ -134,6 +150,8 @@ type Version struct {
 	Deleted bool `json:"deleted"`
 
 	guid string
+	// deletedBy has the key bytes of the DELETE_SUBJECT record that has set Deleted, if one has.
+	deletedBy string
 }
 
 // GUID returns the identifier of the definition that is the same in all contexts.

@@ -16,6 +16,7 @@
 //	store.go  following the topic
 //	topic.go  creating and checking it
 //	write.go  changes
+//	repair.go  changes that keep compaction from altering the state
 package store
 
 import (
@@ -51,6 +52,8 @@ type Config struct {
 	TopicConfigs      map[string]string
 	// SkipValidation accepts an existing topic that is not compacted.
 	SkipValidation bool
+	// ReadOnly keeps the store from writing repairs.
+	ReadOnly bool
 	// WriteTimeout bounds a change.
 	WriteTimeout time.Duration
 	Defaults     catalog.Defaults
@@ -64,6 +67,10 @@ type Store struct {
 	table     *topictable.Table
 	clusterID string
 	writer    writer
+	// unsettled has an element when the topic may need a repair.
+	unsettled   chan struct{}
+	stopRepairs context.CancelFunc
+	repairing   sync.WaitGroup
 
 	mu    sync.Mutex
 	state *catalog.State
@@ -75,7 +82,7 @@ type Store struct {
 
 // Open creates the topic if necessary and reads it to its end. It waits for the cluster until ctx ends.
 func Open(ctx context.Context, c Config) (_ *Store, err error) {
-	s := &Store{config: c, state: catalog.NewState(c.Defaults), writer: writer{turn: make(chan struct{}, 1)}}
+	s := &Store{config: c, state: catalog.NewState(c.Defaults), writer: writer{turn: make(chan struct{}, 1)}, unsettled: make(chan struct{}, 1)}
 	s.admin, err = client.NewAdmin(s.properties(nil), client.Logger(c.Log))
 	if err != nil {
 		return nil, err
@@ -87,6 +94,8 @@ func Open(ctx context.Context, c Config) (_ *Store, err error) {
 	if err != nil {
 		return nil, errors.Join(err, s.admin.Close())
 	}
+	ctx, s.stopRepairs = context.WithCancel(ctx)
+	s.repairing.Go(func() { s.keepRepaired(ctx) })
 	return s, nil
 }
 
@@ -136,7 +145,11 @@ func (s *Store) apply(r *client.Record) error {
 	s.mu.Lock()
 	err := s.state.Apply(catalog.Record{Key: r.Key, Value: r.Value})
 	s.snapshot.Store(nil)
+	unsettled := s.state.Unsettled()
 	s.mu.Unlock()
+	if unsettled {
+		s.requestRepair()
+	}
 	if err != nil {
 		s.config.Log.Error("skipped a record of the schemas topic", "topic", r.Topic, "offset", r.Offset, "error", err)
 	}
@@ -183,6 +196,8 @@ func (s *Store) Err() error { return s.table.Err() }
 
 // Close closes the store. No change may be in progress.
 func (s *Store) Close() error {
+	s.stopRepairs()
+	s.repairing.Wait()
 	s.writer.release()
 	return errors.Join(s.writer.closeAudit(), s.table.Close(), s.admin.Close())
 }
