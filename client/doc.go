@@ -167,6 +167,7 @@
 //	properties.go            config providers and the default client id
 //	security.go              security.protocol
 //	security_tls.go          the TLS dialer
+//	silent_bootstrap.go      leaving a bootstrap server that does not respond
 //	silent_brokers.go        detecting and avoiding brokers that do not respond
 //	closed_connections.go    retrying when a proxy closes new connections
 //	connection_warnings.go   limiting repeated warnings

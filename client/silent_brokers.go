@@ -41,6 +41,7 @@ type silenceWatch struct {
 	// Set when the first franz-go client opens.
 	dial       dialFunc
 	probeAfter time.Duration
+	bootstrap  map[string]*bootstrapServer // by address
 
 	mu      sync.Mutex
 	engines map[*kgo.Client]bool      // guarded by mu; the open franz-go clients
@@ -117,6 +118,7 @@ func (w *silenceWatch) OnNewClient(engine *kgo.Client) {
 	defer w.mu.Unlock()
 	if w.dial == nil {
 		w.probeAfter = engine.OptValue(kgo.RequestTimeoutOverhead).(time.Duration) / 2
+		w.bootstrap = bootstrapServersOf(engine)
 		w.dial = w.contact.wrap(dialerFor(engine, w.dialOptions))
 	}
 	if len(w.engines) == 0 {
@@ -156,6 +158,7 @@ func (w *silenceWatch) dialUnlessSilent(ctx context.Context, network, address st
 		b.dialed = start
 	} else {
 		w.dials[pending] = true
+		w.watchFirstDialLocked(address)
 	}
 	w.mu.Unlock()
 	if silent {
@@ -261,6 +264,9 @@ func (w *silenceWatch) OnBrokerE2E(broker kgo.BrokerMetadata, _ int16, e2e kgo.B
 	if e2e.BytesRead > 0 {
 		b.heard = time.Now()
 		b.waiting = b.heard
+		if server := w.bootstrap[b.address]; server != nil {
+			server.heard = true
+		}
 	}
 	w.forgetIfUnusedLocked(b)
 }
@@ -278,18 +284,30 @@ func (w *silenceWatch) markSilent(address string, since time.Time) {
 		b.dialed = time.Now()
 	}
 	b.silent = true
-	conns := b.conns
-	b.conns = nil
-	for pending := range w.dials {
-		if pending.address == address {
-			pending.cancel()
-		}
-	}
+	conns := w.detachLocked(address)
 	if b.wake != nil {
 		b.wake.Reset(0)
 	}
 	w.startWatchLocked(b)
 	w.mu.Unlock()
+	closeAll(conns)
+}
+
+// detachLocked cancels the dials of an address and returns its connections, for the caller to close.
+func (w *silenceWatch) detachLocked(address string) (conns []net.Conn) {
+	for pending := range w.dials {
+		if pending.address == address {
+			pending.cancel()
+		}
+	}
+	if b := w.brokers[address]; b != nil {
+		conns = b.conns
+		b.conns = nil
+	}
+	return conns
+}
+
+func closeAll(conns []net.Conn) {
 	for _, conn := range conns {
 		_ = conn.Close() // franz-go fails the requests of the connection
 	}
