@@ -3,7 +3,9 @@ package backend
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -56,6 +58,21 @@ func (s *Session) Topic(ctx context.Context, name string) (t kmsg.MetadataRespon
 type knownBrokers struct {
 	mu   sync.Mutex
 	list []kmsg.MetadataResponseBroker
+	at   time.Time
+}
+
+// liveBrokers returns the addresses of the brokers in the session's last metadata, if that is recent.
+func (s *Session) liveBrokers() (addresses []string) {
+	known := State[knownBrokers](s)
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	if time.Since(known.at) > Timeout {
+		return nil
+	}
+	for _, b := range known.list {
+		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+	}
+	return addresses
 }
 
 // MetadataOf is Conn.Metadata that does not wait for a frozen broker, because that is when people
@@ -86,6 +103,7 @@ func (s *Session) MetadataOf(ctx context.Context, topics []string) (m *kmsg.Meta
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	known.list = m.Brokers
+	known.at = time.Now()
 	return m, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
+	"strings"
 	"sync"
 
 	"barnabas/client"
@@ -101,6 +102,17 @@ func (s *Session) properties(defaults client.Properties) client.Properties {
 	return defaults
 }
 
+// laterProperties is properties for a client that a request creates. It bootstraps from the brokers that
+// are known to be alive, because the configured ones may be those that are down.
+func (s *Session) laterProperties(defaults client.Properties) client.Properties {
+	p := s.properties(defaults)
+	if live := s.liveBrokers(); len(live) > 0 {
+		p["bootstrap.servers"] = strings.Join(live, ",")
+		delete(p, "client.dns.lookup") // advertised names are used as they are
+	}
+	return p
+}
+
 func (s *Session) with(change func(*clientopt.Settings)) []client.Option {
 	return append([]client.Option{client.EngineOption(clientopt.With(change))}, s.options...)
 }
@@ -135,7 +147,7 @@ func (s *Session) Schemas() (*registryclient.Client, error) {
 // NewConsumer returns a consumer that joins no group and creates no topic. Its Poll also returns
 // when only a position has moved. The caller closes it.
 func (s *Session) NewConsumer(extra client.Properties) (*client.Consumer, error) {
-	p := s.properties(client.Properties{"fetch.max.bytes": "4194304", "default.api.timeout.ms": "12000"})
+	p := s.laterProperties(client.Properties{"fetch.max.bytes": "4194304", "default.api.timeout.ms": "12000", "request.timeout.ms": "10000"})
 	maps.Copy(p, client.Properties{"allow.auto.create.topics": "false", "enable.auto.commit": "false", "auto.offset.reset": "earliest"})
 	delete(p, "group.id")
 	maps.Copy(p, extra)
@@ -148,7 +160,7 @@ func (s *Session) NewConsumer(extra client.Properties) (*client.Consumer, error)
 // NewProducer returns a producer that leaves the limit on a record's size to the topic. The caller
 // closes it.
 func (s *Session) NewProducer() (*client.Producer, error) {
-	p := s.properties(client.Properties{"max.request.size": "16777216", "max.block.ms": "10000"})
+	p := s.laterProperties(client.Properties{"max.request.size": "16777216", "max.block.ms": "10000"})
 	p["linger.ms"] = "0"
 	p["acks"] = "all"
 	delete(p, "transactional.id")

@@ -121,7 +121,8 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	return rd, err
 }
 
-// connect creates the consumer, with the query's isolation level.
+// connect creates the consumer, with the query's isolation level. Offsets are looked up with it too,
+// because the session's Admin may still have connections to a broker that hangs.
 func (rd *reader) connect(r *backend.Request, properties client.Properties) (err error) {
 	properties["isolation.level"] = "read_uncommitted"
 	if rd.Committed {
@@ -139,13 +140,6 @@ func (rd *reader) close() {
 		_ = rd.consumer.CloseContext(ended)
 	}
 	rd.release()
-}
-
-func (rd *reader) listOffsets(r *backend.Request, spec client.OffsetSpec) (map[client.TopicPartition]int64, error) {
-	if rd.Committed {
-		spec = spec.ReadCommitted()
-	}
-	return r.Admin.ListOffsets(r.Context(), spec, rd.partitions...)
 }
 
 // assign makes the consumer read exactly these partitions from these offsets.
@@ -211,12 +205,12 @@ func readOne(r *backend.Request, chosen formats) (any, error) {
 	}
 	defer rd.close()
 	p := rd.partitions[0]
-	ends, err := rd.listOffsets(r, client.LatestOffset)
+	if err := rd.connect(r, client.Properties{"max.partition.fetch.bytes": "65536"}); err != nil {
+		return nil, err
+	}
+	ends, err := rd.consumer.EndOffsets(r.Context(), p)
 	if err == nil && offset >= 0 && offset < ends[p] {
-		err = rd.connect(r, client.Properties{"max.partition.fetch.bytes": "65536"})
-		if err == nil {
-			err = rd.assign(map[client.TopicPartition]int64{p: offset})
-		}
+		err = rd.assign(map[client.TopicPartition]int64{p: offset})
 		for next := offset; err == nil && next <= offset; {
 			var records client.Records
 			records, err = rd.consumer.Poll(r.Context())

@@ -67,7 +67,10 @@ func search(r *backend.Request, q query) (any, error) {
 	defer rd.close()
 	s := &searcher{reader: rd, maxRecords: r.ScanRecords, selection: newSelection(rd.Limit, q.From == "" || q.From == "newest")}
 	// A short wait keeps a fetch at the end of one partition from delaying the next window.
-	if err := errors.Join(s.plan(r), rd.connect(r, client.Properties{"fetch.max.wait.ms": "20", "max.partition.fetch.bytes": "262144", "max.poll.records": "10000"})); err != nil {
+	if err := rd.connect(r, client.Properties{"fetch.max.wait.ms": "20", "max.partition.fetch.bytes": "262144", "max.poll.records": "10000"}); err != nil {
+		return nil, err
+	}
+	if err := s.plan(r); err != nil {
 		return nil, err
 	}
 	stream, err := r.Stream(streamType)
@@ -94,14 +97,18 @@ func search(r *backend.Request, q query) (any, error) {
 
 // plan finds the offsets to read.
 func (s *searcher) plan(r *backend.Request) error {
-	starts, err := s.listOffsets(r, client.EarliestOffset)
+	starts, err := s.consumer.BeginningOffsets(r.Context(), s.partitions...)
 	if err != nil {
 		return err
 	}
-	ends, err := s.listOffsets(r, client.LatestOffset)
-	var atTime map[client.TopicPartition]int64
+	ends, err := s.consumer.EndOffsets(r.Context(), s.partitions...)
+	var atTime map[client.TopicPartition]client.OffsetAndTimestamp
 	if err == nil && s.From == "time" && s.Cursor == nil {
-		atTime, err = s.listOffsets(r, client.TimestampOffset(time.UnixMilli(s.TimeMs)))
+		times := map[client.TopicPartition]time.Time{}
+		for _, p := range s.partitions {
+			times[p] = time.UnixMilli(s.TimeMs)
+		}
+		atTime, err = s.consumer.OffsetsForTimes(r.Context(), times)
 	}
 	for _, p := range s.partitions {
 		sp := &span{partition: p, low: starts[p], high: ends[p]}
@@ -117,7 +124,7 @@ func (s *searcher) plan(r *backend.Request) error {
 		case s.From == "offset":
 			sp.low = max(sp.low, s.Offset)
 		case hasLater:
-			sp.low = max(sp.low, first)
+			sp.low = max(sp.low, first.Offset)
 		}
 		if sp.low < sp.high {
 			s.spans = append(s.spans, sp)

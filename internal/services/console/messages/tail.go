@@ -29,11 +29,11 @@ func tail(r *backend.Request, q query) (any, error) {
 		return nil, err
 	}
 	defer rd.close()
-	ends, err := rd.listOffsets(r, client.LatestOffset)
-	if err == nil {
-		// The brokers collect records for a moment, so that a busy topic needs few fetches.
-		err = rd.connect(r, client.Properties{"fetch.min.bytes": "524288", "fetch.max.wait.ms": "100", "max.poll.records": "20000"})
+	// The brokers collect records for a moment, so that a busy topic needs few fetches.
+	if err := rd.connect(r, client.Properties{"fetch.min.bytes": "524288", "fetch.max.wait.ms": "100", "max.poll.records": "20000"}); err != nil {
+		return nil, err
 	}
+	ends, err := rd.consumer.EndOffsets(r.Context(), rd.partitions...)
 	if err == nil {
 		err = rd.assign(ends)
 	}
@@ -104,7 +104,7 @@ func (rd *reader) follow(parent context.Context) (keptUp bool, err error) {
 func lastOf[T any](list []T) []T { return list[max(0, len(list)-tailMessages):] }
 
 func (rd *reader) skipToEnd(r *backend.Request) error {
-	ends, err := rd.listOffsets(r, client.LatestOffset)
+	ends, err := rd.consumer.EndOffsets(r.Context(), rd.partitions...)
 	if err != nil {
 		return err
 	}
