@@ -75,7 +75,8 @@ type stored struct {
 type Client struct {
 	config    Config
 	http      *http.Client
-	preferred atomic.Int32 // the index of the URL that last responded
+	authorize func(*http.Request) error // may be nil
+	preferred atomic.Int32              // the index of the URL that last responded
 	cache     cache
 	parsing   chan struct{} // holds a token for each schema that is being parsed
 }
@@ -89,6 +90,10 @@ func New(c Config) *Client {
 		Timeout: requestTimeout, TLS: c.TLS, HTTP2: c.TLS == nil, IdleConnections: 4, IdleTimeout: 20 * time.Second,
 	})}
 }
+
+// AuthorizeWith makes authorize add credentials that change over time to each request. Call it before
+// the first request.
+func (c *Client) AuthorizeWith(authorize func(*http.Request) error) { c.authorize = authorize }
 
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }

@@ -87,6 +87,11 @@ func (c *Client) callOne(ctx context.Context, method, url string, body []byte, r
 	if c.config.Authorization != "" {
 		request.Header.Set("Authorization", c.config.Authorization)
 	}
+	if c.authorize != nil {
+		if err := c.authorize(request); err != nil {
+			return err
+		}
+	}
 	r, err := c.http.Do(request)
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ type Service struct {
 	name, flag string
 	endpoint   Endpoint
 	http       *http.Client
+	authorize  func(*http.Request) error // may be nil
 }
 
 func newService(name, flag string, e Endpoint) *Service {
@@ -116,6 +117,11 @@ func (s *Service) send(ctx context.Context, method, url string, body []byte) (*h
 	request.Header.Set("Content-Type", "application/json")
 	if s.endpoint.Authorization != "" {
 		request.Header.Set("Authorization", s.endpoint.Authorization)
+	}
+	if s.authorize != nil {
+		if err := s.authorize(request); err != nil {
+			return nil, err
+		}
 	}
 	return s.http.Do(request)
 }

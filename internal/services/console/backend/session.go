@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"maps"
+	"net/http"
 	"reflect"
 	"strings"
 	"sync"
@@ -42,6 +43,8 @@ type Login struct {
 	SASL client.Option
 	// Authorization is that header for the services that have no credentials of their own.
 	Authorization string
+	// AuthorizeRegistry and AuthorizeConnect, if set, add the user's current token to a request.
+	AuthorizeRegistry, AuthorizeConnect func(*http.Request) error
 }
 
 // Session holds the clients of one user. It is safe for concurrent use.
@@ -89,8 +92,11 @@ func Open(c Config, login Login) (s *Session, err error) {
 	registry := c.Registry.as(login)
 	s.Registry = newService("schema registry", "--schema-registry-url", registry)
 	s.Connect = newService("Connect cluster", "--connect-url", c.Connect.as(login))
+	s.Registry.authorize = login.AuthorizeRegistry
+	s.Connect.authorize = login.AuthorizeConnect
 	if s.Registry.Configured() {
 		s.schemas = registryclient.New(registryclient.Config(registry))
+		s.schemas.AuthorizeWith(login.AuthorizeRegistry)
 	}
 	s.ended, s.end = context.WithCancel(context.Background())
 	return s, nil
