@@ -1,144 +1,194 @@
 package messages
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	"barnabas/client"
+	"barnabas/internal/formats/msgpack"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/messages/lookup"
 )
-
-const (
-	// A preview has at most these bytes of text, and this many headers.
-	previewValueBytes, previewKeyBytes, previewHeaderBytes = 4096, 512, 256
-	previewHeaders                                         = 8
-	// A whole record is limited too, because one can be as large as the brokers allow.
-	wholeBytes, wholeHeaders = 16 << 20, 1000
-
-	// Binary data can look as if it began with a schema id, so failed lookups are limited.
-	maxFailedLookups = 32
-	lookupTimeout    = 5 * time.Second
-)
-
-type message struct {
-	Partition   int32    `json:"partition"`
-	Offset      int64    `json:"offset"`
-	TimestampMs int64    `json:"timestampMs"`
-	Key         datum    `json:"key"`
-	Value       datum    `json:"value"`
-	Headers     []header `json:"headers"`
-	// Truncated is true if a text or the list of headers is incomplete.
-	Truncated bool `json:"truncated"`
-}
-
-type header struct {
-	Name  string `json:"name"`
-	Value datum  `json:"value"`
-}
-
-// datum is a key or value as text.
-type datum struct {
-	// Format is null, text, json, hex, integer, avro, protobuf or jsonschema.
-	Format   string `json:"format"`
-	Text     string `json:"text"`
-	Bytes    int    `json:"bytes"`
-	SchemaID int32  `json:"schemaId,omitempty"`
-	// Problem says why the format that was asked for, or that the bytes suggest, was not used.
-	Problem string `json:"problem,omitempty"`
-	// Raw is set in a whole record if Text, unless it is hex, is not the same as the bytes.
-	Raw []byte `json:"raw,omitempty"`
-}
 
 // formats is a user's choice of how keys and values are decoded.
 type formats struct {
-	KeyFormat   string `json:"keyFormat"`
-	ValueFormat string `json:"valueFormat"`
-}
-
-func openDecoder(r *backend.Request, chosen formats) (*decoder, error) {
-	registry, _ := r.Schemas() // without one, such records are binary
-	return newDecoder(registry, chosen.KeyFormat, chosen.ValueFormat)
+	// KeyFormat and ValueFormat are auto (also if empty), text, hex, integer or msgpack.
+	KeyFormat   string      `json:"keyFormat"`
+	ValueFormat string      `json:"valueFormat"`
+	Protobuf    definitions `json:"protobuf"`
 }
 
 // decoder belongs to one request.
 type decoder struct {
-	registry               *registryclient.Client // may be nil
-	keyFormat, valueFormat string
-	failed                 map[[5]byte]error // by the prefix that names a schema
-	unavailable            error
-	scratch                []byte
+	finder       *lookup.Finder
+	keys, values part
+	scratch      []byte
+	used         codec // of the last result
 }
 
-func newDecoder(registry *registryclient.Client, keyFormat, valueFormat string) (*decoder, error) {
-	d := &decoder{registry: registry, keyFormat: cmp.Or(keyFormat, "auto"), valueFormat: cmp.Or(valueFormat, "auto"), failed: map[[5]byte]error{}}
-	for _, format := range []string{d.keyFormat, d.valueFormat} {
-		if !slices.Contains([]string{"auto", "text", "hex", "integer"}, format) {
-			return nil, httpd.Errorf(400, "The format %q is not one of auto, text, hex and integer.", format)
+// part says how keys, or values, are decoded.
+type part struct {
+	key      bool
+	format   string
+	uploaded *codec // for the message of uploaded definitions, or nil
+}
+
+func openDecoder(r *backend.Request, chosen formats) (*decoder, error) {
+	registry, _ := r.Schemas() // nil if the console has none
+	get := func(ctx context.Context, path string, response any) error {
+		return r.Registry.Do(ctx, "GET", path, nil, response)
+	}
+	d, err := newDecoder(lookup.New(registry, get, time.Now), chosen.KeyFormat, chosen.ValueFormat)
+	if err != nil {
+		return nil, err
+	}
+	for p, message := range map[*part]string{&d.keys: chosen.Protobuf.KeyMessage, &d.values: chosen.Protobuf.ValueMessage} {
+		if message == "" {
+			continue
+		}
+		p.uploaded, err = uploadedCodec(r, chosen.Protobuf.Files, message)
+		if err != nil {
+			return nil, err
 		}
 	}
 	return d, nil
 }
 
-// decoded is a datum whose text is valid until the decoder's next call.
+func newDecoder(finder *lookup.Finder, keyFormat, valueFormat string) (*decoder, error) {
+	d := &decoder{finder: finder, keys: part{key: true, format: cmp.Or(keyFormat, "auto")}, values: part{format: cmp.Or(valueFormat, "auto")}}
+	for _, format := range []string{d.keys.format, d.values.format} {
+		if !slices.Contains([]string{"auto", "text", "hex", "integer", "msgpack"}, format) {
+			return nil, httpd.Errorf(400, "The format %q is not one of auto, text, hex, integer and msgpack.", format)
+		}
+	}
+	return d, nil
+}
+
+// decoded is a datum that is valid until the decoder's next call.
 type decoded struct {
-	format   string
-	text     []byte
-	schemaID int32
-	problem  error
+	// The text is JSON unless the format is null, text or hex.
+	format string
+	text   []byte
+	codec  *codec // that made the text, or nil
+	// problem is set if the data does not have the chosen format, or probably has a schema and was not decoded.
+	problem error
 }
 
 var errNoInteger = errors.New("an integer has 1, 2, 4 or 8 bytes")
 
 func (d *decoder) key(ctx context.Context, r *client.Record) decoded {
-	return d.decode(ctx, d.keyFormat, &registryclient.Place{Topic: r.Topic, Key: true, Headers: r.Headers}, r.Key)
+	return d.decode(ctx, &d.keys, r, r.Key)
 }
 
 func (d *decoder) value(ctx context.Context, r *client.Record) decoded {
-	return d.decode(ctx, d.valueFormat, &registryclient.Place{Topic: r.Topic, Headers: r.Headers}, r.Value)
+	return d.decode(ctx, &d.values, r, r.Value)
 }
 
-func (d *decoder) header(ctx context.Context, h client.Header) decoded {
-	return d.decode(ctx, "auto", nil, h.Value)
+func (d *decoder) header(_ context.Context, h client.Header) decoded {
+	if h.Value == nil {
+		return decoded{format: "null"}
+	}
+	return d.plain(h.Value, nil)
 }
 
-// decode falls back to hex. at is nil for bytes that have no schema.
-func (d *decoder) decode(ctx context.Context, format string, at *registryclient.Place, data []byte) decoded {
-	var problem error
+func (d *decoder) decode(ctx context.Context, p *part, r *client.Record, data []byte) decoded {
 	switch {
 	case data == nil:
 		return decoded{format: "null"}
-	case format == "text":
+	case p.format == "auto":
+		return d.detect(ctx, p, r, data)
+	case p.format == "text":
 		return decoded{format: "text", text: data}
-	case format == "integer":
-		if n, ok := integer(data); ok {
-			d.scratch = strconv.AppendInt(d.scratch[:0], n, 10)
-			return decoded{format: "integer", text: d.scratch}
-		}
-		problem = errNoInteger
-	case format == "auto":
-		if prefix, ok := schemaPrefix(at, data); ok && d.registry != nil {
-			result := d.decodeWithSchema(ctx, prefix, *at, data)
-			problem = result.problem
-			if problem == nil {
-				return result
-			}
-		}
-		if isText(data) {
-			return decoded{format: "text", text: data, problem: problem}
+	case p.format == "msgpack":
+		return d.convert(codec{format: "msgpack", payload: data}, data)
+	case p.format == "hex":
+		return d.hex(data, nil)
+	}
+	n, ok := integer(data)
+	if !ok {
+		return d.hex(data, errNoInteger)
+	}
+	d.scratch = strconv.AppendInt(d.scratch[:0], n, 10)
+	return decoded{format: "integer", text: d.scratch}
+}
+
+// detect tries the formats in the order of docs/console/formats.md.
+func (d *decoder) detect(ctx context.Context, p *part, r *client.Record, data []byte) decoded {
+	if topic := internalTopicOf(r.Topic); topic != nil {
+		return d.internal(topic, p, r, data)
+	}
+	// Neither a Protobuf message nor text begins with the first byte of a reference, 0 or 1.
+	if len(r.Headers) > 0 || (len(data) > 0 && data[0] <= 1) {
+		if result, ok := d.withSchema(ctx, p, r, data); ok {
+			return result
 		}
 	}
+	if p.uploaded != nil {
+		c := *p.uploaded
+		c.payload = data
+		return d.convert(c, data)
+	}
+	if isText(data) {
+		return decoded{format: "text", text: data}
+	}
+	if msgpack.BeginsWithField(data) {
+		if result := d.convert(codec{format: "msgpack", payload: data}, data); result.problem == nil {
+			return result
+		}
+	}
+	return d.hex(data, nil)
+}
+
+// withSchema returns false for data that has no schema in a registry.
+func (d *decoder) withSchema(ctx context.Context, p *part, r *client.Record, data []byte) (decoded, bool) {
+	match, err := d.finder.Find(ctx, registryclient.Place{Topic: r.Topic, Key: p.key, Headers: r.Headers}, data)
+	if err != nil {
+		return d.plain(data, err), true
+	}
+	if match.Schema == nil {
+		return decoded{}, false
+	}
+	c := registryCodec(match.Schema, match.Ref)
+	c.payload = match.Payload
+	if c.protobuf != nil {
+		c.message, c.payload, err = c.protobuf.SplitPayload(match.Payload)
+		if err != nil {
+			return d.plain(data, err), !match.Doubtful
+		}
+	}
+	result := d.convert(c, data)
+	return result, result.problem == nil || !match.Doubtful
+}
+
+// convert decodes the codec's payload, or else shows all of data.
+func (d *decoder) convert(c codec, data []byte) decoded {
+	d.used = c
+	text, err := d.used.appendText(d.scratch[:0])
+	if err != nil {
+		return d.plain(data, err)
+	}
+	d.scratch = text
+	return decoded{format: c.format, text: text, codec: &d.used}
+}
+
+// plain shows data as text if it is text, and otherwise as hex.
+func (d *decoder) plain(data []byte, problem error) decoded {
+	if isText(data) {
+		return decoded{format: "text", text: data, problem: problem}
+	}
+	return d.hex(data, problem)
+}
+
+func (d *decoder) hex(data []byte, problem error) decoded {
 	d.scratch = hex.AppendEncode(d.scratch[:0], data)
 	return decoded{format: "hex", text: d.scratch, problem: problem}
 }
@@ -158,101 +208,34 @@ func integer(b []byte) (n int64, ok bool) {
 	return 0, false
 }
 
+// isText reports whether data is UTF-8 with no control characters but tabs and line ends.
 func isText(data []byte) bool {
-	for _, c := range data {
-		if c < ' ' && c != '\n' && c != '\r' && c != '\t' {
+	const spaces, highBits = 0x2020202020202020, 0x8080808080808080
+	var all uint64
+	rest := data
+	for ; len(rest) >= 16; rest = rest[16:] {
+		a := binary.LittleEndian.Uint64(rest)
+		b := binary.LittleEndian.Uint64(rest[8:])
+		all |= a | b
+		// Subtracting sets a high bit that was clear only if some byte is less than a space.
+		if (((a-spaces)&^a)|((b-spaces)&^b))&highBits != 0 && hasControl(rest[:16]) {
 			return false
 		}
+	}
+	if hasControl(rest) {
+		return false
+	}
+	if all&highBits == 0 {
+		return utf8.Valid(rest)
 	}
 	return utf8.Valid(data)
 }
 
-// schemaPrefix returns the start of the reference to a schema, if data or a header may have one.
-func schemaPrefix(at *registryclient.Place, data []byte) (prefix [5]byte, ok bool) {
-	if at == nil {
-		return prefix, false
-	}
-	for _, h := range at.Headers {
-		if (at.Key && h.Key == "__key_schema_id") || (!at.Key && h.Key == "__value_schema_id") {
-			data = h.Value
+func hasControl(data []byte) bool {
+	for _, c := range data {
+		if c < ' ' && c != '\n' && c != '\r' && c != '\t' {
+			return true
 		}
 	}
-	copy(prefix[:], data)
-	// No schema has the id 0, which is how small 64-bit integers begin.
-	return prefix, (len(data) >= 5 && data[0] == 0 && data[1] < 0x80 && prefix != [5]byte{}) || (len(data) >= 17 && data[0] == 1)
-}
-
-func (d *decoder) decodeWithSchema(ctx context.Context, prefix [5]byte, at registryclient.Place, data []byte) decoded {
-	if err := cmp.Or(d.failed[prefix], d.unavailable); err != nil {
-		return decoded{problem: err}
-	}
-	// A lookup outlives a search's deadline, so that no record is judged undecoded because of that.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookupTimeout)
-	defer cancel()
-	schema, payload, err := d.registry.Split(ctx, at, data)
-	if err != nil {
-		d.failed[prefix] = err
-		if registryclient.IsRegistryFault(err) {
-			d.unavailable = err
-		} else if len(d.failed) >= maxFailedLookups {
-			d.unavailable = errors.New("too many records name schemas that the registry does not have")
-		}
-		return decoded{problem: err}
-	}
-	d.scratch, err = schema.AppendJSON(d.scratch[:0], payload)
-	format := strings.ToLower(string(schema.Type()))
-	if format == "json" {
-		format = "jsonschema"
-	}
-	return decoded{format: format, text: d.scratch, schemaID: schema.ID, problem: err}
-}
-
-// clip copies at most limit bytes of text, and does not end inside a character.
-func (m *message) clip(text []byte, limit int) string {
-	if len(text) > limit {
-		for i := 0; i < utf8.UTFMax-1 && limit > 0 && !utf8.RuneStart(text[limit]); i++ {
-			limit--
-		}
-		m.Truncated = true
-		text = text[:limit]
-	}
-	return strings.ToValidUTF8(string(text), "\uFFFD")
-}
-
-func (m *message) datum(d decoded, data []byte, limit int) datum {
-	result := datum{Format: d.format, Text: m.clip(d.text, limit), Bytes: len(data), SchemaID: d.schemaID}
-	if start := bytes.TrimSpace(d.text); d.format == "text" && len(start) > 0 && (start[0] == '{' || start[0] == '[') && json.Valid(d.text) {
-		result.Format = "json"
-	}
-	if d.problem != nil {
-		result.Problem = new(message).clip([]byte(d.problem.Error()), previewHeaderBytes)
-	}
-	return result
-}
-
-type textLimits struct{ key, value, header, headers int }
-
-func (d *decoder) render(ctx context.Context, r *client.Record, limits textLimits) *message {
-	m := &message{Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(), Headers: []header{}, Truncated: len(r.Headers) > limits.headers}
-	m.Key = m.datum(d.key(ctx, r), r.Key, limits.key)
-	m.Value = m.datum(d.value(ctx, r), r.Value, limits.value)
-	for _, h := range r.Headers[:min(len(r.Headers), limits.headers)] {
-		m.Headers = append(m.Headers, header{Name: m.clip([]byte(h.Key), limits.header), Value: m.datum(d.header(ctx, h), h.Value, limits.header)})
-	}
-	return m
-}
-
-// preview returns a message of bounded size that shares no memory with the record.
-func (d *decoder) preview(ctx context.Context, r *client.Record) *message {
-	return d.render(ctx, r, textLimits{key: previewKeyBytes, value: previewValueBytes, header: previewHeaderBytes, headers: previewHeaders})
-}
-
-func (d *decoder) whole(ctx context.Context, r *client.Record) *message {
-	m := d.render(ctx, r, textLimits{key: wholeBytes, value: wholeBytes, header: wholeBytes / 16, headers: wholeHeaders})
-	for part, data := range map[*datum][]byte{&m.Key: r.Key, &m.Value: r.Value} {
-		if part.Format != "hex" && part.Text != string(data) && len(data) <= wholeBytes {
-			part.Raw = data
-		}
-	}
-	return m
+	return false
 }

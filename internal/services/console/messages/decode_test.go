@@ -1,47 +1,137 @@
 package messages
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
-	"net/http"
-	"net/http/httptest"
-	"sync/atomic"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
 	"testing"
+	"time"
+	"unicode/utf8"
 
 	"barnabas/client"
-	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/services/console/messages/lookup"
 )
 
-func TestBinaryDataCausesFewSchemaLookups(t *testing.T) {
-	var lookups atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		lookups.Add(1)
-		http.Error(w, `{"error_code":40403,"message":"Schema not found"}`, http.StatusNotFound)
-	}))
-	defer server.Close()
-	d, err := newDecoder(registryclient.New(registryclient.Config{URLs: []string{server.URL}}), "", "")
+func must[T any](value T, err error) T {
 	if err != nil {
-		t.Fatal(err)
+		panic(err)
 	}
-	for i := range 400 {
-		if got := d.value(t.Context(), &client.Record{Value: []byte{0, 0, 0, 1, byte(i / 2)}}); got.format != "hex" || got.problem == nil {
-			t.Fatalf("record %d: %+v", i, got)
+	return value
+}
+
+func decoderWithoutRegistry(format string) *decoder {
+	return must(newDecoder(lookup.New(nil, nil, time.Now), format, format))
+}
+
+// decodeInternal fails unless the record is shown as JSON, and returns its value.
+func decodeInternal(t *testing.T, r *client.Record) datum {
+	t.Helper()
+	m := decoderWithoutRegistry("auto").whole(t.Context(), r)
+	if m.Key.Format != "internal" || !json.Valid([]byte(m.Key.Text)) || m.Key.Message == "UNKNOWN" {
+		t.Errorf("%s: the key is %+v", r.Topic, m.Key)
+	}
+	if m.Value.Problem != "" || (m.Value.Format == "null") != (r.Value == nil) || (r.Value != nil && !json.Valid([]byte(m.Value.Text))) {
+		t.Errorf("%s: the value is %+v", r.Topic, m.Value)
+	}
+	return m.Value
+}
+
+func TestEveryGroupRecordOfApacheKafkaIsDecoded(t *testing.T) {
+	keys := map[string][]byte{}
+	values := 0
+	for line := range strings.Lines(string(must(os.ReadFile("../../../protocol/grouprec/testdata/messages.tsv")))) {
+		if line[0] == '#' {
+			continue
+		}
+		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t") // name, type, version, variant, bytes, JSON
+		numbered := func(number string) []byte {
+			return must(hex.AppendDecode(binary.BigEndian.AppendUint16(nil, uint16(must(strconv.Atoi(number)))), []byte(f[4])))
+		}
+		if strings.HasSuffix(f[0], "Key") {
+			keys[f[1]] = numbered(f[1])
+			decodeInternal(t, &client.Record{Topic: "__consumer_offsets", Key: keys[f[1]]})
+			continue
+		}
+		got := decodeInternal(t, &client.Record{Topic: "__consumer_offsets", Key: keys[f[1]], Value: numbered(f[2])})
+		if want := fmt.Sprintf(`{"version":"%s","data":%s}`, f[2], f[5]); f[3] != "default" && got.Text != want {
+			t.Errorf("%s: got %s\nwant %s", f[0], got.Text, want)
+		}
+		values++
+	}
+	if len(keys) != 22 || values < len(keys) {
+		t.Errorf("%d types and %d values", len(keys), values)
+	}
+	unknown := decoderWithoutRegistry("auto").whole(t.Context(), &client.Record{Topic: "__consumer_offsets", Key: []byte{0, 99}, Value: []byte{0, 0}})
+	if unknown.Key.Format != "hex" || !strings.Contains(unknown.Value.Problem, "type 99") {
+		t.Errorf("a record of a later release is %+v", unknown)
+	}
+}
+
+func TestInternalTopicsThatApacheKafkaWroteAreDecoded(t *testing.T) {
+	archive := tar.NewReader(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile("../../../../test/oracle/testdata/golden/clean.tar.gz"))))))
+	var all strings.Builder
+	for entry, err := archive.Next(); !errors.Is(err, io.EOF); entry, err = archive.Next() {
+		topic, _, _ := strings.Cut(strings.TrimPrefix(must(entry, err).Name, "data/"), "-")
+		if internalTopicOf(topic) == nil || !strings.HasSuffix(entry.Name, ".log") {
+			continue
+		}
+		for log := must(io.ReadAll(archive)); len(log) > 0; {
+			batch, rest, err := record.Next(log)
+			var records record.Iterator
+			for records.Reset(must(batch, err)); !batch.IsControl() && records.Next(); {
+				value := decodeInternal(t, &client.Record{Topic: topic, Key: records.Record().Key, Value: records.Record().Value})
+				all.WriteString(value.Message + value.Text)
+			}
+			records.Close()
+			log = rest
 		}
 	}
-	if n := lookups.Load(); n != maxFailedLookups {
-		t.Errorf("%d lookups", n)
+	for _, want := range []string{`OFFSET_COMMIT{"version"`, `"assignment":{"assignedPartitions":[{"topic"`, `"transactionStatus":"CompleteCommit"`} {
+		if !strings.Contains(all.String(), want) {
+			t.Errorf("no record has %s", want)
+		}
+	}
+}
+
+func TestOnlyDataThatProbablyHasASchemaIsAProblem(t *testing.T) {
+	for data, want := range map[string]bool{"0000000001 0a": true, "00000000 3b9aca00": false, "00000000 00000007": false, "007a33c1 0102030405060708090a0b0c": false} {
+		r := &client.Record{Value: must(hex.DecodeString(strings.ReplaceAll(data, " ", "")))}
+		if got := decoderWithoutRegistry("auto").value(t.Context(), r); got.format != "hex" || (got.problem != nil) != want {
+			t.Errorf("%s: got %+v", data, got)
+		}
+	}
+}
+
+func TestATruncatedTextComesWithItsBytes(t *testing.T) {
+	large := bytes.Repeat([]byte{0xff}, wholeBytes/16)
+	d := decoderWithoutRegistry("auto")
+	m := d.whole(t.Context(), &client.Record{Headers: []client.Header{{Value: large}}})
+	if got := m.Headers[0].Value; !m.HasBytes || !got.Truncated || !bytes.Equal(got.Raw, large) {
+		t.Errorf("%d raw bytes, truncated %t, all bytes %t", len(got.Raw), got.Truncated, m.HasBytes)
+	}
+	if d.whole(t.Context(), &client.Record{Headers: make([]client.Header, wholeHeaders+1)}).HasBytes {
+		t.Error("a record claims to have all its bytes without all its headers")
 	}
 }
 
 func FuzzPreviewIsBounded(f *testing.F) {
 	f.Add([]byte(`{"a":1}`), uint8(1), uint8(0))
 	f.Add([]byte("\xff\x00é"), uint8(255), uint8(1))
+	f.Add([]byte("\x81\xa1a\x01"), uint8(1), uint8(4))
+	f.Add([]byte("\x00\x00\x00\x01a"), uint8(2), uint8(0))
 	f.Fuzz(func(t *testing.T, data []byte, headers, format uint8) {
-		name := []string{"auto", "text", "hex", "integer"}[format%4]
-		d, err := newDecoder(nil, name, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := &client.Record{Key: data, Value: data}
+		d := decoderWithoutRegistry([]string{"auto", "text", "hex", "integer", "msgpack"}[format%5])
+		r := &client.Record{Topic: []string{"__consumer_offsets", "t", "__transaction_state"}[headers%3], Key: data, Value: data}
 		for range headers {
 			r.Headers = append(r.Headers, client.Header{Key: string(data), Value: data})
 		}
@@ -51,4 +141,25 @@ func FuzzPreviewIsBounded(f *testing.F) {
 			t.Errorf("%d bytes, %v", len(encoded), err)
 		}
 	})
+}
+
+func FuzzTextIsUTF8WithoutControlCharacters(f *testing.F) {
+	for at := range 34 {
+		for _, odd := range []string{"\x1f", "\n", " ", "é", "\xc3", "é\x00"} {
+			f.Add([]byte(strings.Repeat("a", at) + odd + strings.Repeat("a", 33-at)))
+		}
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if want := utf8.Valid(data) && !hasControl(data); isText(data) != want {
+			t.Errorf("%q: want %t", data, want)
+		}
+	})
+}
+
+func BenchmarkDetectJSON(b *testing.B) {
+	d := decoderWithoutRegistry("auto")
+	r := &client.Record{Topic: "t", Value: []byte(`{"note":"` + strings.Repeat("x", 189) + `"}`)}
+	for b.Loop() {
+		d.value(b.Context(), r)
+	}
 }

@@ -12,10 +12,15 @@
 // Files:
 //
 //	messages.go   routes, requests and the reader that they share
-//	decode.go     keys, values and headers as text
+//	decode.go     keys, values and headers as text; package lookup finds their schemas
+//	codec.go      conversions between JSON and payloads
+//	internal_topics.go  the records of coordinators
+//	definitions.go  uploaded Protobuf definitions
+//	render.go     previews and whole records
 //	filter.go     conditions on that text
 //	selection.go  the records that a search returns
 //	search.go     searching forwards and backwards
 //	tail.go       the live tail
+//	encode.go     typed text as bytes; examples
 //	produce.go    writing one record
 package messages

@@ -1,17 +1,17 @@
 package messages
 
 import (
+	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
-	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/formats/protofiles"
 	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/formats/schemas/limits"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/messages/lookup"
 )
 
 type newRecord struct {
@@ -20,18 +20,13 @@ type newRecord struct {
 	Key       input  `json:"key"`
 	Value     input  `json:"value"`
 	Headers   []struct {
-		Name  string `json:"name"`
-		Value input  `json:"value"`
+		Name string `json:"name"`
+		// RawName, if set, replaces Name.
+		RawName []byte `json:"rawName"`
+		Value   input  `json:"value"`
 	} `json:"headers"`
-}
-
-// input is a key or value as a user types it.
-type input struct {
-	// Format is null (also if empty), text, json, hex, base64, or registry for JSON that is converted
-	// with the latest schema of Subject.
-	Format  string `json:"format"`
-	Text    string `json:"text"`
-	Subject string `json:"subject"`
+	// Files are the definitions for the format protobuf.
+	Files []protofiles.File `json:"files"`
 }
 
 type position struct {
@@ -47,20 +42,11 @@ func produce(r *backend.Request, given newRecord) (any, error) {
 	if p := given.Partition; p != nil && (*p < 0 || int(*p) >= len(t.Partitions)) {
 		return nil, httpd.Errorf(400, "The topic has the partitions 0 to %d.", len(t.Partitions)-1)
 	}
-	encode := func(part string, in input) []byte {
-		data, failure := in.encode(r)
-		if failure != nil && err == nil {
-			err = httpd.Errorf(400, "The %s cannot be encoded: %v", part, failure)
-		}
-		return data
-	}
-	record := client.ProducerRecord{Topic: *t.Topic, Partition: given.Partition, Key: encode("key", given.Key), Value: encode("value", given.Value)}
-	for _, h := range given.Headers {
-		record.Headers = append(record.Headers, client.Header{Key: h.Name, Value: encode("header "+h.Name, h.Value)})
-	}
+	record, err := given.encode(r)
 	if err != nil {
 		return nil, err
 	}
+	record.Topic = *t.Topic
 	producer, err := r.NewProducer()
 	if err != nil {
 		return nil, err
@@ -73,34 +59,41 @@ func produce(r *backend.Request, given newRecord) (any, error) {
 	return position{Partition: written.Partition, Offset: written.Offset}, err
 }
 
-// encode returns nil only for the format null.
-func (in input) encode(r *backend.Request) ([]byte, error) {
-	switch in.Format {
-	case "", "null":
-		return nil, nil
-	case "text":
-		return append([]byte{}, in.Text...), nil
-	case "json":
-		return []byte(in.Text), json.Unmarshal([]byte(in.Text), new(json.RawMessage))
-	case "hex":
-		return hex.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
-	case "base64":
-		return base64.StdEncoding.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
-	case "registry":
-		registry, err := r.Schemas()
+func (given newRecord) encode(r *backend.Request) (record client.ProducerRecord, err error) {
+	record.Partition = given.Partition
+	for _, h := range given.Headers {
+		prefix, payload, err := h.Value.encode(r, given.Files)
 		if err != nil {
-			return nil, err
+			return record, httpd.Errorf(400, "The header %s cannot be encoded: %v", limits.Quote(h.Name), err)
 		}
-		// The client's cache would hide a version that the user has just registered.
-		var latest struct{ ID int32 }
-		if err := r.Registry.Do(r.Context(), "GET", "/subjects/"+backend.Segment(in.Subject)+"/versions/latest", nil, &latest); err != nil {
-			return nil, err
-		}
-		schema, err := registry.ByID(r.Context(), latest.ID, in.Subject)
-		if err != nil {
-			return nil, err
-		}
-		return schema.AppendFromJSON(registryclient.AppendHeader(nil, latest.ID), []byte(in.Text))
+		record.Headers = append(record.Headers, client.Header{Key: cmp.Or(string(h.RawName), h.Name), Value: join(prefix, payload)})
 	}
-	return nil, errors.New("the formats are null, text, json, hex, base64 and registry")
+	record.Key, err = given.Key.encodeAt(r, given.Files, registryclient.Place{Key: true, Headers: record.Headers})
+	if err != nil {
+		return record, httpd.Errorf(400, "The key cannot be encoded: %v", err)
+	}
+	record.Value, err = given.Value.encodeAt(r, given.Files, registryclient.Place{Headers: record.Headers})
+	if err != nil {
+		return record, httpd.Errorf(400, "The value cannot be encoded: %v", err)
+	}
+	return record, nil
+}
+
+// encodeAt puts the reference to a schema into the record's header for it, if there is one, because
+// readers prefer that header to a prefix.
+func (in input) encodeAt(r *backend.Request, files []protofiles.File, at registryclient.Place) ([]byte, error) {
+	prefix, payload, err := in.encode(r, files)
+	if header := lookup.Header(at); header != nil && prefix != nil {
+		header.Value = prefix
+		return payload, err
+	}
+	return join(prefix, payload), err
+}
+
+// join keeps the difference between a null and an empty payload.
+func join(prefix, payload []byte) []byte {
+	if prefix == nil {
+		return payload
+	}
+	return append(prefix, payload...)
 }

@@ -1,0 +1,164 @@
+package messages
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"barnabas/internal/formats/protofiles"
+	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/messages/lookup"
+)
+
+// input is a key or value as a user types it.
+type input struct {
+	// Format is null (also if empty), text, json, hex or base64, or says how JSON is converted: msgpack,
+	// protobuf for uploaded definitions, or registry.
+	Format string `json:"format"`
+	Text   string `json:"text"`
+	// The format registry uses SchemaID, or else SchemaGUID, or else the latest schema of Subject.
+	Subject    string `json:"subject"`
+	SchemaID   int32  `json:"schemaId"`
+	SchemaGUID string `json:"schemaGuid"`
+	// Message is the full name of a Protobuf message. For the registry, the default is the schema's first.
+	Message string `json:"message"`
+}
+
+// encode returns the reference to a registry's schema, with any message indexes, and the payload.
+// The payload is nil only for the format null.
+func (in input) encode(r *backend.Request, files []protofiles.File) (prefix, payload []byte, err error) {
+	c := &codec{format: "msgpack"}
+	switch in.Format {
+	case "msgpack":
+	case "protobuf":
+		c, err = uploadedCodec(r, files, in.Message)
+	case "registry":
+		c, err = in.registryCodec(r)
+	default:
+		payload, err = in.literal()
+		return nil, payload, err
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if c.schema != nil {
+		prefix = c.ref.Append(nil)
+	}
+	if c.schema != nil && c.protobuf != nil {
+		prefix, err = c.protobuf.AppendIndexes(prefix, c.message)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	payload, err = c.encode([]byte(in.Text))
+	return prefix, payload, err
+}
+
+func (in input) literal() ([]byte, error) {
+	switch in.Format {
+	case "", "null":
+		return nil, nil
+	case "text":
+		return append([]byte{}, in.Text...), nil
+	case "json":
+		return []byte(in.Text), json.Unmarshal([]byte(in.Text), new(json.RawMessage))
+	case "hex":
+		return hex.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
+	case "base64":
+		return base64.StdEncoding.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
+	}
+	return nil, errors.New("the formats are null, text, json, hex, base64, msgpack, protobuf and registry")
+}
+
+func (in input) registryCodec(r *backend.Request) (*codec, error) {
+	registry, err := r.Schemas()
+	if err != nil {
+		return nil, err
+	}
+	ref, err := in.ref(r)
+	if err != nil {
+		return nil, err
+	}
+	var schema *registryclient.Schema
+	if ref.ID == 0 {
+		schema, err = registry.ByGUID(r.Context(), ref.GUID)
+	} else {
+		schema, err = registry.ByID(r.Context(), ref.ID, in.Subject)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c := registryCodec(schema, ref)
+	if c.protobuf != nil {
+		c.message = cmp.Or(in.Message, schema.Name())
+	} else if in.Message != "" {
+		return nil, httpd.Errorf(400, "Only a Protobuf schema has messages.")
+	}
+	return &c, nil
+}
+
+func (in input) ref(r *backend.Request) (ref lookup.Ref, err error) {
+	switch {
+	case in.SchemaID != 0:
+		return lookup.Ref{ID: in.SchemaID}, nil
+	case in.SchemaGUID != "":
+		guid, err := hex.DecodeString(in.SchemaGUID)
+		if err != nil || len(guid) != len(ref.GUID) {
+			return ref, httpd.Errorf(400, "schemaGuid must be 32 hex digits.")
+		}
+		return lookup.Ref{GUID: [16]byte(guid)}, nil
+	}
+	// The client's cache would hide a version that the user has just registered.
+	var latest struct{ ID int32 }
+	err = r.Registry.Do(r.Context(), "GET", "/subjects/"+backend.Segment(in.Subject)+"/versions/latest", nil, &latest)
+	return lookup.Ref{ID: latest.ID}, err
+}
+
+// encodingQuery selects a schema as an input with the format registry or protobuf does.
+type encodingQuery struct {
+	input
+	Files []protofiles.File `json:"files"`
+}
+
+// encoding is what the form for producing shows of a schema.
+type encoding struct {
+	// Format is avro, protobuf or jsonschema.
+	Format string `json:"format"`
+	ID     int32  `json:"id,omitempty"`
+	// Messages can be chosen, and Example is for Message.
+	Messages []string `json:"messages,omitempty"`
+	Message  string   `json:"message,omitempty"`
+	// Example is JSON, or empty if none can be made.
+	Example string `json:"example"`
+}
+
+func describeEncoding(r *backend.Request, q encodingQuery) (any, error) {
+	var c *codec
+	var messages []string
+	var err error
+	switch q.Format {
+	case "registry":
+		c, err = q.registryCodec(r)
+		if err == nil && c.protobuf != nil {
+			messages = c.protobuf.Messages()
+		}
+	case "protobuf":
+		var set *protofiles.Set
+		set, err = compileFiles(r, q.Files)
+		if err == nil {
+			messages = set.Messages
+			c, err = messageCodec(set, cmp.Or(q.Message, messages[0]))
+		}
+	default:
+		err = httpd.Errorf(400, "format must be registry or protobuf.")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return encoding{Format: c.format, ID: c.ref.ID, Messages: messages, Message: c.message, Example: string(c.example())}, nil
+}

@@ -1,0 +1,51 @@
+package lookup
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"barnabas/client"
+	"barnabas/internal/formats/registryclient"
+)
+
+// The first byte of a reference says whether an id or a GUID follows.
+const magicID, magicGUID = 0, 1
+
+// Ref names a schema by its ID, or by its GUID if the ID is 0.
+type Ref struct {
+	ID   int32
+	GUID [16]byte
+}
+
+// Append appends the reference as a record has it.
+func (r Ref) Append(dst []byte) []byte {
+	if r.ID == 0 {
+		return append(append(dst, magicGUID), r.GUID[:]...)
+	}
+	return registryclient.AppendHeader(dst, r.ID)
+}
+
+func cutRef(data []byte) (ref Ref, rest []byte, ok bool) {
+	switch {
+	case len(data) >= 5 && data[0] == magicID:
+		ref.ID = int32(binary.BigEndian.Uint32(data[1:]))
+		return ref, data[5:], ref.ID > 0 // no schema has the id 0, which is how small 64-bit integers begin
+	case len(data) >= 17 && data[0] == magicGUID:
+		return Ref{GUID: [16]byte(data[1:])}, data[17:], true
+	}
+	return ref, nil, false
+}
+
+// Header returns the header that has the reference for a key or value, or nil. The last one counts.
+func Header(at registryclient.Place) *client.Header {
+	name := "__value_schema_id"
+	if at.Key {
+		name = "__key_schema_id"
+	}
+	for i, h := range slices.Backward(at.Headers) {
+		if h.Key == name {
+			return &at.Headers[i]
+		}
+	}
+	return nil
+}
