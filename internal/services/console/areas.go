@@ -6,6 +6,7 @@ import (
 	"barnabas/internal/services/console/access"
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/connectors"
+	"barnabas/internal/services/console/copying"
 	"barnabas/internal/services/console/groups"
 	"barnabas/internal/services/console/messages"
 	"barnabas/internal/services/console/overview"
@@ -21,6 +22,7 @@ func areaRoutes() []backend.Route {
 		overview.Routes(),
 		topics.Routes(),
 		messages.Routes(),
+		copying.Routes(),
 		groups.Routes(),
 		transactions.Routes(),
 		schemas.Routes(),

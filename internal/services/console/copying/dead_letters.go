@@ -1,0 +1,88 @@
+package copying
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/client"
+)
+
+// convention is the way in which a framework marks a dead letter.
+type convention struct {
+	// topic and partition name the headers with the record's origin.
+	topic, partition string
+	// binary is true if the partition is four big-endian bytes, and false if it is decimal text.
+	binary bool
+	// prefixes begin the names of all headers that the framework adds.
+	prefixes []string
+}
+
+// springPrefixes also covers retry topics: a record that kept its count of attempts would not be retried.
+var springPrefixes = []string{"kafka_dlt-", "kafka_original-", "kafka_exception-", "kafka_key-exception-", "retry_topic-", "springDeserializerException"}
+
+var conventions = []convention{
+	{topic: "__connect.errors.topic", partition: "__connect.errors.partition", prefixes: []string{"__connect.errors."}},
+	{topic: "__streams.errors.topic", partition: "__streams.errors.partition", prefixes: []string{"__streams.errors."}},
+	{topic: "kafka_dlt-original-topic", partition: "kafka_dlt-original-partition", binary: true, prefixes: springPrefixes},
+	{topic: "kafka_original-topic", partition: "kafka_original-partition", binary: true, prefixes: springPrefixes},
+	// Spring Cloud Stream. Other headers that begin with x-original- belong to applications.
+	{topic: "x-original-topic", partition: "x-original-partition", binary: true,
+		prefixes: []string{"x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp", "x-exception-"}},
+	// SmallRye Reactive Messaging, which Quarkus uses.
+	{topic: "dead-letter-topic", partition: "dead-letter-partition", prefixes: []string{"dead-letter-"}},
+}
+
+// origin is where a dead letter was read before it failed.
+type origin struct {
+	convention
+	topicName string
+	// partitionID is -1 if no header names one.
+	partitionID int32
+}
+
+var errNoOrigin = errors.New("no header names the topic that it came from. A Connect sink adds one with errors.deadletterqueue.context.headers.enable=true. " +
+	"Copy the record to a topic that you name instead")
+
+// originOf returns the origin that the last such header names: each failure appends its own.
+func originOf(headers []client.Header) (origin, error) {
+	for _, h := range slices.Backward(headers) {
+		i := slices.IndexFunc(conventions, func(c convention) bool { return c.topic == h.Key })
+		if i < 0 {
+			continue
+		}
+		if len(h.Value) == 0 {
+			return origin{}, fmt.Errorf("its header %s is empty", h.Key)
+		}
+		partition, err := conventions[i].partitionOf(headers)
+		return origin{convention: conventions[i], topicName: string(h.Value), partitionID: partition}, err
+	}
+	return origin{}, errNoOrigin
+}
+
+func (c convention) partitionOf(headers []client.Header) (int32, error) {
+	for _, h := range slices.Backward(headers) {
+		if h.Key != c.partition {
+			continue
+		}
+		// As four bytes, digits would be a partition above 800 million, so text is never misread.
+		if n, err := strconv.ParseUint(string(h.Value), 10, 31); err == nil {
+			return int32(n), nil
+		}
+		if c.binary && len(h.Value) == 4 && h.Value[0] < 0x80 {
+			return int32(binary.BigEndian.Uint32(h.Value)), nil
+		}
+		return 0, fmt.Errorf("its header %s is not the number of a partition", h.Key)
+	}
+	return -1, nil
+}
+
+// withoutFailure returns the headers that the framework did not add.
+func (c convention) withoutFailure(headers []client.Header) []client.Header {
+	return slices.DeleteFunc(slices.Clone(headers), func(h client.Header) bool {
+		return slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(h.Key, prefix) })
+	})
+}

@@ -1,0 +1,20 @@
+// Package copying copies selected records to another topic, and sends dead letters back to the
+// topics that they came from.
+//
+// Invariants:
+//
+//  1. A copy has the bytes of its record: key, value and headers are never decoded.
+//  2. What is written is what the preview showed. A change in between refuses the whole request.
+//  3. Nothing is written if one record cannot be copied, and no record of an aborted or open
+//     transaction is copied.
+//  4. Each record's outcome is reported. No topic is created, and nothing is deleted.
+//
+// Files:
+//
+//	routes.go        routes and requests
+//	read.go          reading the selected records
+//	dead_letters.go  the headers that name a dead letter's origin
+//	plan.go          the destination of each record
+//	warnings.go      what the preview says about a destination
+//	write.go         writing a plan
+package copying

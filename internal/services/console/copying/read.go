@@ -1,0 +1,144 @@
+package copying
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/backend"
+)
+
+// headerOverhead is what a header costs in memory beyond its bytes.
+const headerOverhead = 48
+
+type position struct {
+	partition int32
+	offset    int64
+}
+
+// selection collects the records at given offsets.
+type selection struct {
+	// wanted holds the ascending offsets that reading has not passed yet.
+	wanted map[client.TopicPartition][]int64
+	found  map[position]*client.Record
+	bytes  int
+}
+
+// readRecords returns the committed records at the given positions, which are sorted. A position
+// without one is left out.
+func readRecords(ctx context.Context, s *backend.Session, topic kmsg.MetadataResponseTopic, sources []Source) (map[position]*client.Record, error) {
+	sel := selection{wanted: map[client.TopicPartition][]int64{}, found: map[position]*client.Record{}}
+	for _, source := range sources {
+		p := client.TopicPartition{Topic: *topic.Topic, Partition: source.Partition}
+		if err := checkLeader(topic, p.Partition); err != nil {
+			return nil, err
+		}
+		sel.wanted[p] = append(sel.wanted[p], source.Offset)
+	}
+	ends, err := s.Admin.ListOffsets(ctx, client.LatestOffset.ReadCommitted(), slices.Collect(maps.Keys(sel.wanted))...)
+	if err != nil {
+		return nil, err
+	}
+	for p, offsets := range sel.wanted {
+		sel.wanted[p] = slices.DeleteFunc(offsets, func(offset int64) bool { return offset < 0 || offset >= ends[p] })
+	}
+	maps.DeleteFunc(sel.wanted, func(_ client.TopicPartition, offsets []int64) bool { return len(offsets) == 0 })
+	if len(sel.wanted) == 0 {
+		return sel.found, nil
+	}
+	consumer, err := s.NewConsumer(client.Properties{"isolation.level": "read_committed", "max.partition.fetch.bytes": "131072", "fetch.max.wait.ms": "50"})
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		// The consumer has no group and no offsets, so it has nothing to wait for or to lose.
+		ended, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = consumer.CloseContext(ended)
+	}()
+	return sel.found, sel.read(ctx, consumer)
+}
+
+func checkLeader(topic kmsg.MetadataResponseTopic, partition int32) error {
+	i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == partition })
+	switch {
+	case i < 0:
+		return httpd.Errorf(404, "The topic %q has no partition %d.", *topic.Topic, partition)
+	case topic.Partitions[i].Leader < 0:
+		return httpd.Errorf(503, "Partition %d of the topic %q has no leader.", partition, *topic.Topic)
+	}
+	return nil
+}
+
+func (sel *selection) read(ctx context.Context, consumer *client.Consumer) error {
+	err := consumer.Assign(slices.Collect(maps.Keys(sel.wanted))...)
+	for p, offsets := range sel.wanted {
+		err = errors.Join(err, consumer.Seek(p, offsets[0]))
+	}
+	if err != nil {
+		return err
+	}
+	for len(sel.wanted) > 0 {
+		records, err := consumer.Poll(ctx)
+		if err != nil {
+			return err
+		}
+		for record := range records.All() {
+			if err := sel.keep(record); err != nil {
+				return err
+			}
+		}
+		for p, next := range records.NextOffsets() {
+			if err := sel.advance(consumer, p, next.Offset); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// keep copies a wanted record, so that it does not hold its whole batch in memory.
+func (sel *selection) keep(r *client.Record) error {
+	if _, wanted := slices.BinarySearch(sel.wanted[client.TopicPartition{Topic: r.Topic, Partition: r.Partition}], r.Offset); !wanted {
+		return nil
+	}
+	sel.bytes += sizeOf(r.Key, r.Value, r.Headers) + headerOverhead*len(r.Headers)
+	if sel.bytes > maxBytes {
+		return httpd.Errorf(400, "The selected records have more than %d MiB. Select fewer.", maxBytes>>20)
+	}
+	kept := &client.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Timestamp: r.Timestamp}
+	for _, h := range r.Headers {
+		kept.Headers = append(kept.Headers, client.Header{Key: h.Key, Value: bytes.Clone(h.Value)})
+	}
+	sel.found[position{r.Partition, r.Offset}] = kept
+	return nil
+}
+
+// advance forgets the offsets below next, and moves the consumer to the first that remains.
+func (sel *selection) advance(consumer *client.Consumer, p client.TopicPartition, next int64) error {
+	passed, _ := slices.BinarySearch(sel.wanted[p], next)
+	rest := sel.wanted[p][passed:]
+	if len(rest) == 0 {
+		delete(sel.wanted, p)
+		return consumer.Pause(p)
+	}
+	sel.wanted[p] = rest
+	if rest[0] > next {
+		return consumer.Seek(p, rest[0])
+	}
+	return nil
+}
+
+func sizeOf(key, value []byte, headers []client.Header) int {
+	size := len(key) + len(value)
+	for _, h := range headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	return size
+}

@@ -1,0 +1,104 @@
+package copying
+
+import (
+	"context"
+	"time"
+
+	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/backend"
+)
+
+const (
+	// maxRecords is the length of the console's list. maxBytes bounds the memory of one request.
+	maxRecords, maxBytes = 2000, 64 << 20
+	// Together these stay below the 60 s after which common reverse proxies give up.
+	planTimeout, writeTimeout = 20 * time.Second, 20 * time.Second
+)
+
+// Routes returns the area's routes. They set their own time limits.
+func Routes() []backend.Route {
+	const base = "/api/topics/{topic}/"
+	params := []httpd.Param{{Name: "to", Type: "string", Description: "The topic that receives the records, unless they are dead letters that are sent back."}}
+	return []backend.Route{
+		{Method: "POST", Path: base + "copy-preview", Summary: "Show where records would be copied", Safe: true, Streams: true,
+			Params: params, Body: Job{}, Response: Preview{}, Handle: backend.WithBody(preview)},
+		{Method: "POST", Path: base + "copy", Summary: "Copy the records of a preview", Streams: true,
+			Params: params, Body: Job{}, Response: []Outcome{}, Handle: backend.WithBody(apply)},
+	}
+}
+
+// Job says what to copy, and how.
+type Job struct {
+	Records []Source `json:"records"`
+	// SendBack takes each record's destination from its headers.
+	SendBack bool `json:"sendBack"`
+	// Partitioning is same, key, or empty for same if both topics have equally many partitions.
+	Partitioning   string `json:"partitioning"`
+	KeepTimestamps bool   `json:"keepTimestamps"`
+	// KeepFailureHeaders leaves the headers about its failure on a dead letter that is sent back.
+	KeepFailureHeaders bool `json:"keepFailureHeaders"`
+	// Digest is that of the preview.
+	Digest string `json:"digest"`
+}
+
+// Source is a record of the topic in the path.
+type Source struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	// TimestampMs, if given, must be the record's. It detects a topic that was created again.
+	TimestampMs *int64 `json:"timestampMs,omitempty"`
+}
+
+func (j Job) check(to string) error {
+	switch {
+	case len(j.Records) == 0 || len(j.Records) > maxRecords:
+		return httpd.Errorf(400, "Select 1 to %d records.", maxRecords)
+	case j.SendBack && (to != "" || j.Partitioning != ""):
+		return httpd.Errorf(400, "A dead letter is sent back to the topic and partition that its headers name. Leave out to and partitioning.")
+	case !j.SendBack && j.KeepFailureHeaders:
+		return httpd.Errorf(400, "A copy keeps all headers. keepFailureHeaders applies only with sendBack.")
+	case !j.SendBack && to == "":
+		return httpd.Errorf(400, "Name the topic that receives the records.")
+	case j.Partitioning != "" && j.Partitioning != samePartition && j.Partitioning != byKey:
+		return httpd.Errorf(400, "partitioning is same, key or empty.")
+	}
+	return nil
+}
+
+func preview(r *backend.Request, job Job) (any, error) {
+	release, err := r.StartScan()
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	ctx, cancel := context.WithTimeout(r.Context(), planTimeout)
+	defer cancel()
+	p, err := makePlan(ctx, r, job)
+	if err != nil {
+		return nil, err
+	}
+	return p.preview(ctx, r.Session), nil
+}
+
+func apply(r *backend.Request, job Job) (any, error) {
+	release, err := r.StartScan()
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	ctx, cancel := context.WithTimeout(r.Context(), planTimeout)
+	defer cancel()
+	p, err := makePlan(ctx, r, job)
+	if err != nil {
+		return nil, err
+	}
+	for _, step := range p.steps {
+		if step.Problem != "" {
+			return nil, httpd.Errorf(409, "Nothing was written. Offset %d of partition %d: %s", step.Offset, step.Partition, step.Problem)
+		}
+	}
+	if job.Digest != p.digest() {
+		return nil, httpd.Errorf(409, "Nothing was written, because the records or their destinations are not those of the preview. Look at the preview again.")
+	}
+	return p.write(r.Context(), r.Session)
+}

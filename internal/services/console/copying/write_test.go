@@ -1,0 +1,18 @@
+package copying
+
+import (
+	"context"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"barnabas/client"
+)
+
+func TestARecordThatMayHaveBeenStoredIsNotReportedAsRefused(t *testing.T) {
+	for _, err := range []error{client.ErrTimeout, client.ErrClosed, context.DeadlineExceeded, kerr.NotEnoughReplicasAfterAppend, kerr.NotLeaderForPartition} {
+		if o := outcomeOf(Step{}, client.RecordMetadata{}, err); o.State != unknown || o.Problem == "" {
+			t.Errorf("%v: %+v", err, o)
+		}
+	}
+}
