@@ -18,6 +18,7 @@ import {
   TextField,
   useLocation,
 } from '../ui';
+import { CopyButtons, CopyDialog, type CopyJob } from './CopyDialog';
 import { DownloadDialog } from './DownloadDialog';
 import { FormatFields, useFormats } from './FormatFields';
 import { MessageDialog } from './MessageDialog';
@@ -71,6 +72,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   const selection = useSelection(scan.messages, JSON.stringify([topic, query, generation]));
   const [draft, setDraft] = useState<Draft>();
   const [downloaded, setDownloaded] = useState<Scan['messages']>();
+  const [copied, setCopied] = useState<CopyJob>();
   const opened = /^(\d+)-(\d+)$/.exec(search.get('record') ?? '');
   const restart = () => setGeneration(generation + 1);
   function apply(form: Form) {
@@ -128,6 +130,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
           <div className="selection-bar" role="group" aria-label="Selected records">
             <b>{formatCount(selection.positions.length)} selected</b>
             <div className="actions">
+              <CopyButtons messages={scan.messages.filter(selection.has)} onOpen={setCopied} />
               <Button icon={Download} onClick={() => setDownloaded(scan.messages.filter(selection.has))}>
                 Download selected
               </Button>
@@ -148,6 +151,9 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
             setDraft(again);
           }}
         />
+      )}
+      {copied && (
+        <CopyDialog topic={topic} {...copied} onWritten={(done) => selection.set(done, false)} onClose={() => setCopied(undefined)} />
       )}
       {draft && (
         <ProduceDialog

@@ -1,0 +1,60 @@
+import { checkScreen, cli, createTopic, expect, produce, stack, test, unique } from './harness';
+
+const WITH_HEADERS = ['parse.key=true', 'parse.headers=true'].flatMap((property) => ['--reader-property', property]);
+
+function read(topic: string, count: number) {
+  const printed = ['print.partition', 'print.headers', 'print.key'].flatMap((name) => ['--formatter-property', `${name}=true`]);
+  return cli('console-consumer', ['--topic', topic, '--from-beginning', '--max-messages', String(count), ...printed]);
+}
+
+test('selected records are copied after a preview', async ({ page }) => {
+  const [from, to] = [unique('orders'), unique('latest-orders')];
+  await createTopic(from);
+  await createTopic(to, 1, ['--config', 'cleanup.policy=compact']);
+  await produce(from, ['a:1\t<img src=x onerror=alert(1)>\tfirst', 'b:2\tskipped\tsecond', 'c:3\t=1+1\tthird'], WITH_HEADERS);
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`/topics/${from}`);
+  await page.getByLabel('Select offset 0 of partition 0').check();
+  await page.getByLabel('Select offset 2 of partition 0').check();
+  await page.getByRole('button', { name: 'Copy to a topic' }).click();
+  await expect(dialog.getByRole('button', { name: 'Copy 2 records' })).toBeDisabled();
+  await dialog.getByLabel('To topic').fill(to);
+  await expect(dialog).toContainText(`This writes 2 records to ${to}`);
+  await expect(dialog).toContainText('replaces the current value of its key');
+  await expect(dialog.getByRole('table', { name: 'Preview' })).toContainText('<img src=x onerror=alert(1)>');
+  await checkScreen(page, 'copy-preview');
+  await dialog.getByRole('button', { name: 'Copy 2 records' }).click();
+  await expect(dialog).toContainText(`Written: 2 records to ${to}`);
+  await checkScreen(page, 'copy-outcome');
+  expect(await read(to, 2)).toBe('Partition:0\ta:1\t<img src=x onerror=alert(1)>\tfirst\nPartition:0\tc:3\t=1+1\tthird\n');
+  await expect(page.getByRole('group', { name: 'Selected records' })).toHaveCount(0);
+  await dialog.getByRole('link', { name: 'offset 1' }).click();
+  await expect(page.getByRole('dialog')).toContainText('third');
+
+  await page.goto(`${stack().readOnly}/topics/${from}`);
+  await page.getByLabel('Select all records of the list').check();
+  await expect(page.getByRole('button', { name: 'Copy to a topic' })).toBeDisabled();
+});
+
+test('dead letters go back to their partition, and one without an origin is left out', async ({ page }) => {
+  const [origin, dead] = [unique('payments'), unique('dead-letters')];
+  await createTopic(origin, 3);
+  await createTopic(dead);
+  const failure = (topic: string) => `trace:7,__connect.errors.topic:${topic},__connect.errors.partition:2`;
+  await produce(dead, [`${failure(origin)}\tp-1\tpaid`, `${failure('<b>gone</b>')}\tp-2\tlost`, 'trace:8\tp-3\tplain'], WITH_HEADERS);
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`/topics/${dead}`);
+  await page.getByLabel('Select all records of the list').check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await expect(dialog.getByRole('alert')).toContainText('2 records cannot be written');
+  await expect(dialog.getByRole('row', { name: 'p-2' })).toContainText('<b>gone</b>');
+  await expect(dialog.getByRole('button', { name: 'Send 3 records' })).toBeDisabled();
+  await checkScreen(page, 'dead-letters');
+  await dialog.getByRole('button', { name: 'Leave them out' }).click();
+  await dialog.getByRole('button', { name: 'Send 1 record' }).click();
+  await dialog.getByRole('button', { name: 'Done' }).click();
+  expect(await read(origin, 1)).toBe('Partition:2\ttrace:7\tp-1\tpaid\n');
+  await expect(page.getByRole('group', { name: 'Selected records' })).toContainText('2 selected');
+});
