@@ -58,3 +58,19 @@ test('a schema is checked, registered, compared and deleted', async ({ page }) =
   await expect(page).toHaveURL('/schemas');
   expect(await registry('/subjects')).not.toContain(subject);
 });
+
+test('a comparison opens at its first change, and steps to the next', async ({ page }) => {
+  const subject = unique('wide');
+  const fields = (prefix: string) => Array.from({ length: 40 }, (_, i) => ({ name: `${prefix}${i}`, type: 'int' }));
+  const added = (name: string) => ({ name, type: 'int', default: 0 });
+  for (const schema of [order(...fields('a'), ...fields('b')), order(...fields('a'), added('middle'), ...fields('b'), added('last'))]) {
+    const headers = { 'Content-Type': 'application/json' };
+    await fetch(`${stack().registry}/subjects/${subject}/versions`, { method: 'POST', headers, body: JSON.stringify({ schema }) });
+  }
+  const line = (name: string) => page.getByRole('insertion').filter({ hasText: name });
+  await page.goto(`/schemas/${subject}/diff`);
+  await expect(line('middle')).toBeInViewport();
+  await checkScreen(page, 'schema-diff-long');
+  await page.getByRole('button', { name: 'Previous change' }).click();
+  await expect(line('last')).toBeInViewport();
+});
