@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,6 +109,9 @@ func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
 	at := slices.IndexFunc(report.Partitions, func(p watch.PartitionReport) bool { return p.Topic == "a" && p.Partition == 0 })
 	if at < 0 || report.Partitions[at].Committed != 4 || report.Partitions[at].Lag != 6 || !report.Partitions[at].Stuck {
 		t.Errorf("partitions %+v", report.Partitions)
+	}
+	if _, page := n.get("/groups/stuck"); !strings.Contains(strings.Join(strings.Fields(page), ""), `[{"group":"g","topic":"a","partition":0,"committed":4,`) {
+		t.Errorf("the stuck partitions are %s", page)
 	}
 	families := n.scrape()
 	n.broker.watcher.RecordLag(begin.Add(2*lag.StuckAfter), nil, nil, 6)

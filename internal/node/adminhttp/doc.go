@@ -7,6 +7,7 @@
 //	                503; either way a JSON object that says how far the node is;
 //	                with ?caught-up=true, 503 also until its replicas and its voter have been in sync;
 //	                with ?in-sync=true, 503 also whenever they are not
+//	/groups/stuck   JSON: the stuck partitions of all groups
 //	/groups/why     ?group=NAME, JSON: a group's last rebalances, lag, stuck partitions
 //	/loglevel       GET says it, PUT with debug, info, warn or error sets it: a page in
 //	                a browser can send a POST to any address, a PUT only to its own

@@ -58,6 +58,7 @@ const index = `/metrics        metrics in Prometheus's text format
 /readyz         readiness: 200 when clients are served and all logs are open;
                 ?caught-up=true: and the node has caught up since its start
                 ?in-sync=true: and its replicas and its voter are in sync now
+/groups/stuck   the partitions in which this node's groups make no progress
 /groups/why     ?group=NAME: the group's recent rebalances and its lag
 /loglevel       GET returns the log level, PUT sets it (debug, info, warn, error)
 /topics/why     ?topic=NAME: when the topic's old records are deleted, and why
@@ -70,6 +71,7 @@ func (s *Server) pages() http.Handler {
 	m.Handle("GET /metrics", s.options.Metrics)
 	m.HandleFunc("GET /livez", s.live)
 	m.HandleFunc("GET /readyz", s.ready)
+	m.HandleFunc("GET /groups/stuck", s.stuck)
 	m.HandleFunc("GET /groups/why", s.why("group", s.options.GroupsWhy))
 	m.HandleFunc("GET /loglevel", s.level)
 	m.HandleFunc("PUT /loglevel", s.setLevel)
@@ -144,8 +146,7 @@ func (s *Server) ready(w http.ResponseWriter, request *http.Request) {
 // why serves a page about something with a name, which the parameter what gives.
 func (s *Server) why(what string, ask func(name string) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Barnabas-Cluster-Id", s.options.ClusterID)
-		w.Header().Set("Barnabas-Node-Id", strconv.Itoa(int(s.options.NodeID)))
+		s.identify(w)
 		name := r.FormValue(what)
 		if name == "" {
 			s.text(w, http.StatusBadRequest, fmt.Sprintf("no %s is named; use %s?%s=NAME\n", what, r.URL.Path, what))
@@ -163,6 +164,21 @@ func (s *Server) why(what string, ask func(name string) (any, error)) http.Handl
 		}
 		s.json(w, http.StatusOK, answer)
 	}
+}
+
+// identify lets a client check that it has reached the node that it meant.
+func (s *Server) identify(w http.ResponseWriter) {
+	w.Header().Set("Barnabas-Cluster-Id", s.options.ClusterID)
+	w.Header().Set("Barnabas-Node-Id", strconv.Itoa(int(s.options.NodeID)))
+}
+
+func (s *Server) stuck(w http.ResponseWriter, _ *http.Request) {
+	s.identify(w)
+	if s.options.StuckGroups == nil {
+		s.text(w, http.StatusNotFound, "this node is a controller only: it has no groups\n")
+		return
+	}
+	s.json(w, http.StatusOK, s.options.StuckGroups())
 }
 
 func (s *Server) level(w http.ResponseWriter, _ *http.Request) {

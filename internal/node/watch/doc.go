@@ -15,5 +15,6 @@
 //
 //	watcher.go       Watcher and its loop
 //	groups.go        lag and rebalances of groups
+//	stuck.go         the stuck partitions of all groups
 //	transactions.go  open transactions that block consumers
 package watch
