@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"strings"
 	"testing"
 
 	"barnabas/client"
@@ -95,7 +96,7 @@ func TestACreatedUserSignsInAndHasOnlyItsOwnRights(t *testing.T) {
 	})
 	var list groups.List
 	bob.Must("GET", "/api/groups", nil, &list)
-	if list.Total != 1 || list.Rows[0].ID != "bobs" || list.Rows[0].TopicCount != 0 {
+	if list.Total != 1 || list.Rows[0].ID != "bobs" || list.Rows[0].TopicCount != 0 || !strings.Contains(list.StuckGap, "DescribeConfigs") {
 		t.Errorf("%s", bob.Body)
 	}
 	var why groups.Why

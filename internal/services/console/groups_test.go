@@ -100,7 +100,7 @@ func TestGroupsOfBothProtocolsShowMembersLagAndRebalances(t *testing.T) {
 			r.Must("GET", "/api/groups?state=Stable&topic=t&q="+protocol, nil, &list)
 			return list.Total == 1 && list.Rows[0].Lag != nil
 		})
-		if row := list.Rows[0]; row.ID != id || *row.Members != 1 || *row.Lag != 6 {
+		if row := list.Rows[0]; row.ID != id || *row.Members != 1 || *row.Lag != 6 || row.Stuck || list.StuckGap != "" {
 			t.Errorf("%s", r.Body)
 		}
 		var why groups.Why

@@ -2,6 +2,7 @@ import { X } from 'lucide-react';
 import {
   Badge,
   Button,
+  Checkbox,
   Empty,
   formatCount,
   href,
@@ -21,7 +22,7 @@ import {
   usePaging,
   useSearch,
 } from '../ui';
-import { protocolOf, State } from './model';
+import { protocolOf, State, StuckGap } from './model';
 
 interface Row {
   id: string;
@@ -41,6 +42,7 @@ interface List extends Paged<Row> {
   lag: number;
   pageOnly: boolean;
   warning: string;
+  stuckGap: string;
 }
 
 const STATES = ['Stable', 'Empty', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
@@ -75,14 +77,16 @@ export function GroupsPage() {
   const [q, setQ] = useSearch('q');
   const [state, setState] = useSearch('state');
   const [topic, setTopic] = useSearch('topic');
+  const [stuck, setStuck] = useSearch('stuck');
   const paging = usePaging();
-  const query = useGet<List>('/api/groups', { ...paging.params, q, state, topic }, { every: 3000, keep: true });
+  const query = useGet<List>('/api/groups', { ...paging.params, q, state, topic, stuck: stuck === 'true' }, { every: 3000, keep: true });
   return (
     <Page title="Consumer groups">
       {query.data && <Figures list={query.data} />}
       <Toolbar>
         <SearchBox label="Search groups and topics" value={q} onChange={setQ} />
         <SelectField label="State" value={state} onChange={setState} options={[{ value: '', label: 'All' }, ...STATES]} />
+        <Checkbox label="Only stuck groups" checked={stuck === 'true'} onChange={(only) => setStuck(only ? 'true' : '')} />
         {topic && (
           <Button icon={X} title="Remove this filter" onClick={() => setTopic('')}>
             Topic: {topic}
@@ -126,7 +130,7 @@ export function GroupsPage() {
                 { header: 'Lag', sortKey: list.pageOnly ? undefined : 'lag', right: true, cell: (g) => formatCount(g.lag) },
               ]}
               empty={
-                q || state || topic ? (
+                q || state || topic || stuck ? (
                   <Empty title="No group matches">Change the search or the filters.</Empty>
                 ) : (
                   <Empty title="No consumer groups">
@@ -136,6 +140,7 @@ export function GroupsPage() {
                 )
               }
             />
+            {list.stuckGap && list.total > 0 && <StuckGap reason={list.stuckGap} />}
           </>
         )}
       </Loaded>

@@ -65,3 +65,8 @@ export const State = ({ state }: { state: string }) => <Badge tone={stateTone(st
 /** The value of group.protocol, with the kind of application if it is not a consumer. */
 export const protocolOf = ({ type, protocol }: { type: string; protocol: string }) =>
   type === 'Classic' && protocol !== '' && protocol !== 'consumer' ? `classic (${protocol})` : type.toLowerCase();
+
+/** Says that the count of stuck groups may be too low, and why. */
+export const StuckGap = ({ reason }: { reason: string }) => (
+  <p className="muted">A group may count as stuck only after the console has watched it for a minute. {reason}</p>
+);

@@ -21,6 +21,7 @@ import {
   useGet,
   useSearch,
 } from '../ui';
+import { Attention } from './Attention';
 import { ReplicaMap } from './ReplicaMap';
 import type { Cluster, Quorum, Rates, Throughput } from './types';
 
@@ -49,6 +50,7 @@ export function OverviewPage() {
         {(c) => (
           <>
             <Health cluster={c} quorum={quorum.error ? undefined : quorum.data} stale={cluster.isError} />
+            <Attention />
             <Columns>
               <RateChart title="Records written" query={throughput} field="records" format={(n) => `${formatCount(n)}/s`} />
               <RateChart title="Bytes written" query={throughput} field="bytes" format={(n) => `${formatBytes(n)}/s`} />

@@ -76,6 +76,16 @@ func (a Access) explain(err error) error {
 // Query names a why page. Subject is "topic" or "group".
 type Query struct{ Subject, Name string }
 
+// stuckQuery names the one page that has no parameter.
+var stuckQuery = Query{Subject: "stuck"}
+
+func (q Query) url(address string) url.URL {
+	if q == stuckQuery {
+		return url.URL{Scheme: "http", Host: address, Path: "/groups/stuck"}
+	}
+	return url.URL{Scheme: "http", Host: address, Path: "/" + q.Subject + "s/why", RawQuery: url.Values{q.Subject: {q.Name}}.Encode()}
+}
+
 // adminResponse is a response of an admin listener.
 type adminResponse struct {
 	page    []byte // JSON; nil if the node refused
@@ -113,7 +123,7 @@ const adminLimit = 64 << 20
 
 // ask reads the page from the admin listener at address.
 func (q Query) ask(ctx context.Context, access Access, address string) (*adminResponse, error) {
-	target := url.URL{Scheme: "http", Host: address, Path: "/" + q.Subject + "s/why", RawQuery: url.Values{q.Subject: {q.Name}}.Encode()}
+	target := q.url(address)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("admin listener %s: it must be host:port", address)
@@ -138,6 +148,8 @@ func (q Query) ask(ctx context.Context, access Access, address string) (*adminRe
 		r.page = body
 	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404
 		r.refusal = strings.TrimSpace(string(body))
+	case resp.StatusCode == http.StatusNotFound && q == stuckQuery:
+		return nil, fmt.Errorf("the server at %s has no page %s; it may be an earlier release", address, target.Path)
 	default:
 		return nil, fmt.Errorf("the server at %s is not the admin listener of a Barnabas node (see barnabas.admin.listener%s)", address, access.advise(", or name another with %s"))
 	}

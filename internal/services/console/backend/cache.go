@@ -22,7 +22,11 @@ type cacheEntry struct {
 // Cached returns the result of load, which is shared by the session's requests for the same key
 // while it runs and for maxAge afterwards. Errors are not kept. Callers must not change the result.
 func Cached[T any](r *Request, key string, maxAge time.Duration, load func(context.Context) (T, error)) (value T, err error) {
-	s := r.Session
+	return CachedUntil(r.Context(), r.Session, key, maxAge, load)
+}
+
+// CachedUntil is Cached that stops waiting when ctx ends. The load goes on.
+func CachedUntil[T any](ctx context.Context, s *Session, key string, maxAge time.Duration, load func(context.Context) (T, error)) (value T, err error) {
 	s.mu.Lock()
 	e := s.cache[key]
 	switch {
@@ -31,7 +35,7 @@ func Cached[T any](r *Request, key string, maxAge time.Duration, load func(conte
 		return value, client.ErrClosed
 	case e == nil && len(s.cache) >= maxCacheEntries:
 		s.mu.Unlock()
-		return load(r.Context())
+		return load(ctx)
 	case e == nil:
 		e = &cacheEntry{loaded: make(chan struct{})}
 		s.cache[key] = e
@@ -52,8 +56,8 @@ func Cached[T any](r *Request, key string, maxAge time.Duration, load func(conte
 	case <-e.loaded:
 		value, _ = e.value.(T)
 		return value, e.err
-	case <-r.Context().Done():
-		return value, r.Context().Err()
+	case <-ctx.Done():
+		return value, ctx.Err()
 	}
 }
 

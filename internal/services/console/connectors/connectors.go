@@ -110,7 +110,7 @@ type List struct {
 	StalledTasks int   `json:"stalledTasks"`
 }
 
-// list takes the parameters q (part of a name or a class), offset and limit.
+// list takes the parameters q (part of a name or a class), troubled, offset and limit.
 func list(r *backend.Request) (any, error) {
 	var all map[string]struct {
 		Status status `json:"status"`
@@ -143,7 +143,8 @@ func list(r *backend.Request) (any, error) {
 		if row.Failed > 0 || row.State == "FAILED" {
 			out.Failing++
 		}
-		if strings.Contains(strings.ToLower(name+"\n"+row.Class), strings.ToLower(r.Query("q"))) {
+		troubled := row.Failed > 0 || row.Stalled > 0 || row.State == "FAILED"
+		if strings.Contains(strings.ToLower(name+"\n"+row.Class), strings.ToLower(r.Query("q"))) && (troubled || !r.Flag("troubled")) {
 			rows = append(rows, row)
 		}
 	}

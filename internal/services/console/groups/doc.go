@@ -1,7 +1,7 @@
 // Package groups serves the console's pages about consumer groups of either protocol.
 //
 // Lag, its history and the findings use only Kafka's protocol, so they work with any cluster. The
-// causes of rebalances come from the admin listener of a Barnabas coordinator.
+// causes of rebalances and single stuck partitions come from the admin listener of a Barnabas coordinator.
 //
 // Files:
 //
@@ -10,6 +10,7 @@
 //	describe.go  one group: members and partitions
 //	findings.go  why a group makes no progress
 //	history.go   lag over time
+//	stuck.go     the coordinators' reports of stuck partitions
 //	offsets.go   offsets of partitions that have a leader
 //	reset.go     offset resets and their preview
 //	why.go       recent rebalances

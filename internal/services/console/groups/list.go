@@ -47,6 +47,8 @@ type List struct {
 	PageOnly bool `json:"pageOnly"`
 	// Warning says why groups or figures are missing.
 	Warning string `json:"warning"`
+	// StuckGap says why some groups count as stuck only once the session has watched them for a minute.
+	StuckGap string `json:"stuckGap"`
 }
 
 // snapshot holds all groups, sorted by id. It is shared by requests and immutable.
@@ -55,18 +57,18 @@ type snapshot struct {
 	warning error
 }
 
-// list takes the parameters q (part of an id or a topic), topic, state, sort, desc, offset and limit.
+// list takes the parameters q (part of an id or a topic), topic, state, stuck, sort, desc, offset and limit.
 func list(r *backend.Request) (any, error) {
 	leaders, err := leaders(r)
 	if err != nil {
 		return nil, err
 	}
-	s := surveyor{admin: r.Admin, leaders: leaders, history: backend.State[history](r.Session)}
+	s := surveyor{admin: r.Admin, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r)}
 	all, err := backend.Cached(r, "groups", listMaxAge, s.snapshot)
 	if err != nil {
 		return nil, err
 	}
-	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxSurveyed}
+	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxSurveyed, StuckGap: s.reported.gap}
 	var rows []Row
 	for _, row := range all.rows {
 		out.States[row.State]++
@@ -74,7 +76,7 @@ func list(r *backend.Request) (any, error) {
 		if row.Stuck {
 			out.Stuck++
 		}
-		if row.matches(strings.ToLower(r.Query("q")), r.Query("topic"), r.Query("state")) {
+		if row.matches(strings.ToLower(r.Query("q")), r.Query("topic"), r.Query("state")) && (row.Stuck || !r.Flag("stuck")) {
 			rows = append(rows, row)
 		}
 	}
@@ -124,9 +126,10 @@ func sortRows(rows []Row, key string) {
 
 // surveyor reads many groups with a constant number of requests to each broker.
 type surveyor struct {
-	admin   *client.Admin
-	leaders map[client.TopicPartition]int32
-	history *history
+	admin    *client.Admin
+	leaders  map[client.TopicPartition]int32
+	history  *history
+	reported stuckReport
 }
 
 func (s surveyor) snapshot(ctx context.Context) (snapshot, error) {
@@ -187,6 +190,7 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 			row.Stuck = s.history.record(row.ID, now, p) > 0
 			row.Lag = &p.lag
 		}
+		row.Stuck = row.Stuck || s.reported.confirms(row.ID, d.Members, committed[row.ID])
 	}
 	// Share and streams groups, and groups that were just deleted, are unknown to these requests.
 	expected := []error{client.ErrUnknownGroup, client.ErrGroupAuthorization}

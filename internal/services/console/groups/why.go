@@ -62,7 +62,8 @@ func why(r *backend.Request) (any, error) {
 	}
 	out.Rebalances = append(out.Rebalances, report.Rebalances...)
 	for _, p := range report.Partitions {
-		if _, ok := visible[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}]; ok && p.Stuck && len(out.Stuck) < maxPartitions {
+		at := client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		if _, ok := visible[at]; ok && p.Stuck && isAssigned(d.Members, at) && len(out.Stuck) < maxPartitions {
 			out.Stuck = append(out.Stuck, p)
 		}
 	}
