@@ -141,7 +141,21 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if err := a.send(r.Context(), b); err != nil {
 		return nil, err
 	}
+	r.Status = b.status()
 	return httpd.Raw{Body: b.response(), Sent: b.release}, nil
+}
+
+// status is 200, unless Kafka has denied a record.
+func (b *batch) status() int {
+	for i := range b.entries {
+		if b.entries[i].err == nil {
+			continue
+		}
+		if failure := backend.Translate(b.entries[i].err, codeTopicNotFound); failure.Code == backend.CodeNotAuthenticated || failure.Code == backend.CodeNotAuthorized {
+			return failure.Status()
+		}
+	}
+	return 200
 }
 
 func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {

@@ -91,15 +91,24 @@ func (c call) queryBinding() binding {
 	}
 }
 
-// aclURL returns the search that finds an ACL.
+// aclURL returns the search for an ACL or a filter. It is an ACL's only identifier, so its order and
+// escapes are those of Confluent's proxy.
 func (c call) aclURL(b binding) string {
-	return c.root().part("acls").url + "?" + url.Values{"resource_type": {b.ResourceType}, "resource_name": {b.ResourceName}, "pattern_type": {b.PatternType},
-		"principal": {b.Principal}, "host": {b.Host}, "operation": {b.Operation}, "permission": {b.Permission}}.Encode()
+	query := strings.Join([]string{
+		"resource_type=" + strings.ToUpper(cmp.Or(b.ResourceType, "ANY")),
+		"resource_name=" + url.QueryEscape(b.ResourceName),
+		"pattern_type=" + strings.ToUpper(cmp.Or(b.PatternType, "ANY")),
+		"principal=" + url.QueryEscape(b.Principal),
+		"host=" + url.QueryEscape(b.Host),
+		"operation=" + strings.ToUpper(cmp.Or(b.Operation, "ANY")),
+		"permission=" + strings.ToUpper(cmp.Or(b.Permission, "ANY")),
+	}, "&")
+	return c.root().part("acls").url + "?" + strings.ReplaceAll(query, "%2A", "*")
 }
 
 func (c call) aclData(a client.ACL) aclData {
 	b := binding(a)
-	return aclData{resource: c.resource("KafkaAcl", place{url: c.aclURL(b), name: c.root().part("acls").name}), binding: b}
+	return aclData{resource: c.resource("KafkaAcl", place{url: c.aclURL(b)}), binding: b}
 }
 
 func aclError(err error) error {
@@ -122,7 +131,9 @@ func (c call) listACLs() (any, error) {
 		found = append(found, c.aclData(a))
 	}
 	slices.SortFunc(found, func(a, b aclData) int { return cmp.Compare(a.Metadata.Self, b.Metadata.Self) })
-	return listOf(c, "KafkaAcl", found), aclError(err)
+	result := listOf(c, "KafkaAcl", found)
+	result.Metadata.Self = c.aclURL(c.queryBinding())
+	return result, aclError(err)
 }
 
 func (c call) deleteACLs() (any, error) {

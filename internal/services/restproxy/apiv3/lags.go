@@ -36,7 +36,8 @@ func (c call) lagPlace(group string, p client.TopicPartition) place {
 	return c.groupPlace(group).child("lags", "lag", p.Topic).child("partitions", "partition", p.Partition)
 }
 
-// lags returns the lag of each partition that has a committed offset, the greatest first.
+// lags returns the lag of each partition that has a committed offset, the greatest first. The end
+// of a partition is its last stable offset.
 func (c call) lags() (found []lagData, err error) {
 	group, members, err := c.members()
 	if err != nil {
@@ -53,7 +54,7 @@ func (c call) lags() (found []lagData, err error) {
 			owners[p] = m
 		}
 	}
-	ends, err := c.Admin.ListOffsets(c.Context(), client.LatestOffset, partitions...)
+	ends, err := c.Admin.ListOffsets(c.Context(), client.LatestOffset.ReadCommitted(), partitions...)
 	for _, p := range partitions {
 		if end, known := ends[p]; known {
 			found = append(found, lagData{
@@ -83,6 +84,10 @@ func (c call) getLagSummary() (any, error) {
 	for _, l := range lags {
 		total += l.Lag
 	}
+	consumer := c.groupPlace(worst.GroupID).part("consumers")
+	if worst.ConsumerID != "" {
+		consumer = c.memberPlace(worst.GroupID, worst.ConsumerID)
+	}
 	return lagSummary{
 		resource:      c.resource("KafkaConsumerGroupLagSummary", c.groupPlace(worst.GroupID).part("lag-summary")),
 		GroupID:       worst.GroupID,
@@ -93,7 +98,7 @@ func (c call) getLagSummary() (any, error) {
 		Partition:     worst.Partition,
 		Max:           worst.Lag,
 		Total:         total,
-		Consumer:      c.memberPlace(worst.GroupID, worst.ConsumerID).link(),
+		Consumer:      consumer.link(),
 		PartitionLink: c.partitionPlace(worst.Topic, worst.Partition).link(),
 	}, nil
 }

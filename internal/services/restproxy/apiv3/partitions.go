@@ -59,13 +59,16 @@ func (c call) partitions() (found []partitionData, err error) {
 	partitions, err := c.pathPartitions()
 	for _, info := range partitions {
 		p := c.partitionPlace(info.Topic, info.Partition)
-		found = append(found, partitionData{
+		data := partitionData{
 			resource:     c.resource("KafkaPartition", p),
 			partitionKey: partitionKey(info.TopicPartition),
-			Leader:       c.brokerLink(info.Leader),
 			Replicas:     p.part("replicas").link(),
 			Reassignment: p.part("reassignment").link(),
-		})
+		}
+		if info.Leader >= 0 {
+			data.Leader = new(p.child("replicas", "replica", info.Leader).link())
+		}
+		found = append(found, data)
 	}
 	return found, err
 }
@@ -76,9 +79,11 @@ func (c call) getOffsets() (any, error) {
 		return nil, err
 	}
 	p := partitions[0].TopicPartition
+	parent := c.partitionPlace(p.Topic, p.Partition)
+	at := place{url: parent.url + "/offset", name: parent.name + "/offset_type=earliest_and_latest"}
 	first, next, err := c.Bounds(c.Context(), p)
 	return offsetsData{
-		resource:     c.resource("KafkaPartitionWithOffsets", c.partitionPlace(p.Topic, p.Partition).part("offset")),
+		resource:     c.resource("KafkaPartitionWithOffsets", at),
 		partitionKey: partitionKey(p),
 		Earliest:     first,
 		Latest:       next,
@@ -112,7 +117,16 @@ func (c call) replicasOfBroker() (found []replicaData, err error) {
 	if _, err := c.brokers(); err != nil {
 		return nil, err
 	}
-	topics, err := c.allTopics()
+	// Admin.ListTopics would leave out the internal topics.
+	metadata, err := c.Conn.Metadata(c.Context(), nil)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, t := range metadata.Topics {
+		names = append(names, *t.Topic)
+	}
+	topics, err := c.describeTopics(names)
 	for _, t := range topics {
 		found = c.appendReplicas(found, t.Partitions)
 	}

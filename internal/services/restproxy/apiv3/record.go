@@ -208,5 +208,8 @@ func (c call) findSchema(data produceData, report *dataReport, at registryclient
 	report.Type = backend.FormatOf(schema.Type())
 	report.SchemaID = &schema.ID
 	report.Version = schema.Version
+	if data.SchemaID != nil || report.Version == 0 {
+		report.Version = c.SchemaVersion(ctx, schema.ID, report.Subject)
+	}
 	return schema, nil
 }

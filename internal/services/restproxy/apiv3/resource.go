@@ -13,7 +13,7 @@ type resource struct {
 	Kind     string `json:"kind" openapi:"required"`
 	Metadata struct {
 		Self string `json:"self"`
-		Name string `json:"resource_name"`
+		Name string `json:"resource_name,omitempty"`
 	} `json:"metadata" openapi:"required"`
 	ClusterID string `json:"cluster_id" openapi:"required"`
 }
@@ -41,8 +41,8 @@ func (c call) root() place {
 // child returns the place of an item in a collection, such as "topics". Its resource name uses the
 // given type, such as "topic".
 func (p place) child(collection, itemType string, id any) place {
-	escaped := url.PathEscape(fmt.Sprint(id))
-	return place{url: p.url + "/" + collection + "/" + escaped, name: p.name + "/" + itemType + "=" + escaped}
+	text := fmt.Sprint(id)
+	return place{url: p.url + "/" + collection + "/" + url.PathEscape(text), name: p.name + "/" + itemType + "=" + text}
 }
 
 // part returns the place of the one thing of a name below p.

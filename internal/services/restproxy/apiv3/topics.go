@@ -1,11 +1,14 @@
 package apiv3
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/httpd"
@@ -24,7 +27,7 @@ type topicData struct {
 	Partitions        link   `json:"partitions"`
 	Configs           link   `json:"configs"`
 	Reassignments     link   `json:"partition_reassignments"`
-	// Operations is always empty: asking for it is refused.
+	// Operations is empty unless the request asks for it.
 	Operations []string `json:"authorized_operations"`
 }
 
@@ -63,11 +66,10 @@ func (c call) topicData(t client.TopicDescription) topicData {
 	return data
 }
 
-// allTopics describes the topics, in the order of their names. One that is deleted meanwhile is left out.
-func (c call) allTopics() (topics []client.TopicDescription, err error) {
-	names, err := c.Admin.ListTopics(c.Context())
-	if err != nil || len(names) == 0 {
-		return nil, err
+// describeTopics describes topics, in the order of their names. One that is deleted meanwhile is left out.
+func (c call) describeTopics(names []string) (topics []client.TopicDescription, err error) {
+	if len(names) == 0 {
+		return nil, nil
 	}
 	described, err := c.Admin.DescribeTopics(c.Context(), names...)
 	for _, name := range slices.Sorted(maps.Keys(described)) {
@@ -76,20 +78,37 @@ func (c call) allTopics() (topics []client.TopicDescription, err error) {
 	return topics, backend.IgnoreUnknownTopics(err)
 }
 
-func (c call) refuseOperations() error {
-	if c.Flag("include_authorized_operations") || c.Flag("includeAuthorizedOperations") {
-		return httpd.Errorf(400, "include_authorized_operations is not supported.")
+// addOperations sets what the caller may do with each topic, if the request asks for it.
+func (c call) addOperations(topics []topicData) error {
+	if len(topics) == 0 || !c.Flag("include_authorized_operations") && !c.Flag("includeAuthorizedOperations") {
+		return nil
 	}
-	return nil
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	allowed, err := c.TopicOperations(c.Context(), names...)
+	for i, t := range topics {
+		topics[i].Operations = append(t.Operations, allowed[t.Name]...)
+	}
+	return err
 }
 
 func (c call) listTopics() (any, error) {
-	topics, err := c.allTopics()
+	names, err := c.Admin.ListTopics(c.Context())
+	if err != nil {
+		return nil, err
+	}
+	topics, err := c.describeTopics(names)
+	if err != nil {
+		return nil, err
+	}
 	var data []topicData
 	for _, t := range topics {
 		data = append(data, c.topicData(t))
 	}
-	return listOf(c, "KafkaTopic", data), errors.Join(c.refuseOperations(), err)
+	err = c.addOperations(data)
+	return listOf(c, "KafkaTopic", data), err
 }
 
 func (c call) pathTopic() (client.TopicDescription, error) {
@@ -98,7 +117,12 @@ func (c call) pathTopic() (client.TopicDescription, error) {
 
 func (c call) getTopic() (any, error) {
 	t, err := c.pathTopic()
-	return c.topicData(t), errors.Join(c.refuseOperations(), err)
+	if err != nil {
+		return nil, err
+	}
+	data := []topicData{c.topicData(t)}
+	err = c.addOperations(data)
+	return data[0], err
 }
 
 func (b createTopicRequest) newTopic() (t client.NewTopic, err error) {
@@ -149,17 +173,49 @@ func (c call) createTopic() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	var data topicData
 	if body.ValidateOnly {
 		c.Status = 200
-		data := c.topicData(client.TopicDescription{Name: t.Name})
-		data.PartitionsCount = int(t.Partitions)
-		data.ReplicationFactor = int(t.ReplicationFactor)
-		return data, c.Admin.ValidateOnly().CreateTopics(c.Context(), t)
+		data, err = c.validateTopic(t)
+	} else if err = c.Admin.CreateTopics(c.Context(), t); err == nil {
+		data = c.awaitTopic(t.Name, 1)
 	}
-	if err := c.Admin.CreateTopics(c.Context(), t); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	return c.awaitTopic(t.Name, 1), nil
+	c.SetHeader("Location", data.Metadata.Self)
+	return data, nil
+}
+
+// validateTopic describes the topic that t would create.
+func (c call) validateTopic(t client.NewTopic) (topicData, error) {
+	data := c.topicData(client.TopicDescription{Name: t.Name})
+	if err := c.Admin.ValidateOnly().CreateTopics(c.Context(), t); err != nil {
+		return data, err
+	}
+	data.PartitionsCount = int(t.Partitions)
+	data.ReplicationFactor = int(t.ReplicationFactor)
+	if len(t.Assignments) > 0 {
+		data.PartitionsCount = len(t.Assignments)
+		data.ReplicationFactor = len(t.Assignments[0])
+	}
+	if data.PartitionsCount > 0 && data.ReplicationFactor > 0 {
+		return data, nil
+	}
+	// Admin does not return the defaults that the controller has chosen.
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.ValidateOnly = true
+	request.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: t.Name, NumPartitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.ReplicationFactor, -1)}}
+	response, err := c.Conn.Controller(c.Context(), request)
+	if err != nil {
+		return data, err
+	}
+	for _, chosen := range response.(*kmsg.CreateTopicsResponse).Topics {
+		// The counts are -1 for a caller who may not describe the topic's configuration.
+		data.PartitionsCount = max(data.PartitionsCount, int(chosen.NumPartitions))
+		data.ReplicationFactor = max(data.ReplicationFactor, int(chosen.ReplicationFactor))
+	}
+	return data, nil
 }
 
 // awaitTopic describes a topic that has just got at least so many partitions. The change has been

@@ -6,6 +6,7 @@
 //	backend.go  the clients and metadata
 //	target.go   what a topic accepts
 //	register.go who may register a schema
+//	versions.go the version of a schema in a subject
 //	errors.go   Kafka's and the registry's errors as HTTP errors
 //	format.go   keys and values in JSON
 //	parse.go    request bodies as JSON trees
@@ -19,6 +20,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
@@ -53,6 +55,7 @@ type Backend struct {
 
 	mu        sync.Mutex
 	targets   map[string]*Target
+	versions  bounded.Map[versionKey, cachedVersion]
 	clusterID string
 }
 

@@ -42,17 +42,35 @@ func (b *Backend) checkWrite(ctx context.Context, topic string) error {
 	if err != nil || target.writable.Load() {
 		return err
 	}
-	request := adminconn.MetadataRequest([]string{topic})
-	request.IncludeTopicAuthorizedOperations = true
-	response, err := b.Conn.Any(ctx, request)
+	allowed, err := b.TopicOperations(ctx, topic)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(response.(*kmsg.MetadataResponse).Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return t.ErrorCode == 0 && t.AuthorizedOperations&(1<<kmsg.ACLOperationWrite) != 0
-	}) {
+	if !slices.Contains(allowed[topic], "WRITE") {
 		return httpd.Errorf(CodeNotAuthorized, "Registering a schema needs Write on topic %s.", topic)
 	}
 	target.writable.Store(true)
 	return nil
+}
+
+// TopicOperations returns the names of the operations that the caller may perform on each topic.
+func (b *Backend) TopicOperations(ctx context.Context, topics ...string) (map[string][]string, error) {
+	request := adminconn.MetadataRequest(topics)
+	request.IncludeTopicAuthorizedOperations = true
+	response, err := b.Conn.Any(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	allowed := map[string][]string{}
+	for _, t := range response.(*kmsg.MetadataResponse).Topics {
+		if t.ErrorCode != 0 || t.Topic == nil {
+			continue
+		}
+		for code, name := range adminconn.Operations() {
+			if t.AuthorizedOperations&(1<<code) != 0 {
+				allowed[*t.Topic] = append(allowed[*t.Topic], name)
+			}
+		}
+	}
+	return allowed, nil
 }
