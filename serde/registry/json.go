@@ -10,7 +10,7 @@ import (
 )
 
 // JSONSchema returns a serde for Go values as encoding/json converts them. It validates a record
-// against the schema of its id, both in writing and in reading.
+// against the schema of its id, both in writing and in reading. Only writing asserts "format".
 //
 // If schema is empty, writing needs use.latest.version or use.schema.id. ctx bounds the fetching of
 // references; without any, JSONSchema does not contact the registry.
@@ -23,10 +23,9 @@ func JSONSchema[T any](ctx context.Context, c *Client, schema string, references
 }
 
 type jsonSerde[T any] struct {
-	client    *Client
-	own       registryclient.Local
-	writers   cache[destination, *registryclient.Schema]
-	validator validator
+	client  *Client
+	own     registryclient.Local
+	writers cache[destination, *registryclient.Schema]
 }
 
 func (s *jsonSerde[T]) Append(at *serde.Site, dst []byte, v T) ([]byte, error) {
@@ -54,7 +53,7 @@ func (s *jsonSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) {
 	if err != nil {
 		return zero, err
 	}
-	if err := s.validator.check(writer.Schema, schemas.Schema.AppendFromJSON, payload); err != nil {
+	if err := schemas.ValidateStoredJSON(writer.Schema, payload); err != nil {
 		return zero, err
 	}
 	var v T

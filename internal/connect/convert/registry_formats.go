@@ -220,16 +220,20 @@ func (f *jsonSchemaFormat) describe(s *connect.Schema) (text, recordName string,
 	return text, s.Name(), err
 }
 
-func (f *jsonSchemaFormat) check(s *registryclient.Schema, payload []byte) (err error) {
+func (f *jsonSchemaFormat) checkWritten(s *registryclient.Schema, payload []byte) (err error) {
 	if !f.validate {
 		return nil
 	}
 	f.scratch, err = s.AppendFromJSON(f.scratch[:0], payload)
 	if err != nil {
-		// The validator's reason quotes the record.
-		return fmt.Errorf("the JSON is not valid by schema %d, and json.fail.invalid.schema is true", s.ID)
+		return invalidJSON(s)
 	}
 	return nil
+}
+
+// invalidJSON leaves out the validator's reason, which quotes the record.
+func invalidJSON(s *registryclient.Schema) error {
+	return fmt.Errorf("the JSON is not valid by schema %d, and json.fail.invalid.schema is true", s.ID)
 }
 
 func (f *jsonSchemaFormat) writer(_ *connect.Schema, registered *registryclient.Schema, _ string) (appendFunc, error) {
@@ -238,7 +242,7 @@ func (f *jsonSchemaFormat) writer(_ *connect.Schema, registered *registryclient.
 		if err != nil {
 			return nil, err
 		}
-		return out, f.check(registered, out[len(dst):])
+		return out, f.checkWritten(registered, out[len(dst):])
 	}, nil
 }
 
@@ -248,8 +252,8 @@ func (f *jsonSchemaFormat) reader(_, read *registryclient.Schema, version int) (
 		return nil, err
 	}
 	return func(payload []byte) (connect.Value, error) {
-		if err := f.check(read, payload); err != nil {
-			return connect.Value{}, err
+		if f.validate && schemas.ValidateStoredJSON(read.Schema, payload) != nil {
+			return connect.Value{}, invalidJSON(read)
 		}
 		f.decoder.Schema = s
 		return f.decoder.Decode(payload)

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"fmt"
 	"iter"
 
 	"barnabas/internal/formats/schemas/jsonschema"
@@ -8,8 +9,12 @@ import (
 
 type jsonSchema struct{ *jsonschema.Schema }
 
-func parseJSON(text string, references iter.Seq2[string, string], _ bool) (Schema, error) {
-	s, err := jsonschema.Parse(text, references)
+func parseJSON(text string, references iter.Seq2[string, string], stored bool) (Schema, error) {
+	parse := jsonschema.Parse
+	if stored {
+		parse = jsonschema.ParseStored
+	}
+	s, err := parse(text, references)
 	if err != nil {
 		return nil, err
 	}
@@ -23,4 +28,14 @@ func (s jsonSchema) Incompatibilities(writer Schema) []string {
 		return s.Schema.Incompatibilities(w.Schema)
 	}
 	return otherType(s, writer)
+}
+
+// ValidateStoredJSON validates a payload that is being read with s, a JSON
+// Schema. Unlike AppendFromJSON it does not insist on formats.
+func ValidateStoredJSON(s Schema, payload []byte) error {
+	j, ok := s.(jsonSchema)
+	if !ok {
+		return fmt.Errorf("the schema's type is %s, not %s", s.Type(), JSON)
+	}
+	return j.ValidateStored(payload)
 }

@@ -27,7 +27,7 @@ func TestJSONSchemaText(t *testing.T) {
 
 func TestJSONSchemaValidates(t *testing.T) {
 	for _, c := range []struct{ schema, valid, invalid, reason string }{
-		{`{'properties':{'a':{'items':{'type':'integer'}}}}`, `{'a':[1,2.0]}`, `{'a':[1,2.5]}`, `field "a.1": expected integer, found number`},
+		{`{'properties':{'a':{'items':{'type':'integer'}}}}`, `{'a':[1,2]}`, `{'a':[1,2.5]}`, `field "a.1": expected integer, found number`},
 		{`{'required':['id']}`, `{'id':null}`, `{}`, `field "id": missing`},
 		{`{'additionalProperties':false}`, `{}`, `{'x':1}`, `field "x": the schema does not allow it`},
 		{`{'maximum':9007199254740992}`, `9007199254740992`, `9007199254740993`, "maximum 9007199254740992"},

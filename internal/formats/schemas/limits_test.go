@@ -89,15 +89,14 @@ func TestBadSchemasAreRefused(t *testing.T) {
 		{schemas.JSON, `[]`, "an object or a boolean"},
 		{schemas.JSON, js(`{'properties':{'a':{'type':'text'}}}`), `at "#/properties/a/type": unknown type "text"`},
 		{schemas.JSON, js(`{'required':true}`), "expected an array"},
-		{schemas.JSON, js(`{'$ref':'#'}`), "cycle"},
-		{schemas.JSON, js(`{'definitions':{'a':{'anyOf':[{'$ref':'#/definitions/b'}]},'b':{'not':{'$ref':'#/definitions/a'}}}}`), "cycle"},
 		{schemas.JSON, js(`{'$ref':'#/definitions/none'}`), "points to nothing"},
 		{schemas.JSON, js(`{'$ref':'testdata/avro_verdicts.txt'}`), "neither in the schema nor among its references"},
-		{schemas.JSON, js(`{'definitions':{` + series(5000, ",", `'d$i':{'$ref':'#/definitions/d$j'}`) + `,'d5000':{}}}`), "nested more than"},
+		{schemas.JSON, js(`{'$ref':'#/definitions/d0','definitions':{` + series(5000, ",", `'d$i':{'$ref':'#/definitions/d$j'}`) + `,'d5000':{}}}`), "nested more than"},
 		{schemas.JSON, js(`{'anyOf':[` + strings.Repeat("{},", 100_000) + `{}]}`), "subschemas"},
 		{schemas.JSON, js(`{'pattern':'('}`), "not a valid regular expression"},
 		{schemas.JSON, js(`{'pattern':'` + strings.Repeat("a{1000}", 500) + `'}`), "instructions"},
-		{schemas.JSON, js(`{` + in2020 + `'$dynamicAnchor':'n','items':{'$id':'i','$dynamicAnchor':'n','items':{'$dynamicRef':'#n'}}}`), "not supported"},
+		{schemas.JSON, js(`{` + in2020 + `'$ref':'a0','$defs':{` + series(60, ",", `'a$i':{'$\u0069d':'a$i','$dynamicAnchor':'n$i','anyOf':[{'$ref':'a$j'},{'$ref':'b$j'}]},`+
+			`'b$i':{'$\u0069d':'b$i','$dynamicAnchor':'n$i','anyOf':[{'$ref':'a$j'},{'$ref':'b$j'}]}`) + `,'a60':{'$id':'a60'},'b60':{'$id':'b60'}}}`), "subschemas"},
 	} {
 		bounded(t, string(c.typ)+" "+c.want, func(t *testing.T) {
 			_, err := schemas.Parse(c.typ, c.text, nil)
@@ -185,6 +184,8 @@ func TestBadRecordsAreRefused(t *testing.T) {
 		{schemas.Protobuf, proto3File, `{"detail":{"@type":"x/Unknown"}}`, "not in the schema"},
 		{schemas.Protobuf, proto2File, `{}`, `field "id": missing`},
 		{schemas.JSON, `{}`, "[" + strings.Repeat("0,", 2<<20), "values"},
+		{schemas.JSON, js(`{'$ref':'#'}`), `1`, "cycle"},
+		{schemas.JSON, js(`{'$ref':'#/definitions/a','definitions':{'a':{'anyOf':[{'$ref':'#/definitions/b'}]},'b':{'not':{'$ref':'#/definitions/a'}}}}`), `1`, "cycle"},
 		{schemas.JSON, doublingRefs("allOf", `{}`), `1`, "too complex"},
 		{schemas.JSON, doublingRefs("anyOf", `false`), `1`, "too complex"},
 		{schemas.JSON, js(`{'not':` + `{'pattern':'^(?=a)(a|aa)+$'}}`), `"` + strings.Repeat("a", 100) + `b"`, "too complex"},

@@ -69,6 +69,7 @@ func newChecker(steps int) *checker {
 	c := &checker{anything: newNode(), nothing: newNode(), ids: map[*node]uint32{}, results: map[string]*problem{},
 		equal: map[[2]*node]bool{}, restated: map[sideKey]*node{}, unions: map[string]*node{}}
 	c.left = steps
+	c.rules = javaPatterns
 	c.nothing.types = 0
 	c.nothing.signature = "false"
 	return c
@@ -148,7 +149,8 @@ func (c *checker) same(a, b *node) bool {
 			continue
 		}
 		// The nodes that the checker makes have a signature that says nothing.
-		if ok || x.signature != y.signature || x.signature == derived || !c.spend(10*(1+len(x.children))+len(x.signature)/64) {
+		if ok || x.signature != y.signature || x.signature == derived || len(x.children) != len(y.children) ||
+			!c.spend(10*(1+len(x.children))+len(x.signature)/64) {
 			c.equal[first] = false
 			return false
 		}
@@ -214,6 +216,13 @@ func (c *checker) coversTerm(r *node, t term) *problem {
 	}
 	defer c.leave()
 	var found problems
+	for _, f := range r.faults {
+		if !slices.ContainsFunc(t.nodes, func(w *node) bool {
+			return slices.ContainsFunc(w.faults, func(own fault) bool { return own.key == f.key })
+		}) {
+			return c.problem("the reader has a keyword that the writer lacks, and that cannot be compared: %v", f.err)
+		}
+	}
 	if values, ok := c.finite(t); ok {
 		for _, v := range values {
 			if len(found) < limits.Messages && !c.try(r, v, nil) && c.spend(len(v)+len(v.Text())/16) {

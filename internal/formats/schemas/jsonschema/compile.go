@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -18,15 +19,36 @@ const maxNodes = 50_000
 
 func tooManyNodes() error { return fmt.Errorf("more than %d subschemas", maxNodes) }
 
+// maxRepeated bounds the work on parts of a schema that are compiled more than once.
+const maxRepeated = 5 * limits.SchemaBytes
+
+// faultPolicy says whether a keyword that cannot be applied fails the compilation.
+type faultPolicy bool
+
+const (
+	refuseFaults   faultPolicy = false
+	tolerateFaults faultPolicy = true
+)
+
+// toleratedError is a fault that Confluent's registry does not refuse in a new schema.
+type toleratedError struct{ error }
+
 // compiler turns documents into nodes. It works from a queue, so a chain of
-// references takes no stack.
+// references takes no stack. Definitions that nothing refers to are not compiled.
 type compiler struct {
 	resolver
-	nodes          map[jsontree.ID]*node
-	queue          []*site
-	patterns       map[string]*pattern
-	patternSize    int
-	signatureBytes int
+	// dialect is the draft by which Confluent reads the schema and all its references.
+	dialect     draft
+	nodes       map[siteKey]*node
+	queue       []*site
+	patterns    map[string]*pattern
+	patternSize int
+	repeated    int
+}
+
+type siteKey struct {
+	source jsontree.ID
+	scope  *scope
 }
 
 // site is a subschema on its way to becoming a node.
@@ -34,6 +56,8 @@ type site struct {
 	*node
 	source jsontree.Value
 	res    *resource
+	scope  *scope
+	policy faultPolicy
 	parent *site
 	step   string // from parent, for messages
 }
@@ -51,11 +75,12 @@ func (s *site) errorAt(keyword string, err error) error {
 	return err
 }
 
-func compile(source jsontree.Value, references iter.Seq2[string, string]) (*node, error) {
-	c := compiler{nodes: map[jsontree.ID]*node{}, patterns: map[string]*pattern{}, resolver: resolver{
-		byURI: map[string]*resource{}, byName: map[string]*resource{}, owners: map[jsontree.ID]*resource{},
-		dynamic: map[string]int{}, children: map[jsontree.ID]map[string]jsontree.Value{},
-	}}
+func compile(source jsontree.Value, references iter.Seq2[string, string], policy faultPolicy) (*node, error) {
+	if err := expectSchema(source); err != nil {
+		return nil, err
+	}
+	c := compiler{nodes: map[siteKey]*node{}, patterns: map[string]*pattern{}, resolver: newResolver()}
+	c.dialect = dialectOf(source.Get("$schema").Text())
 	main, err := c.addDocument("", source, &resource{uri: &url.URL{Scheme: "schema", Path: "/"}, draft: draft7})
 	if err != nil {
 		return nil, err
@@ -69,7 +94,7 @@ func compile(source jsontree.Value, references iter.Seq2[string, string]) (*node
 			return nil, fmt.Errorf("reference %s: %w", limits.Quote(name), err)
 		}
 	}
-	root := c.enqueue(&site{source: source, res: main, step: "#"})
+	root := c.enqueue(&site{source: source, res: main, scope: &scope{}, policy: policy, step: "#"})
 	for i := 0; i < len(c.queue); i++ {
 		if len(c.queue) > maxNodes {
 			return nil, tooManyNodes()
@@ -87,16 +112,24 @@ func compile(source jsontree.Value, references iter.Seq2[string, string]) (*node
 	return root, nil
 }
 
+func expectSchema(v jsontree.Value) error {
+	if v.Kind() != jsontree.Object && v.Kind() != jsontree.Bool {
+		return fmt.Errorf("a schema is an object or a boolean, not %s", v.Kind())
+	}
+	return nil
+}
+
 // height returns the longest chain of subschemas that apply to one value. A
-// cycle among them would never finish validating.
+// cycle among them would never finish validating, so it is cut by a fault.
 func height(n *node, known map[*node]int, depth int) (int, error) {
 	h, ok := known[n]
-	if ok && h == 0 {
-		return 0, errors.New("references form a cycle that passes through no property or item")
-	}
 	if !ok && depth <= limits.Depth {
 		known[n] = 0
 		for sub := range n.inPlace {
+			if below, ok := known[sub]; ok && below == 0 {
+				n.cutCycle()
+				break
+			}
 			below, err := height(sub, known, depth+1)
 			if err != nil {
 				return 0, err
@@ -112,13 +145,26 @@ func height(n *node, known map[*node]int, depth int) (int, error) {
 	return h, nil
 }
 
+// cutCycle drops the subschemas that apply to the same value as n.
+func (n *node) cutCycle() {
+	n.allOf = nil
+	n.anyOf = nil
+	n.oneOf = nil
+	n.dependencies = nil
+	for _, keyword := range [...]string{"not", "if", "then", "else"} {
+		*n.slot(keyword) = nil
+	}
+	n.addFault("cycle", errors.New("references form a cycle that passes through no property or item"))
+}
+
 func (c *compiler) enqueue(s *site) *node {
-	id := s.source.ID()
+	if owner := c.owners[s.source.ID()]; owner != nil {
+		s.res = owner
+	}
+	s.scope = c.enter(s.scope, s.res)
+	id := siteKey{source: s.source.ID(), scope: s.scope}
 	if n := c.nodes[id]; n != nil || len(c.queue) > maxNodes {
 		return n // beyond the limit, compile fails before it uses the node
-	}
-	if owner := c.owners[id]; owner != nil {
-		s.res = owner
 	}
 	s.node = newNode()
 	s.node.source = s.source
@@ -129,13 +175,13 @@ func (c *compiler) enqueue(s *site) *node {
 
 // sub compiles a subschema that takes part in validating s.
 func (c *compiler) sub(s *site, step string, v jsontree.Value) *node {
-	n := c.enqueue(&site{source: v, res: s.res, parent: s, step: step})
+	n := c.enqueue(&site{source: v, res: s.res, scope: s.scope, policy: s.policy, parent: s, step: step})
 	s.children = append(s.children, n)
 	return n
 }
 
 func (c *compiler) subs(s *site, keyword string, v jsontree.Value) ([]*node, error) {
-	if v.Kind() != jsontree.Array || (v.Len() == 0 && keyword != "items") {
+	if v.Kind() != jsontree.Array {
 		return nil, errors.New("expected an array of schemas")
 	}
 	if v.Len() > maxNodes {
@@ -193,20 +239,23 @@ func (c *compiler) fill(s *site) error {
 		}
 		return nil
 	}
-	if s.source.Kind() != jsontree.Object {
-		return s.errorAt("", fmt.Errorf("a schema is an object or a boolean, not %s", s.source.Kind()))
+	if err := expectSchema(s.source); err != nil {
+		return s.refuseOrTolerate("", s.source, err)
 	}
 	onlyRef := s.res.draft <= draft7 && s.source.Get("$ref") != nil
+	if !onlyRef {
+		s.format = jsonformat.Lookup(jsontree.StringOf(s.source.Get("format")), int(c.dialect))
+	}
+	policy := s.policy
 	var signature []byte
 	for _, m := range jsontree.SortedMembers(s.source) {
-		if m.Name == "definitions" || m.Name == "$defs" {
-			for name, v := range m.Value.Members() {
-				c.enqueue(&site{source: v, res: s.res, parent: s, step: m.Name + "/" + name})
-			}
-		}
 		role, first, last := keywordRole(m.Name)
 		if role == annotation || s.res.draft < first || s.res.draft > last || (onlyRef && m.Name != "$ref") {
 			continue
+		}
+		s.policy = policy
+		if c.confluentIgnores(s, m.Name) {
+			s.policy = tolerateFaults
 		}
 		var err error
 		signature = append(append(signature, ' '), m.Name...)
@@ -217,8 +266,8 @@ func (c *compiler) fill(s *site) error {
 			signature = appendShape(signature, m.Name, m.Value)
 			err = c.applicator(s, m.Name, m.Value)
 		}
-		if err != nil {
-			return s.errorAt(m.Name, err)
+		if err := s.refuseOrTolerate(m.Name, m.Value, err); err != nil {
+			return err
 		}
 	}
 	if s.contains != nil && s.res.draft == draft2020 {
@@ -226,12 +275,41 @@ func (c *compiler) fill(s *site) error {
 		s.containsEvaluates = true
 	}
 	// A pointer into an enum makes its values schemas, which may hold enums again.
-	c.signatureBytes += len(signature)
-	if c.signatureBytes > 4*limits.SchemaBytes {
-		return s.errorAt("", errors.New("references into enum and const values repeat too much of the schema"))
+	c.repeated += len(signature) + len(s.signature) + 4*s.source.Len()
+	if c.repeated > maxRepeated {
+		return s.errorAt("", errors.New("dynamic references, or references into enum and const values, repeat too much of the schema"))
 	}
-	s.signature = string(signature)
+	s.signature = string(signature) + s.signature // after the keywords, the faults
 	return nil
+}
+
+// refuseOrTolerate returns the error of a keyword, or records it as a fault.
+func (s *site) refuseOrTolerate(keyword string, v jsontree.Value, err error) error {
+	if err == nil {
+		return nil
+	}
+	if _, tolerated := errors.AsType[toleratedError](err); !tolerated && s.policy == refuseFaults {
+		return s.errorAt(keyword, err)
+	}
+	if keyword == "patternProperties" { // Its subschemas are compared on their own.
+		s.addFault(string(appendShape([]byte(keyword), keyword, v)), err)
+	} else {
+		s.addFault(string(appendCanonical([]byte(keyword), v)), err)
+	}
+	return nil
+}
+
+// confluentIgnores reports whether Confluent does not read a keyword, and so accepts any value for it.
+func (c *compiler) confluentIgnores(s *site, keyword string) bool {
+	switch keyword {
+	case "dependencies", "additionalItems", "$recursiveRef":
+		return c.dialect >= draft2019
+	case "then", "else":
+		return c.dialect >= draft2019 && s.source.Get("if") == nil
+	case "minContains", "maxContains":
+		return s.source.Get("contains") == nil
+	}
+	return false
 }
 
 // appendShape writes an applicator's value without its subschemas.

@@ -31,6 +31,7 @@ type exampleWriter struct {
 // unless the schema demands more than a few trials can find.
 func (s *Schema) Example() []byte {
 	w := exampleWriter{checker: newChecker(exampleSteps)}
+	w.rules = confluentRules
 	text, _ := w.value([]*node{s.root})
 	return text
 }

@@ -22,7 +22,7 @@ func exampleNumbers(t term) [][]byte {
 	add := func(x float64) {
 		if !math.IsInf(x, 0) && !math.IsNaN(x) {
 			// Fifteen digits drop the rounding error of a product such as 3 * 0.1.
-			texts = append(texts, strconv.AppendFloat(nil, x, 'g', 15, 64))
+			texts = append(texts, []byte(jsontree.ParseDecimal(strconv.FormatFloat(x, 'g', 15, 64)).String()))
 		}
 	}
 	bounds := t.bounds(typeFraction)
@@ -60,7 +60,7 @@ func exampleStrings(t term) [][]byte {
 			add(s)
 		}
 	}
-	add("string"[:min(len("string"), length.max)])
+	add("string"[:max(0, min(len("string"), length.max))])
 	for _, n := range t.nodes {
 		if n.pattern == nil || n.pattern.linear == nil || len(texts) > exampleTerms {
 			continue

@@ -22,6 +22,10 @@ func (c *compiler) assertion(s *site, keyword string, v jsontree.Value) (err err
 	switch keyword {
 	case "type":
 		s.types, err = parseTypes(v)
+		if err != nil {
+			s.types = typeAny
+		}
+		s.plainInteger = c.dialect <= draft7 && s.types&typeFraction == 0
 	case "const":
 		s.enums = append(s.enums, newEnum([]jsontree.Value{v}))
 	case "enum":
@@ -32,15 +36,14 @@ func (c *compiler) assertion(s *site, keyword string, v jsontree.Value) (err err
 		for _, item := range v.Items() {
 			values = append(values, item)
 		}
-		s.enums = append(s.enums, newEnum(values))
 		err = expect(jsontree.Array, v)
+		if err == nil {
+			s.enums = append(s.enums, newEnum(values))
+		}
 	case "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum":
 		err = s.addBound(keyword, v)
 	case "multipleOf":
-		if v.Kind() != jsontree.Number || v.Decimal().Sign() <= 0 {
-			return errors.New("expected a number above 0")
-		}
-		s.multipleOf = new(v.Decimal())
+		err = c.multipleOf(s, v)
 	case "pattern":
 		err = expect(jsontree.String, v)
 		if err == nil {
@@ -59,6 +62,22 @@ func (c *compiler) assertion(s *site, keyword string, v jsontree.Value) (err err
 	return err
 }
 
+func (c *compiler) multipleOf(s *site, v jsontree.Value) error {
+	if err := expect(jsontree.Number, v); err != nil {
+		return err
+	}
+	step := jsontree.ParseDecimal(strings.TrimPrefix(v.Text(), "-"))
+	err := errors.New("expected a number other than 0")
+	switch {
+	case step.Sign() != 0:
+		s.multipleOf = &step
+		return nil
+	case c.dialect >= draft2019:
+		return toleratedError{err}
+	}
+	return err
+}
+
 const maxEnumValues = 100_000
 
 func newEnum(values []jsontree.Value) enum {
@@ -70,7 +89,7 @@ func newEnum(values []jsontree.Value) enum {
 }
 
 func parseTypes(v jsontree.Value) (types, error) {
-	if v.Kind() == jsontree.Array && v.Len() > 0 {
+	if v.Kind() == jsontree.Array {
 		var all types
 		for _, item := range v.Items() {
 			t, err := parseType(item)
@@ -130,12 +149,13 @@ func (s *site) addBound(keyword string, v jsontree.Value) error {
 
 // setCount compiles minLength, maxItems and their like.
 func (s *site) setCount(keyword string, v jsontree.Value) error {
-	if typeOf(v) != typeInteger || v.Decimal().Sign() < 0 {
-		return errors.New("expected an integer of at least 0")
+	if typeOf(v) != typeInteger && (v.Kind() != jsontree.Number || s.res.draft < draft2019) {
+		return errors.New("expected an integer")
 	}
-	n, ok := v.Int64()
-	if !ok || n > unbounded {
-		n = unbounded
+	// Like Confluent, this drops a fraction and accepts a negative count.
+	n := unbounded
+	if x := approximate(v.Decimal()); x < 1<<31-1 {
+		n = int(max(x, -1))
 	}
 	target := &s.length
 	switch keyword[len("min"):] {
@@ -147,9 +167,9 @@ func (s *site) setCount(keyword string, v jsontree.Value) error {
 		target = &s.propertyCount
 	}
 	if strings.HasPrefix(keyword, "min") {
-		target.min = int(n)
+		target.min = max(n, 0)
 	} else {
-		target.max = int(n)
+		target.max = n
 	}
 	return nil
 }
@@ -222,12 +242,11 @@ func (c *compiler) reference(s *site, keyword string, v jsontree.Value) error {
 	if err != nil {
 		return err
 	}
-	// With one anchor of its name, a dynamic reference has one possible target.
-	_, anchor, _ := strings.Cut(v.Text(), "#")
-	if keyword != "$ref" && c.dynamic[anchor] > 1 && (target.Get("$dynamicAnchor") != nil || target.Get("$recursiveAnchor").True()) {
-		return fmt.Errorf("%s is not supported when several schemas declare its anchor", keyword)
+	if keyword != "$ref" {
+		_, anchor, _ := strings.Cut(v.Text(), "#")
+		target, res = c.rebind(s.scope, anchor, target, res)
 	}
-	n := c.enqueue(&site{source: target, res: res, step: v.Text()})
+	n := c.enqueue(&site{source: target, res: res, scope: s.scope, policy: s.policy, step: v.Text()})
 	s.allOf = append(s.allOf, n)
 	s.children = append(s.children, n)
 	return nil

@@ -1,14 +1,18 @@
 package jsonschema
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/dlclark/regexp2/v2"
 
+	"barnabas/internal/formats/schemas/javaregexp"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -20,48 +24,83 @@ const (
 	backtrackingTime = time.Second
 )
 
-// pattern is a regular expression. It runs in linear time unless it needs
-// look-around or back-references.
+// pattern is a regular expression. It is read as Java reads it, and as
+// ECMAScript or Go does if Java refuses it.
 type pattern struct {
-	text         string
-	size         int    // the cost of matching one byte
-	prefix       string // what every match starts with, if the pattern is anchored
+	text   string
+	prefix string // what every match starts with, if the pattern is anchored
+	*matcher
+	// portable returns the pattern as ECMAScript or Go reads it, if one of them can.
+	portable func() *matcher
+}
+
+// matcher runs in linear time unless it needs look-around or back-references.
+type matcher struct {
+	size         int // the cost of matching one byte
 	linear       *regexp.Regexp
 	backtracking *regexp2.Regexp
 }
 
-func (c *compiler) compilePattern(text string) (p *pattern, err error) {
-	p = c.patterns[text]
-	if p != nil {
+// reading is a pattern in the syntax of each engine.
+type reading struct {
+	linear, backtracking string
+	options              regexp2.RegexOptions
+}
+
+func (c *compiler) compilePattern(text string) (*pattern, error) {
+	if p := c.patterns[text]; p != nil {
 		return p, nil
 	}
 	if len(text) > maxPatternBytes {
-		return nil, fmt.Errorf("the pattern is longer than %d bytes", maxPatternBytes)
+		return nil, toleratedError{fmt.Errorf("the pattern is longer than %d bytes", maxPatternBytes)}
 	}
-	p = &pattern{text: text, size: 20 * len(text)}
-	translated := translateEscapes(text)
-	tree, syntaxErr := syntax.Parse(translated, syntax.Perl)
-	if syntaxErr == nil {
-		p.size = programSize(tree)
+	tooLarge := fmt.Errorf("the patterns compile to more than %d instructions", maxPatternSize)
+	if c.patternSize > maxPatternSize {
+		return nil, tooLarge
+	}
+	portable := reading{linear: translateEscapes(text), backtracking: text, options: regexp2.ECMAScript | regexp2.Unicode}
+	chosen := portable
+	java, javaErr := javaregexp.Translate(text)
+	if javaErr == nil {
+		chosen = reading{linear: java, backtracking: java}
+	}
+	p := &pattern{text: text}
+	size := 20 * len(text)
+	if tree, err := syntax.Parse(chosen.linear, syntax.Perl); err == nil {
+		size = programSize(tree)
 		p.prefix = anchoredPrefix(tree)
 	}
-	c.patternSize += p.size + 20
-	if c.patternSize > maxPatternSize {
-		return nil, fmt.Errorf("the patterns compile to more than %d instructions", maxPatternSize)
+	c.patternSize += size + 20
+	c.repeated += len(java)
+	if c.patternSize > maxPatternSize || c.repeated > maxRepeated {
+		return nil, tooLarge
 	}
-	if syntaxErr == nil {
-		p.linear, err = regexp.Compile(translated)
-	} else {
-		p.backtracking, err = regexp2.Compile(text, regexp2.ECMAScript|regexp2.Unicode)
-		if err == nil {
-			p.backtracking.MatchTimeout = backtrackingTime
-		}
+	p.matcher = chosen.compile(size)
+	if p.matcher == nil && javaErr == nil {
+		p.matcher = portable.compile(size)
 	}
-	if err != nil {
+	if p.matcher == nil && errors.Is(javaErr, javaregexp.ErrSyntax) {
 		return nil, fmt.Errorf("%s is not a valid regular expression", limits.Quote(text))
 	}
+	if p.matcher == nil {
+		return nil, toleratedError{fmt.Errorf("%s uses %w", limits.Quote(text), javaregexp.ErrUnsupported)}
+	}
+	p.portable = sync.OnceValue(func() *matcher { return cmp.Or(portable.compile(size), p.matcher) })
 	c.patterns[text] = p
 	return p, nil
+}
+
+// compile returns nil if neither engine accepts the pattern.
+func (r reading) compile(size int) *matcher {
+	if linear, err := regexp.Compile(r.linear); err == nil {
+		return &matcher{size: size, linear: linear}
+	}
+	backtracking, err := regexp2.Compile(r.backtracking, r.options)
+	if err != nil {
+		return nil
+	}
+	backtracking.MatchTimeout = backtrackingTime
+	return &matcher{size: size, backtracking: backtracking}
 }
 
 // translateEscapes rewrites ECMAScript's \uXXXX as \x{XXXX}.
@@ -121,7 +160,7 @@ func (b *budget) spend(steps int) bool {
 	return b.left >= 0
 }
 
-func (b *budget) matches(p *pattern, s string) bool {
+func (b *budget) run(p *matcher, s string) bool {
 	if p.linear != nil {
 		// Few of a large program's instructions are usually active at once, but all can be.
 		return b.spend(1+int(min(int64(len(s))*int64(p.size)/16, 1<<30))) && p.linear.MatchString(s)

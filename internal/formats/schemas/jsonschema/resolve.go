@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -40,6 +41,18 @@ func draftOf(uri string, inherited draft) draft {
 	return inherited
 }
 
+// dialectOf returns the draft that Confluent takes $schema for. It knows only the exact URIs.
+func dialectOf(uri string) draft {
+	uri = strings.Replace(strings.TrimSuffix(uri, "#"), "https://", "http://", 1)
+	switch {
+	case uri == "http://json-schema.org/schema":
+		return draft4
+	case strings.HasPrefix(uri, "http://json-schema.org/") && strings.HasSuffix(uri, "/schema"):
+		return draftOf(uri, draft7)
+	}
+	return draft7
+}
+
 // resource is a document, or a subschema with an identifier of its own.
 type resource struct {
 	root     jsontree.Value
@@ -47,6 +60,8 @@ type resource struct {
 	draft    draft
 	document string // the name of the reference; empty for the schema itself
 	anchors  map[string]jsontree.Value
+	dynamic  map[string]jsontree.Value // the dynamic anchors; "" is $recursiveAnchor
+	outer    *resource                 // nil for a document
 }
 
 // resolver finds the targets of references. URIs are only names to it.
@@ -56,6 +71,15 @@ type resolver struct {
 	owners   map[jsontree.ID]*resource
 	dynamic  map[string]int // how many resources declare each dynamic anchor
 	children map[jsontree.ID]map[string]jsontree.Value
+	// strayIDs has the identifiers anywhere in a document, for resolveLoosely.
+	strayIDs map[*resource]map[string]jsontree.Value
+}
+
+func newResolver() resolver {
+	return resolver{
+		byURI: map[string]*resource{}, byName: map[string]*resource{}, owners: map[jsontree.ID]*resource{}, dynamic: map[string]int{},
+		children: map[jsontree.ID]map[string]jsontree.Value{}, strayIDs: map[*resource]map[string]jsontree.Value{},
+	}
 }
 
 // join resolves ref against base, and splits off its fragment.
@@ -147,7 +171,7 @@ func (r *resolver) identify(v jsontree.Value, res *resource) (*resource, error) 
 			return nil, err
 		}
 		if uri != res.uri && !isRoot {
-			res = &resource{root: v, document: res.document, draft: draftOf(v.Get("$schema").Text(), res.draft), anchors: map[string]jsontree.Value{}}
+			res = &resource{root: v, outer: res, document: res.document, draft: draftOf(v.Get("$schema").Text(), res.draft), anchors: map[string]jsontree.Value{}}
 		}
 		res.uri = uri
 		res.anchors[anchor] = v
@@ -158,10 +182,14 @@ func (r *resolver) identify(v jsontree.Value, res *resource) (*resource, error) 
 			res.anchors[anchor.Text()] = v
 		}
 	}
-	if anchor := v.Get("$dynamicAnchor"); anchor != nil {
-		r.dynamic[anchor.Text()]++
-	} else if v.Get("$recursiveAnchor").True() {
-		r.dynamic[""]++
+	if anchor := v.Get("$dynamicAnchor"); anchor != nil || v.Get("$recursiveAnchor").True() {
+		if res.dynamic == nil {
+			res.dynamic = map[string]jsontree.Value{}
+		}
+		if anchor != nil || v.ID() == res.root.ID() {
+			res.dynamic[anchor.Text()] = v
+			r.dynamic[anchor.Text()]++
+		}
 	}
 	return res, nil
 }
@@ -172,36 +200,109 @@ func (r *resolver) resolve(from *resource, ref string) (jsontree.Value, *resourc
 	if err != nil {
 		return nil, nil, err
 	}
-	res := from
-	if name, _, _ := strings.Cut(ref, "#"); r.byName[ref] != nil && name != "" {
-		res = r.byName[ref]
-	} else if name != "" {
-		res = r.byName[name]
-		if res == nil {
-			res = r.byURI[uri.String()]
+	res, err := r.resourceOf(from, ref, uri)
+	if err != nil {
+		return nil, nil, err
+	}
+	if res != nil {
+		if target, owner := r.follow(res, fragment); target != nil {
+			return target, owner, nil
 		}
+	}
+	if target, owner := r.resolveLoosely(from, res, ref, fragment); target != nil {
+		return target, owner, nil
 	}
 	if res == nil {
 		return nil, nil, fmt.Errorf("%s is neither in the schema nor among its references", limits.Quote(ref))
 	}
+	return nil, nil, errors.New(limits.Quote(ref) + " points to nothing")
+}
+
+// resourceOf returns the resource that ref names before its fragment, or nil.
+func (r *resolver) resourceOf(from *resource, ref string, uri *url.URL) (*resource, error) {
+	name, _, _ := strings.Cut(ref, "#")
+	if name == "" {
+		return from, nil
+	}
+	if res := cmp.Or(r.byName[ref], r.byName[name], r.byURI[uri.String()]); res != nil {
+		return res, nil
+	}
+	text := metaschema(uri.String())
+	if text == "" {
+		return nil, nil
+	}
+	document, err := jsontree.ParseSchema(text)
+	if err != nil {
+		return nil, err
+	}
+	return r.addDocument(uri.String(), document, from)
+}
+
+// follow returns what a pointer or an anchor names in res, or nil.
+func (r *resolver) follow(res *resource, fragment string) (jsontree.Value, *resource) {
+	pointer, ok := strings.CutPrefix(fragment, "/")
+	if !ok && fragment != "" {
+		return res.anchors[fragment], res
+	}
 	target := res.root
-	if pointer, ok := strings.CutPrefix(fragment, "/"); ok {
-		for token := range strings.SplitSeq(pointer, "/") {
-			target = r.child(target, strings.ReplaceAll(strings.ReplaceAll(token, "~1", "/"), "~0", "~"))
-			if target == nil {
-				break
-			}
-			if owner := r.owners[target.ID()]; owner != nil {
-				res = owner
+	if !ok {
+		return target, res
+	}
+	for token := range strings.SplitSeq(pointer, "/") {
+		target = r.child(target, strings.ReplaceAll(strings.ReplaceAll(token, "~1", "/"), "~0", "~"))
+		if target == nil {
+			return nil, nil
+		}
+		if owner := r.owners[target.ID()]; owner != nil {
+			res = owner
+		}
+	}
+	return target, res
+}
+
+// resolveLoosely finds the targets that Confluent finds and the specification
+// does not. res is the resource that ref names, or nil.
+func (r *resolver) resolveLoosely(from, res *resource, ref, fragment string) (jsontree.Value, *resource) {
+	if res != nil {
+		pointer := strings.TrimRight(fragment, "/")
+		spellings := []string{pointer, strings.ReplaceAll(pointer, "+", " ")}
+		if name, ok := strings.CutPrefix(pointer, "/$defs/"); ok {
+			spellings = append(spellings, "/definitions/"+name)
+		}
+		for _, base := range [...]*resource{res, res.documentRoot()} {
+			for _, spelling := range spellings {
+				if target, owner := r.follow(base, spelling); target != nil {
+					return target, owner
+				}
 			}
 		}
-	} else if fragment != "" {
-		target = res.anchors[fragment]
 	}
-	if target == nil {
-		return nil, nil, errors.New(limits.Quote(ref) + " points to nothing")
+	document := from.documentRoot()
+	if r.strayIDs[document] == nil {
+		r.strayIDs[document] = map[string]jsontree.Value{}
+		collectIDs(document.root, r.strayIDs[document])
 	}
-	return target, res, nil
+	return r.strayIDs[document][strings.TrimSuffix(ref, "#")], document
+}
+
+func (res *resource) documentRoot() *resource {
+	for res.outer != nil {
+		res = res.outer
+	}
+	return res
+}
+
+// collectIDs records the objects in v by their $id or id, also where the specification sees no schema.
+func collectIDs(v jsontree.Value, ids map[string]jsontree.Value) {
+	for _, item := range v.Items() {
+		collectIDs(item, ids)
+	}
+	for name, member := range v.Members() {
+		if (name == "$id" || name == "id") && member.Kind() == jsontree.String {
+			ids[strings.TrimSuffix(member.Text(), "#")] = v
+		}
+		collectIDs(member, ids)
+	}
 }
 
 // child returns a member or an item. Large containers are indexed on first use.

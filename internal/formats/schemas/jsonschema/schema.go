@@ -11,6 +11,7 @@ import (
 	"math"
 	"strings"
 
+	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -107,11 +108,14 @@ type node struct {
 	types types
 	enums []enum // from enum and const
 
-	bounds     []bound
-	multipleOf *jsontree.Decimal
+	plainInteger bool // a number must be written as an integer, if the rules have plainIntegers
+	bounds       []bound
+	multipleOf   *jsontree.Decimal
 
 	length  span
 	pattern *pattern
+	// format is not in the signature, because only some comparisons assert it.
+	format jsonformat.Format
 
 	itemCount     span
 	unique        bool
@@ -138,10 +142,24 @@ type node struct {
 
 	unevaluatedItems, unevaluatedProperties *node
 
+	// faults are the keywords that cannot be applied. A value that reaches them is neither valid nor invalid.
+	faults []fault
+
 	// Two nodes are the same schema if their signatures are equal and their
 	// children are the same. Annotations are in neither.
 	signature string
 	children  []*node
+}
+
+// fault is a keyword that a registry has accepted or would, and that cannot be applied.
+type fault struct {
+	key string // equal for the same keyword with the same value
+	err error
+}
+
+func (n *node) addFault(key string, err error) {
+	n.faults = append(n.faults, fault{key: key, err: err})
+	n.signature += " fault " + key
 }
 
 // enum is a set of values.
@@ -173,7 +191,7 @@ func (n *node) inPlace(yield func(*node) bool) {
 
 // target returns the schema that n stands for: n itself, unless it is a bare $ref.
 func (n *node) target() *node {
-	for n != nil && n.signature == " $ref" {
+	for n != nil && n.signature == " $ref" && n.format == jsonformat.None {
 		n = n.allOf[0]
 	}
 	return n
@@ -218,11 +236,22 @@ type Schema struct {
 // Parse parses text. A $ref resolves inside text and to references, which
 // yields names and texts; nothing is ever loaded.
 func Parse(text string, references iter.Seq2[string, string]) (*Schema, error) {
+	return parse(text, references, refuseFaults)
+}
+
+// ParseStored is Parse for a schema that a registry has accepted. It tolerates
+// keywords that cannot be applied, such as a $ref to a URL that the other
+// registry fetched. Only a record that reaches one cannot be validated.
+func ParseStored(text string, references iter.Seq2[string, string]) (*Schema, error) {
+	return parse(text, references, tolerateFaults)
+}
+
+func parse(text string, references iter.Seq2[string, string], faults faultPolicy) (*Schema, error) {
 	source, err := jsontree.ParseSchema(text)
 	if err != nil {
 		return nil, err
 	}
-	root, err := compile(source, references)
+	root, err := compile(source, references, faults)
 	if err != nil {
 		return nil, err
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"unicode/utf8"
 
+	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -21,10 +23,24 @@ const (
 	maxValidationDepth = 10 * limits.Depth
 )
 
+// rules are the points in which Confluent's validators refuse more than the specification demands.
+type rules uint8
+
+const (
+	assertFormats rules = 1 << iota
+	// plainIntegers means that up to draft-07 an integer has no fraction and no exponent, not even as in 1.0.
+	plainIntegers
+	javaPatterns
+
+	confluentRules = assertFormats | plainIntegers | javaPatterns
+)
+
 // validator checks values against nodes. Inside anyOf and its like only the
 // verdict matters, so failures there are not described.
 type validator struct {
 	budget
+	rules   rules
+	fault   error // the first fault that the value reached
 	parser  jsontree.Parser
 	depth   int
 	quiet   int // the number of enclosing trials
@@ -37,13 +53,14 @@ var validators = sync.Pool{New: func() any { return new(validator) }}
 func (v *validator) release() {
 	v.parser.Reset()
 	v.failure = nil
+	v.fault = nil
 	if cap(v.scratch) > 1<<16 {
 		v.scratch = nil
 	}
 	validators.Put(v)
 }
 
-// AppendFromJSON validates json and appends it without white space.
+// AppendFromJSON validates json as Confluent's validating readers do, and appends it without white space.
 func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 	v := validators.Get().(*validator)
 	defer v.release()
@@ -51,15 +68,58 @@ func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	v.budget = budget{left: min(baseSteps+stepsPerByte*len(json), maxSteps)}
-	valid := v.check(s.root, value, nil)
-	if v.left < 0 {
-		return dst, errors.New("the schema is too complex to validate this record within the limits")
-	}
-	if !valid {
-		return dst, v.failure
+	if err := v.validate(s.root, value, len(json), confluentRules); err != nil {
+		return dst, err
 	}
 	return jsontree.Append(dst, value, 0), nil
+}
+
+// ValidateStored validates a payload that is being read. It accepts what
+// AppendFromJSON does, and also what is valid without Confluent's stricter
+// rules: other writers do not apply them, and their records must stay readable.
+func (s *Schema) ValidateStored(payload []byte) error {
+	v := validators.Get().(*validator)
+	defer v.release()
+	value, err := v.parser.Parse(payload)
+	if err != nil {
+		return err
+	}
+	err = v.validate(s.root, value, len(payload), 0)
+	if err != nil && v.validate(s.root, value, len(payload), confluentRules) == nil {
+		return nil
+	}
+	return err
+}
+
+func (v *validator) validate(root *node, value jsontree.Value, size int, r rules) error {
+	v.budget = budget{left: min(baseSteps+stepsPerByte*size, maxSteps)}
+	v.rules = r
+	v.fault = nil
+	valid := v.check(root, value, nil)
+	switch {
+	case v.left < 0:
+		return errors.New("the schema is too complex to validate this record within the limits")
+	case v.fault != nil:
+		return fmt.Errorf("the schema cannot validate this record: %w", v.fault)
+	case !valid:
+		return v.failure
+	}
+	return nil
+}
+
+// formatOf returns the format that n asserts under the validator's rules.
+func (v *validator) formatOf(n *node) jsonformat.Format {
+	if v.rules&assertFormats == 0 {
+		return jsonformat.None
+	}
+	return n.format
+}
+
+func (v *validator) matches(p *pattern, s string) bool {
+	if v.rules&javaPatterns == 0 {
+		return v.run(p.portable(), s)
+	}
+	return v.run(p.matcher, s)
 }
 
 // AppendJSON appends payload without white space. It checks only that payload
@@ -119,6 +179,9 @@ func (v *validator) check(n *node, value jsontree.Value, seen []bool) bool {
 	}
 	if !v.spend(1) {
 		return false
+	}
+	if n.faults != nil && v.fault == nil {
+		v.fault = n.faults[0].err
 	}
 	rest := n.unevaluatedProperties
 	if value.Kind() == jsontree.Array {
@@ -180,6 +243,9 @@ func (v *validator) checkOwn(n *node, value jsontree.Value, seen []bool) bool {
 	}
 	switch value.Kind() {
 	case jsontree.Number:
+		if n.plainInteger && v.rules&plainIntegers != 0 && strings.ContainsAny(value.Text(), ".eE") {
+			return v.fail(func() string { return "expected an integer without a fraction or an exponent, found " + show(value) })
+		}
 		return (n.bounds == nil && n.multipleOf == nil) || v.checkNumber(n, value.Decimal())
 	case jsontree.String:
 		return v.checkString(n, value.Text())
@@ -234,6 +300,11 @@ func (v *validator) checkString(n *node, s string) bool {
 	}
 	if n.pattern != nil && !v.matches(n.pattern, s) {
 		return v.fail(func() string { return limits.Quote(s) + " does not match the pattern " + limits.Quote(n.pattern.text) })
+	}
+	if format := v.formatOf(n); format != jsonformat.None && (!v.spend(format.Steps(len(s))) || !format.Accepts(s)) {
+		return v.fail(func() string {
+			return limits.Quote(s) + " does not have the format " + limits.Quote(n.source.Get("format").Text())
+		})
 	}
 	return true
 }
