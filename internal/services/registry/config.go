@@ -46,9 +46,10 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		TopicConfigs:      s.Prefixed("kafkastore.topic.config."),
 		// Confluent's default of 500 ms is a limit for each step, and too short for a failover.
 		WriteTimeout: max(s.Millis("kafkastore.timeout.ms", time.Second), 20*time.Second),
-		Defaults:     catalog.Defaults{Level: catalog.Level(level), ModesAreFixed: !s.Bool("mode.mutability", true)},
-		ReadOnly:     !c.writable,
-		Log:          log,
+		Defaults: catalog.Defaults{Level: catalog.Level(level), ModesAreFixed: !s.Bool("mode.mutability", true),
+			ValidateFields: s.Bool("schema.validate.fields", false), LenientSchemas: !s.Bool("schema.validate.new.schemas", true)},
+		ReadOnly: !c.writable,
+		Log:      log,
 	}
 	s.Refuse("kafkastore.connection.url", "ZooKeeper is not supported; set kafkastore.bootstrap.servers")
 	for _, name := range []string{"resource.extension.class", "schema.registry.resource.extension.class", "init.resource.extension.class",
@@ -56,7 +57,6 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		s.Refuse(name, "Java classes cannot be loaded")
 	}
 	s.Refuse("metadata.encoder.secret", "sensitive metadata cannot be encrypted")
-	s.Refuse("schema.validate.fields", "reserved fields are not checked", "false")
 	c.store.Properties = clientProperties(s)
 	return c, s.Finish(log)
 }

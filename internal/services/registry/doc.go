@@ -8,6 +8,7 @@
 //
 //	config.go    the keys of the properties file
 //	registry.go  Run, and what all handlers share
+//	body.go      request bodies and their unknown fields
 //	memory.go    a registry without a topic, for tests
 //	routes.go    the table of operations; context prefixes
 //	subjects.go  /subjects and /compatibility

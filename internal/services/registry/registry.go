@@ -23,8 +23,9 @@ type registry struct {
 	config  config
 	version string
 	// opened is closed when store is set.
-	opened chan struct{}
-	store  stateStore
+	opened  chan struct{}
+	store   stateStore
+	ignored ignoredFields
 }
 
 // Run serves a schema registry until ctx ends or its topic can no longer be read.

@@ -34,7 +34,12 @@ func params(names string) (list []httpd.Param) {
 		{Name: "verbose", Type: "boolean", Description: "Return the reasons."},
 		{Name: "fetchMaxId", Type: "boolean", Description: "Return the context's greatest id."},
 		{Name: "defaultToGlobal", Type: "boolean", Description: "Fall back to the context's or the registry's setting."},
-		{Name: "force", Type: "boolean", Description: "Allow IMPORT although schemas exist."},
+		{Name: "force", Type: "boolean", Description: "In a registration, skip the compatibility check. For a mode, allow IMPORT although schemas exist."},
+		{Name: "findTags", Type: "string", Description: "List the records and fields with this tag, or with any for *. May be repeated."},
+		{Name: "referenceFormat", Type: "string", Description: "qualified adds the context to the subjects of references."},
+		{Name: "aliases", Type: "boolean", Description: "Also match the prefix against aliases, and list them."},
+		{Name: "ruleType", Type: "string", Description: "Only schemas with a rule of this type."},
+		{Name: "deletedAsNegative", Type: "boolean", Description: "Include soft-deleted versions, as negative numbers."},
 		{Name: "recursive", Type: "boolean", Description: "Also delete the modes of a context's subjects."},
 	}
 	for name := range strings.FieldsSeq(names) {
@@ -59,18 +64,19 @@ func (g *registry) routes() (routes []httpd.Route) {
 	add("POST /subjects/{subject}", "normalize format deleted", "Find the version that has a schema.", schemaRequest{}, versionResponse{}, g.lookUp)
 	add("DELETE /subjects/{subject}", "permanent", "Delete all versions of a subject.", nil, []int32{}, g.deleteSubject)
 	add("GET /subjects/{subject}/metadata", "key value format deleted", "Get the last version with given metadata.", nil, versionResponse{}, g.latestWithMetadata)
-	add("GET /subjects/{subject}/versions", "deleted deletedOnly"+paged, "List the versions of a subject.", nil, []int32{}, g.listVersions)
-	add("POST /subjects/{subject}/versions", "normalize format", "Register a schema.", schemaRequest{}, registerResponse{}, g.register)
-	add("GET "+version, "version format deleted", "Get a version.", nil, versionResponse{}, g.getVersion)
+	add("GET /subjects/{subject}/versions", "deleted deletedOnly deletedAsNegative"+paged, "List the versions of a subject.", nil, []int32{}, g.listVersions)
+	add("POST /subjects/{subject}/versions", "normalize format force", "Register a schema.", schemaRequest{}, registerResponse{}, g.register)
+	add("POST "+version+"/tags", "version", "Register a version again with other tags, metadata or rules.", catalog.TagRequest{}, registerResponse{}, g.tagVersion)
+	add("GET "+version, "version format deleted findTags referenceFormat", "Get a version.", nil, versionResponse{}, g.getVersion)
 	add("DELETE "+version, "version permanent", "Delete a version.", nil, int32(0), g.deleteVersion)
 	add("GET "+version+"/schema", "version format deleted", "Get only the text of a version.", nil, anyJSON, g.getVersionText)
 	add("GET "+version+"/referencedby", "version deleted"+paged, "List the ids of the schemas that refer to a version.", nil, []int32{}, g.listReferrers)
 	add("POST /compatibility/subjects/{subject}/versions", "normalize verbose", "Check whether a schema could be registered.", schemaRequest{}, verdict{}, g.check)
 	add("POST /compatibility"+version, "version normalize verbose", "Check a schema against one version.", schemaRequest{}, verdict{}, g.check)
 
-	add("GET /schemas", "subjectPrefix deleted latestOnly"+paged, "List versions with their schemas.", nil, []versionResponse{}, g.listSchemas)
+	add("GET /schemas", "subjectPrefix deleted latestOnly aliases ruleType"+paged, "List versions with their schemas.", nil, []versionResponse{}, g.listSchemas)
 	add("GET /schemas/types", "", "List the schema types.", nil, []string{}, listTypes)
-	add("GET /schemas/ids/{id}", "id subject format fetchMaxId", "Get a schema by its id.", nil, schemaResponse{}, g.getByID)
+	add("GET /schemas/ids/{id}", "id subject format fetchMaxId findTags referenceFormat", "Get a schema by its id.", nil, schemaResponse{}, g.getByID)
 	add("GET /schemas/ids/{id}/schema", "id subject format", "Get only the text of a schema.", nil, anyJSON, g.getTextByID)
 	add("GET /schemas/ids/{id}/subjects", "id subject deleted"+paged, "List the subjects that have a schema.", nil, []string{}, g.listSubjectsOfID)
 	add("GET /schemas/ids/{id}/versions", "id subject deleted"+paged, "List the versions that have a schema.", nil, []subjectVersion{}, g.listVersionsOfID)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
 )
@@ -13,7 +14,8 @@ import (
 // schemaResponse has no GUID, because older Java clients refuse unknown fields in this response.
 type schemaResponse struct {
 	catalog.Definition
-	MaxID int32 `json:"maxId,omitempty"`
+	SchemaTags []tags.Tagged `json:"schemaTags,omitempty"`
+	MaxID      int32         `json:"maxId,omitempty"`
 }
 
 type subjectVersion struct {
@@ -31,14 +33,29 @@ func listTypes(*httpd.Request) (any, error) {
 }
 
 func (g *registry) listSchemas(r *httpd.Request) (any, error) {
-	if err := refuseParams(r, "aliases", "ruleType", "resourceType", "associationType", "lifecycle"); err != nil {
+	if err := refuseParams(r, "resourceType", "associationType", "lifecycle"); err != nil {
 		return nil, err
 	}
-	versions := g.latest(r).WithPrefix(r.Query("subjectPrefix"), filterOf(r))
+	s := g.latest(r)
+	versions := s.WithPrefix(r.Query("subjectPrefix"), filterOf(r))
+	var aliases map[string][]string
+	if r.Flag("aliases") {
+		aliases = s.Aliases(r.Query("subjectPrefix"))
+		for subject := range aliases {
+			versions = append(versions, s.Versions(subject, filterOf(r))...)
+		}
+		slices.SortFunc(versions, func(a, b *catalog.Version) int {
+			return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
+		})
+		versions = slices.Compact(versions)
+	}
 	if r.Flag("latestOnly") {
 		slices.Reverse(versions)
 		versions = slices.CompactFunc(versions, func(a, b *catalog.Version) bool { return a.Subject == b.Subject })
 		slices.Reverse(versions)
+	}
+	if ruleType := r.Query("ruleType"); ruleType != "" {
+		versions = slices.DeleteFunc(versions, func(v *catalog.Version) bool { return !v.HasRuleType(ruleType) })
 	}
 	versions, err := window(r, versions)
 	size := 0
@@ -49,7 +66,11 @@ func (g *registry) listSchemas(r *httpd.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return convertAll(versions, responseOf), nil
+	return convertAll(versions, func(v *catalog.Version) versionResponse {
+		response := responseOf(v)
+		response.Aliases = aliases[v.Subject]
+		return response
+	}), nil
 }
 
 // versionBytes is about the JSON of a version beside its schema.
@@ -96,7 +117,7 @@ func mayExist() error {
 func (g *registry) getByID(r *httpd.Request) (any, error) {
 	s, v, err := g.findByID(r)
 	found, err := formatted(r, s, v, err)
-	response := schemaResponse{Definition: found.Definition}
+	response := schemaResponse{Definition: found.Definition, SchemaTags: found.SchemaTags}
 	if err == nil && r.Flag("fetchMaxId") {
 		response.MaxID = g.latest(r).MaxID(catalog.ContextOf(v.Subject))
 	}
@@ -149,7 +170,7 @@ func (g *registry) getByGUID(r *httpd.Request) (any, error) {
 		return nil, catalog.SchemaNotFound()
 	}
 	found, err := formatted(r, s, versions[0], nil)
-	return schemaResponse{Definition: found.Definition}, err
+	return schemaResponse{Definition: found.Definition, SchemaTags: found.SchemaTags}, err
 }
 
 func (g *registry) listIDsOfGUID(r *httpd.Request) (any, error) {

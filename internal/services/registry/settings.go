@@ -33,8 +33,14 @@ func (g *registry) getConfig(r *httpd.Request) (any, error) {
 
 func (g *registry) updateConfig(r *httpd.Request) (any, error) {
 	var update catalog.ConfigUpdate
-	if err := r.ReadJSON(&update); err != nil {
+	members, err := g.readBody(r, &update)
+	if err != nil {
 		return nil, err
+	}
+	for name, value := range members {
+		if string(value) == "null" || string(value) == `""` {
+			update.Cleared = append(update.Cleared, name)
+		}
 	}
 	return change(g, r, func(s *catalog.Snapshot) (catalog.ConfigUpdate, []catalog.Record, error) {
 		records, err := s.UpdateConfig(scopeOf(r), update)
@@ -56,7 +62,7 @@ func (g *registry) getMode(r *httpd.Request) (any, error) {
 
 func (g *registry) setMode(r *httpd.Request) (any, error) {
 	var body modeBody
-	if err := r.ReadJSON(&body); err != nil {
+	if _, err := g.readBody(r, &body); err != nil {
 		return nil, err
 	}
 	mode, err := change(g, r, func(s *catalog.Snapshot) (catalog.Mode, []catalog.Record, error) {

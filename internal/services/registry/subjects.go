@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
 )
@@ -13,10 +14,6 @@ import (
 // schemaRequest is the body of a registration, a lookup or a check.
 type schemaRequest struct {
 	catalog.Request
-	// Editing tags is not supported.
-	TagsToAdd     []json.RawMessage `json:"schemaTagsToAdd,omitempty"`
-	TagsToRemove  []json.RawMessage `json:"schemaTagsToRemove,omitempty"`
-	PropagateTags bool              `json:"propagateSchemaTags,omitempty"`
 }
 
 type versionResponse struct {
@@ -26,6 +23,9 @@ type versionResponse struct {
 	GUID    string `json:"guid"`
 	catalog.Definition
 	Deleted bool `json:"deleted,omitempty"`
+	// These are present only if a query parameter asks for them.
+	SchemaTags []tags.Tagged `json:"schemaTags,omitempty"`
+	Aliases    []string      `json:"aliases,omitempty"`
 }
 
 func responseOf(v *catalog.Version) versionResponse {
@@ -44,25 +44,31 @@ type verdict struct {
 	Messages   []string `json:"messages,omitzero"`
 }
 
-func readSchema(r *httpd.Request) (catalog.Request, error) {
+func (g *registry) readSchema(r *httpd.Request) (catalog.Request, error) {
 	var body schemaRequest
-	if err := r.ReadJSON(&body); err != nil {
-		return body.Request, err
-	}
-	if len(body.TagsToAdd) > 0 || len(body.TagsToRemove) > 0 || body.PropagateTags {
-		return body.Request, httpd.Errorf(catalog.CodeNotPermitted, "schemaTagsToAdd, schemaTagsToRemove and propagateSchemaTags are not supported.")
-	}
+	_, err := g.readBody(r, &body)
 	body.Normalize = r.Flag("normalize")
-	return body.Request, nil
+	body.Force = r.Flag("force")
+	return body.Request, err
 }
 
 // formatted returns a version with its schema in the format that the request asks for.
 func formatted(r *httpd.Request, s *catalog.Snapshot, v *catalog.Version, err error) (response versionResponse, _ error) {
-	err = cmp.Or(err, refuseParams(r, "findTags", "referenceFormat"))
 	if err != nil {
 		return response, err
 	}
 	response = responseOf(v)
+	switch format := r.Query("referenceFormat"); format {
+	case "":
+	case "qualified":
+		response.References = v.QualifiedReferences()
+	default:
+		return response, httpd.Errorf(catalog.CodeNotPermitted, "The referenceFormat %.100q is not supported; use qualified.", format)
+	}
+	response.SchemaTags, err = s.FindTags(v, r.Queries("findTags"))
+	if err != nil {
+		return response, err
+	}
 	response.Schema, err = s.Formatted(v, r.Query("format"))
 	return response, cmp.Or(err, reserveResponse(r, len(response.Schema)))
 }
@@ -86,11 +92,20 @@ func (g *registry) listSubjects(r *httpd.Request) (any, error) {
 func (g *registry) listVersions(r *httpd.Request) (any, error) {
 	s := g.latest(r)
 	filter := filterOf(r)
+	negative := r.Flag("deletedAsNegative")
+	if negative && filter == catalog.Live {
+		filter = catalog.All
+	}
 	subject := s.Resolve(scopeOf(r))
 	if _, err := s.ExistingVersions(subject, min(filter, catalog.All)); err != nil {
 		return nil, err
 	}
-	return page(r, s.Versions(subject, filter), func(v *catalog.Version) int32 { return v.Version })
+	return page(r, s.Versions(subject, filter), func(v *catalog.Version) int32 {
+		if negative && v.Deleted {
+			return -v.Version
+		}
+		return v.Version
+	})
 }
 
 // findVersion returns the version that the path names.
@@ -158,23 +173,42 @@ func (g *registry) latestWithMetadata(r *httpd.Request) (any, error) {
 }
 
 func (g *registry) lookUp(r *httpd.Request) (any, error) {
-	request, err := readSchema(r)
+	request, err := g.readSchema(r)
 	if err != nil {
 		return nil, err
 	}
 	s := g.latest(r)
-	v, err := s.Lookup(s.Resolve(scopeOf(r)), request, filterOf(r))
+	v, err := s.Search(s.Resolve(scopeOf(r)), request, filterOf(r))
 	return formatted(r, s, v, err)
 }
 
 func (g *registry) register(r *httpd.Request) (any, error) {
-	request, err := readSchema(r)
+	request, err := g.readSchema(r)
 	if err != nil {
 		return nil, err
 	}
+	return g.addVersion(r, func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error) {
+		return s.Register(subject, request, takenID)
+	})
+}
+
+func (g *registry) tagVersion(r *httpd.Request) (any, error) {
+	var request catalog.TagRequest
+	_, bodyErr := g.readBody(r, &request)
+	number, err := versionOf(r)
+	if err := cmp.Or(bodyErr, err); err != nil {
+		return nil, err
+	}
+	return g.addVersion(r, func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error) {
+		return s.TagVersion(subject, number, request, takenID)
+	})
+}
+
+func (g *registry) addVersion(r *httpd.Request,
+	register func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error)) (any, error) {
 	return changeWithIDs(g, r, func(s *catalog.Snapshot, takenID func(string) int32) (registerResponse, []catalog.Record, error) {
 		subject := s.Resolve(scopeOf(r))
-		v, records, err := s.Register(subject, request, takenID(catalog.ContextOf(subject)))
+		v, records, err := register(s, subject, takenID(catalog.ContextOf(subject)))
 		response, err := formatted(r, s, v, err)
 		return registerResponse{
 			ID:         response.ID,
@@ -186,7 +220,7 @@ func (g *registry) register(r *httpd.Request) (any, error) {
 }
 
 func (g *registry) check(r *httpd.Request) (any, error) {
-	request, err := readSchema(r)
+	request, err := g.readSchema(r)
 	number := int32(catalog.AllVersions)
 	if err == nil && r.PathValue("version") != "" {
 		number, err = versionOf(r)

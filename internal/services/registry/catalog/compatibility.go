@@ -58,6 +58,17 @@ func (s *Snapshot) incompatibilities(c *candidate, level Level, versions []*Vers
 	return problems
 }
 
+// problems returns why the candidate cannot follow the versions under a configuration.
+func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (problems []string, err error) {
+	if s.validatesFields(config) {
+		problems, err = c.reservedFieldProblems(versions)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return append(problems, s.incompatibilities(c, config.Level, config.sameGroup(c.Metadata, versions))...), nil
+}
+
 // AllVersions makes Check use the versions that a registration would.
 const AllVersions = 0
 
@@ -65,20 +76,20 @@ const AllVersions = 0
 func (s *Snapshot) Check(subject string, r Request, number int32) ([]string, error) {
 	config := s.ConfigInScope(subject)
 	versions := s.Versions(subject, Live)
-	if number == AllVersions {
-		if r.Metadata == nil && len(versions) > 0 {
-			r.Metadata = versions[len(versions)-1].Metadata
-		}
-		versions = config.sameGroup(r.Metadata, versions)
-	} else if v, err := s.Version(subject, number, Live); err == nil {
+	r.inherit(config.Settings, versions)
+	if v, err := s.Version(subject, number, Live); err == nil {
 		versions = []*Version{v}
-	} else if number != Latest {
+	} else if number != Latest && number != AllVersions {
 		return nil, httpd.Errorf(CodeVersionNotFound, "Version %d not found.", number)
 	}
 	defer s.parsed.enter()()
-	c, err := s.prepare(subject, r, false)
+	r, err := s.editTags(subject, r)
 	if err != nil {
 		return nil, err
 	}
-	return s.incompatibilities(c, config.Level, versions), nil
+	c, err := s.prepare(subject, r, !s.validatesNewSchemas(config))
+	if err != nil {
+		return nil, err
+	}
+	return s.problems(c, config, versions)
 }

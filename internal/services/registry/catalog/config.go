@@ -3,8 +3,11 @@ package catalog
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
+	"strings"
 
+	"barnabas/internal/base/ptr"
 	"barnabas/internal/httpd"
 )
 
@@ -13,19 +16,22 @@ type Settings struct {
 	// Alias is a subject that stands in for this one.
 	Alias     string `json:"alias,omitempty"`
 	Normalize *bool  `json:"normalize,omitempty"`
+	// ValidateFields enforces the metadata property confluent:reserved.
+	ValidateFields *bool `json:"validateFields,omitempty"`
+	// Without ValidateNewSchemas, a new schema is parsed as leniently as a stored one.
+	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
 	// Group is a metadata property. Only versions with equal values of it must be compatible.
 	Group string `json:"compatibilityGroup,omitempty"`
 
-	// The rest are not supported. They are kept if another registry wrote them.
-	AliasForDeks       json.RawMessage `json:"aliasForDeks,omitempty"`
-	ValidateFields     json.RawMessage `json:"validateFields,omitempty"`
-	ValidateNewSchemas json.RawMessage `json:"validateNewSchemas,omitempty"`
-	ValidateRules      json.RawMessage `json:"validateRules,omitempty"`
-	Policy             json.RawMessage `json:"compatibilityPolicy,omitempty"`
-	DefaultMetadata    json.RawMessage `json:"defaultMetadata,omitempty"`
-	OverrideMetadata   json.RawMessage `json:"overrideMetadata,omitempty"`
-	DefaultRuleSet     json.RawMessage `json:"defaultRuleSet,omitempty"`
-	OverrideRuleSet    json.RawMessage `json:"overrideRuleSet,omitempty"`
+	DefaultMetadata  *Metadata       `json:"defaultMetadata,omitempty"`
+	OverrideMetadata *Metadata       `json:"overrideMetadata,omitempty"`
+	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet,omitempty"`
+	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet,omitempty"`
+
+	// See unsupported for the values that these can have.
+	Policy        string `json:"compatibilityPolicy,omitempty"`
+	AliasForDeks  string `json:"aliasForDeks,omitempty"`
+	ValidateRules *bool  `json:"validateRules,omitempty"`
 }
 
 // Config is the configuration of a subject, a context or the registry.
@@ -50,28 +56,38 @@ func (c *storedConfig) UnmarshalJSON(value []byte) error {
 type ConfigUpdate struct {
 	Settings
 	Level *string `json:"compatibility,omitempty"`
+	// Cleared names the members of the request that are null or empty. It removes those settings.
+	Cleared []string `json:"-"`
 }
 
-// unsupported returns the name of a setting that asks for something that is not implemented, or "".
-func (s Settings) unsupported() string {
-	for _, setting := range []struct {
-		name     string
-		value    json.RawMessage
-		harmless string
-	}{
-		{"aliasForDeks", s.AliasForDeks, `""`}, {"validateFields", s.ValidateFields, "false"}, {"validateNewSchemas", s.ValidateNewSchemas, "true"},
-		{"validateRules", s.ValidateRules, "false"}, {"compatibilityPolicy", s.Policy, `"STRICT"`},
-		{"defaultMetadata", s.DefaultMetadata, "{}"}, {"overrideMetadata", s.OverrideMetadata, "{}"},
-		{"defaultRuleSet", s.DefaultRuleSet, "{}"}, {"overrideRuleSet", s.OverrideRuleSet, "{}"},
-	} {
-		if !slices.Contains([]string{"", "null", setting.harmless}, string(setting.value)) {
-			return setting.name
-		}
+// unsupported describes the settings that ask for something that is not implemented. A request
+// cannot make them, and they have no effect if another registry has stored them.
+func (s Settings) unsupported() (settings []string) {
+	if s.AliasForDeks != "" {
+		settings = append(settings, "aliasForDeks")
 	}
-	return ""
+	if ptr.Value(s.ValidateRules) {
+		settings = append(settings, "validateRules=true")
+	}
+	if s.Policy != "" && !strings.EqualFold(s.Policy, "STRICT") {
+		settings = append(settings, "compatibilityPolicy other than STRICT")
+	}
+	return settings
 }
 
-func (s Settings) normalizes() bool { return s.Normalize != nil && *s.Normalize }
+func (s Settings) normalizes() bool { return ptr.Value(s.Normalize) }
+
+func (s Settings) addsToSchemas() bool {
+	return s.DefaultMetadata != nil || s.OverrideMetadata != nil || !absent(s.DefaultRuleSet) || !absent(s.OverrideRuleSet)
+}
+
+func (s *Snapshot) validatesFields(c Config) bool {
+	return *cmp.Or(c.ValidateFields, &s.defaults.ValidateFields)
+}
+
+func (s *Snapshot) validatesNewSchemas(c Config) bool {
+	return *cmp.Or(c.ValidateNewSchemas, new(!s.defaults.LenientSchemas))
+}
 
 // sameGroup returns the versions in the compatibility group of a schema with the given metadata.
 func (s Settings) sameGroup(metadata *Metadata, versions []*Version) []*Version {
@@ -81,23 +97,26 @@ func (s Settings) sameGroup(metadata *Metadata, versions []*Version) []*Version 
 	return slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool { return v.Metadata.property(s.Group) != metadata.property(s.Group) })
 }
 
-// ConfigInScope returns the settings that apply to a subject, a context or the registry.
+// ConfigInScope returns the settings that apply to a subject, a context or the registry. As in
+// Confluent's registry, defaults and overrides come from the nearest configuration alone, and those
+// of the default context do not apply to other contexts.
 func (s *Snapshot) ConfigInScope(scope string) (c Config) {
 	for _, from := range slices.Backward(scopesOf(scope)) {
 		own, set := s.configs.Get(from)
 		if !set {
 			continue
 		}
-		level := cmp.Or(own.Level, c.Level)
-		normalize := cmp.Or(own.Normalize, c.Normalize)
-		group := cmp.Or(own.Group, c.Group)
-		if c.unsupported() == "" {
+		outer := c
+		if from != "" || ContextOf(scope) == DefaultContext {
 			c = own.Config
 		}
-		c.Alias = own.Alias
-		c.Level = level
-		c.Normalize = normalize
-		c.Group = group
+		c.Level = cmp.Or(own.Level, outer.Level)
+		c.Normalize = cmp.Or(own.Normalize, outer.Normalize)
+		c.ValidateFields = cmp.Or(own.ValidateFields, outer.ValidateFields)
+		c.ValidateNewSchemas = cmp.Or(own.ValidateNewSchemas, outer.ValidateNewSchemas)
+		c.ValidateRules = cmp.Or(own.ValidateRules, outer.ValidateRules)
+		c.Group = cmp.Or(own.Group, outer.Group)
+		c.Policy = cmp.Or(own.Policy, outer.Policy)
 	}
 	c.Level = cmp.Or(c.Level, s.defaults.Level)
 	return c
@@ -125,39 +144,67 @@ func (s *Snapshot) Resolve(subject string) string {
 	return subject
 }
 
-// configValue is the value of a CONFIG record.
-type configValue struct {
-	Subject string `json:"subject,omitempty"`
-	Config
+// Aliases returns the aliases that begin with a prefix within its context, by the subject for
+// which they stand.
+func (s *Snapshot) Aliases(prefix string) map[string][]string {
+	context, start := Split(prefix)
+	aliases := map[string][]string{}
+	s.configs.Scan(func(alias string, c *storedConfig) bool {
+		if own, name := Split(alias); c.Alias != "" && (context == AnyContext || own == context) && strings.HasPrefix(name, start) {
+			aliases[s.Resolve(alias)] = append(aliases[s.Resolve(alias)], alias)
+		}
+		return true
+	})
+	return aliases
 }
 
 // UpdateConfig changes the configuration of a subject, a context or the registry.
 func (s *Snapshot) UpdateConfig(scope string, u ConfigUpdate) (records []Record, err error) {
-	if err := cmp.Or(checkScope(scope), checkScope(u.Alias), s.checkWritable(scope)); err != nil {
+	if err := cmp.Or(checkScope(scope), checkScope(u.Alias), s.checkWritable(scope),
+		checkRules("defaultRuleSet", u.DefaultRuleSet), checkRules("overrideRuleSet", u.OverrideRuleSet)); err != nil {
 		return nil, err
 	}
-	if name := u.unsupported(); name != "" {
-		return nil, notPermitted("The setting %s is not supported.", name)
+	if settings := u.unsupported(); len(settings) > 0 {
+		return nil, notPermitted("The setting %s is not supported.", settings[0])
 	}
 	if _, name := Split(scope); name == "" && u.Alias != "" {
 		return nil, notPermitted("Only a subject can have an alias.")
 	}
-	var c Config
-	if old, set := s.configs.Get(scope); set {
-		c = old.Config
-	}
+	given := Config{Settings: u.Settings}
+	given.Policy = strings.ToUpper(u.Policy)
 	if u.Level != nil {
-		c.Level, err = parseLevel(*u.Level)
+		given.Level, err = parseLevel(*u.Level)
 		if err != nil {
 			return nil, err
 		}
-	} else if u.Alias == "" && u.Normalize == nil && u.Group == "" {
+	}
+	changes := decodeOrZero[map[string]json.RawMessage](encode(given))
+	for _, name := range u.Cleared {
+		if name == "compatibility" {
+			changes["compatibilityLevel"] = nil
+		} else if isSetting(name) {
+			changes[name] = nil
+		}
+	}
+	if len(changes) == 0 {
 		return nil, httpd.Errorf(CodeInvalidLevel, "The request sets nothing; the level's field is named compatibility.")
 	}
-	c.Alias = cmp.Or(u.Alias, c.Alias)
-	c.Normalize = cmp.Or(u.Normalize, c.Normalize)
-	c.Group = cmp.Or(u.Group, c.Group)
-	return []Record{newRecord(key{Type: keyConfig, Subject: scope}, configValue{Subject: scope, Config: c})}, nil
+	members := map[string]json.RawMessage{}
+	if old, set := s.configs.Get(scope); set {
+		maps.Copy(members, old.members)
+	}
+	if scope != "" {
+		members["subject"] = encode(scope)
+	}
+	maps.Copy(members, changes)
+	maps.DeleteFunc(members, func(_ string, value json.RawMessage) bool { return absent(value) })
+	return []Record{newRecord(key{Type: keyConfig, Subject: scope}, members)}, nil
+}
+
+// isSetting reports whether Settings has a member of that name.
+func isSetting(name string) bool {
+	return slices.Contains([]string{"alias", "aliasForDeks", "normalize", "validateFields", "validateNewSchemas", "validateRules",
+		"compatibilityGroup", "compatibilityPolicy", "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"}, name)
 }
 
 // DeleteConfig removes a configuration and returns it.

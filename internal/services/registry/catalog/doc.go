@@ -26,6 +26,10 @@
 //	snapshot.go       queries
 //	parse.go          references and the cache of parsed schemas
 //	lookup.go         finding a schema that is registered
+//	search.go         finding one with defaults, or without parsing it
+//	metadata.go       inheritance, defaults, overrides and reserved fields
+//	rules.go          rule sets
+//	tags.go           tags within schemas
 //	register.go       registration
 //	compatibility.go  compatibility levels
 //	delete.go         soft and permanent deletion

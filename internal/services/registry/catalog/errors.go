@@ -39,6 +39,8 @@ func invalidSchema(format string, args ...any) error {
 	return httpd.Errorf(CodeInvalidSchema, "Invalid schema: "+format, args...)
 }
 
+func invalidRules(message string) error { return httpd.Errorf(CodeInvalidRuleSet, "%s", message) }
+
 func notPermitted(format string, args ...any) error {
 	return httpd.Errorf(CodeNotPermitted, format, args...)
 }

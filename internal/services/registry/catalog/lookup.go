@@ -19,8 +19,11 @@ type Request struct {
 	// same schema does not count as a match.
 	Version int32 `json:"version,omitempty"`
 
-	// Normalize is the query parameter of that name.
+	TagEdits
+
+	// Normalize and Force are the query parameters of those names.
 	Normalize bool `json:"-"`
+	Force     bool `json:"-"`
 }
 
 // candidate is a request whose schema has been parsed and brought into its stored form.
@@ -93,7 +96,7 @@ func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
 		if c.Normalize {
 			references = sortedReferences(references)
 		}
-		return v.Type != c.Type || !slices.Equal(references, c.References) || (c.RuleSet != nil && !sameJSON(c.RuleSet, v.RuleSet)) ||
+		return v.Type != c.Type || !slices.Equal(references, c.References) || (c.RuleSet != nil && !sameRules(c.RuleSet, v.RuleSet)) ||
 			(c.Metadata != nil && !sameMetadata(c.Metadata, v.Metadata, versionProperty))
 	})
 	for _, v := range slices.Backward(versions) {

@@ -78,15 +78,16 @@ type maxIDValue struct {
 	MaxID int32 `json:"maxId"`
 }
 
+func encode(v any) []byte {
+	b, err := httpd.EncodeJSON(v)
+	if err != nil {
+		panic(fmt.Sprintf("BUG: a record of the registry cannot be encoded: %v", err))
+	}
+	return b
+}
+
 // newRecord encodes a record. A nil value gives a tombstone.
 func newRecord(k key, value any) Record {
-	encode := func(v any) []byte {
-		b, err := httpd.EncodeJSON(v)
-		if err != nil {
-			panic(fmt.Sprintf("BUG: a record of the registry cannot be encoded: %v", err))
-		}
-		return b
-	}
 	r := Record{Key: encode(k)}
 	if value != nil {
 		r.Value = encode(value)

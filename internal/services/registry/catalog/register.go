@@ -1,10 +1,9 @@
 package catalog
 
 import (
-	"maps"
+	"cmp"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"barnabas/internal/httpd"
@@ -24,16 +23,21 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	}
 	mode := s.ModeInScope(subject)
 	live := s.Versions(subject, Live)
-	// A request without a schema changes only the metadata or the rules.
-	if strings.TrimSpace(r.Schema) == "" && len(live) > 0 && (r.Metadata != nil || r.RuleSet != nil) {
-		last := live[len(live)-1]
-		r.Schema = last.Schema
-		r.Type = last.Type
-		r.References = last.References
-	}
+	config := s.ConfigInScope(subject)
 	defer s.parsed.enter()()
+	r, err := s.complete(subject, r, live, mode)
+	if err != nil {
+		return nil, nil, err
+	}
+	given := r.RuleSet
+	if mode != Import && config.addsToSchemas() {
+		r.inherit(config.Settings, live)
+	}
 	c, err := s.prepare(subject, r, true)
 	if err != nil {
+		if known := matchText(r, r.comparable(live)); known != nil {
+			return known, nil, nil
+		}
 		return nil, nil, err
 	}
 	if known := s.match(c, c.comparable(live)); known != nil {
@@ -42,37 +46,67 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	if err := s.checkMayRegister(c, mode); err != nil {
 		return nil, nil, err
 	}
-	v := &Version{Subject: subject, Definition: c.Definition}
-	v.Version, err = s.chooseVersion(c, mode)
+	number, err := s.chooseVersion(c, mode)
+	if err == nil && mode != Import {
+		c.inherit(config.Settings, live)
+		if c.Version != 0 || c.Metadata.property(versionProperty) != "" {
+			c.setVersionProperty(number)
+		}
+		err = cmp.Or(checkRules("ruleSet", given), s.checkCompatible(c, config, live))
+	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if mode != Import {
-		v.inherit(live, c.Version != 0)
-		c.Definition = v.Definition
-		config := s.ConfigInScope(subject)
-		if problems := s.incompatibilities(c, config.Level, config.sameGroup(c.Metadata, live)); len(problems) > 0 {
-			return nil, nil, httpd.Errorf(CodeIncompatible, "The schema is incompatible with an earlier schema of subject %q at level %s: %s",
-				subject, config.Level, strings.Join(problems, "; "))
-		}
-	}
+	v := &Version{Subject: subject, Version: number, Definition: c.Definition}
 	v.ID, err = s.chooseID(c, takenID)
 	if err != nil {
 		return nil, nil, err
 	}
-	if v.RuleSet != nil {
+	if holder := s.ByID(ContextOf(subject), v.ID, ""); holder != nil && v.RuleSet != nil {
+		v.MD5 = holder.MD5 // an id keeps its GUID
+	} else if v.RuleSet != nil {
 		v.MD5 = v.digest()
 	}
 	return v, s.recordsOf(v), nil
 }
 
+// complete returns the request of a registration with the schema that it means.
+func (s *Snapshot) complete(subject string, r Request, live []*Version, mode Mode) (Request, error) {
+	if mode == Import && r.PropagateTags {
+		return r, notPermitted("Subject %q is in IMPORT mode, so propagateSchemaTags cannot be used.", subject)
+	}
+	// A request without a schema changes only the metadata, the rules or the tags.
+	if strings.TrimSpace(r.Schema) == "" && len(live) > 0 && (r.Metadata != nil || r.RuleSet != nil || r.namesTags()) {
+		last := live[len(live)-1]
+		r.Schema = last.Schema
+		r.Type = last.Type
+		r.References = last.References
+	}
+	if r.namesTags() && r.Version == 0 {
+		r.Version = Latest
+	}
+	return s.editTags(subject, r)
+}
+
+func (s *Snapshot) checkCompatible(c *candidate, config Config, live []*Version) error {
+	if c.Force {
+		config.Level = "NONE"
+	}
+	problems, err := s.problems(c, config, live)
+	if err != nil || len(problems) == 0 || c.Force {
+		return err
+	}
+	return httpd.Errorf(CodeIncompatible, "The schema is incompatible with an earlier schema of subject %q at level %s: %s",
+		c.subject, config.Level, strings.Join(problems, "; "))
+}
+
 // comparable returns the versions whose having the schema makes a registration unnecessary.
-func (c *candidate) comparable(live []*Version) []*Version {
-	if c.Version == Latest {
+func (r *Request) comparable(live []*Version) []*Version {
+	if r.Version == Latest {
 		live = live[max(len(live)-1, 0):]
 	}
 	return slices.DeleteFunc(slices.Clone(live), func(v *Version) bool {
-		return (c.ID != nil && v.ID != *c.ID) || (c.Version > 0 && v.Version != c.Version)
+		return (r.ID != nil && v.ID != *r.ID) || (r.Version > 0 && v.Version != r.Version)
 	})
 }
 
@@ -85,7 +119,7 @@ func (s *Snapshot) checkMayRegister(c *candidate, mode Mode) error {
 		return notPermitted("Subject %q is in IMPORT mode, so the request must give an id.", c.subject)
 	case mode != Import && c.ID != nil:
 		return notPermitted("Subject %q is not in IMPORT mode, so the request must not give an id.", c.subject)
-	case mode == Import:
+	case mode == Import || !s.validatesNewSchemas(s.ConfigInScope(c.subject)):
 		return nil
 	}
 	if _, err := s.parse(ContextOf(c.subject), &c.Definition, false); err != nil {
@@ -95,9 +129,6 @@ func (s *Snapshot) checkMayRegister(c *candidate, mode Mode) error {
 		if _, err := s.Version(r.target(ContextOf(c.subject)), r.Version, Live); err != nil {
 			return invalidSchema("the reference %q names a version that is deleted", r.Name)
 		}
-	}
-	if name := s.ConfigInScope(c.subject).unsupported(); name != "" {
-		return notPermitted("The configuration of subject %q has %s, which is not supported; delete the configuration and set it again.", c.subject, name)
 	}
 	return nil
 }
@@ -119,34 +150,6 @@ func (s *Snapshot) chooseVersion(c *candidate, mode Mode) (int32, error) {
 		return 0, invalidSchema("the version must be the next one, %d", last+1)
 	}
 	return last + 1, nil
-}
-
-// inherit takes absent metadata and rules from the previous version. numbered is true if the
-// client asked for a version.
-func (v *Version) inherit(previous []*Version, numbered bool) {
-	if len(previous) > 0 && v.Metadata == nil {
-		v.Metadata = previous[len(previous)-1].Metadata
-	}
-	if len(previous) > 0 && v.RuleSet == nil {
-		v.RuleSet = previous[len(previous)-1].RuleSet
-	}
-	if numbered || v.Metadata.property(versionProperty) != "" {
-		m := Metadata{Properties: map[string]string{}}
-		if v.Metadata != nil {
-			m.Tags = v.Metadata.Tags
-			m.Sensitive = v.Metadata.Sensitive
-			maps.Copy(m.Properties, v.Metadata.Properties)
-		}
-		m.Properties[versionProperty] = strconv.Itoa(int(v.Version))
-		v.Metadata = &m
-	}
-}
-
-func (m *Metadata) property(name string) string {
-	if m == nil {
-		return ""
-	}
-	return m.Properties[name]
 }
 
 func (s *Snapshot) chooseID(c *candidate, takenID int32) (int32, error) {

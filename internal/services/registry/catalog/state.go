@@ -26,6 +26,9 @@ type Defaults struct {
 	Level Level
 	// ModesAreFixed forbids changes of modes.
 	ModesAreFixed bool
+	// ValidateFields is the default of validateFields, and LenientSchemas the opposite of that of
+	// validateNewSchemas.
+	ValidateFields, LenientSchemas bool
 }
 
 // NewState returns the state of an empty topic.
@@ -246,6 +249,11 @@ func (s *State) eachIndex(v *Version, f func(*versionIndex, string)) {
 	f(&c.versions, own)
 	f(&c.byID, versionKey(context, v.ID)+own)
 	f(&c.byGUID, v.guid+separator+own)
+	if v.RuleSet != nil {
+		// Earlier releases hashed the text of the rules, and records can carry that GUID.
+		f(&c.byGUID, formatGUID(v.digest())+separator+own)
+		f(&c.byGUID, formatGUID(v.digestWith(v.RuleSet))+separator+own)
+	}
 	for _, r := range v.References {
 		f(&c.referrers, versionKey(r.target(context), r.Version)+own)
 	}

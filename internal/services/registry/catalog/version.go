@@ -72,7 +72,7 @@ func (d *Definition) tidy() {
 
 func (d *Definition) equal(other *Definition) bool {
 	return d.Schema == other.Schema && d.Type == other.Type && slices.Equal(d.References, other.References) &&
-		sameMetadata(d.Metadata, other.Metadata, "") && sameJSON(d.RuleSet, other.RuleSet)
+		sameMetadata(d.Metadata, other.Metadata, "") && sameRules(d.RuleSet, other.RuleSet)
 }
 
 // sameMetadata compares metadata apart from one property.
@@ -83,7 +83,7 @@ func sameMetadata(a, b *Metadata, except string) bool {
 	y.Properties = maps.Clone(y.Properties)
 	delete(x.Properties, except)
 	delete(y.Properties, except)
-	return maps.Equal(x.Properties, y.Properties) && maps.EqualFunc(x.Tags, y.Tags, slices.Equal) && slices.Equal(x.Sensitive, y.Sensitive)
+	return maps.Equal(x.Properties, y.Properties) && maps.EqualFunc(x.Tags, y.Tags, sameSet) && sameSet(x.Sensitive, y.Sensitive)
 }
 
 func sameJSON(a, b json.RawMessage) bool {
@@ -93,21 +93,25 @@ func sameJSON(a, b json.RawMessage) bool {
 
 // sameText reports whether two texts differ only in spacing, or in the order of JSON members.
 // Redpanda and Karapace store such texts under one id.
-func sameText(a, b string) bool {
-	if a == b {
-		return true
+func sameText(a, b string) bool { return a == b || textForm(a) == textForm(b) }
+
+func textForm(text string) string {
+	if value, err := jsontree.ParseSchema(text); err == nil {
+		return string(jsontree.Append(nil, value, jsontree.Sorted))
 	}
-	x, errA := jsontree.ParseSchema(a)
-	y, errB := jsontree.ParseSchema(b)
-	if errA != nil || errB != nil {
-		return slices.Equal(strings.Fields(a), strings.Fields(b))
-	}
-	return bytes.Equal(jsontree.Append(nil, x, jsontree.Sorted), jsontree.Append(nil, y, jsontree.Sorted))
+	return strings.Join(strings.Fields(text), " ")
 }
 
-// digest returns the hash from which a GUID is made. Without rules it equals Confluent's, so
-// records that carry a GUID stay readable after a takeover. Equality never rests on it.
+// digest returns the hash from which a GUID is made. It equals Confluent's, so records that carry
+// a GUID stay readable after a takeover. Equality never rests on it.
 func (d *Definition) digest() []byte {
+	if d.RuleSet == nil {
+		return d.digestWith(nil)
+	}
+	return d.digestWith(hashedRules(d.RuleSet))
+}
+
+func (d *Definition) digestWith(rules []byte) []byte {
 	b := []byte(d.Schema)
 	for _, r := range d.References {
 		b = binary.BigEndian.AppendUint32(append(append(b, r.Name...), r.Subject...), uint32(r.Version))
@@ -128,7 +132,7 @@ func (d *Definition) digest() []byte {
 		}
 	}
 	if d.RuleSet != nil {
-		b = append(append(b, 1), d.RuleSet...)
+		b = append(append(b, 1), rules...)
 	}
 	sum := md5.Sum(b)
 	return sum[:]
@@ -152,6 +156,17 @@ type Version struct {
 	guid string
 	// deletedBy has the key bytes of the DELETE_SUBJECT record that has set Deleted, if one has.
 	deletedBy string
+}
+
+// QualifiedReferences returns the references with the contexts that they mean.
+func (v *Version) QualifiedReferences() []Reference {
+	references := slices.Clone(v.References)
+	if context := ContextOf(v.Subject); context != DefaultContext {
+		for i, r := range references {
+			references[i].Subject = r.target(context)
+		}
+	}
+	return references
 }
 
 // GUID returns the identifier of the definition that is the same in all contexts.

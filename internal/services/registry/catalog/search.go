@@ -1,0 +1,52 @@
+package catalog
+
+import (
+	"errors"
+	"slices"
+
+	"barnabas/internal/httpd"
+)
+
+func hasCode(err error, code int) bool {
+	failure, ok := errors.AsType[*httpd.Error](err)
+	return ok && failure.Code == code
+}
+
+// Search is Lookup that also finds what a registration of the request has stored, with its tags,
+// defaults and overrides, and a version that this registry cannot parse.
+func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, error) {
+	versions, err := s.ExistingVersions(subject, filter)
+	if err == nil && (r.namesTags() || r.PropagateTags) {
+		leave := s.parsed.enter()
+		r, err = s.editTags(subject, r)
+		leave()
+	}
+	if err != nil {
+		return nil, err
+	}
+	v, err := s.Lookup(subject, r, filter)
+	if settings := s.ConfigInScope(subject).Settings; hasCode(err, CodeSchemaNotFound) && settings.addsToSchemas() {
+		r.inherit(settings, s.Versions(subject, Live))
+		return s.Lookup(subject, r, filter)
+	}
+	if hasCode(err, CodeInvalidSchema) {
+		if known := matchText(r, versions); known != nil {
+			return known, nil
+		}
+	}
+	return v, err
+}
+
+// matchText returns the last of versions that has the text of a request, or nil. It needs no
+// parser, so producers keep working with a schema that only another registry can parse.
+func matchText(r Request, versions []*Version) *Version {
+	r.tidy()
+	wanted := textForm(r.Schema)
+	for _, v := range slices.Backward(versions) {
+		if v.Type == r.Type && slices.Equal(v.References, r.References) && (r.RuleSet == nil || sameRules(r.RuleSet, v.RuleSet)) &&
+			(r.Metadata == nil || sameMetadata(r.Metadata, v.Metadata, versionProperty)) && textForm(v.Schema) == wanted {
+			return v
+		}
+	}
+	return nil
+}
