@@ -41,17 +41,6 @@ func readRecords(ctx context.Context, s *backend.Session, topic kmsg.MetadataRes
 		}
 		sel.wanted[p] = append(sel.wanted[p], source.Offset)
 	}
-	ends, err := s.Admin.ListOffsets(ctx, client.LatestOffset.ReadCommitted(), slices.Collect(maps.Keys(sel.wanted))...)
-	if err != nil {
-		return nil, err
-	}
-	for p, offsets := range sel.wanted {
-		sel.wanted[p] = slices.DeleteFunc(offsets, func(offset int64) bool { return offset < 0 || offset >= ends[p] })
-	}
-	maps.DeleteFunc(sel.wanted, func(_ client.TopicPartition, offsets []int64) bool { return len(offsets) == 0 })
-	if len(sel.wanted) == 0 {
-		return sel.found, nil
-	}
 	consumer, err := s.NewConsumer(client.Properties{"isolation.level": "read_committed", "max.partition.fetch.bytes": "131072", "fetch.max.wait.ms": "50"})
 	if err != nil {
 		return nil, err
@@ -62,6 +51,17 @@ func readRecords(ctx context.Context, s *backend.Session, topic kmsg.MetadataRes
 		cancel()
 		_ = consumer.CloseContext(ended)
 	}()
+	ends, err := consumer.EndOffsets(ctx, slices.Collect(maps.Keys(sel.wanted))...)
+	if err != nil {
+		return nil, err
+	}
+	for p, offsets := range sel.wanted {
+		sel.wanted[p] = slices.DeleteFunc(offsets, func(offset int64) bool { return offset < 0 || offset >= ends[p] })
+	}
+	maps.DeleteFunc(sel.wanted, func(_ client.TopicPartition, offsets []int64) bool { return len(offsets) == 0 })
+	if len(sel.wanted) == 0 {
+		return sel.found, nil
+	}
 	return sel.found, sel.read(ctx, consumer)
 }
 

@@ -23,7 +23,12 @@ type Preview struct {
 	Digest string `json:"digest"`
 }
 
+// settingsTimeout keeps a broker that hangs from using up the time of a preview.
+const settingsTimeout = 4 * time.Second
+
 func (p *plan) preview(ctx context.Context, s *backend.Session) Preview {
+	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
+	defer cancel()
 	out := Preview{Steps: p.steps, Partitioning: p.job.Partitioning, Warnings: []string{}, Digest: p.digest()}
 	byTopic := map[string][]Step{}
 	for _, step := range p.steps {
