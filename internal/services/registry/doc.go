@@ -9,6 +9,7 @@
 //	config.go    the keys of the properties file
 //	registry.go  Run, and what all handlers share
 //	body.go      request bodies and their unknown fields
+//	report.go    the log of what will not work after a takeover
 //	memory.go    a registry without a topic, for tests
 //	routes.go    the table of operations; context prefixes
 //	subjects.go  /subjects and /compatibility

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -49,6 +50,11 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 	g.store = opened
 	close(g.opened)
 	env.Ready(server.URLs())
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reporting.Go(func() { reportProblems(ctx, opened.Snapshot(), env.Log) })
 	select {
 	case <-ctx.Done():
 	case <-opened.Done():

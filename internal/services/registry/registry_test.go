@@ -59,6 +59,7 @@ func record(name string, fields ...string) string {
 //	produce KEY [VALUE]                 writes a record to the topic
 //	await KEY                           waits until the topic's last record with that key is a tombstone
 //	compact                             starts a new instance on a cluster with the compacted topic
+//	log => PART...                      a line of the last start's log has each part; !PART is in no line
 //	restart                             starts a new instance
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -73,7 +74,7 @@ func TestScripts(t *testing.T) {
 				t.Fatal(err)
 			}
 			addr := kafkatest.Start(t).Addr()
-			url, stop := registrytest.Start(t, addr)
+			url, stop, log := startLogged(t, addr)
 			names := map[string]string{}
 			for n, line := range strings.Split(string(script), "\n") {
 				request, want, _ := strings.Cut(line, " => ")
@@ -85,15 +86,19 @@ func TestScripts(t *testing.T) {
 					names[words[1]] = record(words[2], words[3:]...)
 				case words[0] == "produce":
 					produce(t, addr, words[1], expand(strings.Join(words[2:], " ")))
+				case words[0] == "log":
+					if !log.has(t, strings.Fields(want)) {
+						t.Errorf("%s:%d: %s\ngot %s", file, n+1, line, log.text())
+					}
 				case words[0] == "await":
 					awaitTombstone(t, addr, words[1])
 				case words[0] == "compact":
 					stop()
 					addr = compactedCopy(t, addr)
-					url, stop = registrytest.Start(t, addr)
+					url, stop, log = startLogged(t, addr)
 				case words[0] == "restart":
 					stop()
-					url, stop = registrytest.Start(t, addr)
+					url, stop, log = startLogged(t, addr)
 				default:
 					status, response := call(url, words[0], words[1], expand(strings.Join(words[2:], " ")))
 					parts := strings.Fields(expand(want))

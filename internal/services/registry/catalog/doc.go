@@ -35,5 +35,6 @@
 //	delete.go         soft and permanent deletion
 //	config.go         configurations
 //	mode.go           modes
+//	report.go         what will not work after a takeover
 //	errors.go         error codes
 package catalog

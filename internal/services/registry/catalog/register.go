@@ -43,6 +43,9 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	if known := s.match(c, c.comparable(live)); known != nil {
 		return known, nil, nil
 	}
+	if known := matchText(r, sortedOnly(r.comparable(live))); known != nil {
+		return known, nil, nil
+	}
 	if err := s.checkMayRegister(c, mode); err != nil {
 		return nil, nil, err
 	}
@@ -119,7 +122,15 @@ func (s *Snapshot) checkMayRegister(c *candidate, mode Mode) error {
 		return notPermitted("Subject %q is in IMPORT mode, so the request must give an id.", c.subject)
 	case mode != Import && c.ID != nil:
 		return notPermitted("Subject %q is not in IMPORT mode, so the request must not give an id.", c.subject)
-	case mode == Import || !s.validatesNewSchemas(s.ConfigInScope(c.subject)):
+	case mode == Import:
+		return nil
+	}
+	return s.checkValid(c)
+}
+
+// checkValid implements validateNewSchemas.
+func (s *Snapshot) checkValid(c *candidate) error {
+	if !s.validatesNewSchemas(s.ConfigInScope(c.subject)) {
 		return nil
 	}
 	if _, err := s.parse(ContextOf(c.subject), &c.Definition, false); err != nil {

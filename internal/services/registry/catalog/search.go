@@ -29,7 +29,10 @@ func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, e
 		r.inherit(settings, s.Versions(subject, Live))
 		return s.Lookup(subject, r, filter)
 	}
-	if hasCode(err, CodeInvalidSchema) {
+	if hasCode(err, CodeSchemaNotFound) {
+		versions = sortedOnly(versions)
+	}
+	if hasCode(err, CodeInvalidSchema) || hasCode(err, CodeSchemaNotFound) {
 		if known := matchText(r, versions); known != nil {
 			return known, nil
 		}
@@ -37,9 +40,16 @@ func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, e
 	return v, err
 }
 
+func sortedOnly(versions []*Version) []*Version {
+	return slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool { return !v.sorted })
+}
+
 // matchText returns the last of versions that has the text of a request, or nil. It needs no
 // parser, so producers keep working with a schema that only another registry can parse.
 func matchText(r Request, versions []*Version) *Version {
+	if len(versions) == 0 || len(r.Schema) > MaxSchemaBytes {
+		return nil
+	}
 	r.tidy()
 	wanted := textForm(r.Schema)
 	for _, v := range slices.Backward(versions) {

@@ -31,6 +31,8 @@ type Snapshot struct {
 	spellings btree.Map[string, spelling] // by name
 	// rewrites has the versions whose records compaction can change or invalidate, by name.
 	rewrites btree.Map[string, key]
+	// unknown has the records of unknown types and the versions that were set aside, by a hash of their keys.
+	unknown btree.Map[string, key]
 }
 
 // Filter selects versions by whether they are soft-deleted.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/btree"
+
+	"barnabas/internal/formats/schemas"
 )
 
 // State replays the records of the topic. One goroutine uses it at a time.
@@ -42,11 +44,12 @@ func (s *State) Snapshot() *Snapshot {
 	return &Snapshot{defaults: c.defaults, parsed: c.parsed,
 		versions: *c.versions.Copy(), byID: *c.byID.Copy(), byGUID: *c.byGUID.Copy(), referrers: *c.referrers.Copy(),
 		configs: *c.configs.Copy(), modes: *c.modes.Copy(), contexts: *c.contexts.Copy(), maxIDs: *c.maxIDs.Copy(),
-		populations: *c.populations.Copy(), recordedIDs: *c.recordedIDs.Copy(), spellings: *c.spellings.Copy(), rewrites: *c.rewrites.Copy()}
+		populations: *c.populations.Copy(), recordedIDs: *c.recordedIDs.Copy(), spellings: *c.spellings.Copy(), rewrites: *c.rewrites.Copy(),
+		unknown: *c.unknown.Copy()}
 }
 
 // Apply replays one record. After an error the record has been skipped. Records of unknown types
-// are ignored.
+// are only remembered for Problems.
 func (s *State) Apply(r Record) error {
 	var read struct {
 		key
@@ -83,12 +86,15 @@ func (s *State) Apply(r Record) error {
 	case keyClearSubject:
 		return replace(r.Value, func(subjectValue) { s.clearDeleted(k.Subject) }, func() {})
 	case keyNoop:
+		s.noteSetAside(k, r)
 		if k.Context != "" {
 			return replace(r.Value, func(v maxIDValue) {
 				s.raiseMaxID(k.Context, v.MaxID)
 				c.recordedIDs.Set(k.Context, v.MaxID)
 			}, func() {})
 		}
+	default:
+		s.noteUnknown(k, r)
 	}
 	return nil
 }
@@ -187,6 +193,8 @@ func decodeVersion(k key, value []byte) (*Version, error) {
 	v.Version = k.Version
 	v.tidy()
 	v.guid = v.GUID()
+	// Only Karapace writes the type after the schema.
+	v.sorted = v.Type == schemas.JSON && bytes.Index(value, []byte(`"schemaType":`)) > bytes.Index(value, []byte(`"schema":`))
 	return v, nil
 }
 

@@ -156,6 +156,8 @@ type Version struct {
 	guid string
 	// deletedBy has the key bytes of the DELETE_SUBJECT record that has set Deleted, if one has.
 	deletedBy string
+	// sorted is true for a JSON Schema whose members Karapace has sorted. Its clients send them in any order.
+	sorted bool
 }
 
 // QualifiedReferences returns the references with the contexts that they mean.

@@ -3,6 +3,7 @@ package registrytest
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -16,6 +17,12 @@ import (
 // returns the registry's URL when it is ready. The end of the test calls stop.
 func Start(t testing.TB, bootstrap string, settings ...string) (url string, stop func()) {
 	t.Helper()
+	return StartWithLog(t, bootstrap, t.Output(), settings...)
+}
+
+// StartWithLog is Start with another destination for the log.
+func StartWithLog(t testing.TB, bootstrap string, log io.Writer, settings ...string) (url string, stop func()) {
+	t.Helper()
 	properties := map[string]string{"listeners": "http://127.0.0.1:0", "kafkastore.bootstrap.servers": bootstrap, "access.log.enable": "false"}
 	for _, setting := range settings {
 		key, value, _ := strings.Cut(setting, "=")
@@ -26,7 +33,7 @@ func Start(t testing.TB, bootstrap string, settings ...string) (url string, stop
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	go func() {
-		done <- registry.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Version: "test",
+		done <- registry.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(log, nil)), Version: "test",
 			Ready: func(urls []string) { ready <- urls[0] }})
 	}()
 	select {

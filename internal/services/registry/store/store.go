@@ -22,6 +22,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"sync"
@@ -41,6 +42,8 @@ const (
 	// fenceDelay is how long the start waits before it aborts a transaction that may be holding
 	// it up. A writer that was killed leaves one open.
 	fenceDelay = 500 * time.Millisecond
+	// maxSkipsLogged is the number of skipped records that each get a line in the log.
+	maxSkipsLogged = 100
 )
 
 // Config describes a store.
@@ -71,6 +74,8 @@ type Store struct {
 	unsettled   chan struct{}
 	stopRepairs context.CancelFunc
 	repairing   sync.WaitGroup
+
+	skipped int // owned by the goroutine that follows the topic
 
 	mu    sync.Mutex
 	state *catalog.State
@@ -150,8 +155,14 @@ func (s *Store) apply(r *client.Record) error {
 	if unsettled {
 		s.requestRepair()
 	}
-	if err != nil {
-		s.config.Log.Error("skipped a record of the schemas topic", "topic", r.Topic, "offset", r.Offset, "error", err)
+	if err == nil {
+		return nil
+	}
+	s.skipped++
+	// Beyond the limit, the lines come at powers of two.
+	if s.skipped <= maxSkipsLogged || s.skipped&(s.skipped-1) == 0 {
+		s.config.Log.Error("skipped a record of the schemas topic", "topic", r.Topic, "offset", r.Offset,
+			"key", fmt.Sprintf("%.300s", r.Key), "error", fmt.Sprintf("%.500s", err), "skipped", s.skipped)
 	}
 	return nil
 }
