@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/openid"
 )
 
 // cluster is one Kafka cluster with its registry, its Connect workers and its users. Clusters share
@@ -20,6 +21,7 @@ type cluster struct {
 	// own is the session of every request if there is no sign-in. Otherwise sessions is set.
 	own      *backend.Session
 	sessions *sessions
+	provider *openid.Provider // nil without OpenID Connect
 }
 
 // openCluster does not wait for the cluster.
@@ -33,6 +35,14 @@ func openCluster(config clusterConfig, public publicURL) (*cluster, error) {
 		return nil, err
 	}
 	c := &cluster{config: config, public: public, own: own}
+	if config.openID != nil {
+		c.provider, err = openid.New(config.openID.provider)
+		if err != nil {
+			return nil, errors.Join(err, own.Close())
+		}
+		config.log.Info("users sign in by OpenID Connect", "issuer", config.openID.provider.Issuer, "redirect_uri", config.openID.provider.RedirectURL)
+		c.provider.Probe(func(err error) { config.log.Warn("nobody can sign in until the provider is available", "error", err) })
+	}
 	if config.signIn.mechanism != "" {
 		c.sessions = newSessions(config)
 	}
@@ -44,13 +54,16 @@ func (c *cluster) close() error {
 	if c.sessions != nil {
 		c.sessions.close()
 	}
+	if c.provider != nil {
+		c.provider.Close()
+	}
 	return c.own.Close()
 }
 
 // logFor returns the log for what a user does. X-Forwarded-For is only what the client or the proxy
 // claims, so it is logged beside the peer's address.
-func (c *cluster) logFor(r *httpd.Request, user string) *slog.Logger {
-	log := c.config.log.With("user", user, "client", r.RemoteAddr)
+func (c *cluster) logFor(r *httpd.Request, user identity) *slog.Logger {
+	log := user.describe(c.config.log).With("client", r.RemoteAddr)
 	if forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", "); forwarded != "" && c.public.origin != "" {
 		const maxBytes = 200 // proxies append, so the end is what they wrote
 		log = log.With("forwarded_for", forwarded[max(0, len(forwarded)-maxBytes):])
@@ -69,14 +82,25 @@ func (c *cluster) cookie(r *httpd.Request, name, value string) *http.Cookie {
 	return cookie
 }
 
+// cookieValue returns "" if the request has no such cookie.
+func cookieValue(r *httpd.Request, name string) string {
+	if cookie, err := r.Cookie(name); err == nil {
+		return cookie.Value
+	}
+	return ""
+}
+
 // serve runs a handler in the session of its user.
 func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err error) {
 	session := c.own
+	var user identity
 	if c.sessions != nil {
-		session, err = c.sessions.find(r)
+		found, err := c.sessions.find(r)
 		if err != nil {
 			return nil, err
 		}
+		session = found.session
+		user = found.login
 	}
 	if route.Changes() && session.ReadOnly {
 		return nil, httpd.Errorf(403, "The console is in read-only mode.")
@@ -107,9 +131,8 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err 
 	err = backend.HTTPError(err)
 	if route.Changes() {
 		session.DropCache()
-		user := session.User
 		if c.config.method == methodBasic {
-			user, _, _ = r.BasicAuth()
+			user.User, _, _ = r.BasicAuth()
 		}
 		c.logFor(r, user).Info("change requested", "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
 	}

@@ -29,6 +29,7 @@ const (
 	methodNone  = "NONE"
 	methodBasic = "BASIC"
 	methodKafka = "KAFKA"
+	methodOIDC  = "OIDC"
 )
 
 type config struct {
@@ -43,6 +44,7 @@ type clusterConfig struct {
 	method  string
 	backend backend.Config
 	signIn  signInConfig
+	openID  *openIDConfig // nil unless method is OIDC
 	log     *slog.Logger
 }
 
@@ -61,6 +63,7 @@ type sessionLimits struct {
 // sharedConfig holds the keys that are set once and apply to each cluster.
 type sharedConfig struct {
 	log                *slog.Logger
+	public             publicURL
 	readOnly           bool
 	scans, scanRecords int64
 	// sessions reads its keys on the first call, so that they are reported if nobody signs in.
@@ -76,11 +79,11 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	s := httpd.NewSettings(defaults)
 	s.Refuse("access.control.allow.origin", "the console serves only its own pages")
 	methodIsSet := strings.TrimSpace(s.Peek("authentication.")["method"]) != ""
-	c := config{http: httpd.ReadConfigWith(s, DefaultPort, methodKafka), public: readPublicURL(s)}
+	c := config{http: httpd.ReadConfigWith(s, DefaultPort, methodKafka, methodOIDC), public: readPublicURL(s)}
 	c.http.Headers = setSecurityHeaders
 	c.http.AlwaysCheckHost = true
 	c.http.PublicOrigin = c.public.origin
-	shared := readShared(s, log)
+	shared := readShared(s, c.public, log)
 	method := c.http.Authentication.Method
 	switch names := s.List("clusters", ""); {
 	case len(names) == 0:
@@ -96,9 +99,10 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	return c, s.Finish(log)
 }
 
-func readShared(s *httpd.Settings, log *slog.Logger) sharedConfig {
+func readShared(s *httpd.Settings, public publicURL, log *slog.Logger) sharedConfig {
 	return sharedConfig{
 		log:         log,
+		public:      public,
 		readOnly:    s.Bool("read.only", false),
 		scans:       s.Int("scans.max", 16, 1, 1024),
 		scanRecords: s.Int("scan.max.records", 1_000_000, 1000, 1<<40),
@@ -139,7 +143,7 @@ func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, metho
 		}
 	}
 	// As defaults, these keys would send the credentials of one cluster to another.
-	for _, prefix := range []string{"bootstrap.servers", "client.", "schema.registry.", "connect.", "admin.listener."} {
+	for _, prefix := range []string{"bootstrap.servers", "client.", "schema.registry.", "connect.", "admin.listener.", "oidc."} {
 		own := s.Prefixed(prefix)
 		for _, rest := range slices.Sorted(maps.Keys(own)) {
 			if own[rest] != "" {
@@ -159,7 +163,7 @@ func readMethod(s *httpd.Settings, consoleMethod string) string {
 			fallback = methodKafka
 		}
 	}
-	others := slices.DeleteFunc([]string{methodNone, methodBasic, methodKafka}, func(m string) bool { return m == fallback })
+	others := slices.DeleteFunc([]string{methodNone, methodBasic, methodKafka, methodOIDC}, func(m string) bool { return m == fallback })
 	method := s.Choice("authentication.method", append([]string{fallback}, others...)...)
 	if method == methodBasic && consoleMethod != methodBasic {
 		s.Fail(errors.New("authentication.method=BASIC must be set for the whole console, with its authentication.users.file"))
@@ -199,9 +203,16 @@ func (shared sharedConfig) readCluster(s *httpd.Settings, name, method string) c
 			c.backend.AdminListeners.TLS = e.TLS
 		}
 	}
-	if method == methodKafka {
+	switch method {
+	case methodOIDC:
+		requireOwnTokens(s, clients)
+		c.signIn = signInConfig{mechanism: tokenMechanism, sessionLimits: shared.sessions()}
+		c.openID = readOpenID(s, c, shared.public)
+		return c
+	case methodKafka:
 		c.signIn = signInConfig{mechanism: readMechanism(s, clients, c.log), sessionLimits: shared.sessions()}
 	}
+	refuseOpenID(s)
 	return c
 }
 

@@ -20,7 +20,7 @@ const clusterValue = "console.cluster"
 
 // isServerSegment reports whether the paths with this first segment are routes, and not pages.
 func isServerSegment(first string) bool {
-	return slices.Contains([]string{"api", "assets", "livez", "readyz", "metrics", "openapi.json"}, first)
+	return slices.Contains([]string{"api", "assets", "oidc", "livez", "readyz", "metrics", "openapi.json"}, first)
 }
 
 // publicURL is the address under which users open the console. The zero value is the root of

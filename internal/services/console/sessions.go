@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
+	"log/slog"
 	"net"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/openid"
 	"barnabas/internal/services/logincheck"
 )
 
@@ -21,9 +23,23 @@ const maxSessionsPerUser = 8
 // sessionKey is the hash of a cookie, so that the time of a lookup says nothing about cookies.
 type sessionKey [sha256.Size]byte
 
+// identity is a user with the means to log in to Kafka.
+type identity struct {
+	backend.Login
+	grant *openid.Grant // nil without OpenID Connect
+}
+
+// describe adds the user to a log. A provider's names may not be unique, but its subjects are.
+func (i identity) describe(log *slog.Logger) *slog.Logger {
+	if i.grant != nil {
+		return log.With("user", i.User, "subject", i.grant.Subject)
+	}
+	return log.With("user", i.User)
+}
+
 type signedIn struct {
 	session *backend.Session
-	login   backend.Login
+	login   identity
 	started time.Time
 	// guarded by sessions.mu
 	verified, lastUse time.Time
@@ -65,13 +81,14 @@ func keyOf(r *httpd.Request) (key sessionKey) {
 	return key
 }
 
-// find returns the session of a request, or an error with status 401.
-func (ss *sessions) find(r *httpd.Request) (*backend.Session, error) {
+// find returns the session of a request, or an error with status 401. The status is 503 while the
+// user's token has expired and its provider is unavailable.
+func (ss *sessions) find(r *httpd.Request) (*signedIn, error) {
 	return ss.use(r.Context(), keyOf(r))
 }
 
 // use marks a session as in use, and checks its credentials again if that is due.
-func (ss *sessions) use(ctx context.Context, key sessionKey) (*backend.Session, error) {
+func (ss *sessions) use(ctx context.Context, key sessionKey) (*signedIn, error) {
 	now := time.Now()
 	ss.mu.Lock()
 	s := ss.byKey[key]
@@ -79,13 +96,12 @@ func (ss *sessions) use(ctx context.Context, key sessionKey) (*backend.Session, 
 		ss.mu.Unlock()
 		return nil, httpd.Errorf(401, "Sign in to use the console.")
 	}
-	recheck := now.Sub(s.verified) >= ss.config.signIn.recheck
 	s.lastUse = now
-	if recheck {
-		s.verified = now
-	}
 	ss.mu.Unlock()
-	if recheck {
+	if err := ss.refresh(ctx, key, s.login); err != nil {
+		return nil, err
+	}
+	if ss.claimRecheck(s, now) {
 		// The check outlives its request, so a client cannot avoid it by disconnecting. A cluster that
 		// is down ends no session.
 		refusal := ss.logins.Recheck(context.WithoutCancel(ctx), ss.newAdmin(s.login))
@@ -94,7 +110,36 @@ func (ss *sessions) use(ctx context.Context, key sessionKey) (*backend.Session, 
 			return nil, refusal
 		}
 	}
-	return s.session, nil
+	return s, nil
+}
+
+// claimRecheck reports whether the caller is the one to check a session's credentials again.
+func (ss *sessions) claimRecheck(s *signedIn, now time.Time) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if now.Sub(s.verified) < ss.config.signIn.recheck {
+		return false
+	}
+	s.verified = now
+	return true
+}
+
+// refresh keeps the token of a session valid, and ends the session if the provider refuses that.
+func (ss *sessions) refresh(ctx context.Context, key sessionKey, user identity) error {
+	if user.grant == nil {
+		return nil
+	}
+	_, err := user.grant.Token(ctx)
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return err
+	case !errors.Is(err, openid.ErrEnded):
+		return httpd.Errorf(503, "The sign-in provider is unavailable: %v", err)
+	}
+	if _, removed := ss.remove(key); removed {
+		user.describe(ss.config.log).Info("session ended", "reason", err)
+	}
+	return httpd.Errorf(401, "The sign-in has ended. Sign in again.")
 }
 
 // watch repeats use until ctx ends, because a stream can outlast authentication.cache.ms without
@@ -109,7 +154,7 @@ func (ss *sessions) watch(ctx context.Context, key sessionKey) {
 				return
 			case <-ticker.C:
 			}
-			if _, err := ss.use(ctx, key); err != nil {
+			if _, err := ss.use(ctx, key); httpd.HasStatus(err, 401) {
 				return
 			}
 		}
@@ -121,7 +166,7 @@ func (ss *sessions) expired(s *signedIn, now time.Time) bool {
 }
 
 // newAdmin returns the constructor of the client that checks a login.
-func (ss *sessions) newAdmin(login backend.Login) func() (*client.Admin, error) {
+func (ss *sessions) newAdmin(login identity) func() (*client.Admin, error) {
 	return func() (*client.Admin, error) {
 		admin, err := client.NewAdmin(ss.config.backend.Client, client.Logger(ss.config.backend.Log), login.SASL)
 		return admin, logincheck.Unchecked(err)
@@ -129,7 +174,7 @@ func (ss *sessions) newAdmin(login backend.Login) func() (*client.Admin, error) 
 }
 
 // add opens a session for verified credentials, and returns the value of its cookie.
-func (ss *sessions) add(login backend.Login) (cookie string, err error) {
+func (ss *sessions) add(login identity) (cookie string, err error) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	now := time.Now()
@@ -151,7 +196,7 @@ func (ss *sessions) add(login backend.Login) (cookie string, err error) {
 	if len(ss.byKey) >= ss.config.signIn.limit {
 		return "", httpd.Errorf(429, "The console has %d sessions, which is sessions.max. Try again later.", len(ss.byKey))
 	}
-	session, err := backend.Open(ss.config.backend, login)
+	session, err := backend.Open(ss.config.backend, login.Login)
 	if err != nil {
 		return "", err
 	}
@@ -160,10 +205,16 @@ func (ss *sessions) add(login backend.Login) (cookie string, err error) {
 	return cookie, nil
 }
 
-func (ss *sessions) remove(key sessionKey) {
+// remove ends a session if it exists, and returns its user.
+func (ss *sessions) remove(key sessionKey) (user identity, removed bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
+	s := ss.byKey[key]
+	if s == nil {
+		return identity{}, false
+	}
 	ss.removeLocked(key)
+	return s.login, true
 }
 
 func (ss *sessions) removeLocked(key sessionKey) {

@@ -1,9 +1,10 @@
 package console
 
 import (
-	"cmp"
 	"encoding/base64"
-	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/security/credentials/login"
 	"barnabas/internal/security/credentials/props"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/services/console/openid"
 )
 
 // maxCredentialBytes bounds the body of a sign-in, which anybody can send.
@@ -29,17 +31,22 @@ type sessionInfo struct {
 	Clusters []string `json:"clusters"`
 	// Mechanism is the SASL mechanism with which users sign in, or empty.
 	Mechanism string `json:"mechanism"`
-	User      string `json:"user"`
-	ReadOnly  bool   `json:"readOnly"`
-	Registry  bool   `json:"registry"`
-	Connect   bool   `json:"connect"`
-	Version   string `json:"version"`
+	// OpenID is true if users sign in at a provider. Failure says why that has just failed.
+	OpenID   bool   `json:"openId"`
+	Failure  string `json:"failure,omitempty"`
+	User     string `json:"user"`
+	ReadOnly bool   `json:"readOnly"`
+	Registry bool   `json:"registry"`
+	Connect  bool   `json:"connect"`
+	Version  string `json:"version"`
 }
 
 type credentials struct {
 	User     string `json:"user"`
 	Password string `json:"password"`
 	Token    string `json:"token"`
+	// Page is all that OpenID Connect needs: the path within the cluster to which the user returns.
+	Page string `json:"page"`
 }
 
 func (c *console) sessionRoutes() []httpd.Route {
@@ -48,6 +55,10 @@ func (c *console) sessionRoutes() []httpd.Route {
 	if c.hasSignIn() {
 		routes = append(routes, httpd.Route{Method: "POST", Path: path, Summary: "Sign in", Open: true, Body: credentials{}, Handle: c.withSignIn((*cluster).signIn)},
 			httpd.Route{Method: "DELETE", Path: path, Summary: "Sign out", Open: true, Handle: c.withSignIn((*cluster).signOut)})
+	}
+	if slices.ContainsFunc(c.clusters, func(cl *cluster) bool { return cl.provider != nil }) {
+		routes = append(routes, httpd.Route{Method: "GET", Path: callbackPath, Summary: "Return from the OpenID Connect provider", Open: true,
+			Status: http.StatusSeeOther, Handle: c.inCluster((*cluster).finishSignIn)})
 	}
 	return routes
 }
@@ -78,12 +89,18 @@ func (c *console) describeSession(r *httpd.Request) (any, error) {
 	}
 	info.Cluster = cl.config.name
 	info.Mechanism = cl.config.signIn.mechanism
+	info.OpenID = cl.provider != nil
 	session := cl.own
 	if cl.sessions != nil {
-		session, _ = cl.sessions.find(r)
-		if session == nil {
+		found, err := cl.sessions.find(r)
+		if httpd.HasStatus(err, 401) {
+			info.Failure = lastFailure(r)
 			return info, nil
 		}
+		if err != nil {
+			return nil, err
+		}
+		session = found.session
 	}
 	info.User = session.User
 	info.ReadOnly = session.ReadOnly
@@ -101,67 +118,88 @@ func (c *cluster) signIn(r *httpd.Request) (any, error) {
 	if err := r.ReadJSON(&given); err != nil {
 		return nil, err
 	}
+	if c.provider != nil {
+		return c.beginSignIn(r, given.Page)
+	}
 	user, err := given.login(c.config.signIn.mechanism)
 	if err != nil {
 		return nil, err
 	}
-	log := c.logFor(r, user.User)
-	if refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(user)); refusal != nil {
-		log.Warn("sign-in failed", "error", refusal)
-		return nil, refusal
+	err = c.admit(r, user)
+	if err != nil {
+		c.logFor(r, user).Warn("sign-in failed", "error", err)
+	}
+	return nil, err
+}
+
+// admit gives the browser a session if Kafka accepts the user's login.
+func (c *cluster) admit(r *httpd.Request, user identity) error {
+	switch refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(user)); {
+	case refusal == nil:
+	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Rejected):
+		return explainRefusal(r.Context(), user.grant)
+	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Unsupported):
+		return httpd.Errorf(502, "The provider has signed you in, but the brokers' listener does not have OAUTHBEARER in sasl.enabled.mechanisms.")
+	default:
+		return refusal
 	}
 	c.sessions.remove(keyOf(r))
 	cookie, err := c.sessions.add(user)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	log.Info("signed in")
+	c.logFor(r, user).Info("signed in")
 	r.SetCookie(c.cookie(r, cookieName(r), cookie))
-	return nil, nil
+	return nil
 }
 
 func (c *cluster) signOut(r *httpd.Request) (any, error) {
-	c.sessions.remove(keyOf(r))
+	user, removed := c.sessions.remove(keyOf(r))
 	r.SetCookie(c.cookie(r, cookieName(r), ""))
+	if removed && user.grant != nil {
+		r.SetCookie(c.cookie(r, signedOutCookie, "true"))
+		r.SetCookie(c.cookie(r, failureCookie, ""))
+		c.revoke(r, user)
+	}
 	return nil, nil
 }
 
-func (c credentials) login(mechanism string) (backend.Login, error) {
+func (c credentials) login(mechanism string) (identity, error) {
 	// Control characters separate the fields of PLAIN and OAUTHBEARER.
 	usable := func(s string) bool { return s != "" && !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' }) }
 	if mechanism == tokenMechanism {
 		if !usable(c.Token) {
-			return backend.Login{}, httpd.Errorf(400, "Enter an access token.")
+			return identity{}, httpd.Errorf(400, "Enter an access token.")
 		}
-		return backend.Login{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
-			SASL: client.EngineOption(kgo.SASL(oauth.Auth{Token: c.Token}.AsMechanism()))}, nil
+		return identity{Login: backend.Login{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
+			SASL: client.EngineOption(kgo.SASL(oauth.Auth{Token: c.Token}.AsMechanism()))}}, nil
 	}
 	if !usable(c.User) || !usable(c.Password) || len(c.User) > 255 {
-		return backend.Login{}, httpd.Errorf(400, "Enter a user name and a password.")
+		return identity{}, httpd.Errorf(400, "Enter a user name and a password.")
 	}
 	sasl, err := login.New(mechanism, nil, props.Map{"username": c.User, "password": c.Password})
 	if err != nil {
-		return backend.Login{}, httpd.Errorf(400, "The credentials cannot be used: %v", err)
+		return identity{}, httpd.Errorf(400, "The credentials cannot be used: %v", err)
 	}
 	user := backend.Login{User: c.User, SASL: client.EngineOption(kgo.SASL(sasl))}
 	if !strings.Contains(c.User, ":") { // HTTP Basic would read such a name as another user's
 		user.Authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+c.Password))
 	}
-	return user, nil
+	return identity{Login: user}, nil
 }
 
 // tokenSubject returns a name to show for a token. Only the brokers verify it.
 func tokenSubject(token string) string {
-	var claims struct{ Sub string }
-	if parts := strings.Split(token, "."); len(parts) == 3 {
-		if payload, err := base64.RawURLEncoding.DecodeString(parts[1]); err != nil || json.Unmarshal(payload, &claims) != nil || len(claims.Sub) > 255 {
-			claims.Sub = ""
-		}
+	if claims, _ := openid.PeekClaims(token); claims.Subject != "" && len(claims.Subject) <= 255 {
+		return claims.Subject
 	}
-	return cmp.Or(claims.Sub, unnamedUser)
+	return unnamedUser
 }
 
 // sameUser tells tokens without a subject apart by their text, since they may be of different users.
-func sameUser(a, b backend.Login) bool {
+func sameUser(a, b identity) bool {
+	if a.grant != nil && b.grant != nil {
+		return a.grant.Subject == b.grant.Subject
+	}
 	return a.User == b.User && (a.User != unnamedUser || a.Authorization == b.Authorization)
 }

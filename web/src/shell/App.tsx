@@ -20,7 +20,7 @@ import {
 } from '../ui';
 import { ChooseCluster } from './Clusters';
 import { Sidebar } from './Sidebar';
-import { SignIn } from './SignIn';
+import { ProviderSignIn, SignIn } from './SignIn';
 import './shell.css';
 
 export function App({ areas }: { areas: Area[] }) {
@@ -38,7 +38,7 @@ export function App({ areas }: { areas: Area[] }) {
       </main>
     );
   if (session.cluster === '' && (CLUSTER !== '' || session.clusters.length > 0)) return <ChooseCluster clusters={session.clusters} />;
-  if (signedOut) return <SignIn mechanism={session.mechanism} />;
+  if (signedOut) return session.openId ? <ProviderSignIn failure={session.failure} /> : <SignIn mechanism={session.mechanism} />;
   return (
     <SessionContext value={session}>
       <div className="shell">

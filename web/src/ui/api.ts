@@ -97,6 +97,9 @@ export interface Session {
   clusters: string[];
   /** The SASL mechanism with which users sign in, or empty. */
   mechanism: string;
+  /** Users sign in at an OpenID Connect provider. failure says why that has just failed. */
+  openId: boolean;
+  failure?: string;
   user: string;
   readOnly: boolean;
   registry: boolean;
@@ -108,6 +111,7 @@ export const SessionContext = createContext<Session>({
   cluster: '',
   clusters: [],
   mechanism: '',
+  openId: false,
   user: '',
   readOnly: false,
   registry: false,
