@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // example is a schema and a record of it.
@@ -40,6 +43,11 @@ func FuzzParse(f *testing.F) {
 		parsed = append(parsed, mustParse(f, e.typ, e.schema))
 		f.Add(uint8(i), e.schema)
 		f.Add(uint8(i), serialized(f, parsed[i]))
+		if e.schema == proto2File {
+			for _, c := range toleratedProtobuf() {
+				f.Add(uint8(i), c.text)
+			}
+		}
 	}
 	f.Fuzz(func(t *testing.T, i uint8, text string) {
 		e := all[int(i)%len(all)]
@@ -48,7 +56,11 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, form := range []string{s.Text(), serialized(t, s)} {
+		forms := []string{s.Text(), serialized(t, s)}
+		if file := schemas.AsProtobuf(s); file != nil && !hasCompleteDescriptor(file) {
+			forms = forms[:1]
+		}
+		for _, form := range forms {
 			if again := mustParse(t, e.typ, form); again.Text() != s.Text() {
 				t.Fatalf("%s\nbecomes\n%s", s.Text(), again.Text())
 			}
@@ -67,6 +79,12 @@ func FuzzParse(f *testing.F) {
 			checkPayload(t, s, payload)
 		}
 	})
+}
+
+// hasCompleteDescriptor reports whether a descriptor holds all that the text says. It lacks what
+// protoc refuses, the spelling of an edition, and the order of messages around a group.
+func hasCompleteDescriptor(s *protobuf.Schema) bool {
+	return !s.Reduced() && s.File().Syntax() != protoreflect.Editions && !strings.Contains(s.Text(), "group ")
 }
 
 // checkPayload checks that a payload that converts to JSON gives valid JSON,

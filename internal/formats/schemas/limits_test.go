@@ -73,7 +73,7 @@ func TestBadSchemasAreRefused(t *testing.T) {
 		{schemas.Protobuf, ``, "empty"},
 		{schemas.Protobuf, p3 + `message M { int32 a = 1 }`, "line 1, column"},
 		{schemas.Protobuf, p3 + `message M { Missing a = 1; }`, "unknown type Missing"},
-		{schemas.Protobuf, p3 + `import "limits_test.go";`, "neither built in nor among the references"},
+		{schemas.Protobuf, p3 + `import "limits_test.go"; message M { T t = 1; }`, "neither built in nor among the references"},
 		{schemas.Protobuf, p3 + `import "default";`, "cycle"},
 		{schemas.Protobuf, p3 + strings.Repeat("message M {", 100_000), "nested more than"},
 		{schemas.Protobuf, p3 + "option (a) = " + strings.Repeat("{a:", 100_000), "nested more than"},

@@ -8,8 +8,12 @@ import (
 
 type protobufSchema struct{ *protobuf.Schema }
 
-func parseProtobuf(text string, references iter.Seq2[string, string], _ bool) (Schema, error) {
-	s, err := protobuf.Parse(text, references)
+func parseProtobuf(text string, references iter.Seq2[string, string], stored bool) (Schema, error) {
+	parse := protobuf.Parse
+	if stored {
+		parse = protobuf.ParseStored
+	}
+	s, err := parse(text, references)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ func TestProtobufWritesAndNamesEachMessage(t *testing.T) {
 	if got := s.Messages(); !slices.Equal(got, []string{"bank.Deposited", "bank.Withdrawn", "bank.Withdrawn.Fee"}) {
 		t.Errorf("messages %q", got)
 	}
-	for name, want := range map[string]string{"bank.Deposited": "\x00\x10\x05", "bank.Withdrawn": "\x02\x02\x10\x05", "bank.Withdrawn.Fee": "\x04\x02\x02\x08\x05"} {
+	for name, want := range map[string]string{"bank.Deposited": "\x00\x10\x05", "bank.Withdrawn": "\x02\x02\x10\x05", "bank.Withdrawn.Fee": "\x04\x02\x00\x08\x05"} {
 		payload, err := s.AppendFromJSONAs(nil, name, []byte(`{"cents":5}`))
 		if err != nil || string(payload) != want {
 			t.Fatalf("%s gives %x, %v", name, payload, err)

@@ -45,6 +45,7 @@ message Order {
     repeated fixed64 codes = 2 [packed = false];
     Order parent = 3;
   }
+  message Empty {}
   map<string, Line> lines = 4;
   map<int32, bytes> blobs = 5;
   map<bool, State> flags = 6;
@@ -65,8 +66,6 @@ message Order {
   repeated Line history = 18;
   sfixed32 offset = 19;
   uint32 size = 20;
-
-  message Empty {}
 }
 message Receipt {
   .shop.v1.Order.Line line = 1;
@@ -97,10 +96,10 @@ message Legacy {
   option (weight) = -inf;
 
   required int32 id = 1 [default = -7];
-  optional bytes raw = 2 [default = "\000\377é"];
+  optional bytes raw = 2 [default = "\000\377\303\251"];
   optional Kind kind = 3 [default = B];
   repeated group Item = 4 {
-    optional double x = 1 [default = 1e+30];
+    optional double x = 1 [default = 1e30];
   }
   repeated int32 packed = 5 [packed = true];
 
@@ -149,7 +148,12 @@ func TestProtobufTextAndDescriptorGiveTheSameText(t *testing.T) {
 		if s.Text() != text {
 			t.Errorf("from text:\n%s", s.Text())
 		}
-		if got := mustParse(t, schemas.Protobuf, serialized(t, s)).Text(); got != text {
+		described := schemas.AsProtobuf(mustParse(t, schemas.Protobuf, serialized(t, s)))
+		got := described.Text()
+		if text == editionsFile { // which is stored in the Java client's spelling
+			got = schemas.AsProtobuf(mustParse(t, schemas.Protobuf, got)).Folded(false)
+		}
+		if got != text {
 			t.Errorf("from the descriptor:\n%s", got)
 		}
 		if again := mustParse(t, schemas.Protobuf, s.Normalized()); again.Normalized() != s.Normalized() || len(again.Incompatibilities(s)) > 0 {
@@ -227,7 +231,7 @@ func TestProtobufBuiltInImports(t *testing.T) {
 func TestProtobufMessageIndexes(t *testing.T) {
 	s := mustParse(t, schemas.Protobuf, `syntax = "proto3"; message A { int32 a = 1; }
 		message B { map<int32, int32> m = 1; message C { int32 c = 1; } }`)
-	for payload, want := range map[string]string{"\x00\x08\x01": `{"a":1}`, "\x02\x02": `{"m":{}}`, "\x04\x02\x02\x08\x07": `{"c":7}`} {
+	for payload, want := range map[string]string{"\x00\x08\x01": `{"a":1}`, "\x02\x02": `{"m":{}}`, "\x04\x02\x02\x08\x07": `{"c":7}`, "\x04\x02\x00\x08\x07": `{"c":7}`} {
 		if got, err := s.AppendJSON(nil, []byte(payload)); err != nil || string(got) != want {
 			t.Errorf("%x gives %s, %v", payload, got, err)
 		}

@@ -20,7 +20,11 @@ import (
 	_ "google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-const metaPath = "confluent/meta.proto"
+// The file of the options (confluent.*_meta), and their field number.
+const (
+	metaPath   = "confluent/meta.proto"
+	metaNumber = 1088
+)
 
 // standardFile returns a file under google/protobuf/, or nil.
 func standardFile(path string) protoreflect.FileDescriptor {
@@ -34,6 +38,19 @@ func standardFile(path string) protoreflect.FileDescriptor {
 	return file
 }
 
+// builtinPaths lists the files whose types Confluent's registry knows without an import.
+func builtinPaths() []string {
+	paths := []string{metaPath, "confluent/type/decimal.proto", "confluent/type/variant.proto"}
+	for name := range strings.FieldsSeq("any api descriptor duration empty field_mask source_context struct timestamp type wrappers") {
+		paths = append(paths, "google/protobuf/"+name+".proto")
+	}
+	for name := range strings.FieldsSeq(`calendar_period color date datetime dayofweek decimal expr fraction interval latlng
+		money month phone_number postal_address quaternion timeofday`) {
+		paths = append(paths, "google/type/"+name+".proto")
+	}
+	return paths
+}
+
 // builtinText returns a file that clients import without sending a reference,
 // or "". The definitions hold only what the wire format needs.
 func builtinText(path string) string {
@@ -44,7 +61,7 @@ func builtinText(path string) string {
 			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
 			message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }`
 		for _, e := range [][2]string{{"File", "file"}, {"Message", "message"}, {"Field", "field"}, {"Enum", "enum"}, {"EnumValue", "enum_value"}} {
-			text += fmt.Sprintf("extend google.protobuf.%sOptions { Meta %s_meta = 1088; }", e[0], e[1])
+			text += fmt.Sprintf("extend google.protobuf.%sOptions { Meta %s_meta = %d; }", e[0], e[1], metaNumber)
 		}
 		return text
 	case "confluent/type/decimal.proto", "confluent/types/decimal.proto":

@@ -32,7 +32,7 @@ func (s *Schema) Incompatibilities(writer *Schema) []string {
 		}
 	})
 	eachScope(writer.file, func(d scope) {
-		if m, ok := d.(protoreflect.MessageDescriptor); !ok || m.IsMapEntry() {
+		if m, ok := d.(protoreflect.MessageDescriptor); !ok || m.IsMapEntry() || isSynthetic(m.Name()) {
 			return
 		}
 		if w := writer.messages[d.FullName()]; own[w.localName()] == nil {

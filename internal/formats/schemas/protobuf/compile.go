@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
@@ -34,14 +33,16 @@ type compiler struct {
 	reach   map[string]int // the paths along public imports that start at a file
 	tokens  int
 	lookups int
+
+	tolerance tolerance
+	stored    bool      // the main file may have faults
+	declared  symbols   // of the imported files, above asWritten
+	available symbols   // see unimported
+	kept      [2]string // by form: the main file's text, above repaired
 }
 
-func newCompiler(references iter.Seq2[string, string]) *compiler {
-	c := &compiler{sources: map[string]string{}, files: map[string]linker.File{mainPath: nil}, reach: map[string]int{}}
-	for name, text := range references {
-		c.sources[name] = text
-	}
-	return c
+func newCompiler(sources map[string]string, t tolerance) *compiler {
+	return &compiler{sources: sources, files: map[string]linker.File{mainPath: nil}, reach: map[string]int{}, tolerance: t, declared: symbols{}}
 }
 
 // importError is an error in an imported file. It names only the innermost one.
@@ -73,6 +74,9 @@ func (c *compiler) load(path string) (file linker.File, err error) {
 	}
 	c.files[path] = file
 	c.imported = append(c.imported, file)
+	if c.tolerance > asWritten {
+		c.declared.addFile(file)
+	}
 	for _, i := range items(file.Imports()) {
 		if i.IsPublic {
 			c.reach[path] += 1 + c.reach[i.Path()]
@@ -121,12 +125,14 @@ func (c *compiler) imports(file *descriptorpb.FileDescriptorProto, tokens int) (
 // and give the same result.
 func (c *compiler) compile(path, text string) (linker.File, error) {
 	var draft linker.File
-	data, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
+	data, err := decodeDescriptor(text)
 	switch {
 	case strings.TrimSpace(text) == "":
 		return nil, errors.New("the schema is empty")
 	case err == nil:
 		draft, err = c.linkDescriptor(path, data)
+	case c.tolerance > asWritten && (path == mainPath || c.sources[path] != ""):
+		return c.compileTolerantly(path, text)
 	case strings.Contains(text, "map_entry"):
 		draft, err = c.linkExplicitMaps(path, withMetaImport(text))
 	default:
@@ -139,6 +145,15 @@ func (c *compiler) compile(path, text string) (linker.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.compileText(path, text)
+}
+
+// decodeDescriptor fails if a schema is .proto text.
+func decodeDescriptor(text string) ([]byte, error) {
+	return base64.StdEncoding.DecodeString(strings.TrimSpace(text))
+}
+
+func (c *compiler) compileText(path, text string) (linker.File, error) {
 	parsed, tokens, err := parseText(path, text, strict)
 	if err != nil {
 		return nil, err
@@ -239,6 +254,9 @@ func (c *compiler) linkDescriptor(path string, data []byte) (linker.File, error)
 	}
 	descriptor.Name = &path
 	descriptor.SourceCodeInfo = nil
+	if c.tolerance > asWritten {
+		repairDescriptor(&descriptor, data)
+	}
 	imports, err := c.imports(&descriptor, fields)
 	if err != nil {
 		return nil, err

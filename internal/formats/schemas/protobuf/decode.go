@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
@@ -81,27 +80,6 @@ func (s *Schema) decode(dst []byte, m *message, data []byte) (out []byte, unknow
 		return dst, false, limits.TooLarge()
 	}
 	return d.out, d.unknown, nil
-}
-
-// indexed reads the path to a message: a count and that many indexes, as zigzag
-// varints. A count of zero stands for the first message.
-func (s *Schema) indexed(payload []byte) (*message, []byte, error) {
-	count, n := binary.Varint(payload)
-	if n <= 0 || count < 0 || s.first == nil {
-		return nil, nil, errors.New("the payload does not start with the index of a message")
-	}
-	m := s.first
-	payload = payload[n:]
-	for messages := s.file.Messages(); count > 0; count-- {
-		i, n := binary.Varint(payload)
-		if n <= 0 || i < 0 || i >= int64(messages.Len()) {
-			return nil, nil, errors.New("the payload's message index names no message of the schema")
-		}
-		m = s.messages[messages.Get(int(i)).FullName()]
-		payload = payload[n:]
-		messages = m.descriptor.Messages()
-	}
-	return m, payload, nil
 }
 
 // charge accounts for n values, or for other work of that cost.

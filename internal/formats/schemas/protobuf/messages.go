@@ -1,9 +1,7 @@
 package protobuf
 
 import (
-	"encoding/binary"
 	"fmt"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -14,13 +12,25 @@ import (
 // Messages returns the full names of the messages that the file declares, each
 // followed by its nested messages. Map entries and imports are left out.
 func (s *Schema) Messages() []string {
-	var names []string
-	eachScope(s.file, func(d scope) {
-		if m, ok := d.(protoreflect.MessageDescriptor); ok && !m.IsMapEntry() {
-			names = append(names, string(m.FullName()))
+	return s.indexes.root.appendNames(nil)
+}
+
+func (node *indexNode) appendNames(names []string) []string {
+	for _, nested := range node.nested[protocNumbering] {
+		if nested.message != nil {
+			names = nested.appendNames(append(names, string(nested.message.name)))
 		}
-	})
+	}
 	return names
+}
+
+// Descriptor returns a message of the file or its imports.
+func (s *Schema) Descriptor(name string) (protoreflect.MessageDescriptor, error) {
+	m, err := s.named(name)
+	if err != nil {
+		return nil, err
+	}
+	return m.descriptor, nil
 }
 
 // SplitPayload returns the full name of the message that a payload's indexes
@@ -40,21 +50,12 @@ func (s *Schema) AppendIndexes(dst []byte, name string) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	if path := m.descriptor.ParentFile().Path(); path != s.file.Path() {
-		return dst, fmt.Errorf("the message %s is declared in the import %s; a record can name only a message of the schema's own file", m.name, limits.Quote(path))
+	node := s.indexes.nodes[m]
+	if node == nil {
+		return dst, fmt.Errorf("the message %s is declared in the import %s; a record can name only a message of the schema's own file",
+			m.name, limits.Quote(m.descriptor.ParentFile().Path()))
 	}
-	if m == s.first {
-		return append(dst, 0), nil
-	}
-	var indexes []int
-	for d := protoreflect.Descriptor(m.descriptor); d.Parent() != nil; d = d.Parent() {
-		indexes = append(indexes, d.Index())
-	}
-	dst = binary.AppendVarint(dst, int64(len(indexes)))
-	for _, i := range slices.Backward(indexes) {
-		dst = binary.AppendVarint(dst, int64(i))
-	}
-	return dst, nil
+	return s.indexes.appendIndexes(dst, node), nil
 }
 
 // AppendFromJSONAs is AppendFromJSON for the message of the file that has a full name.

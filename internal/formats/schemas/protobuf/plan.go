@@ -130,6 +130,9 @@ func (p *planner) enum(d protoreflect.EnumDescriptor) *enum {
 	e := &enum{name: d.FullName(), names: map[int32]string{}, numbers: map[string]int32{},
 		closed: d.IsClosed(), null: d.FullName() == "google.protobuf.NullValue"}
 	for _, v := range slices.Backward(items(d.Values())) { // the first of several aliases is the name
+		if isSynthetic(v.Name()) {
+			continue
+		}
 		e.names[int32(v.Number())] = string(v.Name())
 		e.numbers[string(v.Name())] = int32(v.Number())
 	}

@@ -1,13 +1,15 @@
-// Package protobuf parses, prints and compares Protobuf schemas, and converts
-// records between the binary encoding and the proto3 JSON mapping without
-// building messages.
 package protobuf
 
 import (
+	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -18,15 +20,30 @@ import (
 
 // Schema is a parsed .proto file with its imports. It is immutable.
 type Schema struct {
-	file             protoreflect.FileDescriptor
-	text, normalized string
-	messages         map[protoreflect.FullName]*message // of the file and its imports
-	first            *message                           // nil if the file has no message
+	file           protoreflect.FileDescriptor
+	messages       map[protoreflect.FullName]*message // of the file and its imports
+	first          *message                           // nil if the file has no message
+	indexes        *indexTable
+	fromDescriptor bool
+	reduced        bool
+
+	texts, folded [2]string // by form
+	keys          [keyLevels]func() string
 }
 
 // Parse parses the text of a .proto file, or a FileDescriptorProto in base64.
 // references yields the import paths and texts of the files that are not built in.
-func Parse(text string, references iter.Seq2[string, string]) (s *Schema, err error) {
+func Parse(text string, references iter.Seq2[string, string]) (*Schema, error) {
+	return parse(text, references, false)
+}
+
+// ParseStored is Parse for a schema that a registry has accepted. It tolerates
+// unknown types, and names and numbers that are invalid or used twice.
+func ParseStored(text string, references iter.Seq2[string, string]) (*Schema, error) {
+	return parse(text, references, true)
+}
+
+func parse(text string, references iter.Seq2[string, string], stored bool) (s *Schema, err error) {
 	// The compiler is not written for hostile input, and a schema must not stop a server.
 	defer func() {
 		if r := recover(); r != nil {
@@ -34,42 +51,114 @@ func Parse(text string, references iter.Seq2[string, string]) (s *Schema, err er
 			err = fmt.Errorf("the Protobuf compiler failed on this schema: %s", limits.Quote(fmt.Sprint(r)))
 		}
 	}()
-	c := newCompiler(references)
-	file, err := c.compile(mainPath, text)
+	sources := maps.Collect(references)
+	var refusal error // protoc's reason is the most precise
+	for t := asWritten; t <= bare; t++ {
+		c := newCompiler(sources, t)
+		c.stored = stored
+		file, err := c.compile(mainPath, text)
+		if err == nil {
+			return c.newSchema(file, text)
+		}
+		if _, ok := errors.AsType[fault](err); ok {
+			return nil, err
+		}
+		refusal = cmp.Or(refusal, err)
+		if _, err := decodeDescriptor(text); err == nil && t == repaired {
+			break // only text is reduced
+		}
+		if _, err := measureText(text); err != nil || c.tokens > maxTokens || c.lookups > maxLookups {
+			break
+		}
+	}
+	return nil, refusal
+}
+
+func (c *compiler) newSchema(file protoreflect.FileDescriptor, source string) (s *Schema, err error) {
+	s = &Schema{file: file, messages: plan(append(c.imported, file)), folded: c.kept, reduced: c.tolerance >= reduced}
+	for f := range s.folded {
+		if !s.reduced {
+			s.folded[f], err = c.print(file, form(f))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	spelled, err := readSpelling(source, s.folded[asDeclared])
 	if err != nil {
 		return nil, err
 	}
-	s = &Schema{file: file, messages: plan(append(c.imported, file))}
-	if file.Messages().Len() > 0 {
-		s.first = s.messages[file.Messages().Get(0).FullName()]
+	s.fromDescriptor = spelled.fromDescriptor
+	for f := range s.texts {
+		s.texts[f], err = spelled.storedText(s.folded[f], form(f))
+		if err != nil {
+			return nil, err
+		}
 	}
-	s.text, err = c.print(file, asDeclared)
-	if err != nil {
-		return nil, err
+	for level := range keyLevels {
+		s.keys[level] = sync.OnceValue(func() string { return comparisonKey(s.Folded(level != sameDeclarations), level) })
 	}
-	s.normalized, err = c.print(file, normalized)
-	if err != nil {
+	if err := s.index(c, source, spelled); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
+// index numbers the messages that records can name.
+func (s *Schema) index(c *compiler, source string, spelled spelling) error {
+	file := s.file
+	// A file with nothing but one public import stands for that import.
+	if file.Imports().Len() == 1 && file.Imports().Get(0).IsPublic && file.Messages().Len()+file.Enums().Len()+file.Services().Len()+file.Extensions().Len() == 0 {
+		file = file.Imports().Get(0).FileDescriptor
+		folded, err := c.print(file, asDeclared)
+		if err != nil {
+			return err
+		}
+		spelled, err = readSpelling(c.sources[file.Path()], folded)
+		if err != nil {
+			return err
+		}
+	}
+	s.indexes = newIndexTable(s.messages, file.Package(), spelled.slots)
+	// Earlier releases stored this layout, and counted in it as protoc does.
+	if c.tolerance == asWritten && slices.Contains(s.folded[:], source) {
+		slices.Reverse(s.indexes.order)
+	}
+	s.first, _, _ = s.indexes.candidates([]byte{0}, s.indexes.order)
+	return nil
+}
+
 // File returns the compiled file.
 func (s *Schema) File() protoreflect.FileDescriptor { return s.file }
 
-// Text returns the file as text, without comments.
-func (s *Schema) Text() string { return s.text }
+// Reduced reports whether protoc refuses the text, so that File lacks parts of it.
+func (s *Schema) Reduced() bool { return s.reduced }
 
-// Normalized returns the file with full type names, and imports, fields, enum
-// values and reserved ranges sorted. Messages keep their order.
-func (s *Schema) Normalized() string { return s.normalized }
+// Text returns the file as text without comments, in which protoc and the Java
+// client count the messages alike.
+func (s *Schema) Text() string { return s.texts[asDeclared] }
+
+// Normalized is Text with full type names, and imports, fields, enum values and
+// reserved ranges sorted. Messages keep their order.
+func (s *Schema) Normalized() string { return s.texts[normalized] }
+
+// Folded returns the form that earlier releases stored in place of Text or
+// Normalized: each map is a map field, at the place of its entry.
+func (s *Schema) Folded(normalize bool) string {
+	if normalize {
+		return s.folded[normalized]
+	}
+	return s.folded[asDeclared]
+}
 
 // Formatted returns a FileDescriptorProto in base64 for "serialized", and otherwise Text.
 func (s *Schema) Formatted(format string) (string, error) {
 	if !strings.EqualFold(format, "serialized") {
-		return s.text, nil
+		return s.Text(), nil
 	}
-	data, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(protodesc.ToFileDescriptorProto(s.file))
+	descriptor := protodesc.ToFileDescriptorProto(s.file)
+	s.indexes.sortMessages(&s.indexes.root, descriptor.MessageType)
+	data, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(descriptor)
 	if err != nil {
 		return "", fmt.Errorf("serializing the descriptor: %w", err)
 	}

@@ -31,6 +31,8 @@ type candidate struct {
 	Request
 	subject string
 	schema  schemas.Schema
+	// forLookup is true if no version will be created for it.
+	forLookup bool
 }
 
 // prepare parses a request. stored is true if the schema may have been registered before.
@@ -99,6 +101,9 @@ func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
 		return v.Type != c.Type || !slices.Equal(references, c.References) || (c.RuleSet != nil && !sameRules(c.RuleSet, v.RuleSet)) ||
 			(c.Metadata != nil && !sameMetadata(c.Metadata, v.Metadata, versionProperty))
 	})
+	if c.Type == schemas.Protobuf {
+		return s.matchProtobuf(c, versions)
+	}
 	for _, v := range slices.Backward(versions) {
 		if v.Schema == c.Schema {
 			return v
@@ -125,6 +130,7 @@ func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, e
 	if err != nil {
 		return nil, err
 	}
+	c.forLookup = true
 	if v := s.match(c, versions); v != nil {
 		return v, nil
 	}

@@ -40,6 +40,9 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 		}
 		return nil, nil, err
 	}
+	if mode == Import {
+		c.keepImportedLayout(r.Schema)
+	}
 	if known := s.match(c, c.comparable(live)); known != nil {
 		return known, nil, nil
 	}

@@ -1,0 +1,22 @@
+// Package protobuf parses, prints and compares Protobuf schemas, and converts
+// records between the binary encoding and the proto3 JSON mapping without
+// building messages.
+//
+// A source takes these steps:
+//
+//   - compile.go links it as protoc does, within the limits of bounds.go.
+//   - What protoc refuses and Confluent's registry accepts is parsed into an
+//     outline (outline*.go), and compiled again after repair.go has corrected its
+//     spelling, or reduce.go has left out what records do not depend on.
+//   - print.go prints the folded text, in which each map is a map field. Earlier
+//     releases stored that text, so it must not change.
+//   - spelling.go derives the stored text from it (maps.go, editions.go).
+//
+// A record names its message by indexes. protoc counts the entry of each map
+// field, and Confluent's Java client only the entries that are written out. Hence:
+//
+//  1. A stored text gives each message the same index under both numberings,
+//     unless it has a group or was stored by other software (indexes.go).
+//  2. A schema matches a stored one only if no index of its producers is then
+//     read as another message, or if earlier releases matched them (match.go).
+package protobuf

@@ -1,0 +1,200 @@
+package protobuf
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Match is how well a stored schema stands for one that a client sends. A greater value is closer.
+type Match int
+
+const (
+	// NoMatch is another schema.
+	NoMatch Match = iota
+	// MatchForLookup may be returned by a lookup, but a registration makes a new version.
+	MatchForLookup
+	// MatchAmbiguous is a text from an earlier release that has the client's indexes only as protoc counts.
+	MatchAmbiguous
+	// MatchEquivalent differs only in what the Java client's printer changes.
+	MatchEquivalent
+	// MatchExact has the same declarations in the same order.
+	MatchExact
+)
+
+// Match compares s, as a client sent it, with a stored schema.
+func (s *Schema) Match(stored *Schema, normalize bool) Match {
+	counted := javaNumbering
+	level := sameDeclarations
+	if normalize {
+		level = sameNormalForm
+		if !s.fromDescriptor {
+			counted = entriesLast
+		}
+	}
+	exact := s.Folded(normalize) == stored.Folded(normalize)
+	closeness := MatchEquivalent
+	switch {
+	case exact:
+		closeness = MatchExact
+	case s.equalKeys(stored, level):
+	case normalize && s.equalKeys(stored, sameConfluentNormalForm):
+		closeness = MatchForLookup
+	default:
+		return NoMatch
+	}
+	same, readable := s.compareIndexes(counted, stored)
+	switch {
+	case !stored.indexes.ambiguous && same:
+		return closeness
+	case !stored.indexes.ambiguous && readable:
+		return MatchForLookup
+	case !stored.indexes.ambiguous:
+		return NoMatch
+	// Clients have written with this id under both numberings, and keep it.
+	case normalize || !s.countsEntries():
+		return closeness
+	case exact && stored.indexes.order[0] == protocNumbering:
+		return MatchAmbiguous
+	case exact:
+		return MatchForLookup
+	}
+	return NoMatch
+}
+
+// countsEntries reports whether s is a descriptor or has an entry written out.
+func (s *Schema) countsEntries() bool {
+	for _, node := range s.indexes.nodes {
+		if slices.ContainsFunc(node.nested[javaNumbering], func(n *indexNode) bool { return n.message == nil && !n.implicit }) {
+			return true
+		}
+	}
+	return false
+}
+
+// compareIndexes follows the indexes that a producer with s writes into a stored
+// schema. They are readable if the Java client takes none for another message,
+// and this package takes each for the right one.
+func (s *Schema) compareIndexes(counted numbering, stored *Schema) (same, readable bool) {
+	same = true
+	for m, node := range s.indexes.nodes {
+		indexes := node.appendIndexes(nil, counted)
+		target := stored.indexes.nodes[stored.messages[m.name]]
+		if target == nil {
+			return false, false
+		}
+		if bytes.Equal(indexes, target.appendIndexes(nil, javaNumbering)) {
+			continue
+		}
+		same = false
+		hit, _ := stored.indexes.find(indexes, javaNumbering)
+		read, _, _ := stored.indexes.candidates(indexes, otherNumberings())
+		if (hit != nil && !hit.implicit) || read != target.message {
+			return false, false
+		}
+	}
+	return same, true
+}
+
+// keyLevel says what two schemas with equal keys have in common.
+type keyLevel uint8
+
+const (
+	sameDeclarations keyLevel = iota
+	sameNormalForm
+	// Confluent's normal form also moves an enum's first value, and rounds numbers to three decimals.
+	sameConfluentNormalForm
+	keyLevels
+)
+
+func (s *Schema) equalKeys(other *Schema, level keyLevel) bool {
+	return s.keys[level]() != "" && s.keys[level]() == other.keys[level]()
+}
+
+// comparisonKey returns a text that is unchanged if the Java client parses and
+// prints a folded text, or "" for one beyond the limits.
+func comparisonKey(folded string, level keyLevel) string {
+	o, err := parseOutline(folded)
+	if err != nil {
+		return ""
+	}
+	if o.edition == "" {
+		o.syntax = cmp.Or(o.syntax, "proto2")
+	}
+	o.walk("", func(e *element, _ string) {
+		e.options = flatten(nil, nil, e.options, level)
+		slices.SortStableFunc(e.children, func(a, b *element) int {
+			switch {
+			case a.kind != b.kind:
+				return cmp.Compare(a.kind, b.kind)
+			case a.kind == importElement:
+				return cmp.Compare(a.label, b.label)
+			case a.kind == valueElement && level == sameConfluentNormalForm:
+				return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name))
+			case a.kind == extensionsElement && level != sameDeclarations:
+				return cmp.Compare(a.number, b.number)
+			}
+			return 0
+		})
+	})
+	key, err := o.print()
+	if err != nil {
+		return ""
+	}
+	return key
+}
+
+// flatten appends the options in one spelling: sorted, with one item of a list
+// each, and with a path in place of a literal for a message that occurs once.
+func flatten(dst []option, parent []string, options []option, level keyLevel) []option {
+	var single []option
+	occurs := map[string]int{}
+	for _, o := range options {
+		items := []option{o}
+		if o.value.kind == listConstant {
+			items = o.value.members
+		}
+		for _, item := range items {
+			single = append(single, option{path: o.path, value: item.value})
+			occurs[strings.Join(o.path, ".")]++
+		}
+	}
+	start := len(dst)
+	for _, o := range single {
+		once := occurs[strings.Join(o.path, ".")] == 1
+		o.path = slices.Concat(parent, o.path)
+		switch {
+		case o.value.kind == messageConstant && once && len(o.value.members) > 0:
+			dst = flatten(dst, o.path, o.value.members, level)
+			continue
+		case o.value.kind == messageConstant:
+			o.value.members = flatten(nil, nil, o.value.members, level)
+		case o.value.kind == wordConstant:
+			o.value.text = canonicalNumber(o.value.text, level)
+		}
+		dst = append(dst, o)
+	}
+	if parent == nil {
+		slices.SortStableFunc(dst[start:], func(a, b option) int { return slices.Compare(a.path, b.path) })
+	}
+	return dst
+}
+
+func canonicalNumber(word string, level keyLevel) string {
+	if level == sameDeclarations {
+		return word
+	}
+	if n, err := strconv.ParseInt(word, 0, 64); err == nil {
+		return strconv.FormatInt(n, 10)
+	}
+	x, err := strconv.ParseFloat(word, 64)
+	if err != nil || !strings.ContainsAny(word, ".eE") {
+		return word
+	}
+	if level == sameConfluentNormalForm {
+		return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', 3, 64), "0"), ".")
+	}
+	return strconv.FormatFloat(x, 'f', -1, 64)
+}
