@@ -3,15 +3,12 @@ package registry
 import (
 	"context"
 	"encoding/base64"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/descriptorpb"
 
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
@@ -33,8 +30,6 @@ type protobufSerde[T proto.Message] struct {
 	message protoreflect.MessageType
 	// writers has the bytes that precede a message: the schema id and the message indexes.
 	writers cache[destination, []byte]
-	// readers has the indexes of the message in each writer's schema.
-	readers cache[*registryclient.Schema, []int64]
 }
 
 func (s *protobufSerde[T]) name() protoreflect.FullName { return s.message.Descriptor().FullName() }
@@ -72,18 +67,7 @@ func (s *protobufSerde[T]) loadWriter(ctx context.Context, at registryclient.Pla
 	if err != nil {
 		return nil, err
 	}
-	indexes, err := messageIndexes(selected, s.name())
-	if err != nil {
-		return nil, err
-	}
-	if len(indexes) == 1 && indexes[0] == 0 {
-		indexes = nil // the short form for the first message
-	}
-	prefix := binary.AppendVarint(registryclient.AppendHeader(nil, selected.ID), int64(len(indexes)))
-	for _, i := range indexes {
-		prefix = binary.AppendVarint(prefix, i)
-	}
-	return prefix, nil
+	return schemas.AsProtobuf(selected.Schema).AppendIndexes(registryclient.AppendHeader(nil, selected.ID), string(s.name()))
 }
 
 func (s *protobufSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) {
@@ -91,13 +75,12 @@ func (s *protobufSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) 
 	if err != nil {
 		return zero, err
 	}
-	indexes, err := s.readers.get(writer, func() ([]int64, error) { return messageIndexes(writer, s.name()) })
+	name, payload, err := schemas.AsProtobuf(writer.Schema).SplitPayload(payload)
 	if err != nil {
 		return zero, err
 	}
-	payload, ok := cutIndexes(payload, indexes)
-	if !ok {
-		return zero, fmt.Errorf("the record's message indexes are not those of %s", s.name())
+	if name != string(s.name()) {
+		return zero, fmt.Errorf("the record's message indexes are those of %s, not those of %s", name, s.name())
 	}
 	v, ok := s.message.New().Interface().(T)
 	if !ok {
@@ -107,58 +90,6 @@ func (s *protobufSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) 
 		return zero, err
 	}
 	return v, nil
-}
-
-// cutIndexes removes the message indexes from a payload, and reports whether they are those wanted.
-func cutIndexes(payload []byte, want []int64) ([]byte, bool) {
-	count, n := binary.Varint(payload)
-	if n <= 0 {
-		return nil, false
-	}
-	payload = payload[n:]
-	if count == 0 {
-		return payload, len(want) == 1 && want[0] == 0
-	}
-	for _, index := range want {
-		got, n := binary.Varint(payload)
-		if n <= 0 || got != index {
-			return nil, false
-		}
-		payload = payload[n:]
-	}
-	return payload, count == int64(len(want))
-}
-
-// messageIndexes returns the path to a message in a schema.
-func messageIndexes(s schemas.Schema, name protoreflect.FullName) ([]int64, error) {
-	text, err := s.Formatted("serialized")
-	if err != nil {
-		return nil, err
-	}
-	var file descriptorpb.FileDescriptorProto
-	data, err := base64.StdEncoding.DecodeString(text)
-	err = errors.Join(err, proto.UnmarshalOptions{AllowPartial: true}.Unmarshal(data, &file))
-	if err != nil {
-		return nil, err
-	}
-	indexes := findMessage(file.GetMessageType(), protoreflect.FullName(file.GetPackage()), name)
-	if indexes == nil {
-		return nil, fmt.Errorf("the registered schema has no message %s", name)
-	}
-	return indexes, nil
-}
-
-func findMessage(messages []*descriptorpb.DescriptorProto, scope, want protoreflect.FullName) []int64 {
-	for i, m := range messages {
-		name := scope.Append(protoreflect.Name(m.GetName()))
-		if name == want {
-			return []int64{int64(i)}
-		}
-		if inner := findMessage(m.GetNestedType(), name, want); inner != nil {
-			return append([]int64{int64(i)}, inner...)
-		}
-	}
-	return nil
 }
 
 // importer turns a file and its imports into schemas.
@@ -224,7 +155,7 @@ func (im *importer) versionOf(ctx context.Context, file protoreflect.FileDescrip
 		}
 	}
 	// Not every registry returns the version of a registration.
-	found, err := registry.Lookup(ctx, path, own.Definition, selection.Normalize)
+	found, err := registry.LookupLocal(ctx, path, own, selection.Normalize)
 	if err != nil {
 		return 0, err
 	}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/formats/schemas"
 	"barnabas/serde/registry"
 )
 
@@ -112,4 +113,15 @@ func TestEqualMessagesHaveEqualBytesAndDecodeOnlyAsTheirType(t *testing.T) {
 		_, err := orders.Decode(at, must(registry.Protobuf(f.client(t), other).Append(at, nil, other)))
 		wantError(t, err, "indexes", false)
 	}
+}
+
+func TestProtobufFindsASchemaThatWasRegisteredAsAFile(t *testing.T) {
+	const text = `syntax = "proto3"; message A { map<string, string> m = 1; message N { int32 n = 1; } message O { int32 o = 1; } }`
+	f := start(t)
+	generic := registryclient.New(registryclient.Config{URLs: []string{f.url}})
+	defer generic.Close()
+	file := must(generic.Register(t.Context(), "t-value", registryclient.Definition{Type: schemas.Protobuf, Text: text}, false))
+	m := dynamicpb.NewMessage(must(schemas.AsProtobuf(file.Schema).Descriptor("A.N")))
+	s := registry.Protobuf(f.client(t, "auto.register.schemas=false"), m)
+	wantEqual(t, string(must(s.Append(site("t"), nil, m))), "\x00\x00\x00\x00\x01\x04\x00\x00")
 }

@@ -1,11 +1,11 @@
 package convert
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/avrovalue"
@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/connect/convert/protovalue"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // defineOff defines a key that is true by default, for an option that is set when it is false.
@@ -125,59 +126,66 @@ func (f *protobufFormat) describe(s *connect.Schema) (text, recordName string, e
 	return protovalue.SchemaText(s, f.options)
 }
 
-func fileOf(s *registryclient.Schema) protoreflect.FileDescriptor {
-	return s.Schema.(interface {
-		File() protoreflect.FileDescriptor
-	}).File()
-}
-
-// findMessage returns the message of a file that has a full name, or nil.
-func findMessage(file protoreflect.FileDescriptor, name string) (m protoreflect.MessageDescriptor) {
-	messages := file.Messages()
-	for part := range strings.SplitSeq(strings.TrimPrefix(name, string(file.Package())+"."), ".") {
-		m = messages.ByName(protoreflect.Name(part))
-		if m == nil {
-			break
-		}
-		messages = m.Messages()
-	}
-	return m
-}
-
 func (f *protobufFormat) writer(s *connect.Schema, registered *registryclient.Schema, recordName string) (appendFunc, error) {
-	file := fileOf(registered)
-	m := findMessage(file, recordName)
-	if m == nil && file.Messages().Len() == 0 {
-		return nil, errors.New("it has no message")
-	} else if m == nil {
-		m = file.Messages().Get(0)
+	file := schemas.AsProtobuf(registered.Schema)
+	bind := func(name string) (*protovalue.Writer, error) {
+		indexes, indexErr := file.AppendIndexes(nil, name)
+		m, err := file.Descriptor(name)
+		if err := cmp.Or(indexErr, err); err != nil {
+			return nil, err
+		}
+		return protovalue.NewWriter(s, m, indexes, f.options)
 	}
-	w, err := protovalue.NewWriter(s, m, f.options)
+	name := namedMessage(file, recordName)
+	w, err := bind(cmp.Or(name, file.Name()))
 	if err != nil {
 		return nil, err
+	}
+	if name != "" {
+		return w.AppendPayload, nil
+	}
+	// The first message is the default only if no other could be meant.
+	for i := 1; i < file.File().Messages().Len(); i++ {
+		other := string(file.File().Messages().Get(i).FullName())
+		if _, err := bind(other); err == nil {
+			return nil, fmt.Errorf("it has no message %s, and the record fits both %s and %s; the transform SetSchemaMetadata names one", recordName, file.Name(), other)
+		}
 	}
 	return w.AppendPayload, nil
 }
 
+// namedMessage returns the message of a file that a record's name means, or "". The name may have
+// no package, or another one.
+func namedMessage(file *protobuf.Schema, recordName string) string {
+	declared := file.Messages()
+	pkg := string(file.File().Package()) + "."
+	for _, name := range []string{recordName, pkg + recordName, pkg + recordName[strings.LastIndexByte(recordName, '.')+1:]} {
+		if name = strings.TrimPrefix(name, "."); slices.Contains(declared, name) {
+			return name
+		}
+	}
+	return ""
+}
+
 func (f *protobufFormat) reader(written, read *registryclient.Schema, version int) (decodeFunc, error) {
-	file := fileOf(written)
-	readers := map[protoreflect.MessageDescriptor]*protovalue.Reader{}
+	file := schemas.AsProtobuf(written.Schema)
+	readers := map[string]*protovalue.Reader{}
 	return func(payload []byte) (v connect.Value, err error) {
-		m, data, err := protovalue.SplitIndexes(file, payload)
+		name, data, err := file.SplitPayload(payload)
 		if err != nil {
 			return v, err
 		}
-		r := readers[m]
+		r := readers[name]
 		if r == nil {
-			target := findMessage(fileOf(read), string(m.FullName()))
-			if target == nil {
-				return v, fmt.Errorf("the latest version has no message %s", m.FullName())
+			target, err := schemas.AsProtobuf(read.Schema).Descriptor(name)
+			if err != nil {
+				return v, fmt.Errorf("the latest version has no message %s", name)
 			}
 			r, err = protovalue.NewReader(target, version, f.options)
 			if err != nil {
 				return v, err
 			}
-			readers[m] = r
+			readers[name] = r
 		}
 		return r.Decode(&f.input, data)
 	}, nil

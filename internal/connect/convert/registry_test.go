@@ -23,7 +23,6 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/avrovalue"
-	"barnabas/internal/connect/convert/protovalue"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/services/registry/registrytest"
@@ -82,11 +81,12 @@ func rewriteIndependently(s *registryclient.Schema, record []byte) ([]byte, erro
 		}
 		return other.AppendEncode(slices.Clone(record[:5]), v)
 	case schemas.Protobuf:
-		d, data, err := protovalue.SplitIndexes(fileOf(s), record[5:])
+		file := schemas.AsProtobuf(s.Schema)
+		name, data, err := file.SplitPayload(record[5:])
 		if err != nil {
 			return nil, err
 		}
-		m := dynamicpb.NewMessage(d)
+		m := dynamicpb.NewMessage(must(file.Descriptor(name)))
 		if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, m); err != nil {
 			return nil, err
 		}
@@ -442,5 +442,26 @@ func TestUnionInUnionIsAnAvroRecord(t *testing.T) {
 		{"field":"b","type":"string","optional":true}]}]}`, `{"u":{"b":"x"}}`)
 	if got := must(must(avrovalue.NewWriter(v.Schema(), avrovalue.Options{})).Append(nil, v)); string(got) != "\x02\x00\x02\x02x" {
 		t.Errorf("wrote %x", got)
+	}
+}
+
+func TestLatestVersionWritesTheRecordsProtobufMessage(t *testing.T) {
+	r := startRegistry(t)
+	latest := r.register("bank-value", schemas.Protobuf, `syntax = "proto3"; package bank;
+		message Deposited { int64 cents = 1; } message Withdrawn { int64 cents = 1; } message Closed { string reason = 1; }`)
+	c := r.converter("Protobuf", "use.latest.version=true", "latest.compatibility.strict=false")
+	for name, want := range map[string]string{"bank.Withdrawn": "bank.Withdrawn", "ledger.Withdrawn": "bank.Withdrawn", "Row": ""} {
+		cents := connect.MustSchema(connect.SchemaSpec{Type: connect.Int64})
+		s := connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: name, Fields: []connect.Field{{Name: "cents", Schema: cents}}})
+		record, err := c.Append(topic("bank"), nil, newGenerator(1).value(s))
+		if want == "" {
+			if err == nil || !strings.Contains(err.Error(), "fits both bank.Deposited and bank.Withdrawn") {
+				t.Errorf("%s gives %x, %v", name, record, err)
+			}
+			continue
+		}
+		if got, _, _ := schemas.AsProtobuf(latest.Schema).SplitPayload(must(record, err)[5:]); got != want {
+			t.Errorf("%s is written as %s", name, got)
+		}
 	}
 }

@@ -67,6 +67,20 @@ type Local struct {
 	RecordName string
 }
 
+// LookupLocal is Lookup for a producer's own schema. A Protobuf schema is tried in a second
+// spelling, that of a .proto file: a producer here takes its indexes from the registered text, so
+// either will do.
+func (c *Client) LookupLocal(ctx context.Context, subject string, own Local, normalize bool) (*Schema, error) {
+	schema, err := c.Lookup(ctx, subject, own.Definition, normalize)
+	if file := schemas.AsProtobuf(own.Parsed); file != nil && isSchemaNotFound(err) && own.Text != file.Folded(false) {
+		own.Text = file.Folded(false)
+		if folded, err := c.Lookup(ctx, subject, own.Definition, normalize); err == nil || IsRegistryFault(err) {
+			return folded, err
+		}
+	}
+	return schema, err
+}
+
 // Select returns the registered schema with which a producer writes to a place.
 func (c *Client) Select(ctx context.Context, s Selection, at Place, own Local) (schema *Schema, err error) {
 	strategy := s.Value
@@ -89,7 +103,7 @@ func (c *Client) Select(ctx context.Context, s Selection, at Place, own Local) (
 	case s.Register:
 		schema, err = c.Register(ctx, subject, own.Definition, s.Normalize)
 	default:
-		schema, err = c.Lookup(ctx, subject, own.Definition, s.Normalize)
+		schema, err = c.LookupLocal(ctx, subject, own, s.Normalize)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", subject, err)

@@ -157,6 +157,9 @@ func (e encoderSource) encoder(ctx context.Context, part string) (encoder, error
 		}
 	}
 	schema, err := e.registry.Select(ctx, selection, registryclient.Place{Topic: e.topic, Key: part == "key"}, own)
+	if err == nil && message != "" { // readers count messages in the registry's form of the file
+		schema, err = e.registry.ByID(ctx, schema.ID, e.topic+"-"+part)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package protovalue
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -16,26 +15,6 @@ import (
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/schemas/limits"
 )
-
-// SplitIndexes reads the path to a message of a file, with which a payload of the registry's wire
-// format begins: a count and that many indexes. A count of zero stands for the first message.
-func SplitIndexes(file protoreflect.FileDescriptor, payload []byte) (m protoreflect.MessageDescriptor, rest []byte, err error) {
-	count, n := binary.Varint(payload)
-	messages := file.Messages()
-	if n <= 0 || count < 0 || messages.Len() == 0 {
-		return nil, nil, errors.New("the payload does not start with the index of a Protobuf message")
-	}
-	for m, rest = messages.Get(0), payload[n:]; count > 0; count-- {
-		i, n := binary.Varint(rest)
-		if n <= 0 || i < 0 || i >= int64(messages.Len()) {
-			return nil, nil, errors.New("the payload's message index names no message of the schema")
-		}
-		m = messages.Get(int(i))
-		rest = rest[n:]
-		messages = m.Messages()
-	}
-	return m, rest, nil
-}
 
 // Reader reads one type of message.
 type Reader struct{ root field }

@@ -22,27 +22,17 @@ type Writer struct {
 	indexes []byte
 }
 
-// NewWriter returns a Writer that matches the fields of s to those of a message by name.
-func NewWriter(s *connect.Schema, d protoreflect.MessageDescriptor, o Options) (*Writer, error) {
-	w := &Writer{root: encoder{kind: protoreflect.MessageKind, single: s}}
-	var path []int
-	for at := protoreflect.Descriptor(d); at.Parent() != nil; at = at.Parent() {
-		path = slices.Insert(path, 0, at.Index())
-	}
-	if slices.Equal(path, []int{0}) {
-		path = nil
-	}
-	w.indexes = binary.AppendVarint(nil, int64(len(path)))
-	for _, i := range path {
-		w.indexes = binary.AppendVarint(w.indexes, int64(i))
-	}
+// NewWriter returns a Writer that matches the fields of s to those of a message by name. indexes
+// select that message in its file.
+func NewWriter(s *connect.Schema, d protoreflect.MessageDescriptor, indexes []byte, o Options) (*Writer, error) {
+	w := &Writer{root: encoder{kind: protoreflect.MessageKind, single: s}, indexes: indexes}
 	if err := o.bindMessage(&w.root, d); err != nil {
 		return nil, err
 	}
 	return w, nil
 }
 
-// AppendPayload appends the indexes that SplitIndexes reads, and the message of v, which is not
+// AppendPayload appends the message indexes and the message of v, which is not
 // null. On error it returns dst.
 func (w *Writer) AppendPayload(dst []byte, v connect.Value) ([]byte, error) {
 	if err := codec.Check(w.root.single, v); err != nil {
