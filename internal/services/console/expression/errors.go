@@ -1,0 +1,53 @@
+package expression
+
+import (
+	"errors"
+	"strings"
+
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+)
+
+// ErrTooCostly is the error of an evaluation that has reached its limit.
+var ErrTooCostly = errors.New("the record needs more work than the limit for one record allows")
+
+// recoverLimit turns the panic of an empty meter into ErrTooCostly. An error value would not do,
+// because || and exists() go on after one.
+func recoverLimit(err *error) {
+	switch cause := recover(); cause {
+	case nil:
+	case ErrTooCostly:
+		*err = ErrTooCostly
+	default:
+		panic(cause)
+	}
+}
+
+func isNoSuchOverload(err error) bool { return strings.HasPrefix(err.Error(), "no such overload") }
+
+func wrongTypes(function string, args ...ref.Val) ref.Val {
+	if symbol, ok := operators.FindReverse(function); ok {
+		function = symbol
+	}
+	names := make([]string, len(args))
+	for i, arg := range args {
+		names[i] = describe(arg)
+	}
+	return types.NewErr("%q cannot be applied to %s", function, strings.Join(names, " and "))
+}
+
+// describe names the type of a value for a user.
+func describe(v ref.Val) string {
+	switch v.Type() {
+	case types.NullType:
+		return "null"
+	case types.IntType, types.DoubleType:
+		return "a number"
+	case types.TimestampType:
+		return "a timestamp"
+	case types.DurationType:
+		return "a duration"
+	}
+	return "a " + v.Type().TypeName()
+}

@@ -1,0 +1,214 @@
+package expression
+
+import (
+	"regexp"
+	"slices"
+
+	"cel.dev/cel-go/common/functions"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/overloads"
+	"cel.dev/cel-go/common/stdlib"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+	"cel.dev/cel-go/common/types/traits"
+	"cel.dev/cel-go/interpreter"
+)
+
+// The functions that only rewritten expressions call. No user can write their names.
+const (
+	// The interpreter has == and != built in, so they get other names.
+	equalsFunction, notEqualsFunction = "@equals", "@not_equals"
+	// iterationFunction charges its second argument and returns the first.
+	iterationFunction = "@iteration"
+	// lookupFunction charges for a key of a map, and returns it.
+	lookupFunction = "@lookup"
+)
+
+// arities has the functions that an expression may name, with their number of arguments including the
+// receiver. The parts of a time take no zone, because loading one reads files.
+var arities = map[string]int{
+	overloads.Size: 1, overloads.Contains: 2, overloads.StartsWith: 2, overloads.EndsWith: 2, overloads.Matches: 2,
+
+	overloads.TypeConvertInt: 1, overloads.TypeConvertDouble: 1, overloads.TypeConvertString: 1, overloads.TypeConvertBool: 1,
+	overloads.TypeConvertTimestamp: 1, overloads.TypeConvertDuration: 1, overloads.TypeConvertType: 1,
+
+	overloads.TimeGetFullYear: 1, overloads.TimeGetMonth: 1, overloads.TimeGetDate: 1, overloads.TimeGetDayOfMonth: 1,
+	overloads.TimeGetDayOfWeek: 1, overloads.TimeGetDayOfYear: 1, overloads.TimeGetHours: 1, overloads.TimeGetMinutes: 1,
+	overloads.TimeGetSeconds: 1, overloads.TimeGetMilliseconds: 1,
+}
+
+// pattern is a regular expression of a call of matches.
+type pattern struct {
+	*regexp.Regexp
+	instructions int
+}
+
+// library implements the functions for one program.
+type library struct {
+	meter    *meter
+	standard map[string]*functions.Overload
+	// patterns is indexed by the argument that has replaced each pattern.
+	patterns []pattern
+}
+
+func (l *library) dispatcher() (interpreter.Dispatcher, error) {
+	l.standard = map[string]*functions.Overload{}
+	for _, declaration := range stdlib.Functions() {
+		bindings, err := declaration.Bindings()
+		if err != nil {
+			return nil, err
+		}
+		for _, binding := range bindings {
+			l.standard[binding.Operator] = binding
+		}
+	}
+	equals := equality{meter: l.meter}.holds
+	binary := map[string]functions.BinaryOp{
+		equalsFunction:          func(a, b ref.Val) ref.Val { return types.Bool(equals(a, b)) },
+		notEqualsFunction:       func(a, b ref.Val) ref.Val { return types.Bool(!equals(a, b)) },
+		operators.Less:          l.comparison(func(order int) bool { return order < 0 }),
+		operators.LessEquals:    l.comparison(func(order int) bool { return order <= 0 }),
+		operators.Greater:       l.comparison(func(order int) bool { return order > 0 }),
+		operators.GreaterEquals: l.comparison(func(order int) bool { return order >= 0 }),
+		operators.In:            l.in,
+		overloads.Matches:       l.matches,
+		iterationFunction:       l.iteration,
+	}
+	for _, name := range []string{operators.Add, operators.Subtract, operators.Multiply, operators.Divide} {
+		binary[name] = func(a, b ref.Val) ref.Val { return l.arithmetic(name, a, b) }
+	}
+	all := []*functions.Overload{
+		l.standard[operators.NotStrictlyFalse],
+		{Operator: operators.Negate, Unary: func(a ref.Val) ref.Val { return l.arithmetic(operators.Subtract, types.IntZero, a) }},
+		{Operator: overloads.TypeConvertDouble, Unary: l.double},
+		{Operator: lookupFunction, Unary: l.lookup},
+	}
+	for name, function := range binary {
+		all = append(all, &functions.Overload{Operator: name, Binary: function})
+	}
+	unchanged := []string{operators.LogicalNot, operators.Modulo}
+	for name := range arities {
+		if !slices.Contains([]string{overloads.Matches, overloads.TypeConvertDouble}, name) {
+			unchanged = append(unchanged, name)
+		}
+	}
+	for _, name := range unchanged {
+		all = append(all, &functions.Overload{Operator: name, Function: func(args ...ref.Val) ref.Val { return l.callStandard(name, args...) }})
+	}
+	dispatcher := interpreter.NewDispatcher()
+	return dispatcher, dispatcher.Add(all...)
+}
+
+// callStandard calls CEL's own function, whose work is linear in the text of its arguments.
+func (l *library) callStandard(name string, args ...ref.Val) ref.Val {
+	for _, arg := range args {
+		l.meter.charge(stepCost + textCost*textSize(arg))
+	}
+	var result ref.Val
+	switch function := l.standard[name]; {
+	case function.OperandTrait != 0 && !args[0].Type().HasTrait(function.OperandTrait):
+		return wrongTypes(name, args...)
+	case len(args) == 1 && function.Unary != nil:
+		result = function.Unary(args[0])
+	case len(args) == 2 && function.Binary != nil:
+		result = function.Binary(args[0], args[1])
+	default:
+		result = function.Function(args...)
+	}
+	if err, failed := result.(*types.Err); failed && isNoSuchOverload(err) {
+		return wrongTypes(name, args...)
+	}
+	return result
+}
+
+func (l *library) comparison(accepts func(order int) bool) functions.BinaryOp {
+	return func(a, b ref.Val) ref.Val {
+		l.meter.charge(stepCost + textSize(a) + textSize(b))
+		if order, ok := compareNumbers(a, b); ok {
+			return types.Bool(accepts(order))
+		}
+		if comparer, ok := a.(traits.Comparer); ok {
+			if order, ok := comparer.Compare(b).(types.Int); ok {
+				return types.Bool(accepts(int(order)))
+			}
+		}
+		return types.NewErr("%s cannot be compared with %s", describe(a), describe(b))
+	}
+}
+
+func (l *library) arithmetic(operator string, a, b ref.Val) ref.Val {
+	if operator != operators.Add || isNumber(a) || isNumber(b) {
+		l.meter.charge(textSize(a) + textSize(b))
+		x, okX := asDecimal(a)
+		y, okY := asDecimal(b)
+		if okX && okY {
+			result := calculate(operator, x, y)
+			l.meter.charge(calculationCost + stepCost*(len(x)+len(y)+textSize(result)))
+			return result
+		}
+		if isNumber(a) {
+			return wrongTypes(operator, a, b)
+		}
+	}
+	for _, operand := range []ref.Val{a, b} {
+		// A macro appends to its mutable list in place.
+		_, mutable := operand.(traits.MutableLister)
+		if list, ok := operand.(traits.Lister); ok && !mutable {
+			l.meter.charge(stepCost * int(list.Size().(types.Int)))
+		}
+	}
+	return l.callStandard(operator, a, b)
+}
+
+func (l *library) double(v ref.Val) ref.Val {
+	l.meter.charge(stepCost + textSize(v))
+	if d, ok := asDecimal(v); ok {
+		return d
+	}
+	return types.NewErr("%s does not hold a number", describe(v))
+}
+
+func (l *library) in(element, collection ref.Val) ref.Val {
+	switch collection := collection.(type) {
+	case traits.Mapper:
+		return collection.Contains(l.lookup(element))
+	case traits.Lister:
+		return types.Bool(!every(collection, func(v ref.Val) bool { return !equality{meter: l.meter}.holds(element, v) }))
+	}
+	return wrongTypes(operators.In, element, collection)
+}
+
+func (l *library) matches(text, index ref.Val) ref.Val {
+	s, ok := text.(types.String)
+	if !ok {
+		return wrongTypes(overloads.Matches, text)
+	}
+	p := l.patterns[index.(types.Int)]
+	l.meter.charge(stepCost + len(s)*p.instructions)
+	return types.Bool(p.MatchString(string(s)))
+}
+
+func (l *library) iteration(condition, cost ref.Val) ref.Val {
+	l.meter.charge(int(cost.(types.Int)))
+	return condition
+}
+
+func (l *library) lookup(key ref.Val) ref.Val {
+	l.meter.charge(textSize(key))
+	switch key.(type) {
+	case types.String, types.Int, types.Bool:
+		return key
+	}
+	return types.NewErr("%s cannot be a key or an index", describe(key))
+}
+
+// textSize returns the bytes of a value that is held as text.
+func textSize(v ref.Val) int {
+	switch v := v.(type) {
+	case types.String:
+		return len(v)
+	case decimal:
+		return len(v)
+	}
+	return 0
+}
