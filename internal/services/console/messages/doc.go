@@ -8,6 +8,8 @@
 //     the records that it may return, never fetched batches.
 //  2. Every update of a search has a cursor. A search from that cursor repeats and omits nothing.
 //  3. A live tail sends a bounded number of previews per second, and counts what it leaves out.
+//  4. The problems and absent offsets of an update are those that its cursor has passed, so the counts of
+//     all pages add up. Scanned records and bytes are the work done, some of which a later page repeats.
 //
 // Files:
 //
@@ -17,7 +19,10 @@
 //	internal_topics.go  the records of coordinators
 //	definitions.go  uploaded Protobuf definitions
 //	render.go     previews and whole records
-//	filter.go     conditions on that text
+//	filter.go     all conditions of a query on one record
+//	content.go    substrings and regular expressions
+//	exact_key.go  the search for one key, and its likely partitions
+//	tally.go      counting the records that could not be examined
 //	selection.go  the records that a search returns
 //	search.go     searching forwards and backwards
 //	tail.go       the live tail

@@ -1,93 +1,151 @@
 package messages
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"regexp"
-	"regexp/syntax"
+	"errors"
+	"fmt"
+	"iter"
 	"slices"
 	"strings"
-	"unicode/utf8"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/expression"
 )
 
-const (
-	maxPatternBytes = 1024
-	// maxInstructions bounds the work of a regular expression for each byte of a record.
-	maxInstructions = 300
-)
+// An expression that reaches its limit on this many records, and on most of those it has seen, ends the search.
+const maxTooCostly = 5
 
-// filter passes a record whose decoded key, value and one header each meet their condition.
+var errExpressionTooCostly = httpd.Errorf(400, "The expression needs too much work or memory for most records. Use fewer nested loops, or a simpler pattern.")
+
+// filter passes a record that meets all conditions of a query. It tests the cheapest first, and decodes
+// only what they need.
 type filter struct {
-	key, value, header *condition // nil passes everything
-	scratch            []byte
+	// Each of these passes everything if it is nil.
+	exactKey           *keyMatcher
+	key, value, header *condition
+	program            *expression.Program
+
+	evaluated, tooCostly int64
+	// Reused for each record.
+	candidate candidate
+	prefix    []byte
 }
 
-// condition is a regular expression, or else a substring in any case.
-type condition struct {
-	regex   *regexp.Regexp
-	lower   []byte
-	ascii   bool
-	scratch []byte
+// verdict is the result of a filter for one record.
+type verdict struct {
+	matches bool
+	// undecoded says why a key or value that was needed could not be decoded.
+	undecoded error
+	// failure says why a condition was neither true nor false.
+	failure error
 }
 
 func newFilter(q query) (f *filter, err error) {
-	parse := func(name, pattern string) (c *condition) {
-		switch {
-		case pattern == "" || err != nil:
-		case len(pattern) > maxPatternBytes:
-			err = httpd.Errorf(400, "The %s filter is longer than %d bytes.", name, maxPatternBytes)
-		case q.Regex:
-			c = &condition{}
-			c.regex, err = compile(name, pattern)
-		default:
-			c = &condition{lower: []byte(strings.ToLower(pattern)), ascii: utf8.RuneCountInString(pattern) == len(pattern)}
-		}
-		return c
+	f = &filter{}
+	var errs [4]error
+	f.exactKey, errs[0] = newKeyMatcher(q)
+	f.key, errs[1] = newCondition(q, "key", q.Key)
+	f.value, errs[2] = newCondition(q, "value", q.Value)
+	f.header, errs[3] = newCondition(q, "header", q.Header)
+	if err := cmp.Or(errs[:]...); err != nil || strings.TrimSpace(q.Expression) == "" {
+		return f, err
 	}
-	f = &filter{key: parse("key", q.Key), value: parse("value", q.Value), header: parse("header", q.Header)}
-	return f, err
-}
-
-func compile(name, pattern string) (*regexp.Regexp, error) {
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	var program *syntax.Prog
-	if err == nil {
-		program, err = syntax.Compile(parsed.Simplify())
-	}
+	f.program, err = expression.Compile(q.Expression)
 	if err != nil {
-		return nil, httpd.Errorf(400, "The %s filter is not a regular expression: %v", name, err)
+		return nil, httpd.Errorf(400, "The expression cannot be used: %v.", err)
 	}
-	if len(program.Inst) > maxInstructions {
-		return nil, httpd.Errorf(400, "The regular expression of the %s filter is too complex. Use fewer or smaller repetitions.", name)
-	}
-	return regexp.Compile(pattern)
+	return f, nil
 }
 
-func (c *condition) holds(text []byte) bool {
-	switch {
-	case c.regex != nil:
-		return c.regex.Match(text)
-	case !c.ascii:
-		return bytes.Contains(bytes.ToLower(text), c.lower)
-	}
-	c.scratch = append(c.scratch[:0], text...)
-	for i, b := range c.scratch {
-		if 'A' <= b && b <= 'Z' {
-			c.scratch[i] = b + 'a' - 'A'
+func (f *filter) judge(ctx context.Context, d *decoder, r *client.Record) verdict {
+	f.candidate = candidate{ctx: ctx, decoder: d, record: r}
+	matches, failure := f.matches(&f.candidate)
+	return verdict{matches: matches, undecoded: f.candidate.undecoded, failure: failure}
+}
+
+func (f *filter) matches(c *candidate) (bool, error) {
+	if f.exactKey != nil {
+		if equal, err := f.exactKey.matches(c); !equal {
+			return false, err
 		}
 	}
-	return bytes.Contains(c.scratch, c.lower)
+	switch {
+	case f.key != nil && !f.key.holds(nil, c.key(), c.record.Key),
+		f.header != nil && !f.matchesHeader(c),
+		f.value != nil && !f.value.holds(nil, c.value(), c.record.Value):
+		return false, nil
+	case f.program == nil:
+		return true, nil
+	}
+	f.evaluated++
+	matches, err := f.program.Matches(c)
+	if errors.Is(err, expression.ErrTooCostly) {
+		f.tooCostly++
+	}
+	return matches, err
 }
 
-// matches tests a header as the text NAME=VALUE.
-func (f *filter) matches(ctx context.Context, d *decoder, r *client.Record) bool {
-	return (f.key == nil || f.key.holds(d.key(ctx, r).text)) &&
-		(f.header == nil || slices.ContainsFunc(r.Headers, func(h client.Header) bool {
-			f.scratch = append(append(append(f.scratch[:0], h.Key...), '='), d.header(ctx, h).text...)
-			return f.header.holds(f.scratch)
-		})) &&
-		(f.value == nil || f.value.holds(d.value(ctx, r).text))
+// matchesHeader tests each header as the text NAME=VALUE.
+func (f *filter) matchesHeader(c *candidate) bool {
+	return slices.ContainsFunc(c.record.Headers, func(h client.Header) bool {
+		f.prefix = append(appendAsUTF8(f.prefix[:0], []byte(h.Key)), '=')
+		return f.header.holds(f.prefix, c.decoder.header(c.ctx, h), h.Value)
+	})
+}
+
+// err returns an error once it is clear that the expression is at fault, and not a few large records.
+func (f *filter) err() error {
+	if f.tooCostly >= maxTooCostly && 2*f.tooCostly > f.evaluated {
+		return errExpressionTooCostly
+	}
+	return nil
+}
+
+// candidate is a record that a filter is testing. It implements expression.Record.
+type candidate struct {
+	ctx       context.Context
+	decoder   *decoder
+	record    *client.Record
+	undecoded error // the first problem
+}
+
+func (c *candidate) key() decoded   { return c.note("key", c.decoder.key(c.ctx, c.record)) }
+func (c *candidate) value() decoded { return c.note("value", c.decoder.value(c.ctx, c.record)) }
+
+func (c *candidate) note(part string, d decoded) decoded {
+	if d.problem != nil && c.undecoded == nil {
+		c.undecoded = fmt.Errorf("%s: %w", part, d.problem)
+	}
+	return d
+}
+
+func (c *candidate) Key() (expression.Kind, []byte)   { return operand(c.key(), c.record.Key) }
+func (c *candidate) Value() (expression.Kind, []byte) { return operand(c.value(), c.record.Value) }
+func (c *candidate) Partition() int32                 { return c.record.Partition }
+func (c *candidate) Offset() int64                    { return c.record.Offset }
+func (c *candidate) Timestamp() time.Time             { return c.record.Timestamp }
+
+func (c *candidate) Headers() iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for _, h := range c.record.Headers {
+			if !yield(h.Key, h.Value) {
+				return
+			}
+		}
+	}
+}
+
+func operand(d decoded, data []byte) (expression.Kind, []byte) {
+	switch d.format {
+	case "null":
+		return expression.Null, nil
+	case "text":
+		return expression.Text, d.text
+	case "hex":
+		return expression.Binary, data
+	}
+	return expression.JSON, d.text
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/client"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -49,6 +51,9 @@ type query struct {
 	Value  string `json:"value"`
 	Header string `json:"header"`
 	Regex  bool   `json:"regex"`
+	// Expression is a condition in CEL.
+	Expression string    `json:"expression"`
+	ExactKey   *exactKey `json:"exactKey"`
 
 	formats
 }
@@ -68,15 +73,29 @@ type update struct {
 	Remaining int64           `json:"remaining"`
 	// Offline partitions have no leader and are not read.
 	Offline []int32 `json:"offline"`
-	// End is set in the last line: complete, budget or error.
-	End   string `json:"end"`
-	Error string `json:"error"`
+	// Unsearched partitions are not among KeyPartitions, or were added during a live tail.
+	Unsearched    []int32        `json:"unsearched"`
+	KeyPartitions []keyPartition `json:"keyPartitions"`
+	problems
+	// Absent counts the offsets that have no record to read: transaction markers, records that compaction or
+	// retention has removed and, if the query is for committed records, those of aborted transactions.
+	Absent int64 `json:"absent"`
+	// Uncommitted counts the offsets that a search for committed records leaves out after an open transaction.
+	Uncommitted int64 `json:"uncommitted"`
+	// End is set in the last line: complete, partial (complete but for offline and unsearched partitions),
+	// budget or error.
+	End string `json:"end"`
+	// StoppedBy is the budget that was used up: records, bytes or time. RecordLimit is the first of these.
+	StoppedBy   string `json:"stoppedBy"`
+	RecordLimit int64  `json:"recordLimit"`
+	Error       string `json:"error"`
 }
 
 // reader is a consumer of one topic with a query's filter and formats.
 type reader struct {
 	query
 	topic      string
+	metadata   kmsg.MetadataResponseTopic
 	partitions []client.TopicPartition // those that have a leader
 	consumer   *client.Consumer
 	decoder    *decoder
@@ -99,20 +118,11 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := r.Topic(r.Context(), rd.topic)
+	rd.metadata, err = r.Topic(r.Context(), rd.topic)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range t.Partitions {
-		switch {
-		case q.Partition != nil && *q.Partition != p.Partition:
-		case p.Leader < 0:
-			rd.progress.Offline = append(rd.progress.Offline, p.Partition)
-		default:
-			rd.partitions = append(rd.partitions, client.TopicPartition{Topic: rd.topic, Partition: p.Partition})
-		}
-	}
-	slices.Sort(rd.progress.Offline)
+	rd.choosePartitions()
 	if len(rd.progress.Offline) > 0 && len(rd.partitions) == 0 {
 		return nil, httpd.Errorf(503, "No partition to read has a leader.")
 	} else if len(rd.partitions) == 0 {
@@ -120,6 +130,26 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	}
 	rd.release, err = r.StartScan()
 	return rd, err
+}
+
+func (rd *reader) choosePartitions() {
+	u := &rd.progress
+	if rd.ExactKey != nil && rd.ExactKey.LikelyPartitions && len(rd.metadata.Partitions) > 0 {
+		u.KeyPartitions = rd.filter.exactKey.likelyPartitions(len(rd.metadata.Partitions))
+	}
+	for _, p := range rd.metadata.Partitions {
+		switch {
+		case rd.Partition != nil && *rd.Partition != p.Partition:
+		case u.KeyPartitions != nil && !slices.ContainsFunc(u.KeyPartitions, func(k keyPartition) bool { return k.Partition == p.Partition }):
+			u.Unsearched = append(u.Unsearched, p.Partition)
+		case p.Leader < 0:
+			u.Offline = append(u.Offline, p.Partition)
+		default:
+			rd.partitions = append(rd.partitions, client.TopicPartition{Topic: rd.topic, Partition: p.Partition})
+		}
+	}
+	slices.Sort(u.Offline)
+	slices.Sort(u.Unsearched)
 }
 
 // connect creates the consumer, with the query's isolation level. Offsets are looked up with it too,
@@ -152,11 +182,11 @@ func (rd *reader) assign(from map[client.TopicPartition]int64) error {
 	return err
 }
 
-// examine counts a record and reports whether it passes the filter.
-func (rd *reader) examine(ctx context.Context, record *client.Record) bool {
+// examine counts a record as scanned and applies the filter.
+func (rd *reader) examine(ctx context.Context, record *client.Record) verdict {
 	rd.progress.Scanned++
 	rd.progress.Bytes += int64(sizeOf(record))
-	return rd.filter.matches(ctx, rd.decoder, record)
+	return rd.filter.judge(ctx, rd.decoder, record)
 }
 
 func sizeOf(record *client.Record) int {

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/client"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -17,6 +20,11 @@ const (
 	maxScanTime     = 15 * time.Second
 
 	updateInterval = 250 * time.Millisecond
+	// recordsPerClockCheck keeps progress coming while a slow filter works through one poll.
+	recordsPerClockCheck = 64
+
+	// notStarted is the cursor of a partition that has had no leader since the first page.
+	notStarted = -1
 
 	// Kafka reads only forwards, so a backward search reads windows, each before the last. One round
 	// reads a window of some partitions. These bound a round's offsets, its estimated bytes, and the
@@ -26,12 +34,18 @@ const (
 	maxRoundPreviews = 4000
 )
 
-var errBudget = errors.New("the search has used its budget")
+// budgetError names the budget that a search has used up.
+type budgetError string
+
+func (e budgetError) Error() string { return "the search has reached its limit of " + string(e) }
 
 // span is what a search has still to read of a partition.
 type span struct {
 	partition client.TopicPartition
 	low, high int64 // high is exclusive
+	// length is high - low at the start, and passed counts the records that have left the span since.
+	length int64
+	passed tally
 	// started is true once reachedMs is the timestamp of the last record in the search's direction.
 	started   bool
 	reachedMs int64
@@ -42,7 +56,9 @@ type window struct {
 	*span
 	from, to int64
 	// A backward search sees the matches in the wrong order, so they wait here.
-	matches []*message
+	// Until then, a match's count is of the window's records up to and including it.
+	matches []*match
+	read    tally
 	firstMs *int64
 }
 
@@ -78,6 +94,7 @@ func search(r *backend.Request, q query) (any, error) {
 		return nil, err
 	}
 	s.report = func() error { return send(stream, s.snapshot()) }
+	s.progress.RecordLimit = s.maxRecords
 	s.lastReport = time.Now()
 	ctx, cancel := context.WithTimeout(r.Context(), maxScanTime)
 	defer cancel()
@@ -86,54 +103,98 @@ func search(r *backend.Request, q query) (any, error) {
 	} else {
 		err = s.readForward(ctx)
 	}
-	s.progress.End = "complete"
-	if errors.Is(err, errBudget) || errors.Is(err, context.DeadlineExceeded) {
-		s.progress.End = "budget"
-		err = nil
-	}
+	err = s.noteEnd(err)
 	s.selection.changed = true
 	return nil, finish(stream, s.snapshot(), err)
 }
 
+// noteEnd records why reading has ended, and returns err unless that is only a used budget.
+func (s *searcher) noteEnd(err error) error {
+	u := &s.progress
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = budgetError("time")
+	}
+	if budget, ok := errors.AsType[budgetError](err); ok {
+		u.End = "budget"
+		u.StoppedBy = string(budget)
+		return nil
+	}
+	u.End = "complete"
+	if len(u.Offline)+len(u.Unsearched) > 0 {
+		u.End = "partial"
+	}
+	return err
+}
+
 // plan finds the offsets to read.
 func (s *searcher) plan(r *backend.Request) error {
+	if s.Cursor != nil {
+		s.partitions = slices.DeleteFunc(s.partitions, func(p client.TopicPartition) bool { return s.isDone(p.Partition) })
+		s.progress.Offline = slices.DeleteFunc(s.progress.Offline, s.isDone)
+	}
 	starts, err := s.consumer.BeginningOffsets(r.Context(), s.partitions...)
 	if err != nil {
 		return err
 	}
+	var highWatermarks map[client.TopicPartition]int64
+	if s.Committed {
+		highWatermarks = r.LeaderOffsets(r.Context(), []kmsg.MetadataResponseTopic{s.metadata}, kafka.TimestampLatest)
+	}
 	ends, err := s.consumer.EndOffsets(r.Context(), s.partitions...)
-	var atTime map[client.TopicPartition]client.OffsetAndTimestamp
-	if err == nil && s.From == "time" && s.Cursor == nil {
-		times := map[client.TopicPartition]time.Time{}
-		for _, p := range s.partitions {
+	if err != nil {
+		return err
+	}
+	s.countUncommitted(highWatermarks, ends)
+	times := map[client.TopicPartition]time.Time{}
+	for _, p := range s.partitions {
+		if _, continued := s.cursorOf(p); s.From == "time" && !continued {
 			times[p] = time.UnixMilli(s.TimeMs)
 		}
-		atTime, err = s.consumer.OffsetsForTimes(r.Context(), times)
 	}
+	atTime, err := s.consumer.OffsetsForTimes(r.Context(), times)
 	for _, p := range s.partitions {
 		sp := &span{partition: p, low: starts[p], high: ends[p]}
-		cursor, inCursor := s.Cursor[p.Partition]
+		cursor, continued := s.cursorOf(p)
 		first, hasLater := atTime[p]
 		switch {
-		case s.Cursor != nil && !inCursor, s.Cursor == nil && s.From == "time" && !hasLater:
-			continue
-		case inCursor && s.selection.backward:
+		case continued && s.selection.backward:
 			sp.high = min(sp.high, cursor)
-		case inCursor:
+		case continued:
 			sp.low = max(sp.low, cursor)
 		case s.From == "offset":
 			sp.low = max(sp.low, s.Offset)
 		case hasLater:
 			sp.low = max(sp.low, first.Offset)
+		case s.From == "time":
+			continue
 		}
-		if sp.low < sp.high {
+		sp.length = sp.high - sp.low
+		if sp.length > 0 {
 			s.spans = append(s.spans, sp)
 		}
 	}
 	return err
 }
 
-// snapshot returns the result so far with the cursor that belongs to it (invariant 2).
+// isDone reports whether the earlier pages of a continued search have read all of a partition.
+func (s *searcher) isDone(partition int32) bool {
+	_, ok := s.Cursor[partition]
+	return !ok
+}
+
+func (s *searcher) cursorOf(p client.TopicPartition) (offset int64, continued bool) {
+	offset, ok := s.Cursor[p.Partition]
+	return offset, ok && offset != notStarted
+}
+
+// countUncommitted notes how far the partitions reach beyond the ends that a search for committed records has.
+func (s *searcher) countUncommitted(highWatermarks, ends map[client.TopicPartition]int64) {
+	for p, end := range ends {
+		s.progress.Uncommitted += max(0, highWatermarks[p]-end)
+	}
+}
+
+// snapshot returns the result so far with the cursor and the counts that belong to it (invariants 2 and 4).
 func (s *searcher) snapshot() update {
 	u := s.progress
 	if s.selection.changed {
@@ -141,14 +202,11 @@ func (s *searcher) snapshot() update {
 		s.selection.changed = false
 	}
 	u.Cursor = map[int32]int64{}
+	var total tally
 	for _, sp := range s.spans {
-		low := sp.low
-		high := sp.high
-		if offset, ok := s.selection.dropped[sp.partition.Partition]; ok && s.selection.backward {
-			high = offset + 1
-		} else if ok {
-			low = offset
-		}
+		low, high, passed := s.unread(sp)
+		total = total.plus(passed)
+		u.Absent += sp.length - (high - low) - passed.records
 		if low >= high {
 			continue
 		}
@@ -158,16 +216,43 @@ func (s *searcher) snapshot() update {
 			u.Cursor[sp.partition.Partition] = high
 		}
 	}
-	// A partition that has lost its leader keeps its place.
+	u.problems = u.counted(total)
+	more := len(u.Cursor) > 0
 	for _, p := range u.Offline {
-		if offset, ok := s.Cursor[p]; ok {
+		// A partition that has lost its leader keeps its place. One that never had one is tried with each further page.
+		if offset, ok := s.Cursor[p]; ok && offset != notStarted {
 			u.Cursor[p] = offset
+		} else if more {
+			u.Cursor[p] = notStarted
 		}
 	}
 	if len(u.Cursor) == 0 {
 		u.Cursor = nil
 	}
 	return u
+}
+
+// unread returns the offsets of a span that the next page has to read, and the tally of the others.
+func (s *searcher) unread(sp *span) (low, high int64, passed tally) {
+	first, dropped := s.selection.dropped[sp.partition.Partition]
+	switch {
+	case !dropped:
+		return sp.low, sp.high, sp.passed
+	case s.selection.backward:
+		return sp.low, first.offset + 1, first.before
+	}
+	return first.offset, sp.high, first.before
+}
+
+// consider examines a record and counts it in t. It returns the record's preview if it matches.
+func (s *searcher) consider(ctx context.Context, record *client.Record, t *tally) (m *message) {
+	v := s.examine(ctx, record)
+	if v.matches {
+		m = s.decoder.preview(ctx, record)
+		v = v.withProblemOf(m)
+	}
+	s.progress.note(t, record, v)
+	return m
 }
 
 func (s *searcher) wants(sp *span) bool {
@@ -180,8 +265,9 @@ func (s *searcher) readForward(ctx context.Context) error {
 		windows = append(windows, &window{span: sp, from: sp.low, to: sp.high})
 	}
 	return s.read(ctx, windows, func(w *window, record *client.Record) (more bool) {
-		if s.examine(ctx, record) {
-			s.selection.add(s.decoder.preview(ctx, record))
+		before := w.passed
+		if m := s.consider(ctx, record, &w.passed); m != nil {
+			s.selection.add(&match{message: m, before: before})
 		}
 		w.low = record.Offset + 1
 		w.started = true
@@ -216,16 +302,18 @@ func (s *searcher) readRound(ctx context.Context, spans []*span, length int64) e
 		if w.firstMs == nil {
 			w.firstMs = new(record.Timestamp.UnixMilli())
 		}
-		if s.examine(ctx, record) {
+		if m := s.consider(ctx, record, &w.read); m != nil {
 			// One match beyond the limit is enough for the selection to note where it stopped.
 			if len(w.matches) > s.Limit {
 				w.matches = slices.Delete(w.matches, 0, 1)
 			}
-			w.matches = append(w.matches, s.decoder.preview(ctx, record))
+			w.matches = append(w.matches, &match{message: m, before: w.read})
 		}
 		return true
 	}, func(w *window) {
+		w.passed = w.passed.plus(w.read)
 		for _, m := range slices.Backward(w.matches) {
+			m.before = w.passed.minus(m.before)
 			s.selection.add(m)
 		}
 		w.high = w.from
@@ -263,16 +351,17 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 			}
 		}
 		for p, list := range records.Partitions() {
+			w := open[p]
 			for _, record := range list {
-				w := open[p]
 				if w == nil || record.Offset >= w.to {
 					break
 				}
-				if stop := s.checkBudget(ctx); stop != nil {
+				if stop := s.beforeRecord(ctx); stop != nil {
 					return stop
 				}
 				if !visit(w, record) {
 					leave(w)
+					break
 				}
 			}
 			completeIfPassed(p) // before the next partition can use up the budget
@@ -280,17 +369,35 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 		for p := range next {
 			completeIfPassed(p)
 		}
-		if err == nil && time.Since(s.lastReport) >= updateInterval {
-			err = s.report()
-			s.lastReport = time.Now()
+		if err == nil {
+			err = s.reportIfDue()
 		}
 	}
 	return err
 }
 
-func (s *searcher) checkBudget(ctx context.Context) error {
-	if s.progress.Scanned >= s.maxRecords || s.progress.Bytes >= maxScannedBytes {
-		return errBudget
+func (s *searcher) reportIfDue() error {
+	if time.Since(s.lastReport) < updateInterval {
+		return nil
 	}
-	return ctx.Err()
+	err := s.report()
+	s.lastReport = time.Now()
+	return err
+}
+
+// beforeRecord returns an error if the search must not examine another record.
+func (s *searcher) beforeRecord(ctx context.Context) error {
+	switch {
+	case s.progress.Scanned >= s.maxRecords:
+		return budgetError("records")
+	case s.progress.Bytes >= maxScannedBytes:
+		return budgetError("bytes")
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case s.filter.err() != nil:
+		return s.filter.err()
+	case s.progress.Scanned%recordsPerClockCheck == 0:
+		return s.reportIfDue()
+	}
+	return nil
 }

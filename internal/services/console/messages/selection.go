@@ -15,15 +15,28 @@ type selection struct {
 	limit    int
 	backward bool
 	// held has each partition's matches in the direction of the search.
-	held  map[int32][]*message
+	held  map[int32][]*match
 	count int
-	// dropped has, for each partition that has given up a match, the offset of the first.
-	dropped map[int32]int64
+	// dropped has, for each partition that has given up a match, the place of the first.
+	dropped map[int32]place
 	changed bool
 }
 
+// match is a record that has passed the filter.
+type match struct {
+	*message
+	// before counts the records of its partition that precede it in the direction of the search.
+	before tally
+}
+
+// place is a match without its text.
+type place struct {
+	offset int64
+	before tally
+}
+
 func newSelection(limit int, backward bool) *selection {
-	return &selection{limit: limit, backward: backward, held: map[int32][]*message{}, dropped: map[int32]int64{}, changed: true}
+	return &selection{limit: limit, backward: backward, held: map[int32][]*match{}, dropped: map[int32]place{}, changed: true}
 }
 
 // order compares two offsets or timestamps in the direction of the search.
@@ -34,12 +47,12 @@ func (s *selection) order(a, b int64) int {
 	return cmp.Compare(a, b)
 }
 
-func (s *selection) compare(a, b *message) int {
+func (s *selection) compare(a, b *match) int {
 	return cmp.Or(s.order(a.TimestampMs, b.TimestampMs), cmp.Compare(a.Partition, b.Partition))
 }
 
 // add takes a partition's next match in the direction of the search.
-func (s *selection) add(m *message) {
+func (s *selection) add(m *match) {
 	if _, closed := s.dropped[m.Partition]; closed {
 		return
 	}
@@ -52,7 +65,7 @@ func (s *selection) add(m *message) {
 	last := s.last()
 	list := s.held[last.Partition]
 	s.count = s.count - 1
-	s.dropped[last.Partition] = last.Offset
+	s.dropped[last.Partition] = place{offset: last.Offset, before: last.before}
 	s.held[last.Partition] = slices.Delete(list, len(list)-1, len(list))
 	if len(list) == 1 {
 		delete(s.held, last.Partition)
@@ -60,7 +73,7 @@ func (s *selection) add(m *message) {
 }
 
 // last returns the match that would be given up next.
-func (s *selection) last() (last *message) {
+func (s *selection) last() (last *match) {
 	for _, list := range s.held {
 		if m := list[len(list)-1]; last == nil || s.compare(m, last) > 0 {
 			last = m
@@ -86,7 +99,7 @@ func (s *selection) merged() []*message {
 				first = i
 			}
 		}
-		result = append(result, lists[first][0])
+		result = append(result, lists[first][0].message)
 		lists[first] = lists[first][1:]
 		if len(lists[first]) == 0 {
 			lists = slices.Delete(lists, first, first+1)

@@ -1,0 +1,124 @@
+package messages
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/httpd"
+	"barnabas/internal/services/console/expression"
+)
+
+const maxExactKeyBytes = 64 << 10
+
+// exactKey is a key as a user types it.
+type exactKey struct {
+	// Format is text, hex, integer (big-endian, of 4 or 8 bytes), null, or json for a key as it is decoded.
+	Format string `json:"format"`
+	Text   string `json:"text"`
+	// LikelyPartitions reads only the partitions where the default partitioners now put the key.
+	LikelyPartitions bool `json:"likelyPartitions"`
+}
+
+// keyPartition is where a kind of producer puts a key.
+type keyPartition struct {
+	Partition int32 `json:"partition"`
+	// Producer is Java or librdkafka.
+	Producer string `json:"producer"`
+}
+
+// keyMatcher compares the bytes of keys, unless it has a constant.
+type keyMatcher struct {
+	encodings [][]byte // nil is the null key
+	constant  *expression.Constant
+}
+
+func newKeyMatcher(q query) (*keyMatcher, error) {
+	key := q.ExactKey
+	switch {
+	case key == nil:
+		return nil, nil
+	case len(key.Text) > maxExactKeyBytes:
+		return nil, httpd.Errorf(400, "The exact key is longer than %d bytes.", maxExactKeyBytes)
+	case key.LikelyPartitions && q.Partition != nil:
+		return nil, httpd.Errorf(400, "Choose either a partition or the likely partitions of the key.")
+	case key.LikelyPartitions && (key.Format == "json" || key.Format == "null"):
+		return nil, httpd.Errorf(400, "Only a key that is given as text, hex or an integer has likely partitions.")
+	}
+	m, err := key.parse()
+	if err != nil {
+		return nil, httpd.Errorf(400, "The exact key cannot be used: %v.", err)
+	}
+	return m, nil
+}
+
+func (k *exactKey) parse() (*keyMatcher, error) {
+	switch k.Format {
+	case "null":
+		return &keyMatcher{encodings: [][]byte{nil}}, nil
+	case "text":
+		return &keyMatcher{encodings: [][]byte{append([]byte{}, k.Text...)}}, nil
+	case "hex":
+		data, err := hex.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(k.Text), "")))
+		if err != nil {
+			return nil, errors.New("hex has two of the digits 0-9 and a-f for each byte")
+		}
+		return &keyMatcher{encodings: [][]byte{data}}, nil
+	case "integer":
+		n, err := strconv.ParseInt(strings.TrimSpace(k.Text), 10, 64)
+		if err != nil {
+			return nil, errors.New("it is not an integer of at most 64 bits")
+		}
+		m := &keyMatcher{encodings: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(n))}}
+		if n == int64(int32(n)) {
+			m.encodings = append(m.encodings, binary.BigEndian.AppendUint32(nil, uint32(n)))
+		}
+		return m, nil
+	case "json":
+		constant, err := expression.NewConstant([]byte(k.Text))
+		if errors.Is(err, expression.ErrNotJSON) {
+			return nil, errors.New("it is not JSON. A string needs its quotes")
+		}
+		return &keyMatcher{constant: constant}, err
+	}
+	return nil, errors.New("the formats are text, hex, integer, null and json")
+}
+
+func (m *keyMatcher) matches(c *candidate) (bool, error) {
+	if m.constant == nil {
+		key := c.record.Key
+		return slices.ContainsFunc(m.encodings, func(e []byte) bool { return (e == nil) == (key == nil) && bytes.Equal(e, key) }), nil
+	}
+	kind, text := c.Key()
+	if kind == expression.Null || kind == expression.Binary {
+		return false, nil
+	}
+	equal, err := m.constant.Equals(text)
+	if errors.Is(err, expression.ErrNotJSON) {
+		return false, nil
+	}
+	return equal, err
+}
+
+// likelyPartitions returns where the default partitioners put the key in a topic of this size.
+func (m *keyMatcher) likelyPartitions(partitions int) (likely []keyPartition) {
+	murmur2 := kgo.StickyKeyPartitioner(nil).ForTopic("")
+	for _, key := range m.encodings {
+		for _, p := range []keyPartition{
+			{Partition: int32(murmur2.Partition(&kgo.Record{Key: key}, partitions)), Producer: "Java"},
+			{Partition: int32(crc32.ChecksumIEEE(key) % uint32(partitions)), Producer: "librdkafka"},
+		} {
+			if !slices.Contains(likely, p) {
+				likely = append(likely, p)
+			}
+		}
+	}
+	return likely
+}

@@ -1,0 +1,231 @@
+package messages_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"barnabas/client"
+	"barnabas/internal/services/console/consoletest"
+	"barnabas/kafkatest"
+)
+
+type problem struct {
+	Count  int64
+	Offset int64
+	Reason string
+}
+
+// report is an update with what it says about the records that it does not return.
+type report struct {
+	update
+	Undecoded, Failed, Oversized problem
+	Absent, Uncommitted          int64
+	Offline, Unsearched          []int32
+	KeyPartitions                []struct {
+		Partition int32
+		Producer  string
+	}
+	StoppedBy string
+}
+
+func reportOf(t *testing.T, c *consoletest.Console, query object) (last report) {
+	t.Helper()
+	c.Must("POST", "/api/topics/t/search", query, nil)
+	lines := bytes.Split(bytes.TrimSpace(c.Body), []byte("\n"))
+	check(t, json.Unmarshal(lines[len(lines)-1], &last))
+	return last
+}
+
+func TestAnExpressionSelectsByEveryPartOfARecord(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 1, nil)
+	write(t, producer, 6, func(i int) client.ProducerRecord {
+		return client.ProducerRecord{
+			Key:     binary.BigEndian.AppendUint64(nil, 1<<62+uint64(i)),
+			Value:   fmt.Appendf(nil, `{"id":%d,"amount":19.9%d}`, 1<<53+i, i),
+			Headers: []client.Header{{Key: "try", Value: fmt.Append(nil, i%2)}},
+		}
+	})
+	for source, want := range map[string]string{
+		`value.id == 9007199254740993`:                           "[1]",
+		`value.amount >= 19.94`:                                  "[4 5]",
+		`key == 4611686018427387906 && value.amount == 19.92`:    "[2]",
+		`headers.try == "1" && offset > 1 && partition == 0`:     "[3 5]",
+		`timestamp < timestamp("2000-01-01T00:00:00Z") || false`: "[]",
+	} {
+		found := reportOf(t, c, object{"from": "oldest", "expression": source, "keyFormat": "integer"})
+		if got := fmt.Sprint(offsets(found.Messages)); got != want || found.Failed.Count != 0 || found.End != "complete" {
+			t.Errorf("%s: found %s, want %s: %+v", source, got, want, found.Failed)
+		}
+	}
+	if status := c.Do("POST", "/api/topics/t/search", object{"expression": "value.id ="}, nil); status != 400 || !bytes.Contains(c.Body, []byte("column 10")) {
+		t.Errorf("a syntax error: status %d, %s", status, c.Body)
+	}
+}
+
+func TestPagesCountEachRecordThatCouldNotBeExaminedOnce(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 3, nil)
+	// Every fourth key is no integer. Of the other records, one in three matches and one lacks the field.
+	write(t, producer, 1200, func(i int) client.ProducerRecord {
+		return client.ProducerRecord{Partition: new(int32(i % 3)), Key: []byte("abc")[:2+i%4/3], Value: []byte([]string{`{"a":1}`, `{"a":2}`, `{}`, `{"a":2}`}[i%4])}
+	})
+	for _, from := range []string{"newest", "oldest"} {
+		for _, limit := range []int{70, 500} {
+			query := object{"from": from, "limit": limit, "keyFormat": "integer", "expression": "key != 0 && value.a == 1"}
+			var matched, failed, undecoded, absent int64
+			for more := true; more; {
+				page := reportOf(t, c, query)
+				matched += int64(len(page.Messages))
+				failed += page.Failed.Count
+				undecoded += page.Undecoded.Count
+				absent += page.Absent
+				if query["cursor"] == nil && (page.Failed.Reason != `there is no field "a"` || !strings.HasPrefix(page.Undecoded.Reason, "key: an integer")) {
+					t.Errorf("the reasons are %+v and %+v", page.Failed, page.Undecoded)
+				}
+				query["cursor"] = page.Cursor
+				more = page.Cursor != nil
+			}
+			if matched != 300 || failed != 300 || undecoded != 300 || absent != 0 {
+				t.Errorf("%s, %d a page: %d matched, %d failed, %d undecoded, %d absent", from, limit, matched, failed, undecoded, absent)
+			}
+		}
+	}
+	if page := reportOf(t, c, object{"value": "nothing"}); page.StoppedBy != "records" {
+		t.Errorf("at scan.max.records: %+v", page)
+	}
+	if page := reportOf(t, c, object{"from": "oldest", "partition": 0, "limit": 8, "keyFormat": "integer"}); page.Undecoded.Count != 2 || page.Undecoded.Offset != 1 {
+		t.Errorf("without a filter: %+v", page.Undecoded)
+	}
+}
+
+func TestARecordPastTheLimitIsCountedAndAnExpressionPastItEndsTheSearch(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 1, nil)
+	write(t, producer, 20, func(i int) client.ProducerRecord {
+		if i == 7 {
+			return client.ProducerRecord{Value: bytes.Repeat([]byte("a"), 500_000)}
+		}
+		return client.ProducerRecord{Value: []byte("b")}
+	})
+	found := reportOf(t, c, object{"expression": `value.matches("(a?){40}b")`})
+	if found.End != "complete" || len(found.Messages) != 19 || found.Oversized.Count != 1 || found.Oversized.Offset != 7 {
+		t.Errorf("one large record: %s, %d found, %+v", found.End, len(found.Messages), found.Oversized)
+	}
+	found = reportOf(t, c, object{"expression": `["aaaaaaaa"]` + strings.Repeat(".map(s, s + s)", 25) + " == []"})
+	if found.End != "error" || !strings.Contains(found.Error, "too much work") || found.Scanned > 5 {
+		t.Errorf("a costly expression: %+v", found.update)
+	}
+}
+
+func TestATailCountsRecordsThatCouldNotBeExamined(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 1, nil)
+	response, err := c.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader(`{"expression":"value.a == 1","keyFormat":"integer"}`))
+	check(t, err)
+	defer func() { check(t, response.Body.Close()) }()
+	write(t, producer, 3, func(i int) client.ProducerRecord {
+		return client.ProducerRecord{Key: []byte("abc"), Value: []byte([]string{`{"a":1}`, `{}`, `text`}[i])}
+	})
+	var last report
+	for lines := json.NewDecoder(response.Body); last.Scanned < 3; {
+		check(t, lines.Decode(&last))
+	}
+	if last.Matched != 1 || last.Failed.Count != 2 || last.Failed.Offset != 1 || last.Undecoded.Count != 1 {
+		t.Errorf("%+v", last)
+	}
+}
+
+func TestASearchCountsWhatTransactionsHide(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 1, client.Properties{"transactional.id": "x"})
+	check(t, producer.InitTransactions(t.Context()))
+	for _, end := range []func() error{
+		func() error { return producer.CommitTransaction(t.Context()) },
+		func() error { return producer.AbortTransaction(t.Context()) },
+		func() error { return nil },
+	} {
+		check(t, producer.BeginTransaction())
+		write(t, producer, 3, func(int) client.ProducerRecord { return client.ProducerRecord{} })
+		check(t, end())
+	}
+	for _, from := range []string{"newest", "oldest"} {
+		if all := reportOf(t, c, object{"from": from}); len(all.Messages) != 9 || all.Absent != 2 || all.Uncommitted != 0 {
+			t.Errorf("%s: %d found, %d absent, %d uncommitted", from, len(all.Messages), all.Absent, all.Uncommitted)
+		}
+		if some := reportOf(t, c, object{"from": from, "committed": true}); len(some.Messages) != 3 || some.Absent != 5 || some.Uncommitted != 3 {
+			t.Errorf("%s, only committed: %d found, %d absent, %d uncommitted", from, len(some.Messages), some.Absent, some.Uncommitted)
+		}
+	}
+}
+
+func TestASearchIsNotCompleteWhileAPartitionIsOffline(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t, 3)
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")})
+	c.Must("POST", "/api/topics", object{"name": "t", "partitions": 3, "replicas": 1}, nil)
+	c.Until("leaders", func() bool {
+		return c.Do("POST", "/api/topics/t/search", object{}, nil) == 200 && reportOf(t, c, object{}).Offline == nil
+	})
+	for i := range 6 {
+		c.Must("POST", "/api/topics/t/records", object{"partition": i % 3}, nil)
+	}
+	lost := cluster.Node(cluster.Leader("t", 1))
+	check(t, lost.Stop())
+	c.Until("an offline partition", func() bool { return slices.Equal(reportOf(t, c, object{}).Offline, []int32{1}) })
+	if all := reportOf(t, c, object{}); all.End != "partial" || len(all.Messages) != 4 || all.Cursor != nil {
+		t.Errorf("%+v", all)
+	}
+	first := reportOf(t, c, object{"limit": 3})
+	check(t, lost.Restart())
+	c.Until("its return", func() bool { return reportOf(t, c, object{}).Offline == nil })
+	if rest := reportOf(t, c, object{"cursor": first.Cursor}); rest.End != "complete" || len(rest.Messages) != 3 {
+		t.Errorf("after %v: %+v", first.Cursor, rest)
+	}
+}
+
+func TestAnExactKeyIsFoundWhereverItsProducerPutIt(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 12, nil)
+	keys := [][]byte{[]byte("ord-4242"), []byte("ord-42421"), []byte("ORD-4242"), {}, nil, {0, 0, 0, 7}, {0, 0, 0, 0, 0, 0, 0, 7},
+		{0xff, 0xff, 0xff, 0xfe}, {0, 0, 0, 1, 0, 0, 0, 7}, []byte(`{"b": 1.0, "a": "\u00fc"}`)}
+	write(t, producer, len(keys), func(i int) client.ProducerRecord {
+		return client.ProducerRecord{Key: keys[i], Value: fmt.Append(nil, i)}
+	})
+	for _, test := range []struct{ format, text, want string }{
+		{"text", "ord-4242", "0"}, {"text", "", "3"}, {"null", "", "4"}, {"hex", "00 00 00 07", "5"}, {"integer", "7", "5 6"},
+		{"integer", "-2", "7"}, {"integer", "4294967303", "8"}, {"json", `{"a":"ü","b":1}`, "9"},
+	} {
+		found := reportOf(t, c, object{"exactKey": object{"format": test.format, "text": test.text}})
+		if got := slices.Sorted(slices.Values(values(found.Messages))); !slices.Equal(got, strings.Fields(test.want)) || found.End != "complete" {
+			t.Errorf("%+v: found %v, %s", test, got, found.End)
+		}
+	}
+
+	query := object{"exactKey": object{"format": "text", "text": "ord-4242", "likelyPartitions": true}}
+	likely := reportOf(t, c, query)
+	if len(likely.Messages) != 1 || likely.End != "partial" || len(likely.Unsearched) != 10 {
+		t.Fatalf("in the likely partitions: %+v", likely)
+	}
+	// The second is where kcat, which uses librdkafka, put this key.
+	if got, want := fmt.Sprint(likely.KeyPartitions), fmt.Sprintf("[{%d Java} {6 librdkafka}]", likely.Messages[0].Partition); got != want {
+		t.Errorf("the likely partitions are %s, want %s", got, want)
+	}
+	for _, bad := range []object{
+		{"exactKey": object{"format": "integer", "text": "1.5"}}, {"exactKey": object{"format": "hex", "text": "x"}},
+		{"exactKey": object{"format": "json", "text": "{"}}, {"exactKey": object{"format": "xml"}},
+		{"exactKey": object{"format": "json", "text": "1", "likelyPartitions": true}}, {"partition": 1},
+	} {
+		all := maps.Clone(query)
+		maps.Copy(all, bad)
+		if status := c.Do("POST", "/api/topics/t/search", all, nil); status != 400 {
+			t.Errorf("%v: status %d", bad, status)
+		}
+	}
+}
