@@ -1,20 +1,27 @@
-import { SelectField } from '../ui';
+import { FileCode } from 'lucide-react';
+import { useState } from 'react';
+import { Button, plural, SelectField } from '../ui';
+import { useDefinitions } from './definitions';
+import { DefinitionsDialog } from './DefinitionsDialog';
 import type { Formats } from './record';
 
 /** The part of the formats that is in the page's address. */
 type Choice = Pick<Formats, 'keyFormat' | 'valueFormat'>;
 
-const FORMATS = Object.entries({ auto: 'Detect', text: 'Text', hex: 'Hex', integer: 'Integer' }).map(([value, label]) => ({
-  value,
-  label,
-}));
+const FORMATS = Object.entries({ auto: 'Detect', text: 'Text', hex: 'Hex', integer: 'Integer', msgpack: 'MessagePack' }).map(
+  ([value, label]) => ({ value, label }),
+);
 
-/** Returns what a request needs for decoding the records of a topic. */
-export function useFormats(_topic: string, { keyFormat, valueFormat }: Choice): Formats {
-  return { keyFormat, valueFormat };
+/** Returns what a request needs for decoding the records of a topic. It can be too large for an address. */
+export function useFormats(topic: string, { keyFormat, valueFormat }: Choice): Formats {
+  const { stored } = useDefinitions(topic);
+  const protobuf = stored && { files: stored.files, keyMessage: stored.keyMessage, valueMessage: stored.valueMessage };
+  return { keyFormat, valueFormat, protobuf };
 }
 
-export function FormatFields({ choice, onChange }: { topic: string; choice: Choice; onChange: (change: Partial<Choice>) => void }) {
+export function FormatFields({ topic, choice, onChange }: { topic: string; choice: Choice; onChange: (change: Partial<Choice>) => void }) {
+  const { stored } = useDefinitions(topic);
+  const [open, setOpen] = useState(false);
   return (
     <>
       <SelectField label="Key format" options={FORMATS} value={choice.keyFormat} onChange={(keyFormat) => onChange({ keyFormat })} />
@@ -24,6 +31,10 @@ export function FormatFields({ choice, onChange }: { topic: string; choice: Choi
         value={choice.valueFormat}
         onChange={(valueFormat) => onChange({ valueFormat })}
       />
+      <Button icon={FileCode} onClick={() => setOpen(true)}>
+        Protobuf definitions{stored && ` (${plural(stored.files.length, 'file')})`}
+      </Button>
+      {open && <DefinitionsDialog topic={topic} onClose={() => setOpen(false)} />}
     </>
   );
 }

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download, Send } from 'lucide-react';
 import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table } from '../ui';
-import { type Draft, draftOf } from './ProduceDialog';
-import { type Datum, FORMAT_NAMES, type Formats, readRecord } from './record';
+import { type Draft, draftOf, hasSchema } from './draft';
+import { type Datum, FORMAT_NAMES, type Formats, readRecord, schemaName } from './record';
 
 const SHOWN_CHARACTERS = 200_000;
 
@@ -26,7 +26,7 @@ export function MessageDialog({ topic, partition, offset, formats, onClose, onPr
     queryKey: ['record', topic, partition, offset, formats],
     queryFn: ({ signal }) => readRecord(topic, partition, offset, formats, signal),
   });
-  const whole = query.data?.truncated === false ? query.data : undefined;
+  const whole = query.data?.hasBytes ? query.data : undefined;
   return (
     <Dialog
       title={`Partition ${partition}, offset ${offset}`}
@@ -55,7 +55,9 @@ export function MessageDialog({ topic, partition, offset, formats, onClose, onPr
             <div className="muted">
               {formatTime(m.timestampMs, 'ms')} local time · timestamp {m.timestampMs}
             </div>
-            {m.truncated && <Notice tone="warn">The record is too large for the console. Read it with barnabas console-consumer.</Notice>}
+            {m.truncated && (
+              <Notice tone="warn">The record is too large to show completely. Read it with barnabas console-consumer.</Notice>
+            )}
             <Part label="Key" datum={m.key} />
             <Part label="Value" datum={m.value} />
             {m.headers.length > 0 && (
@@ -84,15 +86,17 @@ function Part({ label, datum }: { label: string; datum: Datum }) {
       <div className="actions">
         <h3>{label}</h3>
         <Badge tone={datum.format === 'null' ? 'neutral' : 'info'}>{FORMAT_NAMES[datum.format]}</Badge>
-        {datum.schemaId !== undefined && <Badge>Schema {datum.schemaId}</Badge>}
+        {hasSchema(datum) && <Badge>{schemaName(datum)}</Badge>}
+        {datum.message && <code>{datum.message}</code>}
         {datum.format !== 'null' && <span className="muted">{formatBytes(datum.bytes)}</span>}
       </div>
       {datum.problem && <Notice tone="warn">Not decoded: {datum.problem}</Notice>}
       {datum.format !== 'null' && (
-        <Code label={label} json={['json', 'avro', 'protobuf', 'jsonschema'].includes(datum.format)}>
+        <Code label={label} json={!['text', 'hex', 'integer'].includes(datum.format)}>
           {datum.format === 'hex' ? text.replace(/..(?!$)/g, '$& ') : text}
         </Code>
       )}
+      {datum.loss && <div className="muted">{datum.loss}</div>}
       {text !== datum.text && (
         <div className="muted">These are the first {formatCount(SHOWN_CHARACTERS)} characters. A download has all of them.</div>
       )}

@@ -1,47 +1,14 @@
+import { useQuery } from '@tanstack/react-query';
 import { Plus, X } from 'lucide-react';
 import { useState } from 'react';
-import { api, Button, FormDialog, Row, SelectField, TextArea, TextField, toast, useSession } from '../ui';
-import type { Datum, Message } from './stream';
+import { api, ApiError, Button, FormDialog, Notice, Row, SelectField, TextArea, TextField, toast, useSession } from '../ui';
+import { describe, useDefinitions } from './definitions';
+import { type Draft, framingWarning, type HeaderInput, type Input, isUnchanged, lossOf, resolveKey, toRequest } from './draft';
+import { InputFields, PLAIN_FORMATS } from './InputFields';
 
-interface Input {
-  format: string;
-  text: string;
-  subject?: string;
-}
+export { type Draft, emptyDraft } from './draft';
 
-export interface Draft {
-  partition: string;
-  key: Input;
-  value: Input;
-  headers: { name: string; value: Input }[];
-}
-
-const FORMATS = Object.entries({ text: 'Text', json: 'JSON', hex: 'Hex', base64: 'Base64', null: 'Null' }).map(([value, label]) => ({
-  value,
-  label,
-}));
-
-export function emptyDraft(topic: string): Draft {
-  return {
-    partition: '',
-    key: { format: 'auto', text: '', subject: `${topic}-key` },
-    value: { format: 'text', text: '', subject: `${topic}-value` },
-    headers: [],
-  };
-}
-
-/** A value with a schema stays editable, as JSON. Everything else keeps its bytes. */
-export function draftOf(topic: string, m: Message): Draft {
-  const exact = ({ format, text, raw }: Datum): Input =>
-    raw === undefined ? { format: FORMATS.some(({ value }) => value === format) ? format : 'text', text } : { format: 'base64', text: raw };
-  const editable = m.value.schemaId !== undefined && !m.headers.some((h) => h.name === '__value_schema_id');
-  return {
-    partition: String(m.partition),
-    key: { ...exact(m.key), subject: `${topic}-key` },
-    value: { ...(editable ? { format: 'registry', text: m.value.text } : exact(m.value)), subject: `${topic}-value` },
-    headers: m.headers.map(({ name, value }) => ({ name, value: exact(value) })),
-  };
-}
+const SUBJECT_NOT_FOUND = 40401;
 
 interface Props {
   topic: string;
@@ -51,49 +18,97 @@ interface Props {
   onProduced?: () => void;
 }
 
+/** The result is the subject if the registry has it, and otherwise null. */
+function useSubject(subject: string) {
+  return useQuery({
+    queryKey: ['subject', subject],
+    enabled: useSession().registry,
+    async queryFn({ signal }) {
+      try {
+        await describe({ format: 'registry', subject }, signal);
+        return subject;
+      } catch (error) {
+        if (error instanceof ApiError && error.code === SUBJECT_NOT_FOUND) return null;
+        throw error;
+      }
+    },
+  });
+}
+
+function withDefaultFormat(input: Input, subject: string | null | undefined, message: string | undefined, plain: string): Input {
+  if (input.format !== '') return input;
+  if (subject) return { ...input, format: 'registry' };
+  return message ? { ...input, format: 'protobuf', message } : { ...input, format: plain };
+}
+
 export function ProduceDialog({ topic, partitions, initial, onClose, onProduced }: Props) {
   const [draft, setDraft] = useState(initial);
-  const { key, value, headers } = draft;
+  const { stored } = useDefinitions(topic);
+  const keySubject = useSubject(`${topic}-key`);
+  const valueSubject = useSubject(`${topic}-value`);
+  const unchecked = keySubject.error ?? valueSubject.error;
+  // A registry that fails is asked again after each attempt to send, which must not block the next one.
+  const checking = [keySubject, valueSubject].some((query) => query.isLoading && !query.isFetched);
+  const { headers } = draft;
+  const key = withDefaultFormat(draft.key, keySubject.data, stored?.keyMessage, 'auto');
+  const value = withDefaultFormat(draft.value, valueSubject.data, stored?.valueMessage, 'text');
+  const keyWarning = framingWarning('key', resolveKey(key), headers, keySubject.data ?? undefined);
+  const valueWarning = framingWarning('value', value, headers, valueSubject.data ?? undefined);
+  const loses = [key, value, ...headers.map((header) => header.value)].some(
+    (input) => input.format !== 'null' && lossOf(input) && !isUnchanged(input),
+  );
   const change = (part: Partial<Draft>) => setDraft({ ...draft, ...part });
+  // Text that is typed before the registry has responded does not settle the format.
+  const keepDefault = (next: Input, shown: Input, own: Input) =>
+    checking && own.format === '' && next.format === shown.format ? { ...own, text: next.text } : next;
   async function submit() {
     const body = {
       partition: draft.partition === '' ? null : Number(draft.partition),
-      key: key.format === 'auto' ? { ...key, format: key.text === '' ? 'null' : 'text' } : key,
-      value,
-      headers,
+      key: toRequest(resolveKey(key)),
+      value: toRequest(value),
+      headers: headers.map((header) => ({ ...header, value: toRequest(header.value) })),
+      files: [key.format, value.format].includes('protobuf') ? stored?.files : undefined,
     };
     const at = await api<{ partition: number; offset: number }>('POST', `/api/topics/${encodeURIComponent(topic)}/records`, { body });
     toast(`Written to partition ${at.partition} at offset ${at.offset}`);
     onProduced?.();
   }
   return (
-    <FormDialog title={`Produce to ${topic}`} submit="Send" wide onSubmit={submit} onClose={onClose}>
-      <InputFields label="Key" rows={1} input={key} onChange={(next) => change({ key: next })} />
-      <InputFields label="Value" rows={7} input={value} onChange={(next) => change({ value: next })} />
+    <FormDialog
+      title={`Produce to ${topic}`}
+      submit={keyWarning || valueWarning || loses ? 'Send anyway' : 'Send'}
+      disabled={checking}
+      wide
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      {unchecked && (
+        <Notice tone="warn" title="The console cannot tell whether this topic has schemas">
+          {unchecked.message}
+        </Notice>
+      )}
+      <InputFields
+        topic={topic}
+        label="Key"
+        input={key}
+        warning={keyWarning}
+        onChange={(next) => change({ key: keepDefault(next, key, draft.key) })}
+      />
+      <InputFields
+        topic={topic}
+        label="Value"
+        input={value}
+        warning={valueWarning}
+        onChange={(next) => change({ value: keepDefault(next, value, draft.value) })}
+      />
       {headers.map((header, i) => (
-        <Row key={i}>
-          <TextField
-            label={`Header ${i + 1} name`}
-            mono
-            required
-            value={header.name}
-            onChange={(name) => change({ headers: headers.with(i, { ...header, name }) })}
-          />
-          <TextField
-            label={`Header ${i + 1} value`}
-            mono
-            value={header.value.text}
-            disabled={header.value.format === 'null'}
-            onChange={(text) => change({ headers: headers.with(i, { ...header, value: { ...header.value, text } }) })}
-          />
-          <SelectField
-            label={`Header ${i + 1} format`}
-            options={FORMATS}
-            value={header.value.format}
-            onChange={(format) => change({ headers: headers.with(i, { ...header, value: { ...header.value, format } }) })}
-          />
-          <Button kind="ghost" icon={X} label={`Remove header ${i + 1}`} onClick={() => change({ headers: headers.toSpliced(i, 1) })} />
-        </Row>
+        <HeaderFields
+          key={i}
+          number={i + 1}
+          header={header}
+          onChange={(next) => change({ headers: headers.with(i, next) })}
+          onRemove={() => change({ headers: headers.toSpliced(i, 1) })}
+        />
       ))}
       <div className="produce-part end">
         <div>
@@ -115,38 +130,41 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
   );
 }
 
-function InputFields({ label, rows, input, onChange }: { label: string; rows: number; input: Input; onChange: (input: Input) => void }) {
-  const options = [
-    ...(label === 'Key' ? [{ value: 'auto', label: 'Text, or null if empty' }] : []),
-    ...FORMATS,
-    ...(useSession().registry ? [{ value: 'registry', label: 'Schema registry' }] : []),
-  ];
+interface HeaderProps {
+  number: number;
+  header: HeaderInput;
+  onChange: (header: HeaderInput) => void;
+  onRemove: () => void;
+}
+
+function HeaderFields({ number, header, onChange, onRemove }: HeaderProps) {
+  const { value } = header;
+  const valueField = {
+    label: `Header ${number} value`,
+    value: value.text,
+    disabled: value.format === 'null',
+    hint: lossOf(value),
+    onChange: (text: string) => onChange({ ...header, value: { ...value, text } }),
+  };
   return (
-    <div className="produce-part">
-      <TextArea
-        label={label}
-        rows={rows}
-        value={input.text}
-        disabled={input.format === 'null'}
-        onChange={(text) => onChange({ ...input, text })}
-        hint={input.format === 'registry' && 'JSON, which is converted with the latest schema of the subject.'}
+    <Row>
+      <TextField
+        label={`Header ${number} name`}
+        mono
+        required={!value.original}
+        value={header.name}
+        hint={header.rawName !== undefined && 'Not UTF-8. An edit replaces its bytes.'}
+        onChange={(name) => onChange({ name, value })}
       />
-      <div className="message-part">
-        <SelectField
-          label={`${label} format`}
-          options={options}
-          value={input.format}
-          onChange={(format) => onChange({ ...input, format })}
-        />
-        {input.format === 'registry' && (
-          <TextField
-            label={`${label} subject`}
-            required
-            value={input.subject ?? ''}
-            onChange={(subject) => onChange({ ...input, subject })}
-          />
-        )}
-      </div>
-    </div>
+      {/* A field of one line would drop the line ends. */}
+      {/[\r\n]/.test(value.original?.text ?? '') ? <TextArea rows={2} {...valueField} /> : <TextField mono {...valueField} />}
+      <SelectField
+        label={`Header ${number} format`}
+        options={PLAIN_FORMATS}
+        value={value.format}
+        onChange={(format) => onChange({ ...header, value: { ...value, format } })}
+      />
+      <Button kind="ghost" icon={X} label={`Remove header ${number}`} onClick={onRemove} />
+    </Row>
   );
 }

@@ -1,13 +1,21 @@
 import { api } from '../ui';
+import type { Definitions } from './definitions';
 
 export interface Datum {
-  format: 'null' | 'text' | 'json' | 'hex' | 'integer' | 'avro' | 'protobuf' | 'jsonschema';
+  format: 'null' | 'text' | 'json' | 'hex' | 'integer' | 'avro' | 'protobuf' | 'jsonschema' | 'msgpack' | 'internal';
   text: string;
   bytes: number;
+  truncated?: boolean;
   schemaId?: number;
+  schemaGuid?: string;
+  schemaInHeader?: boolean;
+  /** The Protobuf message, or the record type in an internal topic. */
+  message?: string;
   problem?: string;
   /** Base64, in a whole record whose text differs from its bytes. */
   raw?: string;
+  /** What producing the text in place of the bytes would change. */
+  loss?: string;
 }
 
 export interface Message {
@@ -16,13 +24,16 @@ export interface Message {
   timestampMs: number;
   key: Datum;
   value: Datum;
-  headers: { name: string; value: Datum }[];
+  headers: { name: string; rawName?: string; value: Datum }[];
   truncated: boolean;
+  /** A whole record can be produced again from its texts and raw fields. */
+  hasBytes?: boolean;
 }
 
 export interface Formats {
   keyFormat: string;
   valueFormat: string;
+  protobuf?: Definitions;
 }
 
 export const FORMAT_NAMES = {
@@ -34,7 +45,12 @@ export const FORMAT_NAMES = {
   avro: 'Avro',
   protobuf: 'Protobuf',
   jsonschema: 'JSON Schema',
+  msgpack: 'MessagePack',
+  internal: 'Internal',
 };
+
+export const schemaName = ({ schemaId, schemaGuid }: Datum) =>
+  `Schema ${schemaId ?? schemaGuid?.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')}`;
 
 /** Reads one whole record. */
 export function readRecord(topic: string, partition: number | string, offset: number | string, formats: Formats, signal?: AbortSignal) {

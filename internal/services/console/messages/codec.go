@@ -20,6 +20,7 @@ type codec struct {
 
 	// These belong to the data that is being decoded.
 	payload       []byte
+	refInHeader   bool
 	unknownFields bool
 }
 

@@ -159,6 +159,7 @@ func (d *decoder) withSchema(ctx context.Context, p *part, r *client.Record, dat
 	}
 	c := registryCodec(match.Schema, match.Ref)
 	c.payload = match.Payload
+	c.refInHeader = match.InHeader
 	if c.protobuf != nil {
 		c.message, c.payload, err = c.protobuf.SplitPayload(match.Payload)
 		if err != nil {

@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/hex"
@@ -160,5 +161,9 @@ func describeEncoding(r *backend.Request, q encodingQuery) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encoding{Format: c.format, ID: c.ref.ID, Messages: messages, Message: c.message, Example: string(c.example())}, nil
+	var example bytes.Buffer
+	if text := c.example(); text != nil {
+		err = json.Indent(&example, text, "", "  ")
+	}
+	return encoding{Format: c.format, ID: c.ref.ID, Messages: messages, Message: c.message, Example: example.String()}, err
 }

@@ -47,8 +47,9 @@ type datum struct {
 	Truncated bool   `json:"truncated,omitempty"`
 	Bytes     int    `json:"bytes"`
 	// A record names its schema by an id or by a GUID, which is in hex here.
-	SchemaID   int32  `json:"schemaId,omitempty"`
-	SchemaGUID string `json:"schemaGuid,omitempty"`
+	SchemaID       int32  `json:"schemaId,omitempty"`
+	SchemaGUID     string `json:"schemaGuid,omitempty"`
+	SchemaInHeader bool   `json:"schemaInHeader,omitempty"`
 	// Message is the Protobuf message, or the record type in an internal topic.
 	Message string `json:"message,omitempty"`
 	// Problem says why the format that was asked for, or that the bytes suggest, was not used.
@@ -82,6 +83,7 @@ func (m *message) datum(d decoded, data []byte, limit int) datum {
 	if c := d.codec; c != nil {
 		result.Message = c.message
 		result.SchemaID = c.ref.ID
+		result.SchemaInHeader = c.refInHeader
 		if c.schema != nil && c.ref.ID == 0 {
 			result.SchemaGUID = hex.EncodeToString(c.ref.GUID[:])
 		}

@@ -89,9 +89,10 @@ type candidate struct {
 
 // Match is a key or value with its schema.
 type Match struct {
-	Schema  *registryclient.Schema // nil if the data has none
-	Ref     Ref
-	Payload []byte
+	Schema   *registryclient.Schema // nil if the data has none
+	Ref      Ref
+	InHeader bool
+	Payload  []byte
 	// Doubtful is true if a payload that does not fit the schema only shows that the data has none.
 	Doubtful bool
 }
@@ -123,7 +124,7 @@ func (f *Finder) Find(ctx context.Context, at registryclient.Place, data []byte)
 	case header != nil:
 		payload = data
 	}
-	return Match{Schema: schema, Ref: ref, Payload: payload, Doubtful: doubtful && c.long}, nil
+	return Match{Schema: schema, Ref: ref, InHeader: header != nil, Payload: payload, Doubtful: doubtful && c.long}, nil
 }
 
 func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidate, data []byte) (*registryclient.Schema, error) {
