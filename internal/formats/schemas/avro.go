@@ -16,6 +16,12 @@ func parseAvro(text string, references iter.Seq2[string, string], stored bool) (
 	return avroSchema{s}, nil
 }
 
+// AsAvro returns s with the methods that only Avro has, or nil for another format.
+func AsAvro(s Schema) *avro.Schema {
+	a, _ := s.(avroSchema)
+	return a.Schema
+}
+
 func (avroSchema) Type() Type { return Avro }
 
 func (s avroSchema) Incompatibilities(writer Schema) []string {

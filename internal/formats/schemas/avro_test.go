@@ -74,8 +74,8 @@ func avroRecord(name, fields string) string {
 func TestAvroNormalized(t *testing.T) {
 	s := mustParse(t, schemas.Avro, js(`{'type':'record','z':1,'a':{'y':1,'x':2},'name':'R','namespace':'n','aliases':['Q','P'],
 		'fields':[{'name':'f','type':{'type':'enum','name':'E','namespace':'','symbols':['A']}}]}`))
-	want := js(`{'name':'n.R','type':'record','fields':[{'name':'f','type':{'name':'E','type':'enum','namespace':'','symbols':['A']},` +
-		`'order':'ASCENDING'}],'aliases':['n.P','n.Q'],'a':{'x':2,'y':1},'z':1}`)
+	want := js(`{'type':'record','name':'R','namespace':'n','fields':[{'name':'f','type':{'type':'enum','name':'E','namespace':'','symbols':['A']}}],` +
+		`'a':{'x':2,'y':1},'z':1,'aliases':['P','Q']}`)
 	if s.Normalized() != want || mustParse(t, schemas.Avro, want).Normalized() != want {
 		t.Errorf("got %s", s.Normalized())
 	}

@@ -110,7 +110,7 @@ func (c *checker) readsNamed(r, w *Node) bool {
 func (c *checker) readsField(f *Field, w *Node) bool {
 	matches := c.writerFields(f, w)
 	if len(matches) == 0 {
-		return f.Default != nil
+		return f.Default != nil && f.defaultState != defaultUnusable
 	}
 	return len(matches) == 1 && c.reads(f.Type, matches[0].Type)
 }
@@ -205,6 +205,8 @@ func (c *checker) explainNamed(r, w *Node, path string) {
 			c.report(path+f.Name, "its name and aliases match %d fields of the writer", len(matches))
 		case f.Default == nil:
 			c.report(path+f.Name, "the writer lacks this field and the reader has no default for it")
+		case f.defaultState == defaultUnusable:
+			c.report(path+f.Name, "the writer lacks this field and the reader's default is not a value of its type")
 		}
 	}
 }

@@ -1,8 +1,12 @@
 package avro
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
+	"strconv"
+	"strings"
 
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -16,6 +20,7 @@ const (
 	defaultPending defaultState = iota
 	defaultInProgress
 	defaultReady
+	defaultUnusable // Java's parser accepts it, and a reader that needs it fails
 	defaultInvalid
 )
 
@@ -26,23 +31,114 @@ func (e *encoder) prepareDefault(f *Field, depth int) error {
 		return nil
 	case defaultInProgress:
 		return errors.New("the default contains itself")
-	case defaultInvalid:
+	case defaultUnusable, defaultInvalid:
 		return errors.New("the default does not match the field's type")
 	}
-	outer := e.out
-	e.out = nil
+	outer, outerFit := e.out, e.fit
+	defer func() { e.out, e.fit = outer, outerFit }()
 	e.end = limits.SchemaBytes
 	e.inDefault = true
 	f.defaultState = defaultInProgress
-	err := e.value(f.Type, f.Default, depth)
-	f.defaultBinary = e.out
-	f.defaultState = defaultReady
-	e.out = outer
-	if err != nil {
-		f.defaultBinary = nil
-		f.defaultState = defaultInvalid
+	var reason error
+	for _, fit := range []fit{fitExactly, fitLoosely, fitByKind} {
+		e.out = nil
+		e.fit = fit
+		slots := len(e.slots)
+		err := e.value(f.Type, f.Default, depth)
+		e.slots = e.slots[:slots]
+		switch {
+		case err != nil:
+			reason = cmp.Or(reason, err)
+		case fit == fitByKind:
+			f.defaultState = defaultUnusable
+			return reason
+		default:
+			f.defaultBinary = e.out
+			f.defaultState = defaultReady
+			return nil
+		}
 	}
-	return err
+	f.defaultState = defaultInvalid
+	return reason
+}
+
+// fit says how closely a default must match its type.
+type fit uint8
+
+const (
+	fitExactly fit = iota
+	// fitLoosely adjusts a value as Java's readers do: a fixed is cut or filled with zeros, a
+	// character above U+00FF is a question mark, and a number that is too large is infinite.
+	fitLoosely
+	// fitByKind is all that Java's parser checks: any string will do for an enum. The output is invalid.
+	fitByKind
+)
+
+// looseDefault writes a default that does not have to fit exactly, if n is a type for which that matters.
+func (e *encoder) looseDefault(n *Node, v jsontree.Value) bool {
+	switch {
+	case v.Kind() == jsontree.Number && (n.Kind == Float || n.Kind == Double):
+		x, _ := strconv.ParseFloat(v.Text(), 64) // infinite if it is out of range
+		if n.Kind == Float {
+			e.out = AppendFloat(e.out, float32(x))
+		} else {
+			e.out = AppendDouble(e.out, x)
+		}
+		return true
+	case v.Kind() != jsontree.String:
+		return false
+	case e.fit == fitByKind:
+		return n.Kind == Enum || n.Kind == Fixed || n.Kind == Bytes
+	case n.Kind != Bytes && (n.Kind != Fixed || n.Size > limits.SchemaBytes-e.defaultBytes):
+		return false
+	}
+	var content []byte
+	for _, r := range toLatin1(v.Text()) {
+		content = append(content, byte(r))
+	}
+	if n.Kind == Bytes {
+		e.out = AppendBytes(e.out, content)
+		return true
+	}
+	e.defaultBytes += n.Size
+	e.out = append(e.out, append(content, make([]byte, n.Size)...)[:n.Size]...)
+	return true
+}
+
+func toLatin1(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r > math.MaxUint8 {
+			return '?'
+		}
+		return r
+	}, text)
+}
+
+// floatingDefault returns the default of a float or double field as Java prints it. Java accepts a
+// number in quotes, in any form of its own literals.
+func floatingDefault(v jsontree.Value) jsontree.Value {
+	text := strings.TrimFunc(jsontree.StringOf(v), func(r rune) bool { return r <= ' ' })
+	unsigned := strings.TrimLeft(text, "+-")
+	switch {
+	case unsigned == "" || len(text) > len(unsigned)+1:
+		return v
+	case unsigned == "NaN":
+		return jsontree.Literal(jsontree.String, unsigned)
+	case unsigned == "Infinity":
+		return jsontree.Literal(jsontree.String, strings.TrimPrefix(text, "+"))
+	case !strings.ContainsAny(unsigned[:1], ".0123456789"):
+		return v
+	case strings.ContainsAny(text[len(text)-1:], "fFdD"):
+		text = text[:len(text)-1]
+	}
+	x, err := strconv.ParseFloat(text, 64)
+	switch {
+	case err != nil && !math.IsInf(x, 0):
+		return v
+	case math.IsInf(x, 0):
+		return jsontree.Literal(jsontree.String, strings.Trim(string(jsontree.AppendFloat(nil, x, 64)), `"`))
+	}
+	return jsontree.Literal(jsontree.Number, string(jsontree.AppendFloat(nil, x, 64)))
 }
 
 // useDefault writes the default of a field that a record's JSON lacks.
@@ -50,7 +146,7 @@ func (e *encoder) useDefault(f *Field, depth int) error {
 	if f.Default == nil {
 		return errors.New("missing, and the field has no default")
 	}
-	if err := e.prepareDefault(f, depth); err != nil {
+	if err := e.prepareDefault(f, depth); err != nil && (f.defaultState != defaultUnusable || e.fit != fitByKind) {
 		return err
 	}
 	// Defaults that hold defaults can double at each level.

@@ -25,6 +25,7 @@ type encoder struct {
 
 	// inDefault is set for the defaults of a schema, where a union's value has no wrapper.
 	inDefault    bool
+	fit          fit
 	defaultBytes int
 }
 
@@ -96,6 +97,8 @@ func (e *encoder) value(n *Node, v jsontree.Value, depth int) error {
 		return limits.TooDeep()
 	case e.forms != nil:
 		return e.readable(n, v, depth)
+	case e.fit != fitExactly && e.looseDefault(n, v):
+		return nil
 	}
 	return e.plain(n, v, depth)
 }

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"strconv"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -26,11 +27,16 @@ type parser struct {
 	imported bool             // the current document is a reference
 	lenient  bool
 
-	recursive    string // the first record that was used inside itself
 	declarations int
-	declared     map[string]bool // the names of the current document
-	records      []*Node         // of the current document
 	defaults     encoder
+
+	// These describe the current document.
+	declared  map[string]bool
+	records   []*Node
+	undefined map[string]*Node // the types that have been used and not yet declared
+	usedEarly bool             // a type was used before its declaration
+	repeated  [][2]*Node       // the earlier and the later declaration of a name
+	faults    map[string]bool  // what was tolerated because of lenient
 }
 
 func (p *parser) document(text string) (*Node, error) {
@@ -40,22 +46,77 @@ func (p *parser) document(text string) (*Node, error) {
 	}
 	p.declared = map[string]bool{}
 	p.records = nil
+	p.undefined = map[string]*Node{}
+	p.usedEarly = false
+	p.repeated = nil
+	p.faults = map[string]bool{}
 	root, err := p.parse(v, "")
 	if err != nil {
 		return nil, err
 	}
+	if len(p.undefined) > 0 {
+		return nil, p.unknownType()
+	}
+	for _, pair := range p.repeated {
+		if err := p.checkRepeated(pair[0], pair[1]); err != nil {
+			return nil, err
+		}
+	}
 	// Defaults come last, because one may hold a record that encloses its field.
 	for _, record := range p.records {
 		for _, f := range record.Fields {
-			if f.Default == nil {
-				continue
-			}
-			if err := p.defaults.prepareDefault(f, 0); err != nil && !p.lenient {
-				return nil, fmt.Errorf("invalid default for field %s of %s: %w", limits.Quote(f.Name), record.describe(), err)
+			if err := p.checkDefault(record, f); err != nil {
+				return nil, err
 			}
 		}
 	}
 	return root, nil
+}
+
+// fault returns err, or remembers it if the parser is lenient.
+func (p *parser) fault(err error) error {
+	if p.lenient {
+		p.faults[err.Error()] = true
+		return nil
+	}
+	return err
+}
+
+// unknownType returns the error for a type that is never declared, with a field that uses it.
+func (p *parser) unknownType() error {
+	name := slices.Min(slices.Collect(maps.Keys(p.undefined)))
+	err := fmt.Errorf("unknown type %s: neither the schema nor a reference declares it", limits.Quote(name))
+	var uses func(n *Node) bool
+	uses = func(n *Node) bool {
+		return n != nil && (n == p.undefined[name] || uses(n.Element) || slices.ContainsFunc(n.Branches, uses))
+	}
+	for _, record := range p.records {
+		if i := slices.IndexFunc(record.Fields, func(f *Field) bool { return uses(f.Type) }); i >= 0 {
+			return fmt.Errorf("%s: %w", record.describe(), limits.At(record.Fields[i].Name, err))
+		}
+	}
+	return err
+}
+
+// checkRepeated accepts a second declaration of a name if it differs only in docs and aliases.
+func (p *parser) checkRepeated(earlier, later *Node) error {
+	switch {
+	case outline(earlier) == outline(later):
+		return nil
+	case earlier.imported:
+		return fmt.Errorf("%s differs from its declaration in a reference", later.describe())
+	}
+	return fmt.Errorf("%s is declared twice, and the declarations differ", later.describe())
+}
+
+func (p *parser) checkDefault(record *Node, f *Field) error {
+	if f.Default == nil {
+		return nil
+	}
+	if err := p.defaults.prepareDefault(f, 0); err != nil && f.defaultState != defaultUnusable {
+		return p.fault(fmt.Errorf("invalid default for field %s of %s: %w", limits.Quote(f.Name), record.describe(), err))
+	}
+	return nil
 }
 
 func (p *parser) count() error {
@@ -106,13 +167,17 @@ func (p *parser) lookup(name, namespace string) (*Node, error) {
 	if k, ok := PrimitiveKind(name); ok {
 		return &Node{Kind: k, Name: name}, nil
 	}
-	n := cmp.Or(p.types[fullName(name, namespace)], p.types[name])
-	if n == nil {
-		return nil, fmt.Errorf("unknown type %s: neither the schema nor a reference declares it before this use", limits.Quote(name))
+	full := fullName(name, namespace)
+	if n := cmp.Or(p.types[full], p.types[name], p.undefined[full]); n != nil {
+		return n, nil
 	}
-	if n.open && p.recursive == "" {
-		p.recursive = n.Name
+	if len(full) > maxNameBytes {
+		return nil, fmt.Errorf("the name %s is longer than %d bytes", limits.Quote(full), maxNameBytes)
 	}
+	// The declaration may follow, and then fills in this Node.
+	n := &Node{Kind: Record, Name: full}
+	p.undefined[full] = n
+	p.usedEarly = true
 	return n, nil
 }
 
@@ -158,21 +223,34 @@ func (p *parser) union(v jsontree.Value, namespace string) (*Node, error) {
 	return n, nil
 }
 
+// checkName checks the name of a field or a symbol, or one part of the name of a type.
 func (p *parser) checkName(what, name string) error {
-	if name == "" || len(name) > maxNameBytes {
+	if len(name) > maxNameBytes {
 		return fmt.Errorf("a %s must be a string of 1 to %d bytes", what, maxNameBytes)
 	}
+	valid := name != ""
 	for i, r := range name {
-		if !p.lenient && r != '_' && !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r)) {
-			return fmt.Errorf("invalid %s %s: use letters, digits and underscores, and no digit first", what, limits.Quote(name))
-		}
+		valid = valid && (r == '_' || unicode.IsLetter(r) || (i > 0 && unicode.IsDigit(r)))
+	}
+	if !valid {
+		return p.fault(fmt.Errorf("invalid %s %s: use letters, digits and underscores, and no digit first", what, limits.Quote(name)))
 	}
 	return nil
+}
+
+func (p *parser) name(what string, v jsontree.Value) (string, error) {
+	if v.Kind() != jsontree.String {
+		return "", fmt.Errorf("a %s must be a string of 1 to %d bytes", what, maxNameBytes)
+	}
+	return v.Text(), p.checkName(what, v.Text())
 }
 
 // declaredName returns the full name that the declaration v gives its type.
 func (p *parser) declaredName(v jsontree.Value, namespace string) (string, error) {
 	name := jsontree.StringOf(v.Get("name"))
+	if name == "" || strings.HasSuffix(name, ".") {
+		return "", fmt.Errorf("a type name must be a string of 1 to %d bytes", maxNameBytes)
+	}
 	if own := v.Get("namespace"); own.Kind() == jsontree.String {
 		namespace = own.Text()
 	}
@@ -196,13 +274,17 @@ func (p *parser) named(k Kind, v jsontree.Value, namespace string) (*Node, error
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Kind: k, Name: name, Source: v, imported: p.imported, index: map[string]int{}}
-	if p.declared[name] {
-		return nil, fmt.Errorf("%s is declared twice", n.describe())
+	n := cmp.Or(p.undefined[name], new(Node))
+	delete(p.undefined, name)
+	*n = Node{Kind: k, Name: name, Source: v, imported: p.imported, index: map[string]int{}}
+	if earlier := p.types[name]; earlier != nil {
+		p.repeated = append(p.repeated, [2]*Node{earlier, n})
 	}
-	earlier := p.types[name]
-	p.types[name] = n
-	p.declared[name] = true
+	// Within a document the first declaration counts. It replaces that of a reference.
+	if !p.declared[name] {
+		p.types[name] = n
+		p.declared[name] = true
+	}
 	namespace, _ = splitName(name)
 	n.Aliases, err = p.aliases(v, namespace)
 	if err != nil {
@@ -210,9 +292,7 @@ func (p *parser) named(k Kind, v jsontree.Value, namespace string) (*Node, error
 	}
 	switch k {
 	case Record:
-		n.open = true
 		err = p.record(n, namespace)
-		n.open = false
 	case Enum:
 		err = p.enum(n)
 	default:
@@ -222,11 +302,7 @@ func (p *parser) named(k Kind, v jsontree.Value, namespace string) (*Node, error
 			err = fmt.Errorf(`%s needs a "size" from 0 to %d`, n.describe(), math.MaxInt32)
 		}
 	}
-	// Two references may each declare a type that they share.
-	if err == nil && earlier != nil && outline(earlier) != outline(n) {
-		err = fmt.Errorf("%s differs from its declaration in a reference", n.describe())
-	}
-	return n, err
+	return p.types[name], err
 }
 
 func (p *parser) aliases(v jsontree.Value, namespace string) ([]string, error) {
@@ -262,10 +338,11 @@ func (p *parser) record(n *Node, namespace string) error {
 	}
 	p.records = append(p.records, n)
 	for i, v := range fields.Items() {
-		f := &Field{Name: jsontree.StringOf(v.Get("name")), Source: v}
-		if err := p.checkName("field name", f.Name); err != nil {
+		name, err := p.name("field name", v.Get("name"))
+		if err != nil {
 			return fmt.Errorf("%s: %w", n.describe(), err)
 		}
+		f := &Field{Name: name, Source: v}
 		if _, ok := n.index[f.Name]; ok {
 			return fmt.Errorf("%s has two fields named %s", n.describe(), limits.Quote(f.Name))
 		}
@@ -291,11 +368,8 @@ func (p *parser) field(f *Field, namespace string) (err error) {
 		}
 	}
 	f.Default = f.Source.Get("default")
-	// Java accepts a floating-point default in quotes, and prints it as a number.
 	if f.Type.Kind == Float || f.Type.Kind == Double {
-		if x, err := strconv.ParseFloat(jsontree.StringOf(f.Default), 64); err == nil && !math.IsNaN(x) && !math.IsInf(x, 0) {
-			f.Default = jsontree.Literal(jsontree.Number, string(jsontree.AppendFloat(nil, x, 64)))
-		}
+		f.Default = floatingDefault(f.Default)
 	}
 	f.Aliases, err = p.aliases(f.Source, "")
 	return err
@@ -307,8 +381,8 @@ func (p *parser) enum(n *Node) error {
 		return fmt.Errorf(`%s needs an array "symbols"`, n.describe())
 	}
 	for i, v := range symbols.Items() {
-		symbol := jsontree.StringOf(v)
-		if err := p.checkName("symbol", symbol); err != nil {
+		symbol, err := p.name("symbol", v)
+		if err != nil {
 			return fmt.Errorf("%s: %w", n.describe(), err)
 		}
 		if _, ok := n.index[symbol]; ok {
@@ -317,10 +391,9 @@ func (p *parser) enum(n *Node) error {
 		n.index[symbol] = i
 		n.Symbols = append(n.Symbols, symbol)
 	}
-	if fallback := n.Source.Get("default"); n.hasEnumDefault() {
-		if _, ok := n.index[fallback.Text()]; !ok {
-			return fmt.Errorf("the default %s of %s is not one of its symbols", limits.Quote(fallback.Text()), n.describe())
-		}
+	// Before Avro 1.9, "default" was a property of an enum like any other.
+	if fallback := n.Source.Get("default"); fallback.Kind() == jsontree.String && !n.hasEnumDefault() {
+		return p.fault(fmt.Errorf("the default %s of %s is not one of its symbols", limits.Quote(fallback.Text()), n.describe()))
 	}
 	return nil
 }

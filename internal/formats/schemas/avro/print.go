@@ -8,26 +8,30 @@ import (
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
-// printer writes a schema as JSON. The order of members is part of the
-// registry's interface: stored schemas are looked up by their text.
+// printer writes a schema as JSON, in the layout of Apache Avro's Java library. The order of members
+// is part of the registry's interface: a schema's GUID is a hash of its text.
 type printer struct {
-	normalize bool // full names, sorted properties and aliases
+	sorted    bool // sort properties and aliases, and write an error as a record
+	normalize bool // with sorted: the rest of Confluent's normal form
+	lossy     bool // lose what Confluent loses, see Schema.Matches
 	inline    bool // declare the types of references too
-	outline   bool // declare only the first named type
+	outline   bool // declare only the first named type, and leave out docs and aliases
+	// external, if set, has the only types that are not declared although they are used.
+	external map[string]bool
 
 	out     []byte
-	printed map[string]bool
+	printed map[string]string // the name under which each type was declared, by its own name
 }
 
 func (p *printer) print(n *Node) string {
-	p.printed = map[string]bool{}
+	p.printed = map[string]string{}
 	p.node(n, "")
 	return string(p.out)
 }
 
-// outline prints a named type with the named types inside it by name.
+// outline prints what two declarations of one name must agree on.
 func outline(n *Node) string {
-	return (&printer{normalize: true, inline: true, outline: true}).print(n)
+	return (&printer{sorted: true, inline: true, outline: true}).print(n)
 }
 
 func (p *printer) raw(s string)    { p.out = append(p.out, s...) }
@@ -41,7 +45,7 @@ func (p *printer) member(name, value string) {
 
 func (p *printer) value(name string, v jsontree.Value) {
 	style := jsontree.Doubles
-	if p.normalize {
+	if p.sorted {
 		style |= jsontree.Sorted
 	}
 	p.key(name)
@@ -74,7 +78,7 @@ func (p *printer) node(n *Node, namespace string) {
 			p.key(elementKey(n.Kind))
 			p.node(n.Element, namespace)
 		}
-		p.properties(n.Source, n.reserved)
+		p.typeProperties(n)
 		p.raw("}")
 	}
 }
@@ -82,49 +86,67 @@ func (p *printer) node(n *Node, namespace string) {
 // relative returns the shortest name that means full inside namespace.
 func (p *printer) relative(full, namespace string) string {
 	space, name := splitName(full)
-	if _, primitive := PrimitiveKind(name); space == namespace && !primitive && !p.normalize {
+	last := String
+	if p.normalize {
+		last = Union // Java also writes the full name of a type that is called "record" or "map"
+	}
+	for k := Null; k <= last; k++ {
+		if k.String() == name {
+			return full
+		}
+	}
+	if space == namespace {
 		return name
 	}
 	return full
 }
 
+func (p *printer) isExternal(n *Node) bool {
+	switch {
+	case p.outline:
+		return len(p.printed) > 0
+	case p.external != nil:
+		return p.external[n.Name]
+	}
+	return n.imported && !p.inline
+}
+
 func (p *printer) named(n *Node, enclosing string) {
-	if p.printed[n.Name] || (n.imported && !p.inline) || (p.outline && len(p.printed) > 0) {
-		name := p.relative(n.Name, enclosing)
-		if name == n.Name && p.printed[enclosing+"."+name] {
+	full, printed := p.printed[n.Name]
+	if !printed {
+		full = n.Name
+	}
+	if printed || p.isExternal(n) {
+		name := p.relative(full, enclosing)
+		if _, hidden := p.printed[enclosing+"."+name]; name == full && hidden {
 			name = "." + name // the bare name would mean the type of the enclosing namespace
 		}
 		p.string(name)
 		return
 	}
-	p.printed[n.Name] = true
-	namespace, name := splitName(n.Name)
+	own, name := splitName(n.Name)
+	if p.lossy && p.normalize && own == "" {
+		full = fullName(n.Name, enclosing)
+	}
+	p.printed[n.Name] = full
+	namespace, _ := splitName(full)
 	p.raw("{")
-	if p.normalize {
-		p.member("name", n.Name)
+	if p.sorted {
 		p.member("type", n.Kind.String())
 	} else {
-		p.member("type", n.Source.Get("type").Text())
-		p.member("name", name)
+		p.member("type", n.Property("type"))
 	}
-	if namespace != enclosing && (!p.normalize || namespace == "") {
+	p.member("name", name)
+	if namespace != enclosing {
 		p.member("namespace", namespace)
 	}
-	if p.normalize {
-		p.body(n, namespace)
-		if jsontree.StringOf(n.Source.Get("doc")) != "" {
-			p.doc(n.Source)
-		}
-		p.typeAliases(n, namespace)
-		p.enumDefault(n)
-		p.properties(n.Source, n.reserved)
-	} else {
+	if !p.normalize || jsontree.StringOf(n.Source.Get("doc")) != "" {
 		p.doc(n.Source)
-		p.body(n, namespace)
-		p.enumDefault(n)
-		p.properties(n.Source, n.reserved)
-		p.typeAliases(n, namespace)
 	}
+	p.body(n, namespace)
+	p.enumDefault(n)
+	p.typeProperties(n)
+	p.typeAliases(n, own)
 	p.raw("}")
 }
 
@@ -147,68 +169,98 @@ func (p *printer) field(f *Field, namespace string) {
 	p.member("name", f.Name)
 	p.key("type")
 	p.node(f.Type, namespace)
-	if p.normalize {
-		p.member("order", strings.ToUpper(f.order))
-	}
 	p.doc(f.Source)
-	if p.normalize {
-		p.aliases(f.Aliases)
-	}
-	if f.Default != nil {
+	switch {
+	case f.Default == nil:
+	case !p.normalize:
 		p.value("default", f.Default)
+	case !p.lossy || !lostByConfluent(f):
+		p.key("default")
+		p.out = appendNormalDefault(p.out, f.Type, f.Default)
 	}
-	if !p.normalize {
-		if f.order != "ascending" {
-			p.member("order", f.order)
-		}
-		p.aliases(f.Aliases)
+	if f.order != "ascending" {
+		p.member("order", f.order)
 	}
-	p.properties(f.Source, reservedInField)
+	p.aliases(p.ordered(f.Aliases))
+	p.members(p.properties(f.Source, reservedInField))
 	p.raw("}")
 }
 
 func (p *printer) doc(source jsontree.Value) {
-	if doc := source.Get("doc"); doc.Kind() == jsontree.String {
+	if doc := source.Get("doc"); doc.Kind() == jsontree.String && !p.outline {
 		p.value("doc", doc)
 	}
 }
 
 func (p *printer) enumDefault(n *Node) {
-	if n.Kind == Enum && n.hasEnumDefault() {
-		p.value("default", n.Source.Get("default"))
+	if symbol := n.Source.Get("default"); n.Kind == Enum && symbol.Kind() == jsontree.String && !p.outline {
+		p.value("default", symbol)
 	}
 }
 
-func (p *printer) typeAliases(n *Node, namespace string) {
-	names := make([]string, len(n.Aliases))
-	for i, alias := range n.Aliases {
-		names[i] = p.relative(alias, namespace)
+// fullAliases returns the aliases of a type of namespace, with a dot before those that have none.
+func fullAliases(n *Node, namespace string) []string {
+	names := slices.Clone(n.Aliases)
+	for i, alias := range names {
 		if namespace != "" && !strings.Contains(alias, ".") {
 			names[i] = "." + alias
+		}
+	}
+	return names
+}
+
+func (p *printer) typeAliases(n *Node, namespace string) {
+	names := fullAliases(n, namespace)
+	if p.lossy {
+		for i, alias := range n.Aliases {
+			names[i] = fullName(alias, namespace)
+		}
+	}
+	names = p.ordered(names)
+	for i, alias := range names {
+		if namespace != "" {
+			names[i] = p.relative(alias, namespace)
 		}
 	}
 	p.aliases(names)
 }
 
-func (p *printer) aliases(names []string) {
-	if len(names) == 0 {
-		return
+// ordered returns a copy of names in the order in which they are printed.
+func (p *printer) ordered(names []string) []string {
+	if p.sorted {
+		return slices.Sorted(slices.Values(names))
 	}
-	if p.normalize {
-		names = slices.Sorted(slices.Values(names))
-	}
-	p.key("aliases")
-	p.list(len(names), func(i int) { p.string(names[i]) })
+	return slices.Clone(names)
 }
 
-func (p *printer) properties(source jsontree.Value, reserved func(string) bool) {
-	members := properties(source, reserved)
-	if p.normalize {
-		slices.SortFunc(members, func(a, b jsontree.Member) int { return strings.Compare(a.Name, b.Name) })
+func (p *printer) aliases(names []string) {
+	if len(names) > 0 && !p.outline {
+		p.key("aliases")
+		p.list(len(names), func(i int) { p.string(names[i]) })
 	}
+}
+
+func (p *printer) typeProperties(n *Node) {
+	members := p.properties(n.Source, n.reserved)
+	if p.normalize {
+		members = logicalTypeFirst(n, members)
+	}
+	p.members(members)
+}
+
+func (p *printer) members(members []jsontree.Member) {
 	for _, m := range members {
 		p.value(m.Name, m.Value)
 	}
+}
+
+// properties returns the properties of a declaration in the order in which they are printed.
+func (p *printer) properties(source jsontree.Value, reserved func(string) bool) []jsontree.Member {
+	members := properties(source, reserved)
+	if p.sorted {
+		slices.SortFunc(members, func(a, b jsontree.Member) int { return strings.Compare(a.Name, b.Name) })
+	}
+	return members
 }
 
 // properties returns the members of a declaration to which Avro gives no structural meaning.

@@ -7,6 +7,8 @@ package avro
 import (
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -58,7 +60,6 @@ type Node struct {
 	Name     string         // the full name of a named type, else the name of the kind
 	Source   jsontree.Value // the declaration, for docs and properties
 	imported bool           // declared by a reference
-	open     bool           // its fields are being parsed
 	Aliases  []string       // full names
 
 	Fields   []*Field
@@ -94,7 +95,12 @@ func (n *Node) Index(name string) (int, bool) {
 // Property returns the text of a member of the declaration, or "".
 func (n *Node) Property(name string) string { return n.Source.Get(name).Text() }
 
-func (n *Node) hasEnumDefault() bool { return n.Source.Get("default").Kind() == jsontree.String }
+// hasEnumDefault reports whether the enum n has a default that is one of its symbols.
+func (n *Node) hasEnumDefault() bool {
+	symbol := n.Source.Get("default")
+	_, found := n.index[symbol.Text()]
+	return found && symbol.Kind() == jsontree.String
+}
 
 // all yields n and every type that it contains, each once.
 func (n *Node) all() iter.Seq[*Node] {
@@ -139,10 +145,13 @@ func ShortName(full string) string {
 
 // Schema is a parsed Avro schema. It is immutable.
 type Schema struct {
-	root      *Node
-	text      string
-	recursive string
-	forms     func() forms // computed at the first use
+	root       *Node
+	text       string
+	referenced map[string]bool // the names of the top-level types of the references
+	faults     map[string]bool
+
+	forms         func() forms // computed at the first use
+	plain, normal identity
 }
 
 // Options adjusts Parse.
@@ -155,10 +164,13 @@ type Options struct {
 // references yields names and texts, dependencies first.
 func Parse(text string, references iter.Seq2[string, string], options Options) (*Schema, error) {
 	p := parser{types: map[string]*Node{}, imported: true, lenient: true}
+	referenced := map[string]bool{}
 	for name, text := range references {
-		if _, err := p.document(text); err != nil {
+		root, err := p.document(text)
+		if err != nil {
 			return nil, fmt.Errorf("reference %s: %w", limits.Quote(name), err)
 		}
+		referenced[root.Name] = root.Named()
 	}
 	p.imported = false
 	p.lenient = options.Lenient
@@ -166,23 +178,61 @@ func Parse(text string, references iter.Seq2[string, string], options Options) (
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{root: root, text: (&printer{}).print(root), recursive: p.recursive}
+	s := &Schema{root: root, text: (&printer{}).print(root), referenced: referenced, faults: p.faults}
+	if p.usedEarly {
+		// The printed text declares each type at its first use, which can nest far more deeply.
+		if _, err := jsontree.ParseSchema(s.text); err != nil {
+			return nil, fmt.Errorf("with each type declared at its first use: %w", err)
+		}
+	}
 	s.forms = sync.OnceValue(func() forms { return formsOf(root) })
+	s.plain = identityOf(root, printer{})
+	s.normal = identityOf(root, printer{normalize: true})
 	return s, nil
+}
+
+// NewFault returns a reason why s parses only with Options.Lenient and which earlier does not share,
+// or "". So a schema can evolve with the invalid names and defaults that it already has.
+func (s *Schema) NewFault(earlier *Schema) string {
+	for _, fault := range slices.Sorted(maps.Keys(s.faults)) {
+		if !earlier.faults[fault] {
+			return fault
+		}
+	}
+	return ""
 }
 
 // Root returns the top-level type.
 func (s *Schema) Root() *Node { return s.root }
 
 // Recursive returns the name of the first record that contains itself, or "".
-func (s *Schema) Recursive() string { return s.recursive }
+func (s *Schema) Recursive() string { return firstRecursive(s.root, map[*Node]bool{}) }
+
+// firstRecursive searches n. open is true for the records that enclose n, and false for those that
+// have been searched.
+func firstRecursive(n *Node, open map[*Node]bool) string {
+	if encloses, seen := open[n]; encloses {
+		return n.Name
+	} else if seen || n == nil {
+		return ""
+	}
+	inner := append(slices.Clone(n.Branches), n.Element)
+	for _, f := range n.Fields {
+		inner = append(inner, f.Type)
+	}
+	open[n] = true
+	for _, t := range inner {
+		if name := firstRecursive(t, open); name != "" {
+			return name
+		}
+	}
+	open[n] = false
+	return ""
+}
 
 // Text returns the schema as Apache Avro's Java library prints it, with the
 // types of references by name.
 func (s *Schema) Text() string { return s.text }
-
-// Normalized returns the schema with full names, and properties and aliases sorted.
-func (s *Schema) Normalized() string { return (&printer{normalize: true}).print(s.root) }
 
 // Formatted inlines the references for "resolved", and otherwise returns Text.
 func (s *Schema) Formatted(format string) (string, error) {
