@@ -29,7 +29,7 @@ type versionResponse struct {
 }
 
 func responseOf(v *catalog.Version) versionResponse {
-	return versionResponse{Subject: v.Subject, Version: v.Version, ID: v.ID, GUID: v.GUID(), Definition: v.Definition, Deleted: v.Deleted}
+	return versionResponse{Subject: v.Subject, Version: v.Version, ID: v.ID, GUID: v.GUID(), Definition: v.Served(), Deleted: v.Deleted}
 }
 
 type registerResponse struct {

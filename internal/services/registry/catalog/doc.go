@@ -30,6 +30,7 @@
 //	metadata.go       inheritance, defaults, overrides and reserved fields
 //	rules.go          rule sets
 //	tags.go           tags within schemas
+//	lookup_avro.go    Avro that earlier registries stored
 //	register.go       registration
 //	compatibility.go  compatibility levels
 //	delete.go         soft and permanent deletion

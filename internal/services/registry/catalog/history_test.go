@@ -78,6 +78,9 @@ func randomChange(t *testing.T, random *rand.Rand, s *Snapshot, subject string) 
 	case n < 10:
 		d := randomDefinition(random)
 		v, records, err = s.Register(subject, Request{Definition: d}, 0)
+		if err == nil && len(records) == 0 && d.References == nil {
+			d.References = v.References // a request without references finds a version that has some
+		}
 		if err == nil && (v.Deleted || encoded(t, v.Definition) != encoded(t, d)) {
 			t.Fatalf("registering %s gives %s", encoded(t, d), encoded(t, v))
 		}

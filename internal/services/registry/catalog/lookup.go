@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/httpd"
@@ -30,6 +32,7 @@ type Request struct {
 type candidate struct {
 	Request
 	subject string
+	sent    string // the text in the request
 	schema  schemas.Schema
 	// forLookup is true if no version will be created for it.
 	forLookup bool
@@ -37,7 +40,7 @@ type candidate struct {
 
 // prepare parses a request. stored is true if the schema may have been registered before.
 func (s *Snapshot) prepare(subject string, r Request, stored bool) (*candidate, error) {
-	c := &candidate{Request: r, subject: subject}
+	c := &candidate{Request: r, subject: subject, sent: r.Schema}
 	c.tidy()
 	c.Normalize = c.Normalize || s.ConfigInScope(subject).normalizes()
 	switch t := c.schemaType(); {
@@ -54,12 +57,17 @@ func (s *Snapshot) prepare(subject string, r Request, stored bool) (*candidate, 
 		return nil, err
 	}
 	var err error
-	c.schema, err = s.parse(ContextOf(subject), &c.Definition, stored)
+	if stored {
+		c.schema, err = s.parse(ContextOf(subject), &c.Definition, true)
+	} else {
+		c.schema, err = s.parseNew(subject, &c.Definition)
+	}
 	if err != nil {
 		return nil, err
 	}
 	c.Schema = c.schema.Text()
-	if c.Normalize {
+	// An import keeps the text that its GUID was made from.
+	if c.Normalize && s.ModeInScope(subject) != Import {
 		c.Schema = c.schema.Normalized()
 		c.References = sortedReferences(c.References)
 	}
@@ -90,19 +98,85 @@ func sortedReferences(references []Reference) []Reference {
 	}))
 }
 
-// match returns the last of versions that has the candidate's schema, or nil. Metadata and rules
-// count only if the candidate has them.
+// match returns the version that has the candidate's schema, or nil. Metadata and rules count only if
+// the candidate has them, and so do references: a producer sends the schema of a generated class with
+// all its types written out. Of several versions it prefers the one that has no more than the
+// candidate, and then the last.
 func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
-	versions = slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool {
-		references := v.References
-		if c.Normalize {
-			references = sortedReferences(references)
+	var groups [2 * annotationsDiffer][]*Version
+	references := s.resolvedReferences(c, c.References)
+	// The lenient parsers of the other formats tolerate a missing reference, which leaves the wire form open.
+	complete := sync.OnceValue(func() bool {
+		if c.schemaType() == schemas.Avro {
+			return true
 		}
-		return v.Type != c.Type || !slices.Equal(references, c.References) || (c.RuleSet != nil && !sameRules(c.RuleSet, v.RuleSet)) ||
-			(c.Metadata != nil && !sameMetadata(c.Metadata, v.Metadata, versionProperty))
+		_, err := s.parse(ContextOf(c.subject), &c.Definition, false)
+		return err == nil
 	})
+	for _, v := range versions {
+		switch rank := c.compareAnnotations(v); {
+		case v.Type != c.Type || rank == annotationsDiffer:
+		case slices.Equal(s.resolvedReferences(c, v.References), references):
+			groups[2*rank] = append(groups[2*rank], v)
+		case len(references) == 0 && complete():
+			groups[2*rank+1] = append(groups[2*rank+1], v)
+		}
+	}
+	for _, group := range groups {
+		if v := s.matchSchema(c, group); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// How the metadata and rules of a version relate to those of a candidate, the closest first.
+const (
+	annotationsEqual = iota
+	annotationsEqualButNumber
+	annotationsOmitted // by the candidate
+	annotationsDiffer
+)
+
+func (c *candidate) compareAnnotations(v *Version) int {
+	metadata := sameMetadata(c.Metadata, v.Metadata, versionProperty)
+	rules := sameRules(c.RuleSet, v.RuleSet)
+	number := c.Metadata.property(versionProperty)
+	switch {
+	case (c.Metadata != nil && !metadata) || (c.RuleSet != nil && !rules):
+		return annotationsDiffer
+	case !metadata || !rules:
+		return annotationsOmitted
+	case number == v.Metadata.property(versionProperty) || number == strconv.Itoa(int(v.Version)):
+		return annotationsEqual
+	}
+	return annotationsEqualButNumber
+}
+
+// resolvedReferences returns references of the candidate's subject in a form that can be compared.
+// Other registries have stored Latest in them.
+func (s *Snapshot) resolvedReferences(c *candidate, references []Reference) []Reference {
+	references = slices.Clone(references)
+	for i := range references {
+		r := &references[i]
+		r.Subject = r.target(ContextOf(c.subject))
+		if v, err := s.Version(r.Subject, r.Version, Live); err == nil {
+			r.Version = v.Version
+		}
+	}
+	if c.Normalize {
+		return sortedReferences(references)
+	}
+	return references
+}
+
+// matchSchema returns the last of the versions whose schema is closest to the candidate's, or nil.
+func (s *Snapshot) matchSchema(c *candidate, versions []*Version) (equivalent *Version) {
 	if c.Type == schemas.Protobuf {
 		return s.matchProtobuf(c, versions)
+	}
+	if v := c.matchFormer(versions); v != nil {
+		return v
 	}
 	for _, v := range slices.Backward(versions) {
 		if v.Schema == c.Schema {
@@ -110,17 +184,83 @@ func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
 		}
 	}
 	// Text that another registry stored, or that was not normalized, can be spelled differently.
+	normalized := sync.OnceValue(c.schema.Normalized)
+	own := schemas.AsAvro(c.schema)
+	former := sync.OnceValue(own.FormerNormalized)
 	for _, v := range slices.Backward(versions) {
 		stored, err := s.parseVersion(v)
-		if err == nil && (stored.Text() == c.Schema || (c.Normalize && stored.Normalized() == c.Schema)) {
+		if err != nil {
+			continue
+		}
+		if stored.Text() == c.Schema || (c.Normalize && stored.Normalized() == normalized()) {
 			return v
 		}
+		if equivalent == nil && own != nil && (own.Matches(schemas.AsAvro(stored), c.Normalize) || v.Schema == former()) {
+			equivalent = v
+		}
 	}
-	return nil
+	return equivalent
 }
 
-// Lookup returns the version of a subject that has the schema.
+// adoptStoredText gives the candidate the text under which an earlier release stored its schema, if
+// that text has an id which the candidate can share.
+func (s *Snapshot) adoptStoredText(c *candidate) {
+	texts := []string{c.formerText()}
+	if c.Normalize && c.ID != nil {
+		texts = append(texts, c.schema.Normalized())
+	}
+	for _, text := range texts {
+		if text == "" {
+			continue
+		}
+		earlier := *c
+		earlier.Schema = text
+		if c.Normalize {
+			earlier.References = sortedReferences(c.References)
+		}
+		if id, err := s.chooseID(&earlier, 0); err == nil && s.ByID(ContextOf(c.subject), id, "") != nil {
+			*c = earlier
+			return
+		}
+	}
+}
+
+// Lookup returns the version of a subject that has the schema. If a subject of the default context
+// does not have it, the subjects of that name in other contexts are searched.
 func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, error) {
+	v, err := s.lookupIn(subject, r, filter)
+	if err == nil || ContextOf(subject) != DefaultContext {
+		return v, err
+	}
+	// A reference that exists here must not be taken for the one of the same name elsewhere.
+	for _, reference := range r.References {
+		if own := reference.target(DefaultContext); ContextOf(own) == DefaultContext && len(s.Versions(own, All)) > 0 {
+			return nil, err
+		}
+	}
+	for _, context := range s.Contexts() {
+		if context == DefaultContext {
+			continue
+		}
+		if v, err := s.lookupIn(Qualify(context, subject), r, filter); err == nil && s.readableOutside(v, subject) {
+			return v, nil
+		}
+	}
+	return nil, err
+}
+
+// readableOutside reports whether the id of v leads to no other schema for a consumer that knows
+// nothing of v's context, whether or not it names the subject.
+func (s *Snapshot) readableOutside(v *Version, subject string) bool {
+	for _, found := range []*Version{s.Find(v.ID, ""), s.Find(v.ID, subject)} {
+		if found != nil && found.Subject != v.Subject && (len(v.References) > 0 || !found.equal(&v.Definition)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Snapshot) lookupIn(subject string, r Request, filter Filter) (*Version, error) {
 	versions, err := s.ExistingVersions(subject, filter)
 	if err != nil {
 		return nil, err

@@ -125,7 +125,7 @@ func (s *Snapshot) parse(context string, d *Definition, stored bool) (schemas.Sc
 // Formatted returns the text of a version in a format of schemas.Schema.
 func (s *Snapshot) Formatted(v *Version, format string) (string, error) {
 	if format == "" {
-		return v.Schema, nil
+		return v.Served().Schema, nil
 	}
 	defer s.parsed.enter()()
 	schema, err := s.parseVersion(v)

@@ -63,6 +63,7 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	if err != nil {
 		return nil, nil, err
 	}
+	s.adoptStoredText(c)
 	v := &Version{Subject: subject, Version: number, Definition: c.Definition}
 	v.ID, err = s.chooseID(c, takenID)
 	if err != nil {
@@ -136,7 +137,7 @@ func (s *Snapshot) checkValid(c *candidate) error {
 	if !s.validatesNewSchemas(s.ConfigInScope(c.subject)) {
 		return nil
 	}
-	if _, err := s.parse(ContextOf(c.subject), &c.Definition, false); err != nil {
+	if _, err := s.parseNew(c.subject, &c.Definition); err != nil {
 		return err
 	}
 	for _, r := range c.References {

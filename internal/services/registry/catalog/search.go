@@ -16,13 +16,15 @@ func hasCode(err error, code int) bool {
 // defaults and overrides, and a version that this registry cannot parse.
 func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, error) {
 	versions, err := s.ExistingVersions(subject, filter)
-	if err == nil && (r.namesTags() || r.PropagateTags) {
-		leave := s.parsed.enter()
-		r, err = s.editTags(subject, r)
-		leave()
-	}
-	if err != nil {
-		return nil, err
+	if r.namesTags() || r.PropagateTags {
+		if err == nil {
+			leave := s.parsed.enter()
+			r, err = s.editTags(subject, r)
+			leave()
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
 	v, err := s.Lookup(subject, r, filter)
 	if settings := s.ConfigInScope(subject).Settings; hasCode(err, CodeSchemaNotFound) && settings.addsToSchemas() {

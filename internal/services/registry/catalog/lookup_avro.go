@@ -1,0 +1,74 @@
+package catalog
+
+// This file has what lookups and registrations do only for Avro.
+
+import (
+	"slices"
+
+	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/avro"
+)
+
+// Served returns the definition as clients get it. It differs from the stored one only for the Avro
+// normal form of release e911f70, which other libraries cannot parse. Records and GUIDs use the stored text.
+func (v *Version) Served() Definition {
+	d := v.Definition
+	if d.schemaType() == schemas.Avro {
+		d.Schema = avro.RepairOrder(d.Schema)
+	}
+	return d
+}
+
+// formerText returns the text that release e911f70 stored for the candidate with normalize, if the
+// candidate asks for normalization or repeats what is served for that text. Otherwise it returns "".
+func (c *candidate) formerText() string {
+	schema := schemas.AsAvro(c.schema)
+	if schema == nil {
+		return ""
+	}
+	former := schema.FormerNormalized()
+	if c.Normalize || (c.sent != former && c.sent == avro.RepairOrder(former)) {
+		return former
+	}
+	return ""
+}
+
+// matchFormer returns the last of versions that has the candidate's formerText, or nil.
+func (c *candidate) matchFormer(versions []*Version) *Version {
+	if len(versions) == 0 {
+		return nil
+	}
+	if former := c.formerText(); former != "" {
+		for _, v := range slices.Backward(versions) {
+			if v.Schema == former {
+				return v
+			}
+		}
+	}
+	return nil
+}
+
+// parseNew parses a schema that is to become the next version of a subject. An Avro schema may keep
+// the invalid names and defaults of the last version, which an older registry has accepted.
+func (s *Snapshot) parseNew(subject string, d *Definition) (schemas.Schema, error) {
+	strict, refusal := s.parse(ContextOf(subject), d, false)
+	if refusal == nil || d.schemaType() != schemas.Avro {
+		return strict, refusal
+	}
+	last, err := s.Version(subject, Latest, Live)
+	if err != nil || last.Type != d.Type {
+		return nil, refusal
+	}
+	earlier, err := s.parseVersion(last)
+	if err != nil {
+		return nil, refusal
+	}
+	lenient, err := s.parse(ContextOf(subject), d, true)
+	if err != nil {
+		return nil, err
+	}
+	if fault := schemas.AsAvro(lenient).NewFault(schemas.AsAvro(earlier)); fault != "" {
+		return nil, invalidSchema("%s", fault)
+	}
+	return lenient, nil
+}
