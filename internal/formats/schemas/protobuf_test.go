@@ -254,6 +254,8 @@ func TestProtobufEvolutions(t *testing.T) {
 		{`required int32 a = 1;`, ``, "the reader requires it"},
 		{``, `required int32 a = 1;`, "the writer requires it"},
 		{`required E a = 1;`, `required int32 a = 1;`, "lacks values"},
+		{``, `optional group G = 1 { optional int32 a = 2; }`, ""},
+		{`optional group G = 1 { optional string a = 2; }`, `optional group G = 1 { optional int32 a = 2; }`, `field "M.G.a"`},
 		{``, `message Inner {}`, `message "M.Inner"`},
 		{`required int32 a = 1;`, `optional int32 a = 1;`, "the reader requires it"},
 		{`map<string, bool> a = 1;`, `map<int32, bool> a = 1;`, "map<string, bool>"},

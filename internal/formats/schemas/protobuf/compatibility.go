@@ -35,10 +35,13 @@ func (s *Schema) Incompatibilities(writer *Schema) []string {
 		if m, ok := d.(protoreflect.MessageDescriptor); !ok || m.IsMapEntry() || isSynthetic(m.Name()) {
 			return
 		}
-		if w := writer.messages[d.FullName()]; own[w.localName()] == nil {
-			c.report("message %q: the writer declares it and the reader does not", w.name)
-		} else {
+		w := writer.messages[d.FullName()]
+		node := writer.indexes.nodes[w]
+		switch {
+		case own[w.localName()] != nil:
 			c.enqueue(own[w.localName()], w)
+		case node == nil || !node.implicit: // a group goes with its field
+			c.report("message %q: the writer declares it and the reader does not", w.name)
 		}
 	})
 	for i, steps := 0, 0; i < len(c.queue); i++ {
