@@ -2,7 +2,6 @@ package protofiles
 
 import (
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -16,14 +15,6 @@ const header = "syntax = \"proto3\";\n"
 
 func importStatement(modifier, path string) string {
 	return "import " + modifier + " " + strconv.Quote(path) + ";\n"
-}
-
-func isBuiltIn(path string) bool {
-	if !strings.HasPrefix(path, "google/") && !strings.HasPrefix(path, "confluent/") {
-		return false
-	}
-	_, err := protobuf.Parse(header+importStatement("", path), maps.All(map[string]string{}))
-	return err == nil
 }
 
 // resolveImports returns the texts by path. A browser does not know the root from which imports are
@@ -41,7 +32,7 @@ func resolveImports(sources []source) (map[string]string, error) {
 				continue
 			}
 			found := candidates(sources, s, imported)
-			if isBuiltIn(imported) { // a user's own money.proto is not google/type/money.proto
+			if protobuf.IsBuiltIn(imported) { // a user's own money.proto is not google/type/money.proto
 				found = inPackageOf(imported, found)
 				builtIn[imported] = len(found) == 0
 			}

@@ -56,7 +56,7 @@ func Compile(files []File) (*Set, error) {
 	for _, s := range sources {
 		root += importStatement("", s.path)
 	}
-	schema, err := protobuf.Parse(root, maps.All(texts))
+	schema, err := protobuf.ParseAsWritten(root, maps.All(texts))
 	if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "reference "))
 	}

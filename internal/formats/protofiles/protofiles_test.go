@@ -78,6 +78,8 @@ func TestErrorsNameTheFileAndTheLine(t *testing.T) {
 		`"b.proto": the imports form a cycle`:                                   files("a.proto", header+`import "b.proto";`, "b.proto", header+`import "a.proto";`),
 		`"a.proto": nested more than`:                                           files("a.proto", header+strings.Repeat("message M {", 50_000)),
 		`"a.proto": two different files`:                                        files("a.proto", order, "a.proto", money),
+		`"a.proto": line 2: the import "google/api/annotations.proto" is not`:   files("a.proto", header+`import "google/api/annotations.proto"; message M {}`),
+		`"a.proto": line 2, column 26: field M.a: unknown extension`:            files("a.proto", header+`message M { int32 a = 1 [(rule) = 1]; }`),
 		`"a.proto": the file is empty`:                                          files("a.proto", "\n"),
 		`"a.desc": it is not a descriptor set`:                                  files("a.desc", descriptorSet(t)[:40]),
 		`"notes.txt": it is not a descriptor set, and its name does not end in`: files("notes.txt", money),

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/formats/schemas/limits"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // The field numbers of FileDescriptorSet and FileDescriptorProto.
@@ -28,7 +29,7 @@ type source struct {
 }
 
 func (s source) isStandard() bool {
-	return s.packageName == "google.protobuf" && isBuiltIn("google/protobuf/"+path.Base(s.path))
+	return s.packageName == "google.protobuf" && protobuf.IsBuiltIn("google/protobuf/"+path.Base(s.path))
 }
 
 func fileError(name string, err error) error { return fmt.Errorf("%s: %w", limits.Quote(name), err) }

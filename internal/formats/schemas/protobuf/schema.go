@@ -34,16 +34,25 @@ type Schema struct {
 // Parse parses the text of a .proto file, or a FileDescriptorProto in base64.
 // references yields the import paths and texts of the files that are not built in.
 func Parse(text string, references iter.Seq2[string, string]) (*Schema, error) {
-	return parse(text, references, false)
+	return parse(text, references, bare, false)
 }
 
 // ParseStored is Parse for a schema that a registry has accepted. It tolerates
 // unknown types, and names and numbers that are invalid or used twice.
 func ParseStored(text string, references iter.Seq2[string, string]) (*Schema, error) {
-	return parse(text, references, true)
+	return parse(text, references, bare, true)
 }
 
-func parse(text string, references iter.Seq2[string, string], stored bool) (s *Schema, err error) {
+// ParseAsWritten is Parse for files that no registry is involved with. It
+// tolerates none of the faults that registries accept, such as a missing import.
+func ParseAsWritten(text string, references iter.Seq2[string, string]) (*Schema, error) {
+	return parse(text, references, asWritten, false)
+}
+
+// IsBuiltIn reports whether an import needs no reference.
+func IsBuiltIn(path string) bool { return standardFile(path) != nil || builtinText(path) != "" }
+
+func parse(text string, references iter.Seq2[string, string], most tolerance, stored bool) (s *Schema, err error) {
 	// The compiler is not written for hostile input, and a schema must not stop a server.
 	defer func() {
 		if r := recover(); r != nil {
@@ -53,7 +62,7 @@ func parse(text string, references iter.Seq2[string, string], stored bool) (s *S
 	}()
 	sources := maps.Collect(references)
 	var refusal error // protoc's reason is the most precise
-	for t := asWritten; t <= bare; t++ {
+	for t := asWritten; t <= most; t++ {
 		c := newCompiler(sources, t)
 		c.stored = stored
 		file, err := c.compile(mainPath, text)
