@@ -109,6 +109,11 @@ func TestIntegerKeysHideNoValuesFromASearch(t *testing.T) {
 			t.Fatalf("found %+v", m)
 		}
 	}
+	c.produce(object{"value": hexInput("00000000%02x 7e6162", id)}, nil)   // a string that ends early
+	c.produce(object{"value": hexInput("00000000%02x 026162", id+1)}, nil) // an unknown id
+	if got := reportOf(t, c.Console, object{"value": "absent"}); got.Scanned != 302 || got.Undecoded.Count != 2 {
+		t.Errorf("the search reports %+v", got)
+	}
 }
 
 func TestLogicalTypesAreShownSearchedAndProduced(t *testing.T) {
