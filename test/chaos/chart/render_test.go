@@ -204,3 +204,11 @@ func TestValuesReplaceTheChartsOwn(t *testing.T) {
 		t.Errorf("user %d, and want %s in %q", node.user, want, node.env)
 	}
 }
+
+func TestAConsoleWithNamedClustersGetsNoOtherAddresses(t *testing.T) {
+	pods := render(t, "--set", "schemaRegistry.enabled=true", "--set-json", `console.config={"clusters":"a","cluster.a.bootstrap.servers":"a:9092"}`)
+	i := slices.IndexFunc(pods, func(p pod) bool { return slices.Contains(p.argv, "console") })
+	if got := strings.Join(pods[i].argv, " "); strings.Count(got, "bootstrap.servers=") != 1 || strings.Contains(got, "schema.registry.url") {
+		t.Errorf("the console's command is %s", got)
+	}
+}

@@ -25,9 +25,11 @@
 {{- $exposed := or (ne .value "console") $own.service }}
 {{- if eq .value "console" }}
 {{- if and $exposed (not (get $config "authentication.method")) }}
-{{- fail "console.service needs authentication.method in console.config: BASIC, KAFKA, or NONE to give every visitor full access" }}
+{{- fail "console.service needs authentication.method in console.config: BASIC, KAFKA, OIDC, or NONE to give every visitor full access" }}
 {{- end }}
 {{- $defaults := dict "bootstrap.servers" $bootstrap "schema.registry.url" $urls.schemaRegistry "connect.url" $urls.connect "listeners" (ternary $listener "" (not (not $exposed))) }}
+{{- /* Each named cluster has its own addresses. */}}
+{{- if get $config "clusters" }}{{ $defaults = pick $defaults "listeners" }}{{ end }}
 {{- range $key, $value := $defaults }}
 {{- if and $value (not (hasKey $config $key)) }}{{ $_ := set $config $key $value }}{{ end }}
 {{- end }}
