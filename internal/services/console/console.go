@@ -43,8 +43,9 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 		return err
 	}
 	for _, cl := range c.clusters {
-		if listener.Authentication.ByService && cl.config.method == methodNone {
-			cl.config.log.Warn("unlike other parts of the console, this cluster has no authentication")
+		// Package httpd warns only if its listener is reachable and nothing has authentication.
+		if cl.config.method == methodNone && (listener.Authentication.ByService || c.config.public.origin != "") {
+			cl.config.log.Warn("whoever reaches the console can use this cluster, which has no authentication")
 		}
 	}
 	env.Ready(server.URLs())

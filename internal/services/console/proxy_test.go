@@ -149,6 +149,9 @@ func TestThePublicURLNamesTheHostAndTheOrigin(t *testing.T) {
 			t.Errorf("%+v: status %d: %s", test, response.StatusCode, body)
 		}
 	}
+	if !strings.Contains(c.Log(), "has no authentication") {
+		t.Errorf("a loopback listener behind a proxy gets no warning:\n%s", c.Log())
+	}
 	if _, body := send(t, c, "GET", "/kafkaapi/session", ""); !strings.HasPrefix(body, "<!doctype") {
 		t.Errorf("a path that only starts like the prefix: %s", body)
 	}
