@@ -17,6 +17,7 @@ var areas = []area{
 	{name: "iceberg", trees: []string{icebergDir}, faults: icebergFaults},
 	{name: "security", trees: []string{"internal/security"}, faults: securityFaults},
 	{name: "services", faults: servicesFaults},
+	{name: "console", trees: []string{openIDDir}, faults: consoleFaults},
 	{name: "registry", trees: []string{"internal/services/registry"}, faults: registryFaults},
 	{name: "worker", trees: []string{"internal/connect/worker/task", "internal/connect/worker/offsets"}, faults: workerFaults},
 	{name: "herder", faults: herderFaults, trees: []string{

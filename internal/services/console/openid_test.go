@@ -42,6 +42,7 @@ func startCompany(t *testing.T, provider *openidtest.Provider, settings ...strin
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("super.users", "User:root;User:id-root;User:ANONYMOUS"),
 		kafkatest.Config("sasl.oauthbearer.jwks.endpoint.url", provider.KeysURL), kafkatest.Config("barnabas.oauthbearer.allowed.urls", provider.KeysURL),
+		kafkatest.Config("sasl.oauthbearer.clock.skew.seconds", "2"),
 		kafkatest.Config("sasl.oauthbearer.expected.issuer", provider.URL), kafkatest.Config("sasl.oauthbearer.expected.audience", "kafka"))
 	p := &proxy{prefix: "/kafka", strip: true}
 	properties := pairs("clusters=prod,other", "authentication.method=OIDC", "cluster.prod.oidc.audience=kafka", "public.url="+p.listen(t))
@@ -233,7 +234,7 @@ func TestASessionOutlivesItsTokensUntilARefreshIsRefused(t *testing.T) {
 	provider.Change(func(b *openidtest.Behavior) { b.Lifetime = 3 * time.Second })
 	c := startCompany(t, provider)
 	root := c.signIn("root")
-	firstExpiry := time.Now().Add(3 * time.Second)
+	firstExpiry := time.Now().Add(5 * time.Second) // with the clock skew that the broker allows
 	root.HTTP.Timeout = time.Minute
 	tail, err := root.HTTP.Post(root.URL+"/api/topics/t/tail", "application/json", strings.NewReader("{}"))
 	if err != nil {

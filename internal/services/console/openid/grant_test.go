@@ -82,12 +82,15 @@ func TestACallerThatLeavesDoesNotLoseTheRotatedToken(t *testing.T) {
 	r.clock.advance(2 * time.Hour)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := grant.Token(ctx); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
+	for range 2 {
+		if _, err := grant.Token(ctx); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
 	}
 	<-arrived
 	release()
 	r.token(grant)
+	r.background.Wait()
 	if requests, _ := r.server.Refreshes(); requests != 1 {
 		t.Errorf("%d refreshes", requests)
 	}
