@@ -127,7 +127,7 @@ func documentedDefaults(t *testing.T) (facts []string) {
 var serviceModes = map[string][][]string{
 	"schema-registry":     {{"authentication.method=BASIC"}},
 	"rest-proxy":          {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}},
-	"console":             {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}},
+	"console":             {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}, {"authentication.method=OIDC"}},
 	"connect-distributed": {{"authentication.method=BASIC"}},
 	"connect-standalone":  {{"authentication.method=BASIC"}},
 }
