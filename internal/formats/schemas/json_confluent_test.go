@@ -153,3 +153,34 @@ func TestOnlyRecordsThatReachAnUnusableKeywordAreRefused(t *testing.T) {
 		wantVerdict(t, first, stored(`'x':{}`), `field "x"`)
 	}
 }
+
+func TestJSONVerdictsAreConfluentsUnlessARecordBreaks(t *testing.T) {
+	for _, line := range testLines(t, "json_verdicts.txt") {
+		fields := strings.Split(line, "\t")
+		pair := schemas.Pair{Writer: mustParse(t, schemas.JSON, fields[1]), Reader: mustParse(t, schemas.JSON, fields[2])}
+		accepted := fields[0] == "true"
+		if reasons := schemas.AsJSON(pair.Reader).ConfluentObjections(schemas.AsJSON(pair.Writer)); (len(reasons) == 0) != accepted {
+			t.Errorf("%s: the prediction is %q", line, reasons)
+		}
+		if len(fields) == 4 {
+			accepted = false
+			_, writerErr := pair.Writer.AppendFromJSON(nil, []byte(fields[3]))
+			if _, err := pair.Reader.AppendFromJSON(nil, []byte(fields[3])); err == nil || writerErr != nil {
+				t.Errorf("%s: the writer gives %v and the reader %v", line, writerErr, err)
+			}
+		}
+		if reasons := pair.StepIncompatibilities(); (len(reasons) == 0) != accepted {
+			t.Errorf("%s: got %q", line, reasons)
+		}
+	}
+}
+
+// Confluent refuses this, because it takes the object for open.
+func TestAPropertyCanBeAddedUnderUnevaluatedPropertiesFalse(t *testing.T) {
+	version := func(properties string) schemas.Schema {
+		return mustParse(t, schemas.JSON, js(`{`+in2020+`'type':'object','unevaluatedProperties':false,'properties':{`+properties+`}}`))
+	}
+	if reasons := (schemas.Pair{Writer: version(`'a':{}`), Reader: version(`'a':{},'b':{'type':'integer'}`)}).StepIncompatibilities(); len(reasons) > 0 {
+		t.Error(reasons)
+	}
+}

@@ -22,10 +22,15 @@ type object = map[string]any
 // random values often match random schemas.
 type jsonGenerator struct {
 	*rand.Rand
-	all []object // every subschema, for mutation
+	// For mutation: every subschema, and some values of properties and patternProperties.
+	all, properties, patterns []object
 }
 
 func (g *jsonGenerator) name() string { return pick(g.Rand, "a", "b", "ab", "c") }
+
+func (g *jsonGenerator) pattern() string {
+	return pick(g.Rand, "^a", "^b", "b", "^a$", "^[ab]+$", "^.$", "^(ab|c)", "b$", "^a?b?$", "(?i)A")
+}
 
 func (g *jsonGenerator) value(depth int) any {
 	switch n := g.IntN(5); {
@@ -83,14 +88,14 @@ func (g *jsonGenerator) addKeyword(s object, depth int) {
 	case 5:
 		s["required"] = []any{g.name()}
 	case 6:
-		s["pattern"] = pick(r, "^a", "b")
+		s["pattern"] = g.pattern()
 		s["uniqueItems"] = g.IntN(2) == 0
 	case 7:
 		s["dependentRequired"] = object{g.name(): []any{g.name()}}
 	case 8, 9, 10:
 		s["properties"] = object{g.name(): g.below(depth), g.name(): g.below(depth)}
 	case 11:
-		s["patternProperties"] = object{pick(r, "^a", "^b", "b"): g.below(depth)}
+		s["patternProperties"] = object{g.pattern(): g.below(depth)}
 	case 12:
 		s[pick(r, "additionalProperties", "items", "unevaluatedProperties", "unevaluatedItems")] = false
 	case 13, 14:
@@ -124,15 +129,74 @@ func bothValidators(t *testing.T, root object) (schemas.Schema, *jsonschema.Sche
 	return mustParse(t, schemas.JSON, string(text)), compiler.MustCompile("schema.json")
 }
 
+// randomRoot returns a schema of any keywords.
+func (g *jsonGenerator) randomRoot() object {
+	root := object{}
+	for g.all = append(g.all, root); len(root) < 2; {
+		g.addKeyword(root, 2)
+	}
+	return root
+}
+
+// overlappingRoot returns a oneOf of objects that may overlap, where a proof must use what the writer excludes.
+func (g *jsonGenerator) overlappingRoot() object {
+	var branches []any
+	for range 2 + g.IntN(2) {
+		properties := object{g.name(): g.schema(0)}
+		branch := object{"type": "object", "properties": properties, "additionalProperties": g.IntN(4) == 0}
+		if g.IntN(3) == 0 {
+			branch["required"] = []any{g.name()}
+		}
+		g.all = append(g.all, branch)
+		g.properties = append(g.properties, properties)
+		branches = append(branches, branch)
+	}
+	return object{"oneOf": branches}
+}
+
+// patternRoot returns a schema whose proofs depend on patterns.
+func (g *jsonGenerator) patternRoot() object {
+	text := object{"pattern": g.pattern(), pick(g.Rand, "minLength", "maxLength"): float64(g.IntN(3))}
+	names := object{g.pattern(): g.schema(0), g.pattern(): text}
+	g.all = append(g.all, text)
+	g.patterns = append(g.patterns, names)
+	return object{"allOf": []any{text}, "patternProperties": names, "additionalProperties": g.IntN(2) == 0}
+}
+
+func (g *jsonGenerator) mutate() {
+	switch s := pick(g.Rand, g.all...); {
+	case g.properties != nil && g.IntN(4) > 0:
+		pick(g.Rand, g.properties...)[g.name()] = g.schema(0)
+	case g.patterns != nil && g.IntN(2) == 0:
+		names := g.patterns[0]
+		old := pick(g.Rand, slices.Sorted(maps.Keys(names))...)
+		sub := names[old]
+		delete(names, old)
+		names[g.pattern()] = sub
+	case g.patterns != nil && g.IntN(2) == 0:
+		s["pattern"] = g.pattern()
+	case g.patterns != nil:
+		s[pick(g.Rand, "minLength", "maxLength")] = float64(g.IntN(4))
+	case g.IntN(2) == 0 && len(s) > 0:
+		delete(s, pick(g.Rand, slices.Sorted(maps.Keys(s))...))
+	default:
+		g.addKeyword(s, 1)
+	}
+}
+
 // The other library decides what is valid, and this package must agree with it.
 func TestCompatibleJSONSchemasAcceptOldData(t *testing.T) {
+	t.Run("any keywords", func(t *testing.T) { checkJSONPairs(t, *jsonPairs, 20, (*jsonGenerator).randomRoot) })
+	t.Run("overlapping oneOf", func(t *testing.T) { checkJSONPairs(t, *jsonPairs/3, 5, (*jsonGenerator).overlappingRoot) })
+	t.Run("patterns", func(t *testing.T) { checkJSONPairs(t, *jsonPairs/3, 20, (*jsonGenerator).patternRoot) })
+}
+
+// checkJSONPairs fails unless, on average, at least leastRead records are read for a compatible pair.
+func checkJSONPairs(t *testing.T, pairs, leastRead uint64, newRoot func(*jsonGenerator) object) {
 	var compatible, read uint64
-	for seed := range *jsonPairs {
+	for seed := range pairs {
 		g := jsonGenerator{Rand: rand.New(rand.NewPCG(15, seed))}
-		root := object{}
-		for g.all = append(g.all, root); len(root) < 2; {
-			g.addKeyword(root, 2)
-		}
+		root := newRoot(&g)
 		parse := func() (schemas.Schema, *jsonschema.Schema) {
 			document := maps.Clone(root)
 			document["$schema"] = "https://json-schema.org/draft/2020-12/schema"
@@ -140,11 +204,7 @@ func TestCompatibleJSONSchemasAcceptOldData(t *testing.T) {
 		}
 		writer, theirWriter := parse()
 		for range 1 + g.IntN(2) {
-			if s := pick(g.Rand, g.all...); g.IntN(2) == 0 && len(s) > 0 {
-				delete(s, pick(g.Rand, slices.Sorted(maps.Keys(s))...))
-			} else {
-				g.addKeyword(s, 1)
-			}
+			g.mutate()
 		}
 		reader, theirReader := parse()
 		reasons := reader.Incompatibilities(writer)
@@ -174,7 +234,7 @@ func TestCompatibleJSONSchemasAcceptOldData(t *testing.T) {
 			}
 		}
 	}
-	if compatible < *jsonPairs/4 || compatible > *jsonPairs*3/4 || read < 20*compatible {
-		t.Errorf("%d of %d pairs are compatible, and %d records were read", compatible, *jsonPairs, read)
+	if compatible < pairs/4 || compatible > pairs*3/4 || read < leastRead*compatible {
+		t.Errorf("%d of %d pairs are compatible, and %d records were read", compatible, pairs, read)
 	}
 }

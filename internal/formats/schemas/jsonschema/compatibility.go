@@ -3,9 +3,11 @@ package jsonschema
 import (
 	"encoding/binary"
 	"fmt"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
+	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -20,6 +22,7 @@ import (
 type checker struct {
 	validator
 	level             int
+	excluding         int // the open calls of sharesOnlyExcluded
 	anything, nothing *node
 
 	ids      map[*node]uint32
@@ -28,6 +31,9 @@ type checker struct {
 	equal    map[[2]*node]bool
 	restated map[sideKey]*node
 	unions   map[string]*node
+
+	programs   map[*pattern]*syntax.Prog
+	searchLeft int // the steps that are left for all searches in patterns
 }
 
 // problem is a reason, or a step of a path with the problems below it. nil is none.
@@ -67,17 +73,29 @@ func (list problems) all() *problem {
 
 func newChecker(steps int) *checker {
 	c := &checker{anything: newNode(), nothing: newNode(), ids: map[*node]uint32{}, results: map[string]*problem{},
-		equal: map[[2]*node]bool{}, restated: map[sideKey]*node{}, unions: map[string]*node{}}
+		equal: map[[2]*node]bool{}, restated: map[sideKey]*node{}, unions: map[string]*node{}, programs: map[*pattern]*syntax.Prog{}}
 	c.left = steps
+	c.searchLeft = steps / 2
 	c.rules = javaPatterns
 	c.nothing.types = 0
 	c.nothing.signature = "false"
 	return c
 }
 
-// Incompatibilities returns the reasons why s may refuse a value that writer accepts.
+// Incompatibilities returns the reasons why s may refuse a value that writer
+// accepts, if neither asserts formats.
 func (s *Schema) Incompatibilities(writer *Schema) []string {
+	return s.incompatibilities(writer, javaPatterns)
+}
+
+// FormatIncompatibilities is Incompatibilities for validators that assert formats.
+func (s *Schema) FormatIncompatibilities(writer *Schema) []string {
+	return s.incompatibilities(writer, javaPatterns|assertFormats)
+}
+
+func (s *Schema) incompatibilities(writer *Schema, r rules) []string {
 	c := newChecker(10 * limits.CompareSteps)
+	c.rules = r
 	p := c.covers(s.root, []*node{writer.root})
 	if c.left < 0 {
 		return []string{limits.TooComplex}
@@ -149,7 +167,7 @@ func (c *checker) same(a, b *node) bool {
 			continue
 		}
 		// The nodes that the checker makes have a signature that says nothing.
-		if ok || x.signature != y.signature || x.signature == derived || len(x.children) != len(y.children) ||
+		if ok || x.signature != y.signature || c.formatOf(x) != c.formatOf(y) || x.signature == derived || len(x.children) != len(y.children) ||
 			!c.spend(10*(1+len(x.children))+len(x.signature)/64) {
 			c.equal[first] = false
 			return false
@@ -167,6 +185,11 @@ func (c *checker) same(a, b *node) bool {
 	return true
 }
 
+// acceptsAll reports whether n has no keyword that counts.
+func (c *checker) acceptsAll(n *node) bool {
+	return n.signature == "" && c.formatOf(n) == jsonformat.None
+}
+
 // derived is the signature of the nodes that a checker makes.
 const derived = "derived"
 
@@ -177,7 +200,7 @@ func (c *checker) covers(r *node, writer []*node) *problem {
 	for i, w := range writer {
 		writer[i] = w.target()
 	}
-	if r == nil || r.signature == "" || slices.ContainsFunc(writer, func(w *node) bool { return c.same(r, w) }) {
+	if r == nil || c.acceptsAll(r) || slices.ContainsFunc(writer, func(w *node) bool { return c.same(r, w) }) {
 		return nil
 	}
 	key := c.key(append([]*node{r}, writer...)...)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -55,11 +56,26 @@ func (c *checker) coversSpan(r, w span, keyword string) *problem {
 
 func (c *checker) coversString(r *node, t term) *problem {
 	var found problems
-	found.add(c.coversSpan(r.length, t.span(func(n *node) span { return n.length }), "Length"))
-	if r.pattern != nil && !slices.ContainsFunc(t.nodes, func(w *node) bool { return w.pattern != nil && w.pattern.text == r.pattern.text }) {
+	set := t.strings()
+	if p := c.coversSpan(r.length, set.length, "Length"); p != nil && !c.patternsKeepLength(set, r.length) {
+		found.add(p)
+	}
+	if r.pattern != nil && !c.isEmpty(stringSet{length: set.length, matched: set.matched, refused: []*pattern{r.pattern}}) {
 		found.add(c.problem("the reader has the pattern %s and the writer does not", limits.Quote(r.pattern.text)))
 	}
+	if format := c.formatOf(r); !slices.ContainsFunc(t.nodes, func(w *node) bool { return format.Includes(w.format) }) && format != jsonformat.None {
+		found.add(c.problem("the reader asserts the format %s and the writer does not", limits.Quote(r.source.Get("format").Text())))
+	}
 	return found.all()
+}
+
+// patternsKeepLength reports whether the patterns of set leave no string that is too short or too long.
+func (c *checker) patternsKeepLength(set stringSet, allowed span) bool {
+	short := stringSet{matched: set.matched, length: span{min: set.length.min, max: min(set.length.max, allowed.min-1)}}
+	if set.matched == nil || !c.isEmpty(short) {
+		return false
+	}
+	return allowed.max == unbounded || c.isEmpty(stringSet{matched: set.matched, length: span{min: max(set.length.min, allowed.max+1), max: set.length.max}})
 }
 
 func (c *checker) coversArray(r *node, t term) *problem {
@@ -179,19 +195,31 @@ func (c *checker) undeclared(t term, matching *pattern, others []patternProperty
 		if !c.spend(1 + len(w.patterns)*(1+len(others))) {
 			return nil
 		}
+		names := stringSet{length: span{min: 0, max: unbounded}}
+		if matching != nil {
+			names.matched = []*pattern{matching}
+		}
+		for _, other := range others {
+			names.refused = append(names.refused, other.pattern)
+		}
+		unmatched := names
 		for _, p := range w.patterns {
-			if matching != nil && p.pattern.text == matching.text {
+			if matching != nil && (p.pattern.text == matching.text || c.isEmpty(names.without(p.pattern))) {
 				return p.schema
 			}
-			if (matching == nil || !matching.excludes(p.pattern)) &&
-				!slices.ContainsFunc(others, func(o patternProperty) bool { return o.pattern.text == p.pattern.text }) {
+			if (matching == nil || !matching.excludes(p.pattern)) && !c.isEmpty(names.with(p.pattern)) {
 				possible = append(possible, p.schema)
+				unmatched = unmatched.without(p.pattern)
 			}
 		}
-		if w.additional == nil || len(possible) == 0 {
-			return w.additional
+		if !c.isEmpty(unmatched) {
+			if w.additional == nil || len(possible) == 0 {
+				return w.additional
+			}
+			possible = append(possible, w.additional)
+		} else if len(possible) == 0 {
+			return c.nothing
 		}
-		possible = append(possible, w.additional)
 		key := c.key(possible...)
 		if c.unions[key] == nil && c.spend(100) {
 			union := newNode()

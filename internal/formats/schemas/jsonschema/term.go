@@ -51,9 +51,16 @@ func (c *checker) expand(t term, pending []*node, choices []choice, yield func(t
 		}
 		if n.not != nil {
 			t.excluded = append(t.excluded, []*node{n.not})
-			if n.not.signature == "" {
+			if c.acceptsAll(n.not) {
 				t.types = 0
 			}
+		}
+		// A condition with one impossible outcome is decided.
+		if n.when != nil && n.otherwise != nil && n.otherwise.types == 0 {
+			pending = append(pending, n.when, n.then)
+		} else if n.when != nil && n.then != nil && n.then.types == 0 {
+			t.excluded = append(t.excluded, []*node{n.when})
+			pending = append(pending, n.otherwise)
 		}
 		if n.anyOf != nil {
 			choices = append(choices, choice{branches: n.anyOf, exclusive: false})
@@ -128,6 +135,17 @@ func (t term) span(pick func(*node) span) span {
 		s = span{min: max(s.min, pick(n).min), max: min(s.max, pick(n).max)}
 	}
 	return s
+}
+
+// strings returns a set that holds the strings of t.
+func (t term) strings() stringSet {
+	set := stringSet{length: t.span(func(n *node) span { return n.length })}
+	for _, n := range t.nodes {
+		if n.pattern != nil {
+			set.matched = append(set.matched, n.pattern)
+		}
+	}
+	return set
 }
 
 func (t term) requires(name string) bool {
@@ -241,11 +259,36 @@ func (c *checker) disjoint(t term, n *node) bool {
 			return true
 		}
 	}
-	return false
+	return c.sharesOnlyExcluded(t, n)
 }
 
-// maxDiscriminatorDepth is how deep contradictory looks into required properties.
-const maxDiscriminatorDepth = 3
+// sharesOnlyExcluded reports whether the values that t and n have in common all
+// match one schema that t excludes, such as another branch of the writer's oneOf.
+func (c *checker) sharesOnlyExcluded(t term, n *node) bool {
+	if c.excluding >= maxExclusionDepth {
+		return false
+	}
+	c.excluding++
+	defer func() { c.excluding-- }()
+	for shared := range c.terms(term{types: t.types, nodes: t.nodes}, n) {
+		if !slices.ContainsFunc(t.excluded, func(list []*node) bool {
+			return slices.ContainsFunc(list, func(x *node) bool { return c.spend(1) && x.types&shared.types != 0 && c.coversTerm(x, shared) == nil })
+		}) && !c.contradictory(shared, nil, 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// maxExclusionDepth is how many calls of sharesOnlyExcluded may be nested.
+const maxExclusionDepth = 4
+
+const (
+	// maxDiscriminatorDepth is how deep contradictory looks into required properties and items.
+	maxDiscriminatorDepth = 3
+	// maxDiscriminatorItems is how many of the required items it looks at.
+	maxDiscriminatorItems = 4
+)
 
 // contradictory reports whether no value of t matches all of nodes.
 func (c *checker) contradictory(t term, nodes []*node, depth int) bool {
@@ -282,10 +325,15 @@ func (c *checker) impossible(t term, kind types, depth int) bool {
 			return slices.ContainsFunc(bounds, func(b bound) bool { return a.sign != b.sign && !a.admits(b.value) })
 		})
 	case typeString:
-		s := t.span(func(n *node) span { return n.length })
-		return s.min > s.max
+		set := t.strings()
+		return set.length.min > set.length.max || (len(set.matched) > 1 && c.isEmpty(set))
 	case typeArray:
 		s := t.span(func(n *node) span { return n.itemCount })
+		for i := 0; i < min(s.min, maxDiscriminatorItems) && depth < maxDiscriminatorDepth; i++ {
+			if c.contradictory(term{types: typeAny}, t.collect(func(n *node) *node { return n.item(i) }), depth+1) {
+				return true
+			}
+		}
 		return s.min > s.max
 	case typeObject:
 		for _, n := range t.nodes {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/formats/schemas"
 	"barnabas/internal/httpd"
 )
 
@@ -33,6 +34,7 @@ func (s *Snapshot) incompatibilities(c *candidate, level Level, versions []*Vers
 	if !transitive {
 		versions = versions[max(len(versions)-1, 0):]
 	}
+	var latest schemas.Schema
 	for _, v := range slices.Backward(versions) {
 		if v.Type != c.Type {
 			return []string{fmt.Sprintf("version %d has the type %s, and the new schema %s", v.Version, v.schemaType(), c.schemaType())}
@@ -42,20 +44,32 @@ func (s *Snapshot) incompatibilities(c *candidate, level Level, versions []*Vers
 			return []string{fmt.Sprintf("version %d cannot be compared: %v", v.Version, err)}
 		}
 		if direction != "FORWARD" {
-			for _, problem := range c.schema.Incompatibilities(old) {
+			for _, problem := range compare(schemas.Pair{Reader: c.schema, Writer: old}, schemas.Pair{Reader: latest, Writer: old}) {
 				problems = append(problems, fmt.Sprintf("the new schema cannot read data of version %d: %s", v.Version, problem))
 			}
 		}
 		if direction != "BACKWARD" {
-			for _, problem := range old.Incompatibilities(c.schema) {
+			for _, problem := range compare(schemas.Pair{Reader: old, Writer: c.schema}, schemas.Pair{Reader: old, Writer: latest}) {
 				problems = append(problems, fmt.Sprintf("version %d cannot read data of the new schema: %s", v.Version, problem))
 			}
 		}
 		if len(problems) > 0 {
 			break
 		}
+		if latest == nil {
+			latest = old
+		}
 	}
 	return problems
+}
+
+// compare judges a pair with the new schema. latest has the latest version in its place, or nil if
+// the pair's other version is the latest.
+func compare(pair, latest schemas.Pair) []string {
+	if latest.Reader == nil || latest.Writer == nil {
+		return pair.StepIncompatibilities()
+	}
+	return pair.HistoryIncompatibilities(latest)
 }
 
 // problems returns why the candidate cannot follow the versions under a configuration.
