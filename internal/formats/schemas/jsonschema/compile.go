@@ -23,11 +23,12 @@ func tooManyNodes() error { return fmt.Errorf("more than %d subschemas", maxNode
 const maxRepeated = 5 * limits.SchemaBytes
 
 // faultPolicy says whether a keyword that cannot be applied fails the compilation.
-type faultPolicy bool
+type faultPolicy uint8
 
 const (
-	refuseFaults   faultPolicy = false
-	tolerateFaults faultPolicy = true
+	refuseFaults   faultPolicy = iota
+	tolerateFaults             // and list them
+	ignoreFaults               // below a keyword that Confluent does not read
 )
 
 // toleratedError is a fault that Confluent's registry does not refuse in a new schema.
@@ -44,6 +45,7 @@ type compiler struct {
 	patterns    map[string]*pattern
 	patternSize int
 	repeated    int
+	faults      []fault
 }
 
 type siteKey struct {
@@ -75,15 +77,16 @@ func (s *site) errorAt(keyword string, err error) error {
 	return err
 }
 
-func compile(source jsontree.Value, references iter.Seq2[string, string], policy faultPolicy) (*node, error) {
+// compile returns the graph, and the faults that refuseFaults would not have tolerated.
+func compile(source jsontree.Value, references iter.Seq2[string, string], policy faultPolicy) (*node, []fault, error) {
 	if err := expectSchema(source); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	c := compiler{nodes: map[siteKey]*node{}, patterns: map[string]*pattern{}, resolver: newResolver()}
 	c.dialect = dialectOf(source.Get("$schema").Text())
 	main, err := c.addDocument("", source, &resource{uri: &url.URL{Scheme: "schema", Path: "/"}, draft: draft7})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for name, text := range references {
 		document, err := jsontree.ParseSchema(text)
@@ -91,25 +94,25 @@ func compile(source jsontree.Value, references iter.Seq2[string, string], policy
 			c.byName[name], err = c.addDocument(name, document, main)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reference %s: %w", limits.Quote(name), err)
+			return nil, nil, fmt.Errorf("reference %s: %w", limits.Quote(name), err)
 		}
 	}
 	root := c.enqueue(&site{source: source, res: main, scope: &scope{}, policy: policy, step: "#"})
 	for i := 0; i < len(c.queue); i++ {
 		if len(c.queue) > maxNodes {
-			return nil, tooManyNodes()
+			return nil, nil, tooManyNodes()
 		}
 		if err := c.fill(c.queue[i]); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	heights := map[*node]int{}
 	for _, s := range c.queue {
 		if _, err := height(s.node, heights, 0); err != nil {
-			return nil, s.errorAt("", err)
+			return nil, nil, s.errorAt("", err)
 		}
 	}
-	return root, nil
+	return root, c.faults, nil
 }
 
 func expectSchema(v jsontree.Value) error {
@@ -240,7 +243,7 @@ func (c *compiler) fill(s *site) error {
 		return nil
 	}
 	if err := expectSchema(s.source); err != nil {
-		return s.refuseOrTolerate("", s.source, err)
+		return c.refuseOrTolerate(s, "", s.source, err)
 	}
 	onlyRef := s.res.draft <= draft7 && s.source.Get("$ref") != nil
 	if !onlyRef {
@@ -255,7 +258,7 @@ func (c *compiler) fill(s *site) error {
 		}
 		s.policy = policy
 		if c.confluentIgnores(s, m.Name) {
-			s.policy = tolerateFaults
+			s.policy = ignoreFaults
 		}
 		var err error
 		signature = append(append(signature, ' '), m.Name...)
@@ -266,7 +269,7 @@ func (c *compiler) fill(s *site) error {
 			signature = appendShape(signature, m.Name, m.Value)
 			err = c.applicator(s, m.Name, m.Value)
 		}
-		if err := s.refuseOrTolerate(m.Name, m.Value, err); err != nil {
+		if err := c.refuseOrTolerate(s, m.Name, m.Value, err); err != nil {
 			return err
 		}
 	}
@@ -284,17 +287,24 @@ func (c *compiler) fill(s *site) error {
 }
 
 // refuseOrTolerate returns the error of a keyword, or records it as a fault.
-func (s *site) refuseOrTolerate(keyword string, v jsontree.Value, err error) error {
+func (c *compiler) refuseOrTolerate(s *site, keyword string, v jsontree.Value, err error) error {
 	if err == nil {
 		return nil
 	}
-	if _, tolerated := errors.AsType[toleratedError](err); !tolerated && s.policy == refuseFaults {
+	_, tolerated := errors.AsType[toleratedError](err)
+	tolerated = tolerated || s.policy == ignoreFaults
+	if !tolerated && s.policy == refuseFaults {
 		return s.errorAt(keyword, err)
 	}
+	var key string
 	if keyword == "patternProperties" { // Its subschemas are compared on their own.
-		s.addFault(string(appendShape([]byte(keyword), keyword, v)), err)
+		key = string(appendShape([]byte(keyword), keyword, v))
 	} else {
-		s.addFault(string(appendCanonical([]byte(keyword), v)), err)
+		key = string(appendCanonical([]byte(keyword), v))
+	}
+	s.addFault(key, err)
+	if !tolerated {
+		c.faults = append(c.faults, fault{key: key, err: err})
 	}
 	return nil
 }

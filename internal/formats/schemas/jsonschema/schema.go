@@ -2,6 +2,9 @@
 // validates records, and decides whether one schema accepts all that another
 // one does.
 //
+// Incompatibilities is a proof (compatibility.go, term.go, pattern_search.go).
+// ConfluentObjections only predicts another registry's verdict (shape.go).
+//
 // Validation and comparison share one compiled graph, and both count their
 // steps: a few lines of anyOf and $ref can otherwise take exponential time.
 package jsonschema
@@ -231,6 +234,7 @@ type Schema struct {
 	root   *node
 	source jsontree.Value
 	text   string
+	faults []fault // that only ParseStored tolerates
 }
 
 // Parse parses text. A $ref resolves inside text and to references, which
@@ -246,16 +250,16 @@ func ParseStored(text string, references iter.Seq2[string, string]) (*Schema, er
 	return parse(text, references, tolerateFaults)
 }
 
-func parse(text string, references iter.Seq2[string, string], faults faultPolicy) (*Schema, error) {
+func parse(text string, references iter.Seq2[string, string], policy faultPolicy) (*Schema, error) {
 	source, err := jsontree.ParseSchema(text)
 	if err != nil {
 		return nil, err
 	}
-	root, err := compile(source, references, faults)
+	root, faults, err := compile(source, references, policy)
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{root: root, source: source, text: string(jsontree.Append(nil, source, 0))}, nil
+	return &Schema{root: root, faults: faults, source: source, text: string(jsontree.Append(nil, source, 0))}, nil
 }
 
 // Text returns the document without white space.

@@ -125,7 +125,11 @@ func (s *shaper) parts(n *node) (parts []*shape) {
 func (s *shaper) branches(nodes []*node) (parts []*shape) {
 	written := map[string]bool{}
 	for _, n := range nodes {
-		text := string(appendCanonical(nil, n.source))
+		source := n.source
+		if ref := source.Get("$ref"); ref != nil && s.dialect <= draft7 {
+			source = ref
+		}
+		text := string(appendCanonical(nil, source))
 		if !s.spend(len(text)/16) || written[text] {
 			continue
 		}

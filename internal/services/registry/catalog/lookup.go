@@ -198,6 +198,9 @@ func (s *Snapshot) matchSchema(c *candidate, versions []*Version) (equivalent *V
 		if equivalent == nil && own != nil && (own.Matches(schemas.AsAvro(stored), c.Normalize) || v.Schema == former()) {
 			equivalent = v
 		}
+		if j := schemas.AsJSON(stored); equivalent == nil && j != nil && j.Matches(schemas.AsJSON(c.schema), c.Normalize) {
+			equivalent = v
+		}
 	}
 	return equivalent
 }

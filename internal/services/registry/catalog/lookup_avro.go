@@ -48,11 +48,12 @@ func (c *candidate) matchFormer(versions []*Version) *Version {
 	return nil
 }
 
-// parseNew parses a schema that is to become the next version of a subject. An Avro schema may keep
-// the invalid names and defaults of the last version, which an older registry has accepted.
+// parseNew parses a schema that is to become the next version of a subject. It may keep what another
+// registry has accepted in the last version: invalid Avro names and defaults, and JSON Schema keywords
+// that cannot be applied.
 func (s *Snapshot) parseNew(subject string, d *Definition) (schemas.Schema, error) {
 	strict, refusal := s.parse(ContextOf(subject), d, false)
-	if refusal == nil || d.schemaType() != schemas.Avro {
+	if refusal == nil || d.schemaType() == schemas.Protobuf {
 		return strict, refusal
 	}
 	last, err := s.Version(subject, Latest, Live)
@@ -67,7 +68,11 @@ func (s *Snapshot) parseNew(subject string, d *Definition) (schemas.Schema, erro
 	if err != nil {
 		return nil, err
 	}
-	if fault := schemas.AsAvro(lenient).NewFault(schemas.AsAvro(earlier)); fault != "" {
+	if own := schemas.AsJSON(lenient); own != nil {
+		if err := own.NewFault(schemas.AsJSON(earlier)); err != nil {
+			return nil, invalidSchema("%v", err)
+		}
+	} else if fault := schemas.AsAvro(lenient).NewFault(schemas.AsAvro(earlier)); fault != "" {
 		return nil, invalidSchema("%s", fault)
 	}
 	return lenient, nil
