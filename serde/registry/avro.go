@@ -70,26 +70,28 @@ type avroCodec struct {
 }
 
 func compileAvro(s schemas.Schema) (*avroCodec, error) {
-	text, err := s.Formatted("resolved")
-	if err != nil {
-		return nil, err
-	}
-	compiled, err := parseAvroText(text)
-	if err != nil {
-		return nil, err
-	}
 	parsed, ok := s.(interface{ Root() *model.Node })
 	if !ok {
 		return nil, fmt.Errorf("the schema's type is %s, not %s", s.Type(), schemas.Avro)
 	}
+	compiled, err := compileAvroType(parsed.Root())
+	if err != nil {
+		return nil, err
+	}
+	text := parsed.Root().Standalone()
 	emptyTypes := []string{`"type":"null"`, `"items":"null"`, `"fields":[]`, `"size":0`}
 	return &avroCodec{schema: compiled, root: parsed.Root(), unions: newUnionSchema(parsed.Root()), raw: compiled.Root().Type == "bytes",
 		expands: slices.ContainsFunc(emptyTypes, func(t string) bool { return strings.Contains(text, t) })}, nil
 }
 
-func parseAvroText(text string) (*avro.Schema, error) {
+func compileAvroType(n *model.Node) (*avro.Schema, error) {
 	// Names were checked already, and old registries hold some that the specification forbids.
-	compiled, err := avro.Parse(text, avro.WithLaxNames(func(string) error { return nil }))
+	laxNames := avro.WithLaxNames(func(string) error { return nil })
+	compiled, err := avro.Parse(n.Standalone(), laxNames)
+	if err != nil {
+		// Registries also hold defaults, aliases and decimals that this library refuses.
+		compiled, err = avro.Parse(n.ForStrictParsers(), laxNames)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("invalid schema: %w", err)
 	}

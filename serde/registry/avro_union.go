@@ -79,7 +79,7 @@ func (s *unionSchema) compile(n *model.Node) (*avro.Schema, error) {
 	if compiled, ok := s.compiled.Load(n); ok {
 		return compiled.(*avro.Schema), nil
 	}
-	compiled, err := parseAvroText(n.Standalone())
+	compiled, err := compileAvroType(n)
 	if err == nil {
 		s.compiled.Store(n, compiled)
 	}

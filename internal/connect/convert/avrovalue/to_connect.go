@@ -266,11 +266,11 @@ func (c *mapper) value(m *mapped, json jsontree.Value) (v connect.Value, ok bool
 	case t == connect.String:
 		return connect.StringValue(json.Text()), k == jsontree.String
 	case t == connect.Bytes:
-		var b []byte
-		for _, r := range json.Text() {
-			b = append(b, byte(r))
+		c.types += m.Size / 16
+		if c.types > codec.MaxTypes {
+			return v, false
 		}
-		return connect.BytesValue(b), k == jsontree.String
+		return connect.BytesValue(m.DefaultBytes(json.Text())), k == jsontree.String
 	case m.Kind == avro.Array && k == jsontree.Array, t >= connect.Map && m.Kind != avro.Array && k == jsontree.Object:
 		return c.containerValue(m, json)
 	}

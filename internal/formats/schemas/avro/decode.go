@@ -17,6 +17,8 @@ type decoder struct {
 	end    int // the length that out must not exceed
 	values int
 	forms  forms // set for the readable form
+	// asDefault is set for the defaults of a schema, where a union's value has no wrapper.
+	asDefault bool
 }
 
 // AppendJSON converts the binary encoding to Avro's JSON encoding.
@@ -93,6 +95,9 @@ func (d *decoder) plain(n *Node, depth int) error {
 		branch := n.Branches[i]
 		if branch.Kind == Null {
 			return d.scalar(branch)
+		}
+		if d.asDefault {
+			return d.value(branch, depth+1)
 		}
 		d.out = jsontree.AppendKey(append(d.out, '{'), branch.Name)
 		err = d.value(branch, depth+1)

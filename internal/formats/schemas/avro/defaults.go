@@ -92,17 +92,26 @@ func (e *encoder) looseDefault(n *Node, v jsontree.Value) bool {
 	case n.Kind != Bytes && (n.Kind != Fixed || n.Size > limits.SchemaBytes-e.defaultBytes):
 		return false
 	}
-	var content []byte
-	for _, r := range toLatin1(v.Text()) {
-		content = append(content, byte(r))
-	}
 	if n.Kind == Bytes {
-		e.out = AppendBytes(e.out, content)
+		e.out = AppendBytes(e.out, n.DefaultBytes(v.Text()))
 		return true
 	}
 	e.defaultBytes += n.Size
-	e.out = append(e.out, append(content, make([]byte, n.Size)...)[:n.Size]...)
+	e.out = append(e.out, n.DefaultBytes(v.Text())...)
 	return true
+}
+
+// DefaultBytes returns what Java's readers make of the default of bytes or a fixed. The result for a
+// fixed has its size, which the caller must bound.
+func (n *Node) DefaultBytes(text string) []byte {
+	var content []byte
+	for _, r := range toLatin1(text) {
+		content = append(content, byte(r))
+	}
+	if n.Kind == Fixed {
+		return append(content, make([]byte, n.Size)...)[:n.Size]
+	}
+	return content
 }
 
 func toLatin1(text string) string {

@@ -119,6 +119,20 @@ func TestDefaultsThatJavaToleratesAreAccepted(t *testing.T) {
 	}
 }
 
+func TestUsableDefaultsAreValidForStrictParsers(t *testing.T) {
+	fields := func(fixed, text, symbol string) string {
+		return js(record("R", `{'name':'a','type':[{'type':'fixed','name':'F','size':1},'null']`+fixed+`}`, `{'name':'b','type':'string'`+text+`}`,
+			`{'name':'c','type':{'type':'enum','name':'E','symbols':['A']`+symbol+`}}`))
+	}
+	s, err := avro.Parse(fields(`,'default':'xy'`, `,'default':null`, `,'default':'Z'`), noReferences, avro.Options{Lenient: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := s.Root().ForStrictParsers(), fields(`,'default':'x'`, "", ""); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestWhatOlderRegistriesStoredParsesLeniently(t *testing.T) {
 	valid := mustParse(t, `'int'`)
 	for _, text := range []string{

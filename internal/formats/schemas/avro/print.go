@@ -16,6 +16,8 @@ type printer struct {
 	lossy     bool // lose what Confluent loses, see Schema.Matches
 	inline    bool // declare the types of references too
 	outline   bool // declare only the first named type, and leave out docs and aliases
+	// defaults is set for Node.ForStrictParsers. It writes each default from its binary form.
+	defaults *decoder
 	// external, if set, has the only types that are not declared although they are used.
 	external map[string]bool
 
@@ -154,7 +156,11 @@ func (p *printer) body(n *Node, namespace string) {
 	switch n.Kind {
 	case Record:
 		p.key("fields")
-		p.list(len(n.Fields), func(i int) { p.field(n.Fields[i], namespace) })
+		fields := n.Fields
+		if p.defaults != nil {
+			fields = withDistinctAliases(n)
+		}
+		p.list(len(fields), func(i int) { p.field(fields[i], namespace) })
 	case Enum:
 		p.key("symbols")
 		p.list(len(n.Symbols), func(i int) { p.string(n.Symbols[i]) })
@@ -172,6 +178,8 @@ func (p *printer) field(f *Field, namespace string) {
 	p.doc(f.Source)
 	switch {
 	case f.Default == nil:
+	case p.defaults != nil:
+		p.usableDefault(f)
 	case !p.normalize:
 		p.value("default", f.Default)
 	case !p.lossy || !lostByConfluent(f):
@@ -186,6 +194,38 @@ func (p *printer) field(f *Field, namespace string) {
 	p.raw("}")
 }
 
+// withDistinctAliases returns the fields of n without the aliases that name another of its fields too.
+func withDistinctAliases(n *Node) []*Field {
+	uses := map[string]int{}
+	for _, f := range n.Fields {
+		uses[f.Name]++
+		for _, alias := range f.Aliases {
+			uses[alias]++
+		}
+	}
+	var fields []*Field
+	for _, f := range n.Fields {
+		own := *f
+		own.Aliases = slices.DeleteFunc(slices.Clone(f.Aliases), func(alias string) bool { return uses[alias] > 1 })
+		fields = append(fields, &own)
+	}
+	return fields
+}
+
+func (p *printer) usableDefault(f *Field) {
+	data, ok := f.DefaultBinary()
+	if !ok {
+		return
+	}
+	d := p.defaults
+	d.in = Reader{Data: data}
+	start := len(d.out)
+	if d.value(f.Type, 0) == nil {
+		p.key("default")
+		p.out = append(p.out, d.out[start:]...)
+	}
+}
+
 func (p *printer) doc(source jsontree.Value) {
 	if doc := source.Get("doc"); doc.Kind() == jsontree.String && !p.outline {
 		p.value("doc", doc)
@@ -193,6 +233,9 @@ func (p *printer) doc(source jsontree.Value) {
 }
 
 func (p *printer) enumDefault(n *Node) {
+	if p.defaults != nil && !n.hasEnumDefault() {
+		return
+	}
 	if symbol := n.Source.Get("default"); n.Kind == Enum && symbol.Kind() == jsontree.String && !p.outline {
 		p.value("default", symbol)
 	}
@@ -244,6 +287,9 @@ func (p *printer) typeProperties(n *Node) {
 	members := p.properties(n.Source, n.reserved)
 	if p.normalize {
 		members = logicalTypeFirst(n, members)
+	}
+	if p.defaults != nil && n.Property("logicalType") == "decimal" && !isValidDecimal(n) {
+		members = nil
 	}
 	p.members(members)
 }

@@ -14,6 +14,13 @@ import (
 // Standalone returns the type as a schema of its own, with the types that it uses written in place.
 func (n *Node) Standalone() string { return (&printer{inline: true}).print(n) }
 
+// ForStrictParsers is Standalone for a library that is stricter than Java's parser. Each default is the
+// value that a reader would fill in. It leaves out a default that no reader could use, an alias that
+// names two fields, and the annotation of an invalid decimal, which the specification says to ignore.
+func (n *Node) ForStrictParsers() string {
+	return (&printer{inline: true, defaults: &decoder{end: limits.DataBytes, asDefault: true}}).print(n)
+}
+
 // DefaultBinary returns the binary encoding of the field's default, if it has a valid one. The
 // caller must not change it.
 func (f *Field) DefaultBinary() ([]byte, bool) {
