@@ -48,6 +48,7 @@ func Compile(source string) (*Program, error) {
 		positions:   parsed.SourceInfo(),
 		library:     &library{meter: &p.document.meter},
 		references:  map[int64]*ast.ReferenceInfo{},
+		comparisons: map[int64]*fieldComparison{},
 		lastID:      ast.MaxID(parsed),
 	}
 	if err := r.rewrite(parsed.Expr(), nil); err != nil {
@@ -60,7 +61,7 @@ func Compile(source string) (*Program, error) {
 	registry := types.NewEmptyRegistry()
 	attributes := interpreter.NewAttributeFactory(containers.DefaultContainer, adapter{}, registry, interpreter.EnableErrorOnBadPresenceTest(true))
 	planner := interpreter.NewInterpreter(dispatcher, containers.DefaultContainer, registry, adapter{}, attributes)
-	p.plan, err = planner.NewInterpretable(ast.NewCheckedAST(parsed, map[int64]*types.Type{}, r.references))
+	p.plan, err = planner.NewInterpretable(ast.NewCheckedAST(parsed, map[int64]*types.Type{}, r.references), interpreter.CustomDecoratorV2(r.decorate))
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +117,10 @@ type rewriter struct {
 	positions  *ast.SourceInfo
 	library    *library
 	references map[int64]*ast.ReferenceInfo
-	lastID     int64
-	nodes      int // rewritten so far
+	// comparisons are by the id of their call.
+	comparisons map[int64]*fieldComparison
+	lastID      int64
+	nodes       int // rewritten so far
 }
 
 // rewrite changes e in place. locals are the variables of the macros around it.
@@ -237,7 +240,22 @@ func (r *rewriter) rewriteCall(e ast.Expr, args []ast.Expr) error {
 		}
 	}
 	e.SetKindCase(r.NewCall(e.ID(), name, args...))
+	r.comparisons[e.ID()] = fieldComparisonOf(name, args)
 	return nil
+}
+
+// decorate puts each field comparison in front of the call that it stands for.
+func (r *rewriter) decorate(planned interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
+	call, isCall := planned.(interpreter.InterpretableCall)
+	c := r.comparisons[planned.ID()]
+	if c == nil || !isCall {
+		return planned, nil
+	}
+	if _, isComparison := outcomes[call.Function()]; !isComparison { // it has been wrapped
+		return planned, nil
+	}
+	c.InterpretableV2 = planned
+	return c, nil
 }
 
 func (r *rewriter) rewritePattern(e ast.Expr) error {

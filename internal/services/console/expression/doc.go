@@ -15,12 +15,13 @@
 //
 // Files:
 //
-//	program.go    a compiled expression, its variables and its meter
-//	compile.go    parsing, the limits of an expression, and its rewriting
-//	functions.go  operators and functions
-//	number.go     exact numbers
-//	value.go      JSON values as CEL values
-//	scan.go       validating JSON and finding its members
-//	equal.go      equality, also of two JSON texts
-//	errors.go     the errors of an evaluation
+//	program.go           a compiled expression, its variables and its meter
+//	compile.go           parsing, the limits of an expression, and its rewriting
+//	functions.go         operators and functions
+//	field_comparison.go  the most common condition, without allocation
+//	number.go            exact numbers
+//	value.go             JSON values as CEL values
+//	scan.go              validating JSON and finding its members
+//	equal.go             equality, also of two JSON texts
+//	errors.go            the errors of an evaluation
 package expression

@@ -71,6 +71,7 @@ var trueOfOrder = []string{
 	`value.address == {"zip": "01067", "empty": {}, "city": "Köln"} && value.address.zip != 1067`,
 	`value.name.startsWith("Mü") && value.name.contains("ll") && value.status.endsWith("id") && value.name.matches("(?i)^MÜ")`,
 	`value.status == "paid" && key.k == "x" && value.gift == false`,
+	`{true: 1}[value.amount > 1] == 1 && (value.amount > 1 ? value.address : value).city == "Köln"`,
 	`headers.source == "app" && headers["retry-count"] > 3 && headers.none == null && headers.binary == b"\x00\xff" && !has(headers.x)`,
 	`partition == 3 && timestamp > timestamp(value.at) && timestamp - timestamp(value.at) == duration("30m") && timestamp.getHours() == 12`,
 	`timestampMs == 1777897800000 && type(value.id) == int && type(value.amount) == double && type(value.address) == map`,
@@ -235,6 +236,31 @@ func FuzzNumbersCompareAsRationals(f *testing.F) {
 		}
 		if got, ok := compareNumbers(numberOf(a), numberOf(b)); !ok || got != exact[0].Cmp(exact[1]) {
 			t.Fatalf("%s and %s: %d", a, b, got)
+		}
+	})
+}
+
+func FuzzAFieldComparesAlikeOnEitherSide(f *testing.F) {
+	for _, field := range []string{`1`, `-0.5e1`, `"1"`, `"\u0061"`, `"b"`, `null`, `{}`, `1,"b":2`, `}`} {
+		for _, literal := range []string{`1`, `-5.0`, `"a"`, `"1"`} {
+			f.Add(field, literal)
+		}
+	}
+	f.Fuzz(func(t *testing.T, field, literal string) {
+		if !json.Valid([]byte(literal)) {
+			t.Skip()
+		}
+		record := &sample{kind: Text, value: `{"a":{"b":` + field + `}}`}
+		for operator, mirrored := range map[string]string{"==": "==", "!=": "!=", "<": ">", "<=": ">=", ">": "<", ">=": "<="} {
+			direct, err := Compile("value.a.b " + operator + literal)
+			if err != nil {
+				t.Skip()
+			}
+			got, gotErr := direct.Matches(record)
+			want, wantErr := evaluate(t, literal+mirrored+" value.a.b", record)
+			if got != want || (gotErr == nil) != (wantErr == nil) {
+				t.Errorf("%s %s %s: %v, %v; want %v, %v", field, operator, literal, got, gotErr, want, wantErr)
+			}
 		}
 	})
 }

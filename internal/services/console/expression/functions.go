@@ -66,10 +66,10 @@ func (l *library) dispatcher() (interpreter.Dispatcher, error) {
 	binary := map[string]functions.BinaryOp{
 		equalsFunction:          func(a, b ref.Val) ref.Val { return types.Bool(equals(a, b)) },
 		notEqualsFunction:       func(a, b ref.Val) ref.Val { return types.Bool(!equals(a, b)) },
-		operators.Less:          l.comparison(func(order int) bool { return order < 0 }),
-		operators.LessEquals:    l.comparison(func(order int) bool { return order <= 0 }),
-		operators.Greater:       l.comparison(func(order int) bool { return order > 0 }),
-		operators.GreaterEquals: l.comparison(func(order int) bool { return order >= 0 }),
+		operators.Less:          l.comparison(operators.Less),
+		operators.LessEquals:    l.comparison(operators.LessEquals),
+		operators.Greater:       l.comparison(operators.Greater),
+		operators.GreaterEquals: l.comparison(operators.GreaterEquals),
 		operators.In:            l.in,
 		overloads.Matches:       l.matches,
 		iterationFunction:       l.iteration,
@@ -121,15 +121,16 @@ func (l *library) callStandard(name string, args ...ref.Val) ref.Val {
 	return result
 }
 
-func (l *library) comparison(accepts func(order int) bool) functions.BinaryOp {
+func (l *library) comparison(operator string) functions.BinaryOp {
+	results := outcomes[operator]
 	return func(a, b ref.Val) ref.Val {
 		l.meter.charge(stepCost + textSize(a) + textSize(b))
 		if order, ok := compareNumbers(a, b); ok {
-			return types.Bool(accepts(order))
+			return types.Bool(results[order+1])
 		}
 		if comparer, ok := a.(traits.Comparer); ok {
 			if order, ok := comparer.Compare(b).(types.Int); ok {
-				return types.Bool(accepts(int(order)))
+				return types.Bool(results[order+1])
 			}
 		}
 		return types.NewErr("%s cannot be compared with %s", describe(a), describe(b))

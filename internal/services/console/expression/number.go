@@ -95,9 +95,9 @@ func (d decimal) scientific() (n scientific) {
 	return n
 }
 
-func (n *scientific) length() int { return len(n.head) + len(n.tail) }
+func (n scientific) length() int { return len(n.head) + len(n.tail) }
 
-func (n *scientific) digit(i int) byte {
+func (n scientific) digit(i int) byte {
 	switch {
 	case i < len(n.head):
 		return n.head[i]
@@ -107,17 +107,15 @@ func (n *scientific) digit(i int) byte {
 	return '0'
 }
 
-func (d decimal) compare(other decimal) int {
-	a := d.scientific()
-	b := other.scientific()
-	if a.sign != b.sign {
-		return cmp.Compare(a.sign, b.sign)
+func (n scientific) compare(other scientific) int {
+	if n.sign != other.sign {
+		return cmp.Compare(n.sign, other.sign)
 	}
-	order := cmp.Compare(a.exponent, b.exponent)
-	for i := 0; order == 0 && i < max(a.length(), b.length()); i++ {
-		order = cmp.Compare(a.digit(i), b.digit(i))
+	order := cmp.Compare(n.exponent, other.exponent)
+	for i := 0; order == 0 && i < max(n.length(), other.length()); i++ {
+		order = cmp.Compare(n.digit(i), other.digit(i))
 	}
-	return a.sign * order
+	return n.sign * order
 }
 
 // compareNumbers compares a number with another, or with a string that holds one.
@@ -135,7 +133,7 @@ func compareNumbers(a, b ref.Val) (order int, ok bool) {
 	if !okX || !okY {
 		return 0, false
 	}
-	return x.compare(y), true
+	return x.scientific().compare(y.scientific()), true
 }
 
 var errHugeNumber = errors.New("a number has too many digits to calculate with")

@@ -76,7 +76,9 @@ func (s *scanner) container(i, depth int, closer byte) int {
 			if end < 0 {
 				return -1
 			}
-			s.note(i, end, depth)
+			if depth == 0 {
+				s.note(i, end)
+			}
 			i = skipSpace(text, end)
 			if i >= len(text) || text[i] != ':' {
 				return -1
@@ -87,7 +89,9 @@ func (s *scanner) container(i, depth int, closer byte) int {
 		if end < 0 {
 			return -1
 		}
-		s.note(i, end, depth)
+		if depth == 0 {
+			s.note(i, end)
+		}
 		i = skipSpace(text, end)
 		if i < len(text) && text[i] == closer {
 			return i + 1
@@ -99,11 +103,9 @@ func (s *scanner) container(i, depth int, closer byte) int {
 	}
 }
 
-func (s *scanner) note(start, end, depth int) {
-	if depth == 0 {
-		s.meter.charge(memberCost)
-		s.members = append(s.members, span{start: int32(start), end: int32(end)})
-	}
+func (s *scanner) note(start, end int) {
+	s.meter.charge(memberCost)
+	s.members = append(s.members, span{start: int32(start), end: int32(end)})
 }
 
 func skipWord(text []byte, i int, word string) int {

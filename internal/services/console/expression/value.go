@@ -14,12 +14,26 @@ import (
 type document struct {
 	meter   meter
 	members []span
+	// objects keeps those of an ordinary record from being allocated one by one.
+	objects [16]object
+	used    int
 }
 
 // reset begins an evaluation. The values of the last one become invalid.
 func (d *document) reset() {
 	d.meter = maxCost
 	d.members = d.members[:0]
+	d.used = 0
+}
+
+func (d *document) newObject(text []byte, members []span) *object {
+	if d.used == len(d.objects) {
+		return &object{document: d, text: text, members: members}
+	}
+	o := &d.objects[d.used]
+	d.used++
+	*o = object{document: d, text: text, members: members}
+	return o
 }
 
 // scan validates a text and returns the members of its outermost object or array.
@@ -34,15 +48,15 @@ func (d *document) scan(text []byte) (members []span, valid bool) {
 
 // parse returns the value of a text, or nil if it is not JSON.
 func (d *document) parse(text []byte) ref.Val {
-	text = bytes.TrimRight(text[skipSpace(text, 0):], " \t\r\n")
+	text = text[skipSpace(text, 0):]
 	members, valid := d.scan(text)
 	switch {
 	case !valid:
 		return nil
 	case text[0] == '{':
-		return &object{document: d, text: text, members: members}
+		return d.newObject(text, members)
 	case text[0] != '[':
-		return d.valueOf(text)
+		return d.valueOf(bytes.TrimSpace(text))
 	}
 	elements := make([]ref.Val, len(members))
 	for i, m := range members {
@@ -56,7 +70,7 @@ func (d *document) valueOf(text []byte) ref.Val {
 	d.meter.charge(stepCost)
 	switch text[0] {
 	case '{':
-		return &object{document: d, text: text}
+		return d.newObject(text, nil)
 	case '[':
 		return d.parse(text)
 	case 't':
@@ -101,6 +115,15 @@ func (o *object) Find(key ref.Val) (ref.Val, bool) {
 	if !ok {
 		return nil, false
 	}
+	text := o.member(string(name))
+	if text == nil {
+		return nil, false
+	}
+	return o.valueOf(text), true
+}
+
+// member returns the text of a member's value, or nil.
+func (o *object) member(name string) []byte {
 	members := o.namesAndValues()
 	o.meter.charge(len(members))
 	for i := len(members) - 2; i >= 0; i -= 2 {
@@ -110,11 +133,11 @@ func (o *object) Find(key ref.Val) (ref.Val, bool) {
 			continue
 		}
 		o.meter.charge(len(quoted))
-		if string(unquote(quoted)) == string(name) {
-			return o.valueOf(o.text[members[i+1].start:members[i+1].end]), true
+		if string(unquote(quoted)) == name {
+			return o.text[members[i+1].start:members[i+1].end]
 		}
 	}
-	return nil, false
+	return nil
 }
 
 // names returns each name once, in the order of the text.

@@ -113,7 +113,17 @@ func (c *condition) matchesAsWritten(text []byte) bool {
 
 // appendFolded appends text in a form that is the same for all its spellings in upper and lower case.
 func appendFolded(to, text []byte) []byte {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	for i := 0; i < len(text); {
+		if i+8 <= len(text) {
+			if word := binary.LittleEndian.Uint64(text[i:]); word&highs == 0 {
+				// Eight ASCII bytes at once. The sums differ in the high bit of those from A to Z.
+				upper := ((word + ones*(0x80-'A')) ^ (word + ones*(0x7f-'Z'))) & highs
+				to = binary.LittleEndian.AppendUint64(to, word|upper>>2)
+				i += 8
+				continue
+			}
+		}
 		if b := text[i]; b < utf8.RuneSelf {
 			if 'A' <= b && b <= 'Z' {
 				b += 'a' - 'A'
