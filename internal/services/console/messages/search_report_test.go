@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/services/registry/registrytest"
 	"barnabas/kafkatest"
 )
 
@@ -66,6 +68,41 @@ func TestAnExpressionSelectsByEveryPartOfARecord(t *testing.T) {
 	}
 	if status := c.Do("POST", "/api/topics/t/search", object{"expression": "value.id ="}, nil); status != 400 || !bytes.Contains(c.Body, []byte("column 10")) {
 		t.Errorf("a syntax error: status %d, %s", status, c.Body)
+	}
+}
+
+func TestExpressionsAndExactKeysWorkOnEverySchemaFormat(t *testing.T) {
+	t.Parallel()
+	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	registry, _ := registrytest.Start(t, addr)
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr, "schema.registry.url": registry})
+	for subject, schema := range map[string]object{
+		"avro": {"schema": `{"type":"record","name":"R","fields":[{"name":"id","type":"long"},` +
+			`{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":20,"scale":2}}]}`},
+		"protobuf": {"schemaType": "PROTOBUF", "schema": `syntax = "proto3"; message R { int64 id = 1; string amount = 2; }`},
+		"json":     {"schemaType": "JSON", "schema": `{"type":"object"}`},
+	} {
+		body, err := json.Marshal(schema)
+		check(t, err)
+		response, err := c.HTTP.Post(registry+"/subjects/"+subject+"/versions", "application/json", bytes.NewReader(body))
+		check(t, err)
+		check(t, response.Body.Close())
+		for _, text := range []string{`{"id":9007199254740993,"amount":"12345678901234567.01"}`, `{"id":9007199254740992,"amount":"12345678901234567.02"}`} {
+			part := object{"format": "registry", "subject": subject, "text": text}
+			c.Must("POST", "/api/topics/t/records", object{"key": part, "value": part}, nil)
+		}
+	}
+	var found report
+	for _, source := range []string{`value.id == 9007199254740993`, `value.amount < 12345678901234567.02 && key.id == value.id`} {
+		found = reportOf(t, c, object{"from": "oldest", "expression": source})
+		if got := fmt.Sprint(offsets(found.Messages)); got != "[0 2 4]" || found.Failed.Count != 0 {
+			t.Errorf("%s: found %s, %+v", source, got, found.Failed)
+		}
+	}
+	for _, m := range found.Messages {
+		if got := offsets(reportOf(t, c, object{"exactKey": object{"format": "json", "text": m.Key.Text}}).Messages); !slices.Equal(got, []int64{m.Offset}) {
+			t.Errorf("the %s key %s: found %v", m.Key.Format, m.Key.Text, got)
+		}
 	}
 }
 
@@ -124,9 +161,10 @@ func TestARecordPastTheLimitIsCountedAndAnExpressionPastItEndsTheSearch(t *testi
 	}
 }
 
-func TestATailCountsRecordsThatCouldNotBeExamined(t *testing.T) {
+func TestATailReportsWhatItCouldNotExamine(t *testing.T) {
 	t.Parallel()
 	c, producer := start(t, 1, nil)
+	c.HTTP.Timeout = time.Minute
 	response, err := c.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader(`{"expression":"value.a == 1","keyFormat":"integer"}`))
 	check(t, err)
 	defer func() { check(t, response.Body.Close()) }()
@@ -134,11 +172,16 @@ func TestATailCountsRecordsThatCouldNotBeExamined(t *testing.T) {
 		return client.ProducerRecord{Key: []byte("abc"), Value: []byte([]string{`{"a":1}`, `{}`, `text`}[i])}
 	})
 	var last report
-	for lines := json.NewDecoder(response.Body); last.Scanned < 3; {
+	lines := json.NewDecoder(response.Body)
+	for last.Scanned < 3 {
 		check(t, lines.Decode(&last))
 	}
-	if last.Matched != 1 || last.Failed.Count != 2 || last.Failed.Offset != 1 || last.Undecoded.Count != 1 {
+	if last.Matched != 1 || last.Failed.Count != 2 || last.Failed.Offset != 1 || last.Undecoded.Count != 1 || last.Absent != 0 {
 		t.Errorf("%+v", last)
+	}
+	c.Must("POST", "/api/topics/t/partitions", object{"total": 2}, nil)
+	for !slices.Equal(last.Unsearched, []int32{1}) {
+		check(t, lines.Decode(&last))
 	}
 }
 
