@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'react';
-import { Button, Dialog, download, downloadCsv, ErrorNotice, plural, Progress, SelectField, useAction } from '../ui';
+import { Button, Dialog, download, downloadCsv, ErrorNotice, Notice, plural, Progress, SelectField, useAction } from '../ui';
 import { type Datum, type Formats, type Message, readRecord } from './record';
 
 /** Bounds the text of one download, which the browser holds in memory. */
@@ -12,6 +12,11 @@ const KINDS = [
 
 const textOf = (datum: Datum) => (datum.format === 'null' ? null : datum.text);
 
+/** Text that was asked for has U+FFFD in place of bytes that are not UTF-8. */
+const problemOf = ({ problem, format, text }: Datum) =>
+  problem ??
+  (format === 'text' && text.includes('\uFFFD') ? 'the text has U+FFFD, which may stand for bytes that are not UTF-8' : undefined);
+
 function flatten(m: Message) {
   return {
     partition: m.partition,
@@ -22,27 +27,31 @@ function flatten(m: Message) {
     value: textOf(m.value),
     valueFormat: m.value.format,
     headers: m.headers.map(({ name, value }) => ({ name, value: textOf(value), format: value.format })),
+    problem: problemOf(m.value) ?? problemOf(m.key) ?? null,
   };
 }
 
-function save(topic: string, kind: string, records: ReturnType<typeof flatten>[]) {
+function save(name: string, kind: string, records: ReturnType<typeof flatten>[]) {
   if (kind === 'jsonl')
     return download(
-      `${topic}.jsonl`,
+      `${name}.jsonl`,
       records.map((record) => `${JSON.stringify(record)}\n`),
     );
   const cell = (field: unknown) => (Array.isArray(field) ? JSON.stringify(field) : String(field ?? ''));
-  downloadCsv(`${topic}.csv`, [Object.keys(records[0] ?? {}), ...records.map((record) => Object.values(record).map(cell))]);
+  downloadCsv(`${name}.csv`, [Object.keys(records[0] ?? {}), ...records.map((record) => Object.values(record).map(cell))]);
 }
 
 export function DownloadDialog({
   topic,
   messages,
+  omissions,
   formats,
   onClose,
 }: {
   topic: string;
   messages: Message[];
+  /** What the records lack of the search's whole result. */
+  omissions: string[];
   formats: Formats;
   onClose: () => void;
 }) {
@@ -63,7 +72,7 @@ export function DownloadDialog({
           throw new Error('The records are too large to download here. Choose fewer, or use barnabas console-consumer.');
         setDone(records.push(flatten(m)));
       }
-      save(topic, kind, records);
+      save(omissions.length > 0 ? `${topic}-partial` : topic, kind, records);
     },
     { onSuccess: onClose },
   );
@@ -80,6 +89,13 @@ export function DownloadDialog({
         </>
       }
     >
+      {omissions.length > 0 && (
+        <Notice tone="warn" title="This download is partial">
+          {omissions.map((text) => (
+            <div key={text}>{text}</div>
+          ))}
+        </Notice>
+      )}
       <SelectField
         label="File format"
         options={KINDS}

@@ -1,0 +1,106 @@
+import { Badge, Button, formatBytes, formatCount, Notice, plural, Progress } from '../ui';
+import type { Position } from './selection';
+import { MAX_KEPT, type Problem, type Query, type Scan } from './stream';
+
+const MAX_NAMED = 20;
+
+const names = (partitions: (number | string)[]) =>
+  partitions.slice(0, MAX_NAMED).join(', ') +
+  (partitions.length > MAX_NAMED ? ` and ${formatCount(partitions.length - MAX_NAMED)} more` : '');
+
+/** Something that a result lacks. */
+interface Gap {
+  id: string;
+  text: string;
+  first?: Problem;
+}
+
+function gapsOf({ last, stalled, resumed }: Scan): Gap[] {
+  if (!last) return [];
+  const gaps: Gap[] = [];
+  const add = (id: string, text: string, first?: Problem) => gaps.push({ id, text, first });
+  if (last.offline?.length) add('offline', `These partitions have no leader and are left out: ${names(last.offline)}.`);
+  if (last.unsearched && last.keyPartitions) {
+    const likely = names(last.keyPartitions.map(({ partition, producer }) => `${partition} for ${producer}`));
+    add(
+      'likely',
+      `Only the key’s likely partitions were searched: ${likely}. It may also be in the ${plural(last.unsearched.length, 'other')}, if its producer or the number of partitions was different.`,
+    );
+  } else if (last.unsearched)
+    add('added', `These partitions were added after the live tail began, and are left out: ${names(last.unsearched)}.`);
+  if (stalled) add('stalled', `The search made no progress in these partitions: ${names(Object.keys(last.cursor ?? {}))}.`);
+  if (last.uncommitted > 0) add('uncommitted', `An open transaction hides ${plural(last.uncommitted, 'offset')} at the end.`);
+  if (resumed) add('resumed', 'Records that were written while the live tail was paused are left out.');
+  if (last.undecoded.count > 0) add('undecoded', `${plural(last.undecoded.count, 'record')} could not be decoded.`, last.undecoded);
+  if (last.failed.count > 0) add('failed', `The expression failed on ${plural(last.failed.count, 'record')}.`, last.failed);
+  if (last.oversized.count > 0)
+    add('oversized', `The filter reached its limit on ${plural(last.oversized.count, 'record')}.`, last.oversized);
+  return gaps;
+}
+
+/** Returns a sentence for each way in which the list differs from the whole result of its query. */
+export function omissionsOf(scan: Scan, query: Query): string[] {
+  const { last, messages } = scan;
+  const texts = gapsOf(scan).map(({ text }) => text);
+  if (scan.error) texts.push('The search has failed.');
+  if (!last) return texts;
+  if (query.from === 'live') {
+    if (last.matched > messages.length)
+      texts.push(`The list has ${formatCount(messages.length)} of ${plural(last.matched, 'match', 'matches')}.`);
+    if (last.skipped > 0) texts.push(`The live tail skipped ${plural(last.skipped, 'offset')} to keep up.`);
+  } else {
+    if (last.remaining > 0) texts.push(`The search has ${plural(last.remaining, 'offset')} left to read.`);
+    if (scan.overflowed) texts.push(`The list keeps only the last ${formatCount(MAX_KEPT)} records.`);
+  }
+  return texts;
+}
+
+export function ScanNotices({
+  scan,
+  onOpen,
+  onAllPartitions,
+}: {
+  scan: Scan;
+  onOpen: (record: Position) => void;
+  onAllPartitions: () => void;
+}) {
+  const action = ({ id, first }: Gap) => {
+    if (first) return <Button onClick={() => onOpen(first)}>Open that record</Button>;
+    return id === 'likely' && <Button onClick={onAllPartitions}>Search all partitions</Button>;
+  };
+  return gapsOf(scan).map((gap) => (
+    <Notice key={gap.id} tone="warn" action={action(gap)}>
+      {gap.text}
+      {gap.first && (
+        <span className="scan-reason">
+          {' '}
+          At offset {gap.first.offset} of partition {gap.first.partition}: {gap.first.reason}
+        </span>
+      )}
+    </Notice>
+  ));
+}
+
+export function ScanProgress({ scan: { last, messages, running, overflowed }, query }: { scan: Scan; query: Query }) {
+  const live = query.from === 'live';
+  const parts = last ? [`${formatCount(last.scanned)} scanned (${formatBytes(last.bytes)})`] : [];
+  if (last && live && last.matched > messages.length) parts.push(`a sample of ${plural(last.matched, 'match', 'matches')}`);
+  if (last && live && last.skipped > 0) parts.push(`${formatCount(last.skipped)} skipped to keep up`);
+  if (last && last.absent > 0)
+    parts.push(
+      `${plural(last.absent, 'offset')} of ${query.committed ? 'aborted or removed records and markers' : 'removed records and markers'}`,
+    );
+  if (last && !live && last.remaining > 0) parts.push(`${plural(last.remaining, 'offset')} left`);
+  if (overflowed && !live) parts.push(`only the last ${formatCount(MAX_KEPT)} are kept`);
+  return (
+    <div className="scan-progress" data-testid="scan-progress">
+      {live && last && (running ? <Badge tone="ok">Live</Badge> : <Badge>Paused</Badge>)}
+      {!live && running && <Badge tone="info">Searching</Badge>}
+      {!live && running && last && <Progress label="Records searched" value={last.scanned} max={last.scanned + last.remaining} />}
+      {!live && !running && last?.end === 'budget' && <Badge tone="warn">Stopped at the limit of one search</Badge>}
+      {!running && last?.end === 'partial' && <Badge tone="warn">Partial</Badge>}
+      <b>{plural(messages.length, 'record')}</b>
+      <span className="muted">{parts.join(' · ')}</span>
+    </div>
+  );
+}
