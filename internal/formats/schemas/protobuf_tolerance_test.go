@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 type toleratedCase struct {
@@ -129,4 +130,39 @@ func TestProtobufDescriptorsOfTheJavaClientAndOfReducedTexts(t *testing.T) {
 	if _, err := protodesc.NewFile(descriptorOf(t, reduced), new(protoregistry.Files)); err != nil {
 		t.Errorf("the descriptor of a reduced text is invalid: %v", err)
 	}
+}
+
+// Whatever a registry has stored is found again by its stored text, and its messages keep their indexes.
+func FuzzStoredProtobuf(f *testing.F) {
+	for _, c := range toleratedProtobuf() {
+		f.Add(c.text)
+	}
+	f.Add(bankFile)
+	f.Add(`syntax = "proto3"; message A { repeated MEntry m = 1; message MEntry { option map_entry = true; bool key = 1; A value = 2; } message N {} }`)
+	f.Fuzz(func(t *testing.T, text string) {
+		parse := func(text string) (*protobuf.Schema, error) {
+			s, err := schemas.ParseStored(schemas.Protobuf, text, nil)
+			if err != nil && strings.Contains(err.Error(), "compiler failed") {
+				t.Fatal(err)
+			}
+			return schemas.AsProtobuf(s), err
+		}
+		s, err := parse(text)
+		if err != nil || s.Text() == "" {
+			return
+		}
+		stored, err := parse(s.Text())
+		if err != nil {
+			t.Fatalf("%s: %v", s.Text(), err)
+		}
+		if match := s.Match(stored, false); match <= protobuf.MatchForLookup {
+			t.Fatalf("the match is %d with\n%s", match, s.Text())
+		}
+		for _, name := range stored.Messages() {
+			indexes, err := stored.AppendIndexes(nil, name)
+			if got, _, splitErr := stored.SplitPayload(indexes); err == nil && got != name && !strings.Contains(text, "group") {
+				t.Fatalf("%s is read as %s, %v", name, got, splitErr)
+			}
+		}
+	})
 }

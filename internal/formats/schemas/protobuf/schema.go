@@ -129,8 +129,8 @@ func (s *Schema) index(c *compiler, source string, spelled spelling) error {
 		}
 	}
 	s.indexes = newIndexTable(s.messages, file.Package(), spelled.slots)
-	// Earlier releases stored this layout, and counted in it as protoc does.
-	if c.tolerance == asWritten && slices.Contains(s.folded[:], source) {
+	// Earlier releases counted as protoc does.
+	if c.tolerance == asWritten && s.HasEarlierLayout(source) {
 		slices.Reverse(s.indexes.order)
 	}
 	s.first, _, _ = s.indexes.candidates([]byte{0}, s.indexes.order)

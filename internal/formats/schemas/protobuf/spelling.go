@@ -1,5 +1,10 @@
 package protobuf
 
+import (
+	"slices"
+	"strings"
+)
+
 // spelling is what a schema's source says and its folded text does not.
 type spelling struct {
 	slots          []slot
@@ -55,4 +60,30 @@ func withoutEntries(slots []slot) (messages []slot) {
 		}
 	}
 	return messages
+}
+
+// RepairExponents removes the plus sign from numbers such as 1e+30. Earlier
+// releases stored it, and the Java client cannot parse it.
+func RepairExponents(text string) string {
+	if !strings.Contains(text, "e+") {
+		return text
+	}
+	if _, err := decodeDescriptor(text); err == nil {
+		return text
+	}
+	var out strings.Builder
+	for text != "" {
+		token := text[:tokenLength(text)]
+		out.WriteString(token)
+		text = text[len(token):]
+		if token[0] >= '0' && token[0] <= '9' && strings.HasSuffix(token, "e") {
+			text = strings.TrimPrefix(text, "+")
+		}
+	}
+	return out.String()
+}
+
+// HasEarlierLayout reports whether text is what earlier releases stored for s, or what is served for that.
+func (s *Schema) HasEarlierLayout(text string) bool {
+	return slices.ContainsFunc(s.folded[:], func(folded string) bool { return text == folded || text == RepairExponents(folded) })
 }

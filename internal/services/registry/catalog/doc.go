@@ -31,6 +31,7 @@
 //	rules.go          rule sets
 //	tags.go           tags within schemas
 //	lookup_avro.go    Avro that earlier registries stored
+//	lookup_protobuf.go  Protobuf, whose message indexes must match too
 //	register.go       registration
 //	compatibility.go  compatibility levels
 //	delete.go         soft and permanent deletion

@@ -9,16 +9,6 @@ import (
 	"barnabas/internal/formats/schemas/avro"
 )
 
-// Served returns the definition as clients get it. It differs from the stored one only for the Avro
-// normal form of release e911f70, which other libraries cannot parse. Records and GUIDs use the stored text.
-func (v *Version) Served() Definition {
-	d := v.Definition
-	if d.schemaType() == schemas.Avro {
-		d.Schema = avro.RepairOrder(d.Schema)
-	}
-	return d
-}
-
 // formerText returns the text that release e911f70 stored for the candidate with normalize, if the
 // candidate asks for normalization or repeats what is served for that text. Otherwise it returns "".
 func (c *candidate) formerText() string {

@@ -45,7 +45,7 @@ func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Vers
 // keepImportedLayout stores the text of a Protobuf schema unchanged if it is in the layout of
 // earlier releases. It is imported with its records, whose indexes depend on that layout.
 func (c *candidate) keepImportedLayout(text string) {
-	if file := schemas.AsProtobuf(c.schema); file != nil && (text == file.Folded(false) || text == file.Folded(true)) {
+	if file := schemas.AsProtobuf(c.schema); file != nil && file.HasEarlierLayout(text) {
 		c.Schema = text
 	}
 }

@@ -219,3 +219,15 @@ func TestProtobufThatProtocRefusesEvolvesAfterATakeover(t *testing.T) {
 	s.wantID(source, true, 1)
 	s.wantID(source, false, 0)
 }
+
+func TestStoredExponentIsServedAsTheJavaClientParsesIt(t *testing.T) {
+	const stored = "syntax = \"proto2\";\n\nmessage A {\n  optional double x = 2 [default = 1.5e+30, json_name = \"1e+3\"];\n" +
+		"  map<string, string> m = 1;\n\n  message N {}\n  message O {}\n}\n"
+	s := storedProtobuf(t, stored)
+	served := s.register(stored, false).Served().Schema
+	if served != strings.Replace(stored, "1.5e+30", "1.5e30", 1) {
+		t.Errorf("served as\n%s", served)
+	}
+	s.wantID(served, false, 1)
+	s.wantMessage(served, "\x04\x00\x02", "A.N")
+}

@@ -14,7 +14,9 @@ import (
 
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/formats/schemas"
+	"barnabas/internal/formats/schemas/avro"
 	"barnabas/internal/formats/schemas/jsontree"
+	"barnabas/internal/formats/schemas/protobuf"
 )
 
 // Reference names a version that a schema imports.
@@ -180,4 +182,17 @@ func (v *Version) GUID() string {
 		return formatGUID(v.MD5)
 	}
 	return formatGUID(v.digest())
+}
+
+// Served returns the definition as clients get it. It differs from the stored one only where release
+// e911f70 stored what other libraries cannot parse. Records and GUIDs use the stored text.
+func (v *Version) Served() Definition {
+	d := v.Definition
+	switch d.schemaType() {
+	case schemas.Avro:
+		d.Schema = avro.RepairOrder(d.Schema)
+	case schemas.Protobuf:
+		d.Schema = protobuf.RepairExponents(d.Schema)
+	}
+	return d
 }
