@@ -24,10 +24,10 @@ func parseLevel(text string) (Level, error) {
 	return "", httpd.Errorf(CodeInvalidLevel, "The compatibility level %q is invalid; use one of %s.", text, strings.Join(Levels(), ", "))
 }
 
-// incompatibilities returns why the candidate cannot follow the versions at a level. It reports
+// incompatibilities returns why the candidate cannot follow the versions under a configuration. It reports
 // the newest version with which there is a problem.
-func (s *Snapshot) incompatibilities(c *candidate, level Level, versions []*Version) (problems []string) {
-	direction, transitive := strings.CutSuffix(string(level), "_TRANSITIVE")
+func (s *Snapshot) incompatibilities(c *candidate, config Config, versions []*Version) (problems []string) {
+	direction, transitive := strings.CutSuffix(string(config.Level), "_TRANSITIVE")
 	if direction == "NONE" {
 		return nil
 	}
@@ -43,13 +43,17 @@ func (s *Snapshot) incompatibilities(c *candidate, level Level, versions []*Vers
 		if err != nil {
 			return []string{fmt.Sprintf("version %d cannot be compared: %v", v.Version, err)}
 		}
+		own := side{schema: c.schema, context: ContextOf(c.subject), references: c.References}
+		other := side{schema: old, context: ContextOf(v.Subject), references: v.References}
 		if direction != "FORWARD" {
-			for _, problem := range compare(schemas.Pair{Reader: c.schema, Writer: old}, schemas.Pair{Reader: latest, Writer: old}) {
+			strict := compare(schemas.Pair{Reader: c.schema, Writer: old}, schemas.Pair{Reader: latest, Writer: old})
+			for _, problem := range s.unlessAllowed(strict, own, other, config.Policy) {
 				problems = append(problems, fmt.Sprintf("the new schema cannot read data of version %d: %s", v.Version, problem))
 			}
 		}
 		if direction != "BACKWARD" {
-			for _, problem := range compare(schemas.Pair{Reader: old, Writer: c.schema}, schemas.Pair{Reader: old, Writer: latest}) {
+			strict := compare(schemas.Pair{Reader: old, Writer: c.schema}, schemas.Pair{Reader: old, Writer: latest})
+			for _, problem := range s.unlessAllowed(strict, other, own, config.Policy) {
 				problems = append(problems, fmt.Sprintf("version %d cannot read data of the new schema: %s", v.Version, problem))
 			}
 		}
@@ -72,6 +76,33 @@ func compare(pair, latest schemas.Pair) []string {
 	return pair.HistoryIncompatibilities(latest)
 }
 
+// side is the reader or the writer in a comparison.
+type side struct {
+	schema     schemas.Schema
+	context    string
+	references []Reference
+}
+
+// unlessAllowed returns the problems of a comparison, or none if the policy allows the change. A
+// policy matters only for JSON Schema.
+func (s *Snapshot) unlessAllowed(problems []string, reader, writer side, policy string) []string {
+	if len(problems) == 0 || policy != "LENIENT" || reader.schema.Type() != schemas.JSON {
+		return problems
+	}
+	var texts [2][]schemas.Source
+	for i, one := range []side{reader, writer} {
+		r := &resolver{snapshot: s, done: map[string]*Version{}}
+		if r.resolve(one.context, one.references) != nil {
+			return problems
+		}
+		texts[i] = append(r.sources, schemas.Source{Text: one.schema.Text()})
+	}
+	if schemas.LenientlyCompatible(texts[0], texts[1]) {
+		return nil
+	}
+	return problems
+}
+
 // problems returns why the candidate cannot follow the versions under a configuration.
 func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (problems []string, err error) {
 	if s.validatesFields(config) {
@@ -80,7 +111,7 @@ func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (p
 	if err != nil {
 		return nil, err
 	}
-	return append(problems, s.incompatibilities(c, config.Level, config.sameGroup(c.Metadata, versions))...), nil
+	return append(problems, s.incompatibilities(c, config, config.sameGroup(c.Metadata, versions))...), nil
 }
 
 // AllVersions makes Check use the versions that a registration would.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -69,8 +70,8 @@ func (s Settings) unsupported() (settings []string) {
 	if ptr.Value(s.ValidateRules) {
 		settings = append(settings, "validateRules=true")
 	}
-	if s.Policy != "" && !strings.EqualFold(s.Policy, "STRICT") {
-		settings = append(settings, "compatibilityPolicy other than STRICT")
+	if !slices.Contains([]string{"", "STRICT", "LENIENT"}, strings.ToUpper(s.Policy)) {
+		settings = append(settings, fmt.Sprintf("compatibilityPolicy=%.100q", s.Policy))
 	}
 	return settings
 }
