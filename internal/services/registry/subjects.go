@@ -115,7 +115,7 @@ func (g *registry) findVersion(r *httpd.Request, filter catalog.Filter) (*catalo
 		return nil, nil, err
 	}
 	s := g.latest(r)
-	v, err := s.Version(s.Resolve(scopeOf(r)), number, filter)
+	v, err := s.VersionInAnyContext(s.Resolve(scopeOf(r)), number, filter)
 	return s, v, err
 }
 

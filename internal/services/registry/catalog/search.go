@@ -42,6 +42,21 @@ func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, e
 	return v, err
 }
 
+// VersionInAnyContext is Version that looks in other contexts if the default context does not have
+// the subject at all.
+func (s *Snapshot) VersionInAnyContext(subject string, number int32, filter Filter) (*Version, error) {
+	v, err := s.Version(subject, number, filter)
+	if err == nil || ContextOf(subject) != DefaultContext || len(s.Versions(subject, All)) > 0 {
+		return v, err
+	}
+	for _, context := range s.populations.Keys() {
+		if v, err := s.Version(Qualify(context, subject), number, filter); err == nil && s.readableOutside(v, subject) {
+			return v, nil
+		}
+	}
+	return nil, err
+}
+
 func sortedOnly(versions []*Version) []*Version {
 	return slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool { return !v.sorted })
 }
