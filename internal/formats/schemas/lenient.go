@@ -26,7 +26,7 @@ func LenientlyCompatible(reader, writer []Source) bool {
 	}
 	r, readerErr := ParseStored(JSON, opened[len(opened)-1].Text, opened[:len(opened)-1])
 	w, writerErr := ParseStored(JSON, closed[len(closed)-1].Text, closed[:len(closed)-1])
-	return readerErr == nil && writerErr == nil && len(r.Incompatibilities(w)) == 0
+	return readerErr == nil && writerErr == nil && len(Pair{Reader: r, Writer: w}.StepIncompatibilities()) == 0
 }
 
 // rewriter prints a JSON Schema with the members of each subschema edited.
