@@ -52,6 +52,10 @@
 // TestSerializersReadEachOther has third-party serializers and the proxy read each other's
 // records, TestGeneratedRequestsGetNoServerError runs schemathesis, and
 // TestBadInputIsRefusedWithinTheMemoryCap sends bad input and measures memory.
+// TestSerializersOfJavaGetWhatTheyNeed replays recorded requests of Confluent's Java serializers.
+// TestSerializersCanParsePrintedSchemas gives the registry's texts to Apache Avro, avsc and protoc:
+//
+//	go test . -run CanParsePrintedSchemas -generated-schemas 200
 //
 // # franz-go
 //

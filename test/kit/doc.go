@@ -27,6 +27,7 @@
 //	kubernetes.go  etcd and the control plane of Kubernetes
 //	search.go   OpenSearch and Elasticsearch
 //	avro.go     fastavro, a reader of Avro files: install
+//	schema_parsers.go  Apache Avro, avsc and protoc: install
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	duckdb.go   DuckDB's command-line client: install
 //	security.go certificates and stores from openssl and keytool; further listeners
