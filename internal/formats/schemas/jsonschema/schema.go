@@ -1,12 +1,3 @@
-// Package jsonschema parses JSON Schema documents of draft-04 to 2020-12,
-// validates records, and decides whether one schema accepts all that another
-// one does.
-//
-// Incompatibilities is a proof (compatibility.go, term.go, pattern_search.go).
-// ConfluentObjections only predicts another registry's verdict (shape.go).
-//
-// Validation and comparison share one compiled graph, and both count their
-// steps: a few lines of anyOf and $ref can otherwise take exponential time.
 package jsonschema
 
 import (
