@@ -19,4 +19,19 @@
 //     unless it has a group or was stored by other software (indexes.go).
 //  2. A schema matches a stored one only if no index of its producers is then
 //     read as another message, or if earlier releases matched them (match.go).
+//
+// The other files:
+//
+//	schema.go         Schema, and the steps above
+//	builtin.go        the files that need no reference
+//	resolve.go        the names in an outline
+//	escape.go         names and numbers that the compiler's parser refuses
+//	print_options.go  the options in the folded text
+//	plan.go           messages as conversion and comparison use them
+//	compatibility.go  whether one schema reads data of another
+//	messages.go       messages by name
+//	encode.go         JSON to the binary encoding
+//	decode.go         the binary encoding to JSON
+//	well_known.go     the types with a JSON form of their own
+//	example.go        an example of a message
 package protobuf
