@@ -55,7 +55,8 @@ type Pair struct{ Reader, Writer Schema }
 // and stop producing if it fails.
 func (p Pair) StepIncompatibilities() []string {
 	reasons := p.Reader.Incompatibilities(p.Writer)
-	reader, writer := AsJSON(p.Reader), AsJSON(p.Writer)
+	reader := AsJSON(p.Reader)
+	writer := AsJSON(p.Writer)
 	if len(reasons) > 0 || reader == nil || writer == nil {
 		return reasons
 	}
@@ -74,7 +75,8 @@ func (p Pair) StepIncompatibilities() []string {
 // p too: otherwise a subject with such a history could take no version.
 func (p Pair) HistoryIncompatibilities(latest Pair) []string {
 	reasons := p.Reader.Incompatibilities(p.Writer)
-	reader, writer := AsJSON(latest.Reader), AsJSON(latest.Writer)
+	reader := AsJSON(latest.Reader)
+	writer := AsJSON(latest.Writer)
 	if len(reasons) == 0 || reader == nil || writer == nil || AsJSON(p.Reader) == nil || AsJSON(p.Writer) == nil {
 		return reasons
 	}

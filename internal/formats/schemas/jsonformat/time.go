@@ -38,7 +38,8 @@ func parseDate(s string) (year, month, day int, ok bool) {
 	default:
 		ok = ok && len(text) == 4
 	}
-	month, day = numbers[1], numbers[2]
+	month = numbers[1]
+	day = numbers[2]
 	return year, month, day, ok && err == nil && max(year, -year) <= 999_999_999 && month >= 1 && month <= 12 && day >= 1 && day <= 31
 }
 

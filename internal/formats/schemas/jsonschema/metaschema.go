@@ -93,9 +93,11 @@ func keywordRules() []keywordRule {
 // metaDefinitions returns the definitions that other schemas may point to, as pairs of name and schema.
 func metaDefinitions(d draft) [][2]string {
 	const count = `{"type":"integer","minimum":0}`
-	counts, leastNames := "nonNegativeInteger", "0"
+	counts := "nonNegativeInteger"
+	leastNames := "0"
 	if d == draft4 {
-		counts, leastNames = "positiveInteger", "1"
+		counts = "positiveInteger"
+		leastNames = "1"
 	}
 	definitions := [][2]string{
 		{counts + "Default0", count},

@@ -139,9 +139,11 @@ func (c *shapeChecker) keywords(r, w *shape) *problem {
 	switch r.construct {
 	case enumeration, constant:
 		// A node has the values of const before those of enum.
-		readers, writers := r.n.enums, w.n.enums
+		readers := r.n.enums
+		writers := w.n.enums
 		if r.construct == enumeration {
-			readers, writers = readers[max(len(readers)-1, 0):], writers[max(len(writers)-1, 0):]
+			readers = readers[max(len(readers)-1, 0):]
+			writers = writers[max(len(writers)-1, 0):]
 		}
 		if len(readers) > 0 && len(writers) > 0 && c.spend(len(writers[0].keys)) {
 			for key := range writers[0].keys {
@@ -183,7 +185,8 @@ func (c *shapeChecker) tightened(keyword string) *problem {
 func (c *shapeChecker) limits(r, w *node, keywords ...string) *problem {
 	c.spend(r.source.Len() + w.source.Len())
 	for i, keyword := range keywords {
-		readers, writers := r.source.Get(keyword), w.source.Get(keyword)
+		readers := r.source.Get(keyword)
+		writers := w.source.Get(keyword)
 		if readers.Kind() == jsontree.Number && (writers.Kind() != jsontree.Number || readers.Decimal().Compare(writers.Decimal()) == 1-2*(i%2)) {
 			return c.tightened(keyword)
 		}

@@ -48,7 +48,8 @@ func (c *shapeChecker) arrays(r, w *node) *problem {
 	writersAll, writers := c.writer.items(w)
 	found.add(within("[]", cmp.Or(c.nodes(readersAll, writersAll), c.remainders(readers, writers))))
 	for i := range max(len(r.prefix), len(w.prefix)) {
-		own, other := readers.schema(), writers.schema()
+		own := readers.schema()
+		other := writers.schema()
 		if i < len(r.prefix) {
 			own = r.prefix[i]
 		}
