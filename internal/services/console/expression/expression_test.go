@@ -127,6 +127,33 @@ func TestAFailureSaysWhy(t *testing.T) {
 	}
 }
 
+func TestEveryFunctionTakesEveryTypeWithoutPanicking(t *testing.T) {
+	operands := []string{"null", "true", "0", "1.5", `"a"`, `"2"`, "[1]", "value", "headers", "timestamp", `duration("1s")`, "int"}
+	forms := []string{"-A", "!A", "A[B]", "A.all(x, B)", "A.map(x, B)", "{A: B}", "A ? B : B", "has(A.x)"}
+	for _, operator := range strings.Fields("+ - * / % == < in ||") {
+		forms = append(forms, "A "+operator+" B")
+	}
+	for name, arity := range arities {
+		forms = append(forms, []string{name + "(A)", "A." + name + "(B)"}[arity-1])
+	}
+	record := &sample{kind: Text, value: `{"a":1}`}
+	for _, form := range forms {
+		seen := map[string]bool{}
+		for i := range len(operands) * len(operands) {
+			source := strings.NewReplacer("A", "("+operands[i/len(operands)]+")", "B", "("+operands[i%len(operands)]+")").Replace(form)
+			if seen[source] {
+				continue
+			}
+			seen[source] = true
+			if p, err := Compile(source); err == nil {
+				if matches, err := p.Matches(record); matches && err != nil {
+					t.Errorf("%s is true with the error %v", source, err)
+				}
+			}
+		}
+	}
+}
+
 func TestExpressionsAreRefused(t *testing.T) {
 	for source, want := range map[string]string{
 		`value.a = 1`:                         "at column 9",
