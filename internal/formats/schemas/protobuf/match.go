@@ -125,6 +125,10 @@ func comparisonKey(folded string, level keyLevel) string {
 	}
 	o.walk("", func(e *element, _ string) {
 		e.options = flatten(nil, nil, e.options, level)
+		// The client prints no weak import, and no empty oneof in its normal form.
+		e.children = slices.DeleteFunc(e.children, func(child *element) bool {
+			return child.label == "weak" || (child.kind == oneofElement && len(child.children) == 0 && level != sameDeclarations)
+		})
 		slices.SortStableFunc(e.children, func(a, b *element) int {
 			switch {
 			case a.kind != b.kind:

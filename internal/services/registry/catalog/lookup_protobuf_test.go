@@ -218,6 +218,10 @@ func TestProtobufThatProtocRefusesEvolvesAfterATakeover(t *testing.T) {
 	const source = `message A { optional float x = 1 [default = 0.0001]; } enum E { B2 = 2; A1 = 1; }`
 	s.wantID(source, true, 1)
 	s.wantID(source, false, 0)
+
+	s = storedProtobuf(t, `message A {}`)
+	s.wantID(`import weak "absent.proto"; message A {}`, false, 1)
+	s.wantID(`message A { oneof o {} }`, true, 1)
 }
 
 func TestStoredExponentIsServedAsTheJavaClientParsesIt(t *testing.T) {
