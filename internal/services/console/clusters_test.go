@@ -63,7 +63,8 @@ func TestARequestActsOnlyOnTheClusterInItsPath(t *testing.T) {
 		"cluster.test.bootstrap.servers="+kafkatest.Start(t, kafkatest.Topic("a", 1)).Addr(), "cluster.test.client.fetch.max.byts=1",
 		"cluster.prod.bootstrap.servers="+kafkatest.Start(t, kafkatest.Topic("b", 1)).Addr(), "cluster.prod.read.only=true",
 		"cluster.prod.connect.url=http://"+silentAddress(t), "cluster.dead.bootstrap.servers="+silentAddress(t)))
-	test, prod := inCluster(c, "test"), inCluster(c, "prod")
+	test := inCluster(c, "test")
+	prod := inCluster(c, "prod")
 
 	// Requests hang in the dead cluster for the whole test.
 	ctx, cancel := context.WithCancel(t.Context())

@@ -128,7 +128,8 @@ func sessionOf(browser *consoletest.Console) (session struct{ User, Failure stri
 func TestKafkasACLsDecideForUsersOfAProvider(t *testing.T) {
 	t.Parallel()
 	c := startCompany(t, openidtest.Start(t))
-	root, alice := c.signIn("root"), c.signIn("alice")
+	root := c.signIn("root")
+	alice := c.signIn("alice")
 	root.Must("POST", "/api/acls", []access.ACL{{Principal: "User:id-alice", Host: "*", ResourceType: "TOPIC", Name: "t", PatternType: "LITERAL", Operations: []string{"READ"}, Permission: "ALLOW"}}, nil)
 	alice.Until("alice to see the topic", func() bool { return topicNames(alice) == "t" })
 	if names := topicNames(root); names != "payroll,t" {
@@ -189,7 +190,8 @@ func TestASignInBelongsToOneBrowserAndOneCluster(t *testing.T) {
 	if got := sessionOf(victim); got.User != "" || !strings.Contains(got.Failure, "already been used") {
 		t.Errorf("a replay with the cookie has the session %+v", got)
 	}
-	if victim.Do("POST", "/api/session", object{"token": c.provider.Secrets()[2]}, nil); sessionOf(victim).User != "" {
+	victim.Do("POST", "/api/session", object{"token": c.provider.Secrets()[2]}, nil)
+	if sessionOf(victim).User != "" {
 		t.Error("a token that was pasted has opened a session")
 	}
 }

@@ -86,7 +86,7 @@ func TestTheConsoleWorksBelowAPathPrefix(t *testing.T) {
 			if !strings.Contains(c.Log(), "forwarded_for=127.0.0.1 method=POST url=/api/topics") {
 				t.Errorf("the log lacks the change:\n%s", c.Log())
 			}
-			if c.Do("GET", "/api/topics/a%2Fb", nil, nil); !strings.Contains(string(c.Body), "INVALID_TOPIC") && !strings.Contains(string(c.Body), "a/b") {
+			if c.Do("GET", "/api/topics/a%2Fb", nil, nil) != 404 || !strings.Contains(string(c.Body), "a/b") {
 				t.Errorf("an escaped slash: %s", c.Body)
 			}
 			checkTailStreams(t, c)
