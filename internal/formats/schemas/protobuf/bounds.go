@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"barnabas/internal/formats/schemas/limits"
 )
 
 // The compiler has no limits of its own, so each input is measured before it runs.
@@ -48,6 +50,27 @@ func tokenLength(text string) int {
 		}
 	}
 	return min(n, len(text))
+}
+
+// CheckLineEnds refuses a text in which a // comment runs past a carriage return and over
+// declarations. Only a line feed ends such a comment, so they would be lost without a sign.
+func CheckLineEnds(text string) error {
+	if !strings.Contains(text, "\r") {
+		return nil
+	}
+	for text != "" {
+		token := text[:tokenLength(text)]
+		text = text[len(token):]
+		if !strings.HasPrefix(token, "//") {
+			continue
+		}
+		for line := range strings.SplitSeq(token, "\r") {
+			if code, _, _ := strings.Cut(line, "//"); strings.ContainsAny(code, ";{}") {
+				return fmt.Errorf("a // comment hides %s, because a carriage return does not end it; use LF or CRLF line ends", limits.Quote(line))
+			}
+		}
+	}
+	return nil
 }
 
 // measureText returns the number of tokens, or an error for a text beyond the limits.

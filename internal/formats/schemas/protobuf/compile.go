@@ -39,6 +39,8 @@ type compiler struct {
 	declared  symbols   // of the imported files, above asWritten
 	available symbols   // see unimported
 	kept      [2]string // by form: the main file's text, above repaired
+
+	unregistered bool // the imports are not from a registry
 }
 
 func newCompiler(sources map[string]string, t tolerance) *compiler {
@@ -124,6 +126,12 @@ func (c *compiler) imports(file *descriptorpb.FileDescriptorProto, tokens int) (
 // text is printed and compiled again, so that both forms pass the same checks
 // and give the same result.
 func (c *compiler) compile(path, text string) (linker.File, error) {
+	// A registry's references have been accepted before.
+	if !c.stored && (path == mainPath || c.unregistered) {
+		if err := CheckLineEnds(text); err != nil {
+			return nil, err
+		}
+	}
 	var draft linker.File
 	data, err := decodeDescriptor(text)
 	switch {

@@ -25,6 +25,7 @@
 //	schema.go         Schema, and the steps above
 //	builtin.go        the files that need no reference
 //	resolve.go        the names in an outline
+//	confluent.go      where Confluent's registry reads a text otherwise
 //	escape.go         names and numbers that the compiler's parser refuses
 //	print_options.go  the options in the folded text
 //	plan.go           messages as conversion and comparison use them

@@ -18,6 +18,7 @@ const (
 	protocNumbering                  // all at their place in the text
 	entriesLast                      // the Java client's with normalize.schemas
 	entriesFirst                     // a descriptor's if the map fields come first
+	soleMessage                      // entriesLast, and in a scope with one message every index means that
 	numberings
 )
 
@@ -63,15 +64,20 @@ func (t *indexTable) add(parent *indexNode, messages map[protoreflect.FullName]*
 	}
 	for n := range numberings {
 		isLast := func(node *indexNode) int {
-			return rank([numberings]bool{javaNumbering: node.implicit, entriesLast: node.message == nil || node.implicit, entriesFirst: node.message != nil}[n])
+			hidden := node.message == nil || node.implicit
+			return rank([numberings]bool{javaNumbering: node.implicit, entriesLast: hidden, entriesFirst: node.message != nil, soleMessage: hidden}[n])
 		}
 		parent.nested[n] = slices.SortedStableFunc(slices.Values(nodes), func(a, b *indexNode) int { return isLast(a) - isLast(b) })
 		for i, node := range parent.nested[n] {
 			node.index[n] = i
 		}
 	}
+	nodes = slices.DeleteFunc(nodes, func(node *indexNode) bool { return node.message == nil })
 	for _, node := range nodes {
-		t.ambiguous = t.ambiguous || (node.message != nil && node.index[javaNumbering] != node.index[protocNumbering])
+		t.ambiguous = t.ambiguous || node.index[javaNumbering] != node.index[protocNumbering]
+	}
+	if len(nodes) == 1 {
+		parent.nested[soleMessage] = slices.Repeat(nodes, len(slots))
 	}
 }
 
@@ -130,9 +136,15 @@ func (t *indexTable) candidates(payload []byte, order []numbering) (first, secon
 	return first, second, data
 }
 
-// otherNumberings apply if indexes select a map entry, which no producer writes.
-// The producer then counted in its own copy of the file.
-func otherNumberings() []numbering { return []numbering{entriesLast, entriesFirst} }
+// displaced returns the message, or nil, of indexes that select a map entry, which no producer
+// writes. The producer then counted in its own copy of the file.
+func (t *indexTable) displaced(payload []byte) (m *message, data []byte) {
+	m, _, data = t.candidates(payload, []numbering{entriesLast, entriesFirst})
+	if m == nil {
+		m, _, data = t.candidates(payload, []numbering{soleMessage})
+	}
+	return m, data
+}
 
 // indexed returns the message of a payload, and the bytes after its indexes.
 // Where the indexes leave a doubt, the message must have all fields of the data.
@@ -147,7 +159,7 @@ func (s *Schema) indexed(payload []byte) (*message, []byte, error) {
 	case first != nil:
 		return first, data, nil
 	}
-	if first, _, data = s.indexes.candidates(payload, otherNumberings()); first != nil && s.fits(first, data) {
+	if first, data = s.indexes.displaced(payload); first != nil && s.fits(first, data) {
 		return first, data, nil
 	}
 	return nil, nil, errors.New("the payload's message index names no message of the schema")

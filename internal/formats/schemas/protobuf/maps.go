@@ -18,14 +18,7 @@ type slot struct {
 // returns the messages of e as they were declared.
 func (e *element) foldMaps(scope string) (slots []slot) {
 	scope = qualify(scope, e.name)
-	users := map[string][]*element{} // the repeated fields, by the simple name of their type
-	for _, f := range e.all(fieldElement) {
-		typ := f.types[0].name
-		name := typ[strings.LastIndexByte(typ, '.')+1:]
-		if full := "." + qualify(scope, name); f.label == "repeated" && (typ == full || strings.HasSuffix(full, "."+typ)) {
-			users[name] = append(users[name], f)
-		}
-	}
+	users := e.repeatedFields(scope)
 	folded := map[*element]bool{}
 	for _, m := range e.members() {
 		if m.kind == fieldElement && m.key != "" {
@@ -38,14 +31,32 @@ func (e *element) foldMaps(scope string) (slots []slot) {
 		}
 	}
 	for m := range folded {
-		key, value := m.entryFields()
-		f := users[m.name][0]
-		f.label = ""
-		f.key = key.types[0].name
-		f.types = value.types
+		users[m.name][0].becomeMap(m)
 	}
 	e.children = slices.DeleteFunc(e.children, func(m *element) bool { return folded[m] })
 	return slots
+}
+
+// repeatedFields returns the repeated fields of e whose types can be nested in it, by the simple
+// name of the type. scope is the full name of e.
+func (e *element) repeatedFields(scope string) map[string][]*element {
+	users := map[string][]*element{}
+	for _, f := range e.all(fieldElement) {
+		typ := f.types[0].name
+		name := typ[strings.LastIndexByte(typ, '.')+1:]
+		if full := "." + qualify(scope, name); f.label == "repeated" && (typ == full || strings.HasSuffix(full, "."+typ)) {
+			users[name] = append(users[name], f)
+		}
+	}
+	return users
+}
+
+// becomeMap turns a repeated field of an entry message into a map field.
+func (e *element) becomeMap(entry *element) {
+	key, value := entry.entryFields()
+	e.label = ""
+	e.key = key.types[0].name
+	e.types = slices.Clone(value.types)
 }
 
 // entryFields returns the fields of a well-formed message with "option map_entry = true".

@@ -14,6 +14,8 @@ type Match int
 const (
 	// NoMatch is another schema.
 	NoMatch Match = iota
+	// MatchButIndexes has the same declarations, but records of the client could be read as another message.
+	MatchButIndexes
 	// MatchForLookup may be returned by a lookup, but a registration makes a new version.
 	MatchForLookup
 	// MatchAmbiguous is a text from an earlier release that has the client's indexes only as protoc counts.
@@ -52,7 +54,7 @@ func (s *Schema) Match(stored *Schema, normalize bool) Match {
 	case !stored.indexes.ambiguous && readable:
 		return MatchForLookup
 	case !stored.indexes.ambiguous:
-		return NoMatch
+		return MatchButIndexes
 	// Clients have written with this id under both numberings, and keep it.
 	case normalize || !s.countsEntries():
 		return closeness
@@ -61,7 +63,7 @@ func (s *Schema) Match(stored *Schema, normalize bool) Match {
 	case exact:
 		return MatchForLookup
 	}
-	return NoMatch
+	return MatchButIndexes
 }
 
 // countsEntries reports whether s is a descriptor or has an entry written out.
@@ -90,7 +92,7 @@ func (s *Schema) compareIndexes(counted numbering, stored *Schema) (same, readab
 		}
 		same = false
 		hit, _ := stored.indexes.find(indexes, javaNumbering)
-		read, _, _ := stored.indexes.candidates(indexes, otherNumberings())
+		read, _ := stored.indexes.displaced(indexes)
 		if (hit != nil && !hit.implicit) || read != target.message {
 			return false, false
 		}

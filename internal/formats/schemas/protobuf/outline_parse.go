@@ -17,10 +17,15 @@ type outlineParser struct {
 	depth  int
 	tokens int
 	err    error
+	// decimal reads a number with a leading zero as decimal, not as octal.
+	decimal bool
 }
 
-func parseOutline(text string) (*outline, error) {
-	p := outlineParser{rest: strings.TrimPrefix(text, "\ufeff"), line: 1}
+func parseOutline(text string) (*outline, error) { return outlineParser{}.parse(text) }
+
+func (p outlineParser) parse(text string) (*outline, error) {
+	p.rest = strings.TrimPrefix(text, "\ufeff")
+	p.line = 1
 	o := &outline{element: element{kind: fileElement}}
 	for p.peek() != 0 {
 		p.fileStatement(o)
@@ -138,7 +143,7 @@ func (p *outlineParser) integer() int64 {
 		return maxRangeEnd
 	}
 	n, err := strconv.ParseInt(word, 0, 32)
-	if err != nil { // such as 09
+	if err != nil || (p.decimal && !strings.ContainsAny(word, "xX")) { // 09 is not octal
 		n, err = strconv.ParseInt(word, 10, 32)
 	}
 	if err != nil {

@@ -65,6 +65,7 @@ func parse(text string, references iter.Seq2[string, string], most tolerance, st
 	for t := asWritten; t <= most; t++ {
 		c := newCompiler(sources, t)
 		c.stored = stored
+		c.unregistered = most == asWritten
 		file, err := c.compile(mainPath, text)
 		if err == nil {
 			return c.newSchema(file, text)

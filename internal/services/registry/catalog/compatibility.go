@@ -133,8 +133,26 @@ func (s *Snapshot) Check(subject string, r Request, number int32) ([]string, err
 		return nil, err
 	}
 	c, err := s.prepare(subject, r, !s.validatesNewSchemas(config))
+	if hasCode(err, CodeInvalidSchema) {
+		return s.checkStored(subject, r, versions, err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return s.problems(c, config, versions)
+}
+
+// checkStored is Check for a schema that is invalid as a new one. It returns that refusal unless the
+// subject has the schema already, in which case a registration succeeds.
+func (s *Snapshot) checkStored(subject string, r Request, versions []*Version, refusal error) ([]string, error) {
+	live := s.Versions(subject, Live)
+	c, err := s.prepare(subject, r, true)
+	if err == nil && r.checkLineEnds() == nil && (s.match(c, live) != nil || matchText(r, sortedOnly(live)) != nil) {
+		return s.problems(c, s.ConfigInScope(subject), versions)
+	}
+	// A text that cannot be parsed can be compared only with itself.
+	if matchText(r, versions[max(len(versions)-1, 0):]) != nil {
+		return nil, nil
+	}
+	return nil, refusal
 }

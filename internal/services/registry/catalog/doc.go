@@ -26,7 +26,6 @@
 //	snapshot.go       queries
 //	parse.go          references and the cache of parsed schemas
 //	lookup.go         finding a schema that is registered
-//	lookup_protobuf.go  the same for Protobuf that clients have printed again
 //	search.go         finding one with defaults, or without parsing it
 //	metadata.go       inheritance, defaults, overrides and reserved fields
 //	rules.go          rule sets

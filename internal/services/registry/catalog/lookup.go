@@ -36,6 +36,8 @@ type candidate struct {
 	schema  schemas.Schema
 	// forLookup is true if no version will be created for it.
 	forLookup bool
+	// otherIndexes is a Protobuf version that has failed to match only by its message indexes.
+	otherIndexes *Version
 }
 
 // prepare parses a request. stored is true if the schema may have been registered before.
@@ -103,6 +105,13 @@ func sortedReferences(references []Reference) []Reference {
 // all its types written out. Of several versions it prefers the one that has no more than the
 // candidate, and then the last.
 func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
+	if v := s.matchAsParsed(c, versions); v != nil {
+		return v
+	}
+	return s.matchAsConfluent(c, versions)
+}
+
+func (s *Snapshot) matchAsParsed(c *candidate, versions []*Version) *Version {
 	var groups [2 * annotationsDiffer][]*Version
 	references := s.resolvedReferences(c, c.References)
 	// The lenient parsers of the other formats tolerate a missing reference, which leaves the wire form open.
@@ -276,6 +285,9 @@ func (s *Snapshot) lookupIn(subject string, r Request, filter Filter) (*Version,
 	c.forLookup = true
 	if v := s.match(c, versions); v != nil {
 		return v, nil
+	}
+	if c.otherIndexes != nil {
+		return nil, otherIndexes(c.otherIndexes)
 	}
 	return nil, SchemaNotFound()
 }

@@ -1,12 +1,16 @@
 package catalog
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 
 	"barnabas/internal/formats/schemas"
 )
@@ -66,7 +70,7 @@ func (s protobufSubject) wantID(text string, normalize bool, want int32) {
 	if err == nil {
 		got = v.ID
 	}
-	if got != want || (err != nil && err.Error() != SchemaNotFound().Error()) {
+	if got != want || (err != nil && !hasCode(err, CodeSchemaNotFound)) {
 		s.t.Errorf("id %d, %v; want id %d with normalize=%t for\n%s", got, err, want, normalize, text)
 	}
 }
@@ -234,4 +238,42 @@ func TestStoredExponentIsServedAsTheJavaClientParsesIt(t *testing.T) {
 	}
 	s.wantID(served, false, 1)
 	s.wantMessage(served, "\x04\x00\x02", "A.N")
+}
+
+func TestProtobufLookupIsRefusedOnlyIfAnIndexIsInDoubt(t *testing.T) {
+	const m1 = `map<string, string> m1 = 1; `
+	const m2 = `map<string, string> m2 = 2; `
+	for _, c := range []struct{ members, indexes, message string }{
+		{members: m1 + `message N {} ` + m2, indexes: "\x04\x00\x02", message: "A.N"},
+		{members: m1 + `message N { message X {} ` + m1 + `}`, indexes: "\x06\x00\x02\x00", message: "A.N.X"},
+		{members: `message N { ` + m1 + `message X {} } ` + m1, indexes: "\x06\x00\x00\x02", message: "A.N.X"},
+		{members: m1 + nested},
+		// The index of O is that of N in a file with one more map before it.
+		{members: m1 + m2 + nested + `map<string, string> m3 = 3;`},
+	} {
+		source := proto3 + `message A { ` + c.members + ` }`
+		s := storedProtobuf(t)
+		v := s.register(source, false)
+		_, err := s.Snapshot().Search("s", protobufRequest(protocDescriptor(t, source), false), Live)
+		switch {
+		case c.message != "" && err == nil:
+			s.wantMessage(v.Schema, c.indexes, c.message)
+		case c.message != "" || !hasCode(err, CodeSchemaNotFound) || !strings.Contains(err.Error(), "auto.register.schemas=true"):
+			t.Errorf("%s gives %v", source, err)
+		}
+	}
+}
+
+// protocDescriptor returns the descriptor of a generated class, with each entry at the place of its map.
+func protocDescriptor(t *testing.T, source string) string {
+	t.Helper()
+	parsed, err := schemas.Parse(schemas.Protobuf, source, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := proto.Marshal(protodesc.ToFileDescriptorProto(schemas.AsProtobuf(parsed).File()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return base64.StdEncoding.EncodeToString(data)
 }

@@ -34,6 +34,9 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 		r.inherit(config.Settings, live)
 	}
 	c, err := s.prepare(subject, r, true)
+	if mode != Import {
+		err = cmp.Or(r.checkLineEnds(), err)
+	}
 	if err != nil {
 		if known := matchText(r, r.comparable(live)); known != nil {
 			return known, nil, nil
