@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"fmt"
 
 	"barnabas/internal/httpd"
@@ -30,6 +31,11 @@ type key struct {
 	// Skipped makes a NOOP record the copy of a skipped record with these key bytes.
 	Skipped string `json:"skipped,omitempty"`
 	Magic   int    `json:"magic"`
+}
+
+// IsNoop reports whether a key is that of a record that changes nothing for clients.
+func IsNoop(keyBytes []byte) bool {
+	return bytes.HasPrefix(keyBytes, []byte(`{"keytype":"`+keyNoop+`"`))
 }
 
 // usual returns the key as this registry writes it.

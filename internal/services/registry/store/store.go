@@ -79,6 +79,10 @@ type Store struct {
 
 	mu    sync.Mutex
 	state *catalog.State
+	// applied counts the records that state has seen, and deleting is true if the last may be in the
+	// middle of a repair.
+	applied  int64
+	deleting bool
 	// snapshot is nil after a change, until somebody needs it.
 	snapshot atomic.Pointer[catalog.Snapshot]
 	// staleUntil is the time, in Unix nanoseconds, until which reads do not try to catch up.
@@ -150,6 +154,8 @@ func (s *Store) apply(r *client.Record) error {
 	s.mu.Lock()
 	err := s.state.Apply(catalog.Record{Key: r.Key, Value: r.Value})
 	s.snapshot.Store(nil)
+	s.applied++
+	s.deleting = r.Value == nil || catalog.IsNoop(r.Key)
 	unsettled := s.state.Unsettled()
 	s.mu.Unlock()
 	if unsettled {
@@ -172,11 +178,18 @@ func (s *Store) Snapshot() *catalog.Snapshot {
 	if snapshot := s.snapshot.Load(); snapshot != nil {
 		return snapshot
 	}
+	snapshot, _, _ := s.progress()
+	return snapshot
+}
+
+// progress returns the snapshot with the fields applied and deleting.
+func (s *Store) progress() (_ *catalog.Snapshot, applied int64, deleting bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	snapshot := s.state.Snapshot()
-	s.snapshot.Store(snapshot)
-	return snapshot
+	if s.snapshot.Load() == nil {
+		s.snapshot.Store(s.state.Snapshot())
+	}
+	return s.snapshot.Load(), s.applied, s.deleting
 }
 
 // Latest returns a state with every change that any instance has acknowledged. While the cluster
@@ -188,12 +201,28 @@ func (s *Store) Latest(ctx context.Context) (snapshot *catalog.Snapshot, current
 	}
 	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	err := s.table.ReadToEnd(limited)
+	snapshot, err := s.readWhole(limited, s.table.ReadToEnd)
 	// Of the reads that time out together, one reports it.
 	if err != nil && ctx.Err() == nil && s.staleUntil.CompareAndSwap(until, time.Now().Add(staleInterval).UnixNano()) {
 		s.config.Log.Warn("cannot read the schemas topic to its end; serving what has been read", "error", err)
 	}
-	return s.Snapshot(), err == nil
+	return snapshot, err == nil
+}
+
+// readWhole returns the state after readToEnd. By then the store may have begun to apply a later
+// transaction. If that can be a repair, which deletes a value before it writes it again, it reads on.
+func (s *Store) readWhole(ctx context.Context, readToEnd func(context.Context) error) (*catalog.Snapshot, error) {
+	s.mu.Lock()
+	before := s.applied
+	s.mu.Unlock()
+	for {
+		err := readToEnd(ctx)
+		snapshot, applied, deleting := s.progress()
+		if err != nil || !deleting || applied == before {
+			return snapshot, err
+		}
+		before = applied
+	}
 }
 
 // ClusterID returns the id of the Kafka cluster.

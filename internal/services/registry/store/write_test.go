@@ -1,6 +1,8 @@
 package store
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -66,5 +68,30 @@ func TestChangeThatIsNotCommittedFailsAndLeavesNothing(t *testing.T) {
 	check(t, s.table.ReadToEnd(t.Context()))
 	if versions := s.Snapshot().Versions("small", catalog.All); err == nil || len(versions) > 0 {
 		t.Errorf("the change returned %v and left %v", err, versions)
+	}
+}
+
+func TestAReaderMissesNoVersionDuringItsRepair(t *testing.T) {
+	t.Parallel()
+	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t).Addr()}
+	s := open(t, connection)
+	s.stopRepairs()
+	version := schemaRecord("s", 1, `"int"`)
+	write := func(records ...catalog.Record) error {
+		return s.Change(t.Context(), func(*catalog.Snapshot, func(string) int32) ([]catalog.Record, error) { return records, nil })
+	}
+	check(t, write(version))
+	// A repair deletes a version in all its spellings, and writes it again. Here it has begun
+	// just after the reader has reached the end of the topic.
+	readToEnd := s.table.ReadToEnd
+	steps := []*client.Record{{Key: version.Key}, {Key: version.Key, Value: version.Value}}
+	snapshot, err := s.readWhole(t.Context(), func(ctx context.Context) error {
+		err := errors.Join(readToEnd(ctx), s.apply(steps[0]))
+		steps = steps[1:]
+		return err
+	})
+	check(t, err)
+	if len(snapshot.Versions("s", catalog.Live)) != 1 {
+		t.Error("the version is missing")
 	}
 }
