@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strconv"
 
@@ -85,20 +86,24 @@ func reserveResponse(r *httpd.Request, size int) error {
 	return r.Reserve(min(2*int64(size), r.MaxBodyBytes()))
 }
 
-// findByID returns a version with the id in the path. An id never changes its schema, so only a
-// miss has to wait for the changes of other instances.
+// findByID returns a version with the id in the path.
 func (g *registry) findByID(r *httpd.Request) (*catalog.Snapshot, *catalog.Version, error) {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 32)
 	if err != nil {
 		return nil, nil, catalog.SchemaNotFound()
 	}
+	return g.findID(r.Context(), int32(id), catalog.Canonical(r.Query("subject")))
+}
+
+// findID waits for the changes of other instances only if they can alter the result. An id never
+// changes its schema, so that is a miss, or an id that the subject may have in another context.
+func (g *registry) findID(ctx context.Context, id int32, subject string) (*catalog.Snapshot, *catalog.Version, error) {
 	s := g.store.Snapshot()
-	subject := catalog.Canonical(r.Query("subject"))
-	v := s.Find(int32(id), s.Resolve(subject))
-	if v == nil {
+	v := s.Find(id, s.Resolve(subject))
+	if v == nil || s.MayMeanOtherContext(v, s.Resolve(subject)) {
 		var current bool
-		s, current = g.store.Latest(r.Context())
-		v = s.Find(int32(id), s.Resolve(subject))
+		s, current = g.store.Latest(ctx)
+		v = s.Find(id, s.Resolve(subject))
 		if v == nil && !current {
 			return nil, nil, mayExist()
 		}

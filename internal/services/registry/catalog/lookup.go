@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -241,7 +242,7 @@ func (s *Snapshot) adoptStoredText(c *candidate) {
 // does not have it, the subjects of that name in other contexts are searched.
 func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, error) {
 	v, err := s.lookupIn(subject, r, filter)
-	if err == nil || ContextOf(subject) != DefaultContext {
+	if err == nil || ContextOf(subject) != DefaultContext || len(r.References) > maxReferences {
 		return v, err
 	}
 	// A reference that exists here must not be taken for the one of the same name elsewhere.
@@ -250,26 +251,38 @@ func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, e
 			return nil, err
 		}
 	}
-	for _, context := range s.Contexts() {
+	for _, context := range s.populations.Keys() {
 		if context == DefaultContext {
 			continue
 		}
-		if v, err := s.lookupIn(Qualify(context, subject), r, filter); err == nil && s.readableOutside(v, subject) {
+		v, failure := s.lookupIn(Qualify(context, subject), r, filter)
+		switch {
+		case failure == nil && s.readableOutside(v, subject):
 			return v, nil
+		case failure == nil:
+			err = unreadableOutside(err, v)
+		case hasCode(failure, CodeInvalidSchema) && len(r.References) == 0:
+			return nil, err // it would fail to parse in each context
 		}
 	}
 	return nil, err
 }
 
-// readableOutside reports whether the id of v leads to no other schema for a consumer that knows
-// nothing of v's context, whether or not it names the subject.
+// readableOutside reports whether the id of v leads to no other schema for a consumer that names
+// the subject without v's context.
 func (s *Snapshot) readableOutside(v *Version, subject string) bool {
-	for _, found := range []*Version{s.Find(v.ID, ""), s.Find(v.ID, subject)} {
-		if found != nil && found.Subject != v.Subject && (len(v.References) > 0 || !found.equal(&v.Definition)) {
-			return false
-		}
+	found := s.Find(v.ID, subject)
+	return found == nil || found.Subject == v.Subject || (len(v.References) == 0 && found.equal(&v.Definition))
+}
+
+// unreadableOutside adds to an error why v was not returned.
+func unreadableOutside(notFound error, v *Version) error {
+	failure, ok := errors.AsType[*httpd.Error](notFound)
+	if !ok || strings.Contains(failure.Message, "/contexts/") {
+		return notFound
 	}
-	return true
+	return httpd.Errorf(failure.Code, "%s Subject %q has it, but a consumer that names no context would take its id %d for another schema. "+
+		"Add /contexts/%s to the registry's URL in producers and consumers.", failure.Message, v.Subject, v.ID, ContextOf(v.Subject))
 }
 
 func (s *Snapshot) lookupIn(subject string, r Request, filter Filter) (*Version, error) {

@@ -50,8 +50,10 @@ func (s *Snapshot) VersionInAnyContext(subject string, number int32, filter Filt
 		return v, err
 	}
 	for _, context := range s.populations.Keys() {
-		if v, err := s.Version(Qualify(context, subject), number, filter); err == nil && s.readableOutside(v, subject) {
+		if v, failure := s.Version(Qualify(context, subject), number, filter); failure == nil && s.readableOutside(v, subject) {
 			return v, nil
+		} else if failure == nil {
+			err = unreadableOutside(err, v)
 		}
 	}
 	return nil, err

@@ -155,6 +155,14 @@ func (s *Snapshot) Find(id int32, subject string) *Version {
 	return found
 }
 
+// MayMeanOtherContext reports whether Find has returned v for want of a version of the subject, in a
+// registry that uses contexts.
+func (s *Snapshot) MayMeanOtherContext(v *Version, subject string) bool {
+	context, name := Split(subject)
+	return name != "" && context == DefaultContext && ContextOf(v.Subject) == DefaultContext && v.Subject != subject &&
+		s.contexts.Len()+s.populations.Len() > 1
+}
+
 // ByGUID returns the versions that have a GUID, in all contexts.
 func (s *Snapshot) ByGUID(guid string) []*Version {
 	return scan(&s.byGUID, strings.ToLower(guid)+separator, All)
