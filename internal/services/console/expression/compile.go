@@ -36,7 +36,17 @@ var typeNames = map[string]ref.Val{
 }
 
 // Compile prepares an expression. Its errors are sentences for the expression's author.
-func Compile(source string) (*Program, error) {
+func Compile(source string) (*Program, error) { return compile(source, withShortcuts) }
+
+// strategy says whether the common forms get the steps of shortcuts.go. The results are the same (invariant 4).
+type strategy int
+
+const (
+	withShortcuts strategy = iota
+	interpreterOnly
+)
+
+func compile(source string, strategy strategy) (*Program, error) {
 	parsed, err := parse(source)
 	if err != nil {
 		return nil, err
@@ -48,11 +58,14 @@ func Compile(source string) (*Program, error) {
 		positions:   parsed.SourceInfo(),
 		library:     &library{meter: &p.document.meter},
 		references:  map[int64]*ast.ReferenceInfo{},
-		comparisons: map[int64]*fieldComparison{},
 		lastID:      ast.MaxID(parsed),
 	}
 	if err := r.rewrite(parsed.Expr(), nil); err != nil {
 		return nil, err
+	}
+	var options []interpreter.PlannerOption
+	if strategy == withShortcuts {
+		options = append(options, interpreter.CustomDecoratorV2(addShortcuts(r, parsed.Expr(), &p.document).decorate))
 	}
 	dispatcher, err := r.library.dispatcher()
 	if err != nil {
@@ -61,7 +74,7 @@ func Compile(source string) (*Program, error) {
 	registry := types.NewEmptyRegistry()
 	attributes := interpreter.NewAttributeFactory(containers.DefaultContainer, adapter{}, registry, interpreter.EnableErrorOnBadPresenceTest(true))
 	planner := interpreter.NewInterpreter(dispatcher, containers.DefaultContainer, registry, adapter{}, attributes)
-	p.plan, err = planner.NewInterpretable(ast.NewCheckedAST(parsed, map[int64]*types.Type{}, r.references), interpreter.CustomDecoratorV2(r.decorate))
+	p.plan, err = planner.NewInterpretable(ast.NewCheckedAST(parsed, map[int64]*types.Type{}, r.references), options...)
 	if err != nil {
 		return nil, err
 	}
@@ -117,10 +130,8 @@ type rewriter struct {
 	positions  *ast.SourceInfo
 	library    *library
 	references map[int64]*ast.ReferenceInfo
-	// comparisons are by the id of their call.
-	comparisons map[int64]*fieldComparison
-	lastID      int64
-	nodes       int // rewritten so far
+	lastID     int64
+	nodes      int // rewritten so far
 }
 
 // rewrite changes e in place. locals are the variables of the macros around it.
@@ -240,22 +251,7 @@ func (r *rewriter) rewriteCall(e ast.Expr, args []ast.Expr) error {
 		}
 	}
 	e.SetKindCase(r.NewCall(e.ID(), name, args...))
-	r.comparisons[e.ID()] = fieldComparisonOf(name, args)
 	return nil
-}
-
-// decorate puts each field comparison in front of the call that it stands for.
-func (r *rewriter) decorate(planned interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
-	call, isCall := planned.(interpreter.InterpretableCall)
-	c := r.comparisons[planned.ID()]
-	if c == nil || !isCall {
-		return planned, nil
-	}
-	if _, isComparison := outcomes[call.Function()]; !isComparison { // it has been wrapped
-		return planned, nil
-	}
-	c.InterpretableV2 = planned
-	return c, nil
 }
 
 func (r *rewriter) rewritePattern(e ast.Expr) error {

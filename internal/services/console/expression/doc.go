@@ -12,12 +12,16 @@
 //  2. No number passes through floating point.
 //  3. An expression can call only the functions in functions.go, and none of them reads the
 //     environment, a file or the clock.
+//  4. A shortcut gives the result and the error that the interpreter gives, if neither reaches the limit.
 //
 // Files:
 //
 //	program.go           a compiled expression, its variables and its meter
 //	compile.go           parsing, the limits of an expression, and its rewriting
 //	functions.go         operators and functions
+//	shortcuts.go         finding the common forms that need not be interpreted
+//	field.go             the shortcut for a path of names
+//	quantifier.go        the shortcut for all() and exists()
 //	field_comparison.go  the most common condition, without allocation
 //	number.go            exact numbers
 //	value.go             JSON values as CEL values

@@ -2,6 +2,7 @@ package expression
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"cel.dev/cel-go/common/operators"
@@ -22,6 +23,20 @@ func recoverLimit(err *error) {
 	default:
 		panic(cause)
 	}
+}
+
+// missingField is worded only on demand, because most records of a topic may have it and one is shown.
+type missingField struct {
+	name string
+	// remark says why the part, which is the key or the value, has no fields.
+	part, remark string
+}
+
+func (e *missingField) Error() string {
+	if e.remark == "" {
+		return fmt.Sprintf("there is no field %q", e.name)
+	}
+	return fmt.Sprintf("there is no field %q (the %s is %s)", e.name, e.part, e.remark)
 }
 
 func isNoSuchOverload(err error) bool { return strings.HasPrefix(err.Error(), "no such overload") }

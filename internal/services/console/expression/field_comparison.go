@@ -2,9 +2,7 @@ package expression
 
 import (
 	"bytes"
-	"slices"
 
-	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
@@ -22,12 +20,11 @@ var outcomes = map[string][3]bool{
 }
 
 // fieldComparison compares a field with a literal, as in value.total.amount > 100, which is what most
-// filters are made of. It works on the field's JSON text and allocates nothing. If the field is missing or
-// has another type than the literal, it leaves the work to the interpreter.
+// filters are made of. It works on the field's JSON text and allocates nothing. If the field has
+// another type than the literal, it leaves the work to the interpreter.
 type fieldComparison struct {
 	interpreter.InterpretableV2
-	variable string
-	path     []string
+	field    *field
 	outcomes [3]bool
 	// The literal is a number if isNumber, and otherwise text.
 	isNumber bool
@@ -36,13 +33,18 @@ type fieldComparison struct {
 }
 
 // fieldComparisonOf returns nil for a call of another form.
-func fieldComparisonOf(function string, args []ast.Expr) *fieldComparison {
-	results, isComparison := outcomes[function]
+func fieldComparisonOf(call interpreter.InterpretableCall) *fieldComparison {
+	results, isComparison := outcomes[call.Function()]
 	if !isComparison {
 		return nil
 	}
-	c := &fieldComparison{outcomes: results}
-	switch literal := args[1].AsLiteral().(type) {
+	left, isField := call.Args()[0].(*field)
+	right, isLiteral := call.Args()[1].(interpreter.InterpretableConst)
+	if !isField || !isLiteral {
+		return nil
+	}
+	c := &fieldComparison{InterpretableV2: call, field: left, outcomes: results}
+	switch literal := right.Value().(type) {
 	case types.String:
 		c.text = []byte(literal)
 	case types.Int, decimal:
@@ -52,40 +54,25 @@ func fieldComparisonOf(function string, args []ast.Expr) *fieldComparison {
 	default:
 		return nil
 	}
-	field := args[0]
-	for field.Kind() == ast.SelectKind && !field.AsSelect().IsTestOnly() {
-		c.path = slices.Insert(c.path, 0, field.AsSelect().FieldName())
-		field = field.AsSelect().Operand()
-	}
-	if field.Kind() != ast.IdentKind || len(c.path) == 0 {
-		return nil
-	}
-	c.variable = field.AsIdent()
 	return c
 }
 
 func (c *fieldComparison) Exec(frame *interpreter.ExecutionFrame) ref.Val {
-	variable, _ := frame.ResolveName(c.variable)
-	if root, ok := variable.(*object); ok {
-		if order, ok := c.compare(root); ok {
+	value, missing, ok := c.field.find(frame)
+	if missing != nil {
+		return missing
+	}
+	if ok {
+		if order, ok := c.compare(value.text()); ok {
 			return types.Bool(c.outcomes[order+1])
 		}
 	}
 	return c.InterpretableV2.Exec(frame)
 }
 
-func (c *fieldComparison) compare(root *object) (order int, ok bool) {
-	text := root.member(c.path[0])
-	for _, name := range c.path[1:] {
-		if text == nil || text[0] != '{' {
-			return 0, false
-		}
-		inner := object{document: root.document, text: text}
-		text = inner.member(name)
-	}
-	root.meter.charge(stepCost + len(text) + len(c.text) + c.number.length())
+func (c *fieldComparison) compare(text []byte) (order int, ok bool) {
+	c.field.document.meter.charge(stepCost + len(text) + len(c.text) + c.number.length())
 	switch {
-	case text == nil:
 	case c.isNumber && (text[0] == '-' || text[0]-'0' <= 9):
 		return decimal(text).scientific().compare(c.number), true
 	case !c.isNumber && text[0] == '"':

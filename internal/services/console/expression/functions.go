@@ -81,12 +81,13 @@ func (l *library) dispatcher() (interpreter.Dispatcher, error) {
 		l.standard[operators.NotStrictlyFalse],
 		{Operator: operators.Negate, Unary: func(a ref.Val) ref.Val { return l.arithmetic(operators.Subtract, types.IntZero, a) }},
 		{Operator: overloads.TypeConvertDouble, Unary: l.double},
+		{Operator: operators.LogicalNot, Unary: not},
 		{Operator: lookupFunction, Unary: l.lookup},
 	}
 	for name, function := range binary {
 		all = append(all, &functions.Overload{Operator: name, Binary: function})
 	}
-	unchanged := []string{operators.LogicalNot, operators.Modulo}
+	unchanged := []string{operators.Modulo}
 	for name := range arities {
 		if !slices.Contains([]string{overloads.Matches, overloads.TypeConvertDouble}, name) {
 			unchanged = append(unchanged, name)
@@ -119,6 +120,13 @@ func (l *library) callStandard(name string, args ...ref.Val) ref.Val {
 		return wrongTypes(name, args...)
 	}
 	return result
+}
+
+func not(v ref.Val) ref.Val {
+	if b, ok := v.(types.Bool); ok {
+		return !b
+	}
+	return wrongTypes(operators.LogicalNot, v)
 }
 
 func (l *library) comparison(operator string) functions.BinaryOp {

@@ -18,8 +18,8 @@ const (
 	maxCost = 32 << 20
 	// stepCost is for one node of the expression, or one value.
 	stepCost = 64
-	// memberCost is for the position of one name or value in a JSON text.
-	memberCost = 16
+	// memberCost is for the position of one value in a JSON text.
+	memberCost = 20
 	// textCost is for one byte that a function may copy or parse.
 	textCost        = 2
 	calculationCost = 1024
@@ -94,11 +94,11 @@ func (p *Program) explain(err error) error {
 	}
 	switch {
 	case p.value.remark != "":
-		return fmt.Errorf("there is no field %q (the value is %s)", name, p.value.remark)
+		return &missingField{name: name, part: "value", remark: p.value.remark}
 	case p.key.remark != "" && p.value.parsed == nil:
-		return fmt.Errorf("there is no field %q (the key is %s)", name, p.key.remark)
+		return &missingField{name: name, part: "key", remark: p.key.remark}
 	}
-	return fmt.Errorf("there is no field %q", name)
+	return &missingField{name: name}
 }
 
 // variables gives the interpreter the parts of a record, each made once and only on demand.

@@ -13,22 +13,44 @@ const maxJSONDepth = 1000
 // span is a range of a JSON text.
 type span struct{ start, end int32 }
 
-// scanner validates JSON in one pass, and notes where the members of the outermost object or array
-// are. It accepts what encoding/json accepts, which builds or skips values several times slower.
+// node is the place of a value. The nodes of an object's or array's members follow it, if they were noted.
+type node struct {
+	name  span // with its quotes; empty unless the value is in an object
+	value span
+	// size counts this node and those that were noted within it.
+	size int32
+}
+
+// scanner validates JSON in one pass, and notes where its values are. It accepts what encoding/json
+// accepts, which builds or skips values several times slower.
 //
 // Its methods take the index where something starts. They return the index after it, or -1.
 type scanner struct {
-	text []byte
-	// members gets the elements of an array, or the names and values of an object in turn.
-	members []span
-	meter   *meter
+	text  []byte
+	nodes []node
+	// levels is how many levels of objects and arrays get their members noted.
+	levels int
+	meter  *meter
 }
 
 // scan reports whether the whole text is one JSON value.
 func (s *scanner) scan() bool {
-	end := s.value(skipSpace(s.text, 0), 0)
+	start := skipSpace(s.text, 0)
+	if start == len(s.text) {
+		return false
+	}
+	at := s.note(span{}, start, start)
+	var end int
+	if isContainer(s.text[start]) {
+		end = s.container(start, 0)
+	} else {
+		end = skipScalar(s.text, start)
+	}
+	s.close(at, end)
 	return end >= 0 && skipSpace(s.text, end) == len(s.text)
 }
+
+func isContainer(first byte) bool { return first == '{' || first == '[' }
 
 func skipSpace(text []byte, i int) int {
 	for i < len(text) && text[i] <= ' ' && (text[i] == ' ' || text[i] == '\n' || text[i] == '\t' || text[i] == '\r') {
@@ -37,29 +59,10 @@ func skipSpace(text []byte, i int) int {
 	return i
 }
 
-func (s *scanner) value(i, depth int) int {
-	if i >= len(s.text) {
-		return -1
-	}
-	switch s.text[i] {
-	case '"':
-		return skipString(s.text, i)
-	case '{':
-		return s.container(i, depth, '}')
-	case '[':
-		return s.container(i, depth, ']')
-	case 't':
-		return skipWord(s.text, i, "true")
-	case 'f':
-		return skipWord(s.text, i, "false")
-	case 'n':
-		return skipWord(s.text, i, "null")
-	}
-	return skipNumber(s.text, i)
-}
-
-func (s *scanner) container(i, depth int, closer byte) int {
+func (s *scanner) container(i, depth int) int {
 	text := s.text
+	closer := text[i] + ('}' - '{') // the brackets are as far apart as the braces
+	noting := depth < s.levels
 	i = skipSpace(text, i+1)
 	if i >= len(text) || depth >= maxJSONDepth {
 		return -1
@@ -68,6 +71,7 @@ func (s *scanner) container(i, depth int, closer byte) int {
 		return i + 1
 	}
 	for {
+		var name span
 		if closer == '}' {
 			if i >= len(text) || text[i] != '"' {
 				return -1
@@ -76,21 +80,33 @@ func (s *scanner) container(i, depth int, closer byte) int {
 			if end < 0 {
 				return -1
 			}
-			if depth == 0 {
-				s.note(i, end)
-			}
+			name = span{start: int32(i), end: int32(end)}
 			i = skipSpace(text, end)
 			if i >= len(text) || text[i] != ':' {
 				return -1
 			}
 			i = skipSpace(text, i+1)
 		}
-		end := s.value(i, depth+1)
+		var end int
+		switch {
+		case i >= len(text):
+			return -1
+		case text[i] == '"':
+			end = skipString(text, i)
+		case !isContainer(text[i]):
+			end = skipScalar(text, i)
+		case noting:
+			at := s.note(name, i, i)
+			end = s.container(i, depth+1)
+			s.close(at, end)
+		default:
+			end = s.container(i, depth+1)
+		}
 		if end < 0 {
 			return -1
 		}
-		if depth == 0 {
-			s.note(i, end)
+		if noting && !isContainer(text[i]) {
+			s.note(name, i, end)
 		}
 		i = skipSpace(text, end)
 		if i < len(text) && text[i] == closer {
@@ -103,9 +119,36 @@ func (s *scanner) container(i, depth int, closer byte) int {
 	}
 }
 
-func (s *scanner) note(start, end int) {
+// note adds a node and returns its index.
+func (s *scanner) note(name span, start, end int) int {
 	s.meter.charge(memberCost)
-	s.members = append(s.members, span{start: int32(start), end: int32(end)})
+	// Filling the node in place is faster than copying one that was just built.
+	s.nodes = append(s.nodes, node{})
+	n := &s.nodes[len(s.nodes)-1]
+	n.name = name
+	n.value = span{start: int32(start), end: int32(end)}
+	n.size = 1
+	return len(s.nodes) - 1
+}
+
+// close completes a node that was noted before its content.
+func (s *scanner) close(at, end int) {
+	s.nodes[at].value.end = int32(end)
+	s.nodes[at].size = int32(len(s.nodes) - at)
+}
+
+func skipScalar(text []byte, i int) int {
+	switch text[i] {
+	case '"':
+		return skipString(text, i)
+	case 't':
+		return skipWord(text, i, "true")
+	case 'f':
+		return skipWord(text, i, "false")
+	case 'n':
+		return skipWord(text, i, "null")
+	}
+	return skipNumber(text, i)
 }
 
 func skipWord(text []byte, i int, word string) int {
@@ -120,7 +163,7 @@ func skipString(text []byte, i int) int {
 	for i++; i < len(text); {
 		if i+8 <= len(text) {
 			// The lowest bit of special is in the first of eight bytes that is a quote, a backslash or a control character.
-			word := binary.LittleEndian.Uint64(text[i:])
+			word := binary.LittleEndian.Uint64(text[i : i+8])
 			special := (((word ^ (ones * '"')) - ones) | ((word ^ (ones * '\\')) - ones) | (word - ones*' ')) &^ word & highs
 			if special == 0 {
 				i += 8

@@ -10,69 +10,105 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 )
 
+const (
+	// A text of at most this size has all its values noted by one scan. A larger one is scanned again for
+	// each level that is read, so that the parts that an expression ignores take no memory.
+	maxOneScanBytes = 64 << 10
+	// objectsPerChunk is how many objects are allocated at a time.
+	objectsPerChunk = 128
+)
+
 // document holds what has been read of the JSON texts of one evaluation.
 type document struct {
-	meter   meter
-	members []span
-	// objects keeps those of an ordinary record from being allocated one by one.
-	objects [16]object
-	used    int
+	meter meter
+	// The next evaluation reuses the memory of these.
+	nodes   []node
+	objects []object
 }
 
 // reset begins an evaluation. The values of the last one become invalid.
 func (d *document) reset() {
 	d.meter = maxCost
-	d.members = d.members[:0]
-	d.used = 0
+	d.nodes = d.nodes[:0]
+	d.objects = d.objects[:0]
 }
 
-func (d *document) newObject(text []byte, members []span) *object {
-	if d.used == len(d.objects) {
-		return &object{document: d, text: text, members: members}
+// fragment is a value in a valid JSON text.
+type fragment struct {
+	source []byte
+	// nodes begins with the value's own.
+	nodes []node
+}
+
+func (f fragment) text() []byte { return f.source[f.nodes[0].value.start:f.nodes[0].value.end] }
+func (f fragment) first() byte  { return f.source[f.nodes[0].value.start] }
+
+// members yields the values in an object or array that has been opened.
+func (f fragment) members(yield func(fragment) bool) {
+	for i := int32(1); i < f.nodes[0].size; i += f.nodes[i].size {
+		if !yield(fragment{source: f.source, nodes: f.nodes[i:]}) {
+			return
+		}
 	}
-	o := &d.objects[d.used]
-	d.used++
-	*o = object{document: d, text: text, members: members}
-	return o
 }
 
-// scan validates a text and returns the members of its outermost object or array.
-func (d *document) scan(text []byte) (members []span, valid bool) {
+func (d *document) scan(text []byte) (_ fragment, valid bool) {
 	d.meter.charge(len(text))
-	s := scanner{text: text, members: d.members, meter: &d.meter}
+	s := scanner{text: text, nodes: d.nodes, levels: maxJSONDepth, meter: &d.meter}
+	if len(text) > maxOneScanBytes {
+		s.levels = 1
+	}
 	valid = s.scan()
-	members = s.members[len(d.members):]
-	d.members = s.members
-	return members, valid
+	nodes := s.nodes[len(d.nodes):]
+	d.nodes = s.nodes
+	return fragment{source: text, nodes: nodes}, valid
+}
+
+// open returns an object or array with the nodes of its members.
+func (d *document) open(f fragment) fragment {
+	if f.nodes[0].size == 1 {
+		f, _ = d.scan(f.text())
+	}
+	return f
+}
+
+// member finds a name in an open object. Of members with the same name, the last counts, as in most parsers.
+func (d *document) member(f fragment, name string) (_ fragment, found bool) {
+	var at int32
+	cost := 0
+	for i := int32(1); i < f.nodes[0].size; i += f.nodes[i].size {
+		cost += 2
+		quoted := f.source[f.nodes[i].name.start:f.nodes[i].name.end]
+		// An escape makes a name longer, and most names differ in their first byte.
+		if len(quoted)-2 < len(name) || (name != "" && quoted[1] != name[0] && quoted[1] != '\\') {
+			continue
+		}
+		cost += len(quoted)
+		if string(unquote(quoted)) == name {
+			at = i
+		}
+	}
+	d.meter.charge(cost)
+	return fragment{source: f.source, nodes: f.nodes[at:]}, at > 0
 }
 
 // parse returns the value of a text, or nil if it is not JSON.
 func (d *document) parse(text []byte) ref.Val {
-	text = text[skipSpace(text, 0):]
-	members, valid := d.scan(text)
-	switch {
-	case !valid:
+	f, valid := d.scan(text)
+	if !valid {
 		return nil
-	case text[0] == '{':
-		return d.newObject(text, members)
-	case text[0] != '[':
-		return d.valueOf(bytes.TrimSpace(text))
 	}
-	elements := make([]ref.Val, len(members))
-	for i, m := range members {
-		elements[i] = d.valueOf(text[m.start:m.end])
-	}
-	return types.NewRefValList(types.DefaultTypeAdapter, elements)
+	return d.valueOf(f)
 }
 
-// valueOf returns the value of valid JSON with no space around it.
-func (d *document) valueOf(text []byte) ref.Val {
+func (d *document) valueOf(f fragment) ref.Val {
 	d.meter.charge(stepCost)
+	text := f.text()
 	switch text[0] {
 	case '{':
-		return d.newObject(text, nil)
+		return d.newObject(f)
 	case '[':
-		return d.parse(text)
+		return d.newList(d.open(f))
 	case 't':
 		return types.True
 	case 'f':
@@ -87,6 +123,27 @@ func (d *document) valueOf(text []byte) ref.Val {
 	return numberOf(text)
 }
 
+func (d *document) newObject(f fragment) *object {
+	if len(d.objects) == cap(d.objects) {
+		d.objects = make([]object, 0, objectsPerChunk)
+	}
+	d.objects = append(d.objects, object{document: d, fragment: f})
+	return &d.objects[len(d.objects)-1]
+}
+
+func (d *document) newList(f fragment) ref.Val {
+	count := 0
+	for range f.members {
+		count++
+	}
+	d.meter.charge(count * memberCost)
+	elements := make([]ref.Val, 0, count)
+	for element := range f.members {
+		elements = append(elements, d.valueOf(element))
+	}
+	return types.NewRefValList(types.DefaultTypeAdapter, elements)
+}
+
 // unquote returns the content of a JSON string. It may share memory with it.
 func unquote(quoted []byte) []byte {
 	content := quoted[1 : len(quoted)-1]
@@ -96,18 +153,17 @@ func unquote(quoted []byte) []byte {
 	return AppendUnescaped(make([]byte, 0, len(content)), content)
 }
 
-// object is a valid JSON object. Of members with the same name, the last counts, as in most parsers.
+// object is a JSON object.
 type object struct {
 	*document
-	text    []byte
-	members []span // nil until they are needed
+	fragment fragment
 }
 
-func (o *object) namesAndValues() []span {
-	if o.members == nil {
-		o.members, _ = o.scan(o.text)
+func (o *object) opened() fragment {
+	if o.fragment.nodes[0].size == 1 {
+		o.fragment = o.open(o.fragment)
 	}
-	return o.members
+	return o.fragment
 }
 
 func (o *object) Find(key ref.Val) (ref.Val, bool) {
@@ -115,39 +171,21 @@ func (o *object) Find(key ref.Val) (ref.Val, bool) {
 	if !ok {
 		return nil, false
 	}
-	text := o.member(string(name))
-	if text == nil {
+	value, found := o.member(o.opened(), string(name))
+	if !found {
 		return nil, false
 	}
-	return o.valueOf(text), true
-}
-
-// member returns the text of a member's value, or nil.
-func (o *object) member(name string) []byte {
-	members := o.namesAndValues()
-	o.meter.charge(len(members))
-	for i := len(members) - 2; i >= 0; i -= 2 {
-		quoted := o.text[members[i].start:members[i].end]
-		// An escape makes a name longer, and most names differ in their first byte.
-		if len(quoted)-2 < len(name) || (name != "" && quoted[1] != name[0] && quoted[1] != '\\') {
-			continue
-		}
-		o.meter.charge(len(quoted))
-		if string(unquote(quoted)) == name {
-			return o.text[members[i+1].start:members[i+1].end]
-		}
-	}
-	return nil
+	return o.valueOf(value), true
 }
 
 // names returns each name once, in the order of the text.
 func (o *object) names() traits.Lister {
 	var names []ref.Val
 	seen := map[ref.Val]bool{}
-	members := o.namesAndValues()
-	for i := 0; i < len(members); i += 2 {
-		o.meter.charge(stepCost)
-		name := o.valueOf(o.text[members[i].start:members[i].end])
+	for m := range o.opened().members {
+		quoted := m.source[m.nodes[0].name.start:m.nodes[0].name.end]
+		o.meter.charge(2*stepCost + len(quoted))
+		name := ref.Val(types.String(unquote(quoted)))
 		if !seen[name] {
 			seen[name] = true
 			names = append(names, name)
