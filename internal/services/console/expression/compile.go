@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +23,6 @@ import (
 const (
 	maxSourceBytes = 4096
 	maxNesting     = 32
-	// maxInstructions bounds the work of a regular expression for each byte of text.
-	maxInstructions = 300
 )
 
 // typeNames are the results of type() that an expression can name.
@@ -56,7 +52,7 @@ func compile(source string, strategy strategy) (*Program, error) {
 		ExprFactory: ast.NewExprFactory(),
 		source:      []rune(source),
 		positions:   parsed.SourceInfo(),
-		library:     &library{meter: &p.document.meter},
+		library:     &library{meter: &p.document.meter, mismatch: &p.mismatch},
 		references:  map[int64]*ast.ReferenceInfo{},
 		lastID:      ast.MaxID(parsed),
 	}
@@ -266,24 +262,6 @@ func (r *rewriter) rewritePattern(e ast.Expr) error {
 	e.SetKindCase(r.NewLiteral(e.ID(), types.Int(len(r.library.patterns))))
 	r.library.patterns = append(r.library.patterns, pattern{Regexp: compiled, instructions: instructions})
 	return nil
-}
-
-// CompileRegexp compiles a user's regular expression, and returns the most instructions that it runs for
-// one byte. Its errors continue a sentence such as "The pattern is".
-func CompileRegexp(source string) (compiled *regexp.Regexp, instructions int, err error) {
-	parsed, err := syntax.Parse(source, syntax.Perl)
-	var program *syntax.Prog
-	if err == nil {
-		program, err = syntax.Compile(parsed.Simplify())
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("not a regular expression: %w", err)
-	}
-	if len(program.Inst) > maxInstructions {
-		return nil, 0, errors.New("too complex as a regular expression. Use fewer or smaller repetitions")
-	}
-	compiled, err = regexp.Compile(source)
-	return compiled, len(program.Inst), err
 }
 
 func (r *rewriter) rewriteLiteral(e ast.Expr) error {

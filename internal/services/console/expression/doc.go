@@ -24,6 +24,8 @@
 //	quantifier.go        the shortcut for all() and exists()
 //	field_comparison.go  the most common condition, without allocation
 //	number.go            exact numbers
+//	time.go              times in strings
+//	pattern.go           regular expressions and their limit
 //	value.go             JSON values as CEL values
 //	scan.go              validating JSON and finding its members
 //	equal.go             equality, also of two JSON texts

@@ -21,6 +21,9 @@ func (e equality) holds(a, b ref.Val) bool {
 		order, ok := compareNumbers(a, b)
 		return ok && order == 0 && (!e.strict || isNumber(a) == isNumber(b))
 	}
+	if order, ok := compareTimes(a, b); ok {
+		return order == 0
+	}
 	switch a := a.(type) {
 	case types.String:
 		return a == b
@@ -40,6 +43,16 @@ func (e equality) holds(a, b ref.Val) bool {
 		return every(a, func(element ref.Val) bool { return e.holds(element, others.Next()) })
 	}
 	return types.Equal(a, b) == types.True
+}
+
+// areUnlike reports whether the types of two values alone keep them from being equal. Any field may be null.
+func areUnlike(a, b ref.Val) bool {
+	if a.Type() == b.Type() || a.Type() == types.NullType || b.Type() == types.NullType {
+		return false
+	}
+	_, numbers := compareNumbers(a, b)
+	_, times := compareTimes(a, b)
+	return !numbers && !times
 }
 
 func every(values traits.Iterable, holds func(ref.Val) bool) bool {

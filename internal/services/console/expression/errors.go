@@ -39,6 +39,24 @@ func (e *missingField) Error() string {
 	return fmt.Sprintf("there is no field %q (the %s is %s)", e.name, e.part, e.remark)
 }
 
+// mismatch has the types of the first equality that could not hold, which is usually a mistake in the expression.
+type mismatch struct{ left, right string }
+
+func (m *mismatch) note(a, b ref.Val) {
+	if m.left == "" {
+		*m = mismatch{left: describe(a), right: describe(b)}
+	}
+}
+
+func (m mismatch) Error() string { return m.left + " is never equal to " + m.right }
+
+// rewordings replace the interpreter's errors that begin with their keys.
+var rewordings = map[string]error{
+	"no such overload": errors.New("a condition is neither true nor false"),
+	"got '":            errors.New("a loop needs a list or a map"),
+	"unsupported index type 'string' in list": errors.New("a list has no fields; use exists() or an index"),
+}
+
 func isNoSuchOverload(err error) bool { return strings.HasPrefix(err.Error(), "no such overload") }
 
 func wrongTypes(function string, args ...ref.Val) ref.Val {

@@ -118,6 +118,8 @@ func TestAFailureSaysWhy(t *testing.T) {
 		{`value.amount % 2 == 1`, order, `"%" cannot be applied to a number and a number`},
 		{`value.status`, order, `the result is a string, not true or false`},
 		{`value.status && true`, order, `a condition is neither true nor false`},
+		{`value.status.all(c, true)`, order, `a loop needs a list or a map`},
+		{`value.items.sku == "A-1"`, order, `a list has no fields; use exists() or an index`},
 		{`1 / (partition - 3) == 1`, order, `division by zero`},
 		{`value.a + 1 > 0`, `{"a":1e999999999}`, `a number has too many digits to calculate with`},
 	} {
@@ -322,5 +324,53 @@ func BenchmarkMatches(b *testing.B) {
 		if matches, err := p.Matches(record); !matches {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestTimesAreReadAsTheConsoleShowsThem(t *testing.T) {
+	record := &sample{kind: JSON, value: `{"at":"1969-12-31T23:59:59.999Z","day":"2026-05-04","local":"2026-05-04T12:30:00.000","word":"soon"}`}
+	for _, source := range []string{
+		`value.at == timestamp("1969-12-31T23:59:59.999Z") && timestamp("1970-01-01T00:59:59.999+01:00") == value.at`,
+		`value.at != timestamp(0) && value.at < timestamp(0) && timestamp > value.day && value.at in [timestamp(value.at)]`,
+		`timestamp(value.day) == timestamp("2026-05-04T00:00:00Z") && timestamp(value.local) == timestamp && value.local == timestamp`,
+		`value.word != timestamp && timestamp >= "2026-05-04" && timestamp < "2026-05-05"`,
+	} {
+		if got, err := evaluate(t, source, record); !got {
+			t.Errorf("%s: false, %v", source, err)
+		}
+	}
+}
+
+func TestAnEqualityThatCanNeverHoldIsReported(t *testing.T) {
+	for source, want := range map[string]string{
+		`value.at == -1`:                         "a string is never equal to a number",
+		`headers.binary == 255`:                  "a string is never equal to a number",
+		`value.gift == "false"`:                  "a bool is never equal to a string",
+		`value.status == timestamp`:              "a string is never equal to a timestamp",
+		`value.items.exists(i, i == "A-1")`:      "a map is never equal to a string",
+		`value.status in [1, 2]`:                 "a string is never equal to a number",
+		`value.status in [1, "new"]`:             "",
+		`value.status in []`:                     "",
+		`value.note == 1 || value.id == null`:    "",
+		`value.quoted == 1 || value.grid == [1]`: "",
+		`value.at == timestamp`:                  "",
+	} {
+		got, err := evaluate(t, source, &sample{kind: Text, value: order})
+		if got || (err == nil) != (want == "") || (err != nil && err.Error() != want) {
+			t.Errorf("%s: %v, %v; want %q", source, got, err, want)
+		}
+	}
+	if got, err := evaluate(t, `value.at == 1 || value.status == "paid"`, &sample{kind: Text, value: order}); !got || err != nil {
+		t.Errorf("a record that matches anyway: %v, %v", got, err)
+	}
+}
+
+func TestALargePatternIsRefusedBeforeItIsExpanded(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, _, err := CompileRegexp("(" + strings.Repeat("ab", 1500) + "){1000}")
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; err == nil || allocated > 8<<20 {
+		t.Errorf("%v after allocating %d MiB", err, allocated>>20)
 	}
 }

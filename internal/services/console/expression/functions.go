@@ -46,6 +46,7 @@ type pattern struct {
 // library implements the functions for one program.
 type library struct {
 	meter    *meter
+	mismatch *mismatch
 	standard map[string]*functions.Overload
 	// patterns is indexed by the argument that has replaced each pattern.
 	patterns []pattern
@@ -64,7 +65,7 @@ func (l *library) dispatcher() (interpreter.Dispatcher, error) {
 	}
 	equals := equality{meter: l.meter}.holds
 	binary := map[string]functions.BinaryOp{
-		equalsFunction:          func(a, b ref.Val) ref.Val { return types.Bool(equals(a, b)) },
+		equalsFunction:          l.equals,
 		notEqualsFunction:       func(a, b ref.Val) ref.Val { return types.Bool(!equals(a, b)) },
 		operators.Less:          l.comparison(operators.Less),
 		operators.LessEquals:    l.comparison(operators.LessEquals),
@@ -81,6 +82,7 @@ func (l *library) dispatcher() (interpreter.Dispatcher, error) {
 		l.standard[operators.NotStrictlyFalse],
 		{Operator: operators.Negate, Unary: func(a ref.Val) ref.Val { return l.arithmetic(operators.Subtract, types.IntZero, a) }},
 		{Operator: overloads.TypeConvertDouble, Unary: l.double},
+		{Operator: overloads.TypeConvertTimestamp, Unary: l.timestamp},
 		{Operator: operators.LogicalNot, Unary: not},
 		{Operator: lookupFunction, Unary: l.lookup},
 	}
@@ -89,7 +91,7 @@ func (l *library) dispatcher() (interpreter.Dispatcher, error) {
 	}
 	unchanged := []string{operators.Modulo}
 	for name := range arities {
-		if !slices.Contains([]string{overloads.Matches, overloads.TypeConvertDouble}, name) {
+		if !slices.Contains([]string{overloads.Matches, overloads.TypeConvertDouble, overloads.TypeConvertTimestamp}, name) {
 			unchanged = append(unchanged, name)
 		}
 	}
@@ -122,6 +124,14 @@ func (l *library) callStandard(name string, args ...ref.Val) ref.Val {
 	return result
 }
 
+func (l *library) equals(a, b ref.Val) ref.Val {
+	equal := equality{meter: l.meter}.holds(a, b)
+	if !equal && areUnlike(a, b) {
+		l.mismatch.note(a, b)
+	}
+	return types.Bool(equal)
+}
+
 func not(v ref.Val) ref.Val {
 	if b, ok := v.(types.Bool); ok {
 		return !b
@@ -134,6 +144,9 @@ func (l *library) comparison(operator string) functions.BinaryOp {
 	return func(a, b ref.Val) ref.Val {
 		l.meter.charge(stepCost + textSize(a) + textSize(b))
 		if order, ok := compareNumbers(a, b); ok {
+			return types.Bool(results[order+1])
+		}
+		if order, ok := compareTimes(a, b); ok {
 			return types.Bool(results[order+1])
 		}
 		if comparer, ok := a.(traits.Comparer); ok {
@@ -182,9 +195,24 @@ func (l *library) in(element, collection ref.Val) ref.Val {
 	case traits.Mapper:
 		return collection.Contains(l.lookup(element))
 	case traits.Lister:
-		return types.Bool(!every(collection, func(v ref.Val) bool { return !equality{meter: l.meter}.holds(element, v) }))
+		return l.inList(element, collection)
 	}
 	return wrongTypes(operators.In, element, collection)
+}
+
+func (l *library) inList(element ref.Val, list traits.Lister) ref.Val {
+	var last ref.Val
+	allUnlike := true
+	absent := every(list, func(v ref.Val) bool {
+		last = v
+		equal := equality{meter: l.meter}.holds(element, v)
+		allUnlike = allUnlike && areUnlike(element, v)
+		return !equal
+	})
+	if absent && allUnlike && last != nil {
+		l.mismatch.note(element, last)
+	}
+	return types.Bool(!absent)
 }
 
 func (l *library) matches(text, index ref.Val) ref.Val {

@@ -2,7 +2,6 @@ package expression
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"iter"
 	"strings"
@@ -67,14 +66,20 @@ type Program struct {
 	plan  interpreter.InterpretableV2
 	frame *interpreter.ExecutionFrame
 	variables
+	mismatch mismatch // of this evaluation
 }
 
-// Matches evaluates the expression. An error says why it is neither true nor false for this record.
+// Matches evaluates the expression. An error says why it is neither true nor false for this record, or
+// that it is false and has compared values whose types are never equal.
 func (p *Program) Matches(record Record) (matches bool, err error) {
 	defer recoverLimit(&err)
 	p.begin(record)
+	p.mismatch = mismatch{}
 	switch result := p.plan.Exec(p.frame).(type) {
 	case types.Bool:
+		if !result && p.mismatch.left != "" {
+			return false, p.mismatch
+		}
 		return bool(result), nil
 	case *types.Err:
 		return false, p.explain(result)
@@ -85,11 +90,13 @@ func (p *Program) Matches(record Record) (matches bool, err error) {
 
 // explain rewords the interpreter's errors.
 func (p *Program) explain(err error) error {
-	if isNoSuchOverload(err) {
-		return errors.New("a condition is neither true nor false")
-	}
 	name, missing := strings.CutPrefix(err.Error(), "no such key: ")
 	if !missing {
+		for prefix, reworded := range rewordings {
+			if strings.HasPrefix(err.Error(), prefix) {
+				return reworded
+			}
+		}
 		return err
 	}
 	switch {

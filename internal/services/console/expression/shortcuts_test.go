@@ -93,7 +93,7 @@ func agree(t *testing.T, source string, record *sample) (outcome string) {
 func TestShortcutsAndOneScanGiveTheInterpretersResults(t *testing.T) {
 	g := grammar{rand.New(rand.NewPCG(1, 2))}
 	seen := map[string]int{}
-	for i := range 1500 {
+	for i := range 2000 {
 		source := g.condition([]string{"value", "value", "key"}, 1+i%3)
 		record := &sample{kind: Text, key: g.json(4), value: g.json(4)}
 		outcome := agree(t, source, record)
