@@ -22,6 +22,7 @@ import (
 // and more than once, so each message is first split into its values.
 type decoder struct {
 	schema *Schema
+	anys   anyPolicy
 	out    []byte
 	end    int // the length that out must not exceed
 	steps  int
@@ -50,12 +51,12 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	dst, _, err = s.decode(dst, m, data)
+	dst, _, err = s.decode(dst, m, data, refuseUnknownAny)
 	return dst, err
 }
 
 // decode appends the JSON of a message, and reports whether it has unknown fields.
-func (s *Schema) decode(dst []byte, m *message, data []byte) (out []byte, unknown bool, err error) {
+func (s *Schema) decode(dst []byte, m *message, data []byte, anys anyPolicy) (out []byte, unknown bool, err error) {
 	if len(data) > limits.DataBytes {
 		return dst, false, limits.TooLarge()
 	}
@@ -69,6 +70,7 @@ func (s *Schema) decode(dst []byte, m *message, data []byte) (out []byte, unknow
 		}
 	}()
 	d.schema = s
+	d.anys = anys
 	d.out = dst
 	d.end = len(dst) + limits.DataBytes
 	d.steps = 0

@@ -23,6 +23,7 @@ import (
 // keys hash to the same partition.
 type encoder struct {
 	schema  *Schema
+	anys    anyPolicy
 	parser  jsontree.Parser
 	out     []byte
 	members []member // a stack: the members of the open messages
@@ -41,11 +42,11 @@ func (s *Schema) AppendFromJSON(dst, json []byte) ([]byte, error) {
 	if s.first == nil {
 		return dst, errors.New("the schema has no message")
 	}
-	return s.encode(dst, []byte{0}, s.first, json)
+	return s.encode(dst, []byte{0}, s.first, json, refuseUnknownAny)
 }
 
 // encode appends prefix, and json as the message m.
-func (s *Schema) encode(dst, prefix []byte, m *message, json []byte) ([]byte, error) {
+func (s *Schema) encode(dst, prefix []byte, m *message, json []byte, anys anyPolicy) ([]byte, error) {
 	e := encoders.Get().(*encoder)
 	defer func() {
 		e.parser.Reset()
@@ -62,6 +63,7 @@ func (s *Schema) encode(dst, prefix []byte, m *message, json []byte) ([]byte, er
 		return dst, err
 	}
 	e.schema = s
+	e.anys = anys
 	e.out = append(dst, prefix...)
 	if err := e.message(m, v); err != nil {
 		return dst, err

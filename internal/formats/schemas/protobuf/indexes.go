@@ -166,7 +166,7 @@ func (s *Schema) indexed(payload []byte) (*message, []byte, error) {
 }
 
 func (s *Schema) fits(m *message, data []byte) bool {
-	_, unknown, err := s.decode(nil, m, data)
+	_, unknown, err := s.decode(nil, m, data, refuseUnknownAny)
 	return err == nil && !unknown
 }
 

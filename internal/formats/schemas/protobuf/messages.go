@@ -68,28 +68,29 @@ func (s *Schema) AppendFromJSONAs(dst []byte, name string, json []byte) ([]byte,
 	if err != nil {
 		return dst, err
 	}
-	return s.encode(dst, indexes, m, json)
+	return s.encode(dst, indexes, m, json, refuseUnknownAny)
 }
 
 // EncodeMessage appends json as a message of the file or its imports, without
-// indexes. On error it returns dst unchanged.
+// indexes. It accepts what DecodeMessage returns. On error it returns dst unchanged.
 func (s *Schema) EncodeMessage(dst []byte, name string, json []byte) ([]byte, error) {
 	m, err := s.named(name)
 	if err != nil {
 		return dst, err
 	}
-	return s.encode(dst, nil, m, json)
+	return s.encode(dst, nil, m, json, keepUnknownAny)
 }
 
 // DecodeMessage appends the JSON of a message of the file or its imports; data
 // has no indexes. unknown reports whether the JSON omits fields, at any depth,
-// whose number or wire type the schema does not have. On error it returns dst unchanged.
+// whose number or wire type the schema does not have. An Any of a type that the
+// schema lacks is {"@type":URL,"@bytes":BASE64}. On error it returns dst unchanged.
 func (s *Schema) DecodeMessage(dst []byte, name string, data []byte) (out []byte, unknown bool, err error) {
 	m, err := s.named(name)
 	if err != nil {
 		return dst, false, err
 	}
-	return s.decode(dst, m, data)
+	return s.decode(dst, m, data, keepUnknownAny)
 }
 
 // named returns a message of the file or its imports. The name may have a leading dot.

@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"math"
@@ -20,6 +21,16 @@ const (
 	minTimestamp = -62135596800 // the year 1
 	maxTimestamp = 253402300799 // the year 9999
 	maxDuration  = 315576000000
+)
+
+// anyPolicy says what happens to an Any whose type is not in the schema or its imports.
+type anyPolicy int
+
+const (
+	// refuseUnknownAny is the rule of Protobuf's JSON.
+	refuseUnknownAny anyPolicy = iota
+	// keepUnknownAny has its content in the member "@bytes", so that the message around it can be read.
+	keepUnknownAny
 )
 
 // packedType returns the message that the type URL of an Any names. The URL is
@@ -123,6 +134,12 @@ func (e *encoder) any(m *message, v jsontree.Value) error {
 	if url.Kind() != jsontree.String {
 		return errors.New(`an Any is an object with a string "@type"`)
 	}
+	if content := v.Get("@bytes"); content != nil && v.Len() == 2 && e.anys == keepUnknownAny {
+		if err := e.field(m.fields[0], url); err != nil {
+			return err
+		}
+		return e.field(m.fields[1], content)
+	}
 	packed, err := e.schema.packedType(url.Text())
 	if err != nil {
 		return err
@@ -220,6 +237,12 @@ func (d *decoder) any(two [2]value, depth int) error {
 		return nil
 	}
 	packed, err := d.schema.packedType(string(url))
+	if err != nil && d.anys == keepUnknownAny {
+		d.out = jsontree.AppendString(append(d.out, `{"@type":`...), url)
+		d.out = base64.StdEncoding.AppendEncode(append(d.out, `,"@bytes":"`...), data)
+		d.out = append(d.out, `"}`...)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

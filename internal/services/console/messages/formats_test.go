@@ -246,3 +246,33 @@ func TestMessagePackIsDetectedSearchedAndProduced(t *testing.T) {
 		t.Errorf("found %+v", found)
 	}
 }
+
+func TestAnAnyOfAnUnknownTypeLeavesItsEnvelopeReadable(t *testing.T) {
+	t.Parallel()
+	c := startWithRegistry(t)
+	id, _ := c.register("t-value", "PROTOBUF", `syntax = "proto3"; import "google/protobuf/any.proto";
+		message Envelope { string id = 1; google.protobuf.Any payload = 2; }`)
+	shown := c.produce(object{"value": hexInput("00000000%02x00 0a0161 120d 0a07%x 12020805", id, "x/Login")}, nil).Value
+	if shown.Text != `{"id":"a","payload":{"@type":"x/Login","@bytes":"CAU="}}` || shown.Loss != "" {
+		t.Fatalf("shown as %+v", shown)
+	}
+	edited := c.produce(object{"value": object{"format": "registry", "subject": "t-value", "text": strings.Replace(shown.Text, `"a"`, `"b"`, 1)}}, nil).Value
+	if want := bytes.Replace(shown.Raw, []byte("\x01a"), []byte("\x01b"), 1); !bytes.Equal(edited.Raw, want) {
+		t.Errorf("an edit is stored as %x, want %x", edited.Raw, want)
+	}
+	if found := search(t, c.Console, object{"expression": `value.id == "b" && value.payload["@type"] == "x/Login"`}).Messages; len(found) != 1 {
+		t.Errorf("found %+v", found)
+	}
+}
+
+// Without its bytes, the browser would send the text back under the name of its format, which is no input format.
+func TestJSONWithItsSchemaInAHeaderComesWithItsBytes(t *testing.T) {
+	t.Parallel()
+	c := startWithRegistry(t)
+	id, _ := c.register("t-value", "JSON", `{"type":"object"}`)
+	headers := []object{{"name": "__value_schema_id", "value": hexInput("00000000%02x", id)}}
+	got := c.produce(object{"value": object{"format": "json", "text": `{"a":1}`}, "headers": headers}, nil).Value
+	if got.Format != "jsonschema" || string(got.Raw) != `{"a":1}` {
+		t.Errorf("shown as %+v", got)
+	}
+}

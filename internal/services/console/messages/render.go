@@ -54,7 +54,7 @@ type datum struct {
 	Message string `json:"message,omitempty"`
 	// Problem says why the format that was asked for, or that the bytes suggest, was not used.
 	Problem string `json:"problem,omitempty"`
-	// Raw is set in a whole record if Text is not the bytes or all their hex digits.
+	// Raw is set in a whole record unless Text is plain text or hex that has all the bytes.
 	Raw []byte `json:"raw,omitempty"`
 	// Loss says, in a whole record, what producing Text in place of the bytes would change.
 	Loss string `json:"loss,omitempty"`
@@ -94,7 +94,7 @@ func (m *message) datum(d decoded, data []byte, limit int) datum {
 // wholeDatum adds what is needed to produce the data again.
 func (m *message) wholeDatum(d decoded, data []byte, limit int) datum {
 	result := m.datum(d, data, limit)
-	if !result.Truncated && (d.format == "hex" || result.Text == string(data)) {
+	if !result.Truncated && d.codec == nil && (d.format == "hex" || result.Text == string(data)) {
 		return result
 	}
 	if len(data) > wholeBytes {
