@@ -48,6 +48,7 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		WriteTimeout: max(s.Millis("kafkastore.timeout.ms", time.Second), 20*time.Second),
 		Defaults: catalog.Defaults{Level: catalog.Level(level), ModesAreFixed: !s.Bool("mode.mutability", true),
 			ValidateFields: s.Bool("schema.validate.fields", false), LenientSchemas: !s.Bool("schema.validate.new.schemas", true)},
+		Group:    c.clusterName,
 		ReadOnly: !c.writable,
 		Log:      log,
 	}

@@ -182,6 +182,12 @@ func (s *Snapshot) resolvedReferences(c *candidate, references []Reference) []Re
 
 // matchSchema returns the last of the versions whose schema is closest to the candidate's, or nil.
 func (s *Snapshot) matchSchema(c *candidate, versions []*Version) (equivalent *Version) {
+	// Another registry may have stored two texts that have one form here.
+	for _, v := range slices.Backward(versions) {
+		if v.Schema == c.sent && !c.Normalize {
+			return v
+		}
+	}
 	if c.Type == schemas.Protobuf {
 		return s.matchProtobuf(c, versions)
 	}

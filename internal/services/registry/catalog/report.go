@@ -111,6 +111,9 @@ func (s *Snapshot) schemaProblems(subject string) (problems []string) {
 	if slices.ContainsFunc(live, func(v *Version) bool { return v.Metadata.property(encodedProperty) != "" }) {
 		problems = append(problems, "sensitive metadata is encrypted, and is returned so")
 	}
+	if problem := s.contextProblem(live); problem != "" {
+		problems = append(problems, problem)
+	}
 	config := s.ConfigInScope(subject)
 	for i, v := range slices.Backward(live) {
 		leave := s.parsed.enter()
@@ -121,6 +124,22 @@ func (s *Snapshot) schemaProblems(subject string) (problems []string) {
 		}
 	}
 	return problems
+}
+
+// contextProblem describes the last of a subject's versions that is hidden from clients which name no
+// context, although Confluent's registry returns it to them.
+func (s *Snapshot) contextProblem(live []*Version) string {
+	context, name := Split(live[0].Subject)
+	if context == DefaultContext {
+		return ""
+	}
+	for _, v := range slices.Backward(live) {
+		if !s.readableOutside(v, name) {
+			return fmt.Sprintf("version %d is found only with /contexts/%s in the URL, because its id %d means another schema in subject %q",
+				v.Version, context, v.ID, s.Find(v.ID, name).Subject)
+		}
+	}
+	return ""
 }
 
 // versionProblem describes what is wrong with a live version that has a number of later ones.

@@ -123,3 +123,21 @@ func TestACommentThatHidesDeclarationsAfterACarriageReturnIsRefused(t *testing.T
 		storedProtobuf(t).register(first+harmless, false)
 	}
 }
+
+func TestTheTextOfAVersionFindsThatVersion(t *testing.T) {
+	for format, texts := range map[schemas.Type][]string{
+		schemas.Protobuf: {proto3 + "message M {\n  string a = 1;\n}\n", proto3 + "message M {\n  string a = 1 [json_name = \"a\"];\n}\n"},
+		schemas.JSON:     {`{"type":"string"}`, `{ "type": "string" }`},
+		"":               {`"int"`, `{"type":"int"}`},
+	} {
+		state := NewState(Defaults{Level: "BACKWARD"})
+		for i, text := range texts {
+			put(t, state, &Version{Subject: "s", Version: int32(i + 1), ID: int32(i + 1), Definition: Definition{Type: format, Schema: text}})
+		}
+		for i, text := range texts {
+			if v, err := state.Snapshot().Search("s", Request{Definition: Definition{Type: format, Schema: text}}, Live); err != nil || v.ID != int32(i+1) {
+				t.Errorf("%s finds %+v, %v", text, v, err)
+			}
+		}
+	}
+}

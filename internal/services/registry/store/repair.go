@@ -2,8 +2,10 @@ package store
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"barnabas/client"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/services/registry/catalog"
 )
@@ -18,8 +20,34 @@ func (s *Store) requestRepair() {
 	}
 }
 
+// otherRegistryRuns reports whether the group of Confluent's registry and Karapace has members.
+// Barnabas's instances join no group. Without a response there is no evidence of one.
+func (s *Store) otherRegistryRuns(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	groups, err := s.admin.ListGroupsMatching(ctx, client.GroupFilter{States: []string{"Stable", "PreparingRebalance", "CompletingRebalance"}})
+	if err != nil {
+		s.config.Log.Debug("could not list the groups", "error", err)
+	}
+	return slices.ContainsFunc(groups, func(g client.GroupListing) bool { return g.GroupID == s.config.Group })
+}
+
+// awaitOtherRegistry waits while another registry runs. It does not skip aborted records, so a
+// repair that loses a race with one of its changes would undo that change there.
+func (s *Store) awaitOtherRegistry(ctx context.Context) {
+	if s.config.ReadOnly || !s.otherRegistryRuns(ctx) {
+		return
+	}
+	s.config.Log.Warn("another registry is running; if it writes to this topic, ids can be issued twice; stop it, or set leader.eligibility=false here",
+		"group", s.config.Group, "topic", s.config.Topic)
+	for pause := 100 * time.Millisecond; retry.Sleep(ctx, pause) && s.otherRegistryRuns(ctx); {
+		pause = min(2*pause, repairPause)
+	}
+}
+
 // keepRepaired writes the records of catalog.Snapshot.Repairs until ctx ends.
 func (s *Store) keepRepaired(ctx context.Context) {
+	s.awaitOtherRegistry(ctx)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -29,6 +57,10 @@ func (s *Store) keepRepaired(ctx context.Context) {
 		// The snapshot can be in the middle of a transaction that needs no repair as a whole.
 		if len(s.Snapshot().Repairs()) == 0 {
 			continue
+		}
+		s.awaitOtherRegistry(ctx)
+		if ctx.Err() != nil {
+			return
 		}
 		var records []catalog.Record
 		err := s.Change(ctx, func(state *catalog.Snapshot, _ func(string) int32) ([]catalog.Record, error) {

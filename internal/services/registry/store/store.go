@@ -55,6 +55,8 @@ type Config struct {
 	TopicConfigs      map[string]string
 	// SkipValidation accepts an existing topic that is not compacted.
 	SkipValidation bool
+	// Group is the group that the instances of another registry on the topic would join.
+	Group string
 	// ReadOnly keeps the store from writing repairs.
 	ReadOnly bool
 	// WriteTimeout bounds a change.

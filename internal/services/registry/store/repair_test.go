@@ -1,0 +1,72 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/services/registry/catalog"
+	"barnabas/kafkatest"
+)
+
+// logLines receives each line of a log.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+// await returns when a line has a text. No earlier line may be that of a repair.
+func (l logLines) await(t *testing.T, text string) {
+	t.Helper()
+	for {
+		select {
+		case line := <-l:
+			if strings.Contains(line, text) {
+				return
+			} else if strings.Contains(line, "wrote records") {
+				t.Fatalf("a repair comes before %q", text)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("the log lacks %q", text)
+		}
+	}
+}
+
+func TestRepairsWaitUntilAnotherRegistryHasStopped(t *testing.T) {
+	t.Parallel()
+	addr := kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
+	connection := client.Properties{"bootstrap.servers": addr}
+	producer, err := client.NewProducer(connection)
+	check(t, err)
+	// The greatest id is that of a deleted version.
+	version := schemaRecord("s", 1, `"int"`)
+	for _, r := range []catalog.Record{version, {Key: version.Key}} {
+		_, err := producer.SendSync(t.Context(), client.ProducerRecord{Topic: "_schemas", Key: r.Key, Value: r.Value})
+		check(t, err)
+	}
+	check(t, producer.Close())
+	member, err := client.NewConsumer(client.Properties{"bootstrap.servers": addr, "group.id": "other", "auto.offset.reset": "earliest"})
+	check(t, err)
+	check(t, member.Subscribe([]string{"_schemas"}, client.RebalanceListener{}))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err = member.Poll(ctx)
+	check(t, err)
+
+	log := make(logLines, 1000)
+	s, err := Open(t.Context(), Config{Properties: connection, Topic: "_schemas", Group: "other", WriteTimeout: time.Minute,
+		Log: slog.New(slog.NewTextHandler(log, nil))})
+	check(t, err)
+	defer func() { check(t, s.Close()) }()
+	log.await(t, "another registry is running")
+	if latest, _ := s.Latest(t.Context()); len(latest.Repairs()) == 0 {
+		t.Error("the topic has been repaired")
+	}
+	check(t, member.Close())
+	log.await(t, "wrote records")
+}
