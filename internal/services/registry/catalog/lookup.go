@@ -115,6 +115,7 @@ func (s *Snapshot) match(c *candidate, versions []*Version) *Version {
 func (s *Snapshot) matchAsParsed(c *candidate, versions []*Version) *Version {
 	var groups [2 * annotationsDiffer][]*Version
 	references := s.resolvedReferences(c, c.References)
+	own := c.annotations()
 	// The lenient parsers of the other formats tolerate a missing reference, which leaves the wire form open.
 	complete := sync.OnceValue(func() bool {
 		if c.schemaType() == schemas.Avro {
@@ -124,7 +125,7 @@ func (s *Snapshot) matchAsParsed(c *candidate, versions []*Version) *Version {
 		return err == nil
 	})
 	for _, v := range versions {
-		switch rank := c.compareAnnotations(v); {
+		switch rank := c.compareAnnotations(own, v); {
 		case v.Type != c.Type || rank == annotationsDiffer:
 		case slices.Equal(s.resolvedReferences(c, v.References), references):
 			groups[2*rank] = append(groups[2*rank], v)
@@ -140,6 +141,14 @@ func (s *Snapshot) matchAsParsed(c *candidate, versions []*Version) *Version {
 	return nil
 }
 
+// annotations has the metadata, apart from versionProperty, and the rules of a definition in forms
+// that can be compared. Those of a request can be large, so they are made once for all versions.
+type annotations struct{ metadata, rules string }
+
+func (d *Definition) annotations() annotations {
+	return annotations{metadata: metadataForm(d.Metadata, versionProperty), rules: rulesForm(d.RuleSet)}
+}
+
 // How the metadata and rules of a version relate to those of a candidate, the closest first.
 const (
 	annotationsEqual = iota
@@ -148,9 +157,10 @@ const (
 	annotationsDiffer
 )
 
-func (c *candidate) compareAnnotations(v *Version) int {
-	metadata := sameMetadata(c.Metadata, v.Metadata, versionProperty)
-	rules := sameRules(c.RuleSet, v.RuleSet)
+func (c *candidate) compareAnnotations(own annotations, v *Version) int {
+	other := v.annotations()
+	metadata := own.metadata == other.metadata
+	rules := own.rules == other.rules
 	number := c.Metadata.property(versionProperty)
 	switch {
 	case (c.Metadata != nil && !metadata) || (c.RuleSet != nil && !rules):

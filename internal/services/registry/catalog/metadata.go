@@ -19,8 +19,6 @@ const maxReservedProblems = 50
 
 func sortedSet(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
 
-func sameSet(a, b []string) bool { return slices.Equal(sortedSet(a), sortedSet(b)) }
-
 func (m *Metadata) property(name string) string {
 	if m == nil {
 		return ""

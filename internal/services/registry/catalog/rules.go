@@ -66,14 +66,19 @@ func (d *Definition) HasRuleType(ruleType string) bool {
 	return slices.ContainsFunc(set.all(), func(r rule) bool { return r.Type == ruleType })
 }
 
-// sameRules compares rule sets apart from spelling and defaults.
-func sameRules(a, b json.RawMessage) bool {
-	if same := sameJSON(a, b); same || a == nil || b == nil {
-		return same
+// rulesForm returns a text that rule sets share if they differ only in spelling and defaults.
+func rulesForm(text json.RawMessage) string {
+	if text == nil {
+		return ""
 	}
-	x, completeA, _ := readRules(a)
-	y, completeB, _ := readRules(b)
-	return completeA && completeB && bytes.Equal(encode(x), encode(y))
+	if set, complete, _ := readRules(text); complete {
+		return string(encode(set))
+	}
+	var value any
+	if json.Unmarshal(text, &value) != nil {
+		return string(text)
+	}
+	return string(encode(value))
 }
 
 // hashedRules returns what a rule set adds to a GUID. A rule set with unknown members adds all its text.

@@ -71,9 +71,11 @@ func matchText(r Request, versions []*Version) *Version {
 	}
 	r.tidy()
 	wanted := textForm(r.Schema)
+	own := r.annotations()
 	for _, v := range slices.Backward(versions) {
-		if v.Type == r.Type && slices.Equal(v.References, r.References) && (r.RuleSet == nil || sameRules(r.RuleSet, v.RuleSet)) &&
-			(r.Metadata == nil || sameMetadata(r.Metadata, v.Metadata, versionProperty)) && textForm(v.Schema) == wanted {
+		other := v.annotations()
+		if v.Type == r.Type && slices.Equal(v.References, r.References) && (r.RuleSet == nil || own.rules == other.rules) &&
+			(r.Metadata == nil || own.metadata == other.metadata) && textForm(v.Schema) == wanted {
 			return v
 		}
 	}

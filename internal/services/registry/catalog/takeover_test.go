@@ -141,3 +141,23 @@ func TestTheTextOfAVersionFindsThatVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestALookupReadsItsRulesOnceForAllVersions(t *testing.T) {
+	rules := json.RawMessage(`{"domainRules":[` + strings.Repeat(`{"name":"r","type":"CEL"},`, 500) + `{}]}`)
+	allocations := func(versions int32, schema string) float64 {
+		state := NewState(Defaults{})
+		for n := range versions {
+			put(t, state, &Version{Subject: "s", Version: n + 1, ID: n + 1, Definition: Definition{Schema: `"int"`, RuleSet: json.RawMessage(`{}`)}})
+		}
+		return testing.AllocsPerRun(1, func() {
+			if v, err := state.Snapshot().Search("s", Request{Definition: Definition{Schema: schema, RuleSet: rules}}, Live); err == nil {
+				t.Errorf("found %+v", v)
+			}
+		})
+	}
+	for _, schema := range []string{`"int"`, `no schema`} {
+		if one, many := allocations(1, schema), allocations(50, schema); many > 10*one {
+			t.Errorf("%s: %v allocations for 50 versions, and %v for one", schema, many, one)
+		}
+	}
+}

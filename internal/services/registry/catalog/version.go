@@ -8,11 +8,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
-	"barnabas/internal/base/ptr"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/avro"
 	"barnabas/internal/formats/schemas/jsontree"
@@ -74,23 +72,20 @@ func (d *Definition) tidy() {
 
 func (d *Definition) equal(other *Definition) bool {
 	return d.Schema == other.Schema && d.Type == other.Type && slices.Equal(d.References, other.References) &&
-		sameMetadata(d.Metadata, other.Metadata, "") && sameRules(d.RuleSet, other.RuleSet)
+		metadataForm(d.Metadata, "") == metadataForm(other.Metadata, "") && rulesForm(d.RuleSet) == rulesForm(other.RuleSet)
 }
 
-// sameMetadata compares metadata apart from one property.
-func sameMetadata(a, b *Metadata, except string) bool {
-	x := ptr.Value(a)
-	y := ptr.Value(b)
-	x.Properties = maps.Clone(x.Properties)
-	y.Properties = maps.Clone(y.Properties)
-	delete(x.Properties, except)
-	delete(y.Properties, except)
-	return maps.Equal(x.Properties, y.Properties) && maps.EqualFunc(x.Tags, y.Tags, sameSet) && sameSet(x.Sensitive, y.Sensitive)
-}
-
-func sameJSON(a, b json.RawMessage) bool {
-	var x, y any
-	return bytes.Equal(a, b) || (json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y))
+// metadataForm returns a text that equal metadata has, apart from one property.
+func metadataForm(m *Metadata, except string) string {
+	if m == nil {
+		return ""
+	}
+	form := mergeMetadata(m)
+	delete(form.Properties, except)
+	if len(form.Tags)+len(form.Properties)+len(form.Sensitive) == 0 {
+		return ""
+	}
+	return string(encode(form))
 }
 
 // sameText reports whether two texts differ only in spacing, or in the order of JSON members.
