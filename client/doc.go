@@ -169,6 +169,7 @@
 //	security_tls.go          the TLS dialer
 //	silent_bootstrap.go      leaving a bootstrap server that does not respond
 //	silent_brokers.go        detecting and avoiding brokers that do not respond
+//	unlisted_brokers.go      leaving a broker that hangs sooner if the cluster has fenced it
 //	closed_connections.go    retrying when a proxy closes new connections
 //	connection_warnings.go   limiting repeated warnings
 //	metrics.go               metrics hooks

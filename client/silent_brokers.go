@@ -35,8 +35,9 @@ const (
 //
 // It is the dialer and a hook of all franz-go clients of one Producer, Consumer or Admin.
 type silenceWatch struct {
-	dialOptions []kgo.Opt
-	contact     firstContact
+	dialOptions   []kgo.Opt
+	leaveUnlisted bool
+	contact       firstContact
 
 	// Set when the first franz-go client opens.
 	dial       dialFunc
@@ -49,6 +50,7 @@ type silenceWatch struct {
 	cancel  context.CancelFunc        // guarded by mu
 	brokers map[string]*watchedBroker // guarded by mu; by address, while connected or probed
 	dials   map[*pendingDial]bool     // guarded by mu
+	awaited map[string]bool           // guarded by mu; the addresses for which leaveIfUnlisted runs
 }
 
 // pendingDial is a dial that is under way.
@@ -58,7 +60,7 @@ type pendingDial struct {
 }
 
 func newSilenceWatch() *silenceWatch {
-	return &silenceWatch{engines: map[*kgo.Client]bool{}, brokers: map[string]*watchedBroker{}, dials: map[*pendingDial]bool{}}
+	return &silenceWatch{engines: map[*kgo.Client]bool{}, brokers: map[string]*watchedBroker{}, dials: map[*pendingDial]bool{}, awaited: map[string]bool{}}
 }
 
 // watchedBroker is guarded by silenceWatch.mu.
@@ -75,8 +77,9 @@ type watchedBroker struct {
 
 // watchSilence puts a silenceWatch in place of the dialer that the options describe. It returns
 // both lists without their dial options, and the first with the options of the watch.
-func watchSilence(ofProperties, ofApplication []kgo.Opt) (properties, application []kgo.Opt, err error) {
+func watchSilence(ofProperties, ofApplication []kgo.Opt, leaveUnlisted bool) (properties, application []kgo.Opt, err error) {
 	w := newSilenceWatch()
+	w.leaveUnlisted = leaveUnlisted
 	first, properties := splitDialOptions(ofProperties)
 	last, application := splitDialOptions(ofApplication)
 	w.dialOptions = slices.Concat(first, last)
@@ -159,6 +162,7 @@ func (w *silenceWatch) dialUnlessSilent(ctx context.Context, network, address st
 	} else {
 		w.dials[pending] = true
 		w.watchFirstDialLocked(address)
+		w.watchUnlistedLocked(address)
 	}
 	w.mu.Unlock()
 	if silent {
@@ -250,6 +254,7 @@ func (w *silenceWatch) OnBrokerWrite(broker kgo.BrokerMetadata, _ int16, written
 	}
 	b.pending++
 	w.startWatchLocked(b)
+	w.watchUnlistedLocked(b.address)
 }
 
 // OnBrokerE2E is called once for each request, also if it fails or has no response.

@@ -40,6 +40,9 @@ type Settings struct {
 	// CountHeap makes a producer's buffer.memory count all memory that a record takes until it
 	// is delivered, and not only what the Java client would count.
 	CountHeap bool
+	// LeaveUnlisted makes an Admin leave an address that hangs after about a second, and not after
+	// request.timeout.ms, if it is not that of a live broker.
+	LeaveUnlisted bool
 	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.
 	Assignors any
 }
