@@ -316,3 +316,19 @@ func TestASharedPrincipalAndOtherMistakesOfASignInAreRefused(t *testing.T) {
 		"oidc.token.recipients=connect\nconnect.url=https://a:b@one.test": "credentials of its own",
 	})
 }
+
+func TestSigningOutOfASessionThatHasEndedAsksForThePasswordToo(t *testing.T) {
+	t.Parallel()
+	c := startCompany(t, openidtest.Start(t))
+	oldest := c.signIn("alice")
+	for range 8 { // the oldest session of a user gives way
+		c.signIn("alice")
+	}
+	if user := sessionOf(oldest).User; user != "" {
+		t.Fatalf("the oldest session still belongs to %s", user)
+	}
+	oldest.Must("DELETE", "/api/session", nil, nil)
+	if !strings.Contains(leave(oldest, "/"), "prompt=login") {
+		t.Error("the next person at this browser would be signed in as alice")
+	}
+}

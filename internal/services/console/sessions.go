@@ -104,7 +104,7 @@ func (ss *sessions) use(ctx context.Context, key sessionKey) (*signedIn, error) 
 	if ss.claimRecheck(s, now) {
 		// The check outlives its request, so a client cannot avoid it by disconnecting. A cluster that
 		// is down ends no session.
-		refusal := ss.logins.Recheck(context.WithoutCancel(ctx), ss.newAdmin(s.login))
+		refusal := ss.logins.Recheck(context.WithoutCancel(ctx), ss.newAdmin(s.session.LoginProperties(), s.login))
 		if errors.Is(refusal, ss.logins.Rejected) {
 			ss.remove(key)
 			return nil, refusal
@@ -166,9 +166,9 @@ func (ss *sessions) expired(s *signedIn, now time.Time) bool {
 }
 
 // newAdmin returns the constructor of the client that checks a login.
-func (ss *sessions) newAdmin(login identity) func() (*client.Admin, error) {
+func (ss *sessions) newAdmin(properties client.Properties, login identity) func() (*client.Admin, error) {
 	return func() (*client.Admin, error) {
-		admin, err := client.NewAdmin(ss.config.backend.Client, client.Logger(ss.config.backend.Log), login.SASL)
+		admin, err := client.NewAdmin(properties, client.Logger(ss.config.backend.Log), login.SASL)
 		return admin, logincheck.Unchecked(err)
 	}
 }

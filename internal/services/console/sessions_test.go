@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -127,5 +128,31 @@ func TestANameWithAColonIsNotForwardedAsAnotherUsers(t *testing.T) {
 	login, err := credentials{User: "root:a", Password: "b"}.login("PLAIN")
 	if err != nil || login.Authorization != "" {
 		t.Errorf("other services get %q (%v)", login.Authorization, err)
+	}
+}
+
+func TestRevokedSessionEndsWhileTheBootstrapServerIsDown(t *testing.T) {
+	t.Parallel()
+	ss := startSessions(t)
+	key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: "root"})
+	s, err := ss.use(t.Context(), key)
+	if err == nil {
+		_, err = s.session.MetadataOf(t.Context(), []string{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	down, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = down.Close() })
+	ss.config.backend.Client["bootstrap.servers"] = down.Addr().String()
+	s.login, err = credentials{User: "root", Password: "former"}.login("PLAIN")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ss.use(t.Context(), key); err == nil {
+		t.Error("the session is still valid")
 	}
 }

@@ -134,7 +134,7 @@ func (c *cluster) signIn(r *httpd.Request) (any, error) {
 
 // admit gives the browser a session if Kafka accepts the user's login.
 func (c *cluster) admit(r *httpd.Request, user identity) error {
-	switch refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(user)); {
+	switch refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(c.config.backend.Client, user)); {
 	case refusal == nil:
 	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Rejected):
 		return explainRefusal(r.Context(), user.grant)
@@ -156,9 +156,11 @@ func (c *cluster) admit(r *httpd.Request, user identity) error {
 func (c *cluster) signOut(r *httpd.Request) (any, error) {
 	user, removed := c.sessions.remove(keyOf(r))
 	r.SetCookie(c.cookie(r, cookieName(r), ""))
-	if removed && user.grant != nil {
+	if c.provider != nil { // its own session outlives one that has already ended here
 		r.SetCookie(c.cookie(r, signedOutCookie, "true"))
 		r.SetCookie(c.cookie(r, failureCookie, ""))
+	}
+	if removed && user.grant != nil {
 		c.revoke(r, user)
 	}
 	return nil, nil

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
@@ -85,7 +86,10 @@ func Open(c Config, login Login) (s *Session, err error) {
 		s.AdminAuthorization = c.AdminListeners.as(login).Authorization
 	}
 	s.Admin, err = client.NewAdmin(s.properties(client.Properties{"default.api.timeout.ms": "12000", "request.timeout.ms": "10000"}),
-		s.with(func(o *clientopt.Settings) { o.OnAdminConn = func(conn *adminconn.Conn) { s.Conn = conn } })...)
+		s.with(func(o *clientopt.Settings) {
+			o.OnAdminConn = func(conn *adminconn.Conn) { s.Conn = conn }
+			o.LeaveUnlisted = true
+		})...)
 	if err != nil {
 		return nil, err
 	}
@@ -112,9 +116,21 @@ func (s *Session) properties(defaults client.Properties) client.Properties {
 // are known to be alive, because the configured ones may be those that are down.
 func (s *Session) laterProperties(defaults client.Properties) client.Properties {
 	p := s.properties(defaults)
-	if live := s.liveBrokers(); len(live) > 0 {
+	if live := s.liveBrokers(Timeout); len(live) > 0 {
 		p["bootstrap.servers"] = strings.Join(live, ",")
 		delete(p, "client.dns.lookup") // advertised names are used as they are
+	}
+	return p
+}
+
+// LoginProperties returns the properties of a client that checks the user's login again. It bootstraps
+// from the configured servers and from the known brokers, so that the loss of either does not stop the checks.
+func (s *Session) LoginProperties() client.Properties {
+	const maxAge = 5 * time.Minute // the default of metadata.max.age.ms
+	p := s.properties(client.Properties{})
+	// Advertised names must be used as they are.
+	if !strings.EqualFold(strings.TrimSpace(p["client.dns.lookup"]), "resolve_canonical_bootstrap_servers_only") {
+		p["bootstrap.servers"] = strings.Join(append(s.liveBrokers(maxAge), p["bootstrap.servers"]), ",")
 	}
 	return p
 }
