@@ -39,7 +39,9 @@ func (s *Server) checkBrowser(r *Request) (done bool) {
 // isOwnOrigin reports whether a page was served by this service. Under the name of a proxy, only
 // the proxy's scheme counts, because anybody on the network can forge its pages over plain HTTP.
 func (s *Server) isOwnOrigin(origin, host string) bool {
-	if _, public, ok := strings.Cut(s.config.PublicOrigin, "://"); ok && strings.HasSuffix(origin, "://"+public) {
+	_, public, ok := strings.Cut(s.config.PublicOrigin, "://")
+	// A proxy may send its name without its port, and the default port then belongs to another server.
+	if ok && (strings.HasSuffix(origin, "://"+public) || strings.HasSuffix(origin, "://"+hostOf(public))) {
 		return origin == s.config.PublicOrigin
 	}
 	return origin == "http://"+host || origin == "https://"+host

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,8 +74,9 @@ func (c *cluster) logFor(r *httpd.Request, user identity) *slog.Logger {
 
 // cookie returns a cookie that scripts cannot read, and that the browser sends only to this cluster.
 func (c *cluster) cookie(r *httpd.Request, name, value string) *http.Cookie {
-	// The Origin and public.url show HTTPS also when a proxy in front of the console ends it.
-	secure := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") || strings.HasPrefix(c.public.origin, "https:")
+	// The Origin, or else public.url, shows HTTPS also when a proxy in front of the console ends it. A
+	// page that was opened at a plain listener would lose a Secure cookie.
+	secure := r.TLS != nil || strings.HasPrefix(cmp.Or(r.Header.Get("Origin"), c.public.origin), "https:")
 	cookie := &http.Cookie{Name: name, Value: value, Path: c.public.base(c.config.name) + "/", HttpOnly: true, Secure: secure, SameSite: http.SameSiteStrictMode}
 	if value == "" {
 		cookie.MaxAge = -1

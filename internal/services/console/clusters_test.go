@@ -216,3 +216,26 @@ func TestMistakesInClustersAndThePublicURLAreRefused(t *testing.T) {
 		"public.url=https://tools.test/api/kafka-console": "cannot begin with /api",
 	})
 }
+
+func TestOpenPathsApplyIfOnlyOneClusterHasSignIn(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, pairs("clusters=test,prod", "authentication.method=NONE", "authentication.skip.paths=/metrics",
+		"cluster.test.bootstrap.servers="+silentAddress(t), "cluster.prod.bootstrap.servers="+silentAddress(t),
+		"cluster.prod.authentication.method=KAFKA", "cluster.prod.client.security.protocol=SASL_PLAINTEXT"))
+	c.Must("GET", "/metrics", nil, nil)
+}
+
+func TestOpenPathsNeverOpenTheAPIOfAClusterWithSignIn(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, pairs("clusters=prod", "public.url=http://localhost/kafka", "authentication.skip.paths=/*,/kafka/metrics,/clusters/prod/*",
+		"cluster.prod.bootstrap.servers="+silentAddress(t), "cluster.prod.client.security.protocol=SASL_PLAINTEXT"))
+	prod := c.At(c.URL + "/kafka/clusters/prod")
+	eachRoute(prod, func(method, path string) {
+		if status := prod.Do(method, path, object{}, nil); status != 401 {
+			t.Errorf("%s %s: status %d", method, path, status)
+		}
+	})
+	if log := c.Log(); !strings.Contains(log, "path=/kafka/metrics") || !strings.Contains(log, "path=/clusters/prod/*") || strings.Contains(log, "path=/*") {
+		t.Errorf("exactly the entries that match nothing must get a warning:\n%s", log)
+	}
+}

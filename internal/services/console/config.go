@@ -92,8 +92,13 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		c.clusters = shared.readClusters(s, names, method)
 	default:
 		c.clusters = shared.readClusters(s, names, "")
-		if slices.ContainsFunc(c.clusters, func(cluster clusterConfig) bool { return cluster.method != methodNone }) {
-			c.http.Authentication.OpenPaths = s.List("authentication.skip.paths", "")
+	}
+	if method == methodNone && slices.ContainsFunc(c.clusters, func(cluster clusterConfig) bool { return cluster.method != methodNone }) {
+		c.http.Authentication.OpenPaths = s.List("authentication.skip.paths", "")
+	}
+	for _, path := range c.http.Authentication.OpenPaths {
+		if c.public.isRewritten(path) {
+			log.Warn("an entry of authentication.skip.paths has no effect; write it without the prefix of public.url and without /clusters/NAME", "path", path)
 		}
 	}
 	return c, s.Finish(log)

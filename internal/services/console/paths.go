@@ -83,6 +83,11 @@ func (p publicURL) rewrite(r *http.Request) {
 	r.URL.RawPath = path
 }
 
+// isRewritten reports whether a path begins with the prefix or a cluster, which rewrite removes.
+func (p publicURL) isRewritten(path string) bool {
+	return firstSegment(path) == clustersSegment || (p.prefix != "" && strings.HasPrefix(path+"/", p.prefix+"/"))
+}
+
 func firstSegment(path string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return first

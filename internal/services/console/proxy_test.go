@@ -156,3 +156,24 @@ func TestThePublicURLNamesTheHostAndTheOrigin(t *testing.T) {
 		t.Errorf("a path that only starts like the prefix: %s", body)
 	}
 }
+
+func TestASignInAtThePlainListenerGetsACookieThatBrowsersKeep(t *testing.T) {
+	t.Parallel()
+	c := startSecured(t, "public.url", "https://tools.test/kafka")
+	for origin, secure := range map[string]bool{c.URL: false, "https://tools.test": true, "": true} {
+		response, body := send(t, c, "POST", "/kafka/api/session", `{"user":"root","password":"root"}`, "Origin", origin)
+		if cookies := response.Cookies(); len(cookies) != 1 || cookies[0].Secure != secure {
+			t.Errorf("from the origin %q: %v %s", origin, cookies, body)
+		}
+	}
+}
+
+func TestAProxyThatDropsItsPortAdmitsNoPageOfTheDefaultPort(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": silentAddress(t), "public.url": "https://tools.test:8443"})
+	for origin, want := range map[string]int{"https://tools.test:8443": 200, "https://tools.test": 403, "http://tools.test": 403} {
+		if response, body := send(t, c, "GET", "/api/session", "", "Host", "tools.test", "Origin", origin); response.StatusCode != want {
+			t.Errorf("%s: status %d: %s", origin, response.StatusCode, body)
+		}
+	}
+}
