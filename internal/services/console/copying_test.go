@@ -181,7 +181,7 @@ func TestDeadLettersGoBackToThePartitionThatTheirLastFailureNames(t *testing.T) 
 	t.Parallel()
 	r := startRig(t, kafkatest.Topic("dead", 1), kafkatest.Topic("orders", 3), kafkatest.Topic("_schemas", 1))
 	const two = "\x00\x00\x00\x02"
-	own := []string{"x-original-uri", "/a", "trace", "\xff"}
+	own := []string{"x-original-uri", "/a", "dead-letter-owner", "mine", "x-exception-team", "a", "x-original-topic-owner", "b", "trace", "\xff"}
 	var letters []*kgo.Record
 	for _, failure := range [][]string{
 		{"__connect.errors.topic", "orders", "__connect.errors.partition", "2", "__connect.errors.stage", "VALUE_CONVERTER"},

@@ -17,8 +17,9 @@ type convention struct {
 	topic, partition string
 	// binary is true if the partition is four big-endian bytes, and false if it is decimal text.
 	binary bool
-	// prefixes begin the names of all headers that the framework adds.
-	prefixes []string
+	// The other headers that the framework adds begin with a prefix that is its own, or else are listed,
+	// because applications use similar names.
+	prefixes, names []string
 }
 
 // springPrefixes also covers retry topics: a record that kept its count of attempts would not be retried.
@@ -29,11 +30,12 @@ var conventions = []convention{
 	{topic: "__streams.errors.topic", partition: "__streams.errors.partition", prefixes: []string{"__streams.errors."}},
 	{topic: "kafka_dlt-original-topic", partition: "kafka_dlt-original-partition", binary: true, prefixes: springPrefixes},
 	{topic: "kafka_original-topic", partition: "kafka_original-partition", binary: true, prefixes: springPrefixes},
-	// Spring Cloud Stream. Other headers that begin with x-original- belong to applications.
+	// Spring Cloud Stream.
 	{topic: "x-original-topic", partition: "x-original-partition", binary: true,
-		prefixes: []string{"x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp", "x-exception-"}},
+		names: []string{"x-original-offset", "x-original-timestamp", "x-original-timestamp-type", "x-exception-fqcn", "x-exception-message", "x-exception-stacktrace"}},
 	// SmallRye Reactive Messaging, which Quarkus uses.
-	{topic: "dead-letter-topic", partition: "dead-letter-partition", prefixes: []string{"dead-letter-"}},
+	{topic: "dead-letter-topic", partition: "dead-letter-partition",
+		names: []string{"dead-letter-offset", "dead-letter-reason", "dead-letter-cause", "dead-letter-exception-class-name", "dead-letter-cause-class-name"}},
 }
 
 // origin is where a dead letter was read before it failed.
@@ -83,6 +85,7 @@ func (c convention) partitionOf(headers []client.Header) (int32, error) {
 // withoutFailure returns the headers that the framework did not add.
 func (c convention) withoutFailure(headers []client.Header) []client.Header {
 	return slices.DeleteFunc(slices.Clone(headers), func(h client.Header) bool {
-		return slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(h.Key, prefix) })
+		return h.Key == c.topic || h.Key == c.partition || slices.Contains(c.names, h.Key) ||
+			slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(h.Key, prefix) })
 	})
 }

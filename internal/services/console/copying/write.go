@@ -3,6 +3,7 @@ package copying
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,6 +58,10 @@ func outcomeOf(step Step, at client.RecordMetadata, err error) Outcome {
 		return Outcome{Step: step, State: written, ToOffset: at.Offset}
 	}
 	step.Problem = backend.HTTPError(err).Error()
+	// The producer is closed when the time is up.
+	if errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
+		step.Problem = fmt.Sprintf("The leader of partition %d did not acknowledge it in time.", step.ToPartition)
+	}
 	for _, refusal := range definite {
 		if errors.Is(err, refusal) {
 			return Outcome{Step: step, State: refused, ToOffset: -1}

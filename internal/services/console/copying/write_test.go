@@ -16,3 +16,12 @@ func TestARecordThatMayHaveBeenStoredIsNotReportedAsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestARecordThatWasNotAcknowledgedSaysSo(t *testing.T) {
+	for _, err := range []error{client.ErrTimeout, client.ErrClosed, context.DeadlineExceeded} {
+		o := outcomeOf(Step{ToPartition: 3}, client.RecordMetadata{}, err)
+		if o.Problem != "The leader of partition 3 did not acknowledge it in time." {
+			t.Errorf("%v: %+v", err, o)
+		}
+	}
+}
