@@ -8,9 +8,14 @@ import type { Formats } from './record';
 /** The part of the formats that is in the page's address. */
 type Choice = Pick<Formats, 'keyFormat' | 'valueFormat'>;
 
-const FORMATS = Object.entries({ auto: 'Detect', text: 'Text', hex: 'Hex', integer: 'Integer', msgpack: 'MessagePack' }).map(
-  ([value, label]) => ({ value, label }),
-);
+const FORMATS = Object.entries({
+  auto: 'Detect',
+  text: 'Text',
+  hex: 'Hex',
+  integer: 'Integer',
+  msgpack: 'MessagePack',
+  registry: 'Schema registry',
+}).map(([value, label]) => ({ value, label }));
 
 /** Returns what a request needs for decoding the records of a topic. It can be too large for an address. */
 export function useFormats(topic: string, { keyFormat, valueFormat }: Choice): Formats {

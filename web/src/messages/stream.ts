@@ -37,6 +37,7 @@ interface Update {
   skipped: number;
   cursor: Cursor | null;
   remaining: number;
+  topicId: string;
   offline: number[] | null;
   unsearched: number[] | null;
   keyPartitions: { partition: number; producer: string }[] | null;
@@ -100,7 +101,8 @@ async function readPage(topic: string, query: Query, before: Scan, signal: Abort
   let scan = before;
   let found: Message[] = [];
   const path = `/api/topics/${encodeURIComponent(topic)}/${live ? 'tail' : 'search'}`;
-  for await (const update of updates(await request('POST', path, { body: { ...query, cursor: before.last?.cursor }, signal }))) {
+  const body = { ...query, cursor: before.last?.cursor, topicId: before.last?.topicId };
+  for await (const update of updates(await request('POST', path, { body, signal }))) {
     found = update.messages ?? (live ? [] : found);
     const all = live ? [...found.toReversed(), ...scan.messages] : [...before.messages, ...found];
     scan = {

@@ -21,7 +21,7 @@ import (
 
 // formats is a user's choice of how keys and values are decoded.
 type formats struct {
-	// KeyFormat and ValueFormat are auto (also if empty), text, hex, integer or msgpack.
+	// KeyFormat and ValueFormat are auto (also if empty), text, hex, integer, msgpack or registry.
 	KeyFormat   string      `json:"keyFormat"`
 	ValueFormat string      `json:"valueFormat"`
 	Protobuf    definitions `json:"protobuf"`
@@ -66,8 +66,8 @@ func openDecoder(r *backend.Request, chosen formats) (*decoder, error) {
 func newDecoder(finder *lookup.Finder, keyFormat, valueFormat string) (*decoder, error) {
 	d := &decoder{finder: finder, keys: part{key: true, format: cmp.Or(keyFormat, "auto")}, values: part{format: cmp.Or(valueFormat, "auto")}}
 	for _, format := range []string{d.keys.format, d.values.format} {
-		if !slices.Contains([]string{"auto", "text", "hex", "integer", "msgpack"}, format) {
-			return nil, httpd.Errorf(400, "The format %q is not one of auto, text, hex, integer and msgpack.", format)
+		if !slices.Contains([]string{"auto", "text", "hex", "integer", "msgpack", "registry"}, format) {
+			return nil, httpd.Errorf(400, "The format %q is not one of auto, text, hex, integer, msgpack and registry.", format)
 		}
 	}
 	return d, nil
@@ -83,7 +83,10 @@ type decoded struct {
 	problem error
 }
 
-var errNoInteger = errors.New("an integer has 1, 2, 4 or 8 bytes")
+var (
+	errNoInteger = errors.New("an integer has 1, 2, 4 or 8 bytes")
+	errAmbiguous = errors.New("the data may be an integer, or have a schema from another topic's subject. Choose the format Integer or Schema registry")
+)
 
 func (d *decoder) key(ctx context.Context, r *client.Record) decoded {
 	return d.decode(ctx, &d.keys, r, r.Key)
@@ -110,6 +113,9 @@ func (d *decoder) decode(ctx context.Context, p *part, r *client.Record, data []
 		return decoded{format: "text", text: data}
 	case p.format == "msgpack":
 		return d.convert(codec{format: "msgpack", payload: data}, data)
+	case p.format == "registry":
+		result, _ := d.withSchema(ctx, p, r, data)
+		return result
 	case p.format == "hex":
 		return d.hex(data, nil)
 	}
@@ -150,7 +156,11 @@ func (d *decoder) detect(ctx context.Context, p *part, r *client.Record, data []
 
 // withSchema returns false for data that has no schema in a registry.
 func (d *decoder) withSchema(ctx context.Context, p *part, r *client.Record, data []byte) (decoded, bool) {
-	match, err := d.finder.Find(ctx, registryclient.Place{Topic: r.Topic, Key: p.key, Headers: r.Headers}, data)
+	find := d.finder.Find
+	if p.format == "registry" {
+		find = d.finder.Require
+	}
+	match, err := find(ctx, registryclient.Place{Topic: r.Topic, Key: p.key, Headers: r.Headers}, data)
 	if err != nil {
 		return d.plain(data, err), true
 	}
@@ -167,6 +177,9 @@ func (d *decoder) withSchema(ctx context.Context, p *part, r *client.Record, dat
 		}
 	}
 	result := d.convert(c, data)
+	if match.Foreign && result.problem == nil {
+		return d.hex(data, errAmbiguous), true
+	}
 	return result, result.problem == nil || !match.Doubtful
 }
 

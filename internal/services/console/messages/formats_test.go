@@ -276,3 +276,20 @@ func TestJSONWithItsSchemaInAHeaderComesWithItsBytes(t *testing.T) {
 		t.Errorf("shown as %+v", got)
 	}
 }
+
+func TestEightBytesThatFitAnotherTopicsSchemaAreCountedAndCanBeDecoded(t *testing.T) {
+	t.Parallel()
+	c := startWithRegistry(t)
+	id, _ := c.register("other-key", "AVRO", `"long"`)
+	c.register("t-value", "AVRO", `"string"`)
+	c.produce(object{"key": hexInput("00000000%02x e0c508", id)}, nil) // 70000
+	c.produce(object{"key": hexInput("00000000%02x 010203", id)}, nil) // too long for one number, so an integer
+	query := object{"exactKey": object{"format": "json", "text": "70000"}}
+	if got := reportOf(t, c.Console, query); len(got.Messages) != 0 || got.Undecoded.Count != 1 || got.Undecoded.Offset != 0 {
+		t.Errorf("with detection: %+v", got)
+	}
+	query["keyFormat"] = "registry"
+	if got := reportOf(t, c.Console, query); len(got.Messages) != 1 || got.Undecoded.Count != 1 || got.Undecoded.Offset != 1 {
+		t.Errorf("with the format registry: %+v", got)
+	}
+}

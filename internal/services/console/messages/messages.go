@@ -3,6 +3,7 @@ package messages
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"maps"
 	"slices"
@@ -41,6 +42,8 @@ type query struct {
 	TimeMs int64  `json:"timeMs"`
 	// Cursor continues a search with the same other fields.
 	Cursor map[int32]int64 `json:"cursor"`
+	// TopicID, if given, is that of the update with the cursor. It detects a topic that was created again.
+	TopicID string `json:"topicId"`
 	// Partition is null for all partitions.
 	Partition *int32 `json:"partition"`
 	Limit     int    `json:"limit"`
@@ -71,6 +74,7 @@ type update struct {
 	// Cursor is null if no record is left. Remaining counts the offsets that it has before it.
 	Cursor    map[int32]int64 `json:"cursor"`
 	Remaining int64           `json:"remaining"`
+	TopicID   string          `json:"topicId"`
 	// Offline partitions have no leader and are not read.
 	Offline []int32 `json:"offline"`
 	// Unsearched partitions are not among KeyPartitions, or were added during a live tail.
@@ -121,6 +125,10 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	rd.metadata, err = r.Topic(r.Context(), rd.topic)
 	if err != nil {
 		return nil, err
+	}
+	rd.progress.TopicID = base64.RawURLEncoding.EncodeToString(rd.metadata.TopicID[:])
+	if q.TopicID != "" && q.TopicID != rd.progress.TopicID {
+		return nil, httpd.Errorf(409, "The topic has been deleted and created again. Start the search again.")
 	}
 	rd.choosePartitions()
 	if len(rd.progress.Offline) > 0 && len(rd.partitions) == 0 {

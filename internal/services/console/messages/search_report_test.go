@@ -33,7 +33,7 @@ type report struct {
 		Partition int32
 		Producer  string
 	}
-	StoppedBy string
+	StoppedBy, TopicID string
 }
 
 func reportOf(t *testing.T, c *consoletest.Console, query object) (last report) {
@@ -271,4 +271,18 @@ func TestAnExactKeyIsFoundWhereverItsProducerPutIt(t *testing.T) {
 			t.Errorf("%v: status %d", bad, status)
 		}
 	}
+}
+
+func TestACursorDoesNotOutliveItsTopic(t *testing.T) {
+	t.Parallel()
+	c, producer := start(t, 1, nil)
+	write(t, producer, 3, func(int) client.ProducerRecord { return client.ProducerRecord{} })
+	first := reportOf(t, c, object{"from": "oldest", "limit": 1})
+	next := object{"from": "oldest", "cursor": first.Cursor, "topicId": first.TopicID}
+	if got := reportOf(t, c, next); len(got.Messages) != 2 {
+		t.Fatalf("the second page is %+v", got)
+	}
+	c.Must("DELETE", "/api/topics/t", nil, nil)
+	c.Until("the topic is created again", func() bool { return c.Do("POST", "/api/topics", object{"name": "t", "partitions": 1}, nil) < 300 })
+	c.Until("the cursor is refused", func() bool { return c.Do("POST", "/api/topics/t/search", next, nil) == 409 })
 }

@@ -41,6 +41,7 @@ const (
 
 var (
 	errNoRegistry = errors.New("the data begins with a schema id, and the console has no schema registry")
+	errNoRef      = errors.New("the data does not begin with a schema id, and no header has one")
 	errBadHeader  = errors.New("the header with the schema id is malformed")
 	errMisses     = fmt.Errorf("the schema was not looked up, because %d others could not be read", maxMisses)
 	errLookups    = errors.New("the schema was not looked up, because the records have too many different schemas")
@@ -54,7 +55,7 @@ type Finder struct {
 
 	// The rest starts anew in each period.
 	began      time.Time
-	found      map[candidate]*registryclient.Schema
+	found      map[candidate]finding
 	failed     map[candidate]error
 	allowances map[class]*allowance
 	lookups    int
@@ -87,6 +88,12 @@ type candidate struct {
 	long bool
 }
 
+// finding is the schema that a candidate names.
+type finding struct {
+	*registryclient.Schema
+	foreign bool // as in Match
+}
+
 // Match is a key or value with its schema.
 type Match struct {
 	Schema   *registryclient.Schema // nil if the data has none
@@ -95,10 +102,33 @@ type Match struct {
 	Payload  []byte
 	// Doubtful is true if a payload that does not fit the schema only shows that the data has none.
 	Doubtful bool
+	// Foreign is true if the data has eight bytes, and the topic's subjects suggest that the schema is not
+	// for it. Even a payload that fits may then be part of an integer.
+	Foreign bool
 }
 
-// Find returns an error only for data that probably has a schema.
+// Find returns an error only for data that probably has a schema, or that may have one if the registry fails.
 func (f *Finder) Find(ctx context.Context, at registryclient.Place, data []byte) (Match, error) {
+	return f.find(ctx, at, data, mayLackSchema)
+}
+
+// Require is Find for data that the user knows to have a schema. Without an error, the match has one.
+func (f *Finder) Require(ctx context.Context, at registryclient.Place, data []byte) (Match, error) {
+	match, err := f.find(ctx, at, data, hasSchema)
+	if err == nil && match.Schema == nil {
+		err = errNoRef
+	}
+	return match, err
+}
+
+type expectation int
+
+const (
+	mayLackSchema expectation = iota
+	hasSchema
+)
+
+func (f *Finder) find(ctx context.Context, at registryclient.Place, data []byte, expected expectation) (Match, error) {
 	prefix := data
 	header := Header(at)
 	if header != nil {
@@ -110,12 +140,13 @@ func (f *Finder) Find(ctx context.Context, at registryclient.Place, data []byte)
 	} else if !ok {
 		return Match{}, nil
 	}
-	c := candidate{class: class{key: at.Key}, ref: ref, long: header == nil && len(data) == longBytes}
-	c.doubtful = header == nil && (c.long || ref.ID == 0 || ref.ID > maxPlausibleID)
+	guessing := header == nil && expected == mayLackSchema
+	c := candidate{class: class{key: at.Key}, ref: ref, long: guessing && len(data) == longBytes}
+	c.doubtful = guessing && (c.long || ref.ID == 0 || ref.ID > maxPlausibleID)
 	schema, err := f.schema(ctx, at, c, data)
 	doubtful := c.doubtful && !f.subjects.exists(at.Key)
 	switch {
-	case err != nil && doubtful:
+	case err != nil && doubtful && !registryclient.IsRegistryFault(err) && !errors.Is(err, context.DeadlineExceeded):
 		return Match{}, nil
 	case err != nil:
 		return Match{}, err
@@ -124,22 +155,22 @@ func (f *Finder) Find(ctx context.Context, at registryclient.Place, data []byte)
 	case header != nil:
 		payload = data
 	}
-	return Match{Schema: schema, Ref: ref, InHeader: header != nil, Payload: payload, Doubtful: doubtful && c.long}, nil
+	return Match{Schema: schema.Schema, Ref: ref, InHeader: header != nil, Payload: payload, Doubtful: doubtful && c.long, Foreign: schema.foreign}, nil
 }
 
-func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidate, data []byte) (*registryclient.Schema, error) {
-	if schema := f.found[c]; schema != nil {
+func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidate, data []byte) (finding, error) {
+	if schema, ok := f.found[c]; ok {
 		return schema, nil
 	}
 	if f.registry == nil {
-		return nil, errNoRegistry
+		return finding{}, errNoRegistry
 	}
 	if now := f.now(); f.found == nil || now.Sub(f.began) > period {
 		*f = Finder{registry: f.registry, get: f.get, now: f.now, began: now,
-			found: map[candidate]*registryclient.Schema{}, failed: map[candidate]error{}, allowances: map[class]*allowance{}}
+			found: map[candidate]finding{}, failed: map[candidate]error{}, allowances: map[class]*allowance{}}
 	}
 	if err := f.failed[c]; err != nil {
-		return nil, err
+		return finding{}, err
 	}
 	if f.allowances[c.class] == nil {
 		f.allowances[c.class] = &allowance{}
@@ -148,7 +179,7 @@ func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidat
 	ctx = context.WithoutCancel(ctx)
 	schema, err := f.lookUp(ctx, at, c, data)
 	if err != nil {
-		return nil, err
+		return finding{}, err
 	}
 	f.found[c] = schema
 	f.bytes += len(schema.Text())
@@ -158,7 +189,7 @@ func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidat
 	return schema, nil
 }
 
-func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidate, data []byte) (*registryclient.Schema, error) {
+func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidate, data []byte) (finding, error) {
 	a := f.allowances[c.class]
 	if f.subjects == nil && f.hanging == nil && (c.doubtful || a.misses >= maxMisses) {
 		f.subjects = listSubjects(ctx, f.get, at.Topic)
@@ -166,7 +197,7 @@ func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidat
 	listed := f.subjects.has(at.Key, c.ref)
 	switch {
 	case f.lookups >= maxLookups || f.bytes > maxSchemaBytes:
-		return nil, errLookups
+		return finding{}, errLookups
 	case f.hanging != nil:
 		return f.cached(ctx, at, c, data, f.hanging)
 	case a.stop != nil && !(listed && errors.Is(a.stop, errMisses)):
@@ -176,8 +207,9 @@ func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidat
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	schema, _, err := f.registry.Split(ctx, at, data)
+	foreign := false
 	if err == nil && c.long && !listed {
-		err = f.checkOwner(ctx, at, schema)
+		foreign, err = f.isForeign(ctx, at, schema)
 	}
 	// An integer can hit any schema of the registry, so for it a success is no better than a miss.
 	if err != nil || (c.long && !listed) {
@@ -187,7 +219,7 @@ func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidat
 		a.stop = errMisses
 	}
 	if err == nil {
-		return schema, nil
+		return finding{Schema: schema, foreign: foreign}, nil
 	}
 	f.failed[c] = err
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -195,35 +227,34 @@ func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidat
 	} else if errors.Is(err, registryclient.ErrUnavailable) {
 		a.stop = err
 	}
-	return nil, err
+	return finding{}, err
 }
 
 // cached returns a schema that the session's client already has, or else reason. The client sends no
 // request with a context that has ended.
-func (f *Finder) cached(ctx context.Context, at registryclient.Place, c candidate, data []byte, reason error) (*registryclient.Schema, error) {
+func (f *Finder) cached(ctx context.Context, at registryclient.Place, c candidate, data []byte, reason error) (finding, error) {
 	if c.doubtful && f.subjects.listed() {
-		return nil, reason
+		return finding{}, reason
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
 	schema, _, err := f.registry.Split(ended, at, data)
 	if err != nil {
-		return nil, reason
+		return finding{}, reason
 	}
-	return schema, nil
+	return finding{Schema: schema}, nil
 }
 
-// checkOwner refuses a schema that eight bytes name by chance. If the topic has a subject for its
-// values and none for its keys, or the reverse, the latter can have only a schema whose subject is its
-// record's name.
-func (f *Finder) checkOwner(ctx context.Context, at registryclient.Place, schema *registryclient.Schema) error {
+// isForeign reports whether eight bytes probably name a schema by chance. If the topic has a subject for its
+// values and none for its keys, or the reverse, the latter usually have no schema, or one whose subject is
+// its record's name.
+func (f *Finder) isForeign(ctx context.Context, at registryclient.Place, schema *registryclient.Schema) (bool, error) {
 	if f.subjects.exists(at.Key) || !f.subjects.exists(!at.Key) {
-		return nil
+		return false, nil
 	}
-	if schema.Name() != "" {
-		if version, err := f.registry.VersionOf(ctx, schema.ID, schema.Name()); err != nil || version > 0 {
-			return err
-		}
+	if schema.Name() == "" {
+		return true, nil
 	}
-	return fmt.Errorf("the data begins with the id %d, which is not in a subject of this topic", schema.ID)
+	version, err := f.registry.VersionOf(ctx, schema.ID, schema.Name())
+	return version <= 0, err
 }

@@ -78,7 +78,7 @@ func (g *registry) expect(f *Finder, at registryclient.Place, data []byte, want 
 	got := "none"
 	if err != nil {
 		got = "problem"
-	} else if match.Schema != nil {
+	} else if match.Schema != nil && !match.Foreign {
 		got = "schema"
 	}
 	if got != want {
@@ -133,7 +133,7 @@ func TestAnOutageIsAProblemUntilItEnds(t *testing.T) {
 	f := g.finder()
 	for id := 2; id < 100; id++ {
 		g.expect(f, value, framed(id, 9), "problem")
-		g.expect(f, key, framed(id, 8), "none")
+		g.expect(f, key, framed(id, 8), "problem") // only the registry can tell it from an integer
 	}
 	g.expect(f, value, framed(1, 9), "schema")
 	if n := g.requests.Load(); n > 8 {
