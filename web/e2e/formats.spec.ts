@@ -206,3 +206,26 @@ test('MessagePack and committed offsets are decoded', async ({ page, request }) 
   await expect(page.getByRole('dialog').getByRole('group', { name: 'Value', exact: true })).toContainText('"offset": 2');
   await checkScreen(page, 'formats-internal');
 });
+
+test('an edited key chooses the partition, and two clicks in a row send one record', async ({ page, request }) => {
+  const topic = unique('again');
+  await createTopic(topic);
+  await write(request, topic, { partition: 0, key: { format: 'text', text: 'a' }, value: { format: 'text', text: 'v' } });
+  await produceAgain(page, topic, 0);
+  await expect(field(page, 'Partition')).toHaveValue('0');
+  await field(page, 'Key').fill('b');
+  await expect(field(page, 'Partition')).toHaveValue('');
+
+  const sent: unknown[] = [];
+  page.on('request', (r) => {
+    if (r.url().endsWith('/records')) sent.push(r.postDataJSON());
+  });
+  await expect(button(page, 'Send')).toBeEnabled();
+  // Both clicks come before the page can disable the button.
+  await button(page, 'Send').evaluate((element: HTMLElement) => {
+    element.click();
+    element.click();
+  });
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  expect(sent).toMatchObject([{ partition: null }]);
+});

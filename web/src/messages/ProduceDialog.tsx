@@ -43,6 +43,7 @@ function withDefaultFormat(input: Input, subject: string | null | undefined, mes
 
 export function ProduceDialog({ topic, partitions, initial, onClose, onProduced }: Props) {
   const [draft, setDraft] = useState(initial);
+  const [chosenPartition, setChosenPartition] = useState<string>();
   const { stored } = useDefinitions(topic);
   const keySubject = useSubject(`${topic}-key`);
   const valueSubject = useSubject(`${topic}-value`);
@@ -57,13 +58,15 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
   const loses = [key, value, ...headers.map((header) => header.value)].some(
     (input) => input.format !== 'null' && lossOf(input) && !isUnchanged(input),
   );
+  // The partition of a record that is produced again belongs to its key.
+  const partition = chosenPartition ?? (key.original && !isUnchanged(key) ? '' : initial.partition);
   const change = (part: Partial<Draft>) => setDraft({ ...draft, ...part });
   // Text that is typed before the registry has responded does not settle the format.
   const keepDefault = (next: Input, shown: Input, own: Input) =>
     checking && own.format === '' && next.format === shown.format ? { ...own, text: next.text } : next;
   async function submit() {
     const body = {
-      partition: draft.partition === '' ? null : Number(draft.partition),
+      partition: partition === '' ? null : Number(partition),
       key: toRequest(resolveKey(key)),
       value: toRequest(value),
       headers: headers.map((header) => ({ ...header, value: toRequest(header.value) })),
@@ -122,8 +125,8 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
           min={0}
           max={partitions - 1}
           placeholder="By key"
-          value={draft.partition}
-          onChange={(partition) => change({ partition })}
+          value={partition}
+          onChange={setChosenPartition}
         />
       </div>
     </FormDialog>

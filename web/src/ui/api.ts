@@ -1,5 +1,5 @@
 import { keepPreviousData, QueryClient, useMutation, useQuery } from '@tanstack/react-query';
-import { createContext, useContext } from 'react';
+import { createContext, useContext, useEffect, useRef } from 'react';
 import { BASE } from './address';
 import { toast } from './toast';
 
@@ -76,12 +76,12 @@ export function useGet<T>(path: string, params?: QueryParams, { every, enabled, 
   });
 }
 
-/** A change. Afterwards everything on the page is fetched again. The caller shows its error. */
+/** A change. Afterwards everything on the page is fetched again. The caller shows its error. A repeated click does nothing. */
 export function useAction<Input = void, Output = unknown>(
   run: (input: Input) => Promise<Output>,
   { done, onSuccess }: { done?: string; onSuccess?: (output: Output) => void } = {},
 ) {
-  return useMutation({
+  const mutation = useMutation({
     mutationFn: run,
     onSuccess(output) {
       if (done) toast(done);
@@ -89,6 +89,19 @@ export function useAction<Input = void, Output = unknown>(
     },
     onSettled: () => void queryClient.invalidateQueries(),
   });
+  // isPending disables a button only with a later render, and a second click can come before that.
+  const started = useRef(new Set<string>());
+  const { isPending, submittedAt } = mutation;
+  useEffect(() => {
+    if (!isPending) started.current.clear();
+  }, [isPending, submittedAt]);
+  const mutate: typeof mutation.mutate = (...args) => {
+    const input = JSON.stringify([args[0]]);
+    if (started.current.has(input)) return;
+    started.current.add(input);
+    mutation.mutate(...args);
+  };
+  return { ...mutation, mutate };
 }
 
 export interface Session {
