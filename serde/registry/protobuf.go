@@ -75,7 +75,7 @@ func (s *protobufSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) 
 	if err != nil {
 		return zero, err
 	}
-	name, payload, err := schemas.AsProtobuf(writer.Schema).SplitPayload(payload)
+	name, payload, err := schemas.AsProtobuf(writer.Schema).SplitExpected(payload, string(s.name()))
 	if err != nil {
 		return zero, err
 	}

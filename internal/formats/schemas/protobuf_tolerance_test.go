@@ -155,7 +155,7 @@ func FuzzStoredProtobuf(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%s: %v", s.Text(), err)
 		}
-		if match := s.Match(stored, false); match <= protobuf.MatchForLookup {
+		if match := s.Match(stored, protobuf.NotNormalized); match <= protobuf.MatchForLookup {
 			t.Fatalf("the match is %d with\n%s", match, s.Text())
 		}
 		for _, name := range stored.Messages() {

@@ -47,9 +47,12 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	if len(payload) > limits.DataBytes {
 		return dst, limits.TooLarge()
 	}
-	m, data, err := s.indexed(payload)
+	m, rival, data, err := s.indexed(payload)
 	if err != nil {
 		return dst, err
+	}
+	if rival != nil && !s.readAlike(m, rival, data) {
+		return dst, undecidedError(m, rival)
 	}
 	dst, _, err = s.decode(dst, m, data, refuseUnknownAny)
 	return dst, err

@@ -40,6 +40,8 @@ type indexTable struct {
 	ambiguous bool
 	// order lists the numberings by which a record may have been written, the likeliest first.
 	order []numbering
+	// undecided is true if the text gives no reason to prefer the first of them.
+	undecided bool
 }
 
 func newIndexTable(messages map[protoreflect.FullName]*message, pkg protoreflect.FullName, slots []slot) *indexTable {
@@ -146,38 +148,34 @@ func (t *indexTable) displaced(payload []byte) (m *message, data []byte) {
 	return m, data
 }
 
-// indexed returns the message of a payload, and the bytes after its indexes.
-// Where the indexes leave a doubt, the message must have all fields of the data.
-func (s *Schema) indexed(payload []byte) (*message, []byte, error) {
+// indexed returns the message of a payload, and the bytes after its indexes. Where the
+// indexes leave a doubt, the message must have all fields of the data. rival is another
+// message that the payload is just as likely to be, or nil.
+func (s *Schema) indexed(payload []byte) (m, rival *message, data []byte, err error) {
 	if count, size := binary.Varint(payload); size <= 0 || count < 0 || s.first == nil {
-		return nil, nil, errors.New("the payload does not start with the index of a message")
+		return nil, nil, nil, errors.New("the payload does not start with the index of a message")
 	}
-	first, second, data := s.indexes.candidates(payload, s.indexes.order)
-	switch {
-	case second != nil && !s.fits(first, data) && s.fits(second, data):
-		return second, data, nil
-	case first != nil:
-		return first, data, nil
+	m, rival, data = s.indexes.candidates(payload, s.indexes.order)
+	if rival != nil {
+		switch fits, rivalFits := s.fits(m, data), s.fits(rival, data); {
+		case fits == rivalFits && s.indexes.undecided:
+			return m, rival, data, nil
+		case rivalFits && !fits:
+			return rival, nil, data, nil
+		}
 	}
-	if first, data = s.indexes.displaced(payload); first != nil && s.fits(first, data) {
-		return first, data, nil
+	if m != nil {
+		return m, nil, data, nil
 	}
-	return nil, nil, errors.New("the payload's message index names no message of the schema")
+	if m, data = s.indexes.displaced(payload); m != nil && s.fits(m, data) {
+		return m, nil, data, nil
+	}
+	return nil, nil, nil, errors.New("the payload's message index names no message of the schema")
 }
 
 func (s *Schema) fits(m *message, data []byte) bool {
-	_, unknown, err := s.decode(nil, m, data, refuseUnknownAny)
+	_, unknown, err := s.decode(nil, m, data, keepUnknownAny)
 	return err == nil && !unknown
-}
-
-// appendIndexes appends the Java client's indexes of a message, unless those
-// would be read here as another message.
-func (t *indexTable) appendIndexes(dst []byte, node *indexNode) []byte {
-	indexes := node.appendIndexes(nil, javaNumbering)
-	if m, _, _ := t.candidates(indexes, t.order); m != node.message {
-		indexes = node.appendIndexes(nil, t.order[0])
-	}
-	return append(dst, indexes...)
 }
 
 // sortMessages gives the messages of a descriptor the order in which records count them.

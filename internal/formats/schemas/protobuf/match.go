@@ -18,7 +18,7 @@ const (
 	MatchButIndexes
 	// MatchForLookup may be returned by a lookup, but a registration makes a new version.
 	MatchForLookup
-	// MatchAmbiguous is a text from an earlier release that has the client's indexes only as protoc counts.
+	// MatchAmbiguous has the client's indexes as the Java client counts, but one of them is another message to protoc.
 	MatchAmbiguous
 	// MatchEquivalent differs only in what the Java client's printer changes.
 	MatchEquivalent
@@ -26,15 +26,28 @@ const (
 	MatchExact
 )
 
+// Normalization says who has asked for schemas to be compared in their normal form.
+type Normalization uint8
+
+const (
+	// NotNormalized is nobody.
+	NotNormalized Normalization = iota
+	// NormalizedByConfig is the registry's configuration, of which the client knows nothing.
+	NormalizedByConfig
+	// NormalizedByClient is the request. The Java client then counts no map entries.
+	NormalizedByClient
+)
+
 // Match compares s, as a client sent it, with a stored schema.
-func (s *Schema) Match(stored *Schema, normalize bool) Match {
-	counted := javaNumbering
+func (s *Schema) Match(stored *Schema, n Normalization) Match {
+	normalize := n != NotNormalized
 	level := sameDeclarations
 	if normalize {
 		level = sameNormalForm
-		if !s.fromDescriptor {
-			counted = entriesLast
-		}
+	}
+	counted := javaNumbering
+	if n == NormalizedByClient && !s.fromDescriptor {
+		counted = entriesLast
 	}
 	exact := s.Folded(normalize) == stored.Folded(normalize)
 	closeness := MatchEquivalent
@@ -48,32 +61,22 @@ func (s *Schema) Match(stored *Schema, normalize bool) Match {
 		return NoMatch
 	}
 	same, readable := s.compareIndexes(counted, stored)
+	ambiguous, _ := stored.AmbiguousIndex()
 	switch {
-	case !stored.indexes.ambiguous && same:
-		return closeness
-	case !stored.indexes.ambiguous && readable:
-		return MatchForLookup
-	case !stored.indexes.ambiguous:
+	case !readable:
 		return MatchButIndexes
-	// Clients have written with this id under both numberings, and keep it.
-	case normalize || !s.countsEntries():
-		return closeness
-	case exact && stored.indexes.order[0] == protocNumbering:
-		return MatchAmbiguous
-	case exact:
+	case !same:
 		return MatchForLookup
+	case ambiguous == "":
+		return closeness
+	case counted == javaNumbering && !s.indexes.ambiguous:
+		return MatchForLookup // the file has been put in order
+	case stored.indexes.order[0] == protocNumbering && !stored.indexes.undecided && !stored.HasEarlierLayout(stored.Text()):
+		return MatchForLookup // records that fit two messages are read as protoc counts, and a new version ends that
+	case counted == entriesLast:
+		return min(closeness, MatchAmbiguous)
 	}
-	return MatchButIndexes
-}
-
-// countsEntries reports whether s is a descriptor or has an entry written out.
-func (s *Schema) countsEntries() bool {
-	for _, node := range s.indexes.nodes {
-		if slices.ContainsFunc(node.nested[javaNumbering], func(n *indexNode) bool { return n.message == nil && !n.implicit }) {
-			return true
-		}
-	}
-	return false
+	return closeness
 }
 
 // compareIndexes follows the indexes that a producer with s writes into a stored
@@ -92,8 +95,11 @@ func (s *Schema) compareIndexes(counted numbering, stored *Schema) (same, readab
 		}
 		same = false
 		hit, _ := stored.indexes.find(indexes, javaNumbering)
-		read, _ := stored.indexes.displaced(indexes)
-		if (hit != nil && !hit.implicit) || read != target.message {
+		read, rival, _ := stored.indexes.candidates(indexes, stored.indexes.order)
+		if read == nil {
+			read, _ = stored.indexes.displaced(indexes)
+		}
+		if (hit != nil && !hit.implicit) || (read != target.message && rival != target.message) {
 			return false, false
 		}
 	}

@@ -36,11 +36,22 @@ func (s *Schema) Descriptor(name string) (protoreflect.MessageDescriptor, error)
 // SplitPayload returns the full name of the message that a payload's indexes
 // select, and the bytes after the indexes.
 func (s *Schema) SplitPayload(payload []byte) (name string, data []byte, err error) {
-	m, data, err := s.indexed(payload)
-	if err != nil {
+	return s.SplitExpected(payload, "")
+}
+
+// SplitExpected is SplitPayload for a reader that accepts only one message. That message
+// is returned if the payload could be either it or another.
+func (s *Schema) SplitExpected(payload []byte, expected string) (name string, data []byte, err error) {
+	m, rival, data, err := s.indexed(payload)
+	switch {
+	case err != nil:
 		return "", nil, err
+	case rival == nil || string(m.name) == expected:
+		return string(m.name), data, nil
+	case string(rival.name) == expected:
+		return expected, data, nil
 	}
-	return string(m.name), data, nil
+	return "", nil, undecidedError(m, rival)
 }
 
 // AppendIndexes appends the indexes that select a message of the file. On error
@@ -55,7 +66,10 @@ func (s *Schema) AppendIndexes(dst []byte, name string) ([]byte, error) {
 		return dst, fmt.Errorf("the message %s is declared in the import %s; a record can name only a message of the schema's own file",
 			m.name, limits.Quote(m.descriptor.ParentFile().Path()))
 	}
-	return s.indexes.appendIndexes(dst, node), nil
+	if err := s.indexes.checkWritable(node); err != nil {
+		return dst, err
+	}
+	return node.appendIndexes(dst, javaNumbering), nil
 }
 
 // AppendFromJSONAs is AppendFromJSON for the message of the file that has a full name.

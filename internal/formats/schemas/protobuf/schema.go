@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -28,6 +27,7 @@ type Schema struct {
 	reduced        bool
 
 	texts, folded [2]string // by form
+	withEntries   string
 	keys          [keyLevels]func() string
 }
 
@@ -99,11 +99,8 @@ func (c *compiler) newSchema(file protoreflect.FileDescriptor, source string) (s
 		return nil, err
 	}
 	s.fromDescriptor = spelled.fromDescriptor
-	for f := range s.texts {
-		s.texts[f], err = spelled.storedText(s.folded[f], form(f))
-		if err != nil {
-			return nil, err
-		}
+	if err := s.printTexts(spelled); err != nil {
+		return nil, err
 	}
 	for level := range keyLevels {
 		s.keys[level] = sync.OnceValue(func() string { return comparisonKey(s.Folded(level != sameDeclarations), level) })
@@ -112,6 +109,21 @@ func (c *compiler) newSchema(file protoreflect.FileDescriptor, source string) (s
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *Schema) printTexts(spelled spelling) (err error) {
+	s.texts[asDeclared], err = spelled.storedText(s.folded[asDeclared], spelled.slots)
+	if err != nil {
+		return err
+	}
+	s.withEntries, err = spelled.storedText(s.folded[normalized], spelled.slots)
+	s.texts[normalized] = s.withEntries
+	// With normalize.schemas the Java client, which sends text, counts no entries.
+	// The clients that send a descriptor always count them.
+	if err == nil && !spelled.fromDescriptor && hasWrittenEntry(spelled.slots) {
+		s.texts[normalized], err = spelled.storedText(s.folded[normalized], withoutEntries(spelled.slots))
+	}
+	return err
 }
 
 // index numbers the messages that records can name.
@@ -130,9 +142,8 @@ func (s *Schema) index(c *compiler, source string, spelled spelling) error {
 		}
 	}
 	s.indexes = newIndexTable(s.messages, file.Package(), spelled.slots)
-	// Earlier releases counted as protoc does.
-	if c.tolerance == asWritten && s.HasEarlierLayout(source) {
-		slices.Reverse(s.indexes.order)
+	if c.tolerance == asWritten {
+		s.weighLayout(source)
 	}
 	s.first, _, _ = s.indexes.candidates([]byte{0}, s.indexes.order)
 	return nil
@@ -151,6 +162,10 @@ func (s *Schema) Text() string { return s.texts[asDeclared] }
 // Normalized is Text with full type names, and imports, fields, enum values and
 // reserved ranges sorted. Messages keep their order.
 func (s *Schema) Normalized() string { return s.texts[normalized] }
+
+// NormalizedWithEntries is Normalized with the indexes of Text. It is for a client that
+// has not asked for normalization, and so counts the entries that it sends.
+func (s *Schema) NormalizedWithEntries() string { return s.withEntries }
 
 // Folded returns the form that earlier releases stored in place of Text or
 // Normalized: each map is a map field, at the place of its entry.

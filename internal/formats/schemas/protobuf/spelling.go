@@ -34,22 +34,20 @@ func readSpelling(source, folded string) (spelling, error) {
 }
 
 // storedText converts a folded text to the one that the registry stores.
-func (s spelling) storedText(folded string, f form) (string, error) {
+func (s spelling) storedText(folded string, slots []slot) (string, error) {
 	o, err := parseOutline(folded)
 	if err != nil {
 		return "", err
-	}
-	slots := s.slots
-	// With normalize.schemas the Java client, which sends text, counts no entries.
-	// The clients that send a descriptor always count them.
-	if f == normalized && !s.fromDescriptor {
-		slots = withoutEntries(slots)
 	}
 	o.arrangeMaps(&o.element, slots)
 	if s.hidesEdition {
 		o.hideEdition()
 	}
 	return o.print()
+}
+
+func hasWrittenEntry(slots []slot) bool {
+	return slices.ContainsFunc(slots, func(s slot) bool { return (s.name == "" && !s.implicit) || hasWrittenEntry(s.nested) })
 }
 
 func withoutEntries(slots []slot) (messages []slot) {

@@ -35,6 +35,8 @@ type candidate struct {
 	subject string
 	sent    string // the text in the request
 	schema  schemas.Schema
+	// askedToNormalize is the request's own Normalize, without the configuration.
+	askedToNormalize bool
 	// forLookup is true if no version will be created for it.
 	forLookup bool
 	// otherIndexes is a Protobuf version that has failed to match only by its message indexes.
@@ -43,7 +45,7 @@ type candidate struct {
 
 // prepare parses a request. stored is true if the schema may have been registered before.
 func (s *Snapshot) prepare(subject string, r Request, stored bool) (*candidate, error) {
-	c := &candidate{Request: r, subject: subject, sent: r.Schema}
+	c := &candidate{Request: r, subject: subject, sent: r.Schema, askedToNormalize: r.Normalize}
 	c.tidy()
 	c.Normalize = c.Normalize || s.ConfigInScope(subject).normalizes()
 	switch t := c.schemaType(); {
@@ -71,7 +73,7 @@ func (s *Snapshot) prepare(subject string, r Request, stored bool) (*candidate, 
 	c.Schema = c.schema.Text()
 	// An import keeps the text that its GUID was made from.
 	if c.Normalize && s.ModeInScope(subject) != Import {
-		c.Schema = c.schema.Normalized()
+		c.Schema = c.normalizedText()
 		c.References = sortedReferences(c.References)
 	}
 	return c, nil
@@ -236,7 +238,7 @@ func (s *Snapshot) matchSchema(c *candidate, versions []*Version) (equivalent *V
 func (s *Snapshot) adoptStoredText(c *candidate) {
 	texts := []string{c.formerText()}
 	if c.Normalize && c.ID != nil {
-		texts = append(texts, c.schema.Normalized())
+		texts = append(texts, c.normalizedText())
 	}
 	for _, text := range texts {
 		if text == "" {

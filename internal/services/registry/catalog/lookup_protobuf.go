@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"barnabas/internal/formats/schemas"
@@ -13,6 +14,11 @@ import (
 // name their message by indexes, so equal declarations are not enough.
 func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Version) {
 	file := schemas.AsProtobuf(c.schema)
+	for _, v := range slices.Backward(versions) {
+		if !c.Normalize && v.Schema == c.sent {
+			return v
+		}
+	}
 	if c.Schema == file.Folded(c.Normalize) {
 		for _, v := range slices.Backward(versions) {
 			if v.Schema == c.Schema {
@@ -29,8 +35,8 @@ func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Vers
 		if err != nil {
 			continue
 		}
-		match := file.Match(schemas.AsProtobuf(stored), c.Normalize)
-		if v.Schema == c.Schema {
+		match := file.Match(schemas.AsProtobuf(stored), c.normalization())
+		if v.Schema == c.Schema || (!c.Normalize && v.Served().Schema == c.sent) {
 			match = max(match, protobuf.MatchEquivalent)
 		}
 		if match == protobuf.MatchButIndexes {
@@ -47,6 +53,38 @@ func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Vers
 	return found
 }
 
+func (c *candidate) normalization() protobuf.Normalization {
+	switch {
+	case c.askedToNormalize:
+		return protobuf.NormalizedByClient
+	case c.Normalize:
+		return protobuf.NormalizedByConfig
+	}
+	return protobuf.NotNormalized
+}
+
+// normalizedText returns the normal form of the schema, for Protobuf with the indexes that its sender writes.
+func (c *candidate) normalizedText() string {
+	if file := schemas.AsProtobuf(c.schema); file != nil && !c.askedToNormalize {
+		return file.NormalizedWithEntries()
+	}
+	return c.schema.Normalized()
+}
+
+// indexProblem describes a Protobuf version in which an index means two messages.
+func indexProblem(v *Version, schema schemas.Schema) string {
+	file := schemas.AsProtobuf(schema)
+	if file == nil {
+		return ""
+	}
+	java, protoc := file.AmbiguousIndex()
+	if java == "" {
+		return ""
+	}
+	return fmt.Sprintf("version %d has ambiguous message indexes: that of %s in the Java client is that of %s in protoc; if records are "+
+		"nested messages, register the file with those before its map fields and groups, and soft-delete this version", v.Version, java, protoc)
+}
+
 // matchAsConfluent is match for the schema that Confluent's registry made of the candidate's text, if
 // that is another one. It keeps a source that was registered there from becoming a new version.
 func (s *Snapshot) matchAsConfluent(c *candidate, versions []*Version) *Version {
@@ -54,7 +92,8 @@ func (s *Snapshot) matchAsConfluent(c *candidate, versions []*Version) *Version 
 		return nil
 	}
 	r := c.Request
-	r.Schema = protobuf.AsConfluentReads(c.sent, c.Normalize)
+	r.Normalize = c.askedToNormalize
+	r.Schema = protobuf.AsConfluentReads(c.sent, c.askedToNormalize)
 	other, err := s.prepare(c.subject, r, true)
 	if err != nil {
 		return nil

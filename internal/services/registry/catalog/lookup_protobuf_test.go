@@ -171,14 +171,18 @@ func TestProtobufLookupGivesNoIDWithWhichAnotherMessageIsRead(t *testing.T) {
 func TestStoredProtobufKeepsItsIDsAndRecords(t *testing.T) {
 	mapLast := proto3 + "message A {\n  message N {\n    int32 n = 1;\n  }\n  message O {\n    string o = 1;\n  }\n  map<string, string> m = 1;\n}\n"
 	s := storedProtobuf(t, mapFirst, mapLast)
-	for text, id := range map[string]int32{mapFirst: 1, "// c\n" + mapFirst: 1, entryFirst: 1, s.descriptor(entryFirst): 1, mapLast: 2, entryLast: 2} {
+	for text, id := range map[string]int32{mapFirst: 1, "// c\n" + mapFirst: 1, mapLast: 2, entryLast: 2} {
 		s.wantID(text, false, id)
 		if v := s.register(text, false); v.ID != id {
 			t.Errorf("registered as %d, not %d:\n%s", v.ID, id, text)
 		}
 	}
+	// The Java client would read the N of these as O.
+	s.wantID(entryFirst, false, 0)
+	s.wantID(s.descriptor(entryFirst), false, 0)
 	for payload, want := range map[string]string{
-		"\x04\x00\x02\x08\x01": "A.N", "\x04\x00\x04\x0a\x01o": "A.O", "\x04\x00\x02": "A.N", // as protoc counts
+		"\x04\x00\x02":         "",                                    // an empty record can be either
+		"\x04\x00\x02\x08\x01": "A.N", "\x04\x00\x04\x0a\x01o": "A.O", // as protoc counts
 		"\x04\x00\x00\x08\x01": "A.N", "\x04\x00\x02\x0a\x01o": "A.O", // as the Java client counts
 	} {
 		s.wantMessage(mapFirst, payload, want)
@@ -230,7 +234,7 @@ func TestProtobufThatProtocRefusesEvolvesAfterATakeover(t *testing.T) {
 
 func TestStoredExponentIsServedAsTheJavaClientParsesIt(t *testing.T) {
 	const stored = "syntax = \"proto2\";\n\nmessage A {\n  optional double x = 2 [default = 1.5e+30, json_name = \"1e+3\"];\n" +
-		"  map<string, string> m = 1;\n\n  message N {}\n  message O {}\n}\n"
+		"  map<string, string> m = 1;\n  message N {}\n  message O {}\n  map<string, string> k = 3;\n}\n"
 	s := storedProtobuf(t, stored)
 	served := s.register(stored, false).Served().Schema
 	if served != strings.Replace(stored, "1.5e+30", "1.5e30", 1) {

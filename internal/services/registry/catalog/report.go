@@ -118,12 +118,13 @@ func (s *Snapshot) schemaProblems(subject string) (problems []string) {
 	for i, v := range slices.Backward(live) {
 		leave := s.parsed.enter()
 		problem := s.versionProblem(v, config.Level, len(live)-1-i)
-		leave()
-		if problem != "" {
-			problems = append(problems, problem)
+		if schema, err := s.parseVersion(v); err == nil {
+			problems = append(problems, indexProblem(v, schema))
 		}
+		leave()
+		problems = append(problems, problem)
 	}
-	return problems
+	return slices.DeleteFunc(problems, func(problem string) bool { return problem == "" })
 }
 
 // contextProblem describes the last of a subject's versions that is hidden from clients which name no
