@@ -37,8 +37,8 @@ var registryFaults = []fault{
 	{
 		name:    "stale_state_counts_as_current",
 		file:    "internal/services/registry/store/store.go",
-		is:      "return s.Snapshot(), err == nil",
-		becomes: "return s.Snapshot(), (err == nil || PLANTED)",
+		is:      "return snapshot, err == nil",
+		becomes: "return snapshot, (err == nil || PLANTED)",
 		test:    "TestAnUnknownIDIsNotDeniedWhileKafkaIsDown",
 		testDir: "internal/services/registry",
 	},
