@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -136,8 +137,19 @@ func (s *Settings) Refuse(name, why string, harmless ...string) {
 
 // Finish warns about the properties that were not read, and returns the mistakes.
 func (s *Settings) Finish(log *slog.Logger) error {
-	if len(s.rest) > 0 {
-		log.Warn("these settings are unknown or have no effect", "keys", strings.Join(slices.Sorted(maps.Keys(s.rest)), ","))
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.rest)), s.mayBeSecret)
+	if len(keys) > 0 {
+		log.Warn("these settings are unknown or have no effect", "keys", strings.Join(keys, ","))
+	}
+	if stray := len(s.rest) - len(keys); stray > 0 {
+		log.Warn("lines without a value are ignored; they are not shown, since one may be a secret that was wrapped onto its own line", "lines", stray)
 	}
 	return errors.Join(s.errs...)
+}
+
+var dottedKey = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)+$`)
+
+// mayBeSecret reports whether a property has no value, apart from the padding of Base64, and does not look like a key.
+func (s *Settings) mayBeSecret(name string) bool {
+	return strings.Trim(s.rest[name], "= ") == "" && !dottedKey.MatchString(name)
 }
