@@ -239,3 +239,21 @@ func TestOpenPathsNeverOpenTheAPIOfAClusterWithSignIn(t *testing.T) {
 		t.Errorf("exactly the entries that match nothing must get a warning:\n%s", log)
 	}
 }
+
+func TestLikelySlipsInAConfigurationAreReported(t *testing.T) {
+	t.Parallel()
+	server := silentAddress(t)
+	valid := pairs("clusters=test,prod", "public.url=http://localhost", "cluster.test.bootstrap.servers="+server, "cluster.prod.bootstrap.servers="+server,
+		"cluster.prod.authentication.method=OIDC", "cluster.prod.client.security.protocol=SASL_PLAINTEXT", "cluster.prod.oidc.issuer=http://"+silentAddress(t),
+		"cluster.prod.oidc.client.id=console", "cluster.prod.oidc.client.secret=${env:HIDDEN}", "Wrapped.HIDDEN~1=", "wrappedhidden==", "some.key=")
+	log := consoletest.Start(t, valid).Log()
+	for _, want := range []string{"same bootstrap server", "bootstrap_servers=" + server, "was not resolved", "some.key", "without a value"} {
+		if !strings.Contains(log, want) {
+			t.Errorf("the log lacks %q:\n%s", want, log)
+		}
+	}
+	if strings.Contains(strings.ToLower(log), "hidden") {
+		t.Errorf("the log has a secret:\n%s", log)
+	}
+	refusesToStart(t, valid, map[string]string{"readonly=true": "write read.only", "readOnly=true": "write read.only"})
+}

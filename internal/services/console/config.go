@@ -137,6 +137,12 @@ func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, metho
 			clusters = append(clusters, shared.readCluster(section, name, readMethod(section, method)))
 		})
 	}
+	reportServers(clusters)
+	for _, key := range slices.Sorted(maps.Keys(s.Peek(""))) {
+		if misspelledReadOnly.MatchString(key) {
+			s.Refuse(key, "write read.only", "false")
+		}
+	}
 	// A key that misses its cluster may be the one that makes it read-only.
 	misplaced := []string{"cluster"}
 	for _, name := range names {
@@ -157,6 +163,25 @@ func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, metho
 		}
 	}
 	return clusters
+}
+
+// misspelledReadOnly matches the key of other consoles, whose operator believes that nothing can be changed.
+var misspelledReadOnly = regexp.MustCompile(`(?i)^read[._-]?only$`)
+
+// reportServers logs where each name leads. A block of keys that was copied and not changed gives a
+// cluster the name of another.
+func reportServers(clusters []clusterConfig) {
+	nameOf := map[string]string{}
+	for _, c := range clusters {
+		servers := c.backend.Client["bootstrap.servers"]
+		c.log.Info("cluster configured", "bootstrap_servers", servers, "authentication", c.method, "read_only", c.backend.ReadOnly)
+		for _, server := range strings.Fields(strings.ReplaceAll(strings.ToLower(servers), ",", " ")) {
+			if other, taken := nameOf[server]; taken && other != c.name {
+				c.log.Warn("two clusters have the same bootstrap server; of a repeated key, the last value counts", "other", other, "server", server)
+			}
+			nameOf[server] = c.name
+		}
+	}
 }
 
 // readMethod reads the authentication.method of a named cluster.

@@ -20,6 +20,7 @@
 //	config.go    the properties
 //	sessions.go  the bounded table of users who have signed in
 //	signin.go    signing in and out
+//	token_size.go  the explanation of a token that is too large
 //	openid_config.go  the keys of OpenID Connect
 //	openid_signin.go  its cookies and its callback, and the user's token as a Kafka login
 //	client_log.go  the log of the Kafka clients, without repeats

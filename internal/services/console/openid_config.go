@@ -30,6 +30,9 @@ func readOpenID(s *httpd.Settings, cluster clusterConfig, public publicURL) *ope
 		Audience:     s.Text("oidc.audience", ""),
 		Resource:     s.Text("oidc.resource", ""),
 	}}
+	if secret := c.provider.ClientSecret; strings.HasPrefix(secret, "${") && strings.HasSuffix(secret, "}") {
+		cluster.log.Warn("oidc.client.secret looks like a reference that was not resolved; check config.providers and the variable or file that it names")
+	}
 	s.Refuse("oidc.basic.auth.user.info", "use oidc.client.secret")
 	s.Refuse("oidc.bearer.auth.token", "use oidc.client.secret")
 	c.provider.TLS = readEndpoint(s, "oidc.", "https://provider").TLS // only for the keys ssl.*

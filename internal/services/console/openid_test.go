@@ -332,3 +332,18 @@ func TestSigningOutOfASessionThatHasEndedAsksForThePasswordToo(t *testing.T) {
 		t.Error("the next person at this browser would be signed in as alice")
 	}
 }
+
+func TestATokenThatIsTooLargeForTheBrokersIsExplained(t *testing.T) {
+	t.Parallel()
+	provider := openidtest.Start(t)
+	provider.Change(func(b *openidtest.Behavior) {
+		b.IDClaims = func(claims openidtest.Object) { delete(claims, "at_hash") }
+		b.Response = func(response openidtest.Object) { response["access_token"] = strings.Repeat("x", 20000) }
+	})
+	c := startCompany(t, provider, "cluster.prod.client.default.api.timeout.ms=1000", "cluster.prod.client.request.timeout.ms=1000")
+	browser := c.browser("prod")
+	c.comeBack(browser, provider.Authorize(leave(browser, "/"), "alice"))
+	if got := sessionOf(browser); !strings.Contains(got.Failure, "20000 bytes") || !strings.Contains(got.Failure, "sasl.server.max.receive.size") {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"net/http"
@@ -134,14 +135,8 @@ func (c *cluster) signIn(r *httpd.Request) (any, error) {
 
 // admit gives the browser a session if Kafka accepts the user's login.
 func (c *cluster) admit(r *httpd.Request, user identity) error {
-	switch refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(c.config.backend.Client, user)); {
-	case refusal == nil:
-	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Rejected):
-		return explainRefusal(r.Context(), user.grant)
-	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Unsupported):
-		return httpd.Errorf(502, "The provider has signed you in, but the brokers' listener does not have OAUTHBEARER in sasl.enabled.mechanisms.")
-	default:
-		return refusal
+	if refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(c.config.backend.Client, user)); refusal != nil {
+		return c.explainFailedLogin(r.Context(), user, refusal)
 	}
 	c.sessions.remove(keyOf(r))
 	cookie, err := c.sessions.add(user)
@@ -151,6 +146,20 @@ func (c *cluster) admit(r *httpd.Request, user identity) error {
 	c.logFor(r, user).Info("signed in")
 	r.SetCookie(c.cookie(r, cookieName(r), cookie))
 	return nil
+}
+
+// explainFailedLogin adds what the console knows about the user's token.
+func (c *cluster) explainFailedLogin(ctx context.Context, user identity, refusal error) error {
+	switch large := explainLargeToken(user.tokenBytes(ctx), refusal); {
+	case errors.Is(refusal, c.sessions.logins.Busy):
+	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Unsupported):
+		return httpd.Errorf(502, "The provider has signed you in, but the brokers' listener does not have OAUTHBEARER in sasl.enabled.mechanisms.")
+	case large != nil:
+		return large
+	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Rejected):
+		return explainRefusal(ctx, user.grant)
+	}
+	return refusal
 }
 
 func (c *cluster) signOut(r *httpd.Request) (any, error) {
