@@ -160,7 +160,8 @@ func namedMessage(file *protobuf.Schema, recordName string) string {
 	declared := file.Messages()
 	pkg := string(file.File().Package()) + "."
 	for _, name := range []string{recordName, pkg + recordName, pkg + recordName[strings.LastIndexByte(recordName, '.')+1:]} {
-		if name = strings.TrimPrefix(name, "."); slices.Contains(declared, name) {
+		name = strings.TrimPrefix(name, ".")
+		if slices.Contains(declared, name) {
 			return name
 		}
 	}

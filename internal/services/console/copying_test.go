@@ -94,7 +94,8 @@ func TestACopyHasTheBytesAndTheOrderOfItsRecords(t *testing.T) {
 		t.Fatalf("%d copies, outcomes %+v", len(copies), outcomes)
 	}
 	for i, offset := range []int{0, 1, 2, 150, 302} {
-		got, want := copies[i], records[offset]
+		got := copies[i]
+		want := records[offset]
 		if !reflect.DeepEqual([]any{got.Key, got.Value}, []any{want.Key, want.Value}) || !got.Timestamp.Equal(old) ||
 			!slices.EqualFunc(got.Headers, want.Headers, func(a, b kgo.RecordHeader) bool { return reflect.DeepEqual(a, b) }) {
 			t.Errorf("the copy of offset %d is %+v", offset, got)
@@ -131,7 +132,8 @@ func TestACopyWritesNothingThatItsPreviewDidNotShow(t *testing.T) {
 	r.refuses(400, "Select 1 to", "POST", path, copying.Job{Records: make([]copying.Source, 2001)})
 
 	transactional := r.engine(kgo.TransactionalID("t"))
-	aborted, open := &kgo.Record{Topic: "from"}, &kgo.Record{Topic: "from"}
+	aborted := &kgo.Record{Topic: "from"}
+	open := &kgo.Record{Topic: "from"}
 	r.check(transactional.BeginTransaction())
 	r.check(transactional.ProduceSync(t.Context(), aborted).FirstErr())
 	r.check(transactional.EndTransaction(t.Context(), kgo.TryAbort))

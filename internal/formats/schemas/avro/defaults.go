@@ -34,8 +34,12 @@ func (e *encoder) prepareDefault(f *Field, depth int) error {
 	case defaultUnusable, defaultInvalid:
 		return errors.New("the default does not match the field's type")
 	}
-	outer, outerFit := e.out, e.fit
-	defer func() { e.out, e.fit = outer, outerFit }()
+	outer := e.out
+	outerFit := e.fit
+	defer func() {
+		e.out = outer
+		e.fit = outerFit
+	}()
 	e.end = limits.SchemaBytes
 	e.inDefault = true
 	f.defaultState = defaultInProgress

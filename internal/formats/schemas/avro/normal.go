@@ -28,9 +28,11 @@ func (s *Schema) Normalized() string {
 // without a namespace into that of its type. When it normalizes, it does the same to a nested type,
 // and drops a default that does not suit the field's type or the first branch of its union.
 func (s *Schema) Matches(stored *Schema, normalize bool) bool {
-	own, other := s.plain, stored.plain
+	own := s.plain
+	other := stored.plain
 	if normalize {
-		own, other = s.normal, stored.normal
+		own = s.normal
+		other = stored.normal
 	}
 	return own.exact() == other.exact() || own.lossy() == other.exact()
 }

@@ -77,7 +77,7 @@ func makePlan(ctx context.Context, r *backend.Request, job Job) (*plan, error) {
 		return nil, err
 	}
 	for _, at := range sources {
-		step := p.newStep(at, records[position{at.Partition, at.Offset}])
+		step := p.newStep(at, records[position{partition: at.Partition, offset: at.Offset}])
 		if step.Problem == "" && job.SendBack {
 			err = p.sendBack(ctx, r.Session, &step)
 		} else if step.Problem == "" {

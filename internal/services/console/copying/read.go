@@ -116,7 +116,7 @@ func (sel *selection) keep(r *client.Record) error {
 	for _, h := range r.Headers {
 		kept.Headers = append(kept.Headers, client.Header{Key: h.Key, Value: bytes.Clone(h.Value)})
 	}
-	sel.found[position{r.Partition, r.Offset}] = kept
+	sel.found[position{partition: r.Partition, offset: r.Offset}] = kept
 	return nil
 }
 

@@ -80,7 +80,7 @@ func (c call) describeTopics(names []string) (topics []client.TopicDescription, 
 
 // addOperations sets what the caller may do with each topic, if the request asks for it.
 func (c call) addOperations(topics []topicData) error {
-	if len(topics) == 0 || !c.Flag("include_authorized_operations") && !c.Flag("includeAuthorizedOperations") {
+	if len(topics) == 0 || (!c.Flag("include_authorized_operations") && !c.Flag("includeAuthorizedOperations")) {
 		return nil
 	}
 	var names []string
@@ -177,8 +177,11 @@ func (c call) createTopic() (any, error) {
 	if body.ValidateOnly {
 		c.Status = 200
 		data, err = c.validateTopic(t)
-	} else if err = c.Admin.CreateTopics(c.Context(), t); err == nil {
-		data = c.awaitTopic(t.Name, 1)
+	} else {
+		err = c.Admin.CreateTopics(c.Context(), t)
+		if err == nil {
+			data = c.awaitTopic(t.Name, 1)
+		}
 	}
 	if err != nil {
 		return nil, err

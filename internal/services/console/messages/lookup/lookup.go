@@ -200,7 +200,7 @@ func (f *Finder) lookUp(ctx context.Context, at registryclient.Place, c candidat
 		return finding{}, errLookups
 	case f.hanging != nil:
 		return f.cached(ctx, at, c, data, f.hanging)
-	case a.stop != nil && !(listed && errors.Is(a.stop, errMisses)):
+	case a.stop != nil && (!listed || !errors.Is(a.stop, errMisses)):
 		return f.cached(ctx, at, c, data, a.stop)
 	}
 	f.lookups++
