@@ -167,7 +167,8 @@ func (s *Schema) indexed(payload []byte) (m, rival *message, data []byte, err er
 	if m != nil {
 		return m, nil, data, nil
 	}
-	if m, data = s.indexes.displaced(payload); m != nil && s.fits(m, data) {
+	m, data = s.indexes.displaced(payload)
+	if m != nil && s.fits(m, data) {
 		return m, nil, data, nil
 	}
 	return nil, nil, nil, errors.New("the payload's message index names no message of the schema")
