@@ -14,11 +14,6 @@ import (
 // name their message by indexes, so equal declarations are not enough.
 func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Version) {
 	file := schemas.AsProtobuf(c.schema)
-	for _, v := range slices.Backward(versions) {
-		if !c.Normalize && v.Schema == c.sent {
-			return v
-		}
-	}
 	if c.Schema == file.Folded(c.Normalize) {
 		for _, v := range slices.Backward(versions) {
 			if v.Schema == c.Schema {
