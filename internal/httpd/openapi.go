@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strconv"
@@ -130,8 +131,14 @@ func (s schemaSet) fields(t reflect.Type) object {
 			continue
 		}
 		properties[name] = s.of(field.Type)
-		if field.Tag.Get("openapi") == "required" {
+		switch field.Tag.Get("openapi") {
+		case "required":
 			required = append(required, name)
+		// A release that published a field without a type has fixed its form in generated clients.
+		case "any":
+			properties[name] = s.of(reflect.TypeFor[json.RawMessage]())
+		case "list":
+			properties[name] = s.of(reflect.TypeFor[[]json.RawMessage]())
 		}
 	}
 	schema := object{"type": "object", "properties": properties}

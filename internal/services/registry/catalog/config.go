@@ -18,21 +18,21 @@ type Settings struct {
 	Alias     string `json:"alias,omitempty"`
 	Normalize *bool  `json:"normalize,omitempty"`
 	// ValidateFields enforces the metadata property confluent:reserved.
-	ValidateFields *bool `json:"validateFields,omitempty"`
+	ValidateFields *bool `json:"validateFields,omitempty" openapi:"any"`
 	// Without ValidateNewSchemas, a new schema is parsed as leniently as a stored one.
-	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
+	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty" openapi:"any"`
 	// Group is a metadata property. Only versions with equal values of it must be compatible.
 	Group string `json:"compatibilityGroup,omitempty"`
 
-	DefaultMetadata  *Metadata       `json:"defaultMetadata,omitempty"`
-	OverrideMetadata *Metadata       `json:"overrideMetadata,omitempty"`
+	DefaultMetadata  *Metadata       `json:"defaultMetadata,omitempty" openapi:"any"`
+	OverrideMetadata *Metadata       `json:"overrideMetadata,omitempty" openapi:"any"`
 	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet,omitempty"`
 	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet,omitempty"`
 
 	// See unsupported for the values that these can have.
-	Policy        string `json:"compatibilityPolicy,omitempty"`
-	AliasForDeks  string `json:"aliasForDeks,omitempty"`
-	ValidateRules *bool  `json:"validateRules,omitempty"`
+	Policy        string `json:"compatibilityPolicy,omitempty" openapi:"any"`
+	AliasForDeks  string `json:"aliasForDeks,omitempty" openapi:"any"`
+	ValidateRules *bool  `json:"validateRules,omitempty" openapi:"any"`
 }
 
 // Config is the configuration of a subject, a context or the registry.

@@ -11,8 +11,8 @@ import (
 
 // TagEdits are the changes of tags that a request can make to its schema.
 type TagEdits struct {
-	TagsToAdd    []tags.Tagged `json:"schemaTagsToAdd,omitempty"`
-	TagsToRemove []tags.Tagged `json:"schemaTagsToRemove,omitempty"`
+	TagsToAdd    []tags.Tagged `json:"schemaTagsToAdd,omitempty" openapi:"list"`
+	TagsToRemove []tags.Tagged `json:"schemaTagsToRemove,omitempty" openapi:"list"`
 	// PropagateTags adds the tags of the last live version, after the other changes.
 	PropagateTags bool `json:"propagateSchemaTags,omitempty"`
 }
