@@ -112,7 +112,22 @@ func compile(source jsontree.Value, references iter.Seq2[string, string], policy
 			return nil, nil, s.errorAt("", err)
 		}
 	}
+	if policy == refuseFaults && alwaysCycles(root, map[*node]bool{}) {
+		return nil, nil, errCycle
+	}
 	return root, c.faults, nil
+}
+
+var errCycle = errors.New("references form a cycle that passes through no property or item")
+
+// alwaysCycles reports whether every value reaches a cycle that was cut, so that none can be validated.
+func alwaysCycles(n *node, seen map[*node]bool) bool {
+	if seen[n] {
+		return false
+	}
+	seen[n] = true
+	return slices.ContainsFunc(n.faults, func(f fault) bool { return errors.Is(f.err, errCycle) }) ||
+		slices.ContainsFunc(n.allOf, func(sub *node) bool { return alwaysCycles(sub, seen) })
 }
 
 func expectSchema(v jsontree.Value) error {
@@ -157,7 +172,7 @@ func (n *node) cutCycle() {
 	for _, keyword := range [...]string{"not", "if", "then", "else"} {
 		*n.slot(keyword) = nil
 	}
-	n.addFault("cycle", errors.New("references form a cycle that passes through no property or item"))
+	n.addFault("cycle", errCycle)
 }
 
 func (c *compiler) enqueue(s *site) *node {
