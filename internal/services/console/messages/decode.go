@@ -73,6 +73,11 @@ func newDecoder(finder *lookup.Finder, keyFormat, valueFormat string) (*decoder,
 	return d, nil
 }
 
+// sibling returns a decoder for another goroutine of the same request.
+func (d *decoder) sibling() *decoder {
+	return &decoder{finder: d.finder, keys: d.keys, values: d.values}
+}
+
 // decoded is a datum that is valid until the decoder's next call.
 type decoded struct {
 	// The text is JSON unless the format is null, text or hex.

@@ -25,6 +25,7 @@
 //	tally.go      counting the records that could not be examined
 //	selection.go  the records that a search returns
 //	search.go     searching forwards and backwards
+//	lookahead.go  applying the filter on several cores
 //	tail.go       the live tail
 //	encode.go     typed text as bytes; examples
 //	produce.go    writing one record

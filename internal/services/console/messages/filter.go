@@ -41,6 +41,8 @@ type verdict struct {
 	undecoded error
 	// failure says why a condition was neither true nor false.
 	failure error
+	// evaluated is true if the record got as far as the expression.
+	evaluated bool
 }
 
 func newFilter(q query) (f *filter, err error) {
@@ -63,7 +65,22 @@ func newFilter(q query) (f *filter, err error) {
 func (f *filter) judge(ctx context.Context, d *decoder, r *client.Record) verdict {
 	f.candidate = candidate{ctx: ctx, decoder: d, record: r}
 	matches, failure := f.matches(&f.candidate)
-	return verdict{matches: matches, undecoded: f.candidate.undecoded, failure: failure}
+	return verdict{matches: matches, undecoded: f.candidate.undecoded, failure: failure, evaluated: f.candidate.evaluated}
+}
+
+// decodes reports whether the filter does more for a record than compare the bytes of its key.
+func (f *filter) decodes() bool {
+	return f.key != nil || f.value != nil || f.header != nil || f.program != nil || (f.exactKey != nil && f.exactKey.constant != nil)
+}
+
+// count notes the verdict for a record that is visited.
+func (f *filter) count(v verdict) {
+	if v.evaluated {
+		f.evaluated++
+	}
+	if v.failure != nil && v.evaluated && errors.Is(v.failure, expression.ErrTooCostly) {
+		f.tooCostly++
+	}
 }
 
 func (f *filter) matches(c *candidate) (bool, error) {
@@ -80,12 +97,8 @@ func (f *filter) matches(c *candidate) (bool, error) {
 	case f.program == nil:
 		return true, nil
 	}
-	f.evaluated++
-	matches, err := f.program.Matches(c)
-	if errors.Is(err, expression.ErrTooCostly) {
-		f.tooCostly++
-	}
-	return matches, err
+	c.evaluated = true
+	return f.program.Matches(c)
 }
 
 // matchesHeader tests each header as the text NAME=VALUE.
@@ -110,6 +123,7 @@ type candidate struct {
 	decoder   *decoder
 	record    *client.Record
 	undecoded error // the first problem
+	evaluated bool
 }
 
 func (c *candidate) key() decoded   { return c.note("key", c.decoder.key(c.ctx, c.record)) }

@@ -192,9 +192,15 @@ func (rd *reader) assign(from map[client.TopicPartition]int64) error {
 
 // examine counts a record as scanned and applies the filter.
 func (rd *reader) examine(ctx context.Context, record *client.Record) verdict {
+	v := rd.filter.judge(ctx, rd.decoder, record)
+	rd.count(record, v)
+	return v
+}
+
+func (rd *reader) count(record *client.Record, v verdict) {
 	rd.progress.Scanned++
 	rd.progress.Bytes += int64(sizeOf(record))
-	return rd.filter.judge(ctx, rd.decoder, record)
+	rd.filter.count(v)
 }
 
 func sizeOf(record *client.Record) int {

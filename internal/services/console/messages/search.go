@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -62,10 +63,20 @@ type window struct {
 	firstMs *int64
 }
 
+// within returns the records before the end of the window, and none if the window is nil.
+func (w *window) within(records []*client.Record) []*client.Record {
+	if w == nil {
+		return nil
+	}
+	end, _ := slices.BinarySearchFunc(records, w.to, func(r *client.Record, offset int64) int { return cmp.Compare(r.Offset, offset) })
+	return records[:end]
+}
+
 type searcher struct {
 	*reader
 	spans      []*span
 	selection  *selection
+	lookahead  *lookahead
 	maxRecords int64
 	// report sends progress, and lastReport is when it last did.
 	report     func() error
@@ -82,6 +93,10 @@ func search(r *backend.Request, q query) (any, error) {
 	}
 	defer rd.close()
 	s := &searcher{reader: rd, maxRecords: r.ScanRecords, selection: newSelection(rd.Limit, q.From == "" || q.From == "newest")}
+	s.lookahead, err = newLookahead(rd, availableJudges())
+	if err != nil {
+		return nil, err
+	}
 	// A short wait keeps a fetch at the end of one partition from delaying the next window.
 	if err := rd.connect(r, client.Properties{"fetch.max.wait.ms": "20", "max.partition.fetch.bytes": "262144", "max.poll.records": "10000"}); err != nil {
 		return nil, err
@@ -244,9 +259,9 @@ func (s *searcher) unread(sp *span) (low, high int64, passed tally) {
 	return first.offset, sp.high, first.before
 }
 
-// consider examines a record and counts it in t. It returns the record's preview if it matches.
-func (s *searcher) consider(ctx context.Context, record *client.Record, t *tally) (m *message) {
-	v := s.examine(ctx, record)
+// consider counts a record and its verdict in t. It returns the record's preview if it matches.
+func (s *searcher) consider(ctx context.Context, record *client.Record, v verdict, t *tally) (m *message) {
+	s.count(record, v)
 	if v.matches {
 		m = s.decoder.preview(ctx, record)
 		v = v.withProblemOf(m)
@@ -264,9 +279,9 @@ func (s *searcher) readForward(ctx context.Context) error {
 	for _, sp := range s.spans {
 		windows = append(windows, &window{span: sp, from: sp.low, to: sp.high})
 	}
-	return s.read(ctx, windows, func(w *window, record *client.Record) (more bool) {
+	return s.read(ctx, windows, func(w *window, record *client.Record, v verdict) (more bool) {
 		before := w.passed
-		if m := s.consider(ctx, record, &w.passed); m != nil {
+		if m := s.consider(ctx, record, v, &w.passed); m != nil {
 			s.selection.add(&match{message: m, before: before})
 		}
 		w.low = record.Offset + 1
@@ -298,11 +313,11 @@ func (s *searcher) readRound(ctx context.Context, spans []*span, length int64) e
 	for _, sp := range spans {
 		windows = append(windows, &window{span: sp, from: max(sp.low, sp.high-length), to: sp.high})
 	}
-	return s.read(ctx, windows, func(w *window, record *client.Record) (more bool) {
+	return s.read(ctx, windows, func(w *window, record *client.Record, v verdict) (more bool) {
 		if w.firstMs == nil {
 			w.firstMs = new(record.Timestamp.UnixMilli())
 		}
-		if m := s.consider(ctx, record, &w.read); m != nil {
+		if m := s.consider(ctx, record, v, &w.read); m != nil {
 			// One match beyond the limit is enough for the selection to note where it stopped.
 			if len(w.matches) > s.Limit {
 				w.matches = slices.Delete(w.matches, 0, 1)
@@ -327,7 +342,7 @@ func (s *searcher) readRound(ctx context.Context, spans []*span, length int64) e
 
 // read passes the records of each window to visit until that returns false, or else calls complete
 // at the end of the window.
-func (s *searcher) read(ctx context.Context, windows []*window, visit func(*window, *client.Record) bool, complete func(*window)) error {
+func (s *searcher) read(ctx context.Context, windows []*window, visit func(*window, *client.Record, verdict) bool, complete func(*window)) error {
 	open := map[client.TopicPartition]*window{}
 	from := map[client.TopicPartition]int64{}
 	for _, w := range windows {
@@ -352,20 +367,20 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 		}
 		for p, list := range records.Partitions() {
 			w := open[p]
-			for _, record := range list {
-				if w == nil || record.Offset >= w.to {
-					break
-				}
+			list = w.within(list)
+			s.lookahead.start(list)
+			for i, record := range list {
 				if stop := s.beforeRecord(ctx); stop != nil {
 					return stop
 				}
-				if !visit(w, record) {
+				if !visit(w, record, s.lookahead.verdict(ctx, i, s.progress.Scanned >= lookaheadAfter)) {
 					leave(w)
 					break
 				}
 			}
 			completeIfPassed(p) // before the next partition can use up the budget
 		}
+		s.lookahead.start(nil)
 		for p := range next {
 			completeIfPassed(p)
 		}

@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"barnabas/internal/formats/registryclient"
@@ -47,13 +48,18 @@ var (
 	errLookups    = errors.New("the schema was not looked up, because the records have too many different schemas")
 )
 
-// Finder belongs to one request, which reads one topic.
+// Finder belongs to one request, which reads one topic. It is safe for concurrent use.
 type Finder struct {
 	registry *registryclient.Client
 	get      Getter
 	now      func() time.Time
 
-	// The rest starts anew in each period.
+	mu     sync.Mutex // held during a lookup
+	memory            // guarded by mu
+}
+
+// memory is what a Finder has learned and spent in one period.
+type memory struct {
 	began      time.Time
 	found      map[candidate]finding
 	failed     map[candidate]error
@@ -140,6 +146,8 @@ func (f *Finder) find(ctx context.Context, at registryclient.Place, data []byte,
 	} else if !ok {
 		return Match{}, nil
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	guessing := header == nil && expected == mayLackSchema
 	c := candidate{class: class{key: at.Key}, ref: ref, long: guessing && len(data) == longBytes}
 	c.doubtful = guessing && (c.long || ref.ID == 0 || ref.ID > maxPlausibleID)
@@ -166,8 +174,7 @@ func (f *Finder) schema(ctx context.Context, at registryclient.Place, c candidat
 		return finding{}, errNoRegistry
 	}
 	if now := f.now(); f.found == nil || now.Sub(f.began) > period {
-		*f = Finder{registry: f.registry, get: f.get, now: f.now, began: now,
-			found: map[candidate]finding{}, failed: map[candidate]error{}, allowances: map[class]*allowance{}}
+		f.memory = memory{began: now, found: map[candidate]finding{}, failed: map[candidate]error{}, allowances: map[class]*allowance{}}
 	}
 	if err := f.failed[c]; err != nil {
 		return finding{}, err
