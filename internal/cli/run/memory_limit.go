@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strings"
+	"sync"
 
 	"barnabas/internal/node/network"
 )
@@ -47,12 +48,14 @@ func limitMemory(flag string, environ []string, cgroup int64, log *slog.Logger) 
 	return network.DefaultBudget(), nil
 }
 
-var sizePattern = regexp.MustCompile(`(?i)^(\d+(?:\.\d+)?(?:e\d\d?)?) *(?:([KMGTP])I?)?B?$`)
+var sizePattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)^(\d+(?:\.\d+)?(?:e\d\d?)?) *(?:([KMGTP])I?)?B?$`)
+})
 
 // parseSize reads a number of bytes as the JVM, Docker, Kubernetes and GOMEMLIMIT spell it:
 // 512m, 512MB, 512Mi, 512MiB, 1.5G, 1e9. All units are powers of 1024.
 func parseSize(text string) (int64, error) {
-	if m := sizePattern.FindStringSubmatch(strings.TrimSpace(text)); m != nil {
+	if m := sizePattern().FindStringSubmatch(strings.TrimSpace(text)); m != nil {
 		if number, ok := new(big.Rat).SetString(m[1]); ok {
 			shift := 0
 			if m[2] != "" {

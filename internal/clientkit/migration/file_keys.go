@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config"
@@ -23,7 +24,9 @@ const (
 
 // keyName matches the names that are printed. Anything else may be a piece of a password or of a
 // private key whose line lacks its backslash.
-var keyName = regexp.MustCompile(`^[a-z][a-z0-9_-]*(\.[A-Za-z0-9_-]+)+$`)
+var keyName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z][a-z0-9_-]*(\.[A-Za-z0-9_-]+)+$`)
+})
 
 func (r *review) checkKeysWithoutEffect(f *file) {
 	for _, w := range f.warnings {
@@ -40,10 +43,10 @@ func (r *review) checkKeysWithoutEffect(f *file) {
 		case w.Key == "delegation.token.master.key" && !f.has("delegation.token.secret.key"):
 			r.add(Finding{Severity: Blocker, Check: "file", Problem: "delegation.token.master.key has no effect, so logins with delegation tokens fail.",
 				Action: "Rename the key to delegation.token.secret.key, and keep its value.", Affected: []string{f.place(w.Key)}})
-		case keyName.MatchString(w.Key) && hasEffectElsewhere(w.Key):
+		case keyName().MatchString(w.Key) && hasEffectElsewhere(w.Key):
 			r.add(Finding{Severity: Note, Check: "settings", Problem: "These settings have no effect in the named file and can stay. Other nodes may need the same keys.",
 				Affected: []string{fmt.Sprintf("%s (%s)", w.Key, f.name)}})
-		case keyName.MatchString(w.Key):
+		case keyName().MatchString(w.Key):
 			r.addHarmless(w.Key)
 		default:
 			r.addHarmless("the text at " + f.place(w.Key))

@@ -123,13 +123,15 @@ func readShared(s *httpd.Settings, public publicURL, log *slog.Logger) sharedCon
 }
 
 // clusterName needs no escaping in a key, a URL or a cookie.
-var clusterName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$`)
+var clusterName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$`)
+})
 
 // readClusters reads the keys cluster.NAME.*. method is the console's authentication.method, or
 // empty if that is not set.
 func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, method string) (clusters []clusterConfig) {
 	for i, name := range names {
-		if !clusterName.MatchString(name) || slices.Contains(names[:i], name) {
+		if !clusterName().MatchString(name) || slices.Contains(names[:i], name) {
 			s.Fail(fmt.Errorf("clusters: %q must be a unique name of at most 40 letters, digits, hyphens and underscores", name))
 			continue
 		}

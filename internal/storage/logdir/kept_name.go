@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"sync"
 	"time"
 
 	"barnabas/internal/protocol/kafka"
@@ -50,11 +51,13 @@ func (n KeptName) String() string {
 	return fmt.Sprintf("%s-%d.%s.%020d.%s.cut", topic, n.Partition.Partition, n.Time.UTC().Format(keptTime), n.First, n.Kind)
 }
 
-var keptName = regexp.MustCompile(`^(.+)-(\d+)\.(\d{8}T\d{6}\.\d{3}Z)\.(\d{20})\.(unconfirmed|committed)\.cut$`)
+var keptName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(.+)-(\d+)\.(\d{8}T\d{6}\.\d{3}Z)\.(\d{20})\.(unconfirmed|committed)\.cut$`)
+})
 
 // ParseKeptName is the inverse of KeptName.String. ok is false for any other name.
 func ParseKeptName(name string) (n KeptName, ok bool) {
-	m := keptName.FindStringSubmatch(name)
+	m := keptName().FindStringSubmatch(name)
 	if m == nil {
 		return n, false
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 
 	"barnabas/internal/base/vfs"
@@ -59,7 +60,9 @@ func isForeign(name string) bool {
 }
 
 // logFile matches the names of the files that a replica's log consists of.
-var logFile = regexp.MustCompile(`^(\d{20}\.|leader-epoch-checkpoint|partition\.metadata)`)
+var logFile = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(\d{20}\.|leader-epoch-checkpoint|partition\.metadata)`)
+})
 
 // RemoveReplica removes a replica's directory. If that is a symbolic link, it removes the log's
 // files and the link. The target and anything else in it stay, since an operator put them there.
@@ -69,7 +72,7 @@ func RemoveReplica(fsys vfs.FS, path string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Dir || !logFile.MatchString(e.Name) {
+		if e.Dir || !logFile().MatchString(e.Name) {
 			continue
 		}
 		if err := fsys.Remove(filepath.Join(path, e.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

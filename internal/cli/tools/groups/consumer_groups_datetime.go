@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"barnabas/internal/cli/tool"
@@ -12,7 +13,9 @@ import (
 
 // dateTime is Java's pattern yyyy-MM-dd'T'HH:mm:ss.SSSX. SimpleDateFormat takes any number of
 // digits for a field, with blanks before them.
-var dateTime = regexp.MustCompile(strings.ReplaceAll(`^N-N-NTN:N:N\.N[ \t]*(?:Z|([-+])(\d\d)(?::?([0-5]\d))?)\s*$`, "N", `[ \t]*(\d{1,9})`))
+var dateTime = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(strings.ReplaceAll(`^N-N-NTN:N:N\.N[ \t]*(?:Z|([-+])(\d\d)(?::?([0-5]\d))?)\s*$`, "N", `[ \t]*(\d{1,9})`))
+})
 
 // parseDateTime parses the argument of --to-datetime, which is in UTC unless a zone follows. As
 // in Java, the last field counts milliseconds: ".5" is 5 ms. Unlike Java it does not ignore
@@ -29,7 +32,7 @@ func parseDateTime(text string) (time.Time, error) {
 	if !strings.ContainsAny(clock, "+-Z") {
 		text += "Z"
 	}
-	if m := dateTime.FindStringSubmatch(text); m != nil {
+	if m := dateTime().FindStringSubmatch(text); m != nil {
 		var n [11]int
 		for i, field := range m {
 			n[i], _ = strconv.Atoi(field) // The fields that are no number, or absent, count as 0.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
@@ -155,10 +156,12 @@ func (r *streamsReset) removeMembers() error {
 }
 
 // internalSuffix matches the ends of the names of changelog, repartition and foreign-key join topics.
-var internalSuffix = regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
+var internalSuffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
+})
 
 func (r *streamsReset) isNamedAsInternal(topic string) bool {
-	return strings.HasPrefix(topic, r.id+"-") && internalSuffix.MatchString(topic)
+	return strings.HasPrefix(topic, r.id+"-") && internalSuffix().MatchString(topic)
 }
 
 // warnOfOmittedTopics names the topics that the application has read and that the reset leaves out. Apache
@@ -213,7 +216,7 @@ func (r *streamsReset) withoutOtherApplications(topics []string) ([]string, erro
 	groups, err := listGroups(r.admin, client.GroupFilter{})
 	return slices.DeleteFunc(topics, func(name string) bool {
 		for _, g := range groups {
-			if rest, ok := strings.CutPrefix(name, g.GroupID+"-"); ok && len(g.GroupID) > len(r.id) && internalSuffix.MatchString(rest) {
+			if rest, ok := strings.CutPrefix(name, g.GroupID+"-"); ok && len(g.GroupID) > len(r.id) && internalSuffix().MatchString(rest) {
 				r.o.Warnf("%s is kept because it may belong to the application %s. --internal-topics can delete it.", name, g.GroupID)
 				return true
 			}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 
 	"barnabas/client"
 	"barnabas/internal/protocol/kafka"
@@ -28,10 +29,14 @@ type batchFile struct {
 }
 
 // keptOffset finds the first offset in the name of a file that a truncation has kept.
-var keptOffset = regexp.MustCompile(`\.(\d{20})\.(?:committed|unconfirmed)\.cut$`)
+var keptOffset = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\.(\d{20})\.(?:committed|unconfirmed)\.cut$`)
+})
 
 // keptPartition finds the topic and the partition in such a name.
-var keptPartition = regexp.MustCompile(`^(.+)-(\d{1,9})\.\d{8}T[\d.]+Z\.\d{20}\.\w+\.cut$`)
+var keptPartition = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(.+)-(\d{1,9})\.\d{8}T[\d.]+Z\.\d{20}\.\w+\.cut$`)
+})
 
 // findBatchFiles returns the files that match the patterns, in the order of the log.
 func findBatchFiles(patterns []string) (files []batchFile, _ error) {
@@ -59,14 +64,14 @@ func findBatchFiles(patterns []string) (files []batchFile, _ error) {
 
 func newBatchFile(path string) (f batchFile, err error) {
 	f.path = path
-	if m := keptOffset.FindStringSubmatch(path); m != nil {
+	if m := keptOffset().FindStringSubmatch(path); m != nil {
 		from, err := strconv.ParseInt(m[1], 10, 64)
 		if err != nil {
 			return f, fmt.Errorf("%s: %w", path, err)
 		}
 		f.from = kafka.Offset(from)
 	}
-	if m := keptPartition.FindStringSubmatch(filepath.Base(path)); m != nil {
+	if m := keptPartition().FindStringSubmatch(filepath.Base(path)); m != nil {
 		partition, _ := strconv.Atoi(m[2]) // nine digits always fit
 		f.origin = client.TopicPartition{Topic: m[1], Partition: int32(partition)}
 	}
