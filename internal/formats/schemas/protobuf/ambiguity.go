@@ -4,7 +4,45 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 )
+
+// earlierMark ends the served text of a version that an earlier release stored, if the text would not show that.
+const earlierMark = "// Message indexes count map entries and groups, as in protoc.\n"
+
+// MarkEarlier returns a text that readers take for one that an earlier release stored.
+func MarkEarlier(text string) string {
+	o, err := parseOutline(text)
+	if err != nil || !o.hasConfluentOrder() || !hasRivals(o.foldMaps("")) {
+		return text
+	}
+	return text + earlierMark
+}
+
+// CutEarlierMark undoes MarkEarlier.
+func CutEarlierMark(text string) (stored string, marked bool) {
+	return strings.CutSuffix(text, earlierMark)
+}
+
+// HasAmbiguousIndex reports whether an index of a text means one message to the Java client and
+// another to protoc. It needs no imports.
+func HasAmbiguousIndex(text string) bool {
+	if !strings.Contains(text, "map<") && !strings.Contains(text, "group ") {
+		return false
+	}
+	o, err := parseOutline(text)
+	return err == nil && hasRivals(o.foldMaps(""))
+}
+
+func hasRivals(slots []slot) bool {
+	java := slices.SortedStableFunc(slices.Values(slots), func(a, b slot) int { return rank(a.implicit) - rank(b.implicit) })
+	for i, s := range slots {
+		if s.name != "" && ((java[i].name != "" && java[i].name != s.name) || hasRivals(s.nested)) {
+			return true
+		}
+	}
+	return false
+}
 
 // weighLayout takes the layout of a stored text as evidence of who stored it. Earlier releases read
 // records as protoc counts, and the consumers of Confluent's registry as the Java client does.
@@ -13,6 +51,9 @@ func (s *Schema) weighLayout(source string) {
 		return
 	}
 	slices.Reverse(s.indexes.order)
+	if strings.HasSuffix(source, earlierMark) {
+		return
+	}
 	o, err := parseOutline(source)
 	s.indexes.undecided = err != nil || o.hasConfluentOrder()
 }

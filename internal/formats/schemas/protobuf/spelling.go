@@ -83,5 +83,6 @@ func RepairExponents(text string) string {
 
 // HasEarlierLayout reports whether text is what earlier releases stored for s, or what is served for that.
 func (s *Schema) HasEarlierLayout(text string) bool {
+	text, _ = CutEarlierMark(text)
 	return slices.ContainsFunc(s.folded[:], func(folded string) bool { return text == folded || text == RepairExponents(folded) })
 }

@@ -32,6 +32,7 @@
 //	tags.go           tags within schemas
 //	lookup_avro.go    Avro that earlier registries stored
 //	lookup_protobuf.go  Protobuf, whose message indexes must match too
+//	origin.go         who stored a Protobuf text with ambiguous indexes
 //	register.go       registration
 //	compatibility.go  compatibility levels
 //	delete.go         soft and permanent deletion

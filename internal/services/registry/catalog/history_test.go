@@ -200,3 +200,6 @@ func TestEachLevelComparesItsDirectionsAndVersions(t *testing.T) {
 		}
 	}
 }
+
+// String shows a record in the messages of tests.
+func (r Record) String() string { return "{" + string(r.Key) + " " + string(r.Value) + "}" }

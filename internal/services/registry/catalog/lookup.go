@@ -41,6 +41,10 @@ type candidate struct {
 	forLookup bool
 	// otherIndexes is a Protobuf version that has failed to match only by its message indexes.
 	otherIndexes *Version
+	// earlier is a Protobuf version that release e911f70 stored, and would have returned.
+	earlier *Version
+	// marked is true for an import of the text that is served for such a version.
+	marked bool
 }
 
 // prepare parses a request. stored is true if the schema may have been registered before.

@@ -34,6 +34,10 @@ func (s *Snapshot) matchProtobuf(c *candidate, versions []*Version) (found *Vers
 		if v.Schema == c.Schema || (!c.Normalize && v.Served().Schema == c.sent) {
 			match = max(match, protobuf.MatchEquivalent)
 		}
+		if v.Origin == earlierRelease && file.Folded(c.Normalize) == schemas.AsProtobuf(stored).Folded(c.Normalize) {
+			c.earlier = cmp.Or(c.earlier, v)
+			match = max(match, protobuf.MatchForLookup)
+		}
 		if match == protobuf.MatchButIndexes {
 			c.otherIndexes = cmp.Or(c.otherIndexes, v)
 		}
@@ -118,6 +122,6 @@ func (r *Request) checkLineEnds() error {
 // earlier releases. It is imported with its records, whose indexes depend on that layout.
 func (c *candidate) keepImportedLayout(text string) {
 	if file := schemas.AsProtobuf(c.schema); file != nil && file.HasEarlierLayout(text) {
-		c.Schema = text
+		c.Schema, c.marked = protobuf.CutEarlierMark(text)
 	}
 }

@@ -33,11 +33,20 @@ type protobufSubject struct {
 
 // storedProtobuf returns a subject whose versions another registry wrote.
 func storedProtobuf(t *testing.T, texts ...string) protobufSubject {
+	return replayedProtobuf(t, false, texts)
+}
+
+// earlierProtobuf returns a subject whose versions release e911f70 wrote.
+func earlierProtobuf(t *testing.T, texts ...string) protobufSubject {
+	return replayedProtobuf(t, true, texts)
+}
+
+func replayedProtobuf(t *testing.T, transactional bool, texts []string) protobufSubject {
 	s := protobufSubject{State: NewState(Defaults{Level: "BACKWARD"}), t: t}
 	for i, text := range texts {
 		value, err := json.Marshal(map[string]any{"subject": "s", "version": i + 1, "id": i + 1, "schemaType": "PROTOBUF", "schema": text})
 		if err == nil {
-			err = s.Apply(Record{Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s","version":%d,"magic":1}`, i+1), Value: value})
+			err = s.Apply(Record{Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s","version":%d,"magic":1}`, i+1), Value: value, Transactional: transactional})
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -170,23 +179,26 @@ func TestProtobufLookupGivesNoIDWithWhichAnotherMessageIsRead(t *testing.T) {
 
 func TestStoredProtobufKeepsItsIDsAndRecords(t *testing.T) {
 	mapLast := proto3 + "message A {\n  message N {\n    int32 n = 1;\n  }\n  message O {\n    string o = 1;\n  }\n  map<string, string> m = 1;\n}\n"
-	s := storedProtobuf(t, mapFirst, mapLast)
-	for text, id := range map[string]int32{mapFirst: 1, "// c\n" + mapFirst: 1, mapLast: 2, entryLast: 2} {
+	s := earlierProtobuf(t, mapFirst, mapLast)
+	served := s.register(mapFirst, false).Served().Schema
+	for text, id := range map[string]int32{mapFirst: 1, "// c\n" + mapFirst: 1, served: 1, entryFirst: 1, s.descriptor(entryFirst): 1, mapLast: 2, entryLast: 2} {
 		s.wantID(text, false, id)
 		if v := s.register(text, false); v.ID != id {
 			t.Errorf("registered as %d, not %d:\n%s", v.ID, id, text)
 		}
 	}
-	// The Java client would read the N of these as O.
-	s.wantID(entryFirst, false, 0)
-	s.wantID(s.descriptor(entryFirst), false, 0)
 	for payload, want := range map[string]string{
-		"\x04\x00\x02":         "",                                    // an empty record can be either
-		"\x04\x00\x02\x08\x01": "A.N", "\x04\x00\x04\x0a\x01o": "A.O", // as protoc counts
+		"\x04\x00\x02\x08\x01": "A.N", "\x04\x00\x04\x0a\x01o": "A.O", "\x04\x00\x02": "A.N", // as protoc counts
 		"\x04\x00\x00\x08\x01": "A.N", "\x04\x00\x02\x0a\x01o": "A.O", // as the Java client counts
 	} {
-		s.wantMessage(mapFirst, payload, want)
+		s.wantMessage(served, payload, want)
 	}
+
+	// From another registry, the Java client would read the N of these as O, and an empty record can be either.
+	s = storedProtobuf(t, mapFirst, mapLast)
+	s.wantID(entryFirst, false, 0)
+	s.wantID(s.descriptor(entryFirst), false, 0)
+	s.wantMessage(s.register(mapFirst, false).Served().Schema, "\x04\x00\x02", "")
 	s.wantMessage(s.descriptor(mapFirst), "\x04\x00\x02", "A.N")
 	// Only another registry stores a JSON name that is the default.
 	s.wantMessage(strings.Replace(mapFirst, "= 1;\n\n", "= 1 [json_name = \"m\"];\n\n", 1), "\x04\x00\x02", "A.O")

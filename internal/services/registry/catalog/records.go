@@ -8,7 +8,11 @@ import (
 )
 
 // Record is a record of the topic. A nil Value is a tombstone.
-type Record struct{ Key, Value []byte }
+type Record struct {
+	Key, Value []byte
+	// Transactional is set on a record that is read, if it was written in a transaction.
+	Transactional bool
+}
 
 // The types of keys.
 const (

@@ -52,6 +52,10 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	if known := matchText(r, sortedOnly(r.comparable(live))); known != nil {
 		return known, nil, nil
 	}
+	// A version of release e911f70 is replaced only if that neither fails nor makes an old schema the latest.
+	if c.earlier != nil && (c.earlier != live[len(live)-1] || s.checkMayRegister(c, mode) != nil || s.checkCompatible(c, config, live) != nil) {
+		return c.earlier, nil, nil
+	}
 	if err := s.checkMayRegister(c, mode); err != nil {
 		return nil, nil, err
 	}
@@ -77,6 +81,7 @@ func (s *Snapshot) Register(subject string, r Request, takenID int32) (*Version,
 	} else if v.RuleSet != nil {
 		v.MD5 = v.digest()
 	}
+	v.Origin = s.newOrigin(v, c)
 	return v, s.recordsOf(v), nil
 }
 

@@ -77,7 +77,7 @@ func (s *State) Apply(r Record) error {
 	switch k.Type {
 	case keySchema, keyConfig, keyMode, keyContext:
 		// A setting that has lost is repeated by its writer, and displaces nothing until then.
-		return s.applySpelling(spelling{key: k, bytes: string(r.Key), evict: lost && k.Type == keySchema}, r.Value)
+		return s.applySpelling(spelling{key: k, bytes: string(r.Key), evict: lost && k.Type == keySchema}, r.Value, r.Transactional)
 	case keyDeleteSubject:
 		var v subjectValue
 		err := replace(r.Value, func(decoded subjectValue) { v = decoded }, func() {})
@@ -100,7 +100,7 @@ func (s *State) Apply(r Record) error {
 }
 
 // applySpelling replays a record that sets or deletes the value of its key.
-func (s *State) applySpelling(p spelling, value []byte) (err error) {
+func (s *State) applySpelling(p spelling, value []byte, transactional bool) (err error) {
 	c := &s.current
 	k := p.key
 	var v *Version
@@ -131,8 +131,13 @@ func (s *State) applySpelling(p spelling, value []byte) (err error) {
 	listed := !usual || c.hasSpellings(k)
 	contested := v != nil && s.evictRivals(v)
 	old, _ := s.forget(p)
+	inherited := v != nil && c.settleOrigin(v, transactional)
 	if k.Type == keySchema {
 		s.applySchema(k, v)
+	}
+	if inherited {
+		c.rewrites.Set(k.name(), k)
+		s.unsettled = true
 	}
 	switch {
 	case contested && listed:

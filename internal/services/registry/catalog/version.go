@@ -149,6 +149,8 @@ type Version struct {
 	MD5 []byte `json:"md5,omitempty"`
 	Definition
 	Deleted bool `json:"deleted"`
+	// Origin is set only for a Protobuf text that needs it.
+	Origin origin `json:"origin,omitempty"`
 
 	guid string
 	// deletedBy has the key bytes of the DELETE_SUBJECT record that has set Deleted, if one has.
@@ -180,7 +182,8 @@ func (v *Version) GUID() string {
 }
 
 // Served returns the definition as clients get it. It differs from the stored one only where release
-// e911f70 stored what other libraries cannot parse. Records and GUIDs use the stored text.
+// e911f70 stored what other libraries cannot parse, or what readers could take for another registry's.
+// Records and GUIDs use the stored text.
 func (v *Version) Served() Definition {
 	d := v.Definition
 	switch d.schemaType() {
@@ -188,6 +191,9 @@ func (v *Version) Served() Definition {
 		d.Schema = avro.RepairOrder(d.Schema)
 	case schemas.Protobuf:
 		d.Schema = protobuf.RepairExponents(d.Schema)
+		if v.Origin == earlierRelease {
+			d.Schema = protobuf.MarkEarlier(d.Schema)
+		}
 	}
 	return d
 }

@@ -70,3 +70,32 @@ func TestRepairsWaitUntilAnotherRegistryHasStopped(t *testing.T) {
 	check(t, member.Close())
 	log.await(t, "wrote records")
 }
+
+func TestOnlyATransactionMarksProtobufAsTheEarlierReleases(t *testing.T) {
+	t.Parallel()
+	const text = "message O {\n  map<string, string> m = 1;\n\n  message A {}\n  message B {}\n}\n"
+	record := func(subject string, id int32) catalog.Record {
+		r := schemaRecord(subject, id, text)
+		r.Value = append([]byte(`{"schemaType":"PROTOBUF",`), r.Value[1:]...)
+		return r
+	}
+	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()}
+	producer, err := client.NewProducer(connection)
+	check(t, err)
+	other := record("other", 1)
+	_, err = producer.SendSync(t.Context(), client.ProducerRecord{Topic: "_schemas", Key: other.Key, Value: other.Value})
+	check(t, err)
+	check(t, producer.Close())
+	s := open(t, connection)
+	check(t, s.Change(t.Context(), func(*catalog.Snapshot, func(string) int32) ([]catalog.Record, error) {
+		return []catalog.Record{record("earlier", 2)}, nil
+	}))
+	latest, _ := s.Latest(t.Context())
+	for subject, want := range map[string]bool{"other": false, "earlier": true} {
+		v, err := latest.Version(subject, 1, catalog.Live)
+		check(t, err)
+		if served := v.Served().Schema; (served != text) != want {
+			t.Errorf("%s is served as %q", subject, served)
+		}
+	}
+}

@@ -154,7 +154,7 @@ func (s *Store) openTable(ctx context.Context, isolation string, apply func(*cli
 
 func (s *Store) apply(r *client.Record) error {
 	s.mu.Lock()
-	err := s.state.Apply(catalog.Record{Key: r.Key, Value: r.Value})
+	err := s.state.Apply(catalog.Record{Key: r.Key, Value: r.Value, Transactional: r.Attrs.IsTransactional()})
 	s.snapshot.Store(nil)
 	s.applied++
 	s.deleting = r.Value == nil || catalog.IsNoop(r.Key)
