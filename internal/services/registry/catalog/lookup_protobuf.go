@@ -80,7 +80,8 @@ func indexProblem(v *Version, schema schemas.Schema) string {
 	if java == "" {
 		return ""
 	}
-	return fmt.Sprintf("version %d has ambiguous message indexes: that of %s in the Java client is that of %s in protoc; if records are "+
+	return fmt.Sprintf("version %d has ambiguous message indexes: that of %s in the Java client is that of %s in protoc; a producer with "+
+		"generated classes can stop, even if it writes only top-level messages, unless it is a Java producer with normalize.schemas=true; if records are "+
 		"nested messages, register the file with those before its map fields and groups, and soft-delete this version", v.Version, java, protoc)
 }
 
