@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -267,22 +268,20 @@ func (s *Snapshot) Lookup(subject string, r Request, filter Filter) (*Version, e
 	if err == nil || ContextOf(subject) != DefaultContext || len(r.References) > maxReferences {
 		return v, err
 	}
-	// A reference that exists here must not be taken for the one of the same name elsewhere.
-	for _, reference := range r.References {
-		if own := reference.target(DefaultContext); ContextOf(own) == DefaultContext && len(s.Versions(own, All)) > 0 {
-			return nil, err
-		}
-	}
 	for _, context := range s.populations.Keys() {
 		if context == DefaultContext {
 			continue
 		}
 		v, failure := s.lookupIn(Qualify(context, subject), r, filter)
 		switch {
-		case failure == nil && s.readableOutside(v, subject):
-			return v, nil
-		case failure == nil:
+		case failure == nil && !s.readableOutside(v, subject):
 			err = unreadableOutside(err, v)
+		case failure == nil:
+			other := s.otherReference(context, r.References)
+			if other == nil {
+				return v, nil
+			}
+			err = foundOnlyInContext(err, v, fmt.Sprintf("its references mean another schema in subject %q", other.Subject))
 		case hasCode(failure, CodeInvalidSchema) && len(r.References) == 0:
 			return nil, err // it would fail to parse in each context
 		}
@@ -297,14 +296,61 @@ func (s *Snapshot) readableOutside(v *Version, subject string) bool {
 	return found == nil || found.Subject == v.Subject || (len(v.References) == 0 && found.equal(&v.Definition))
 }
 
-// unreadableOutside adds to an error why v was not returned.
+// otherReference returns a version that references name, directly or not, when they are read in the
+// default context, and whose schema differs from the one that they name in the given context. It
+// returns nil if there is none.
+func (s *Snapshot) otherReference(context string, references []Reference) *Version {
+	seen := map[*Version]bool{}
+	for pending := slices.Clone(references); len(pending) > 0; pending = pending[1:] {
+		r := pending[0]
+		there, err := s.Version(r.target(context), r.Version, All)
+		if err != nil || seen[there] || ContextOf(r.target(DefaultContext)) != DefaultContext {
+			continue
+		}
+		seen[there] = true
+		here, err := s.Version(r.target(DefaultContext), r.Version, All)
+		if err == nil && here == there {
+			continue
+		}
+		if err == nil && !s.sameSchema(here, there) {
+			return here
+		}
+		pending = append(pending, there.References...)
+	}
+	return nil
+}
+
+// sameSchema reports whether two versions have the same references as written, and the same schema
+// apart from its spelling.
+func (s *Snapshot) sameSchema(a, b *Version) bool {
+	if a.Type != b.Type || !slices.Equal(sortedReferences(a.References), sortedReferences(b.References)) {
+		return false
+	}
+	if a.Schema == b.Schema {
+		return true
+	}
+	defer s.parsed.enter()()
+	first, err := s.parseVersion(a)
+	if err != nil {
+		return false
+	}
+	second, err := s.parseVersion(b)
+	return err == nil && first.Text() == second.Text()
+}
+
+// unreadableOutside adds to an error that v was not returned because of its id.
 func unreadableOutside(notFound error, v *Version) error {
+	return foundOnlyInContext(notFound, v, fmt.Sprintf("a consumer that names no context would take its id %d for another schema", v.ID))
+}
+
+// foundOnlyInContext adds to an error why v was not returned.
+func foundOnlyInContext(notFound error, v *Version, reason string) error {
 	failure, ok := errors.AsType[*httpd.Error](notFound)
 	if !ok || strings.Contains(failure.Message, "/contexts/") {
 		return notFound
 	}
-	return httpd.Errorf(failure.Code, "%s Subject %q has it, but a consumer that names no context would take its id %d for another schema. "+
-		"Add /contexts/%s to the registry's URL in producers and consumers.", failure.Message, v.Subject, v.ID, ContextOf(v.Subject))
+	return httpd.Errorf(failure.Code, "%s Subject %q has it, but %s. "+
+		"Add /contexts/%s to the registry's URL in producers and consumers.", failure.Message, v.Subject, reason, ContextOf(v.Subject))
 }
 
 func (s *Snapshot) lookupIn(subject string, r Request, filter Filter) (*Version, error) {

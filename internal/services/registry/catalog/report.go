@@ -139,6 +139,10 @@ func (s *Snapshot) contextProblem(live []*Version) string {
 			return fmt.Sprintf("version %d is found only with /contexts/%s in the URL, because its id %d means another schema in subject %q",
 				v.Version, context, v.ID, s.Find(v.ID, name).Subject)
 		}
+		if other := s.otherReference(context, v.References); other != nil {
+			return fmt.Sprintf("a lookup finds version %d only with /contexts/%s in the URL, because its references mean another schema in subject %q",
+				v.Version, context, other.Subject)
+		}
 	}
 	return ""
 }

@@ -39,14 +39,40 @@ func (s *Snapshot) Search(subject string, r Request, filter Filter) (*Version, e
 			return known, nil
 		}
 	}
+	if err != nil && ContextOf(subject) == DefaultContext {
+		if known := s.matchTextElsewhere(subject, r, filter); known != nil {
+			return known, nil
+		}
+	}
 	return v, err
 }
 
+// matchTextElsewhere is matchText for the subjects of that name in other contexts. It returns only a
+// version that cannot be parsed, because Lookup has decided about the others.
+func (s *Snapshot) matchTextElsewhere(subject string, r Request, filter Filter) *Version {
+	for _, context := range s.populations.Keys() {
+		if context == DefaultContext {
+			continue
+		}
+		v := matchText(r, s.Versions(Qualify(context, subject), filter))
+		if v == nil || !s.readableOutside(v, subject) || s.otherReference(context, v.References) != nil {
+			continue
+		}
+		leave := s.parsed.enter()
+		_, err := s.parseVersion(v)
+		leave()
+		if err != nil {
+			return v
+		}
+	}
+	return nil
+}
+
 // VersionInAnyContext is Version that looks in other contexts if the default context does not have
-// the subject at all.
+// the version.
 func (s *Snapshot) VersionInAnyContext(subject string, number int32, filter Filter) (*Version, error) {
 	v, err := s.Version(subject, number, filter)
-	if err == nil || ContextOf(subject) != DefaultContext || len(s.Versions(subject, All)) > 0 {
+	if err == nil || ContextOf(subject) != DefaultContext {
 		return v, err
 	}
 	for _, context := range s.populations.Keys() {
