@@ -52,7 +52,7 @@ func compile(source string, strategy strategy) (*Program, error) {
 		ExprFactory: ast.NewExprFactory(),
 		source:      []rune(source),
 		positions:   parsed.SourceInfo(),
-		library:     &library{meter: &p.document.meter, mismatch: &p.mismatch},
+		functions:   &library{meter: &p.document.meter, mismatch: &p.mismatch},
 		references:  map[int64]*ast.ReferenceInfo{},
 		lastID:      ast.MaxID(parsed),
 	}
@@ -63,7 +63,7 @@ func compile(source string, strategy strategy) (*Program, error) {
 	if strategy == withShortcuts {
 		options = append(options, interpreter.CustomDecoratorV2(addShortcuts(r, parsed.Expr(), &p.document).decorate))
 	}
-	dispatcher, err := r.library.dispatcher()
+	dispatcher, err := r.functions.dispatcher()
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ type rewriter struct {
 	ast.ExprFactory
 	source     []rune
 	positions  *ast.SourceInfo
-	library    *library
+	functions  *library
 	references map[int64]*ast.ReferenceInfo
 	lastID     int64
 	nodes      int // rewritten so far
@@ -259,8 +259,8 @@ func (r *rewriter) rewritePattern(e ast.Expr) error {
 	if err != nil {
 		return fmt.Errorf("the pattern is %w", err)
 	}
-	e.SetKindCase(r.NewLiteral(e.ID(), types.Int(len(r.library.patterns))))
-	r.library.patterns = append(r.library.patterns, pattern{Regexp: compiled, instructions: instructions})
+	e.SetKindCase(r.NewLiteral(e.ID(), types.Int(len(r.functions.patterns))))
+	r.functions.patterns = append(r.functions.patterns, pattern{Regexp: compiled, instructions: instructions})
 	return nil
 }
 
