@@ -24,6 +24,7 @@ type env struct {
 	wheel      *wheel.Wheel
 	answers    *executor // answers that timers or many wake-ups bring
 	scheduler  Scheduler // nil outside simulations
+	remote     *Remote   // nil without tiered storage
 	fetchers   *fetcher.Pool
 	alter      *alterSender
 	followers  *followers

@@ -38,6 +38,8 @@ type Options struct {
 	Membership  Membership
 	// Transactions is asked before a partition becomes part of a transaction.
 	Transactions Transactions
+	// Remote is nil on a broker without tiered storage, which keeps tiered replicas offline.
+	Remote *Remote
 	// Fatal is called when the node is to stop: the last log directory has failed and
 	// there is nothing left to serve, or what is on the disks contradicts itself.
 	Fatal func(error)
@@ -147,6 +149,7 @@ func Open(o Options) (*Manager, error) {
 		scheduler: o.Scheduler, answers: newExecutor(answersAtOnce, o.Scheduler), lag: o.Config.Replication.LagTimeMax, flushed: o.Flushed,
 	}
 	e.followers = newFollowers(o.Config)
+	e.remote = o.Remote
 	e.alter = &alterSender{env: e, controller: o.Controller, epoch: o.BrokerEpoch, waiting: map[*Partition]isr.Proposal{}}
 	m := &Manager{
 		env: e, opts: o, topics: map[string]*hostedTopic{}, told: config.Told{}, droppedEarly: map[kafka.TopicPartition]*Partition{},

@@ -174,3 +174,9 @@ func RawIDs(ids []BrokerID) []int32 {
 	}
 	return raw
 }
+
+// EpochStart says that a leader epoch begins at an offset.
+type EpochStart struct {
+	Epoch LeaderEpoch
+	Start Offset
+}

@@ -1,0 +1,10 @@
+package replica
+
+import "barnabas/internal/remotelog"
+
+// Remote connects the replicas of tiered topics with the store that holds their older segments.
+type Remote struct {
+	Catalog     remotelog.Catalog
+	Checkpoints remotelog.Checkpoints
+	Observer    remotelog.Observer
+}
