@@ -70,7 +70,7 @@
 //	features.go       levels of features
 //	partitions.go     changes of partitions when a broker comes or goes
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
-//	topics_*.go       create, delete, more partitions; assignments.go: replicas of new ones
+//	topics_*.go       create, restore, delete, more partitions; assignments.go: replicas of new ones
 //	alterpartition.go the ISR that leaders tell
 //	directories.go    in which directory replicas lie
 //	producerids.go    blocks of producer ids

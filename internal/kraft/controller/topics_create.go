@@ -98,12 +98,14 @@ func (a *active) createTopics(ctx *Context, topics []*kmsg.CreateTopicsRequestTo
 			return nil, nil, refuse(kafka.ErrPolicyViolation, "Excessively large number of partitions per request.")
 		}
 	}
+	taken := map[kafka.UUID]bool{}
 	for _, t := range topics {
-		made, row, refused := a.createTopic(ctx, t)
+		made, row, refused := a.createTopic(ctx, t, taken)
 		if refused != nil {
 			rows = append(rows, refusedTopic(t.Topic, refused))
 			continue
 		}
+		taken[row.TopicID] = true
 		records, rows = append(records, made...), append(rows, row)
 		if len(records) > maxRecords {
 			return nil, nil, tooManyRecords()
@@ -123,9 +125,16 @@ func (a *active) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 	return int(t.NumPartitions)
 }
 
-func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic) ([]metarec.Message, kmsg.CreateTopicsResponseTopic, *refusal) {
+func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic, taken map[kafka.UUID]bool) ([]metarec.Message, kmsg.CreateTopicsResponseTopic, *refusal) {
 	row := kmsg.NewCreateTopicsResponseTopic()
 	if refused := a.checkNewName(t.Topic); refused != nil {
+		return nil, row, refused
+	}
+	restore, t, refused := splitRestoreKeys(ctx, t)
+	if refused == nil {
+		refused = a.checkChosenID(restore.id, taken)
+	}
+	if refused != nil {
 		return nil, row, refused
 	}
 	configs, refused := a.checkConfigs(t)
@@ -146,10 +155,15 @@ func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic) ([]
 	if err != nil {
 		return nil, row, refuse(kafka.ErrUnknownServerError, "%v", err)
 	}
+	if !restore.id.IsZero() {
+		id = restore.id
+	}
 	records := []metarec.Message{&metarec.TopicRecord{Name: t.Topic, TopicID: id}}
 	records = append(records, a.configRecords(t.Topic, configs)...)
 	for number, ids := range replicas {
-		records = append(records, a.newPartition(id, int32(number), ids, a.activeOf(ids)))
+		partition := a.newPartition(id, int32(number), ids, a.activeOf(ids))
+		partition.LeaderEpoch = restore.epoch
+		records = append(records, partition)
 	}
 	row.Topic, row.TopicID = t.Topic, id
 	row.Configs = []kmsg.CreateTopicsResponseTopicConfig{}

@@ -1,0 +1,74 @@
+package controller
+
+import (
+	"slices"
+	"strconv"
+
+	"barnabas/internal/protocol/kafka"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// restoreKeys are the values of the keys with which a restore creates a topic. The zero value is
+// that of an ordinary creation: a random id, and leader epoch 0.
+type restoreKeys struct {
+	id    kafka.UUID
+	epoch kafka.LeaderEpoch
+}
+
+func isRestoreKey(c kmsg.CreateTopicsRequestTopicConfig) bool {
+	return c.Name == kafka.RestoreTopicIDKey || c.Name == kafka.RestoreLeaderEpochKey
+}
+
+// splitRestoreKeys returns the values of the restore keys, and the topic without them. They need
+// ALTER on the cluster, because a topic serves all remote segments that carry its id.
+func splitRestoreKeys(ctx *Context, t *kmsg.CreateTopicsRequestTopic) (restoreKeys, *kmsg.CreateTopicsRequestTopic, *refusal) {
+	var keys restoreKeys
+	if !slices.ContainsFunc(t.Configs, isRestoreKey) {
+		return keys, t, nil
+	}
+	if !ctx.may(kmsg.ACLOperationAlter, "") {
+		return keys, nil, refuse(kafka.ErrClusterAuthorizationFailed, "%s and %s need ALTER on the cluster.", kafka.RestoreTopicIDKey, kafka.RestoreLeaderEpochKey)
+	}
+	rest := *t
+	rest.Configs = nil
+	for _, c := range t.Configs {
+		if !isRestoreKey(c) {
+			rest.Configs = append(rest.Configs, c)
+			continue
+		}
+		if refused := keys.set(c.Name, c.Value); refused != nil {
+			return keys, nil, refused
+		}
+	}
+	return keys, &rest, nil
+}
+
+func (k *restoreKeys) set(name string, value *string) *refusal {
+	if value == nil {
+		return refuse(kafka.ErrInvalidConfig, "Null value not supported for topic configs: %s", name)
+	}
+	if name == kafka.RestoreTopicIDKey {
+		id, err := kafka.ParseUUID(*value)
+		if err != nil || id.Reserved() {
+			return refuse(kafka.ErrInvalidConfig, "%s must be a topic id that is not reserved.", name)
+		}
+		k.id = id
+		return nil
+	}
+	epoch, err := strconv.ParseInt(*value, 10, 32)
+	if err != nil || epoch < 0 || epoch > int64(kafka.MaxRestoreLeaderEpoch) {
+		return refuse(kafka.ErrInvalidConfig, "%s must be a number from 0 to %d.", name, kafka.MaxRestoreLeaderEpoch)
+	}
+	k.epoch = kafka.LeaderEpoch(epoch)
+	return nil
+}
+
+// checkChosenID refuses the id of another topic. taken has the ids of the request's earlier topics,
+// which the image does not have yet.
+func (a *active) checkChosenID(id kafka.UUID, taken map[kafka.UUID]bool) *refusal {
+	if !id.IsZero() && (taken[id] || a.image.Topics.ByID(id) != nil) {
+		return refuse(kafka.ErrInvalidConfig, "%s: the id %s is in use.", kafka.RestoreTopicIDKey, id)
+	}
+	return nil
+}
