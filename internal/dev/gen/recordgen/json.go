@@ -34,7 +34,7 @@ func (e *emitter) json(b *block) {
 // print prints the value of a field.
 func (e *emitter) print(f *field) {
 	name := "m." + f.goName()
-	nullable := f.null && (f.typ.array || f.typ.strukt != nil)
+	nullable := f.null && (f.typ.array || f.typ.strukt != nil || f.isNullBytes())
 	if nullable {
 		e.p("if %s == nil { j.Null() } else {", name)
 	}
@@ -49,7 +49,7 @@ func (e *emitter) print(f *field) {
 		e.p("j.EndArray()")
 	case f.typ.strukt != nil:
 		e.p("j.BeginObject()\n%s.json(j, version)\nj.EndObject()", name)
-	case f.null:
+	case f.null && !f.isNullBytes():
 		e.p("j.NullString(%s)", name)
 	default:
 		e.p("%s", f.typ.printValue(name))

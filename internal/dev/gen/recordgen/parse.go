@@ -171,7 +171,7 @@ func (p *parser) field(words []string) (*field, error) {
 			return nil, err
 		}
 	}
-	if f.null && !f.typ.array && f.typ.strukt == nil && f.typ.base != "string" {
+	if f.null && !f.typ.array && f.typ.strukt == nil && f.typ.base != "string" && !f.isNullBytes() {
 		return nil, fmt.Errorf("%s cannot be null here", f.typ.base)
 	}
 	return f, nil

@@ -65,6 +65,8 @@ func (e *emitter) get(f *field) {
 		e.p("if %s = nil; %s {\n%s = new(%s)\n%s.read(r, version)\n}", name, present, name, f.typ.element(), name)
 	case f.typ.strukt != nil:
 		e.p("%s.read(r, version)", name)
+	case f.isNullBytes():
+		e.p("%s = r.NullBytes()", name)
 	case f.null:
 		e.p("%s = r.NullString()", name)
 	default:

@@ -136,7 +136,7 @@ func (f *field) goType() string {
 	switch {
 	case f.typ.array:
 		return "[]" + f.typ.element()
-	case f.null:
+	case f.null && !f.isNullBytes():
 		return "*" + f.typ.element()
 	default:
 		return f.typ.element()
@@ -241,3 +241,9 @@ func (b *block) tagged() []*field {
 
 // keepsTags says whether some version of the block has a section of tagged fields.
 func (b *block) keepsTags() bool { return b.flexible.to >= b.flexible.from }
+
+// isNullBytes reports whether the field is bytes that default to null. Its Go type is []byte, with
+// nil for null.
+func (f *field) isNullBytes() bool {
+	return f.typ.base == "bytes" && !f.typ.array && f.null && f.def == "null"
+}

@@ -84,6 +84,8 @@ func (e *emitter) put(f *field) {
 		e.p("if %s == nil { %s } else {\n%s\n%s.write(w, version)\n}", name, absent, present, name)
 	case f.typ.strukt != nil:
 		e.p("%s.write(w, version)", name)
+	case f.isNullBytes():
+		e.p("w.NullBytes(%s)", name)
 	case f.null:
 		e.p("w.NullString(%s)", name)
 	default:

@@ -189,6 +189,15 @@ func (r *Reader) Bytes() []byte {
 	return append([]byte(nil), r.take(n)...)
 }
 
+// NullBytes reads a copy of bytes that may be null. Only null is nil.
+func (r *Reader) NullBytes() []byte {
+	n := r.length(4)
+	if n < 0 {
+		return nil
+	}
+	return append([]byte{}, r.take(n)...)
+}
+
 // ArrayLen reads the length of an array whose elements take at least minSize
 // bytes each. Null is -1.
 func (r *Reader) ArrayLen(minSize int) int {

@@ -110,6 +110,15 @@ func (w *Writer) Bytes(b []byte) {
 	w.buf = append(w.buf, b...)
 }
 
+// NullBytes writes bytes, where nil is null.
+func (w *Writer) NullBytes(b []byte) {
+	if b == nil {
+		w.length(-1, 4)
+		return
+	}
+	w.Bytes(b)
+}
+
 // ArrayLen writes the length of an array; -1 is null.
 func (w *Writer) ArrayLen(n int) {
 	if n > MaxElements && w.err == nil {
