@@ -11,6 +11,7 @@
 // Files:
 //
 //	segment.go  a remote segment, and a replica's history of leader epochs
+//	history.go  the part of a segment that belongs to a history
 //	upload.go   a local segment on its way to the store
 //	source.go   the remote segments of a partition, as a replica uses them
 //	replica.go  a replica, as the uploads and deletions use it

@@ -28,6 +28,9 @@ type View struct {
 	LeaderEpoch kafka.LeaderEpoch
 	Leads       bool
 	LastStable  kafka.Offset
+	// AllInSync says that every assigned replica is in the ISR and has fetched in this leader epoch.
+	// No replica that could be elected has another history then.
+	AllInSync bool
 	// Sealed are the local segments but the active one, oldest first.
 	Sealed     []LocalSegment
 	ActiveSize int64

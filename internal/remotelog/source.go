@@ -16,14 +16,17 @@ var (
 // call them. They fail with ErrNotReady until the partition's metadata has been read to its end.
 type Catalog interface {
 	// Find returns a segment that holds an offset in the epoch that h has for it, or ErrNoSegment.
+	// Only the part before h.SharedEnd of a returned segment belongs to h.
 	Find(h History, offset kafka.Offset) (Segment, error)
 	// Segments returns the segments of h that end at or after an offset, in the order of their
 	// offsets. They may overlap.
 	Segments(h History, from kafka.Offset) ([]Segment, error)
 	// Covered returns the end of the gapless run of h's segments that begins at or before from,
-	// exclusive. It is from if no segment holds that offset.
+	// exclusive. It is from if no segment holds that offset. The run ends with a segment that belongs
+	// to h as a whole. Covered also fails if a record of the metadata could not be decoded.
 	Covered(h History, from kafka.Offset) (kafka.Offset, error)
-	// Highest returns the last uploaded offset of h and its leader epoch, or -1 for both.
+	// Highest returns the last offset and leader epoch of the segments that belong to h as a whole,
+	// or -1 for both.
 	Highest(h History) (kafka.Offset, kafka.LeaderEpoch, error)
 }
 
