@@ -15,4 +15,5 @@
 //	upload.go   a local segment on its way to the store
 //	source.go   the remote segments of a partition, as a replica uses them
 //	replica.go  a replica, as the uploads and deletions use it
+//	reads.go    reads and searches below the local log start
 package remotelog

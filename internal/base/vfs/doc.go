@@ -42,6 +42,7 @@
 //	volume_linux.go  the same with syncfs
 //	uncached.go  Uncached: reads that bypass the page cache
 //	shared.go    Shared and Slot: files that are held and shared
+//	loan.go      Loan: a file in lent memory
 //	cache.go     Cache: the bound on open files
 //	mem.go       Mem: the file system in memory
 //	mem_file.go  its files, their synced and unsynced bytes

@@ -7,4 +7,5 @@ type Remote struct {
 	Catalog     remotelog.Catalog
 	Checkpoints remotelog.Checkpoints
 	Observer    remotelog.Observer
+	Reads       remotelog.Reads
 }

@@ -12,6 +12,9 @@ import (
 // sendFile sends the next part of o.file, with sendfile where that works and through a
 // buffer elsewhere.
 func (o *outbound) sendFile(t transport, p patience, pool *bufpool.Pool) (int64, error) {
+	if loan, ok := o.file.File.File.(vfs.Loan); ok {
+		return o.sendLoan(t, p, loan)
+	}
 	if fd, ok := o.file.File.Fd(); ok && !o.buffered {
 		if o.file.File.Revoked() {
 			return 0, vfs.ErrRevoked

@@ -73,6 +73,9 @@ func (r *Request) Reply(pieces ...Piece) {
 	for i := range pieces {
 		size += pieces[i].Size()
 		inMemory += int64(cap(pieces[i].Bytes)) + pieceOverhead
+		if pieces[i].File != nil {
+			r.conn.borrow(pieces[i].File)
+		}
 	}
 	h := wire.AppendResponseHeader(r.head[:wire.LengthBytes], r.Header.Key, r.Header.Version, r.Header.CorrelationID)
 	if r.headLen = len(h); r.bare {
