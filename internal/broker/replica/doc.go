@@ -98,6 +98,7 @@
 //	deleterecords_wait.go  its wait for followers
 //	log_start.go           which log start is on disk
 //	tiered.go              refusing replicas of topics with tiered storage
+//	tiered_history.go      whether a partition is tiered, and its history for the catalog
 //	remote.go              what tiered replicas need of the remote store
 //	settings.go            what a topic's configuration means here
 //	env.go, executor.go    what partitions need of their surroundings

@@ -38,6 +38,7 @@ func newSettings(t config.Topic, p *config.Producers) *settings {
 			IndexIntervalBytes:   t.IndexIntervalBytes,
 			Preallocate:          t.Preallocate,
 			Compacted:            t.Compact,
+			Tiered:               t.RemoteStorageEnable && !t.Compact,
 			MaxDecompressedBytes: t.MaxDecompressedMessageBytes,
 			ProducerExpirationMs: p.IDExpiration.Milliseconds(),
 			VerifyTransactions:   p.VerifyTransactions,

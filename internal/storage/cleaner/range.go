@@ -55,11 +55,11 @@ func Measure(s *commitlog.Snapshot, checkpoint, recoveryPoint kafka.Offset, rule
 	r := Range{FirstDirty: max(checkpoint, 0)}
 	switch {
 	case checkpoint < 0:
-		r.FirstDirty = s.LogStart()
-	case checkpoint < s.LogStart():
-		r.FirstDirty, r.BelowStart = s.LogStart(), true
+		r.FirstDirty = s.LocalStart()
+	case checkpoint < s.LocalStart():
+		r.FirstDirty, r.BelowStart = s.LocalStart(), true
 	case checkpoint > s.LogEnd():
-		r.FirstDirty, r.Reset = s.LogStart(), "it is beyond the log end"
+		r.FirstDirty, r.Reset = s.LocalStart(), "it is beyond the log end"
 	}
 	limit := min(s.LastStableOffset(), recoveryPoint)
 	end, err := firstUncleanable(s, r.FirstDirty, limit, rules, now)

@@ -90,6 +90,9 @@ func (c *Checker) checkLog(l *Log, o CheckOptions) (Findings, error) {
 			k.out.Whole = true
 			k.out.history = epochHistory{}
 			k.txns = scrub.NewTxnReplay(s.segments[0].base)
+			if err := s.resumeRemoteTxns(&k.txns); err != nil {
+				return k.out, err
+			}
 		} else if s.segments[i-1] != k.out.last {
 			k.out.Whole = false // compacted or truncated meanwhile
 		}

@@ -15,7 +15,7 @@ import (
 func (s *Snapshot) ExpectedEpoch(base, last kafka.Offset, own kafka.LeaderEpoch) kafka.LeaderEpoch {
 	n := len(s.epochs)
 	switch {
-	case n > 0 && s.epochs[n-1].epoch == own && base >= s.epochs[n-1].start:
+	case n > 0 && s.epochs[n-1].Epoch == own && base >= s.epochs[n-1].Start:
 		return own
 	case last < s.start || s.log.irregularEpochs.Load():
 		return own
@@ -28,13 +28,13 @@ func (s *Snapshot) ExpectedEpoch(base, last kafka.Offset, own kafka.LeaderEpoch)
 
 // after is the index of the first epoch that begins above o.
 func (e epochs) after(o kafka.Offset) int {
-	return sort.Search(len(e), func(i int) bool { return e[i].start > o })
+	return sort.Search(len(e), func(i int) bool { return e[i].Start > o })
 }
 
 // search is at in logarithmic time.
 func (e epochs) search(o kafka.Offset) kafka.LeaderEpoch {
 	if i := e.after(o); i > 0 {
-		return e[i-1].epoch
+		return e[i-1].Epoch
 	}
 	return kafka.NoLeaderEpoch
 }
@@ -60,16 +60,16 @@ func (e *epochHistory) visit(h *record.Header) {
 	if p := e.pending; p != nil {
 		e.pending = nil
 		switch latest := e.epochs.latest(); {
-		case latest <= h.LeaderEpoch && (p.epoch < latest || p.epoch > h.LeaderEpoch):
-			e.outliers = append(e.outliers[:min(len(e.outliers), maxOutliers-1)], p.start)
-		case p.epoch < latest:
+		case latest <= h.LeaderEpoch && (p.Epoch < latest || p.Epoch > h.LeaderEpoch):
+			e.outliers = append(e.outliers[:min(len(e.outliers), maxOutliers-1)], p.Start)
+		case p.Epoch < latest:
 			e.falls = true
 		default:
 			e.epochs = append(e.epochs, *p)
 		}
 	}
 	if h.LeaderEpoch != e.epochs.latest() {
-		e.pending = &epochEntry{epoch: h.LeaderEpoch, start: h.BaseOffset}
+		e.pending = &epochEntry{Epoch: h.LeaderEpoch, Start: h.BaseOffset}
 	}
 }
 
@@ -85,10 +85,10 @@ func (l *Log) RebuildEpochs(f *Findings, current kafka.LeaderEpoch, confirmed []
 		return false, ErrStale
 	}
 	h := f.history
-	if p := h.pending; p != nil && p.epoch > h.epochs.latest() && p.epoch <= current {
+	if p := h.pending; p != nil && p.Epoch > h.epochs.latest() && p.Epoch <= current {
 		h.epochs = append(slices.Clip(h.epochs), *p)
 	} else if p != nil {
-		h.outliers = append(slices.Clip(h.outliers), p.start)
+		h.outliers = append(slices.Clip(h.outliers), p.Start)
 	}
 	if h.epochs.latest() > current {
 		h.falls = true // with the next append
@@ -98,8 +98,8 @@ func (l *Log) RebuildEpochs(f *Findings, current kafka.LeaderEpoch, confirmed []
 		next, _ = next.assign(e, f.end)
 	}
 	for _, e := range l.epochs {
-		if e.start >= f.end && e.epoch > next.latest() && e.epoch <= current {
-			next, _ = next.assign(e.epoch, e.start)
+		if e.Start >= f.end && e.Epoch > next.latest() && e.Epoch <= current {
+			next, _ = next.assign(e.Epoch, e.Start)
 		}
 	}
 	isOutlier := func(d scrub.Damage) bool {
@@ -107,6 +107,9 @@ func (l *Log) RebuildEpochs(f *Findings, current kafka.LeaderEpoch, confirmed []
 	}
 	if h.falls || slices.ContainsFunc(confirmed, isOutlier) {
 		l.irregularEpochs.Store(true)
+	}
+	if local := l.LocalStart(); l.start < local {
+		next = l.epochs.continuedBy(next, local)
 	}
 	next, _ = next.truncateStart(l.start)
 	if h.falls || slices.Equal(next, l.epochs) {
@@ -136,7 +139,7 @@ func (l *Log) RepairEpochFile() (repaired bool, err error) {
 		return e
 	}
 	if err == nil && slices.Equal(written(stored), written(l.epochs)) {
-		if n := len(stored); n > 0 && stored[n-1].start >= l.end && !slices.Contains(l.epochs, stored[n-1]) {
+		if n := len(stored); n > 0 && stored[n-1].Start >= l.end && !slices.Contains(l.epochs, stored[n-1]) {
 			return false, l.setEpochs(l.epochs) // any stop can leave epochs that have no batch
 		}
 		return false, nil

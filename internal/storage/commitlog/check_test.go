@@ -462,7 +462,7 @@ func TestTruncationKeepsAndDropsMarks(t *testing.T) {
 func TestEpochAboveTheLogEndLeavesTheFile(t *testing.T) {
 	good := sampleLog(t)
 	fx := good.clone(func(fx *fixture) {
-		text := append(slices.Clone(good.log.epochs), epochEntry{epoch: sampleEpoch + 1, start: good.log.LogEnd() + 1}).encode()
+		text := append(slices.Clone(good.log.epochs), epochEntry{Epoch: sampleEpoch + 1, Start: good.log.LogEnd() + 1}).encode()
 		must(t, vfs.WriteFileAtomic(fx.mem, testDir+"/"+epochFileName, text))
 	})
 	expectHealthy(t, fx.log)

@@ -96,8 +96,8 @@ func (s *Snapshot) firstIntact(v *view, f io.ReaderAt, r *ReadRequest) (at place
 		return at, false, v.check(fmt.Errorf("%w: the batch at offset %d has leader epoch %d, expected %d", ErrDamaged, at.base, at.epoch, want))
 	}
 	// The first batch of the next epoch is checked when it comes first in a read.
-	if n := len(s.epochs); n > 0 && s.epochs[n-1].start > at.last {
-		r.UpTo = min(r.UpTo, s.epochs[s.epochs.after(at.last)].start)
+	if n := len(s.epochs); n > 0 && s.epochs[n-1].Start > at.last {
+		r.UpTo = min(r.UpTo, s.epochs[s.epochs.after(at.last)].Start)
 	}
 	return at, true, nil
 }

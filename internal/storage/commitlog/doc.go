@@ -42,6 +42,9 @@
 //     segment, or with a check that finds the bytes good.
 //  12. A batch that a truncation with a Keeper removes is, after any crash, in the log or in a
 //     kept file, if it was synced or the truncation has returned.
+//  13. The log start is below the first segment only in a tiered log. Before a segment goes whose
+//     records stay readable, local-start-checkpoint has the log start, and the leader epochs and
+//     the producer state up to the first segment that stays. Only a full disk excuses it.
 //
 // An idle log costs no descriptor and three objects that the garbage collector
 // looks at: Log, Snapshot and one segment.
@@ -73,6 +76,11 @@
 //	truncate.go         truncation; Garbage
 //	keep.go             saving the batches that a truncation removes
 //	retention.go        which old segments go
+//	tiered.go           the local log start: removing uploaded segments, restarting after them
+//	tiered_file.go      local-start-checkpoint
+//	tiered_open.go      the log start and the epochs of a tiered log that is being opened
+//	tiered_producers.go the producer state at the base of a segment
+//	tiered_upload.go    a sealed segment and its indexes, for an upload
 //	sealed.go           sealed segments as a cleaning sees them
 //	replacement.go      new segments in the place of old ones, while they are written
 //	swap.go             putting them in place

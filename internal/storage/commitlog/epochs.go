@@ -17,10 +17,7 @@ import (
 var errBadEpochs = errors.New("bad epoch checkpoint")
 
 // epochEntry says that a leader epoch begins at an offset.
-type epochEntry struct {
-	epoch kafka.LeaderEpoch
-	start kafka.Offset
-}
+type epochEntry = kafka.EpochStart
 
 // epochs is the history of leader epochs, both fields strictly growing. It is
 // never changed in place: snapshots share it.
@@ -30,26 +27,26 @@ func (e epochs) latest() kafka.LeaderEpoch {
 	if len(e) == 0 {
 		return kafka.NoLeaderEpoch
 	}
-	return e[len(e)-1].epoch
+	return e[len(e)-1].Epoch
 }
 
 // assign notes that epoch begins at start. Entries that contradict it go. ok is
 // false if nothing changes: an epoch that is known to have begun keeps its start.
 func (e epochs) assign(epoch kafka.LeaderEpoch, start kafka.Offset) (next epochs, ok bool) {
 	n := len(e)
-	if n > 0 && e[n-1].epoch == epoch && start >= e[n-1].start {
+	if n > 0 && e[n-1].Epoch == epoch && start >= e[n-1].Start {
 		return e, false
 	}
-	for n > 0 && (e[n-1].epoch >= epoch || e[n-1].start >= start) {
+	for n > 0 && (e[n-1].Epoch >= epoch || e[n-1].Start >= start) {
 		n--
 	}
-	return append(e[:n:n], epochEntry{epoch, start}), true
+	return append(e[:n:n], epochEntry{Epoch: epoch, Start: start}), true
 }
 
 // truncateEnd drops the epochs that begin at or above end.
 func (e epochs) truncateEnd(end kafka.Offset) (next epochs, ok bool) {
 	n := len(e)
-	for n > 0 && e[n-1].start >= end {
+	for n > 0 && e[n-1].Start >= end {
 		n--
 	}
 	return e[:n:n], n < len(e)
@@ -59,13 +56,13 @@ func (e epochs) truncateEnd(end kafka.Offset) (next epochs, ok bool) {
 // force there begins at start now.
 func (e epochs) truncateStart(start kafka.Offset) (next epochs, ok bool) {
 	n := 0
-	for n < len(e) && e[n].start <= start {
+	for n < len(e) && e[n].Start <= start {
 		n++
 	}
-	if n == 0 || n == 1 && e[0].start == start {
+	if n == 0 || n == 1 && e[0].Start == start {
 		return e, false
 	}
-	next = append(epochs{{e[n-1].epoch, start}}, e[n:]...)
+	next = append(epochs{{Epoch: e[n-1].Epoch, Start: start}}, e[n:]...)
 	return next, true
 }
 
@@ -78,26 +75,26 @@ func (e epochs) endOffset(epoch kafka.LeaderEpoch, logEnd kafka.Offset) (kafka.L
 		return epoch, logEnd
 	}
 	higher := 0
-	for higher < len(e) && e[higher].epoch <= epoch {
+	for higher < len(e) && e[higher].Epoch <= epoch {
 		higher++
 	}
 	switch {
 	case higher == len(e):
 		return kafka.NoLeaderEpoch, kafka.NoOffset
 	case higher == 0:
-		return epoch, e[0].start
+		return epoch, e[0].Start
 	}
-	return e[higher-1].epoch, e[higher].start
+	return e[higher-1].Epoch, e[higher].Start
 }
 
 // at is the epoch in force at an offset.
 func (e epochs) at(o kafka.Offset) kafka.LeaderEpoch {
 	epoch := kafka.NoLeaderEpoch
 	for _, entry := range e {
-		if entry.start > o {
+		if entry.Start > o {
 			break
 		}
-		epoch = entry.epoch
+		epoch = entry.Epoch
 	}
 	return epoch
 }
@@ -108,9 +105,9 @@ func (e epochs) encode() []byte {
 	b := append([]byte("0\n"), strconv.Itoa(len(e))...)
 	b = append(b, '\n')
 	for _, entry := range e {
-		b = strconv.AppendInt(b, int64(entry.epoch), 10)
+		b = strconv.AppendInt(b, int64(entry.Epoch), 10)
 		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(entry.start), 10)
+		b = strconv.AppendInt(b, int64(entry.Start), 10)
 		b = append(b, '\n')
 	}
 	return b
@@ -138,7 +135,7 @@ func parseEpochs(text []byte) (epochs, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", len(e)+3, err)
 		}
-		e, _ = e.assign(entry.epoch, entry.start)
+		e, _ = e.assign(entry.Epoch, entry.Start)
 		count--
 	}
 	if err := lines.Err(); err != nil {
@@ -162,7 +159,7 @@ func parseEpochEntry(line string) (epochEntry, error) {
 	if !ok || err1 != nil || err2 != nil || epoch < 0 || start < 0 {
 		return epochEntry{}, fmt.Errorf("%q is no epoch and offset", line)
 	}
-	return epochEntry{kafka.LeaderEpoch(epoch), kafka.Offset(start)}, nil
+	return epochEntry{Epoch: kafka.LeaderEpoch(epoch), Start: kafka.Offset(start)}, nil
 }
 
 // readEpochs reads the checkpoint file of a folder; a missing one has no entries.
@@ -229,7 +226,7 @@ func (l *Log) writeEpochs() error {
 // epoch in which nothing was appended: such are the partitions that nobody has used,
 // and there may be thousands of them.
 func (l *Log) closeEpochs() error {
-	if l.epochsDirty || len(l.epochs) > 0 && l.epochs[0].start < l.end {
+	if l.epochsDirty || len(l.epochs) > 0 && l.epochs[0].Start < l.end {
 		return l.writeEpochs()
 	}
 	if !l.newEpochs {

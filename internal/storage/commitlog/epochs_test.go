@@ -21,7 +21,7 @@ func TestEpochsComeBackWithTheLogStart(t *testing.T) {
 			must(t, fx.log.IncrementLogStart(start))
 			must(t, fx.log.Checkpoint(15))
 			fx.kill(recoveryPoint)
-			if got, want := fx.log.Snapshot().epochs, (epochs{{3, 0}, {4, 5}, {6, 10}}); !slices.Equal(got, want) {
+			if got, want := fx.log.Snapshot().epochs, (epochs{{Epoch: 3, Start: 0}, {Epoch: 4, Start: 5}, {Epoch: 6, Start: 10}}); !slices.Equal(got, want) {
 				t.Errorf("log start %d, recovery point %d: the epochs are %v, want %v", start, recoveryPoint, got, want)
 			}
 		}

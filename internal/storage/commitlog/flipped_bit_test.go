@@ -43,13 +43,13 @@ func TestRecoveryLeavesAFlippedEpochOutOfTheHistory(t *testing.T) {
 		batches []kafka.LeaderEpoch
 		want    epochs
 	}{
-		{[]kafka.LeaderEpoch{1, 3, 1, 1}, epochs{{1, 0}}},
-		{[]kafka.LeaderEpoch{1, 257, 1}, epochs{{1, 0}}},
-		{[]kafka.LeaderEpoch{257, 1, 1}, epochs{{1, 0}}},
-		{[]kafka.LeaderEpoch{1, 257, 2, 2}, epochs{{1, 0}, {2, 2}}},
-		{[]kafka.LeaderEpoch{1, 3, 1, 3}, epochs{{1, 0}, {3, 1}}},
-		{[]kafka.LeaderEpoch{1, 3, 3, 1}, epochs{{1, 0}, {3, 1}}},
-		{[]kafka.LeaderEpoch{1, 3, 0, 3}, epochs{{1, 0}, {3, 1}}},
+		{[]kafka.LeaderEpoch{1, 3, 1, 1}, epochs{{Epoch: 1, Start: 0}}},
+		{[]kafka.LeaderEpoch{1, 257, 1}, epochs{{Epoch: 1, Start: 0}}},
+		{[]kafka.LeaderEpoch{257, 1, 1}, epochs{{Epoch: 1, Start: 0}}},
+		{[]kafka.LeaderEpoch{1, 257, 2, 2}, epochs{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 2}}},
+		{[]kafka.LeaderEpoch{1, 3, 1, 3}, epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 1}}},
+		{[]kafka.LeaderEpoch{1, 3, 3, 1}, epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 1}}},
+		{[]kafka.LeaderEpoch{1, 3, 0, 3}, epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 1}}},
 	} {
 		fx := newFixture(t)
 		for o, epoch := range c.batches {

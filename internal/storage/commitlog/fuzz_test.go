@@ -25,7 +25,7 @@ func FuzzEpochs(f *testing.F) {
 			return
 		}
 		for i := 1; i < len(e); i++ {
-			if e[i].epoch <= e[i-1].epoch || e[i].start <= e[i-1].start {
+			if e[i].Epoch <= e[i-1].Epoch || e[i].Start <= e[i-1].Start {
 				t.Fatalf("entries do not grow: %v", e)
 			}
 		}

@@ -62,7 +62,8 @@ func (l *Log) keepCutSegment(k *Keeper, o kafka.Offset) (stay int, err error) {
 		return i + 1, err
 	}
 	// A gap that is marked at the end of a segment must not end up in the active one.
-	if at.pos == 0 && (i == 0 || len(l.segments[i-1].marks()) == 0) {
+	// The first segment of a log with remote records stays, because it holds the local start.
+	if at.pos == 0 && ((i == 0 && l.start >= v.segment.base) || (i > 0 && len(l.segments[i-1].marks()) == 0)) {
 		return i, nil
 	}
 	if v.end() <= l.start {

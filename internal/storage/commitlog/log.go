@@ -60,6 +60,8 @@ type Log struct {
 	dirty        bool // something has been written since Open
 	short        bool // ReserveAhead could not be kept for lack of space
 	held, hidden bool // between Hold and Publish; something has changed since
+	// hasLocalStart says that the directory has a local-start-checkpoint.
+	hasLocalStart bool
 
 	first [1]*segment // what segments is at first: one object less per idle log
 }
@@ -163,10 +165,10 @@ func (l *Log) LastStableOffset() kafka.Offset {
 	return min(max(unstable, l.start), l.highWatermark)
 }
 
-// SetHighWatermark sets the high watermark, clamped to [log start, log end], and
+// SetHighWatermark sets the high watermark, clamped to [local log start, log end], and
 // returns it.
 func (l *Log) SetHighWatermark(o kafka.Offset) kafka.Offset {
-	o = min(max(o, l.start), l.end)
+	o = min(max(o, l.LocalStart()), l.end)
 	if o != l.highWatermark {
 		l.highWatermark = o
 		l.producers.ForgetEnded(o)

@@ -14,7 +14,7 @@ import (
 )
 
 // Open opens the log in o.Dir, or creates it, recovers it if the last stop was not
-// clean, and says what it did. The high watermark is at the log start until the
+// clean, and says what it did. The high watermark is at the local log start until the
 // owner sets it.
 func Open(o Options) (*Log, OpenReport, error) {
 	l := &Log{env: o.Env, dir: o.Dir, start: o.LogStart, recoveryPoint: o.RecoveryPoint}
@@ -54,6 +54,7 @@ type loader struct {
 	endState    []byte
 	placeholder *segment       // for lost first segments, or nil
 	orphans     []kafka.Offset // base offsets of indexes without a segment
+	tiered      *tieredOpening // nil unless the log may start below its first segment
 }
 
 func (ld *loader) load() error {
@@ -77,6 +78,9 @@ func (ld *loader) load() error {
 			return err
 		}
 	}
+	if err := ld.beginTiered(); err != nil {
+		return err
+	}
 	recordedStart := ld.recordedStart()
 	storedEpochs := ld.epochs
 	if err := ld.recover(); err != nil {
@@ -88,12 +92,12 @@ func (ld *loader) load() error {
 	if err := ld.restoreStart(recordedStart); err != nil {
 		return err
 	}
-	ld.start = max(ld.o.LogStart, ld.segments[0].base)
+	ld.start = ld.logStart()
 	ld.recoveryPoint = min(ld.o.RecoveryPoint, ld.end)
 	if ld.o.Clean && ld.report.ResetTo == nil {
 		ld.recoveryPoint = ld.end
 	}
-	ld.highWatermark = ld.start
+	ld.highWatermark = ld.LocalStart()
 	if ld.o.Replicated {
 		old, err := ld.mayBeOldCopy(storedEpochs)
 		if err != nil {
@@ -108,7 +112,10 @@ func (ld *loader) load() error {
 	if err := ld.loadEpochs(); err != nil {
 		return err
 	}
-	return ld.loadProducers()
+	if err := ld.loadProducers(); err != nil {
+		return err
+	}
+	return ld.finishTiered()
 }
 
 // create begins a log at offset 0 in an empty directory.
@@ -360,10 +367,11 @@ func (ld *loader) loadEpochs() error {
 	} else if err := ld.restoreEarlyEpochs(); err != nil {
 		return err
 	}
+	ld.restoreRemoteEpochs()
 	next, cutEnd := ld.epochs.truncateEnd(ld.end)
 	next, cutStart := next.truncateStart(ld.start)
 	// The next Open must not take segments that retention has removed for lost (recordedStart).
-	startIsOld := ld.o.Replicated && cutStart && ld.epochs[0].start < ld.segments[0].base
+	startIsOld := ld.o.Replicated && cutStart && ld.epochs[0].Start < ld.segments[0].base
 	if ld.epochsDirty || startIsOld {
 		return ld.setEpochs(next)
 	}
@@ -401,9 +409,9 @@ func (ld *loader) collectEpochs() error {
 func (ld *loader) restoreEarlyEpochs() error {
 	known := ld.end
 	if len(ld.epochs) > 0 {
-		known = min(known, ld.epochs[0].start)
+		known = min(known, ld.epochs[0].Start)
 	}
-	if known <= ld.start {
+	if known <= ld.LocalStart() {
 		return nil
 	}
 	var early epochs
@@ -423,7 +431,7 @@ func (ld *loader) restoreEarlyEpochs() error {
 		return err
 	}
 	for _, e := range ld.epochs {
-		early, _ = early.assign(e.epoch, e.start)
+		early, _ = early.assign(e.Epoch, e.Start)
 	}
 	ld.epochs, ld.epochsDirty = early, true
 	return nil
@@ -432,7 +440,7 @@ func (ld *loader) restoreEarlyEpochs() error {
 // scanHeaders visits the batches from a segment on, as long as visit returns true. It skips
 // the rest of a segment after a bad entry.
 func (ld *loader) scanHeaders(first int, visit func(*record.Header) bool) error {
-	for i, more := first, true; more && i < len(ld.segments); i++ {
+	for i, more := max(0, first), true; more && i < len(ld.segments); i++ {
 		v := ld.viewOf(i)
 		f, err := v.hold(logSuffix)
 		if err != nil {
@@ -468,7 +476,7 @@ func (ld *loader) loadProducers() error {
 		return ps.Restore(ld.endState, ld.o.Now, ld.config.Load().ProducerExpirationMs)
 	}
 	ps.MapEnd, ps.SnapshotEnd = 0, 0
-	if len(ld.snapshots) == 0 && ld.o.Clean && ld.report.SegmentsRecovered == 0 {
+	if len(ld.snapshots) == 0 && ld.o.Clean && ld.report.SegmentsRecovered == 0 && ld.start == ld.LocalStart() {
 		// A clean stop without a snapshot is one of a release that had no
 		// producers to keep account of.
 		return ld.emptySnapshots()

@@ -26,7 +26,7 @@ var placeholderTime = time.Unix(1, 0)
 func (ld *loader) recordedStart() kafka.Offset {
 	switch {
 	case len(ld.epochs) > 0:
-		return max(ld.epochs[0].start, ld.o.LogStart)
+		return max(ld.epochs[0].Start, ld.o.LogStart)
 	case !ld.names[epochFileName] && !ld.o.Clean && ld.o.RecoveryPoint == 0:
 		return ld.o.LogStart // whatever removes segments writes that file
 	}
@@ -35,7 +35,7 @@ func (ld *loader) recordedStart() kafka.Offset {
 
 // restoreStart puts an empty segment in the place of lost first ones.
 func (ld *loader) restoreStart(start kafka.Offset) error {
-	if !ld.o.Replicated || start < 0 || start >= ld.segments[0].base {
+	if !ld.o.Replicated || ld.tiered != nil || start < 0 || start >= ld.segments[0].base {
 		return nil
 	}
 	base := start
@@ -175,7 +175,7 @@ func (ld *loader) learnLaterEpochs() error {
 		return err
 	}
 	ld.epochsDirty = true
-	return ld.scanHeaders(max(0, floorSegment(ld.segments, ld.epochs[len(ld.epochs)-1].start)), func(h *record.Header) bool {
+	return ld.scanHeaders(max(0, floorSegment(ld.segments, ld.epochs[len(ld.epochs)-1].Start)), func(h *record.Header) bool {
 		if h.LeaderEpoch > ld.epochs.latest() {
 			ld.epochs, _ = ld.epochs.assign(h.LeaderEpoch, h.BaseOffset)
 		}

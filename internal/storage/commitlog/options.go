@@ -37,6 +37,8 @@ type Config struct {
 	// Compacted says that cleanup.policy includes compact. A gap between two batches then proves
 	// no damage, wherever it is: a follower copies gaps before any checkpoint covers them.
 	Compacted bool
+	// Tiered says that the topic has remote storage, so the log may start below its first segment.
+	Tiered bool
 	// ReserveAhead is how many bytes of disk space are kept reserved behind the log's
 	// end, so that it can still be written when the disk is full; 0 is none.
 	ReserveAhead int64
@@ -87,6 +89,10 @@ type Options struct {
 	// synced, LogStart the checkpointed log start; 0 without a checkpoint.
 	RecoveryPoint kafka.Offset
 	LogStart      kafka.Offset
+	// LogStartListed says that the checkpoint has an entry for the log, so that a LogStart of 0 is known.
+	LogStartListed bool
+	// WasTiered opens the log as Config.Tiered does. Its owner calls EndTiering when it is sure.
+	WasTiered bool
 
 	// Gapless says that the offsets of the log have no gaps, as where nothing was
 	// ever compacted. Then a gap above the recovery point is a loss like any other:
@@ -147,6 +153,13 @@ type OpenReport struct {
 	StartRestored bool
 	// NewestSnapshot is the offset of the newest producer snapshot that was found, or 0.
 	NewestSnapshot kafka.Offset
+	// BadLocalStart says why local-start-checkpoint could not be read.
+	BadLocalStart error
+	// LostEpochs says that no file has the leader epochs of the first remote records.
+	LostEpochs bool
+	// LocalStartMoved says that a tiered log lacks first segments which Remove did not take. Apache
+	// Kafka has deleted them after their upload, or they are lost.
+	LocalStartMoved bool
 }
 
 // Cut is the end of a log that recovery took off: the first bad bytes above the

@@ -18,7 +18,7 @@ const recallHeaders = 16_384
 // active segment without the batches that are only staged.
 func (l *Log) recall(h *record.Header, written int64) error {
 	search := batchSearch{log: l, of: h, written: written, headers: recallHeaders}
-	return l.producers.Recall(h, l.start, search.between)
+	return l.producers.Recall(h, l.LocalStart(), search.between)
 }
 
 // batchSearch finds the batches of one producer and epoch.

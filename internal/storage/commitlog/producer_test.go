@@ -11,8 +11,8 @@ import (
 
 func TestEpochHistory(t *testing.T) {
 	var e epochs
-	for _, entry := range []epochEntry{{1, 0}, {2, 10}, {4, 20}} {
-		e, _ = e.assign(entry.epoch, entry.start)
+	for _, entry := range []epochEntry{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 10}, {Epoch: 4, Start: 20}} {
+		e, _ = e.assign(entry.Epoch, entry.Start)
 	}
 	if _, changed := e.assign(4, 25); changed {
 		t.Error("an epoch that is known began again later")
@@ -21,17 +21,17 @@ func TestEpochHistory(t *testing.T) {
 		add  epochEntry
 		want epochs
 	}{
-		{epochEntry{4, 15}, epochs{{1, 0}, {2, 10}, {4, 15}}},
-		{epochEntry{5, 20}, epochs{{1, 0}, {2, 10}, {5, 20}}},
-		{epochEntry{5, 5}, epochs{{1, 0}, {5, 5}}},
-		{epochEntry{3, 30}, epochs{{1, 0}, {2, 10}, {3, 30}}},
-		{epochEntry{0, 40}, epochs{{0, 40}}},
+		{epochEntry{Epoch: 4, Start: 15}, epochs{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 10}, {Epoch: 4, Start: 15}}},
+		{epochEntry{Epoch: 5, Start: 20}, epochs{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 10}, {Epoch: 5, Start: 20}}},
+		{epochEntry{Epoch: 5, Start: 5}, epochs{{Epoch: 1, Start: 0}, {Epoch: 5, Start: 5}}},
+		{epochEntry{Epoch: 3, Start: 30}, epochs{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 10}, {Epoch: 3, Start: 30}}},
+		{epochEntry{Epoch: 0, Start: 40}, epochs{{Epoch: 0, Start: 40}}},
 	} {
-		if got, _ := e.assign(c.add.epoch, c.add.start); !slices.Equal(got, c.want) {
+		if got, _ := e.assign(c.add.Epoch, c.add.Start); !slices.Equal(got, c.want) {
 			t.Errorf("after %v: %v, want %v", c.add, got, c.want)
 		}
 	}
-	if want := (epochs{{1, 0}, {2, 10}, {4, 20}}); !slices.Equal(e, want) {
+	if want := (epochs{{Epoch: 1, Start: 0}, {Epoch: 2, Start: 10}, {Epoch: 4, Start: 20}}); !slices.Equal(e, want) {
 		t.Errorf("the history was changed in place: %v", e)
 	}
 }

@@ -74,11 +74,15 @@ func (s *Slice) Release() {
 }
 
 // Read finds a slice. kafka.ErrOffsetOutOfRange refuses an offset outside the log;
+// ErrBelowLocalStart one that is only in remote storage;
 // ErrStale asks for a new snapshot. An offset at or above UpTo gives an empty
 // slice. A slice ends before marked damage, and ErrDamaged refuses an offset in it.
 func (s *Snapshot) Read(r ReadRequest) (Slice, error) {
 	if r.From < s.start || r.From > s.end {
 		return Slice{}, kafka.ErrOffsetOutOfRange
+	}
+	if r.From < s.LocalStart() {
+		return Slice{}, ErrBelowLocalStart
 	}
 	if r.From >= min(r.UpTo, s.end) {
 		return Slice{FirstOffset: r.From, Segment: s.SegmentBase(r.From)}, nil

@@ -24,7 +24,7 @@ func (ld *loader) learnEpoch(epoch kafka.LeaderEpoch, base kafka.Offset) {
 		ld.learning.withdrawn = ld.epochs
 		ld.epochs = last.before
 		if len(last.before) == 0 {
-			base = ld.learning.withdrawn[len(ld.learning.withdrawn)-1].start // no batch is left without an epoch
+			base = ld.learning.withdrawn[len(ld.learning.withdrawn)-1].Start // no batch is left without an epoch
 		}
 	}
 	if epoch < max(0, ld.epochs.latest()) {
@@ -51,7 +51,10 @@ func (l *Log) LatestEpochIsOneBatch() bool {
 	if len(l.epochs) == 0 {
 		return false
 	}
-	start := l.epochs[len(l.epochs)-1].start
+	start := l.epochs[len(l.epochs)-1].Start
+	if l.start <= start && start < l.LocalStart() {
+		return false // remote batches have it too
+	}
 	v := l.viewOf(max(0, floorSegment(l.segments, start)))
 	at, found, err := v.seek(start)
 	return err == nil && found && at.last+1 == l.end

@@ -56,6 +56,11 @@ func (s *Snapshot) RebuildSnapshot(o kafka.Offset, offsets []kafka.Offset) (Rebu
 			break
 		}
 	}
+	if from == s.segments[0].base && ps.Len() == 0 {
+		if err := s.importRemoteProducers(ps); err != nil {
+			return RebuiltSnapshot{}, err
+		}
+	}
 	out := RebuiltSnapshot{File: fileName(o, snapshotSuffix), offset: o, from: s.segments[max(0, floorSegment(s.segments, o-1))]}
 	for i := floorSegment(s.segments, from); i < len(s.segments) && s.segments[i].base < o; i++ {
 		if err := scratch.replaySegment(i, max(from, s.segments[i].base), o); err != nil {

@@ -3,6 +3,7 @@ package commitlog
 import (
 	"slices"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -52,6 +53,9 @@ type Removal struct {
 	Segments int
 	Bytes    int64
 	all      bool
+	// uploaded says that the log start stays, and producers is the snapshot at Start. See Uploaded.
+	uploaded  bool
+	producers []byte
 }
 
 // Removable counts the segments at the start of the log that a rule dooms, behind
@@ -94,7 +98,7 @@ func (s *Snapshot) retentionTimestamp(v *view, i int) (kafka.TimestampMs, error)
 }
 
 // Remove removes what a removal names, as far as it is still there, and raises the
-// log start. If all segments go, a new one is begun first, so that the log goes on
+// log start unless the removal comes from Snapshot.Uploaded. If all segments go, a new one is begun first, so that the log goes on
 // where it ended.
 //
 // Nothing is synced. After a power cut some or all of the segments may be there
@@ -114,7 +118,7 @@ func (l *Log) Remove(r Removal, now kafka.TimestampMs) (Garbage, error) {
 		n++
 	}
 	all := r.all && l.end == r.Start && n == len(l.segments)-1 && l.act.size > 0
-	if n == 0 && !all {
+	if (n == 0 && !all) || (r.uploaded && l.segments[n].base != r.Start) {
 		return g, nil
 	}
 	if err := l.voidSwap(); err != nil {
@@ -127,7 +131,16 @@ func (l *Log) Remove(r Removal, now kafka.TimestampMs) (Garbage, error) {
 		}
 		n++
 	}
-	if o := l.segments[n].base; o > l.start {
+	rename := l.rename
+	if r.uploaded || l.hasLocalStart {
+		switch err := l.recordRemoval(r, l.segments[n].base); {
+		case vfs.IsFull(err) && l.canRemoveUnrecorded(r):
+			rename = l.renameInOrder
+		case err != nil:
+			return g, err
+		}
+	}
+	if o := l.segments[n].base; o > l.start && !r.uploaded {
 		l.raiseStart(o)
 	}
 	removed := l.segments[:n]
@@ -136,7 +149,7 @@ func (l *Log) Remove(r Removal, now kafka.TimestampMs) (Garbage, error) {
 		l.sealedBytes -= s.size
 	}
 	l.publish()
-	if err := l.rename(removed, &g); err != nil {
+	if err := rename(removed, &g); err != nil {
 		err = l.fail(err)
 		retireAll(removed)
 		return g, err

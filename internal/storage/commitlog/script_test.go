@@ -323,7 +323,7 @@ func (fx *fixture) doShow(c script.Command) string {
 	case "epochs":
 		var text string
 		for _, e := range fx.log.epochs {
-			text += fmt.Sprintf("epoch %d from %d\n", e.epoch, e.start)
+			text += fmt.Sprintf("epoch %d from %d\n", e.Epoch, e.Start)
 		}
 		return text
 	case "batches":

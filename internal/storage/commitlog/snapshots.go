@@ -98,7 +98,7 @@ func (l *Log) removeSnapshots(drop func(kafka.Offset) bool) error {
 
 // loadSnapshot takes over the newest snapshot at or below an offset that can be
 // read; those that cannot are removed and named in bad. Without any, nothing is
-// known at the log start.
+// known at the log start, or what local-start-checkpoint says at the local log start.
 func (l *Log) loadSnapshot(now kafka.TimestampMs, upTo kafka.Offset) (bad []string, err error) {
 	ps := &l.producers
 	ps.Clear()
@@ -125,7 +125,7 @@ func (l *Log) loadSnapshot(now kafka.TimestampMs, upTo kafka.Offset) (bad []stri
 		}
 	}
 	ps.MapEnd, ps.SnapshotEnd = l.start, l.start
-	return bad, nil
+	return bad, l.loadRemoteProducers(now)
 }
 
 // intactSnapshot reports whether the snapshot file at an offset can be read and decoded.

@@ -43,7 +43,8 @@ func (g Garbage) Sync(fsys vfs.FS) error {
 
 // TruncateTo removes everything at and above o. If o is inside a batch, the whole
 // batch goes, and the log still ends at o. Slices of the segment that is cut fail
-// with vfs.ErrRevoked from now on.
+// with vfs.ErrRevoked from now on. If o is between the log start and the local log start, the log
+// is empty afterwards and ends at its start.
 //
 // An owner that has checkpointed a recovery point or a log start above the new log
 // end must lower it durably before the next append, and likewise after Open has
@@ -64,7 +65,8 @@ func (l *Log) TruncateKeeping(o kafka.Offset, now kafka.TimestampMs, k *Keeper) 
 		return g, l.truncateEpochs(l.end)
 	}
 	if l.segments[0].base > o {
-		return l.RestartKeeping(o, now, k)
+		// No producer state is known among remote records, and the log start must not rise.
+		return l.RestartKeeping(min(o, l.start), now, k)
 	}
 	k.begin(l)
 	stay, err := l.keepCutSegment(k, o)
@@ -145,6 +147,10 @@ func (l *Log) TruncateFullyAndStartAt(o kafka.Offset, now kafka.TimestampMs) (Ga
 
 // RestartKeeping is TruncateFullyAndStartAt that gives the removed batches to k.
 func (l *Log) RestartKeeping(o kafka.Offset, now kafka.TimestampMs, k *Keeper) (Garbage, error) {
+	return l.restart(LocalStartState{LogStart: o, LocalStart: o}, now, k)
+}
+
+func (l *Log) restart(at LocalStartState, now kafka.TimestampMs, k *Keeper) (Garbage, error) {
 	var g Garbage
 	if err := l.change(); err != nil {
 		return g, err
@@ -155,7 +161,7 @@ func (l *Log) RestartKeeping(o kafka.Offset, now kafka.TimestampMs, k *Keeper) (
 	l.truncations++
 	before := l.segments
 	k.begin(l)
-	if err := l.restartAt(o, now, &removedFiles{garbage: &g, keeper: k}); err != nil {
+	if err := l.restartAt(at, now, &removedFiles{garbage: &g, keeper: k}); err != nil {
 		err = l.fail(err)
 		retireAll(before)
 		return g, err
@@ -164,10 +170,11 @@ func (l *Log) RestartKeeping(o kafka.Offset, now kafka.TimestampMs, k *Keeper) (
 	return g, nil
 }
 
-func (l *Log) restartAt(o kafka.Offset, now kafka.TimestampMs, g *removedFiles) error {
+func (l *Log) restartAt(at LocalStartState, now kafka.TimestampMs, g *removedFiles) error {
+	o := at.LocalStart
 	removed := l.segments
 	l.segments, l.sealedBytes, l.act = nil, 0, newActive(o, now, 0)
-	l.start, l.end, l.highWatermark, l.recoveryPoint, l.flushing = o, o, o, o, o
+	l.start, l.end, l.highWatermark, l.recoveryPoint, l.flushing = at.LogStart, o, o, o, o
 	l.producers.Clear()
 	l.producers.MapEnd, l.producers.SnapshotEnd = o, 0
 	l.publish()
@@ -180,7 +187,14 @@ func (l *Log) restartAt(o kafka.Offset, now kafka.TimestampMs, g *removedFiles) 
 	if err := l.setEpochs(nil); err != nil {
 		return err
 	}
-	return l.startSegment(o, now)
+	if at.LogStart == o && !l.hasLocalStart && !l.config.Load().Tiered {
+		return l.startSegment(o, now)
+	}
+	// From this write on, Open completes the restart.
+	if err := l.writeLocalStart(at); err != nil {
+		return err
+	}
+	return l.beginAtLocalStart(at, now)
 }
 
 // startSegment makes the first segment of a log that has none.

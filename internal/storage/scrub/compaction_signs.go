@@ -34,7 +34,7 @@ const probeFetches = 8
 // SourceShowsCompaction reports whether a source that lacks offsets of a damaged range was
 // compacted. It reads from the range on and from the log start. One gap alone may be a loss.
 func SourceShowsCompaction(log Log, d *Damage, src Source) bool {
-	return probeCompaction(log, src, max(d.FirstLost, log.LogStart())) || probeCompaction(log, src, log.LogStart())
+	return probeCompaction(log, src, max(d.FirstLost, log.LocalStart())) || probeCompaction(log, src, log.LocalStart())
 }
 
 func probeCompaction(log Log, src Source, next kafka.Offset) bool {

@@ -33,7 +33,7 @@ type Copy struct {
 }
 
 // NeedsSource is false for a range without a readable offset. It is repaired by leaving it out.
-func NeedsSource(log Log, d *Damage) bool { return max(d.FirstLost, log.LogStart()) <= d.LastLost }
+func NeedsSource(log Log, d *Damage) bool { return max(d.FirstLost, log.LocalStart()) <= d.LastLost }
 
 // TryCopy fetches and verifies the batches of a damaged range. It changes nothing.
 func TryCopy(log Log, d *Damage, src Source) (Copy, error) {
@@ -45,7 +45,7 @@ func CopyRange(log Log, d *Damage, src Source, take func([]byte, *record.Header)
 	c := Copy{Gapless: true}
 	size := int64(0)
 	least := d.FirstLost // the first batch may begin below the log start
-	for next := max(least, log.LogStart()); next <= d.LastLost; {
+	for next := max(least, log.LocalStart()); next <= d.LastLost; {
 		raw, err := src.Fetch(next)
 		if err != nil {
 			return c, err

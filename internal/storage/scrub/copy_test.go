@@ -13,7 +13,7 @@ import (
 // testLog has the offsets [0, 20), in epoch 1 below offset 10 and in epoch 3 from there on.
 type testLog struct{ highWatermark kafka.Offset }
 
-func (testLog) LogStart() kafka.Offset        { return 0 }
+func (testLog) LocalStart() kafka.Offset      { return 0 }
 func (testLog) LogEnd() kafka.Offset          { return 20 }
 func (l testLog) HighWatermark() kafka.Offset { return l.highWatermark }
 

@@ -27,7 +27,8 @@ type Damage struct {
 
 // Log is what the checks need to know of a log at one moment.
 type Log interface {
-	LogStart() kafka.Offset
+	// LocalStart is the first offset that the segments hold: the log start, unless the log is tiered.
+	LocalStart() kafka.Offset
 	LogEnd() kafka.Offset
 	HighWatermark() kafka.Offset
 	// EpochOf is the leader epoch that the history has for an offset, or kafka.NoLeaderEpoch.

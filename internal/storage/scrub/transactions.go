@@ -64,6 +64,21 @@ func (r *TxnReplay) RaiseLogStart(start kafka.Offset) {
 	}
 }
 
+// Resume adds a transaction that is open at the first batch, because it began in remote storage.
+func (r *TxnReplay) Resume(id kafka.ProducerID, first kafka.Offset) {
+	r.makeMaps()
+	r.open[id] = first
+	r.served[id] = first
+}
+
+func (r *TxnReplay) makeMaps() {
+	if r.open == nil {
+		r.open = map[kafka.ProducerID]kafka.Offset{}
+		r.served = map[kafka.ProducerID]kafka.Offset{}
+		r.ended = map[kafka.ProducerID]kafka.Offset{}
+	}
+}
+
 // Visit takes in the next good batch. marker is set if the batch ends a transaction.
 func (r *TxnReplay) Visit(h *record.Header, marker *record.EndTxnMarker) {
 	if h.BaseOffset > r.next {
@@ -76,11 +91,7 @@ func (r *TxnReplay) Visit(h *record.Header, marker *record.EndTxnMarker) {
 	if !h.Attributes.IsTransactional() || !h.HasProducer() {
 		return
 	}
-	if r.open == nil {
-		r.open = map[kafka.ProducerID]kafka.Offset{}
-		r.served = map[kafka.ProducerID]kafka.Offset{}
-		r.ended = map[kafka.ProducerID]kafka.Offset{}
-	}
+	r.makeMaps()
 	first, open := r.open[h.ProducerID]
 	firstServed, served := r.served[h.ProducerID]
 	if !h.Attributes.IsControl() {
