@@ -1,4 +1,5 @@
-// Package objectstore stores whole objects in S3 or in a file system, for the sinks that write files.
+// Package objectstore stores objects in S3 or in a file system, for tiered storage and for the sinks
+// that write files. It does not import the AWS SDK.
 //
 // Invariants:
 //
@@ -6,17 +7,17 @@
 //  2. A key is a relative path without empty, "." or ".." segments. Every operation refuses other keys.
 //     Text from topics or records becomes part of a key only through Segment.
 //  3. Errors never contain credentials.
+//  4. A ranged read yields exactly the bytes of its range, or an error.
 //
-// A Store may be used by several goroutines, an Upload by one.
+// A Store may be used by several goroutines, an Upload by one. The subpackage s3store is the client
+// of S3, memstore is a store in memory with injectable faults, and s3test is a server for tests.
 //
-//	store.go        the interface, its options and its errors
-//	key.go          valid keys, and escaping
-//	files.go        a directory
-//	s3.go           S3: configuration and objects
-//	s3_client.go    the settings of the AWS SDK
-//	s3_request.go   retries and error responses
-//	s3_evidence.go  whether a response shows that an object was stored
-//	s3_upload.go    multipart uploads
-//	credentials.go  the chain of AWS credentials, and assumed roles
-//	key_source.go   keys that the caller renews
+//	store.go          whole objects: the interface, its options and its errors
+//	archive.go        ranges, listings, streamed uploads and copies: the interface
+//	transfer.go       a copy between two stores
+//	key.go            valid keys, and escaping
+//	files.go          a directory as a Store
+//	files_archive.go  a directory as an Archive
+//	s3_config.go      the configuration of S3
+//	key_source.go     keys that the caller renews
 package objectstore

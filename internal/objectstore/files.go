@@ -11,7 +11,7 @@ import (
 	"runtime"
 )
 
-// Files is a Store in the directory that it names.
+// Files is an Archive in the directory that it names.
 type Files string
 
 func (f Files) path(key string) (string, error) {
@@ -65,7 +65,7 @@ func (f Files) begin(key string, o PutOptions, sync syncFunc) (Upload, error) {
 	if err := makeDirectory(filepath.Dir(path), sync); err != nil {
 		return nil, fileError(err)
 	}
-	file, err := os.OpenFile(filepath.Join(filepath.Dir(path), "."+rand.Text()+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	file, err := os.OpenFile(filepath.Join(filepath.Dir(path), temporaryPrefix(path)+rand.Text()+temporarySuffix), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
 		return nil, fileError(err)
 	}

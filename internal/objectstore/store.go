@@ -3,6 +3,7 @@ package objectstore
 import (
 	"context"
 	"errors"
+	"fmt"
 )
 
 // Store is a bucket or a directory.
@@ -23,6 +24,9 @@ type Store interface {
 // MinPartSize is the least size of any part of an Upload but the last. It is a limit of S3.
 const MinPartSize = 5 << 20
 
+// MaxParts is the greatest number of parts of an Upload. It is a limit of S3.
+const MaxParts = 10_000
+
 // Upload is an object that readers do not see yet. After an error, only Abort may be called.
 type Upload interface {
 	Append(ctx context.Context, part Body) error
@@ -41,8 +45,8 @@ func (b Body) Size() (n int64) {
 	return n
 }
 
-// split returns the first n bytes and the rest.
-func (b Body) split(n int64) (head, rest Body) {
+// Split returns the first n bytes and the rest.
+func (b Body) Split(n int64) (head, rest Body) {
 	for i, piece := range b {
 		if int64(len(piece)) > n {
 			return append(b[:i:i], piece[:n]), append(Body{piece[n:]}, b[i+1:]...)
@@ -78,6 +82,10 @@ var (
 	ErrNoBucket = errors.New("the bucket does not exist")
 	ErrDenied   = errors.New("access is denied")
 	ErrInvalid  = errors.New("the request is invalid")
+	// ErrCredentials is the ErrDenied of keys that the store does not know.
+	ErrCredentials = fmt.Errorf("%w: check the access key and the secret key", ErrDenied)
+	// ErrTruncated means that an object ends before the end of a range that was requested.
+	ErrTruncated = errors.New("the object is shorter than expected")
 )
 
 // Permanent reports whether err stays until someone changes the configuration or the store.

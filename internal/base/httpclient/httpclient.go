@@ -3,6 +3,7 @@
 package httpclient
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -28,6 +29,8 @@ type Options struct {
 	HTTP2, NoCompression bool
 	// LargeUploads writes 64 KiB at a time, and waits a second for a requested "100 Continue".
 	LargeUploads bool
+	// Wrap, if set, configures or replaces each new connection. It owns the connection, also if it fails.
+	Wrap func(*net.TCPConn) (net.Conn, error)
 }
 
 // New returns a client with connections of its own.
@@ -38,6 +41,16 @@ func New(o Options) *http.Client {
 		DisableKeepAlives: o.IdleConnections == 0, MaxIdleConnsPerHost: o.IdleConnections, IdleConnTimeout: o.IdleTimeout,
 		Proxy: o.Proxy, TLSClientConfig: o.TLS, MaxResponseHeaderBytes: o.MaxHeaderBytes,
 		ForceAttemptHTTP2: o.HTTP2, DisableCompression: o.NoCompression,
+	}
+	if o.Wrap != nil {
+		dial := transport.DialContext
+		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return o.Wrap(conn.(*net.TCPConn))
+		}
 	}
 	if o.LargeUploads {
 		transport.WriteBufferSize = 64 << 10

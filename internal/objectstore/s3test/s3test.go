@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"barnabas/internal/objectstore"
 )
@@ -31,6 +32,8 @@ const (
 type Object struct {
 	Data   []byte
 	Header http.Header
+	// Modified is when the object was stored.
+	Modified time.Time
 }
 
 // Server is a running server.
@@ -42,12 +45,14 @@ type Server struct {
 	uploads   map[string]*upload // guarded by mu
 	next      int                // guarded by mu
 	intercept Interceptor        // guarded by mu
+	checksums bool               // guarded by mu
 }
 
 // Interceptor handles a request in place of the server, to which it may pass the request on.
 type Interceptor func(w http.ResponseWriter, r *http.Request, server http.HandlerFunc)
 
 type upload struct {
+	key    string
 	header http.Header
 	parts  map[int][]byte
 }
@@ -84,6 +89,20 @@ func (s *Server) Intercept(i Interceptor) {
 	s.intercept = i
 }
 
+// RequireChecksums makes the server refuse a body without a checksum, as a bucket with Object Lock does.
+func (s *Server) RequireChecksums() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.checksums = true
+}
+
+// Set creates or replaces an object, for example with a damaged one.
+func (s *Server) Set(key string, data []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.objects[key] = Object{Data: data, Modified: time.Now()}
+}
+
 // Objects returns the objects by key.
 func (s *Server) Objects() map[string]Object {
 	s.mu.Lock()
@@ -104,11 +123,30 @@ func Fail(w http.ResponseWriter, status int, code string) {
 	_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>from the test server</Message></Error>", code)
 }
 
+// serve writes the response after it has released the lock, so that a client that does not read blocks no other.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		Fail(w, http.StatusBadRequest, "IncompleteBody")
+		return
+	}
+	response := httptest.NewRecorder()
+	object, isRead := s.apply(response, r, body)
+	if isRead {
+		serveObject(w, r, object)
+		return
+	}
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	_, _ = w.Write(response.Body.Bytes())
+}
+
+// apply responds to a request, or returns the object that it reads.
+func (s *Server) apply(w http.ResponseWriter, r *http.Request, body []byte) (object Object, isRead bool) {
 	sum := md5.Sum(body)
 	intact := r.Header.Get("Content-Md5") == base64.StdEncoding.EncodeToString(sum[:]) ||
 		r.Header.Get("X-Amz-Content-Sha256") == fmt.Sprintf("%x", sha256.Sum256(body))
+	unchecked := r.Header.Get("Content-Md5") == "" && r.Header.Get("X-Amz-Content-Sha256") == "UNSIGNED-PAYLOAD"
 	key, inBucket := strings.CutPrefix(r.URL.Path, "/"+Bucket+"/")
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,30 +154,32 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+AccessKey+"/"):
 		Fail(w, http.StatusForbidden, "InvalidAccessKeyId")
+	case r.Method == http.MethodGet && strings.TrimSuffix(r.URL.Path, "/") == "/"+Bucket:
+		s.serveListing(w, r.URL.Query())
 	case !inBucket:
 		Fail(w, http.StatusNotFound, "NoSuchBucket")
-	case err != nil || (len(body) > 0 && !intact):
+	case len(body) > 0 && !intact && (s.checksums || !unchecked):
 		Fail(w, http.StatusBadRequest, "BadDigest")
 	case exists && r.Header.Get("If-None-Match") == "*":
 		Fail(w, http.StatusPreconditionFailed, "PreconditionFailed")
+	case r.Header.Get("X-Amz-Copy-Source") != "":
+		s.serveCopy(w, r, key)
 	case r.URL.RawQuery != "":
 		s.serveUpload(w, r, key, body)
 	case r.Method == http.MethodPut:
-		s.objects[key] = Object{Data: body, Header: r.Header}
+		s.objects[key] = Object{Data: body, Header: r.Header, Modified: time.Now()}
 		w.Header().Set("Etag", fmt.Sprintf(`"%x"`, sum))
+		if unchecked { // The client has no digest to compare the ETag with.
+			w.Header().Set("X-Amz-Request-Id", "1")
+		}
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
 	case !exists:
 		Fail(w, http.StatusNotFound, "NoSuchKey")
 	default:
-		for name, values := range object.Header {
-			if strings.HasPrefix(name, "X-Amz-Meta-") {
-				w.Header()[name] = values
-			}
-		}
-		w.Header().Set("Content-Length", strconv.Itoa(len(object.Data)))
-		_, _ = w.Write(object.Data)
+		return object, true
 	}
+	return Object{}, false
 }
 
 func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request, key string, body []byte) {
@@ -148,7 +188,7 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request, key string,
 	switch u := s.uploads[id]; {
 	case query.Has("uploads"):
 		s.next++
-		s.uploads[strconv.Itoa(s.next)] = &upload{header: r.Header, parts: map[int][]byte{}}
+		s.uploads[strconv.Itoa(s.next)] = &upload{key: key, header: r.Header, parts: map[int][]byte{}}
 		_, _ = fmt.Fprintf(w, "<InitiateMultipartUploadResult><UploadId>%d</UploadId></InitiateMultipartUploadResult>", s.next)
 	case u == nil:
 		Fail(w, http.StatusNotFound, "NoSuchUpload")
@@ -167,7 +207,7 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request, key string,
 			}
 			data = append(data, u.parts[i]...)
 		}
-		s.objects[key] = Object{Data: data, Header: u.header}
+		s.objects[key] = Object{Data: data, Header: u.header, Modified: time.Now()}
 		delete(s.uploads, id)
 		_, _ = fmt.Fprintf(w, `<CompleteMultipartUploadResult><ETag>"%s-%d"</ETag></CompleteMultipartUploadResult>`, id, len(u.parts))
 	}

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3store"
 	"barnabas/test/kit"
 )
 
 func TestMinIOAcceptsEveryRequestOfTheStore(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	store, err := objectstore.NewS3(objectstore.S3Config{Bucket: bucket, Endpoint: startMinIO(t).URL, Region: kit.MinIORegion,
+	store, err := s3store.New(objectstore.S3Config{Bucket: bucket, Endpoint: startMinIO(t).URL, Region: kit.MinIORegion,
 		AccessKey: kit.MinIOAccessKey, SecretKey: kit.MinIOSecretKey, PartSize: objectstore.MinPartSize, Tags: map[string]string{"a": "b c+d"}})
 	check(t, err)
 	defer store.Close()

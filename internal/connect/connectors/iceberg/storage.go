@@ -9,6 +9,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3store"
 )
 
 const (
@@ -63,7 +64,7 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 			keys.take(t.loaded)
 			config.KeySource = keys
 		}
-		store, err := objectstore.NewS3(config)
+		store, err := s3store.New(config)
 		if err != nil {
 			return nil, "", storageError(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/avrovalue"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3store"
 )
 
 // Plugins returns the sink.
@@ -83,7 +84,7 @@ func (c *connector) Define(k *connect.Keys) {
 		name, _ := k.Lookup("name")
 		group, _ := k.Lookup("consumer.override.group.id")
 		c.group = cmp.Or(strings.TrimSpace(group), "connect-"+strings.TrimSpace(name))
-		store, err := objectstore.NewS3(c.store)
+		store, err := s3store.New(c.store)
 		if err == nil {
 			store.Close()
 		}
@@ -188,7 +189,7 @@ func (c *connector) defineRole(k *connect.Keys) {
 }
 
 // openStore returns the bucket, with the credentials that the provider class selects.
-func (c *connector) openStore() (*objectstore.S3, error) {
+func (c *connector) openStore() (*s3store.Store, error) {
 	s := c.store
 	if c.environmentOnly {
 		s.AccessKey = cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_ACCESS_KEY"))
@@ -198,7 +199,7 @@ func (c *connector) openStore() (*objectstore.S3, error) {
 			return nil, errors.New("the class in " + providerKey + " needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the worker's environment")
 		}
 	}
-	return objectstore.NewS3(s)
+	return s3store.New(s)
 }
 
 func (c *connector) defineFormats(k *connect.Keys) {

@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"cmp"
@@ -27,6 +27,8 @@ import (
 	"github.com/aws/smithy-go/logging"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"barnabas/internal/objectstore"
 )
 
 const (
@@ -34,19 +36,9 @@ const (
 	renewalMargin = 5 * time.Minute  // before temporary credentials expire
 )
 
-// Role is an IAM role that is assumed through STS. The zero value is no role.
-type Role struct {
-	ARN, ExternalID string
-	// SessionName defaults to a generated name, and Duration to 15 minutes.
-	SessionName string
-	Duration    time.Duration
-	// Tags are the tags of the session.
-	Tags map[string]string
-}
-
 // credentialSource finds the credentials of an S3Config, and caches them until they expire.
 type credentialSource struct {
-	config S3Config
+	config objectstore.S3Config
 	// provider is nil until the first request, because loading it reads files.
 	provider atomic.Pointer[aws.CredentialsProvider]
 }
@@ -91,7 +83,7 @@ func (c *credentialSource) expire() { c.provider.Store(nil) }
 // loadProvider returns the static keys of c or the SDK's default chain, and c.Role on top of either.
 // The chain selects one source from the environment and the shared files. If that source fails, no
 // other is tried.
-func loadProvider(ctx context.Context, c S3Config) (aws.CredentialsProvider, error) {
+func loadProvider(ctx context.Context, c objectstore.S3Config) (aws.CredentialsProvider, error) {
 	environment, err := config.NewEnvConfig()
 	if environment.Credentials.HasKeys() && c.AccessKey == "" && c.Role.ARN == "" {
 		// These keys need no other setting, so an invalid one, such as a missing profile, is no error.

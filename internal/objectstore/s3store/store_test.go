@@ -1,4 +1,4 @@
-package objectstore_test
+package s3store_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3store"
 	"barnabas/internal/objectstore/s3test"
 )
 
@@ -21,9 +22,9 @@ type options = objectstore.PutOptions
 
 func TestMain(m *testing.M) { s3test.Main(m) }
 
-func open(t *testing.T, c objectstore.S3Config) *objectstore.S3 {
+func open(t *testing.T, c objectstore.S3Config) *s3store.Store {
 	t.Helper()
-	s, err := objectstore.NewS3(c)
+	s, err := s3store.New(c)
 	want(t, err, nil)
 	t.Cleanup(s.Close)
 	return s

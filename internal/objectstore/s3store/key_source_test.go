@@ -1,4 +1,4 @@
-package objectstore_test
+package s3store_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/s3store"
 	"barnabas/internal/objectstore/s3test"
 )
 
@@ -35,7 +36,7 @@ func TestRefusedKeysOfASourceAreRenewedWithinAnUpload(t *testing.T) {
 		keys := &countingKeys{}
 		config := server.Config()
 		config.KeySource = keys
-		store, err := objectstore.NewS3(config)
+		store, err := s3store.New(config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +73,7 @@ func TestExpiredKeysOfASourceAreNotSentAgain(t *testing.T) {
 	config := server.Config()
 	config.KeySource = &countingKeys{}
 	config.Attempts = 5
-	store, err := objectstore.NewS3(config)
+	store, err := s3store.New(config)
 	if err != nil {
 		t.Fatal(err)
 	}

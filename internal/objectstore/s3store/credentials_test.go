@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"net/http"

@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"barnabas/internal/objectstore"
 )
 
 // A try may take a minute, and a second for every minRate bytes that it sends.
@@ -29,7 +31,11 @@ var errUnconfirmed = errors.New("the response does not confirm the write")
 // request is one operation on a key.
 type request struct {
 	method, key string
-	body        Body
+	body        objectstore.Body
+	// listing means that key is a prefix, which its caller has checked.
+	listing bool
+	// untimed means that only a lack of progress ends a try. Its context then outlives it.
+	untimed bool
 	// send calls the SDK once, with the option sign. The reader has the body, and is nil if that is empty.
 	send func(ctx context.Context, body io.Reader, sign signOption) error
 }
@@ -38,12 +44,12 @@ type request struct {
 type signOption = func(*s3.Options)
 
 // do sends r, and repeats it after transient errors and with renewed keys.
-func (s *S3) do(ctx context.Context, r request) error {
+func (s *Store) do(ctx context.Context, r request) error {
 	return withKeyRenewal(s.config.KeySource, func() error { return s.tryRepeatedly(ctx, r) })
 }
 
-func (s *S3) tryRepeatedly(ctx context.Context, r request) error {
-	if err := CheckKey(r.key); err != nil {
+func (s *Store) tryRepeatedly(ctx context.Context, r request) error {
+	if err := objectstore.CheckKey(r.key); err != nil && !r.listing {
 		return err
 	}
 	for attempt, pause := 1, s.config.Backoff; ; attempt, pause = attempt+1, min(2*pause, 20*time.Second) {
@@ -51,7 +57,9 @@ func (s *S3) tryRepeatedly(ctx context.Context, r request) error {
 		if err == nil {
 			return nil
 		}
-		final := Permanent(err) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists) || needsRenewal(s.config.KeySource, err)
+		final := objectstore.Permanent(err) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrExists) || needsRenewal(s.config.KeySource, err)
+		_, ofSource := errors.AsType[sourceError](err)
+		final = final || ofSource || errors.Is(err, objectstore.ErrTruncated)
 		if attempt < s.config.Attempts && !final {
 			select {
 			case <-time.After(pause):
@@ -63,10 +71,13 @@ func (s *S3) tryRepeatedly(ctx context.Context, r request) error {
 	}
 }
 
-func (s *S3) try(ctx context.Context, r request) error {
+func (s *Store) try(ctx context.Context, r request) error {
 	size := r.body.Size()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(size/minRate)*time.Second)
-	defer cancel()
+	if !r.untimed {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Minute+time.Duration(size/minRate)*time.Second)
+		defer cancel()
+	}
 	keys, err := s.credentials.retrieve(ctx)
 	if err != nil {
 		return err
@@ -88,7 +99,7 @@ func (s *S3) try(ctx context.Context, r request) error {
 }
 
 // contentMD5 returns the Content-MD5 of an upload. Buckets with Object Lock require it.
-func contentMD5(body Body) *string {
+func contentMD5(body objectstore.Body) *string {
 	sum := md5.New()
 	for _, piece := range body {
 		sum.Write(piece)
@@ -100,7 +111,7 @@ func contentMD5(body Body) *string {
 // returned an early response, when the Body belongs to the caller again.
 type bodyReader struct {
 	mu   sync.Mutex
-	rest Body // guarded by mu
+	rest objectstore.Body // guarded by mu
 }
 
 func (b *bodyReader) Read(p []byte) (n int, err error) {
@@ -128,7 +139,7 @@ func (b *bodyReader) release() {
 
 // classify turns an error response into an error of the right class.
 // The SDK gives the status 500 to an error that follows the status 200.
-func (s *S3) classify(failure *smithyhttp.ResponseError) error {
+func (s *Store) classify(failure *smithyhttp.ResponseError) error {
 	r := failure.Response
 	detail := fmt.Sprintf("HTTP %d", r.StatusCode)
 	var code string
@@ -141,28 +152,30 @@ func (s *S3) classify(failure *smithyhttp.ResponseError) error {
 	}
 	switch code {
 	case "NoSuchBucket":
-		return fmt.Errorf("%w: create the bucket %s, or correct its name", ErrNoBucket, s.config.Bucket)
+		return fmt.Errorf("%w: create the bucket %s, or correct its name", objectstore.ErrNoBucket, s.config.Bucket)
 	case "ExpiredToken", "TokenRefreshRequired":
 		s.credentials.expire()
 		return fmt.Errorf("%w: %s", errKeysExpired, detail)
 	case "RequestTimeout", "RequestTimeTooSkewed", "IncompleteBody", "BadDigest", "NoSuchUpload", "KMS.ThrottlingException":
 		return errors.New(detail)
 	case "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId", "SignatureDoesNotMatch":
-		return fmt.Errorf("%w: check the access key and the secret key: %s", ErrDenied, detail)
+		return fmt.Errorf("%w: %s", objectstore.ErrCredentials, detail)
 	}
 	region := r.Header.Get("X-Amz-Bucket-Region")
 	switch status := r.StatusCode; {
 	case status == http.StatusNotFound:
-		return ErrNotFound
+		return objectstore.ErrNotFound
+	case status == http.StatusRequestedRangeNotSatisfiable:
+		return objectstore.ErrTruncated
 	case status == http.StatusPreconditionFailed:
-		return ErrExists
+		return objectstore.ErrExists
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
-		return fmt.Errorf("%w: check the permissions on the bucket %s: %s", ErrDenied, s.config.Bucket, detail)
+		return fmt.Errorf("%w: check the permissions on the bucket %s: %s", objectstore.ErrDenied, s.config.Bucket, detail)
 	case status >= 500 && status != http.StatusNotImplemented, status == http.StatusConflict,
 		status == http.StatusRequestTimeout, status == http.StatusTooManyRequests:
 		return errors.New(detail)
 	case region != "" && region != s.config.Region:
-		return fmt.Errorf("%w: the bucket is in the region %.40q, not in %s: %s", ErrInvalid, region, s.config.Region, detail)
+		return fmt.Errorf("%w: the bucket is in the region %.40q, not in %s: %s", objectstore.ErrInvalid, region, s.config.Region, detail)
 	}
-	return fmt.Errorf("%w: %s", ErrInvalid, detail)
+	return fmt.Errorf("%w: %s", objectstore.ErrInvalid, detail)
 }

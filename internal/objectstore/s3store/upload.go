@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"context"
@@ -10,20 +10,27 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"barnabas/internal/objectstore"
 )
 
-// MaxParts is the greatest number of parts of an Upload. It is a limit of S3.
-const MaxParts = 10_000
-
 type s3Upload struct {
-	s        *S3
+	s        *Store
 	key, id  string
 	ifAbsent bool
 	parts    []types.CompletedPart
 }
 
-// Begin implements Store. If the process dies, the parts stay until a lifecycle rule of the bucket removes them.
-func (s *S3) Begin(ctx context.Context, key string, o PutOptions) (Upload, error) {
+// Begin implements objectstore.Store. If the process dies, the parts stay until a lifecycle rule of the bucket removes them.
+func (s *Store) Begin(ctx context.Context, key string, o objectstore.PutOptions) (objectstore.Upload, error) {
+	u, err := s.begin(ctx, key, o)
+	if err != nil {
+		return nil, err
+	}
+	return u, nil
+}
+
+func (s *Store) begin(ctx context.Context, key string, o objectstore.PutOptions) (*s3Upload, error) {
 	object := s.newObject(key, o)
 	in := s3.CreateMultipartUploadInput{
 		Bucket: object.Bucket, Key: object.Key, ContentType: object.ContentType, Metadata: object.Metadata, Tagging: object.Tagging,
@@ -48,29 +55,41 @@ func (s *S3) Begin(ctx context.Context, key string, o PutOptions) (Upload, error
 	return u, nil
 }
 
-func (u *s3Upload) Append(ctx context.Context, part Body) error {
+func (u *s3Upload) Append(ctx context.Context, part objectstore.Body) error {
+	in, err := u.nextPart(part.Size(), contentMD5(part))
+	if err != nil {
+		return err
+	}
+	return u.s.do(ctx, request{method: http.MethodPut, key: u.key, body: part, send: func(ctx context.Context, content io.Reader, sign signOption) error {
+		in.Body = content
+		return u.sendPart(ctx, in, sign)
+	}})
+}
+
+// nextPart returns the request for the next part, without its content.
+func (u *s3Upload) nextPart(size int64, digest *string) (*s3.UploadPartInput, error) {
 	s := u.s
 	number := int32(len(u.parts) + 1)
-	if number > MaxParts {
-		return fmt.Errorf("%w: %q has more than %d parts", ErrInvalid, u.key, MaxParts)
+	if number > objectstore.MaxParts {
+		return nil, fmt.Errorf("%w: %q has more than %d parts", objectstore.ErrInvalid, u.key, objectstore.MaxParts)
 	}
-	in := s3.UploadPartInput{
-		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, PartNumber: &number, ContentLength: new(part.Size()), ContentMD5: contentMD5(part),
+	return &s3.UploadPartInput{
+		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, PartNumber: &number, ContentLength: &size, ContentMD5: digest,
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
+	}, nil
+}
+
+func (u *s3Upload) sendPart(ctx context.Context, in *s3.UploadPartInput, sign signOption) error {
+	out, err := u.s.api.UploadPart(ctx, in, sign, unsignedPayload)
+	if err != nil {
+		return err
 	}
-	return s.do(ctx, request{method: http.MethodPut, key: u.key, body: part, send: func(ctx context.Context, content io.Reader, sign signOption) error {
-		in.Body = content
-		out, err := s.api.UploadPart(ctx, &in, sign, unsignedPayload)
-		if err != nil {
-			return err
-		}
-		// The store checks the ETags of all parts at the completion.
-		if aws.ToString(out.ETag) == "" || rawResponse(out.ResultMetadata).ContentLength > 0 {
-			return errUnconfirmed
-		}
-		u.parts = append(u.parts, types.CompletedPart{PartNumber: new(number), ETag: out.ETag})
-		return nil
-	}})
+	// The store checks the ETags of all parts at the completion.
+	if aws.ToString(out.ETag) == "" || rawResponse(out.ResultMetadata).ContentLength > 0 {
+		return errUnconfirmed
+	}
+	u.parts = append(u.parts, types.CompletedPart{PartNumber: in.PartNumber, ETag: out.ETag})
+	return nil
 }
 
 func (u *s3Upload) Complete(ctx context.Context) error {
@@ -104,14 +123,14 @@ func (u *s3Upload) Abort(ctx context.Context) error {
 	}})
 }
 
-func (s *S3) putInParts(ctx context.Context, key string, body Body, o PutOptions) error {
+func (s *Store) putInParts(ctx context.Context, key string, body objectstore.Body, o objectstore.PutOptions) error {
 	u, err := s.Begin(ctx, key, o)
 	if err != nil {
 		return err
 	}
 	for err == nil && len(body) > 0 {
-		var part Body
-		part, body = body.split(s.config.PartSize)
+		var part objectstore.Body
+		part, body = body.Split(s.config.PartSize)
 		err = u.Append(ctx, part)
 	}
 	if err == nil {

@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"encoding/base64"
@@ -17,11 +17,12 @@ func rawResponse(result middleware.Metadata) *smithyhttp.Response {
 
 // confirmsPut reports whether the response to a PUT with the Content-MD5 digest is that of a store.
 // An ETag alone is no evidence, since static web pages have one. With KMS or a customer key the ETag
-// is not the MD5, so an empty response with a header of the storage API counts too.
+// is not the MD5, so an empty response with a header of the storage API counts too. So it
+// does if the digest is empty.
 func confirmsPut(result middleware.Metadata, digest string) bool {
 	r := rawResponse(result)
 	etag := strings.Trim(r.Header.Get("Etag"), `"`)
-	if sum, err := hex.DecodeString(etag); err == nil && base64.StdEncoding.EncodeToString(sum) == digest {
+	if sum, err := hex.DecodeString(etag); err == nil && digest != "" && base64.StdEncoding.EncodeToString(sum) == digest {
 		return true
 	}
 	if etag == "" || r.ContentLength > 0 {

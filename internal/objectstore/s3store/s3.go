@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"cmp"
@@ -21,50 +21,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/objectstore"
 )
 
-// S3Config describes a bucket and how to reach it.
-type S3Config struct {
-	Bucket string
-	// Endpoint is an http or https URL. The default is AWS's endpoint for the region.
-	Endpoint string
-	// Region defaults to AWS_REGION, then AWS_DEFAULT_REGION, then us-east-1.
-	Region string
-	// PathStyle puts the bucket in the path instead of the host name. It is implied if the endpoint is an
-	// IP address or localhost, or if the bucket's name has a dot.
-	PathStyle bool
-
-	// Without AccessKey, credentials are looked up in the order of the AWS SDKs: environment, web
-	// identity, the shared credentials file, the container's role, the instance's role.
-	AccessKey, SecretKey, SessionToken string
-	// Role is assumed with those credentials, if it has an ARN.
-	Role Role
-	// KeySource, if set, replaces all other credentials. It is not used if there is a Role.
-	KeySource KeySource
-
-	// Encryption is "", "AES256", "aws:kms" or "aws:kms:dsse". KMSKeyID belongs to the last two.
-	Encryption, KMSKeyID string
-	// CustomerKey is a base64 AES-256 key for SSE-C.
-	CustomerKey string
-	// ACL is a canned ACL, such as "bucket-owner-full-control".
-	ACL          string
-	StorageClass string
-	Tags         map[string]string
-
-	// PartSize is the size above which Put uses a multipart upload. The default is 32 MiB.
-	PartSize int64
-	// Attempts limits the tries of a request that fails for a transient reason. The default is 4.
-	Attempts int
-	// Backoff is the first pause between tries, and doubles. The default is 200 ms.
-	Backoff time.Duration
-	// Proxy carries the requests to S3, and never a lookup of credentials. It defaults to the
-	// environment's HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
-	Proxy *url.URL
-}
-
-// S3 is a Store in a bucket.
-type S3 struct {
-	config      S3Config
+// Store is an objectstore.Archive in a bucket.
+type Store struct {
+	config      objectstore.S3Config
 	base        url.URL // of the bucket
 	client      *http.Client
 	api         *s3.Client
@@ -75,21 +37,32 @@ type S3 struct {
 // customerKey goes with every request that reads or writes content. Its fields are nil without SSE-C.
 type customerKey struct{ algorithm, key, digest *string }
 
-// NewS3 checks c. It sends no request.
-func NewS3(c S3Config) (*S3, error) {
+// Open is New as an objectstore.S3Opener.
+func Open(c objectstore.S3Config) (objectstore.Archive, error) {
+	s, err := New(c)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// New checks c. It sends no request.
+func New(c objectstore.S3Config) (*Store, error) {
 	c.Region = cmp.Or(c.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1")
-	c.PartSize = max(cmp.Or(c.PartSize, 32<<20), MinPartSize)
+	c.PartSize = max(cmp.Or(c.PartSize, 32<<20), objectstore.MinPartSize)
 	c.Attempts = cmp.Or(c.Attempts, 4)
 	c.Backoff = cmp.Or(c.Backoff, 200*time.Millisecond)
+	c.StallTimeout = cmp.Or(c.StallTimeout, time.Minute)
+	c.CopyPartSize = max(cmp.Or(c.CopyPartSize, 5<<30), objectstore.MinPartSize)
 	if c.Role.ARN != "" {
 		c.KeySource = nil
 	}
-	s := &S3{config: c, credentials: &credentialSource{config: c}}
+	s := &Store{config: c, credentials: &credentialSource{config: c}}
 	if err := errors.Join(s.setBase(), s.setEncryption()); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+		return nil, fmt.Errorf("%w: %w", objectstore.ErrInvalid, err)
 	}
 	if (c.AccessKey == "") != (c.SecretKey == "") {
-		return nil, fmt.Errorf("%w: an access key and a secret key must be set together", ErrInvalid)
+		return nil, fmt.Errorf("%w: an access key and a secret key must be set together", objectstore.ErrInvalid)
 	}
 	proxy := http.ProxyFromEnvironment
 	if c.Proxy != nil {
@@ -97,9 +70,10 @@ func NewS3(c S3Config) (*S3, error) {
 	}
 	s.client = httpclient.New(httpclient.Options{
 		ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, Proxy: proxy,
-		IdleConnections: 8, IdleTimeout: 15 * time.Second, NoCompression: true, LargeUploads: true,
+		IdleConnections: cmp.Or(c.IdleConnections, 8), IdleTimeout: 15 * time.Second, NoCompression: true, LargeUploads: true,
+		Wrap: wrapConn,
 	})
-	s.api = newAPI(s.base, c.Region, s.client)
+	s.api = newAPI(s.base, c.Region, boundedClient{client: s.client, stall: c.StallTimeout})
 	return s, nil
 }
 
@@ -109,7 +83,7 @@ func validBucket(name string) bool {
 	return matches && net.ParseIP(name) == nil && !strings.Contains(name, "..") && !strings.Contains(name, ".-") && !strings.Contains(name, "-.")
 }
 
-func (s *S3) setBase() error {
+func (s *Store) setBase() error {
 	c := s.config
 	if !validBucket(c.Bucket) {
 		return fmt.Errorf("%q is not the name of a bucket", c.Bucket)
@@ -134,7 +108,7 @@ func (s *S3) setBase() error {
 	return nil
 }
 
-func (s *S3) setEncryption() error {
+func (s *Store) setEncryption() error {
 	c := s.config
 	kms := c.Encryption == "aws:kms" || c.Encryption == "aws:kms:dsse"
 	switch {
@@ -156,7 +130,7 @@ func (s *S3) setEncryption() error {
 }
 
 // newObject returns the settings of a new object, without its content.
-func (s *S3) newObject(key string, o PutOptions) s3.PutObjectInput {
+func (s *Store) newObject(key string, o objectstore.PutOptions) s3.PutObjectInput {
 	c := s.config
 	tags := url.Values{}
 	for _, some := range [...]map[string]string{c.Tags, o.Tags} {
@@ -173,8 +147,8 @@ func (s *S3) newObject(key string, o PutOptions) s3.PutObjectInput {
 	}
 }
 
-// Put implements Store.
-func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error {
+// Put implements objectstore.Store.
+func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, o objectstore.PutOptions) error {
 	if body.Size() > s.config.PartSize {
 		return s.putInParts(ctx, key, body, o)
 	}
@@ -188,14 +162,14 @@ func (s *S3) Put(ctx context.Context, key string, body Body, o PutOptions) error
 		in.Body = content
 		out, err := s.api.PutObject(ctx, &in, sign, unsignedPayload)
 		if err == nil && !confirmsPut(out.ResultMetadata, *in.ContentMD5) {
-			return s.confirm(ctx, key, Info{Size: body.Size(), Metadata: o.Metadata}, sign)
+			return s.confirm(ctx, key, objectstore.Info{Size: body.Size(), Metadata: o.Metadata}, sign)
 		}
 		return err
 	}})
 }
 
 // confirm looks for an object whose upload got a response that a proxy could have sent in the store's place.
-func (s *S3) confirm(ctx context.Context, key string, sent Info, sign signOption) error {
+func (s *Store) confirm(ctx context.Context, key string, sent objectstore.Info, sign signOption) error {
 	out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
 	if err != nil {
 		// Only the text is kept, so that the class of this error does not end the tries of the upload.
@@ -212,13 +186,13 @@ func (s *S3) confirm(ctx context.Context, key string, sent Info, sign signOption
 	return nil
 }
 
-func (s *S3) headInput(key string) *s3.HeadObjectInput {
+func (s *Store) headInput(key string) *s3.HeadObjectInput {
 	return &s3.HeadObjectInput{Bucket: &s.config.Bucket, Key: &key,
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
 }
 
-// Get implements Store.
-func (s *S3) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
+// Get implements objectstore.Store.
+func (s *Store) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 	in := s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key,
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
 	var data []byte
@@ -230,7 +204,7 @@ func (s *S3) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 		defer func() { _ = out.Body.Close() }()
 		data, err = io.ReadAll(io.LimitReader(out.Body, limit+1))
 		if int64(len(data)) > limit {
-			return fmt.Errorf("%w: the object has more than %d bytes", ErrInvalid, limit)
+			return fmt.Errorf("%w: the object has more than %d bytes", objectstore.ErrInvalid, limit)
 		}
 		return err
 	}})
@@ -240,30 +214,30 @@ func (s *S3) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// Head implements Store. A response to HEAD has no body, so a missing bucket is also ErrNotFound.
-func (s *S3) Head(ctx context.Context, key string) (Info, error) {
-	var info Info
+// Head implements objectstore.Store. A response to HEAD has no body, so a missing bucket is also ErrNotFound.
+func (s *Store) Head(ctx context.Context, key string) (objectstore.Info, error) {
+	var info objectstore.Info
 	err := s.do(ctx, request{method: http.MethodHead, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
 		out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
 		if err == nil {
-			info = Info{Size: aws.ToInt64(out.ContentLength), Metadata: out.Metadata}
+			info = objectstore.Info{Size: aws.ToInt64(out.ContentLength), Metadata: out.Metadata}
 		}
 		return err
 	}})
 	return info, err
 }
 
-// Delete implements Store.
-func (s *S3) Delete(ctx context.Context, key string) error {
+// Delete implements objectstore.Store.
+func (s *Store) Delete(ctx context.Context, key string) error {
 	err := s.do(ctx, request{method: http.MethodDelete, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
 		_, err := s.api.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.config.Bucket, Key: &key}, sign)
 		return err
 	}})
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, objectstore.ErrNotFound) {
 		return nil
 	}
 	return err
 }
 
-// Close implements Store.
-func (s *S3) Close() { s.client.CloseIdleConnections() }
+// Close implements objectstore.Store.
+func (s *Store) Close() { s.client.CloseIdleConnections() }

@@ -1,4 +1,4 @@
-package objectstore
+package s3store
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
@@ -21,15 +22,18 @@ import (
 // maxResponse is the greatest size in bytes of a response that is not an object.
 const maxResponse = 1 << 20
 
+// maxListing is the greatest size in bytes of a page of a listing.
+const maxListing = 8 << 20
+
 // newAPI returns the SDK's client for the bucket at base. It takes no setting from the environment,
 // and each call brings its credentials.
-func newAPI(base url.URL, region string, client *http.Client) *s3.Client {
+func newAPI(base url.URL, region string, client boundedClient) *s3.Client {
 	return s3.New(s3.Options{
 		// The SDK wants a host label here. Requests are signed for the region of the endpoint.
 		Region:             strings.ReplaceAll(region, "_", "-"),
 		EndpointResolverV2: bucketEndpoint{base: base, region: region},
-		HTTPClient:         boundedClient{client: client},
-		Retryer:            aws.NopRetryer{}, // S3.do retries, also when the SDK sees no error.
+		HTTPClient:         client,
+		Retryer:            aws.NopRetryer{}, // Store.do retries, also when the SDK sees no error.
 		// Many other stores reject the SDK's checksum headers and trailers. Uploads have a Content-MD5.
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
@@ -78,12 +82,16 @@ func unsignedPayload(o *s3.Options) {
 	o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
 }
 
-// boundedClient limits the responses that the SDK reads into memory. S3.Get limits objects.
-type boundedClient struct{ client *http.Client }
+// boundedClient limits the responses that the SDK reads into memory. Store.Get limits objects.
+// It also ends a request that makes no progress for the duration stall.
+type boundedClient struct {
+	client *http.Client
+	stall  time.Duration
+}
 
 func (c boundedClient) Do(r *http.Request) (*http.Response, error) {
-	response, err := c.client.Do(r)
-	if err == nil && r.Method == http.MethodPut && response.StatusCode/100 == 2 && response.ContentLength < 0 {
+	response, err := doWatched(c.client, r, c.stall)
+	if err == nil && r.Method == http.MethodPut && r.Header.Get("X-Amz-Copy-Source") == "" && response.StatusCode/100 == 2 && response.ContentLength < 0 {
 		// The SDK discards this body, and its length tells a web page from the response of a store.
 		response.ContentLength, err = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponse))
 		if err != nil {
@@ -92,6 +100,9 @@ func (c boundedClient) Do(r *http.Request) (*http.Response, error) {
 	}
 	if err == nil && (r.Method != http.MethodGet || response.StatusCode/100 != 2) {
 		response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
+	}
+	if err == nil && r.URL.RawQuery != "" && r.Method == http.MethodGet {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxListing)
 	}
 	return response, err
 }

@@ -1,0 +1,150 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"math"
+	"time"
+)
+
+// Archive is a Store for large objects that are written once and read in ranges.
+type Archive interface {
+	Store
+	// OpenRange starts to read a range that is not empty. It fails with ErrTruncated if the object ends
+	// before the range does. The reader returns io.EOF only after the whole range. It lasts until it
+	// is closed or ctx is done.
+	OpenRange(ctx context.Context, key string, r Range) (io.ReadCloser, error)
+	// List returns one page of the objects whose keys begin with a prefix, in the order of their keys.
+	// The token is empty, or the Next of the page before.
+	List(ctx context.Context, prefix, token string) (Page, error)
+	// PutFrom writes the first size bytes of content as an object, without holding them in memory. It
+	// reads in ascending order, one call at a time, and goes back only to repeat a part. If a read
+	// fails, no object appears and the result wraps that error. Content is not used after the call.
+	PutFrom(ctx context.Context, key string, content io.ReaderAt, size int64) error
+	// Copy writes an object with the content of another. The bytes pass through this process only
+	// if the store cannot read the source itself.
+	Copy(ctx context.Context, key string, from Source) error
+	// AbortUploads discards what interrupted uploads of a key have left.
+	AbortUploads(ctx context.Context, key string) error
+}
+
+// Range is a part of an object, in bytes.
+type Range struct{ Offset, Length int64 }
+
+// End returns the offset after the range.
+func (r Range) End() int64 { return r.Offset + r.Length }
+
+// Check returns an ErrInvalid if the range is empty or impossible.
+func (r Range) Check() error {
+	if r.Offset < 0 || r.Length <= 0 || r.Length > math.MaxInt64-r.Offset {
+		return fmt.Errorf("%w: a range of %d bytes at %d", ErrInvalid, r.Length, r.Offset)
+	}
+	return nil
+}
+
+// Source is the object that a Copy reads. Size is its whole size, which the caller has found out.
+type Source struct {
+	Store Archive
+	Key   string
+	Size  int64
+}
+
+// Entry is an object in a listing.
+type Entry struct {
+	Key      string
+	Size     int64
+	Modified time.Time
+}
+
+// PageSize is the greatest number of entries of a Page.
+const PageSize = 1000
+
+// Page is a part of a listing. Next is empty in the last one. Any page may have no entries.
+type Page struct {
+	Entries []Entry
+	Next    string
+}
+
+// CheckPrefix returns an ErrInvalid unless a valid key can begin with prefix.
+func CheckPrefix(prefix string) error { return CheckKey(prefix + "x") }
+
+// All lists the objects whose keys begin with a prefix. An error ends the sequence.
+func All(ctx context.Context, a Archive, prefix string) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		var token string
+		for {
+			page, err := a.List(ctx, prefix, token)
+			if err != nil {
+				yield(Entry{}, err)
+				return
+			}
+			for _, entry := range page.Entries {
+				if !yield(entry, nil) {
+					return
+				}
+			}
+			if page.Next == "" {
+				return
+			}
+			token = page.Next
+		}
+	}
+}
+
+// ReadAt fills p from an offset of an object with one request, or with none if p is empty.
+func ReadAt(ctx context.Context, a Archive, key string, p []byte, offset int64) error {
+	if len(p) == 0 {
+		return nil
+	}
+	body, err := a.OpenRange(ctx, key, Range{Offset: offset, Length: int64(len(p))})
+	if err != nil {
+		return err
+	}
+	_, err = io.ReadFull(body, p)
+	return errors.Join(err, body.Close())
+}
+
+// errCut does not wrap io.ErrUnexpectedEOF, which callers of io.ReadFull take for the end of the data.
+var errCut = errors.New("the data ends early")
+
+// Exactly returns a reader of the next length bytes of body, for implementations of OpenRange. An
+// earlier end is an error. Errors name the key.
+func Exactly(body io.ReadCloser, key string, length int64) io.ReadCloser {
+	return &exactReader{ReadCloser: body, key: key, missing: length}
+}
+
+type exactReader struct {
+	io.ReadCloser
+	key     string
+	missing int64
+}
+
+func (e *exactReader) Read(p []byte) (int, error) {
+	if e.missing == 0 {
+		return 0, io.EOF
+	}
+	n, err := e.ReadCloser.Read(p[:min(int64(len(p)), e.missing)])
+	e.missing -= int64(n)
+	if err == nil || e.missing == 0 {
+		return n, nil
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		err = errCut
+	}
+	return n, fmt.Errorf("read %q with %d bytes to go: %w", e.key, e.missing, err)
+}
+
+// ReadContent fills p from the content of a PutFrom, for implementations of it.
+func ReadContent(content io.ReaderAt, p []byte, offset int64) error {
+	n, err := content.ReadAt(p, offset)
+	if n == len(p) && (err == nil || err == io.EOF) {
+		return nil
+	}
+	if err == nil || err == io.EOF {
+		return fmt.Errorf("%w: the content ends after %d bytes", ErrInvalid, offset+int64(n))
+	}
+	return err
+}

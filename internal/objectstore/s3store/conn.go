@@ -1,0 +1,30 @@
+package s3store
+
+import (
+	"errors"
+	"io"
+	"net"
+)
+
+// sendBuffer is the number of bytes that an upload without TLS reads and writes at a time.
+const sendBuffer = 256 << 10
+
+// wrapConn makes closing a connection reset it, which discards what it has not sent yet. Otherwise a
+// PUT that has timed out could create its object after the caller has deleted that key.
+func wrapConn(conn *net.TCPConn) (net.Conn, error) {
+	if err := conn.SetLinger(0); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return bulkConn{Conn: conn}, nil
+}
+
+// bulkConn sends bodies with fewer system calls than the 32 KiB of io.Copy would take.
+type bulkConn struct{ net.Conn }
+
+func (c bulkConn) ReadFrom(r io.Reader) (int64, error) {
+	size := int64(sendBuffer)
+	if limited, ok := r.(*io.LimitedReader); ok {
+		size = max(1, min(size, limited.N))
+	}
+	return io.CopyBuffer(struct{ io.Writer }{c.Conn}, r, make([]byte, size))
+}

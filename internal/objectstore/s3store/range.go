@@ -1,0 +1,63 @@
+package s3store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"barnabas/internal/objectstore"
+)
+
+// OpenRange implements objectstore.Archive. It repeats the request only until a response begins.
+func (s *Store) OpenRange(ctx context.Context, key string, r objectstore.Range) (io.ReadCloser, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	in := s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key, Range: rangeHeader(r),
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+	var body io.ReadCloser
+	err := s.do(ctx, request{method: http.MethodGet, key: key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+		out, err := s.api.GetObject(ctx, &in, sign)
+		if err != nil {
+			return err
+		}
+		if err := checkRange(out, r); err != nil {
+			return errors.Join(err, out.Body.Close())
+		}
+		body = objectstore.Exactly(out.Body, key, r.Length)
+		return nil
+	}})
+	return body, err
+}
+
+func rangeHeader(r objectstore.Range) *string {
+	return new(fmt.Sprintf("bytes=%d-%d", r.Offset, r.End()-1))
+}
+
+// checkRange returns an error unless a response announces exactly the range r.
+func checkRange(out *s3.GetObjectOutput, r objectstore.Range) error {
+	header := aws.ToString(out.ContentRange)
+	if header == "" {
+		if r.Offset == 0 && aws.ToInt64(out.ContentLength) == r.Length { // The range is the whole object.
+			return nil
+		}
+		return errors.New("the response ignores the Range header")
+	}
+	var first, last, size int64
+	fields, _ := fmt.Sscanf(header, "bytes %d-%d/%d", &first, &last, &size) // The size may be "*".
+	if fields == 3 && size < r.End() {
+		return fmt.Errorf("%w: it has %d bytes, and %d are needed", objectstore.ErrTruncated, size, r.End())
+	}
+	if fields < 2 || first != r.Offset || last != r.End()-1 {
+		return fmt.Errorf("the response has the range %.80q instead of %s", header, *rangeHeader(r))
+	}
+	if out.ContentLength != nil && *out.ContentLength != r.Length {
+		return fmt.Errorf("the response has %d bytes instead of %d", *out.ContentLength, r.Length)
+	}
+	return nil
+}
