@@ -1,0 +1,131 @@
+package bucket
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+
+	"barnabas/internal/objectstore"
+)
+
+// The classes of errors that this package adds to those of objectstore.
+var (
+	// ErrBadSegment means that an upload found damage in the local segment.
+	ErrBadSegment = errors.New("the local segment is damaged")
+	// ErrDamaged means that an object is malformed, truncated, or not that of its segment.
+	ErrDamaged = errors.New("the object is damaged")
+	// ErrUnsupported means that an object is encrypted, has a newer format, or exceeds a limit.
+	ErrUnsupported = errors.New("the object is not supported")
+)
+
+// objectError names the key in an error of the store, and gives a truncated object the class ErrDamaged.
+func objectError(key string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, objectstore.ErrTruncated):
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	if strings.Contains(err.Error(), key) {
+		return err
+	}
+	return fmt.Errorf("%q: %w", key, err)
+}
+
+// Bucket is the objects of one cluster: those under a prefix of a store.
+type Bucket struct {
+	store  objectstore.Archive
+	layout Layout
+}
+
+// Open sends no request. A program without an S3 client passes a nil openS3.
+func Open(c Config, openS3 objectstore.S3Opener) (*Bucket, error) {
+	if c.Root != "" {
+		return New(objectstore.Files(c.Root), c.Layout), nil
+	}
+	if c.secretKey == nil {
+		return nil, errors.New("no store is configured: set rsm.config.storage.backend.class")
+	}
+	if openS3 == nil {
+		return nil, errors.New("this program has no S3 client: set rsm.config.storage.backend.class to " + FileSystemClass)
+	}
+	s3 := c.s3
+	s3.SecretKey = *c.secretKey
+	s3.SessionToken = *c.sessionToken
+	store, err := openS3(s3)
+	if err != nil {
+		return nil, fmt.Errorf("rsm.config.storage: %w", err)
+	}
+	return New(store, c.Layout), nil
+}
+
+// New returns the bucket in a store.
+func New(store objectstore.Archive, l Layout) *Bucket {
+	l.ChunkSize = cmp.Or(l.ChunkSize, defaultChunkSize)
+	return &Bucket{store: store, layout: l}
+}
+
+// Close releases idle connections.
+func (b *Bucket) Close() { b.store.Close() }
+
+// Prefix returns the text with which every new key begins.
+func (b *Bucket) Prefix() string { return b.layout.Prefix }
+
+// Check sends one request that changes nothing. It fails with objectstore.ErrCredentials, ErrDenied or
+// ErrNoBucket if the configuration is wrong.
+func (b *Bucket) Check(ctx context.Context) error {
+	_, err := b.store.List(ctx, b.layout.Prefix+"_check/", "")
+	return err
+}
+
+// List returns the objects whose names begin with a text, in order. A name is a key without the prefix,
+// and the entries have names in place of keys. An error ends the sequence.
+func (b *Bucket) List(ctx context.Context, begin string) iter.Seq2[objectstore.Entry, error] {
+	return func(yield func(objectstore.Entry, error) bool) {
+		for entry, err := range objectstore.All(ctx, b.store, b.layout.Prefix+begin) {
+			entry.Key = strings.TrimPrefix(entry.Key, b.layout.Prefix)
+			if !yield(entry, err) {
+				return
+			}
+		}
+	}
+}
+
+// PutObject writes an object that is not part of a segment, such as "_backup/index".
+func (b *Bucket) PutObject(ctx context.Context, name string, data []byte) error {
+	return b.put(ctx, b.layout.Prefix+name, objectstore.Body{data})
+}
+
+// CreateObject is a PutObject that fails with objectstore.ErrExists if an object with other content
+// has the name. It needs a store with conditional writes.
+func (b *Bucket) CreateObject(ctx context.Context, name string, data []byte) error {
+	key := b.layout.Prefix + name
+	err := b.store.Put(ctx, key, objectstore.Body{data}, objectstore.PutOptions{IfAbsent: true})
+	if errors.Is(err, objectstore.ErrExists) {
+		if stored, getErr := b.store.Get(ctx, key, int64(len(data))); getErr == nil && bytes.Equal(stored, data) {
+			return nil
+		}
+	}
+	return objectError(key, err)
+}
+
+// GetObject reads an object of at most limit bytes.
+func (b *Bucket) GetObject(ctx context.Context, name string, limit int64) ([]byte, error) {
+	key := b.layout.Prefix + name
+	data, err := b.store.Get(ctx, key, limit)
+	return data, objectError(key, err)
+}
+
+// DeleteObject succeeds also if the object does not exist.
+func (b *Bucket) DeleteObject(ctx context.Context, name string) error {
+	key := b.layout.Prefix + name
+	return objectError(key, b.store.Delete(ctx, key))
+}
+
+func (b *Bucket) put(ctx context.Context, key string, body objectstore.Body) error {
+	return objectError(key, b.store.Put(ctx, key, body, objectstore.PutOptions{}))
+}
