@@ -98,6 +98,7 @@
 //	queue.go      the order of answers, who writes
 //	outbound.go   pieces to bytes on the socket
 //	file_send.go  sendfile, its fallback, and whose fault an error is
+//	loan.go       responses in memory that another part has lent
 //	expect.go     what answers will take while they are made
 //	unread.go     what full sockets keep back, of all connections
 //	sleep.go      connections without a goroutine; sentinel_linux.go, sentinel_other.go

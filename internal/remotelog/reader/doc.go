@@ -1,0 +1,40 @@
+// Package reader serves reads by offset and by time from remote segments. It implements
+// remotelog.Reads, and docs/design/tiered-reads.md describes it.
+//
+// It knows no leaders, clients or local logs. A call never blocks: it uses what is in memory and
+// starts the downloads that are missing. One mutex guards all state. Downloads, checks of their
+// bytes, catalog lookups and wake-ups happen outside it.
+//
+// Records are downloaded in blocks. A block is a range of a segment that begins at a batch. The
+// offset index says where ranges begin, so several can be downloaded and checked in parallel.
+//
+// # Invariants
+//
+//  1. A byte is served only as part of a whole batch whose CRC, offsets and leader epoch have been
+//     checked. A block's bytes never change afterwards.
+//  2. A block serves the offsets [from, next), and the segment has no other batch in that range. So
+//     no record is skipped, whatever an index says.
+//  3. A segment serves only the offsets that it shares with the caller's history.
+//  4. Blocks take at most Options.MemoryBytes, from their admission until they are evicted and no
+//     response holds them. A batch larger than that is admitted alone.
+//  5. A block that has not been read to its end is not evicted within a lease of its last use.
+//     Readers that find no memory wait in line instead.
+//
+// # Files
+//
+//	reader.go     Reader, its options and its periodic cleanup
+//	read.go       a read by offset
+//	aborted.go    the aborted transactions of a read
+//	search.go     searches by timestamp
+//	segment.go    the blocks of a segment, and where the next one begins
+//	ahead.go      read-ahead
+//	block.go      the download of a block
+//	batches.go    the check of a block, and finding batches in it
+//	memory.go     the memory budget: eviction and loans
+//	downloads.go  the line, the queues and the threads
+//	failure.go    failed downloads: retries and log messages
+//	cache.go      the cache of manifests and indexes
+//	index.go      the formats of the indexes
+//	objects.go    the requests to the bucket
+//	stats.go      counters
+package reader
