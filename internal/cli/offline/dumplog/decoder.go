@@ -25,6 +25,8 @@ func newDecoder(set *options.Set) (decoder, error) {
 		return coordinatorRecord(internaltopics.TransactionKey, internaltopics.TransactionValue), nil
 	case set.Has("cluster-metadata-decoder"):
 		return metadataRecord, nil
+	case set.Has("remote-log-metadata-decoder"):
+		return remoteLogRecord, nil
 	}
 	key, err := classDecoder(set.Get("key-decoder-class"))
 	if err != nil {

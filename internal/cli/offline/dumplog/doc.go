@@ -12,8 +12,8 @@
 //     file there and fails;
 //   - keys and values are decoded by Apache's String, Integer and Long decoder;
 //     other classes cannot be loaded;
-//   - --remote-log-metadata-decoder and --share-group-state-decoder are refused:
-//     those records belong to parts that are not in this release.
+//   - --share-group-state-decoder is refused: those records belong to a part that is
+//     not in this release.
 //
 // The formats are read here anew, not by the packages that write them, so that
 // the tool is a second opinion on their files. It holds no state and writes
@@ -24,6 +24,7 @@
 //	segment.go  entries of a log; their lines
 //	records.go  records and control records
 //	decoder.go  keys and values: text, metadata, offsets
+//	remote.go   values of __remote_log_metadata
 //	index.go    .index and .timeindex
 //	state.go    .snapshot and .txnindex
 //	java.go     Java's words: optional numbers, text from bytes
