@@ -10,6 +10,7 @@ type area struct {
 
 var areas = []area{
 	{name: "jdbc", trees: []string{jdbcDir}, faults: jdbcFaults},
+	{name: "catalog", trees: []string{catalogDir}, faults: catalogFaults},
 	{name: "values", faults: valuesFaults},
 	{name: "cdc", faults: cdcFaults},
 	{name: "postgres", trees: []string{postgresDir}, faults: postgresFaults},

@@ -74,7 +74,7 @@ func (pl *planner) isSuperseded(e *entry) bool {
 	if len(h.Epochs) == 0 || max(e.start, pl.plan.LogStart) < h.Epochs[0].Start {
 		return false
 	}
-	highest := pl.partition.finished.highestWhole(h)
+	highest := pl.partition.finished.highestWhole(h, h.LogEnd)
 	if highest == nil || highest.lastEpoch <= e.lastEpoch {
 		return false
 	}

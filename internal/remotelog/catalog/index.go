@@ -135,10 +135,10 @@ func (x index) best(h remotelog.History, offset kafka.Offset) *entry {
 	return partial
 }
 
-// highestWhole returns the whole segment with the highest end, or nil.
-func (x index) highestWhole(h remotelog.History) *entry {
+// highestWhole returns the whole segment with the highest end that starts before an offset, or nil.
+func (x index) highestWhole(h remotelog.History, before kafka.Offset) *entry {
 	var highest *entry
-	for end := x.startingAfter(h.LogEnd); end > 0; {
+	for end := x.startingAfter(before - 1); end > 0; {
 		if highest != nil && x[end-1].reach <= highest.end {
 			break
 		}

@@ -36,23 +36,19 @@ func (c *Catalog) Covered(h remotelog.History, from kafka.Offset) (kafka.Offset,
 		return from, err
 	}
 	finished := c.partition(h.Partition).finished
-	covered := from
-	for next := from; ; {
-		if end := finished.wholeRunEnd(h, next); end > next {
-			covered = end
-			next = end
-		}
-		partial := finished.best(h, next)
-		if partial == nil {
-			return covered, nil
-		}
-		next = partial.sharedEnd(h)
+	end := finished.wholeRunEnd(h, from)
+	for partial := finished.best(h, end); partial != nil; partial = finished.best(h, end) {
+		end = finished.wholeRunEnd(h, partial.sharedEnd(h))
 	}
+	if last := finished.highestWhole(h, end); last != nil {
+		return max(from, last.end), nil
+	}
+	return from, nil
 }
 
 // Highest implements remotelog.Catalog.
 func (c *Catalog) Highest(h remotelog.History) (kafka.Offset, kafka.LeaderEpoch, error) {
-	e := c.partition(h.Partition).finished.highestWhole(h)
+	e := c.partition(h.Partition).finished.highestWhole(h, h.LogEnd)
 	if e == nil {
 		return kafka.NoOffset, kafka.NoLeaderEpoch, nil
 	}

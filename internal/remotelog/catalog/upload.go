@@ -35,15 +35,15 @@ func (pl *planner) planUpload() {
 }
 
 // isDelayed applies KIP-1241: an upload waits until the segment is old enough or enough bytes follow
-// it. A limit of 0 is always reached, and a negative one is not used. A timestamp in the future
-// does not delay the upload.
+// it. A limit of 0 is always reached, and a negative one never. A timestamp in the future counts
+// as old enough.
 func (pl *planner) isDelayed(local remotelog.LocalSegment, bytesAfter int64) bool {
 	policy := pl.view.Policy
 	switch {
 	case policy.CopyLagBytes >= 0 && bytesAfter >= policy.CopyLagBytes:
 		return false
 	case policy.CopyLag < 0:
-		return policy.CopyLagBytes >= 0
+		return true
 	default:
 		return local.MaxTimestamp <= pl.now && !pl.isDue(later(local.MaxTimestamp, policy.CopyLag))
 	}
