@@ -39,8 +39,8 @@ var catalogFaults = []fault{
 		name:      "another_history_expires_this_one",
 		invariant: catalogDir + " 3",
 		file:      catalogDir + "/retention.go",
-		is:        "shared := e.sharedEnd(pl.view.History); shared > offset &&",
-		becomes:   "shared := map[bool]kafka.Offset{false: e.sharedEnd(pl.view.History), true: e.end}[PLANTED]; shared > offset &&",
+		is:        "held := pl.heldEnd(e); held > offset &&",
+		becomes:   "held := map[bool]kafka.Offset{false: pl.heldEnd(e), true: e.end}[PLANTED]; held > offset &&",
 		test:      "TestCatalogAgreesWithAModel.*",
 	},
 	{
@@ -63,8 +63,8 @@ var catalogFaults = []fault{
 		name:      "segment_before_the_known_epochs_deleted",
 		invariant: catalogDir + " 4",
 		file:      catalogDir + "/deletion.go",
-		is:        "max(e.start, pl.plan.LogStart) < h.Epochs[0].Start {",
-		becomes:   "(!PLANTED && max(e.start, pl.plan.LogStart) < h.Epochs[0].Start) {",
+		is:        "max(e.start, pl.plan.LogStart) < pl.knownFrom() {",
+		becomes:   "(!PLANTED && max(e.start, pl.plan.LogStart) < pl.knownFrom()) {",
 		test:      "TestSegmentsBeforeTheKnownEpochsAreKept.*",
 	},
 	{

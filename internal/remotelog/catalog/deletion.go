@@ -71,7 +71,7 @@ func (pl *planner) isUselessCopy(e *entry) bool {
 // and whole segments must cover what it shares with the segment.
 func (pl *planner) isSuperseded(e *entry) bool {
 	h := pl.view.History
-	if len(h.Epochs) == 0 || max(e.start, pl.plan.LogStart) < h.Epochs[0].Start {
+	if max(e.start, pl.plan.LogStart) < pl.knownFrom() {
 		return false
 	}
 	highest := pl.partition.finished.highestWhole(h, h.LogEnd)

@@ -163,11 +163,14 @@ func TestAnotherHistoryIsDeletedOnlyOnCompleteEvidence(t *testing.T) {
 
 func TestSegmentsBeforeTheKnownEpochsAreKept(t *testing.T) {
 	f := newFixture(t)
-	f.upload(100, 0, 0)
 	f.upload(200, 1, 100)
 	v := leader(epochs(1, 100), 200, 210)
 	v.AllInSync = true
+	f.expectPlan(v, 0, "start 100")
+	f.upload(100, 0, 0)
 	f.expectPlan(v, 0, "start 0")
+	v.Policy.Retention = time.Second
+	f.expectPlan(v, 1100, "start 100, delete 0-100")
 }
 
 func TestAReplacedLeaderDeletesNothing(t *testing.T) {

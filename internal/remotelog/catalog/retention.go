@@ -20,10 +20,27 @@ func (pl *planner) planLogStart() {
 	pl.plan.LogStart = max(pl.plan.LogStart, min(start, pl.view.LastStable))
 }
 
-// afterDeleted skips the offsets at the log start whose segments another leader has deleted. That
-// leader had raised its log start first, but this replica may not have learned of it.
+// afterDeleted skips the offsets at the log start that no segment holds, if the log start has been
+// above them before: another leader has deleted their segments, or their leader epochs were trimmed.
+// Without that evidence the metadata may be incomplete, and reads must fail instead of skipping.
 func (pl *planner) afterDeleted(start kafka.Offset) kafka.Offset {
-	return max(start, min(pl.nextHeld(start), pl.partition.deletedEnd))
+	passed := max(pl.partition.deletedEnd, pl.knownFrom())
+	return max(start, min(pl.nextHeld(start), passed))
+}
+
+// knownFrom returns the first offset whose leader epoch the replica knows.
+func (pl *planner) knownFrom() kafka.Offset {
+	h := pl.view.History
+	if len(h.Epochs) == 0 {
+		return h.LogEnd
+	}
+	return h.Epochs[0].Start
+}
+
+// heldEnd returns the end of the part of a segment that belongs to the log, or may belong to it
+// because the replica does not know the epochs of those offsets.
+func (pl *planner) heldEnd(e *entry) kafka.Offset {
+	return max(e.sharedEnd(pl.view.History), min(e.end, pl.knownFrom()))
 }
 
 // nextHeld returns the first offset from a given one on that is local or in a finished segment.
@@ -34,7 +51,7 @@ func (pl *planner) nextHeld(from kafka.Offset) kafka.Offset {
 		if e.start >= h.LocalStart {
 			break
 		}
-		if first := max(from, e.start); e.sharedEnd(h) > first {
+		if first := max(from, e.start); pl.heldEnd(e) > first {
 			return min(first, max(from, h.LocalStart))
 		}
 	}
@@ -97,8 +114,8 @@ func (pl *planner) expiredEnd(offset kafka.Offset) kafka.Offset {
 		if newest < 0 {
 			newest = e.eventTime
 		}
-		if shared := e.sharedEnd(pl.view.History); shared > offset && pl.isExpired(newest) {
-			end = max(end, shared)
+		if held := pl.heldEnd(e); held > offset && pl.isExpired(newest) {
+			end = max(end, held)
 		}
 	}
 	sealed := pl.view.Sealed
