@@ -35,6 +35,7 @@ type Broker struct {
 	Tokens         Tokens
 	Authorization  Authorization
 	Audit          Audit
+	Tiering        Tiering
 
 	layers layers // where the values come from
 	values values // of every key; topics are resolved from them

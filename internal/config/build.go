@@ -34,6 +34,7 @@ func buildFrom(l layers) (*Broker, error) {
 	add("authorizer.class.name", b.buildAuthorization(v, l.static))
 	add("controller.quorum.voters", b.buildQuorum(v, l.static))
 	add("barnabas.admin.listener", b.buildAdmin(v, l.static))
+	add(tieringEnableKey, b.buildTiering(v, l.static))
 	errs = append(errs, b.checkNumbers(v, l.static)...)
 	if err := errors.Join(errs...); err != nil {
 		return nil, err

@@ -72,6 +72,7 @@
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation
 //	docs.go docs/               what each key is for, in words
 //	audit.go                    the settings of the audit log
+//	tiering.go topic_tiering.go the settings of tiered storage; the rules of tiered topics
 //	tokens.go                   the settings of delegation tokens
 //	security.go                 the TLS and SASL settings of a listener
 //	effect.go                   settings that have no effect

@@ -50,6 +50,8 @@ func (d Dynamic) WithoutEffect() []Warning {
 		for _, name := range slices.Sorted(maps.Keys(layer)) {
 			k, nested := known(name)
 			switch {
+			case hasDefaultPluginPrefix(name):
+				out = append(out, Warning{Key: name, Text: "has no effect: it is read from the node's own configuration when the node starts"})
 			case nested:
 			case k == nil || undeclared(k.Name):
 				out = append(out, Warning{Key: name, Text: "is not a known key and has no effect"})

@@ -101,7 +101,6 @@ const (
 	loginOnDemand
 	refusedPolicy
 	refusedPrincipalBuilder
-	refusedTiering
 )
 
 // Refused says whether a node does not start when the key is set to something
@@ -121,7 +120,7 @@ func (s Status) Reason() string {
 		return "streams groups are not part of this release"
 	case needsTwoPhaseCommit:
 		return "two-phase commit (KIP-939) is not part of this release; it is unstable in Apache Kafka 4.4"
-	case needsTiering, refusedTiering:
+	case needsTiering:
 		return "tiered storage is not part of this release"
 	case needsQuotaCallback:
 		return "Java classes cannot be loaded; the quotas that are set with barnabas configs apply"

@@ -78,7 +78,7 @@ func logKeys() []Key {
 		{"follower.fetch.last.tiered.offset.enable", Boolean, "false", nil, Medium, ClusterWide, needsTiering, public, nil},
 
 		// Tiered storage.
-		{"remote.log.storage.system.enable", Boolean, "false", nil, Medium, ReadOnly, refusedTiering, public, nil},
+		{"remote.log.storage.system.enable", Boolean, "false", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"remote.log.storage.manager.impl.prefix", String, "rsm.config.", nonEmptyString(), Medium, ReadOnly, needsTiering, public, nil},
 		{"remote.log.metadata.manager.impl.prefix", String, "rlmm.config.", nonEmptyString(), Medium, ReadOnly, needsTiering, public, nil},
 		{"remote.log.storage.manager.class.name", String, null, nonEmptyString(), Medium, ReadOnly, needsTiering, public, nil},

@@ -251,8 +251,11 @@ func (s settings) warnings() []Warning {
 	var out []Warning
 	for _, name := range s.names() {
 		k, nested := known(name)
+		tieringWhy, ofTiering := s.tieringWarning(name)
 		switch {
-		case nested:
+		case tieringWhy != "":
+			out = append(out, Warning{s[name].origin.String(), name, tieringWhy})
+		case nested || ofTiering:
 		case k == nil:
 			out = append(out, Warning{s[name].origin.String(), name, "is not a known key and has no effect"})
 		default:
@@ -266,7 +269,7 @@ func (s settings) warnings() []Warning {
 
 // refused names each setting that this release must not pass over.
 func (s settings) refused() error {
-	errs := []error{s.refusedAuthorizer()}
+	errs := []error{s.refusedAuthorizer(), s.refusedTieringClasses()}
 	for _, name := range s.names() {
 		k, _ := known(name)
 		if k == nil || !k.Status.Refused() || k.isDefault(s[name].value) {

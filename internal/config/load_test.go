@@ -205,7 +205,6 @@ func TestWhatWouldOpenADoorIsRefused(t *testing.T) {
 	for setting, wantKey := range map[string]string{
 		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "authorizer.class.name",
 		"create.topic.policy.class.name=com.example.Policy":             "create.topic.policy.class.name",
-		"remote.log.storage.system.enable=true":                         "remote.log.storage.system.enable",
 		"principal.builder.class=com.example.Builder":                   "principal.builder.class",
 	} {
 		file := writeFile(t, "server.properties", shipped+setting+"\n")

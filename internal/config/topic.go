@@ -46,5 +46,17 @@ type Topic struct {
 	LeaderThrottledReplicas   []string `key:"leader.replication.throttled.replicas"`
 	FollowerThrottledReplicas []string `key:"follower.replication.throttled.replicas"`
 
-	RemoteStorageEnable bool `key:"remote.storage.enable"`
+	RemoteStorageEnable      bool `key:"remote.storage.enable"`
+	RemoteLogCopyDisable     bool `key:"remote.log.copy.disable"`
+	RemoteLogDeleteOnDisable bool `key:"remote.log.delete.on.disable"`
+
+	// The local retention is never -2 here: that value is replaced by the total retention.
+	LocalRetentionMs    int64 `key:"local.retention.ms"`    // -1: no limit
+	LocalRetentionBytes int64 `key:"local.retention.bytes"` // -1: no limit
+
+	// The upload delays of KIP-1241. A configured -1 is replaced by the local retention, and stays
+	// -1 if that has no limit. A segment is due once it has reached either delay that is not -1.
+	// If both are -1, there is no delay.
+	RemoteCopyLagMs    int64 `key:"remote.copy.lag.ms"`
+	RemoteCopyLagBytes int64 `key:"remote.copy.lag.bytes"`
 }

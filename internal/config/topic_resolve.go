@@ -21,6 +21,7 @@ func (b *Broker) Topic(overrides map[string]string) (Topic, error) {
 	t.Delete = slices.Contains(v.list("cleanup.policy"), "delete")
 	t.Compact = slices.Contains(v.list("cleanup.policy"), "compact")
 	t.LogAppendTime = v.text("message.timestamp.type") == "LogAppendTime"
+	t.resolveTiering()
 	return t, err
 }
 
@@ -115,7 +116,7 @@ func (b *Broker) checkTopic(overrides, existing map[string]string) error {
 	}
 	remote, wipe := v["remote.storage.enable"] == true, v["remote.log.delete.on.disable"] == true
 	if remote {
-		return errors.New("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+		return b.checkTieredTopic(v)
 	}
 	if strings.EqualFold(strings.TrimSpace(existing["remote.storage.enable"]), "true") && !wipe {
 		return errors.New("It is invalid to disable remote storage without deleting remote data. " +

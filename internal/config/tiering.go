@@ -1,0 +1,182 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// The plug-ins of Apache Kafka whose formats Barnabas implements.
+const (
+	aivenStorageManager  = "io.aiven.kafka.tieredstorage.RemoteStorageManager"
+	topicMetadataManager = "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"
+)
+
+const (
+	tieringEnableKey  = "remote.log.storage.system.enable"
+	storagePrefixKey  = "remote.log.storage.manager.impl.prefix"
+	metadataPrefixKey = "remote.log.metadata.manager.impl.prefix"
+
+	defaultStoragePrefix  = "rsm.config."
+	defaultMetadataPrefix = "rlmm.config."
+)
+
+// The keys of the metadata manager, without their prefix.
+const (
+	metadataPartitionsKey  = "remote.log.metadata.topic.num.partitions"
+	metadataReplicationKey = "remote.log.metadata.topic.replication.factor"
+	metadataMinISRKey      = "remote.log.metadata.topic.min.isr"
+	metadataRetentionKey   = "remote.log.metadata.topic.retention.ms"
+)
+
+// Tiering holds the keys of tiered storage (KIP-405).
+type Tiering struct {
+	Enable bool `key:"remote.log.storage.system.enable"`
+
+	// StorageSettings are the keys under StoragePrefix, without it. The map is nil unless Enable
+	// is set. Its values include secrets, so they must not be logged.
+	StorageSettings map[string]string
+	StoragePrefix   string `key:"remote.log.storage.manager.impl.prefix"`
+
+	// MetadataTopic comes from the keys under remote.log.metadata.manager.impl.prefix.
+	MetadataTopic RemoteMetadataTopic
+
+	CopierThreads     int           `key:"remote.log.manager.copier.thread.pool.size"`
+	ExpirationThreads int           `key:"remote.log.manager.expiration.thread.pool.size"`
+	TaskInterval      time.Duration `key:"remote.log.manager.task.interval.ms"`
+	TaskBackoff       time.Duration `key:"remote.log.manager.task.retry.backoff.ms"`
+	TaskBackoffMax    time.Duration `key:"remote.log.manager.task.retry.backoff.max.ms"`
+	TaskJitter        float64       `key:"remote.log.manager.task.retry.jitter"`
+
+	ReaderThreads      int           `key:"remote.log.reader.threads"`
+	ReaderMaxPending   int           `key:"remote.log.reader.max.pending.tasks"`
+	IndexCacheBytes    int64         `key:"remote.log.index.file.cache.total.size.bytes"`
+	IndexCacheTTL      time.Duration `key:"remote.log.index.file.cache.ttl.ms"`
+	RemoteFetchMaxWait time.Duration `key:"remote.fetch.max.wait.ms"`
+	ListOffsetsTimeout time.Duration `key:"remote.list.offsets.request.timeout.ms"`
+
+	// The quotas of KIP-956, and the windows they are measured in.
+	CopyBytesPerSecond   int64         `key:"remote.log.manager.copy.max.bytes.per.second"`
+	CopyQuotaWindows     int           `key:"remote.log.manager.copy.quota.window.num"`
+	CopyQuotaWindowSize  time.Duration `key:"remote.log.manager.copy.quota.window.size.seconds"`
+	FetchBytesPerSecond  int64         `key:"remote.log.manager.fetch.max.bytes.per.second"`
+	FetchQuotaWindows    int           `key:"remote.log.manager.fetch.quota.window.num"`
+	FetchQuotaWindowSize time.Duration `key:"remote.log.manager.fetch.quota.window.size.seconds"`
+
+	// FetchLastTieredOffset lets an empty replica start at the first offset that is not uploaded (KIP-1023).
+	FetchLastTieredOffset bool `key:"follower.fetch.last.tiered.offset.enable"`
+}
+
+// RemoteMetadataTopic is how a broker creates __remote_log_metadata. Its retention is always
+// unlimited, because a remote segment whose record has expired can no longer be read.
+type RemoteMetadataTopic struct {
+	Partitions        int
+	ReplicationFactor int
+	MinInsyncReplicas int
+}
+
+// buildTiering reads the keys of the two plug-ins. They cannot change on a running node.
+func (b *Broker) buildTiering(v values, static settings) error {
+	t := &b.Tiering
+	if !t.Enable {
+		return nil
+	}
+	t.StorageSettings = map[string]string{}
+	for name, set := range static {
+		if key, ok := strings.CutPrefix(name, t.StoragePrefix); ok {
+			t.StorageSettings[key] = set.value
+		}
+	}
+	var errs []error
+	number := func(key string, typ Type, byDefault int) int {
+		k := Key{Name: v.text(metadataPrefixKey) + key, Type: typ, Check: atLeast(1)}
+		text := strconv.Itoa(byDefault)
+		if set, ok := static[k.Name]; ok {
+			text = set.value
+		}
+		value, err := k.parse(text)
+		if err != nil {
+			errs = append(errs, static.at(k.Name, err))
+			return byDefault
+		}
+		return int(value.(int64))
+	}
+	t.MetadataTopic.Partitions = number(metadataPartitionsKey, Int, 50)
+	t.MetadataTopic.ReplicationFactor = number(metadataReplicationKey, Short, 3)
+	t.MetadataTopic.MinInsyncReplicas = number(metadataMinISRKey, Short, min(2, t.MetadataTopic.ReplicationFactor))
+	return errors.Join(errs...)
+}
+
+// tieringEnabled reports whether the settings enable tiered storage.
+func (s settings) tieringEnabled() bool {
+	return strings.EqualFold(strings.TrimSpace(s[tieringEnableKey].value), "true")
+}
+
+// textOr returns the trimmed text of a key, or byDefault if it is not set.
+func (s settings) textOr(key, byDefault string) string {
+	if set, ok := s[key]; ok {
+		return strings.TrimSpace(set.value)
+	}
+	return byDefault
+}
+
+// refusedTieringClasses names the plug-ins whose formats Barnabas does not implement. A broker
+// that ignored one would not find the segments that the plug-in has uploaded.
+func (s settings) refusedTieringClasses() error {
+	if !s.tieringEnabled() {
+		return nil
+	}
+	var errs []error
+	for _, c := range []struct{ key, class string }{
+		{key: "remote.log.storage.manager.class.name", class: aivenStorageManager},
+		{key: "remote.log.metadata.manager.class.name", class: topicMetadataManager},
+	} {
+		if class := s.textOr(c.key, c.class); class != c.class {
+			errs = append(errs, s.at(c.key, fmt.Errorf("%s=%s is not supported by this release: Java classes cannot be loaded, and only the format of %s is built in", c.key, class, c.class)))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// tieringWarning says why a setting of tiered storage has no effect, or "". ok is false for
+// other settings. The keys of the storage manager are reviewed by the code that opens the store.
+func (s settings) tieringWarning(name string) (why string, ok bool) {
+	const disabled = "has no effect: " + tieringEnableKey + " is false"
+	if k := lookupNode(name); k != nil {
+		if k.Status == Honoured && isTieringKey(name) && !s.tieringEnabled() {
+			return disabled, true
+		}
+		return "", false
+	}
+	storage := s.textOr(storagePrefixKey, defaultStoragePrefix)
+	metadata := s.textOr(metadataPrefixKey, defaultMetadataPrefix)
+	key, ofMetadata := strings.CutPrefix(name, metadata)
+	switch {
+	case !ofMetadata && !strings.HasPrefix(name, storage):
+		if hasDefaultPluginPrefix(name) {
+			return "has no effect: the prefixes of tiered storage are " + storage + " and " + metadata, true
+		}
+		return "", false
+	case !s.tieringEnabled():
+		return disabled, true
+	case !ofMetadata, key == metadataPartitionsKey, key == metadataReplicationKey, key == metadataMinISRKey:
+		return "", true
+	case key != metadataRetentionKey:
+		return "has no effect: brokers use their inter-broker connections for __remote_log_metadata, and retry without a limit", true
+	case s.textOr(name, "") != "-1":
+		return "has no effect: __remote_log_metadata is created with unlimited retention, because a remote segment cannot be read without its record", true
+	}
+	return "", true
+}
+
+// isTieringKey reports whether a broker key matters only with tiered storage.
+func isTieringKey(name string) bool {
+	return name != tieringEnableKey && (strings.HasPrefix(name, "remote.") || strings.HasPrefix(name, "log.remote.") ||
+		strings.HasPrefix(name, "log.local.") || name == "follower.fetch.last.tiered.offset.enable")
+}
+
+func hasDefaultPluginPrefix(name string) bool {
+	return strings.HasPrefix(name, defaultStoragePrefix) || strings.HasPrefix(name, defaultMetadataPrefix)
+}
