@@ -16,6 +16,7 @@
 // Files:
 //
 //	state.go     State: brokers, partitions and sizes, and the planner's input
+//	tiered.go    the bytes that new replicas of tiered topics do not copy
 //	throttle.go  setting, recognizing and removing throttles
 //	run.go       Runner: a plan in bounded batches, with progress
 //	finish.go    verification, preferred elections and cancellation

@@ -107,6 +107,7 @@ func (r *Runner) Read(ctx context.Context) (s *State, err error) {
 				return fmt.Errorf("the log directories of broker %d: %w", b.ID, b.DirsErr)
 			}
 		}
+		s.ReadSkipped(ctx, r.nodes())
 		return nil
 	})
 	return s, err
@@ -134,7 +135,7 @@ func partitionOf(m plan.Move) client.TopicPartition {
 	return client.TopicPartition{Topic: m.Topic, Partition: m.Number}
 }
 
-func bytesOf(m plan.Move) int64 { return m.Size * int64(len(m.Added())) }
+func bytesOf(m plan.Move) int64 { return m.Copied() * int64(len(m.Added())) }
 
 func topicsOf(moves []plan.Move) []string {
 	topics := make([]string, len(moves))
@@ -192,7 +193,7 @@ func (u *run) adopt(ctx context.Context, s *State) error {
 		if p.Moving() {
 			moving = append(moving, p)
 			u.running[p.TopicPartition] = plan.Move{Target: p.Target(),
-				Partition: plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: without(p.Replicas, p.Adding), Size: p.Size}}
+				Partition: plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: without(p.Replicas, p.Adding), Size: p.Size, Skipped: p.Skipped}}
 		}
 	}
 	existing, err := u.readLists(ctx, (&State{Partitions: moving}).Topics())
@@ -346,7 +347,7 @@ func (u *run) poll(ctx context.Context) error {
 	var moving []Partition
 	for _, tp := range slices.SortedFunc(maps.Keys(u.running), comparePartitions) {
 		if r, ok := listed[tp]; ok {
-			moving = append(moving, Partition{TopicPartition: tp, Replicas: r.Replicas, Adding: r.Adding})
+			moving = append(moving, Partition{TopicPartition: tp, Replicas: r.Replicas, Adding: r.Adding, Skipped: u.running[tp].Skipped})
 		} else {
 			ended = append(ended, u.running[tp])
 		}

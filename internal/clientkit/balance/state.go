@@ -43,6 +43,7 @@ type Partition struct {
 	Leader                                   int32 // -1 if there is none
 	Replicas, ISR, Offline, Adding, Removing []int32
 	Size                                     int64 // of the largest replica; set by State.ReadLogDirs
+	Skipped                                  int64 // of Size, what a new replica leaves in tiered storage; set by State.ReadSkipped
 }
 
 // Moving reports whether the partition is being reassigned.
@@ -259,8 +260,8 @@ func (s *State) ReadLogDirs(ctx context.Context, nodes Nodes) {
 }
 
 // Backlog returns, for each broker that is being added to some of the partitions, the bytes by
-// which its new replicas are smaller than the largest ones. A broker that does not respond
-// counts as empty.
+// which its new replicas are smaller than the largest ones, less what they skip. A broker that
+// does not respond counts as empty.
 func Backlog(ctx context.Context, nodes Nodes, partitions []Partition) map[int32]int64 {
 	requests := map[int32][]kmsg.DescribeLogDirsRequestTopic{}
 	var ids []int32
@@ -303,7 +304,7 @@ func Backlog(ctx context.Context, nodes Nodes, partitions []Partition) map[int32
 	backlog := map[int32]int64{}
 	for _, p := range partitions {
 		for _, id := range p.Adding {
-			backlog[id] += largest[p.TopicPartition] - sizes[replica{TopicPartition: p.TopicPartition, broker: id}]
+			backlog[id] += max(0, largest[p.TopicPartition]-p.Skipped-sizes[replica{TopicPartition: p.TopicPartition, broker: id}])
 		}
 	}
 	return backlog
@@ -363,7 +364,7 @@ func (s *State) Plan(goal Goal) (*plan.Plan, error) {
 	for i, p := range s.Partitions {
 		target := p.Target()
 		pinned := p.Leader < 0 || (p.Moving() && len(without(target, goal.Drain)) == len(target))
-		partitions[i] = plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: target, Size: p.Size, Pinned: pinned}
+		partitions[i] = plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: target, Size: p.Size, Skipped: p.Skipped, Pinned: pinned}
 	}
 	for _, topic := range goal.Topics {
 		if !slices.ContainsFunc(partitions, func(p plan.Partition) bool { return p.Topic == topic }) {

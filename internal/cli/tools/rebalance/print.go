@@ -88,9 +88,9 @@ func (c *command) printMoves(p *plan.Plan) {
 		added := m.Added()
 		copies := "-"
 		for _, id := range added {
-			received[id] += m.Size
+			received[id] += m.Copied()
 			busiest = max(busiest, received[id])
-			copies = balance.FormatBytes(m.Size * int64(len(added)))
+			copies = balance.FormatBytes(m.Copied() * int64(len(added)))
 		}
 		if len(added) == 0 {
 			reorders++

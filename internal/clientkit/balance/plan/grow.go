@@ -60,7 +60,7 @@ func Grow(brokers []Broker, partitions []Partition, topics []string, factor int)
 			counts[b.ID]++
 			b.After.add(p.Size)
 			plan.Copies++
-			plan.Bytes += p.Size
+			plan.Bytes += p.Copied()
 		}
 		plan.Moves = append(plan.Moves, move)
 	}

@@ -29,8 +29,12 @@ type Partition struct {
 	Number   int32
 	Replicas []int32
 	Size     int64 // bytes of one replica
+	Skipped  int64 // of Size, what a new replica leaves in tiered storage; it still needs the space in time
 	Pinned   bool  // it counts towards the load of its brokers, but does not change
 }
+
+// Copied is how many bytes a new replica copies.
+func (p Partition) Copied() int64 { return p.Size - p.Skipped }
 
 // Options adjust a plan. The zero value balances racks, replica counts and leaders.
 type Options struct {
@@ -132,7 +136,7 @@ func (plan *Plan) describe(r *replicas, l *leaders) {
 			plan.Brokers[after[i]].After.add(partition.Size)
 			if !slices.Contains(before, after[i]) {
 				plan.Copies++
-				plan.Bytes += partition.Size
+				plan.Bytes += partition.Copied()
 			}
 		}
 		if !slices.Equal(before, after) {
