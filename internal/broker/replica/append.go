@@ -80,7 +80,7 @@ func (p *Partition) checkAppendLocked(r *role, epoch kafka.LeaderEpoch) kafka.Er
 // appendedLocked does what follows an append of so many bytes. sealed is where the
 // sealed segments ended before it.
 func (p *Partition) appendedLocked(r *role, sealed kafka.Offset, bytes int64, e *effects) placement {
-	p.unannounced += bytes
+	p.uncommitted.add(bytes)
 	e.grown += bytes
 	p.appended = true
 	at := placement{logStart: r.log.LogStart()}

@@ -121,6 +121,7 @@
 //	alter.go               proposals to the controller
 //	fetch.go               a Fetch request from begin to answer
 //	fetch_park.go          watching and waiting
+//	uncommitted.go         how many bytes a rise of the high watermark gives parked fetches
 //	fetch_read.go          reading the partitions of a fetch
 //	fetch_follower.go      a follower's fetch: checks, its position, the throttle
 //	fetch_consumer.go      a consumer's fetch: on the leader or a follower (KIP-392)

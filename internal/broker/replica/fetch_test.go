@@ -441,7 +441,7 @@ func (n *node) end(topic string, id kafka.ProducerID, epoch kafka.ProducerEpoch,
 	if err := r.log.AppendMarkers(r.leaderEpoch, time.Now().UnixMilli(), record.CreateTime, []kafka.Marker{marker}, make([]commitlog.Appended, 1)); err != nil {
 		n.t.Error(err)
 	}
-	p.unannounced += 78
+	p.uncommitted.add(78)
 	p.advanceLocked(r, &e)
 	p.mu.Unlock()
 	p.settleNow(e)

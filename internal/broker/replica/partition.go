@@ -40,6 +40,7 @@ type Partition struct {
 	mu sync.Mutex // THE append lock: log, and all below
 	// reportsAsked is the value of reportsDue for which followers' sessions were marked.
 	reportsAsked uint32
+	uncommitted  uncommittedBytes
 	// wanted is what the metadata says, which a log that is still being opened
 	// waits to hear.
 	wanted registration
@@ -48,9 +49,7 @@ type Partition struct {
 	// following is nil while this node does not follow another.
 	following *following
 	// reopening is not nil while the log is being opened at the start, and is closed afterwards.
-	reopening chan struct{}
-	// unannounced counts bytes appended since the high watermark last moved.
-	unannounced int64
+	reopening   chan struct{}
 	flushWanted kafka.Offset
 	// inheritedEnd ends the records that the log had at the start. The checkpoint of the high
 	// watermark lags, so any of them may be committed.
@@ -268,13 +267,16 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 		return
 	}
 	e.highWatermark, e.moved = r.log.SetHighWatermark(next), true
-	e.marked, e.bytes = true, p.unannounced
+	e.marked = true
+	e.bytes = p.uncommitted.commit(e.highWatermark-before, r.log.LogEnd()-e.highWatermark)
+	if before < p.inheritedEnd {
+		e.bytes = purgatory.Event // no append has counted those bytes
+	}
 	if stable < before && r.log.LastStableOffset() > stable {
 		// The end of a transaction lets readers of committed data see more than
 		// the bytes that came just now.
 		e.bytes = purgatory.Event
 	}
-	p.unannounced = 0
 }
 
 // logStartMoved has fetch sessions report the new log start offset. It is called

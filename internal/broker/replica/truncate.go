@@ -75,7 +75,6 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 		r.log.MarkChanged()
 		p.flushWanted = min(p.flushWanted, r.log.LogEnd())
 		p.inheritedEnd = min(p.inheritedEnd, r.log.LogEnd())
-		p.unannounced = 0
 		p.appended = true
 		err = p.truncatedLocked(r, garbage)
 	}
