@@ -49,6 +49,7 @@ func newComparisonLocked(p *Partition, r *role) *comparison {
 	snap := r.log.Snapshot()
 	log := leaderrecovery.Log{
 		Epoch: snap.LastBatchEpoch(), Start: snap.LogStart(), End: snap.LogEnd(), HighWatermark: snap.HighWatermark(),
+		LocalStart: snap.LocalStart(), Tiered: snap.Tiered(),
 		LedLast: p.ledLast && !r.dir.m.startCheck.doubts(p, r.dir), EpochAt: snap.EpochOf, RecordFrom: p.recordFrom,
 	}
 	log.EpochEnd = func(epoch kafka.LeaderEpoch) kafka.Offset {

@@ -191,11 +191,12 @@ func (r *leaderRecoveries) examine(q *query, results []leaderrecovery.Result, e 
 		return
 	}
 	r.peers.Send(q.Replica, request, func(response kmsg.Response, err error) {
-		if err != nil {
+		if err == nil {
+			e.Take(response)
+		} else if !e.Skip() {
 			r.finish(q, nil, err)
 			return
 		}
-		e.Take(response)
 		r.examine(q, results, e)
 	})
 }

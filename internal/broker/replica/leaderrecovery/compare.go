@@ -10,6 +10,10 @@ import (
 type Log struct {
 	Epoch                     kafka.LeaderEpoch // of the last record; NoLeaderEpoch if there is none
 	Start, End, HighWatermark kafka.Offset
+	// LocalStart is where the records that RecordFrom can read begin, if that is above Start.
+	LocalStart kafka.Offset
+	// Tiered says that a replica may search remote storage for a sample.
+	Tiered bool
 	// EpochEnd returns where an epoch that is not above Epoch ends.
 	EpochEnd func(kafka.LeaderEpoch) kafka.Offset
 	// EpochAt returns the epoch of an offset, or NoLeaderEpoch.

@@ -22,6 +22,8 @@ const (
 	stepCommittedEpoch
 	stepEarlySample
 	stepLatestSample
+	stepEarlyTieredSample // these have their own requests, which may wait for remote storage
+	stepLatestTieredSample
 	steps
 )
 
@@ -76,17 +78,32 @@ func (l Log) probe(step int, r Report) (value int64, ok bool) {
 		epoch := l.EpochAt(min(r.HighWatermark, l.End) - 1)
 		return int64(epoch), r.HighWatermark > max(r.Start, l.Start) && epoch != kafka.NoLeaderEpoch
 	}
-	if min(r.End, l.End) <= max(r.Start, l.Start) {
+	if l.Tiered != (step >= stepEarlyTieredSample) {
+		return 0, false
+	}
+	if min(r.End, l.End) <= max(r.Start, l.firstLocal()) {
 		return 0, false // the logs do not overlap
 	}
-	if step == stepLatestSample {
+	if step == stepLatestSample || step == stepLatestTieredSample {
 		return kafka.TimestampMax, true
 	}
-	if r.Start < l.Start {
-		first, _ := l.RecordFrom(l.Start)
+	if r.Start < l.firstLocal() {
+		first, _ := l.RecordFrom(l.firstLocal())
 		return max(0, first.Timestamp+1), true
 	}
 	return 0, true
+}
+
+func (l Log) firstLocal() kafka.Offset { return max(l.Start, l.LocalStart) }
+
+// Skip goes on without a response to the last request of Next, and reports whether that is allowed.
+// It is for the samples of tiered logs: a store that hangs must not keep a partition offline.
+func (e *Examination) Skip() bool {
+	if e.step < stepEarlyTieredSample {
+		return false
+	}
+	e.step++
+	return true
 }
 
 // Take takes in the response to the last request of Next.
@@ -136,7 +153,7 @@ func (l Log) checkCommitted(r *Report, epoch kafka.LeaderEpoch, probed Report) {
 // checkSample compares a record of the replica with the leader's at that offset. Compaction may have
 // removed that one, which proves nothing.
 func (l Log) checkSample(r *Report, sample Record) {
-	if sample.Offset < l.Start || sample.Offset >= l.End {
+	if sample.Offset < l.firstLocal() || sample.Offset >= l.End {
 		return
 	}
 	own, ok := l.RecordFrom(sample.Offset)
