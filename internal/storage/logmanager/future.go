@@ -107,10 +107,10 @@ func (d *Dir) CopyAgain(p Replica, from kafka.Offset) {
 // ends where the source ended when Copy looked.
 func (f *Future) Copy(source *commitlog.Log, maxBytes int) (bytes int, caughtUp bool, err error) {
 	snap := source.Snapshot()
-	if f.log.LogEnd() < snap.LogStart() {
-		if err := f.restartAt(snap.LogStart()); err != nil {
-			return 0, false, err
-		}
+	if err := f.skipTo(snap); errors.Is(err, commitlog.ErrStale) {
+		return 0, false, nil
+	} else if err != nil {
+		return 0, false, err
 	}
 	raw, first, err := f.read(snap, maxBytes)
 	// This comes after the read: bytes that were appended after a truncation imply that
@@ -135,6 +135,25 @@ func (f *Future) Copy(source *commitlog.Log, maxBytes int) (bytes int, caughtUp 
 		err = f.follow(snap)
 	}
 	return copied.Bytes, f.log.LogEnd() == snap.LogEnd(), f.target.blame(err)
+}
+
+// skipTo restarts the copy where the source's local log starts, if the source no longer has the
+// copy's next batch, or is tiered and was rebuilt with a lower log start. The copy then takes over
+// what the source knows of its remote records.
+func (f *Future) skipTo(snap *commitlog.Snapshot) error {
+	local := snap.LocalStart()
+	if f.log.LogEnd() >= local && (!snap.Tiered() || f.log.LogStart() <= snap.LogStart()) {
+		return nil
+	}
+	if local == snap.LogStart() {
+		return f.restartAt(local)
+	}
+	producers, err := snap.ProducerSnapshotAt(local)
+	if err != nil {
+		return f.source.blame(err)
+	}
+	at := commitlog.LocalStartState{LogStart: snap.LogStart(), LocalStart: local, Epochs: snap.Epochs(), ProducerSnapshot: producers}
+	return f.discard(f.log.RestartAfterRemote(at, f.now(), nil))
 }
 
 // read returns the source's bytes after the end of the copy and the offset of their first batch.

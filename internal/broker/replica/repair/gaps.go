@@ -18,7 +18,7 @@ func (r *repair) dismissGaps(peers peerReplicas) error {
 		if !gap.Unconfirmed || !scrub.NeedsSource(snap, &gap) {
 			continue
 		}
-		first := max(gap.FirstLost, snap.LogStart())
+		first := max(gap.FirstLost, snap.LocalStart())
 		if slices.ContainsFunc(peers, func(peer *peerReplica) bool { return !peer.lacks(first, gap.LastLost) }) {
 			continue
 		}

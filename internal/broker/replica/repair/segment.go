@@ -78,7 +78,7 @@ func (r *repair) findCopy(d scrub.Damage, peers peerReplicas) (_ commitlog.Patch
 			patch.Source = peer
 			patch.Copy = c
 			return patch, peer, true, nil
-		case d.Unconfirmed && peer.lacks(max(d.FirstLost, snap.LogStart()), d.LastLost):
+		case d.Unconfirmed && peer.lacks(max(d.FirstLost, snap.LocalStart()), d.LastLost):
 			reasons = append(reasons, fmt.Errorf("broker %d has none of them", peer.id)) // it may have the same loss
 		case compacted || scrub.SourceShowsCompaction(snap, &d, peer):
 			usable = append(usable, peer)
