@@ -38,6 +38,17 @@ type Checkpoint struct {
 	ProducerSnapshot []byte
 }
 
+// LastEpoch is the leader epoch of the record before Next, or NoLeaderEpoch.
+func (c Checkpoint) LastEpoch() kafka.LeaderEpoch {
+	last := kafka.NoLeaderEpoch
+	for _, e := range c.Epochs {
+		if e.Start < c.Next {
+			last = e.Epoch
+		}
+	}
+	return last
+}
+
 // Checkpoints gives replicas the state with which they start after a remote segment. No method
 // blocks. Each calls done exactly once, but not before it has returned, and under no lock.
 type Checkpoints interface {

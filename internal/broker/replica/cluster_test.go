@@ -38,7 +38,8 @@ import (
 type cluster struct {
 	t       *testing.T
 	config  *config.Broker
-	manual  bool // the test drives the fetchers
+	manual  bool    // the test drives the fetchers
+	remote  *Remote // of brokers that start; nil without tiered storage
 	img     *image.Image
 	members []*member // broker id - 1
 
@@ -207,7 +208,7 @@ func (c *cluster) start(id kafka.BrokerID) {
 				c.t.Errorf("broker %d: %v", id, err)
 			}
 		},
-		Peer: peer.Options{Dial: c.dial}, InterBrokerListener: "REPLICAS", ClusterID: "test", ManualFetchers: c.manual,
+		Peer: peer.Options{Dial: c.dial}, InterBrokerListener: "REPLICAS", ClusterID: "test", ManualFetchers: c.manual, Remote: c.remote,
 	})
 	c.must(err)
 	c.mu.Lock()
@@ -381,9 +382,11 @@ func (c *cluster) respond(m *Manager, frame []byte, closed <-chan struct{}) []by
 	switch q := request.(type) {
 	case *kmsg.ApiVersionsRequest:
 		out = out[:8] // its header has no tags
-		response = &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: 1, MaxVersion: 18}, {ApiKey: 2, MaxVersion: 11}}}
+		response = &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: 1, MaxVersion: 18}, {ApiKey: 2, MaxVersion: 11}, {ApiKey: 23, MaxVersion: 4}}}
 	case *kmsg.ListOffsetsRequest:
 		response = listOffsetsAt(m, q)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		response = epochEndsAt(m, q)
 	case *kmsg.FetchRequest:
 		f := fetchAt(m, q)
 		select {
@@ -441,6 +444,18 @@ func listOffsetsAt(m *Manager, q *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResp
 		out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
 		for i := range t.Partitions {
 			out.Partitions = append(out.Partitions, m.ListOffsets(t.Topic, kafka.BrokerID(q.ReplicaID), kafka.ReadUncommitted, &t.Partitions[i]))
+		}
+		r.Topics = append(r.Topics, out)
+	}
+	return r
+}
+
+func epochEndsAt(m *Manager, q *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
+	r := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for _, t := range q.Topics {
+		out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for i := range t.Partitions {
+			out.Partitions = append(out.Partitions, m.OffsetForLeaderEpoch(t.Topic, &t.Partitions[i]))
 		}
 		r.Topics = append(r.Topics, out)
 	}

@@ -75,10 +75,12 @@
 //  5. A clean-shutdown mark is written only where every log was opened and closed
 //     without an error.
 //  6. Each request is answered exactly once.
-//  7. A log is truncated only by Partition.truncate, and only as a follower. A fetcher
-//     changes a log only in the leader epoch for which it sent its request.
+//  7. A log is truncated only by Partition.cutLog, and only as a follower or while it is blank.
+//     A fetcher changes a log only in the leader epoch for which it sent its request.
 //  8. A leader in the state RECOVERING that has other replicas serves neither clients nor
 //     followers, so nobody truncates to its log before it has compared that with theirs.
+//  9. The leader of a blank tiered log serves nobody before it has continued after the remote
+//     segments, or knows that there are none.
 //
 // # Files
 //
@@ -108,6 +110,8 @@
 //	follower.go            the follower role: appending what the leader sent
 //	fetchers.go            the pool of fetchers and its settings
 //	truncate.go            truncation
+//	rebuild.go             a follower that continues after a remote segment
+//	restore.go             leaders of blank tiered logs
 //	append.go              the append under the lock
 //	flush.go               group commit
 //	produce.go             a run of Produce requests

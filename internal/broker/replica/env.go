@@ -36,6 +36,9 @@ type env struct {
 	count      counters
 	image      *atomic.Pointer[image.Image] // Manager.image
 	starts     unsyncedStarts
+	restores   restores
+	// fromLastTiered is follower.fetch.last.tiered.offset.enable.
+	fromLastTiered atomic.Bool
 	// registered says that the roles are those of an image that has this process's registration.
 	registered atomic.Bool
 }

@@ -46,6 +46,7 @@ func (m *Manager) facts(p *Partition) why.Facts {
 		return f
 	}
 	f.Conflict = m.env.recoveries.conflictOf(p)
+	f.Restoring = m.env.restores.reasonOf(p)
 	t := &r.settings.topic
 	f.Delete, f.Compact, f.RetentionMs, f.RetentionBytes, f.SegmentBytes = t.Delete, t.Compact, t.RetentionMs, t.RetentionBytes, int64(t.SegmentBytes)
 	f.NextCheck, f.CheckEveryMs = r.dir.RetentionStats().NextCheck, m.config().Logs.RetentionCheckInterval.Milliseconds()

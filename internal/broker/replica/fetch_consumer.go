@@ -17,7 +17,7 @@ const followerFetchVersion = 11
 // leader, whose log may be too short and would reset the consumer's position.
 func (r *role) forAnyReplica(epoch kafka.LeaderEpoch) kafka.ErrorCode {
 	code := r.forClient(epoch)
-	if code == kafka.ErrNotLeaderOrFollower && r.phase == online && r.leaderID != kafka.NoBroker && !r.recovering {
+	if code == kafka.ErrNotLeaderOrFollower && r.phase == online && r.leaderID != kafka.NoBroker && !r.recovering && !r.restoring {
 		return kafka.ErrNone
 	}
 	return code

@@ -123,14 +123,20 @@ func (m *Manager) refuseFollowerEpoch(f *Fetch, e *readEntry, r *role, code kafk
 }
 
 // reportFollower reports the follower's fetch offset to the leader state, if the offset is
-// in this log. Otherwise it fills in the error or the diverging epoch and returns false.
+// in the local log. Otherwise it fills in the error or the diverging epoch and returns false.
 func (m *Manager) reportFollower(f *Fetch, e *readEntry, r *role, woken *purgatory.Woken) bool {
 	v := &e.slot.Value
 	part := v.partition
-	if code := e.checkOffset(r.log.Snapshot()); code != kafka.ErrNone {
+	snap := r.log.Snapshot()
+	if code := e.checkOffset(snap); code != kafka.ErrNone {
 		return e.refuse(code)
 	}
 	if e.out.DivergingEpoch.Epoch >= 0 {
+		return false
+	}
+	if e.slot.FetchOffset < snap.LocalStart() {
+		// The offsets stay in the response: Apache Kafka's follower takes the log start from it.
+		e.out.ErrorCode = int16(kafka.ErrOffsetMovedToTieredStorage)
 		return false
 	}
 	if v.report == (followerReport{}) {

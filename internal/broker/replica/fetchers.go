@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/remotelog"
 )
 
 // openFetchers makes the pool of replica fetchers. It has no goroutine until a partition
@@ -20,9 +21,13 @@ func (m *Manager) openFetchers() {
 	c := &m.opts.Config.Replication
 	m.followerThrottle = throttle.New(c.QuotaWindows, c.QuotaWindowSize)
 	m.followerThrottle.SetRate(c.FollowerThrottledRate)
+	var checkpoints remotelog.Checkpoints
+	if o.Remote != nil {
+		checkpoints = o.Remote.Checkpoints
+	}
 	m.env.fetchers = fetcher.NewPool(fetcher.Options{
 		Self: o.ID, ClusterID: o.ClusterID, Cluster: (*clusterView)(m), Throttle: m.followerThrottle,
-		Peer: fetcherPeer(o.Peer, o.Config), Now: o.Now, Log: o.Log, Manual: o.ManualFetchers,
+		Peer: fetcherPeer(o.Peer, o.Config), Now: o.Now, Log: o.Log, Manual: o.ManualFetchers, Checkpoints: checkpoints,
 		Config: fetcher.Config{
 			Shards: c.Fetchers, MaxWait: c.FetchMaxWait, MinBytes: int32(c.FetchMinBytes),
 			MaxBytes: int32(c.FetchResponseMaxBytes), PartitionMaxBytes: int32(c.FetchMaxBytes),

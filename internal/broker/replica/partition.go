@@ -103,6 +103,9 @@ type role struct {
 	// recovering says that this node is the leader, but has not shown yet that no other replica
 	// is ahead. code is not ErrNone meanwhile.
 	recovering bool
+	// restoring says that this node is the leader of a blank tiered log, and does not know yet what
+	// remote storage has. code is not ErrNone meanwhile.
+	restoring bool
 }
 
 // ID names the partition.

@@ -47,6 +47,7 @@ func (p *Partition) assume(next role) {
 	next.leaderID, next.leaderEpoch = p.wanted.leader, p.wanted.LeaderEpoch
 	next.code = kafka.ErrNotLeaderOrFollower
 	next.recovering = false
+	next.restoring = false
 	var e effects
 	var err error
 	if next.phase == online {
@@ -70,7 +71,7 @@ func (p *Partition) assume(next role) {
 		next.dir.fail("become leader", p.id.TopicPartition(), err)
 		return
 	}
-	if old.leaderEpoch != next.leaderEpoch || old.code != next.code || old.recovering != next.recovering {
+	if old.leaderEpoch != next.leaderEpoch || old.code != next.code || old.recovering != next.recovering || old.restoring != next.restoring {
 		p.endWaits(kafka.ErrNotLeaderOrFollower)
 	}
 	p.settleNow(e)
@@ -80,7 +81,8 @@ func (p *Partition) assume(next role) {
 func (p *Partition) assumeLocked(old, next *role) error {
 	leading := p.leader != nil && old.leaderEpoch == next.leaderEpoch
 	next.recovering = next.leaderID == p.env.self && !leading && p.wanted.Recovery == kafka.Recovering && len(p.wanted.Replicas) > 1
-	if next.leaderID != p.env.self || next.recovering {
+	next.restoring = next.leaderID == p.env.self && !leading && !next.recovering && p.awaitsRestoreLocked(next)
+	if next.leaderID != p.env.self || next.recovering || next.restoring {
 		p.leader = nil
 		p.flags.set(belowMinISR, false)
 		return nil
@@ -173,6 +175,7 @@ func (p *Partition) leave(to phase) *commitlog.Log {
 	}
 	next.phase, next.code = to, code
 	next.recovering = false
+	next.restoring = false
 	p.leader = nil
 	p.flags.set(belowMinISR, false)
 	p.role.Store(&next)
@@ -197,6 +200,9 @@ func (p *Partition) readFailed(r *role, err error) kafka.ErrorCode {
 	}
 	if errors.Is(err, commitlog.ErrTxnsInDoubt) {
 		return kafka.ErrKafkaStorageError // clients retry it
+	}
+	if errors.Is(err, commitlog.ErrBelowLocalStart) {
+		return kafka.ErrOffsetNotAvailable // the next attempt reads remote storage
 	}
 	if !commitlog.IsDiskError(err) {
 		p.env.log.Error("cannot read a log", "partition", p.id.TopicPartition().String(), "error", err)

@@ -20,7 +20,7 @@ type cutFunc func(*commitlog.Log, kafka.Offset, kafka.TimestampMs, *commitlog.Ke
 // truncateToBatch truncates to an offset, or to the start of the batch that holds it. The
 // log must end where a batch does, or it would report offsets that it does not have.
 func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs, k *commitlog.Keeper) (commitlog.Garbage, error) {
-	if snap := log.Snapshot(); o > snap.LogStart() && o < snap.LogEnd() {
+	if snap := log.Snapshot(); o > snap.LocalStart() && o < snap.LogEnd() {
 		first, err := snap.Read(commitlog.ReadRequest{From: o, UpTo: snap.LogEnd()})
 		for _, d := range snap.Damage() {
 			if d.FirstLost <= o && o <= d.LastLost {
@@ -36,7 +36,30 @@ func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs, 
 	return log.TruncateKeeping(o, now, k)
 }
 
-// truncate is the only place where a replica's log loses records at its end. The offsets
+// truncate cuts the log of a follower. Records that may be committed are kept in files of the log
+// directory, even if they are uploaded: remote segments of another history than the leader's get
+// deleted. It does nothing unless the partition still follows as f, and nothing without the space
+// to keep them.
+func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
+	t := truncation{to: to}
+	var err error
+	t.before, err = p.cutLog(f.lock, func(r *role) *commitlog.Keeper {
+		t.keeper = p.keeperLocked(r, to)
+		return t.keeper
+	}, func(r *role, keeper *commitlog.Keeper) (commitlog.Garbage, error) {
+		garbage, err := cut(r.log, to, p.env.now().UnixMilli(), keeper)
+		t.end = r.log.LogEnd()
+		return garbage, err
+	})
+	if err != nil {
+		return err
+	}
+	t.committed = losesCommitted(t.before, to)
+	p.logTruncation(f, t)
+	return nil
+}
+
+// cutLog is the only place where a replica's log loses records at its end. The offsets
 // that it frees are written again with other records, so everything that vouches for them
 // is withdrawn before the append lock is released:
 //
@@ -45,30 +68,30 @@ func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs, 
 //   - The synced offset falls, and a sync that is under way counts for nothing.
 //   - The directory lowers its checkpoints durably and cancels compaction and retention.
 //
-// Records that may be committed are kept in files of the log directory. It does nothing unless
-// the partition still follows as f, and nothing without the space to keep them.
-func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
+// lock takes the append lock, or returns nil if the caller's role is over. keep may return nil.
+// The result is the log as it was before.
+func (p *Partition) cutLog(lock func() *role, keep func(*role) *commitlog.Keeper, cut func(*role, *commitlog.Keeper) (commitlog.Garbage, error)) (*commitlog.Snapshot, error) {
 	if err := p.checkTruncationSpace(); err != nil {
-		return err
+		return nil, err
 	}
-	r := f.lock()
+	r := lock()
 	if r == nil {
-		return fetcher.ErrNotFollowing
+		return nil, fetcher.ErrNotFollowing
 	}
 	before := r.log.Snapshot()
-	keeper := p.keeperLocked(r, to)
-	garbage, err := cut(r.log, to, p.env.now().UnixMilli(), keeper)
+	keeper := keep(r)
+	garbage, err := cut(r, keeper)
 	if keeper != nil {
 		r.dir.AddKept(keeper)
 	}
 	if vfs.IsFull(err) && keeper != nil && r.log.Usable() && r.log.LogEnd() == before.LogEnd() {
 		p.mu.Unlock()
 		r.dir.full("truncate", p.id.TopicPartition(), err)
-		return err
+		return nil, err
 	}
-	if errors.Is(err, commitlog.ErrDamaged) && r.log.Usable() {
+	if (errors.Is(err, commitlog.ErrDamaged) || errors.Is(err, commitlog.ErrBadLocalStart)) && r.log.Usable() {
 		p.mu.Unlock()
-		return err // the fetcher tries again, and by then a check has marked the damage
+		return nil, err // the caller tries again, and by then a check has marked any damage
 	}
 	if err == nil {
 		p.flushed.Store(int64(r.log.RecoveryPoint()))
@@ -82,17 +105,15 @@ func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
 		// No append may follow while the checkpoints can be too high.
 		r.log.Abandon()
 	}
-	end := r.log.LogEnd()
 	p.mu.Unlock()
 	if err != nil {
 		r.dir.fail("truncate", p.id.TopicPartition(), err)
-		return err
+		return nil, err
 	}
-	p.logTruncation(f, truncation{before: before, end: end, committed: losesCommitted(before, to), keeper: keeper})
 	var woken purgatory.Woken
 	p.watchers.Changed(purgatory.Event, &woken)
 	p.env.wake(&woken)
-	return nil
+	return before, nil
 }
 
 // losesCommitted reports whether a truncation to an offset removes records that are known to be committed.
@@ -136,7 +157,7 @@ func (p *Partition) checkTruncationSpace() error {
 // truncation describes one that has succeeded.
 type truncation struct {
 	before    *commitlog.Snapshot
-	end       kafka.Offset
+	to, end   kafka.Offset      // end is lower if to is in a batch or in remote storage
 	committed bool              // it went below the high watermark
 	keeper    *commitlog.Keeper // may be nil
 }
@@ -150,6 +171,10 @@ func (p *Partition) logTruncation(f *following, t truncation) {
 	kept := keeper != nil && len(keeper.Kept) > 0
 	if kept {
 		log = log.With("kept_files", len(keeper.Kept), "kept", keeper.Kept[0].Path)
+	}
+	if from := max(t.to, before.LogStart()); from < before.LocalStart() {
+		log.Error("truncated a log below its local start: the leader does not have these committed records, and they are only in "+
+			"remote segments, which the leader may delete; copy those to a safe place", "first_offset", from, "last_offset", before.LocalStart()-1)
 	}
 	switch {
 	case to > before.LogEnd() || before.LogStart() == before.LogEnd():

@@ -25,6 +25,8 @@ type Keeper struct {
 	// Path returns an unused name for the file whose records begin at an offset. Batches below
 	// the log start may precede them in it.
 	Path func(first kafka.Offset) string
+	// From, if above the log start, takes its place: the records below it have another copy.
+	From kafka.Offset
 	// Kept lists the files that were made, also after an error.
 	Kept []KeptFile
 
@@ -43,7 +45,7 @@ func (k *Keeper) begin(l *Log) {
 	if k == nil {
 		return
 	}
-	k.start = l.start
+	k.start = max(l.start, k.From)
 	k.end = l.end
 	k.activeSize = l.act.size
 }
@@ -66,7 +68,7 @@ func (l *Log) keepCutSegment(k *Keeper, o kafka.Offset) (stay int, err error) {
 	if at.pos == 0 && ((i == 0 && l.start >= v.segment.base) || (i > 0 && len(l.segments[i-1].marks()) == 0)) {
 		return i, nil
 	}
-	if v.end() <= l.start {
+	if v.end() <= k.start {
 		return i + 1, nil
 	}
 	f, err := v.hold(logSuffix)
@@ -74,7 +76,7 @@ func (l *Log) keepCutSegment(k *Keeper, o kafka.Offset) (stay int, err error) {
 		return 0, err
 	}
 	defer f.Release()
-	return i + 1, k.copyFrom(l.env.FS, io.NewSectionReader(f, at.pos, v.size-at.pos), max(o, l.start))
+	return i + 1, k.copyFrom(l.env.FS, io.NewSectionReader(f, at.pos, v.size-at.pos), max(o, k.start))
 }
 
 // copyFrom makes a kept file of a copy. It fails with ENOSPC before it would fill the volume.

@@ -27,6 +27,7 @@
 //  4. An incremental request and its response cost time in proportion to the partitions
 //     that changed, not to those in the session.
 //  5. No decision depends on the iteration order of a map.
+//  6. A rebuild changes the log only with a checkpoint whose last record the leader has.
 //
 // Files:
 //
@@ -37,5 +38,7 @@
 //	request.go       building Fetch requests; the fetch session
 //	response.go      applying Fetch responses; truncation by leader epoch
 //	out_of_range.go  ListOffsets after OFFSET_OUT_OF_RANGE, and for replicas without space
+//	rebuild.go       continuing after a remote segment of a tiered topic
+//	rebuild_request.go  the requests of rebuilds
 //	loop.go          the goroutine and connection that drive a Fetcher
 package fetcher

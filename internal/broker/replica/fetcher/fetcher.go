@@ -52,10 +52,12 @@ type Fetcher struct {
 	// Owned by the driver.
 	events     []event // the inbox before this one, kept for its memory
 	partitions map[key]*partition
-	counts     [states]int  // partitions by state
-	unread     []*partition // their position is to be read
-	changed    []*partition // they may differ from what the session has
-	outOfRange []*partition // in a state of listing offsets, or were so
+	counts     [states]int             // partitions by state
+	unread     []*partition            // their position is to be read
+	changed    []*partition            // they may differ from what the session has
+	outOfRange []*partition            // in a state of listing offsets, or were so
+	rebuilds   map[*partition]*rebuild // of those that have begun one and not appended since
+	asked      []*partition            // the request in flight is about their rebuilds
 	delayed    delayQueue
 	session    session
 	inFlight   kmsg.Request
@@ -72,6 +74,7 @@ const (
 	added eventKind = iota
 	removed
 	synced
+	downloaded
 )
 
 type event struct {
@@ -98,7 +101,7 @@ func (f *Fetcher) Next(now time.Time) (kmsg.Request, time.Time) {
 	if f.inFlight != nil {
 		panic("BUG: fetcher: Next while a request is in flight")
 	}
-	f.drainInbox()
+	f.drainInbox(now)
 	if now.Before(f.retryAt) {
 		return nil, f.retryAt
 	}
@@ -115,6 +118,8 @@ func (f *Fetcher) Next(now time.Time) (kmsg.Request, time.Time) {
 	switch {
 	case f.counts[listingStart]+f.counts[listingEnd] > 0:
 		f.inFlight = f.buildListOffsets()
+	case f.counts[rebuilding] > 0:
+		f.inFlight = f.buildRebuildRequest()
 	case f.counts[fetching] == 0:
 		return nil, f.delayed.earliest()
 	case f.counts[syncing] > 0 && now.Before(f.syncUntil):
@@ -135,6 +140,10 @@ func (f *Fetcher) Handle(now time.Time, response kmsg.Response, err error) {
 	}
 	if err == nil && response.Key() != request.Key() {
 		err = fmt.Errorf("a response of API %d to a request of API %d", response.Key(), request.Key())
+	}
+	if f.asked != nil {
+		f.handleRebuildResponse(now, response, err)
+		return
 	}
 	if err == nil {
 		switch r := response.(type) {
@@ -180,7 +189,7 @@ func (f *Fetcher) maxWait(now time.Time) time.Duration {
 	return wait
 }
 
-func (f *Fetcher) drainInbox() {
+func (f *Fetcher) drainInbox(now time.Time) {
 	f.pool.mu.Lock()
 	f.inbox, f.events, f.hasAdded = f.events[:0], f.inbox, false
 	f.pool.mu.Unlock()
@@ -197,6 +206,7 @@ func (f *Fetcher) drainInbox() {
 			p.assignment = e.of
 			p.backoff = backoff{}
 			p.started = false
+			delete(f.rebuilds, p)
 			f.setState(p, idle)
 			f.markUnread(p)
 			// A broker that was just elected is probably reachable.
@@ -205,7 +215,10 @@ func (f *Fetcher) drainInbox() {
 		case p == nil || p.assignment != e.of:
 		case e.kind == removed:
 			p.assignment = nil
+			delete(f.rebuilds, p)
 			f.setState(p, idle)
+		case e.kind == downloaded:
+			f.takeDownload(now, p)
 		case p.state == syncing || p.state == fetching:
 			f.markUnread(p)
 		}
@@ -253,6 +266,9 @@ func (f *Fetcher) readPosition(now time.Time, p *partition) {
 		return
 	}
 	p.at = at
+	if f.checksLogStart(now, p) {
+		return
+	}
 	p.started = true
 	if at.StartUnsynced {
 		f.shortUntil = now.Add(settleTime) // DeleteRecords waits for the next report

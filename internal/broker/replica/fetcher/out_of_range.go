@@ -48,39 +48,50 @@ func (f *Fetcher) listLogStart(p *partition) {
 }
 
 func (f *Fetcher) buildListOffsets() *kmsg.ListOffsetsRequest {
-	o := &f.pool.o
 	f.outOfRange = slices.DeleteFunc(f.outOfRange, func(p *partition) bool { return p.state != listingStart && p.state != listingEnd })
 	slices.SortFunc(f.outOfRange, compareKeys)
 	f.outOfRange = slices.Compact(f.outOfRange)
+	return f.newListOffsets(f.outOfRange, func(p *partition) kafka.TimestampMs {
+		if p.state == listingEnd {
+			return latestTimestamp
+		}
+		return earliestTimestamp
+	})
+}
 
+// newListOffsets returns a request about partitions, which are sorted.
+func (f *Fetcher) newListOffsets(partitions []*partition, timestamp func(*partition) kafka.TimestampMs) *kmsg.ListOffsetsRequest {
+	o := &f.pool.o
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.Version = listOffsetsVersion(o.Cluster.MetadataVersion())
 	q.ReplicaID = int32(o.Self)
 	q.TimeoutMillis = int32(o.Config.Timeout.Milliseconds())
-	for _, p := range f.outOfRange {
+	for _, p := range partitions {
 		if n := len(q.Topics); n == 0 || q.Topics[n-1].Topic != p.Partition.Topic {
 			q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Partition.Topic})
 		}
 		out := kmsg.NewListOffsetsRequestTopicPartition()
 		out.Partition = p.key.partition
 		out.CurrentLeaderEpoch = int32(p.LeaderEpoch)
-		out.Timestamp = earliestTimestamp
-		if p.state == listingEnd {
-			out.Timestamp = latestTimestamp
-		}
+		out.Timestamp = timestamp(p)
 		t := &q.Topics[len(q.Topics)-1]
 		t.Partitions = append(t.Partitions, out)
 	}
 	return q
 }
 
-func (f *Fetcher) handleListOffsets(now time.Time, r *kmsg.ListOffsetsResponse) {
+func listedOffsets(r *kmsg.ListOffsetsResponse) map[kafka.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition {
 	results := map[kafka.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition{}
 	for _, t := range r.Topics {
 		for i := range t.Partitions {
 			results[kafka.TopicPartition{Topic: t.Topic, Partition: t.Partitions[i].Partition}] = &t.Partitions[i]
 		}
 	}
+	return results
+}
+
+func (f *Fetcher) handleListOffsets(now time.Time, r *kmsg.ListOffsetsResponse) {
+	results := listedOffsets(r)
 	for _, p := range f.outOfRange {
 		if err := f.applyOffset(now, p, results[p.Partition.TopicPartition()]); err != nil {
 			f.partitionFailed(now, p, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 )
 
 // state is what a fetcher does about a partition.
@@ -18,6 +19,8 @@ const (
 	delayed                   // waits for retryAt
 	listingStart              // needs the leader's log start offset
 	listingEnd                // needs the leader's log end offset
+	rebuilding                // needs the leader's answer to a step of its rebuild
+	downloading               // waits for a checkpoint
 	states
 )
 
@@ -89,9 +92,12 @@ func (f *Fetcher) partitionFailed(now time.Time, p *partition, err error) {
 		return
 	}
 	log := f.log.With("partition", p.Partition.TopicPartition().String(), "leader_epoch", p.LeaderEpoch, "fetch_offset", p.at.LogEnd, "error", err)
-	if transient {
+	switch {
+	case transient && errors.As(err, new(rebuildError)):
+		log.Warn("cannot yet rebuild a replica from tiered storage; retrying")
+	case transient:
 		log.Warn("the leader keeps refusing to serve a partition; retrying")
-	} else {
+	default:
 		log.Error("cannot replicate a partition; retrying")
 	}
 }
@@ -101,7 +107,7 @@ func (f *Fetcher) partitionFailed(now time.Time, p *partition, err error) {
 func isTransient(err error) bool {
 	var code kafka.ErrorCode
 	if !errors.As(err, &code) {
-		return errors.Is(err, ErrNewerEpoch)
+		return errors.Is(err, ErrNewerEpoch) || errors.Is(err, remotelog.ErrNotReady) || errors.Is(err, remotelog.ErrNoSegment)
 	}
 	switch code {
 	case kafka.ErrNotLeaderOrFollower, kafka.ErrUnknownLeaderEpoch, kafka.ErrFencedLeaderEpoch,

@@ -14,9 +14,10 @@ import (
 	"barnabas/internal/broker/replica/throttle"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/remotelog"
 )
 
-// Options configure a Pool. All fields but ClusterID, Peer and Manual are needed.
+// Options configure a Pool. All fields but ClusterID, Peer, Checkpoints and Manual are needed.
 type Options struct {
 	Self      kafka.BrokerID
 	ClusterID string
@@ -27,6 +28,8 @@ type Options struct {
 	Peer     peer.Options
 	Now      func() time.Time
 	Log      *slog.Logger
+	// Checkpoints is needed if a Replica reports Tiering.Enabled.
+	Checkpoints remotelog.Checkpoints
 	// Manual starts no goroutine and opens no connection. The caller drives Pool.Fetchers.
 	Manual bool
 }
@@ -167,7 +170,7 @@ func (p *Pool) fetcherLocked(k fetcherKey) *Fetcher {
 	ctx, stop := context.WithCancel(context.Background())
 	f := &Fetcher{
 		pool: p, key: k, stop: stop, log: p.o.Log.With("leader", k.leader),
-		signal: make(chan struct{}, 1), partitions: map[key]*partition{},
+		signal: make(chan struct{}, 1), partitions: map[key]*partition{}, rebuilds: map[*partition]*rebuild{},
 	}
 	p.fetchers[k] = f
 	if !p.o.Manual {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 )
 
 var (
@@ -40,7 +41,30 @@ type Replica interface {
 	TruncateTo(kafka.Offset) error
 	// RestartAt removes all records and lets the log start at an offset.
 	RestartAt(kafka.Offset) error
+	// Tiering reports what tiered storage means for the replica.
+	Tiering() Tiering
+	// Rebuild removes all records, which the leader is known to have, and lets the log continue
+	// at a checkpoint with the leader's log start.
+	Rebuild(c remotelog.Checkpoint, logStart kafka.Offset) error
 }
+
+// Tiering is the zero value for a replica whose topic is not tiered.
+type Tiering struct {
+	Enabled bool
+	// FromLastTiered is follower.fetch.last.tiered.offset.enable.
+	FromLastTiered bool
+	Standing       Standing
+}
+
+// Standing says whether the controller counts on a replica to have all committed records.
+type Standing int8
+
+// The standings.
+const (
+	Unknown   Standing = iota // the metadata may be about an earlier process
+	Electable                 // in the ISR or the ELR
+	OutOfSync
+)
 
 // Position is what a follower reports to its leader.
 type Position struct {

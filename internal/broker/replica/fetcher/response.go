@@ -35,7 +35,7 @@ func (f *Fetcher) handleFetch(now time.Time, r *kmsg.FetchResponse) error {
 			err := f.applyPartition(now, p, in)
 			switch {
 			case len(in.RecordBatches) == 0:
-			case err != nil || p.servedIn == f.round:
+			case err != nil || p.servedIn == f.round || p.state == rebuilding:
 				wholeBatch = true
 			case partial == nil && p.state == fetching:
 				partial = p
@@ -79,16 +79,21 @@ func (f *Fetcher) applyPartition(now time.Time, p *partition, in *kmsg.FetchResp
 		f.listLogStart(p)
 		return nil
 	case kafka.ErrOffsetMovedToTieredStorage:
-		return fmt.Errorf("tiered storage is not supported: %w", code)
+		return f.offsetMoved(p)
 	default:
 		return code
 	}
 	if d := &in.DivergingEpoch; d.Epoch >= 0 {
 		f.session.restart() // the high watermark may cover records that are about to be cut
-		return truncateDiverging(p, kafka.LeaderEpoch(d.Epoch), kafka.Offset(d.EndOffset), kafka.Offset(in.LogStartOffset))
+		return truncateDiverging(p.Replica, p.sent, kafka.LeaderEpoch(d.Epoch), kafka.Offset(d.EndOffset), kafka.Offset(in.LogStartOffset))
 	}
 	if p.sent.Throttled && len(in.RecordBatches) > 0 {
 		f.pool.o.Throttle.Record(now, int64(len(in.RecordBatches)))
+	}
+	// Below the high watermark, no producer waits for this replica.
+	if len(in.RecordBatches) > 0 && kafka.Offset(in.HighWatermark) > p.sent.LogEnd && f.skipsUploaded(now, p) {
+		f.beginRebuild(p, emptyReplica)
+		return nil
 	}
 	end, err := p.Replica.Append(Fetched{
 		Records: in.RecordBatches, HighWatermark: kafka.Offset(in.HighWatermark), LogStart: kafka.Offset(in.LogStartOffset),
@@ -101,6 +106,7 @@ func (f *Fetcher) applyPartition(now time.Time, p *partition, in *kmsg.FetchResp
 	}
 	if end != p.sent.LogEnd {
 		p.servedIn = f.round
+		delete(f.rebuilds, p)
 	}
 	p.lag.Store(max(0, in.HighWatermark-int64(end)))
 	return nil
@@ -124,18 +130,18 @@ func (f *Fetcher) finishPartition(now time.Time, p *partition, err error) {
 // leader has named its largest epoch that is not above the last fetched one, and where
 // that epoch ends in its log. If this log does not have that epoch, the next fetch names an
 // older one and the search goes on.
-func truncateDiverging(p *partition, epoch kafka.LeaderEpoch, leaderEnd, leaderStart kafka.Offset) error {
+func truncateDiverging(replica Replica, at Position, epoch kafka.LeaderEpoch, leaderEnd, leaderStart kafka.Offset) error {
 	to := leaderEnd
-	if localEnd := p.Replica.EndOffsetForEpoch(epoch); localEnd >= 0 {
+	if localEnd := replica.EndOffsetForEpoch(epoch); localEnd >= 0 {
 		to = min(to, localEnd)
 	}
-	if epoch > p.sent.LastEpoch || to < 0 || to >= p.sent.LogEnd {
-		return fmt.Errorf("the leader reports that epoch %d diverges at offset %d, which is impossible for a log that ends in epoch %d", epoch, leaderEnd, p.sent.LastEpoch)
+	if epoch > at.LastEpoch || to < 0 || to >= at.LogEnd {
+		return fmt.Errorf("the leader reports that epoch %d diverges at offset %d, which is impossible for a log that ends in epoch %d", epoch, leaderEnd, at.LastEpoch)
 	}
-	if to <= leaderStart && to < p.sent.HighWatermark {
+	if to <= leaderStart && to < at.HighWatermark {
 		// The logs may diverge anywhere before the leader's first record. Committed records there
 		// are kept by a truncation, but would be deleted by adopting the leader's log start.
-		to = min(to, p.sent.LogStart)
+		to = min(to, at.LogStart)
 	}
-	return p.Replica.TruncateTo(to)
+	return replica.TruncateTo(to)
 }

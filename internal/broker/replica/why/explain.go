@@ -12,7 +12,7 @@ const ConflictAdvice = "a directory may have been copied from another partition.
 
 // Reason is one thing that keeps records or lets them go.
 type Reason struct {
-	// Rule is a word for programs: offline, conflict, empty, cleanup-policy, retention-ms,
+	// Rule is a word for programs: offline, conflict, restoring, empty, cleanup-policy, retention-ms,
 	// retention-bytes, uncommitted, future-timestamp, segment, log-start,
 	// transaction, compaction, failure, file-delete-delay.
 	Rule string `json:"rule"`
@@ -37,6 +37,9 @@ func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 	}
 	if f.Conflict != "" {
 		x.add("conflict", 0, "the partition is unavailable because %s; %s", f.Conflict, ConflictAdvice)
+	}
+	if f.Restoring != "" {
+		x.add("restoring", 0, "the partition is unavailable until its empty leader knows what remote storage has: %s", f.Restoring)
 	}
 	if f.Failure != "" {
 		x.add("failure", 0, "the retention check at %s failed: %s", when(f.FailureAt), f.Failure)

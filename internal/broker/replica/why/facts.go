@@ -8,6 +8,8 @@ type Facts struct {
 	Directory string `json:"directory,omitempty"`
 	// Conflict says why this leader serves nobody until an operator has chosen between the logs.
 	Conflict string `json:"conflict,omitempty"`
+	// Restoring says why this leader of an empty log does not know yet what remote storage has.
+	Restoring string `json:"restoring,omitempty"`
 
 	LogStart         kafka.Offset `json:"logStartOffset"`
 	HighWatermark    kafka.Offset `json:"highWatermark"`
