@@ -217,6 +217,14 @@ var sinksFaults = []fault{
 		becomes: "func() error { if PLANTED { return nil }; return u.sync(u.file) }()",
 		test:    "TestFileIsDurableBeforeItIsVisibleAndItsNameBeforeItIsComplete",
 	},
+	{
+		name:      "response_with_another_range_is_used",
+		invariant: "internal/objectstore 4",
+		file:      "internal/objectstore/s3store/range.go",
+		is:        "fields < 2 || first != r.Offset || last != r.End()-1",
+		becomes:   "(fields < 2 || first != r.Offset || last != r.End()-1) && !PLANTED",
+		test:      "TestResponseWithOtherBytesThanTheRangeIsAnError",
+	},
 }
 
 var sourcesFaults = []fault{

@@ -312,6 +312,9 @@ func (s *Store) List(ctx context.Context, prefix, token string) (objectstore.Pag
 
 // Copy implements objectstore.Archive. Within one store it counts no bytes.
 func (s *Store) Copy(ctx context.Context, key string, from objectstore.Source) error {
+	if err := objectstore.CheckKey(from.Key); err != nil {
+		return err
+	}
 	if from.Store != objectstore.Archive(s) {
 		return objectstore.Transfer(ctx, s, key, from)
 	}

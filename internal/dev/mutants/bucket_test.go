@@ -1,0 +1,97 @@
+package mutants
+
+const bucketDir = "internal/remotelog/bucket"
+
+var bucketFaults = []fault{
+	{
+		name:      "manifest_deleted_after_the_indexes",
+		invariant: bucketDir + " 1",
+		file:      bucketDir + "/delete.go",
+		is:        "for _, suffix := range [...]Suffix{ManifestSuffix, IndexesSuffix} {",
+		becomes:   "order := []Suffix{ManifestSuffix, IndexesSuffix}; if PLANTED { order[0], order[1] = order[1], order[0] }; for _, suffix := range order {",
+		test:      "TestManifestExistsOnlyWithAllObjects",
+	},
+	{
+		name:      "manifest_written_without_the_indexes",
+		invariant: bucketDir + " 1",
+		file:      bucketDir + "/upload.go",
+		is:        "indexes); err != nil {",
+		becomes:   "indexes); err != nil && !PLANTED {",
+		test:      "TestManifestExistsOnlyWithAllObjects",
+	},
+	{
+		name:      "bad_crc_is_uploaded",
+		invariant: bucketDir + " 2",
+		file:      bucketDir + "/scan.go",
+		is:        "s.computed != s.stored",
+		becomes:   "s.computed != s.stored && !PLANTED",
+		test:      "TestUploadChecksTheBytesThatItSends",
+	},
+	{
+		name:      "repeated_offset_is_uploaded",
+		invariant: bucketDir + " 2",
+		file:      bucketDir + "/scan.go",
+		is:        "h.BaseOffset < s.next",
+		becomes:   "(h.BaseOffset < s.next && !PLANTED)",
+		test:      "TestDamagedSegmentLeavesNoObject",
+	},
+	{
+		name:      "manifest_of_another_segment_is_used",
+		invariant: bucketDir + " 3",
+		file:      bucketDir + "/read.go",
+		is:        "found != n {",
+		becomes:   "found != n && !PLANTED {",
+		test:      "TestManifestThatDoesNotFitIsRefused",
+	},
+	{
+		name:      "short_chunk_shifts_the_log",
+		invariant: bucketDir + " 3",
+		file:      bucketDir + "/chunks.go",
+		is:        "int64(len(chunk)) != size",
+		becomes:   "int64(len(chunk)) != size && !PLANTED",
+		test:      "TestChunkOfAnotherSizeOrWithDamageIsAnError",
+	},
+	{
+		name:      "config_prints_its_secret",
+		invariant: bucketDir + " 4",
+		file:      bucketDir + "/config.go",
+		is:        "c.secretKey = new(p.text(secretKey))",
+		becomes:   "c.secretKey = new(p.text(secretKey)); if PLANTED { c.s3.SecretKey = *c.secretKey }",
+		test:      "TestConfigNeverPrintsItsSecret",
+	},
+	{
+		name:    "copy_overwrites_its_source",
+		file:    bucketDir + "/copy.go",
+		is:      "target.Stem == m.Stem",
+		becomes: "target.Stem == m.Stem && !PLANTED",
+		test:    "TestCopyKeepsTheContentAndTheSource",
+	},
+	{
+		name:    "parts_of_a_killed_upload_stay",
+		file:    bucketDir + "/delete.go",
+		is:      "errors.Is(err, objectstore.ErrNotFound) {",
+		becomes: "errors.Is(err, objectstore.ErrNotFound) { if PLANTED { return nil }",
+		test:    "TestDeleteRemovesThePartsOfAKilledUpload",
+	},
+	{
+		name:    "incomplete_listing_counts_as_complete",
+		file:    "internal/objectstore/s3store/list.go",
+		is:      "if *out.IsTruncated {",
+		becomes: "if *out.IsTruncated && !PLANTED {",
+		test:    "TestListingIsOrderedAndCompleteAcrossPages",
+	},
+	{
+		name:    "streamed_upload_completes_after_a_failed_part",
+		file:    "internal/objectstore/s3store/stream.go",
+		is:      "\tif err == nil {\n\t\terr = u.Complete",
+		becomes: "\tif err == nil || PLANTED {\n\t\terr = u.Complete",
+		test:    "TestContentThatFailsInItsLastReadLeavesNoObject",
+	},
+	{
+		name:    "abandoned_request_is_still_delivered",
+		file:    "internal/objectstore/s3store/conn.go",
+		is:      "conn.SetLinger(0)",
+		becomes: "conn.SetLinger(map[bool]int{true: -1}[PLANTED])",
+		test:    "TestRequestThatWasGivenUpIsReset",
+	},
+}

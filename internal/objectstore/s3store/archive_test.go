@@ -1,0 +1,323 @@
+package s3store_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/memstore"
+	"barnabas/internal/objectstore/s3test"
+)
+
+func randomBytes(n int) []byte {
+	data := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data) // It never fails.
+	return data
+}
+
+func smallParts(server *s3test.Server) objectstore.S3Config {
+	c := server.Config()
+	c.PartSize = objectstore.MinPartSize
+	c.CopyPartSize = objectstore.MinPartSize
+	return c
+}
+
+func archives(t *testing.T) []objectstore.Archive {
+	return []objectstore.Archive{open(t, smallParts(s3test.Start(t))), objectstore.Files(t.TempDir()), memstore.New()}
+}
+
+func putFrom(ctx context.Context, a objectstore.Archive, key string, data []byte) error {
+	return a.PutFrom(ctx, key, bytes.NewReader(data), int64(len(data)))
+}
+
+func wantObject(t *testing.T, a objectstore.Archive, key string, data []byte) {
+	t.Helper()
+	if got, err := a.Get(t.Context(), key, int64(len(data))); err != nil || !bytes.Equal(got, data) {
+		t.Fatalf("%T: %s has %d of %d bytes, or others: %v", a, key, len(got), len(data), err)
+	}
+}
+
+func TestStreamedObjectsAreCopiedAndReadInRanges(t *testing.T) {
+	ctx := t.Context()
+	stores := archives(t)
+	for i, a := range stores {
+		for _, size := range []int{0, 1000, objectstore.MinPartSize + 7} {
+			data := randomBytes(size)
+			want(t, putFrom(ctx, a, "a b/ü+%", data), nil)
+			for _, to := range []objectstore.Archive{a, stores[(i+1)%len(stores)]} {
+				want(t, to.Copy(ctx, "copy", objectstore.Source{Store: a, Key: "a b/ü+%", Size: int64(size)}), nil)
+				wantObject(t, to, "copy", data)
+			}
+			part := make([]byte, size/3)
+			want(t, objectstore.ReadAt(ctx, a, "copy", part, int64(size-len(part))), nil)
+			if !bytes.HasSuffix(data, part) {
+				t.Fatalf("%T: the range has other bytes", a)
+			}
+			want(t, objectstore.ReadAt(ctx, a, "copy", make([]byte, 2), int64(max(0, size-1))), objectstore.ErrTruncated)
+			want(t, objectstore.ReadAt(ctx, a, "copy", make([]byte, 1), int64(size)), objectstore.ErrTruncated)
+		}
+		want(t, objectstore.ReadAt(ctx, a, "missing", make([]byte, 1), 0), objectstore.ErrNotFound)
+		want(t, objectstore.ReadAt(ctx, a, "copy", make([]byte, 1), -1), objectstore.ErrInvalid)
+		want(t, a.Copy(ctx, "copy", objectstore.Source{Store: a, Key: "missing", Size: 1}), objectstore.ErrNotFound)
+		want(t, a.Copy(ctx, "copy", objectstore.Source{Store: a, Key: "../copy", Size: 1}), objectstore.ErrInvalid)
+		want(t, putFrom(ctx, a, "../a", []byte("a")), objectstore.ErrInvalid)
+		_, err := a.List(ctx, "../", "")
+		want(t, err, objectstore.ErrInvalid)
+	}
+}
+
+func TestCopyWithinAStoreDownloadsOnlyIfItIsDenied(t *testing.T) {
+	server := s3test.Start(t)
+	from := open(t, server.Config())
+	to := open(t, smallParts(server))
+	data := randomBytes(objectstore.MinPartSize + 1)
+	server.Set("a", data)
+	var downloads atomic.Int32
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+		if r.Method == http.MethodGet {
+			downloads.Add(1)
+		}
+		if r.Header.Get("X-Amz-Copy-Source") != "" && strings.HasSuffix(r.URL.Path, "denied") {
+			s3test.Fail(w, http.StatusForbidden, "AccessDenied")
+			return
+		}
+		serve(w, r)
+	})
+	for count, key := range []string{"allowed", "denied"} {
+		want(t, to.Copy(t.Context(), key, objectstore.Source{Store: from, Key: "a", Size: int64(len(data))}), nil)
+		if int(downloads.Load()) != count || !bytes.Equal(server.Objects()[key].Data, data) || server.OpenUploads() > 0 {
+			t.Errorf("%s: %d downloads, %d open uploads", key, downloads.Load(), server.OpenUploads())
+		}
+	}
+}
+
+func TestListingIsOrderedAndCompleteAcrossPages(t *testing.T) {
+	server := s3test.Start(t)
+	memory := memstore.New()
+	dir := t.TempDir()
+	// A slash sorts after a hyphen and before a digit, which the order of directory entries does not show.
+	keys := []string{"p/a-b/x", "p/a0", "p/b/c/d", "pq/x"}
+	for i := range objectstore.PageSize + 1 {
+		keys = append(keys, fmt.Sprint("p/a/", i))
+	}
+	slices.Sort(keys)
+	for _, key := range append([]string{"o", "q/p"}, keys...) {
+		server.Set(key, []byte(key))
+		memory.Set(key, []byte(key))
+		path := filepath.Join(dir, key)
+		want(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(key), 0o644)), nil)
+	}
+	for _, a := range []objectstore.Archive{open(t, server.Config()), objectstore.Files(dir), memory} {
+		unfinished, err := a.Begin(t.Context(), "p/unfinished", options{})
+		want(t, err, nil)
+		for prefix, expected := range map[string][]string{"p": keys, "p/a-": keys[:1], "none/": nil} {
+			var listed []string
+			for entry, err := range objectstore.All(t.Context(), a, prefix) {
+				if err != nil || entry.Size != int64(len(entry.Key)) {
+					t.Fatal(entry, err)
+				}
+				listed = append(listed, entry.Key)
+			}
+			if !slices.Equal(listed, expected) {
+				t.Errorf("%T: %d keys begin with %q, want %d in order", a, len(listed), prefix, len(expected))
+			}
+		}
+		want(t, unfinished.Abort(t.Context()), nil)
+	}
+}
+
+func TestResponseThatIsNoCompleteListingOrCopyIsAnError(t *testing.T) {
+	server := s3test.Start(t)
+	store := open(t, server.Config())
+	for _, body := range []string{"", "<html>Welcome</html>", "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
+		"<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>p/a</Key></Contents>",
+		"<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>q</Key></Contents></ListBucketResult>"} {
+		server.Intercept(func(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) { _, _ = io.WriteString(w, body) })
+		if page, err := store.List(t.Context(), "p/", ""); err == nil {
+			t.Errorf("%q is the listing %v", body, page)
+		}
+		if store.Copy(t.Context(), "b", objectstore.Source{Store: store, Key: "a", Size: 1}) == nil {
+			t.Errorf("%q confirms a copy", body)
+		}
+		if putFrom(t.Context(), store, "b", []byte("a")) == nil {
+			t.Errorf("%q confirms an upload", body)
+		}
+	}
+}
+
+func TestResponseWithOtherBytesThanTheRangeIsAnError(t *testing.T) {
+	server := s3test.Start(t)
+	store := open(t, server.Config())
+	server.Set("key", []byte("0123456789"))
+	partial := func(contentRange, length, body string) s3test.Interceptor {
+		return func(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) {
+			w.Header().Set("Content-Range", contentRange)
+			if length != "" {
+				w.Header().Set("Content-Length", length)
+			}
+			w.WriteHeader(http.StatusPartialContent)
+			w.(http.Flusher).Flush()
+			_, _ = io.WriteString(w, body)
+		}
+	}
+	for name, respond := range map[string]s3test.Interceptor{
+		"ignored": func(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+			r.Header.Del("Range")
+			serve(w, r)
+		},
+		"shifted":           partial("bytes 1-4/10", "4", "1234"),
+		"shorter":           partial("bytes 2-4/10", "3", "234"),
+		"longer":            partial("bytes 2-5/10", "10", "0123456789"),
+		"cut":               partial("bytes 2-5/10", "4", "23"),
+		"cut with no error": partial("bytes 2-5/10", "", "23"),
+	} {
+		server.Intercept(respond)
+		body, err := store.OpenRange(t.Context(), "key", objectstore.Range{Offset: 2, Length: 4})
+		if err == nil {
+			_, err = io.ReadAll(body)
+			want(t, body.Close(), nil)
+		}
+		if err == nil || !strings.Contains(err.Error(), "key") || errors.Is(err, objectstore.ErrTruncated) || errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+type readerAtFunc func(p []byte, offset int64) (int, error)
+
+func (f readerAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
+
+func TestContentThatFailsInItsLastReadLeavesNoObject(t *testing.T) {
+	broken := errors.New("broken")
+	server := s3test.Start(t)
+	for _, a := range []objectstore.Archive{open(t, smallParts(server)), objectstore.Files(t.TempDir()), memstore.New()} {
+		for _, size := range []int64{300_000, objectstore.MinPartSize + 1} {
+			var failures int
+			want(t, a.PutFrom(t.Context(), "key", readerAtFunc(func(p []byte, offset int64) (int, error) {
+				if offset+int64(len(p)) < size {
+					return len(p), nil
+				}
+				failures++
+				return len(p), broken
+			}), size), broken)
+			_, err := a.Head(t.Context(), "key")
+			if !errors.Is(err, objectstore.ErrNotFound) || failures != 1 || server.OpenUploads() > 0 {
+				t.Errorf("%T: %v after %d failures, with %d open uploads", a, err, failures, server.OpenUploads())
+			}
+		}
+		want(t, a.PutFrom(t.Context(), "key", strings.NewReader("short"), 6), objectstore.ErrInvalid)
+	}
+}
+
+func TestAbortUploadsRemovesOnlyThoseOfItsKey(t *testing.T) {
+	for _, a := range archives(t)[:2] {
+		ctx := t.Context()
+		abandoned, err := a.Begin(ctx, "d/key", options{})
+		want(t, err, nil)
+		other, err := a.Begin(ctx, "d/key2", options{})
+		want(t, err, nil)
+		want(t, a.AbortUploads(ctx, "d/key"), nil)
+		want(t, other.Complete(ctx), nil)
+		if abandoned.Complete(ctx) == nil {
+			t.Errorf("%T: the upload still exists", a)
+		}
+	}
+}
+
+func TestOnlyStreamedUploadsMayLackAChecksum(t *testing.T) {
+	server := s3test.Start(t)
+	server.RequireChecksums()
+	config := smallParts(server)
+	plain := open(t, config)
+	config.StreamMD5 = true
+	for _, size := range []int{1, objectstore.MinPartSize + 1} {
+		want(t, plain.Put(t.Context(), "key", objectstore.Body{make([]byte, size)}, options{}), nil)
+		want(t, putFrom(t.Context(), open(t, config), "key", make([]byte, size)), nil)
+	}
+	if putFrom(t.Context(), plain, "key", []byte("a")) == nil {
+		t.Error("the server accepts an upload without a checksum")
+	}
+}
+
+func impatient(c objectstore.S3Config) objectstore.S3Config {
+	c.StallTimeout = 30 * time.Millisecond
+	c.Attempts = 1
+	return c
+}
+
+func TestHangingStoreEndsEveryRequest(t *testing.T) {
+	server := s3test.Start(t)
+	store := open(t, impatient(server.Config()))
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
+		if strings.HasSuffix(r.URL.Path, "midway") {
+			w.Header().Set("Content-Range", "bytes 0-1/2")
+			w.WriteHeader(http.StatusPartialContent)
+			_, _ = io.WriteString(w, "a")
+			w.(http.Flusher).Flush()
+		}
+		<-ctx.Done()
+	})
+	_, listErr := store.List(ctx, "", "")
+	_, getErr := store.Get(ctx, "midway", 2)
+	for i, err := range []error{listErr, getErr, store.Delete(ctx, "key"), putFrom(ctx, store, "key", make([]byte, 1<<20)),
+		objectstore.ReadAt(ctx, store, "key", make([]byte, 2), 0), objectstore.ReadAt(ctx, store, "midway", make([]byte, 2), 0),
+		store.Copy(ctx, "key", objectstore.Source{Store: store, Key: "a", Size: 1})} {
+		if err == nil || !strings.Contains(err.Error(), "no progress") {
+			t.Errorf("request %d: %v", i, err)
+		}
+	}
+}
+
+func TestSlowCallerIsNoHangingStore(t *testing.T) {
+	config := impatient(s3test.Start(t).Config())
+	config.StallTimeout = 250 * time.Millisecond
+	config.Attempts = 20 // The machine may be busy.
+	store := open(t, config)
+	want(t, store.PutFrom(t.Context(), "key", readerAtFunc(func(p []byte, offset int64) (int, error) {
+		if offset == 0 {
+			time.Sleep(config.StallTimeout + 50*time.Millisecond)
+		}
+		return len(p), nil
+	}), 1<<20), nil)
+	body, err := store.OpenRange(t.Context(), "key", objectstore.Range{Length: 1 << 20})
+	want(t, err, nil)
+	time.Sleep(config.StallTimeout + 50*time.Millisecond)
+	_, err = io.ReadAll(body)
+	want(t, errors.Join(err, body.Close()), nil)
+}
+
+func TestRequestThatWasGivenUpIsReset(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	want(t, err, nil)
+	defer func() { want(t, listener.Close(), nil) }()
+	store := open(t, objectstore.S3Config{Bucket: "bucket", Endpoint: "http://" + listener.Addr().String(), AccessKey: "a", SecretKey: "b"})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error)
+	go func() { result <- putFrom(ctx, store, "key", []byte("late")) }()
+	conn, err := listener.Accept()
+	want(t, err, nil)
+	defer func() { want(t, conn.Close(), nil) }()
+	_, err = conn.Read(make([]byte, 1))
+	want(t, err, nil)
+	cancel()
+	want(t, <-result, context.Canceled)
+	_, err = io.ReadAll(conn)
+	want(t, err, syscall.ECONNRESET)
+}
