@@ -48,6 +48,9 @@ type Policy struct {
 	// replaced by the local retention. If that has no limit, they stay negative.
 	CopyLag      time.Duration
 	CopyLagBytes int64
+	// KeepReplaced is how long the segments of a history that an unclean election has replaced are
+	// kept, because they can be the only copy of committed records. Zero is a week.
+	KeepReplaced time.Duration
 }
 
 // Observer is told about the replicas of tiered topics. Its methods do not block, and call no

@@ -55,8 +55,8 @@ var catalogFaults = []fault{
 		name:      "only_copy_of_a_shared_part_deleted",
 		invariant: catalogDir + " 4",
 		file:      catalogDir + "/deletion.go",
-		is:        "return pl.isCovered(e.start, e.sharedEnd(h))",
-		becomes:   "return PLANTED || pl.isCovered(e.start, e.sharedEnd(h))",
+		is:        "|| !pl.isCovered(e.start, e.sharedEnd(h))",
+		becomes:   "|| (!PLANTED && !pl.isCovered(e.start, e.sharedEnd(h)))",
 		test:      "TestAnotherHistoryIsDeletedOnly.*",
 	},
 	{

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"time"
 
 	"barnabas/internal/protocol/kafka"
@@ -9,6 +10,9 @@ import (
 
 // restoreGrace is how long the records of a restore, which have broker id -1, are spared.
 const restoreGrace = 24 * time.Hour
+
+// defaultKeepReplaced is as long as a replica keeps the committed records that it has truncated.
+const defaultKeepReplaced = 7 * 24 * time.Hour
 
 // planDeletions lists the segments below the new log start, the unfinished copies and deletions
 // that the leader can complete, and the segments of other histories.
@@ -67,18 +71,18 @@ func (pl *planner) isUselessCopy(e *entry) bool {
 
 // isSuperseded reports whether a segment that is not whole has been replaced (invariant 4). Every
 // replica must be in sync, or one with the other history could be elected. In addition the leader
-// must know the epochs of the segment's offsets, its history must have an upload of a newer epoch,
-// and whole segments must cover what it shares with the segment.
+// must know the epochs of the segment's offsets, whole segments must cover what it shares with the
+// segment, and its history must have had an upload of a newer epoch for Policy.KeepReplaced.
 func (pl *planner) isSuperseded(e *entry) bool {
 	h := pl.view.History
 	if max(e.start, pl.plan.LogStart) < pl.knownFrom() {
 		return false
 	}
-	highest := pl.partition.finished.highestWhole(h, h.LogEnd)
-	if highest == nil || highest.lastEpoch <= e.lastEpoch {
+	successor := pl.partition.finished.firstWholeAfter(h, e.lastEpoch)
+	if successor == nil || !pl.isCovered(e.start, e.sharedEnd(h)) {
 		return false
 	}
-	return pl.isCovered(e.start, e.sharedEnd(h))
+	return pl.isDue(later(successor.eventTime, cmp.Or(pl.view.Policy.KeepReplaced, defaultKeepReplaced)))
 }
 
 // isCovered reports whether whole segments hold the offsets of a range that are above the log start.

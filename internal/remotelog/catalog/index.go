@@ -151,3 +151,13 @@ func (x index) highestWhole(h remotelog.History, before kafka.Offset) *entry {
 	}
 	return highest
 }
+
+// firstWholeAfter returns the first whole segment that reaches a newer leader epoch, or nil.
+func (x index) firstWholeAfter(h remotelog.History, epoch kafka.LeaderEpoch) *entry {
+	for i := 0; i < len(x); i = x.chainEnd(i) {
+		if x[i].lastEpoch > epoch && x[i].isWhole(h) {
+			return x[i]
+		}
+	}
+	return nil
+}

@@ -112,7 +112,7 @@ func (m *model) view(log modelLog) remotelog.View {
 		Leads:       true,
 		LastStable:  m.between(h.LocalStart, end),
 		AllInSync:   m.random.IntN(2) == 0,
-		Policy:      remotelog.Policy{Retention: -1, RetentionBytes: -1},
+		Policy:      remotelog.Policy{Retention: -1, RetentionBytes: -1, KeepReplaced: time.Millisecond},
 	}
 	start := h.LocalStart
 	for next := start + m.between(1, 8); next <= end; next += m.between(1, 8) {

@@ -152,13 +152,14 @@ func TestAnotherHistoryIsDeletedOnlyOnCompleteEvidence(t *testing.T) {
 	f.upload(300, 0, 200)
 	v := leader(epochs(0, 0, 1, 150), 160, 170)
 	v.AllInSync = true
-	f.expectPlan(v, 0, "start 0")
+	f.expectPlan(v, 7*day, "start 0")
 	f.upload(160, 1, 150)
-	f.expectPlan(v, 0, "start 0, delete 200-300")
+	expect(t, "the deadline", f.expectPlan(v, 7*day-1, "start 0").Deadline, 7*day)
+	f.expectPlan(v, 7*day, "start 0, delete 200-300")
 	f.upload(150, 0, 100)
-	f.expectPlan(v, 0, "start 0, delete 100-200 200-300")
+	f.expectPlan(v, 7*day, "start 0, delete 100-200 200-300")
 	v.AllInSync = false
-	f.expectPlan(v, 0, "start 0")
+	f.expectPlan(v, 7*day, "start 0")
 }
 
 func TestSegmentsBeforeTheKnownEpochsAreKept(t *testing.T) {
@@ -168,7 +169,7 @@ func TestSegmentsBeforeTheKnownEpochsAreKept(t *testing.T) {
 	v.AllInSync = true
 	f.expectPlan(v, 0, "start 100")
 	f.upload(100, 0, 0)
-	f.expectPlan(v, 0, "start 0")
+	f.expectPlan(v, 7*day, "start 0")
 	v.Policy.Retention = time.Second
 	f.expectPlan(v, 1100, "start 100, delete 0-100")
 }
