@@ -53,8 +53,16 @@ type Policy struct {
 	KeepReplaced time.Duration
 }
 
-// Observer is told about the replicas of tiered topics. Its methods do not block, and call no
-// method of a Replica before they return.
+// Uploads reports on the uploads and deletions of this broker.
+type Uploads interface {
+	// UploadError returns why the last upload or deletion of a partition failed, and when. The reason
+	// is empty if it succeeded. It does no I/O.
+	UploadError(p kafka.TopicIDPartition) (reason string, at time.Time)
+}
+
+// Observer is told about the replicas of tiered topics. Its methods are called under the replica's
+// append lock, which keeps them in order. They do not block, call no method of a Replica before they
+// return, and take no lock that is held during such a call.
 type Observer interface {
 	// Hosted is called when a tiered replica has an open log, also after a change of its role, its
 	// log directory or its configuration.

@@ -86,6 +86,7 @@ func (p *Partition) appendedLocked(r *role, sealed kafka.Offset, bytes int64, e 
 	at := placement{logStart: r.log.LogStart()}
 	if s := r.log.SealedEnd(); s > sealed {
 		p.wantFlushLocked(s, e) // a roll: what is sealed is synced in the background
+		p.reportChangeLocked()
 	}
 	end := r.log.LogEnd()
 	if r.settings.flushDue(end - kafka.Offset(p.flushed.Load())) {

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 )
 
 // Apply takes in what changed in the metadata: it opens, makes, deletes replicas
@@ -40,7 +41,9 @@ func (m *Manager) Apply(d *image.Delta) {
 func (m *Manager) noteRegistration(applied *image.Image) {
 	if own := m.opts.BrokerEpoch(); own != kafka.NoBrokerEpoch {
 		if b := applied.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {
-			m.env.registered.Store(true)
+			if !m.env.registered.Swap(true) {
+				m.resumeTiering()
+			}
 		}
 	}
 }
@@ -205,6 +208,13 @@ func (m *Manager) newSettings(c *config.Broker, topic string, overrides map[stri
 			m.env.log.Error("retention and compaction of a topic are paused until its configuration is corrected with barnabas configs --alter", "topic", topic, "key", key)
 		}
 	}
+	if err != nil && isUnreadable(c, overrides, remoteStorageKey) {
+		assumeTiered(&t)
+		m.env.log.Error("uploads and retention of a topic are paused until its configuration is corrected with barnabas configs --alter", "topic", topic, "key", remoteStorageKey)
+	}
+	if kafka.IsInternalTopic(topic) || topic == remotelog.MetadataTopic {
+		t.RemoteStorageEnable = false
+	}
 	s := newSettings(t, &c.Producers)
 	if _, timed := s.flushInterval(); timed {
 		m.timedFlush.Store(true)
@@ -233,6 +243,7 @@ func (m *Manager) reconfigure(topic string, s *settings) {
 	for _, p := range partitions {
 		if p != nil {
 			p.configure(s)
+			p.endTieringIfOff()
 		}
 	}
 }

@@ -120,6 +120,7 @@ func (p *Partition) raiseLogStart(w *waitingDeletion) (code kafka.ErrorCode, d *
 	w.epoch, w.target, x.LogStart = r.leaderEpoch, to, p.lowWatermarkLocked(r)
 	if r.log.LogStart() != before {
 		p.appended = true // the epochs that ended are to leave their file
+		p.reportChangeLocked()
 	} else if _, written := logmanager.CheckpointedStart(r.log.Snapshot()); !written {
 		return kafka.ErrNone, nil // it is where the files begin
 	}

@@ -99,7 +99,10 @@
 //	deleterecords.go       DeleteRecords
 //	deleterecords_wait.go  its wait for followers
 //	log_start.go           which log start is on disk
-//	tiered.go              refusing replicas of topics with tiered storage
+//	tiered.go              refusing tiered replicas on a broker without tiered storage
+//	tiered_replica.go      a tiered replica as the uploads and deletions use it
+//	tiered_settings.go     tiering that is turned off, or whose configuration cannot be read
+//	tiered_explain.go      the facts of a tiered replica for Why
 //	tiered_history.go      whether a partition is tiered, and its history for the catalog
 //	remote.go              what tiered replicas need of the remote store
 //	settings.go            what a topic's configuration means here

@@ -58,6 +58,9 @@ func (m *Manager) facts(p *Partition) why.Facts {
 			break
 		}
 	}
+	if p.isTiered() {
+		p.tieredFacts(&f, r)
+	}
 	p.mu.Lock()
 	folder := r.log.Dir()
 	if at, ok := r.log.RollTime(); ok {

@@ -10,6 +10,8 @@ const (
 	belowMinISR partitionFlag = 1 << iota
 	// refusedAsTiered says that the topic is tiered. The caller of Apply writes it, without mu.
 	refusedAsTiered
+	// observed says that Remote.Observer knows the replica. It is written under mu.
+	observed
 )
 
 // flags holds a partition's flags in one word, because a broker has many partitions.

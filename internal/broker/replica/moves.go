@@ -86,6 +86,7 @@ func (x movePartition) Swap(target *logmanager.Dir, promote func(move.Role) (*co
 	target.Watch(p.stored(), log)
 	r.log.Abandon() // its readers find it stale and come back to the new role
 	commit(r.forMove())
+	p.announceLocked()
 	// The new log is synced to its end. A flush finds that out and completes what waits for it.
 	var e effects
 	p.appended = true

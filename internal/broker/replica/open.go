@@ -295,6 +295,7 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 	if reg := d.m.image.Load().Topics.Partition(p.id.ID, p.id.Partition); reg != nil {
 		o.Replicated, o.Compacted = len(reg.Replicas) > 1, p.role.Load().settings.topic.Compact
 	}
+	o.WasTiered = p.role.Load().settings.topic.RemoteLogDeleteOnDisable || p.role.Load().settings.topic.RemoteStorageEnable
 	o.Incomplete = func(reason string) { d.m.replicaIncomplete(p, reason) }
 	o.Opened = func(log *commitlog.Log, r *commitlog.OpenReport) { d.m.logOpened(p, log, r) }
 	o.Progress = func(now commitlog.Progress) {
@@ -319,6 +320,7 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 			d.m.retireFolder(p, d)
 		}
 	}
+	p.endTieringIfOff()
 	return nil
 }
 

@@ -280,6 +280,9 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 		// the bytes that came just now.
 		e.bytes = purgatory.Event
 	}
+	if r.settings.log.Tiered && r.log.SealsBetween(stable, r.log.LastStableOffset()) {
+		p.reportChangeLocked()
+	}
 }
 
 // logStartMoved has fetch sessions report the new log start offset. It is called

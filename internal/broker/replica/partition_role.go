@@ -55,6 +55,7 @@ func (p *Partition) assume(next role) {
 	}
 	p.role.Store(&next)
 	p.followLocked(&next)
+	p.announceLocked()
 	if next.recovering {
 		p.env.recoveries.begin(newComparisonLocked(p, &next))
 	}
@@ -140,6 +141,7 @@ func (p *Partition) configure(s *settings) {
 	next := *p.role.Load()
 	next.settings = s
 	p.role.Store(&next)
+	p.announceLocked()
 	if next.phase == online {
 		next.log.SetConfig(s.log)
 		next.log.MarkChanged()
@@ -180,6 +182,7 @@ func (p *Partition) leave(to phase) *commitlog.Log {
 	p.flags.set(belowMinISR, false)
 	p.role.Store(&next)
 	p.followLocked(&next)
+	p.announceLocked()
 	p.mu.Unlock()
 	p.endWaits(code)
 	return log

@@ -7,5 +7,7 @@ type Remote struct {
 	Catalog     remotelog.Catalog
 	Checkpoints remotelog.Checkpoints
 	Observer    remotelog.Observer
-	Reads       remotelog.Reads
+	// Uploads may be nil.
+	Uploads remotelog.Uploads
+	Reads   remotelog.Reads
 }

@@ -69,7 +69,7 @@ func newSettings(t config.Topic, p *config.Producers) *settings {
 // invalidRetentionKey returns a key that decides which records are kept and has an invalid
 // value, or "". The default in its place could delete what the topic is meant to keep.
 func invalidRetentionKey(c *config.Broker, overrides map[string]string) string {
-	for _, key := range []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"} {
+	for _, key := range []string{"cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"} {
 		if value, ok := overrides[key]; ok {
 			if _, err := c.Topic(map[string]string{key: value}); err != nil {
 				return key
@@ -97,6 +97,8 @@ func unknownTopicKeys(overrides map[string]string) (unknown []config.Warning) {
 func keepAllRecords(t *config.Topic) {
 	t.RetentionMs = -1
 	t.RetentionBytes = -1
+	t.LocalRetentionMs = -1
+	t.LocalRetentionBytes = -1
 	t.MinCompactionLagMs = math.MaxInt64 / 2 // it is added to timestamps
 }
 

@@ -57,8 +57,11 @@ func (s storedReplica) Locked(log *commitlog.Log, do func()) bool {
 		s.p.mu.Unlock()
 		return false
 	}
-	start := log.LogStart()
+	start, sealed := log.LogStart(), log.SealedEnd()
 	do()
+	if log.Usable() && log.SealedEnd() != sealed {
+		s.p.reportChangeLocked()
+	}
 	moved := log.LogStart() != start
 	s.p.appended = s.p.appended || moved // the epochs that ended are to leave their file
 	s.p.mu.Unlock()

@@ -7,9 +7,7 @@ import (
 )
 
 // A topic with remote.storage.enable=true has records in remote storage that the local log lacks.
-// A leader that does not know them would report the start of its local log as the log start, and
-// the next Apache Kafka leader would delete all remote segments below it. Even opening the log
-// drops the leader epochs by which Apache Kafka recognizes them. So such a replica is offline,
+// A broker without Options.Remote can neither serve them nor upload any. So its replica is offline,
 // its files stay as they are, and the controller is notified as of a lost directory.
 
 const remoteStorageKey = "remote.storage.enable"
@@ -28,10 +26,10 @@ func (m *Manager) isTiered(topic string, img *image.Image) bool {
 	return err != nil || t.RemoteStorageEnable
 }
 
-// refuseTiered takes the replicas of a topic offline if it has tiered storage. It is called by
-// the caller of Apply.
+// refuseTiered takes the replicas of a topic offline if it has tiered storage and the broker has
+// none. It is called by the caller of Apply.
 func (m *Manager) refuseTiered(topic string, img *image.Image) {
-	if !m.isTiered(topic, img) {
+	if m.env.remote != nil || !m.isTiered(topic, img) {
 		return
 	}
 	var hosted []*Partition
@@ -49,8 +47,8 @@ func (m *Manager) refuseTiered(topic string, img *image.Image) {
 		}
 	}
 	if refused > 0 {
-		m.env.log.Error("the replicas of a topic with remote.storage.enable=true stay offline, because tiered storage is not implemented; "+
-			"move them to Apache Kafka brokers with barnabas reassign-partitions, or run Apache Kafka on this node again",
+		m.env.log.Error("the replicas of a topic with remote.storage.enable=true stay offline, because this broker lacks remote.log.storage.system.enable=true; "+
+			"set it and the rsm.config.* keys of the other brokers and restart, or move the replicas with barnabas reassign-partitions",
 			"topic", topic, "replicas", refused, "controller_notified", hasDirectories(img))
 	}
 }

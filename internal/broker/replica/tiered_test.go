@@ -25,7 +25,7 @@ func (n *node) withDirectories() *node {
 	return n
 }
 
-const tieredLogLine = "tiered storage is not implemented"
+const tieredLogLine = "lacks remote.log.storage.system.enable=true"
 
 func (n *node) setTopicConfig(topic, key, value string) {
 	r := metarec.NewConfigRecord()

@@ -201,6 +201,11 @@ func (l *Log) EndTiering() error {
 	return l.env.FS.SyncDir(l.dir)
 }
 
+// SealsBetween reports whether a sealed segment ends in (from, to].
+func (l *Log) SealsBetween(from, to kafka.Offset) bool {
+	return from < l.SealedEnd() && floorSegment(l.segments, from) != floorSegment(l.segments, to)
+}
+
 // IdleRollTime is when the active segment has been open for segment.ms by the clock; ok is false if
 // it is empty. Unlike RollTime it is not misled by records with old or future timestamps.
 func (l *Log) IdleRollTime(now kafka.TimestampMs) (at kafka.TimestampMs, ok bool) {

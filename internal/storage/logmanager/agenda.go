@@ -24,6 +24,7 @@ const (
 	jobProducers
 	JobCompaction   // the choice of the next log to compact
 	JobTransactions // the search for open transactions
+	jobRoll         // of idle tiered segments
 	jobCount
 )
 

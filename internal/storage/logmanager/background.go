@@ -35,7 +35,7 @@ func (d *Dir) newChores(c *config.Broker) []chore {
 	if flush == config.Forever {
 		flush = flushCheck
 	}
-	return []chore{
+	chores := []chore{
 		{name: "checkpoint recovery points", every: c.Logs.RecoveryPointInterval, do: func(time.Time) error { return d.checkpointRecovery() }},
 		{name: "checkpoint log starts", every: c.Logs.StartOffsetCheckpointInterval, do: func(time.Time) error { return d.checkpointLogStarts() }},
 		{name: "checkpoint high watermarks", every: c.Replication.HighWatermarkCheckpointInterval, do: func(time.Time) error { return d.checkpointHighWatermarks() }},
@@ -50,6 +50,10 @@ func (d *Dir) newChores(c *config.Broker) []chore {
 		{name: "look for free space", every: time.Second, do: d.opts.EverySecond},
 		{name: "expire producers", every: c.Producers.IDExpirationCheckInterval, do: func(now time.Time) error { d.expireProducers(now); return nil }},
 	}
+	if d.opts.Covered != nil {
+		chores = append(chores, chore{name: "roll idle segments", every: rollCheck, do: d.rollIdle})
+	}
+	return chores
 }
 
 // Background does the chores until the node stops or the directory fails.
@@ -159,7 +163,7 @@ func (d *Dir) CheckpointSynced(p Replica, upTo kafka.Offset) error {
 }
 
 // checkpointLogStarts writes the log starts that are above the first segment's
-// base offset; the others are found in the folders. Starts of removals that may
+// base offset, and those of tiered logs; the others are found in the folders. Starts of removals that may
 // be undone by a power cut are written too.
 func (d *Dir) checkpointLogStarts() error {
 	d.checkpointMu.Lock()
@@ -186,7 +190,7 @@ func (d *Dir) checkpointLogStarts() error {
 // CheckpointedStart gives the log start if the folder does not tell it.
 func CheckpointedStart(snap *commitlog.Snapshot) (kafka.Offset, bool) {
 	start := snap.LogStart()
-	return start, start > 0 && snap.SegmentBase(start-1) != kafka.NoOffset
+	return start, snap.Tiered() || (start > 0 && snap.SegmentBase(start-1) != kafka.NoOffset)
 }
 
 // checkpointHighWatermarks writes the high watermarks if one has moved.

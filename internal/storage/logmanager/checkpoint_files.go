@@ -98,6 +98,14 @@ func (f *checkpointFiles) offset(c logdir.Checkpoint, tp kafka.TopicPartition) k
 	return max(f.written[c].Offset(tp), 0)
 }
 
+// lists reports whether a file has an entry for a partition.
+func (f *checkpointFiles) lists(c logdir.Checkpoint, tp kafka.TopicPartition) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, found := f.written[c].Find(tp)
+	return found
+}
+
 // beginCollecting precedes the reading of offsets for writeCollected.
 func (f *checkpointFiles) beginCollecting() {
 	f.mu.Lock()

@@ -36,6 +36,9 @@ type Options struct {
 	TimedFlush func() bool
 	// EverySecond is the owner's chore. An error is one of the disk.
 	EverySecond func(now time.Time) error
+	// Covered returns the offset up to which remote segments of the replica's own history hold the
+	// records of a snapshot, from its local start on. It does no I/O. It is nil without tiered storage.
+	Covered func(Replica, *commitlog.Snapshot) kafka.Offset
 	// Go runs a write of checkpoints off the caller's goroutine.
 	Go func(func())
 	// Sequential makes Close work on the caller's goroutine, for simulations.

@@ -31,6 +31,8 @@
 //  5. A clean-shutdown mark is written only if every log was opened and closed without error.
 //  6. A job visits a replica after each change of its log or role. It skips the others, unless it
 //     has asked to visit them again.
+//  7. Retention never raises the start of a tiered log. It removes only segments that are below that
+//     start, or that Options.Covered vouches for.
 //
 // # Files
 //
@@ -47,6 +49,7 @@
 //	future.go              the copy of a replica that moves to this directory
 //	log_starts.go          durable log starts for DeleteRecords
 //	retention.go           which old segments are deleted, and in which order
+//	tiered.go              local retention and rolls of tiered logs
 //	kept.go                the files with truncated records, and their limits
 //	strays.go              the sizes of stray directories
 //	full.go                a full disk

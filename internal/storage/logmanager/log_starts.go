@@ -3,6 +3,7 @@ package logmanager
 import (
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/storage/logdir"
 )
 
 // KeepLogStarts calls done when the log starts of all logs, as they are now, are
@@ -17,6 +18,12 @@ func (d *Dir) KeepLogStarts(done func(error)) {
 	if begin {
 		d.opts.Go(d.writeLogStarts)
 	}
+}
+
+// StoredLogStart returns the log start that the checkpoint has for a partition, or 0. After
+// KeepLogStarts it is behind only if the disk is full.
+func (d *Dir) StoredLogStart(tp kafka.TopicPartition) kafka.Offset {
+	return d.files.offset(logdir.LogStartOffsets, tp)
 }
 
 // writeLogStarts writes a directory's log starts as long as somebody waits for it.

@@ -20,6 +20,8 @@ type LogOptions struct {
 	// the end of one segment and spared the next, recovery then ends the log at the gap,
 	// and replication fetches the rest again. Compacted is the topic's cleanup.policy.
 	Replicated, Compacted bool
+	// WasTiered says that the topic may have had remote storage, although Config has none.
+	WasTiered bool
 	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
 	Incomplete func(reason string)
 	// Opened, if not nil, is called by Reopen with what it found, before the log is used.
@@ -65,17 +67,22 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	// cannot be told from a loss.
 	gapsBelow := max(d.files.offset(logdir.RecoveryPoints, tp), d.files.offset(logdir.CleanerOffsets, tp))
 	synced := d.files.offset(logdir.RecoveryPoints, tp)
+	start := d.files.offset(logdir.LogStartOffsets, tp)
+	listed := d.files.lists(logdir.LogStartOffsets, tp)
 	log, report, err := d.open(o, commitlog.Options{
-		Dir:           d.Folder(tp),
-		Adjoining:     o.Replicated && (gapsBelow > 0 || !o.Compacted),
-		AdjoiningFrom: gapsBelow,
-		Replicated:    o.Replicated,
-		Committed:     d.files.offset(logdir.HighWatermarks, tp),
-		Cleaned:       d.files.offset(logdir.CleanerOffsets, tp),
-		Clean:         d.clean.Clean,
-		KeepOnReset:   d.clean.Clean, // only a power cut explains a log that ends below its start
-		RecoveryPoint: synced,
-		LogStart:      d.files.offset(logdir.LogStartOffsets, tp),
+		Dir:            d.Folder(tp),
+		Adjoining:      o.Replicated && (gapsBelow > 0 || !o.Compacted),
+		AdjoiningFrom:  gapsBelow,
+		Replicated:     o.Replicated,
+		Committed:      d.files.offset(logdir.HighWatermarks, tp),
+		Cleaned:        d.files.offset(logdir.CleanerOffsets, tp),
+		Clean:          d.clean.Clean,
+		KeepOnReset:    d.clean.Clean, // only a power cut explains a log that ends below its start
+		RecoveryPoint:  synced,
+		LogStart:       start,
+		LogStartListed: listed,
+		// Only tiered logs are listed with 0, and the metadata may still be behind.
+		WasTiered: o.WasTiered || (listed && start == 0),
 	})
 	if err != nil {
 		return nil, err
@@ -206,6 +213,7 @@ func (d *Dir) SegmentsWithin(folder string, bytes int64) (bool, error) {
 // report logs what opening a log has found. A cut that took whole batches, and
 // damage, are errors: data is missing that was written once.
 func (d *Dir) report(tp kafka.TopicPartition, r commitlog.OpenReport) {
+	d.reportTiered(tp, &r)
 	unusual := len(r.Cuts)+len(r.Damages)+len(r.BadSnapshots) > 0 || r.ResetTo != nil || r.BadEpochs != nil
 	if !unusual && !d.log.Enabled(context.Background(), slog.LevelDebug) {
 		return

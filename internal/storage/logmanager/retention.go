@@ -22,6 +22,8 @@ type removal struct {
 	rules       []removed
 	// unsettled says that the next check may find more, even if the log does not change.
 	unsettled bool
+	// roll says that the active segment of a tiered log exceeds the local retention.
+	roll bool
 }
 
 // removed is what one rule takes.
@@ -48,7 +50,7 @@ func (d *Dir) retain(now time.Time) error {
 	}
 	for _, r := range due {
 		d.update(r.part, func(s *replicaState) {
-			if s.truncations == r.truncations {
+			if s.truncations == r.truncations && r.what.Segments > 0 && !r.what.KeepsLogStart() {
 				s.startDue = r.what.Start
 			}
 		})
@@ -58,7 +60,14 @@ func (d *Dir) retain(now time.Time) error {
 		return err
 	}
 	for _, r := range due {
-		if err := d.carryOut(r, now); vfs.IsFull(err) && Usable(r.part, r.log) {
+		var err error
+		if r.what.Segments > 0 {
+			err = d.carryOut(r, now)
+		}
+		if r.roll && err == nil {
+			err = roll(r.part, r.log, now)
+		}
+		if vfs.IsFull(err) && Usable(r.part, r.log) {
 			d.Full("delete old segments", r.part.TopicPartition(), err) // others may make room
 		} else if err != nil {
 			return fmt.Errorf("partition %s: %w", r.part.TopicPartition(), err)
@@ -79,7 +88,7 @@ func (d *Dir) planRetention(now time.Time) (due []removal, next kafka.TimestampM
 		if err != nil {
 			continue
 		}
-		if r.what.Segments > 0 {
+		if r.what.Segments > 0 || r.roll {
 			due = append(due, r)
 		}
 		if at > 0 {
@@ -131,7 +140,12 @@ func (d *Dir) planRemoval(p Replica, now kafka.TimestampMs) (out removal, next k
 			return removal{}, 0, nil
 		}
 		out = removal{part: p, log: log, topic: topic, truncations: d.Truncations(p)}
-		if next, err = out.plan(log.Snapshot(), now); !errors.Is(err, commitlog.ErrStale) {
+		if snap := log.Snapshot(); snap.Tiered() {
+			next, err = d.planTiered(&out, snap, now)
+		} else {
+			next, err = out.plan(snap, now)
+		}
+		if !errors.Is(err, commitlog.ErrStale) {
 			return out, next, err
 		}
 	}
@@ -141,8 +155,7 @@ func (d *Dir) planRemoval(p Replica, now kafka.TimestampMs) (out removal, next k
 // plan applies the rules in Apache's order.
 func (r *removal) plan(snap *commitlog.Snapshot, now kafka.TimestampMs) (next kafka.TimestampMs, err error) {
 	t := r.topic
-	start := snap.LogStart()
-	if err := r.apply(snap, commitlog.BelowLogStart(start), func() string { return fmt.Sprintf("below the log start %d", start) }); err != nil {
+	if err := r.applyLogStart(snap); err != nil {
 		return 0, err
 	}
 	if !t.Delete {
@@ -165,6 +178,11 @@ func (r *removal) plan(snap *commitlog.Snapshot, now kafka.TimestampMs) (next ka
 		return false
 	}, func() string { return fmt.Sprintf("older than retention.ms of %d", t.RetentionMs) })
 	return next, err
+}
+
+func (r *removal) applyLogStart(snap *commitlog.Snapshot) error {
+	start := snap.LogStart()
+	return r.apply(snap, commitlog.BelowLogStart(start), func() string { return fmt.Sprintf("below the log start %d", start) })
 }
 
 func (r *removal) apply(snap *commitlog.Snapshot, doomed commitlog.Doomed, why func() string) error {
@@ -212,11 +230,15 @@ func (d *Dir) carryOut(r removal, now time.Time) error {
 		return err
 	}
 	d.Revisit(jobLogStarts, p)
+	startKey := "log_start"
+	if r.what.KeepsLogStart() {
+		startKey = "local_log_start"
+	}
 	for _, x := range r.rules {
 		d.deletedSegments.Add(int64(x.segments))
 		d.deletedBytes.Add(x.bytes)
 		d.log.Info("deleted old segments", "partition", p.TopicPartition().String(), "segments", x.segments, "bytes", x.bytes,
-			"because", x.why, "log_start", r.what.Start)
+			"because", x.why, startKey, r.what.Start)
 	}
 	return nil
 }

@@ -134,6 +134,11 @@ func (l *Leader) ISR() []kafka.BrokerID { return l.isr }
 // Replicas says how many replicas the partition has.
 func (l *Leader) Replicas() int { return len(l.followers) + 1 }
 
+// AllInSync reports whether every replica is in the ISR and has fetched in this leader epoch.
+func (l *Leader) AllInSync() bool {
+	return !slices.ContainsFunc(l.followers, func(f follower) bool { return f.logEnd == kafka.NoOffset || !slices.Contains(l.isr, f.id) })
+}
+
 // PartitionEpoch is that of the last registration that the leader knows.
 func (l *Leader) PartitionEpoch() kafka.PartitionEpoch { return l.partitionEpoch }
 

@@ -5,5 +5,6 @@
 //
 //	facts.go    what is to be known of a partition
 //	explain.go  what follows from it
+//	tiered.go   the same for a tiered partition
 //	words.go    sizes, times and durations for people
 package why

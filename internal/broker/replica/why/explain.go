@@ -14,7 +14,7 @@ const ConflictAdvice = "a directory may have been copied from another partition.
 type Reason struct {
 	// Rule is a word for programs: offline, conflict, restoring, empty, cleanup-policy, retention-ms,
 	// retention-bytes, uncommitted, future-timestamp, segment, log-start,
-	// transaction, compaction, failure, file-delete-delay.
+	// transaction, compaction, failure, file-delete-delay, tiered, upload, local-retention.
 	Rule string `json:"rule"`
 	Text string `json:"text"`
 	// At is when it happens, in milliseconds since 1970; 0: not known, or never.
@@ -44,7 +44,9 @@ func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 	if f.Failure != "" {
 		x.add("failure", 0, "the retention check at %s failed: %s", when(f.FailureAt), f.Failure)
 	}
-	if f.Bytes == 0 {
+	if f.Tiering != nil {
+		x.tiered()
+	} else if f.Bytes == 0 {
 		x.add("empty", 0, "there are no records")
 	} else {
 		x.policy()

@@ -41,6 +41,9 @@ type Facts struct {
 	WaitingUntil kafka.TimestampMs `json:"waitingUntil,omitempty"`
 
 	Cleaning *Cleaning `json:"cleaning,omitempty"` // nil: it is not compacted
+	// Tiering is nil unless the partition is tiered. Remote is also nil while the catalog is loading.
+	Tiering *Tiering `json:"tiering,omitempty"`
+	Remote  *Remote  `json:"remote,omitempty"`
 }
 
 // Segment is one segment of a log.
