@@ -347,7 +347,6 @@ func TestUploadIsSyncedAndEndsAtTheLastStableOffset(t *testing.T) {
 		expect(t, "the batch", errors.Join(err, record.Verify(raw)), nil)
 		expect(t, "the epochs", string(upload.Indexes.LeaderEpochs), "0\n1\n0 0\n")
 
-		n.enlist = func(e Enlistment, answer func([]kafka.ErrorCode)) { answer(allCodes(e, kafka.ErrNone)) }
 		b := record.NewBuilder(record.BatchOptions{Producer: &record.Producer{ID: 7}, Transactional: true})
 		b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
 		open, err := b.Build()
@@ -365,7 +364,8 @@ func TestUploadIsSyncedAndEndsAtTheLastStableOffset(t *testing.T) {
 			_, err := n.u.hosted().Open(c.epoch, c.start)
 			expect(t, fmt.Sprint("Open fails for ", c), err != nil, true)
 		}
-		n.same("the stalled upload", n.whyTiered("upload"), "not uploaded yet: 7 sealed segments with 542 bytes. The upload is under way, or waits for a thread or for remote.log.manager.copy.max.bytes.per.second")
+		n.u.finish(0, 0, 6)
+		expect(t, "why the upload stalls", strings.HasSuffix(n.whyTiered("upload"), "An open transaction begins at offset 6, and uploads stop there"), true)
 	})
 }
 
@@ -403,8 +403,9 @@ func TestWhyExplainsATieredPartition(t *testing.T) {
 func TestFollowerKeepsItsOwnLocalRetentionAndFollowsTheLogStart(t *testing.T) {
 	inCluster(t, 2, []string{quickRetention, quickFirstCheck}, func(c *cluster) {
 		leader, follower := newUploader(t), newUploader(t)
-		c.member(1).remote, c.member(2).remote = leader.remote(), follower.remote()
+		c.remote = leader.remote()
 		c.start(1)
+		c.remote = follower.remote()
 		c.start(2)
 		c.create("a", 1, tieredTopic, oneEach, "local.retention.bytes=100")
 		c.run(time.Second)
