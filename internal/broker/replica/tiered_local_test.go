@@ -137,8 +137,9 @@ func withTieredNode(t *testing.T, settings []string, test func(*tieredNode)) {
 	})
 }
 
-// powerCut replaces the node by one that is not started yet, on what a power cut leaves.
+// powerCut replaces the node by one that is not started yet, on what a power cut leaves. The records are synced.
 func (n *tieredNode) powerCut() {
+	n.m.Partition("a", 0).stored().Flush(5)
 	synctest.Wait()
 	n.disk = n.disk.Crash()
 	n.close()
@@ -424,8 +425,9 @@ func TestFollowerKeepsItsOwnLocalRetentionAndFollowsTheLogStart(t *testing.T) {
 		c.start(2)
 		h := follower.view().History
 		expect(t, "the follower's log", fmt.Sprint(h.LogStart, h.LocalStart, h.LogEnd, h.Epochs), "1 3 5 [{0 1}]")
-		c.fence(2)
+		c.stop(2)
 		c.change(keepLeader, 1)
+		c.publish(1)
 		expect(t, "all are in sync without the follower", leader.view().AllInSync, false)
 	})
 }
