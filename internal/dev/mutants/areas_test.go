@@ -31,6 +31,7 @@ var areas = []area{
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "node", faults: nodeFaults},
 	{name: "storage", faults: storageFaults},
+	{name: "locallog", faults: localLogFaults},
 	{name: "broker", faults: brokerFaults},
 	{name: "clients", faults: clientsFaults},
 }

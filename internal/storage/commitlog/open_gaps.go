@@ -196,6 +196,9 @@ func (l *Log) DismissGap(gap scrub.Damage) error {
 		return err
 	}
 	s.setDamage(slices.DeleteFunc(slices.Clone(s.marks()), func(d scrub.Damage) bool { return d == gap }), maxSegmentBytes+1)
+	if l.config.Load().Tiered {
+		return nil // the records may be in remote storage, where a higher log start would delete them
+	}
 	if end := gap.LastLost + 1; gap.FirstLost <= l.start && l.start < end && end <= l.highWatermark {
 		l.raiseStart(end)
 		l.publish()

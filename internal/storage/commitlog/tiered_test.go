@@ -347,6 +347,20 @@ func TestTruncationIntoRemoteRecordsKeepsTheLogStart(t *testing.T) {
 	fx.expectTiered("after a kill", "2 2 2 [] []")
 }
 
+func TestDismissedGapDoesNotRaiseATieredLogStart(t *testing.T) {
+	fx := newTieredFixture(t)
+	must(t, fx.log.IncrementLogStart(12))
+	must(t, fx.log.Close())
+	fx.removeFiles(fileName(10, logSuffix))
+	fx.open(Options{Clean: true, Replicated: true, LogStart: 12, RecoveryPoint: 35})
+	fx.log.SetHighWatermark(35)
+	fx.log.MarkDamage(fx.report.Gaps)
+	must(t, fx.log.DismissGap(fx.report.Gaps[0]))
+	if start := fx.log.LogStart(); start != 12 {
+		t.Errorf("the log start is %d", start)
+	}
+}
+
 func TestEndTieringRaisesTheLogStartDurably(t *testing.T) {
 	const ended = "20 20 35 [{2 20} {3 24} {4 32}]"
 	atEachCrash(t, func() *fixture {

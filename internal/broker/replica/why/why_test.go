@@ -66,5 +66,29 @@ func facts(c script.Command) Facts {
 			f.Cleaning.Aside = "segment 0: checksum mismatch"
 		}
 	}
+	if c.Has("tiered") {
+		addTiering(&f, c)
+	}
 	return f
+}
+
+// addTiering makes the log the local part of a tiered partition whose segments have 100 offsets.
+func addTiering(f *Facts, c script.Command) {
+	f.Oldest.Base, f.Oldest.End, f.Bytes, f.Segments = 500, 600, 5<<20, 5
+	f.Tiering = &Tiering{
+		LocalStart: 500, Leads: !c.Has("follower"), CopyDisabled: c.Has("nocopy"),
+		LocalRetentionMs: c.Int("localms", -1), LocalRetentionBytes: c.Int("localbytes", -1), CopyLagMs: c.Int("lag", 0), CopyLagBytes: -1,
+	}
+	if c.Has("denied") {
+		f.Tiering.UploadError, f.Tiering.UploadErrorAt = "access denied", f.NextCheck-200_000
+	}
+	if c.Has("loading") {
+		f.Tiering.CatalogError = "the metadata of the remote segments is still loading"
+		return
+	}
+	end := c.Int("uploaded", 900)
+	f.Remote = &Remote{
+		Bytes: end / 100 << 20, Segments: int(end / 100), GaplessEnd: kafka.Offset(c.Int("gap", end)), UploadedEnd: kafka.Offset(end),
+		LagBytes: (900 - end) / 100 << 20, LagSegments: int(900-end) / 100, NextUploadEnd: kafka.Offset(end + 100),
+	}
 }
