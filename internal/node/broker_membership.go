@@ -22,6 +22,7 @@ func (n *broker) startMembership(at membership.Metadata) {
 	m := membership.New(membership.Options{
 		ID: c.Node.ID, ClusterID: n.dirs.ClusterID(), Incarnation: n.incarnation, Rack: ptr.OrNil(c.Node.Rack),
 		Listeners: n.brokerListeners(), Features: brokerFeatures(), LogDirs: all, CordonedLogDirs: cordoned,
+		Tiering:           c.Tiering.Enable,
 		PreviousEpoch:     n.replicas.PreviousEpoch(),
 		HeartbeatInterval: c.Lifecycle.HeartbeatInterval, InitialRegistrationTimeout: c.Lifecycle.InitialRegistrationTimeout,
 		DirFailureTimeout: c.Logs.DirFailureTimeout, ControlledShutdown: c.Lifecycle.ControlledShutdownEnable,

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/protocol/kafka"
@@ -153,13 +154,24 @@ func (c *core) registration() kmsg.Request {
 	r.ClusterID = c.o.ClusterID
 	r.IncarnationID = c.o.Incarnation
 	r.Listeners = c.o.Listeners
-	r.Features = c.o.Features
+	r.Features = c.features()
 	r.Rack = c.o.Rack
 	r.PreviousBrokerEpoch = int64(c.o.PreviousEpoch)
 	dirs := slices.Clone(c.o.LogDirs)
 	slices.SortFunc(dirs, compareUUID)
 	r.LogDirs = raw(dirs)
 	return &r
+}
+
+// features returns the features in order of name. Controllers recognize the releases that destroy
+// tiered topics by another order (decision 0050).
+func (c *core) features() []kmsg.BrokerRegistrationRequestFeature {
+	out := slices.Clone(c.o.Features)
+	if c.o.Tiering {
+		out = append(out, kmsg.BrokerRegistrationRequestFeature{Name: kafka.FeatureTieredStorage, MaxSupportedVersion: 1})
+	}
+	slices.SortFunc(out, func(a, b kmsg.BrokerRegistrationRequestFeature) int { return strings.Compare(a.Name, b.Name) })
+	return out
 }
 
 // Versions of the requests; the table of APIs has the same.

@@ -34,6 +34,7 @@ type Options struct {
 	Rack        *string
 	Listeners   []kmsg.BrokerRegistrationRequestListener
 	Features    []kmsg.BrokerRegistrationRequestFeature
+	Tiering     bool         // the broker serves tiered topics
 	LogDirs     []kafka.UUID // directory ids that are available
 	// CordonedLogDirs are those of LogDirs that shall get no new replicas.
 	CordonedLogDirs []kafka.UUID

@@ -30,6 +30,8 @@ type active struct {
 	registered map[kafka.BrokerID]kafka.Offset
 	// colliding holds the topics whose names have '.' or '_', by collision key.
 	colliding map[string]map[string]bool
+	// apacheBrokers has the epochs of the brokers whose heartbeats came from Apache Kafka.
+	apacheBrokers map[kafka.BrokerID]kafka.BrokerEpoch
 	// rejected holds the senders whose stale epoch was logged.
 	rejected map[heartbeat.Session]bool
 
@@ -51,6 +53,7 @@ func newActive(c *Controller, l Leadership, now time.Time) *active {
 		version: l.Committed.Features.MetadataVersion,
 		brokers: heartbeat.NewBrokers(), registered: map[kafka.BrokerID]kafka.Offset{},
 		colliding: map[string]map[string]bool{}, lastWrite: now, lostDisks: map[partitionID]lostDisks{},
+		apacheBrokers: map[kafka.BrokerID]kafka.BrokerEpoch{},
 	}
 	for id, b := range a.image.Cluster.Brokers.All() {
 		a.brokers.Register(id, b.Fenced)
@@ -79,6 +82,7 @@ func (a *active) took(img *image.Image, records []metarec.Message, last kafka.Of
 		case *metarec.UnregisterBrokerRecord:
 			a.brokers.Remove(m.BrokerID)
 			delete(a.registered, m.BrokerID)
+			delete(a.apacheBrokers, m.BrokerID)
 		case *metarec.PartitionChangeRecord:
 			a.counters.countElection(before, m)
 		case *metarec.ConfigRecord:

@@ -38,6 +38,9 @@ func (c *Controller) BrokerHeartbeat(ctx Context, req *kmsg.BrokerHeartbeatReque
 		deadline: ctx.deadline(c.o.Config.Lifecycle.HeartbeatInterval / 2),
 		decide: func(a *active) (decision, *refusal) {
 			d, refused := a.heartbeat(req, answer)
+			if refused == nil {
+				a.noteClient(&ctx, session)
+			}
 			d.answer = func() { done(answer) }
 			return d, refused
 		},

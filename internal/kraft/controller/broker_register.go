@@ -65,6 +65,9 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 	if req.IsMigratingZkBroker {
 		return nil, refuse(kafka.ErrBrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
 	}
+	if refused := a.checkRelease(req); refused != nil {
+		return nil, refused
+	}
 	directories, refused := a.checkDirectories(req)
 	if refused != nil {
 		return nil, refused

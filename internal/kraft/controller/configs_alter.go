@@ -119,6 +119,9 @@ func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]met
 	if refused == nil {
 		refused = a.checkResourceExists(resource)
 	}
+	if refused == nil {
+		refused = a.checkTieredConfig(resource, wanted)
+	}
 	if refused != nil {
 		return nil, refused
 	}

@@ -47,6 +47,10 @@
 //  7. An operation succeeds only by a commit in the epoch in which it was decided.
 //  8. A refused connection never removes the last member of an ISR, and so never causes
 //     an unclean election. Neither does a canceled reassignment while the partition has a leader.
+//  9. A topic becomes tiered only while every registered broker declares tiered storage. While one
+//     is tiered, no broker of release 9564dad or e911f70 registers or gets a replica of it.
+//  10. While a topic is tiered, __remote_log_metadata is not deleted, gets no partitions, and
+//     gets no setting that drops records.
 //
 // Files:
 //
@@ -71,6 +75,8 @@
 //	partitions.go     changes of partitions when a broker comes or goes
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
 //	topics_*.go       create, restore, delete, more partitions; assignments.go: replicas of new ones
+//	tiered_brokers.go which brokers may host tiered topics
+//	tiered_metadata.go the protection of __remote_log_metadata
 //	alterpartition.go the ISR that leaders tell
 //	directories.go    in which directory replicas lie
 //	producerids.go    blocks of producer ids

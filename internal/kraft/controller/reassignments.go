@@ -109,6 +109,9 @@ func (a *active) alterReassignment(d *draft, want reassignment) *refusal {
 		if refused := a.checkAssignment(target, 0); refused != nil {
 			return refused
 		}
+		if refused := a.checkTieredReplicas(topic.Name, election.Without(target, p.Replicas...)); refused != nil {
+			return refused
+		}
 		if factor := len(election.Without(p.Replicas, p.Removing()...)); !want.anyFactor && factor != len(target) {
 			return refuse(kafka.ErrInvalidReplicationFactor, "The replication factor is changed from %d to %d", factor, len(target))
 		}

@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -118,6 +119,12 @@ func (d *dialogue) register(c script.Command, say sayer) {
 			r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max()})
 		}
 	}
+	if c.Has("tiering") {
+		r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: kafka.FeatureTieredStorage, MaxSupportedVersion: 1})
+	}
+	if c.Has("reordered") { // as Apache Kafka and current brokers
+		slices.Reverse(r.Features)
+	}
 	d.c.RegisterBroker(d.ctx(), &r, Registration{HoldsDirectories: c.Has("proof")}, func(r *kmsg.BrokerRegistrationResponse) {
 		say("%s epoch=%d", code(r.ErrorCode), r.BrokerEpoch)
 	})
@@ -133,7 +140,9 @@ func (d *dialogue) heartbeat(c script.Command, say sayer) {
 	if list, ok := c.Args["cordoned"]; ok {
 		r.CordonedLogDirs = ids(strings.TrimPrefix(list, "-"))
 	}
-	d.c.BrokerHeartbeat(d.ctx(), &r, func(r *kmsg.BrokerHeartbeatResponse) {
+	ctx := d.ctx()
+	ctx.ClientID = c.Args["client"]
+	d.c.BrokerHeartbeat(ctx, &r, func(r *kmsg.BrokerHeartbeatResponse) {
 		say("%s caughtUp=%v fenced=%v shutdown=%v", code(r.ErrorCode), r.IsCaughtUp, r.IsFenced, r.ShouldShutdown)
 	})
 }

@@ -138,6 +138,9 @@ func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic, tak
 		return nil, row, refused
 	}
 	configs, refused := a.checkConfigs(t)
+	if refused == nil {
+		refused = a.checkTieredConfig(image.ConfigResource{Type: image.TopicResource, Name: t.Topic}, configs)
+	}
 	if refused != nil {
 		return nil, row, refused
 	}

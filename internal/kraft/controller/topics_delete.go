@@ -158,6 +158,10 @@ func (d *deleter) deleteByName(name string, ids map[kafka.UUID]int) {
 }
 
 func (d *deleter) delete(n deletion) {
+	if refused := d.protectRemoteMetadata(*n.name, "Deleting "+kafka.RemoteLogMetadataTopic); refused != nil {
+		d.row(n, refused)
+		return
+	}
 	if refused := d.ctx.mutate(d.image.Topics.ByID(n.id).Len()); refused != nil {
 		d.row(n, refused)
 		return

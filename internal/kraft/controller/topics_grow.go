@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"barnabas/internal/kraft/controller/placement"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -110,6 +111,9 @@ func (a *active) growTopic(t *kmsg.CreatePartitionsRequestTopic) ([]metarec.Mess
 	case int(t.Count) < topic.Len():
 		return nil, refuse(kafka.ErrInvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Topic, topic.Len(), t.Count)
 	}
+	if refused := a.protectRemoteMetadata(t.Topic, "Adding partitions to "+kafka.RemoteLogMetadataTopic); refused != nil {
+		return nil, refused
+	}
 	additional := int(t.Count) - topic.Len()
 	if t.Assignment != nil && len(t.Assignment) != additional {
 		return nil, refuse(kafka.ErrInvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", additional, len(t.Assignment))
@@ -137,7 +141,7 @@ func (a *active) moreReplicas(t *kmsg.CreatePartitionsRequestTopic, topic *image
 	}
 	replicas := len(first.Replicas)
 	if t.Assignment == nil {
-		lists, err := a.place(additional, replicas)
+		lists, err := a.placeMore(topic.Name, placement.Spec{Partitions: additional, Replicas: replicas})
 		if err != nil {
 			return nil, refuse(kafka.ErrInvalidReplicationFactor, "%s", err)
 		}
@@ -147,6 +151,9 @@ func (a *active) moreReplicas(t *kmsg.CreatePartitionsRequestTopic, topic *image
 	for i, as := range t.Assignment {
 		ids := brokerIDs(as.Replicas)
 		if refused := a.checkAssignment(ids, replicas); refused != nil {
+			return nil, refused
+		}
+		if refused := a.checkTieredReplicas(topic.Name, ids); refused != nil {
 			return nil, refused
 		}
 		if len(a.activeOf(ids)) == 0 {

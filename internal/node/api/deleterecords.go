@@ -29,6 +29,10 @@ func (b *Broker) deleteRecords(c *call) {
 				a.set(tp, kafka.NoOffset, code)
 				continue
 			}
+			if b.protectsRemoteMetadata(tp) {
+				a.set(tp, kafka.NoOffset, kafka.ErrPolicyViolation)
+				continue
+			}
 			at, again := position[tp]
 			if !again {
 				at = len(list)
@@ -59,6 +63,20 @@ func refuseDeletion(img *image.Image, may bool, tp kafka.TopicPartition) kafka.E
 		return kafka.ErrInvalidTopicException
 	}
 	return kafka.ErrNone
+}
+
+// protectsRemoteMetadata reports whether a partition has the metadata of a tiered topic's segments.
+// It logs the reason, because the response has no field for one.
+func (b *Broker) protectsRemoteMetadata(tp kafka.TopicPartition) bool {
+	if tp.Topic != kafka.RemoteLogMetadataTopic {
+		return false
+	}
+	tiered := b.Image().Configs.FirstTiered()
+	if tiered != "" {
+		b.Log.Warn("refused to delete records of __remote_log_metadata while tiered topics exist, because brokers could no longer find their remote segments",
+			"partition", tp.Partition, "tiered_topic", tiered)
+	}
+	return tiered != ""
 }
 
 // recordsAnswer is an answer in the making, in the order of the request; each topic

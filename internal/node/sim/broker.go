@@ -180,7 +180,7 @@ func (b *broker) startMembership(at membership.Metadata) {
 		ID: p.id, ClusterID: clusterID, Incarnation: p.incarnation, LogDirs: []kafka.UUID{p.directory}, PreviousEpoch: b.replicas.PreviousEpoch(),
 		Listeners:         []kmsg.BrokerRegistrationRequestListener{{Name: brokerListener, Host: p.host, Port: brokerPort}},
 		HeartbeatInterval: c.HeartbeatInterval, InitialRegistrationTimeout: c.InitialRegistrationTimeout, ControlledShutdown: true,
-		Controller: b, Clock: p, Log: p.log,
+		Controller: b, Clock: p, Log: p.log, Tiering: p.config.Tiering.Enable,
 	}
 	for _, f := range supportedFeatures() {
 		o.Features = append(o.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.MinSupportedVersion, MaxSupportedVersion: f.MaxSupportedVersion})

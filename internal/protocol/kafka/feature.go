@@ -132,6 +132,10 @@ func ParseMetadataVersion(s string) (MetadataVersion, bool) {
 	return found, found >= 0
 }
 
+// FeatureTieredStorage is the feature in the registration of a Barnabas broker that has tiered storage
+// enabled. It is never finalized, so Apache Kafka, which does not know it, can run in the same cluster.
+const FeatureTieredStorage = "barnabas.tiered.storage"
+
 // Names of the features (KIP-584, 853, 848, 890, 966, 932, 1071).
 const (
 	FeatureMetadataVersion = "metadata.version"

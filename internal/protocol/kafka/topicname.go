@@ -13,6 +13,9 @@ const (
 	ClusterMetadataTopic  = "__cluster_metadata"
 )
 
+// RemoteLogMetadataTopic has the metadata of remote segments. To clients it is an ordinary topic.
+const RemoteLogMetadataTopic = "__remote_log_metadata"
+
 // MaxTopicNameLength is the longest topic name, in bytes (class Topic).
 const MaxTopicNameLength = 249
 

@@ -39,6 +39,7 @@
 //	topic.go       topics, chunks of partitions
 //	partition.go   Partition and how a PartitionChangeRecord changes it
 //	config.go      dynamic configuration
+//	tiered.go      which topics have tiered storage
 //	access.go      client quotas, credentials and their keys
 //	scram_secret.go  where the secret of SCRAM's decoy salts is stored
 //	builder.go     Builder: records in, image and delta out
