@@ -78,6 +78,7 @@ func (c *Cluster) prepare(nodes int, o options) error {
 		fmt.Sprint("offsets.topic.replication.factor=", replicas),
 		fmt.Sprint("transaction.state.log.replication.factor=", replicas), fmt.Sprint("transaction.state.log.min.isr=", minISR),
 	}
+	defaults = append(defaults, o.tieringDefaults(replicas, minISR)...)
 	var voters []string
 	for id := 1; id <= nodes; id++ {
 		n := &Node{options: o, member: member{cluster: c}}

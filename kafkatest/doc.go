@@ -22,6 +22,12 @@
 // Records take the memory of their bytes until the node is stopped for good; with
 // Dir they lie in a folder, in Kafka's formats. Data in memory survives Restart.
 //
+// Tiered turns on tiered storage with a directory as the store. Retention is then checked every
+// 100 ms, so that uploaded segments soon leave the node:
+//
+//	node := kafkatest.Start(t, kafkatest.Tiered(t.TempDir()),
+//		kafkatest.Topic("orders", 1, "remote.storage.enable=true", "local.retention.ms=1"))
+//
 // StartCluster runs several nodes as one replicated cluster, for tests of failover:
 //
 //	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 3))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -90,7 +91,7 @@ func Open(opts ...Option) (*Node, error) {
 	if err := o.checkNodeIDs(1); err != nil {
 		return nil, err
 	}
-	o.overrides = append(o.overrides, o.byNode[1]...)
+	o.overrides = slices.Concat(o.tieringDefaults(1, 1), o.overrides, o.byNode[1])
 	if o.dir == "" {
 		o.dir, o.memory = memoryDir, vfs.NewVolatile(time.Now)
 	}

@@ -15,6 +15,7 @@ type options struct {
 	byNode    map[int][]string
 	topics    []topic
 	dir       string // "" is memory
+	store     string // the directory of tiered topics; "" is no tiered storage
 	memory    *vfs.Mem
 	log       *slog.Logger // nil is discarded by Open and kept for failures by Start
 }
@@ -41,6 +42,29 @@ func NodeConfig(id int, key, value string) Option {
 // is formatted if it is new; data of an earlier node in it is served.
 func Dir(path string) Option {
 	return func(o *options) { o.dir = path }
+}
+
+// Tiered turns on tiered storage, with an existing directory as the store, such as t.TempDir().
+// It applies to the topics with remote.storage.enable=true.
+func Tiered(dir string) Option {
+	return func(o *options) { o.store = dir }
+}
+
+// tieringDefaults returns the settings of Tiered for a cluster with that many replicas of a topic.
+func (o options) tieringDefaults(replicas, minISR int) []string {
+	if o.store == "" {
+		return nil
+	}
+	return []string{
+		"remote.log.storage.system.enable=true",
+		"rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage",
+		"rsm.config.storage.root=" + o.store,
+		"rlmm.config.remote.log.metadata.topic.num.partitions=1",
+		fmt.Sprint("rlmm.config.remote.log.metadata.topic.replication.factor=", replicas),
+		fmt.Sprint("rlmm.config.remote.log.metadata.topic.min.isr=", minISR),
+		"log.initial.task.delay.ms=100",
+		"log.retention.check.interval.ms=100",
+	}
 }
 
 // Logger receives the node's log.

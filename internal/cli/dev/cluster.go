@@ -62,6 +62,7 @@ type cluster struct {
 	id          string
 	directories []string // the id of each node's metadata directory
 	formatted   bool     // every node has been formatted (invariant 2)
+	tiering     tiering
 }
 
 func (c *cluster) nodeDir(id int) string    { return filepath.Join(c.dir, fmt.Sprintf("node-%d", id)) }
@@ -148,6 +149,9 @@ func parseCluster(dir string, text []byte) (*cluster, error) {
 		return nil, err
 	}
 	c.secure = values["secure"] == "true"
+	if values["tiered"] == "true" {
+		c.tiering = tieringOn
+	}
 	c.formatted, err = strconv.ParseBool(values["formatted"])
 	if err != nil {
 		return nil, fmt.Errorf("formatted must be true or false, not %q", values["formatted"])
@@ -162,6 +166,9 @@ func (c *cluster) save() error {
 	values := map[string]string{"cluster.id": c.id, "directory.ids": strings.Join(c.directories, ","), "formatted": strconv.FormatBool(c.formatted)}
 	if c.secure {
 		values["secure"] = "true"
+	}
+	if c.tiering == tieringOn {
+		values["tiered"] = "true"
 	}
 	for _, f := range c.fields() {
 		values[f.name] = strconv.Itoa(*f.value)
@@ -186,6 +193,9 @@ func (c *cluster) prepare(l launcher, overrides map[string]string) error {
 			return fmt.Errorf("%w; the cluster in %s needs this port", err, c.dir)
 		}
 		return fmt.Errorf("%w; choose other ports with --port (0 picks free ones)", err)
+	}
+	if err := c.createStore(); err != nil {
+		return err
 	}
 	if c.formatted {
 		return c.writeNodeFiles(overrides)

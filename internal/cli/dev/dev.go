@@ -24,7 +24,7 @@ const (
 	nodePlaceholder = "{node}"
 )
 
-const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secure] [--override key=value]...
+const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secure] [--tiered] [--override key=value]...
 
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
@@ -47,6 +47,7 @@ func Options() *options.Set {
 		options.Option{Name: "log-dirs", Argument: options.Required, Value: "count", Default: "1",
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
 		options.Option{Name: "secure", Help: "Create the cluster with TLS, SCRAM and ACLs, as barnabas secure does. A node also uses its port + 2."},
+		options.Option{Name: "tiered", Help: "Turn on tiered storage, with the subdirectory remote as the store. It stays on for this cluster."},
 		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy, the Connect worker and the console."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
@@ -162,6 +163,9 @@ func run(ctx context.Context, a arguments, plugins []connect.Plugin, stdout io.W
 	c, err := openCluster(a)
 	if err != nil {
 		return err
+	}
+	if slices.Contains(a.given, "tiered") {
+		c.enableTiering()
 	}
 	l := launcher{program: program, environ: nodeEnvironment(os.Environ())}
 	if err := c.prepare(l, a.overrides); err != nil {

@@ -9,6 +9,7 @@
 //	node-N/server.properties   rewritten at every start
 //	node-N/server.log          the node's log; server.log.1 is that of the previous run
 //	node-N/data-M/             the node's log directories
+//	remote/                    with --tiered, the store of tiered topics
 //	security/                  with --secure, the files of package secure
 //	NAME.log                   the log of each service
 //

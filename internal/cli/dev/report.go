@@ -32,6 +32,9 @@ func (s *supervisor) reportReady() {
 	}
 	printf(s.out, "\n  bootstrap  %s\n", servers)
 	printf(s.out, "  data       %s (logs in node-N/server.log)\n", c.dir)
+	if c.tiering == tieringOn {
+		printf(s.out, "  remote     %s (for topics with remote.storage.enable=true)\n", c.storeDir())
+	}
 	login := ""
 	if c.secure {
 		login = " --command-config " + c.security().File(secure.ClientFile)

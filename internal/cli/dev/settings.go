@@ -48,6 +48,9 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 	if c.secure {
 		maps.Copy(values, c.security().NodeSettings(id))
 	}
+	if c.tiering != tieringOff {
+		maps.Copy(values, c.tieringSettings())
+	}
 	for key, value := range overrides {
 		values[key] = strings.ReplaceAll(value, nodePlaceholder, strconv.Itoa(id))
 	}
