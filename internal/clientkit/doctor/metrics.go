@@ -30,7 +30,7 @@ type metricRule struct {
 }
 
 func metricRules() []metricRule {
-	return []metricRule{
+	return append([]metricRule{
 		{"barnabas_log_truncated_committed_bytes", Critical, "Bytes of committed records that were truncated because the leader did not have them",
 			"They are kept for up to 7 days in the files *.committed.cut of the log directory. Copy them to a safe place, produce them again with barnabas restore-records, and delete them."},
 		{"barnabas_metadata_damaged_files", Critical, "Damaged files of the metadata log that are not repaired yet", "The node's log names them. Keep the other voters running, and check its disk."},
@@ -40,7 +40,7 @@ func metricRules() []metricRule {
 		{"barnabas_log_repairs_total", Note, "Damaged files of partitions that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
 		{"barnabas_metadata_repairs_total", Note, "Damaged metadata files that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},
 		{"kafka_server_replicafetchermanager_failedpartitionscount", Warning, "Followers that cannot apply what their leader sends", "The node's log names each partition and the error."},
-	}
+	}, tieringRules()...)
 }
 
 const (
@@ -106,6 +106,7 @@ func (e *exam) checkMetrics(ctx context.Context) {
 func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time) {
 	e.judgeDamage(id, samples)
 	e.judgeStrays(id, samples)
+	e.judgeUploads(id, samples)
 	for _, rule := range metricRules() {
 		total := 0.0
 		var examples []string
@@ -242,7 +243,7 @@ const nodeInfoMetric = "barnabas_node_info"
 
 // parseMetrics keeps the samples of Prometheus's text format that a check uses.
 func parseMetrics(text io.Reader) (map[string][]sample, error) {
-	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil, damagedMetric: nil, damagedOffsetMetric: nil, strayMetric: nil}
+	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil, damagedMetric: nil, damagedOffsetMetric: nil, strayMetric: nil, uploadLagMetric: nil}
 	for _, rule := range metricRules() {
 		samples[rule.name] = nil
 	}

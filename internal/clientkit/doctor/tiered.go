@@ -1,18 +1,67 @@
 package doctor
 
-import "strings"
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
 
-const remoteStorageKey = "remote.storage.enable"
+const (
+	remoteStorageKey = "remote.storage.enable"
+	tieringKey       = "remote.log.storage.system.enable"
+	uploadLagMetric  = "barnabas_remote_upload_lag_seconds"
+	// uploadLagWarning is the threshold of the shipped alert.
+	uploadLagWarning = 15 * time.Minute
+)
 
-// judgeTieredTopics finds the topics that a Barnabas broker does not host. It is a note, because
-// they are healthy on Apache Kafka brokers, and an offline replica has a finding of its own.
+// judgeTieredTopics finds the brokers that have replicas of tiered topics but no tiered storage.
 func (e *exam) judgeTieredTopics() {
-	var tiered []string
-	for _, topic := range e.state.Topics() {
-		if strings.EqualFold(strings.TrimSpace(e.topics[topic][remoteStorageKey].Value), "true") {
-			tiered = append(tiered, topic)
+	var misplaced []string
+	for _, p := range e.state.Partitions {
+		if !isTrue(e.topics[p.Topic][remoteStorageKey].Value) {
+			continue
+		}
+		for _, id := range p.Replicas {
+			if e.lacksTiering(id) {
+				misplaced = append(misplaced, fmt.Sprintf("%s on broker %d", p.TopicPartition, id))
+			}
 		}
 	}
-	e.addList(Note, tiered, "Topics with tiered storage, whose replicas stay offline on a Barnabas broker",
-		"Keep their replicas on Apache Kafka brokers; barnabas reassign-partitions moves them.")
+	slices.Sort(misplaced)
+	e.addList(Critical, misplaced, "Replicas of tiered topics on brokers without tiered storage",
+		"Give those brokers "+tieringKey+"=true and the rsm.config keys of the other brokers, and restart them.")
+}
+
+// lacksTiering is false for a broker whose settings could not be read.
+func (e *exam) lacksTiering(id int32) bool {
+	n := e.nodes[id]
+	if n == nil {
+		return false
+	}
+	setting, known := n.settings[tieringKey]
+	return known && !isTrue(setting.Value)
+}
+
+func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
+
+// judgeUploads reports a node whose sealed segments wait too long for the store.
+func (e *exam) judgeUploads(id int32, samples map[string][]sample) {
+	for _, s := range samples[uploadLagMetric] {
+		if lag := time.Duration(s.value) * time.Second; lag >= uploadLagWarning {
+			e.add(Warning, fmt.Sprintf("Node %d: A segment has waited %v for its upload.", id, lag),
+				"Segments stay on the disk until they are uploaded, and a restore would lack them. barnabas topics why names the cause.")
+		}
+	}
+}
+
+func tieringRules() []metricRule {
+	return []metricRule{
+		{name: "barnabas_remote_failing_partitions", severity: Warning, problem: "Tiered partitions whose uploads or deletions fail or are held back",
+			action: "Their segments stay on the disk, which can fill. barnabas topics why and the node's log name the cause."},
+		{name: "barnabas_remote_catalog_unready_partitions", severity: Warning, problem: "Tiered partitions whose remote segments are not known yet",
+			action: "Their old records cannot be read meanwhile. If this lasts, check that every partition of __remote_log_metadata has a leader."},
+		{name: "barnabas_remote_unknown_topics", severity: Note, problem: "Topic ids with remote segments that the cluster does not know",
+			action: "Their objects are kept. barnabas cluster verify-remote lists them."},
+	}
 }

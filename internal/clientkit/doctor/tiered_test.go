@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
@@ -11,13 +13,24 @@ func TestTieredTopics(t *testing.T) {
 	e := &exam{state: brokersInRacks(""), topics: map[string]balance.Settings{
 		"local":  {remoteStorageKey: {Value: "false"}},
 		"tiered": {remoteStorageKey: {Value: "true"}},
+	}, nodes: map[int32]*node{
+		1: {settings: balance.Settings{tieringKey: {Value: "true"}}},
+		2: {settings: balance.Settings{tieringKey: {Value: "false"}}},
+		3: {},
 	}}
 	for _, topic := range []string{"local", "tiered", "unreadable"} {
-		e.state.Partitions = append(e.state.Partitions, balance.Partition{TopicPartition: client.TopicPartition{Topic: topic}})
+		e.state.Partitions = append(e.state.Partitions, balance.Partition{TopicPartition: client.TopicPartition{Topic: topic}, Replicas: []int32{1, 2, 3, 4}})
 	}
 	e.judgeTieredTopics()
-	expectFindings(t, e, "stay offline on a Barnabas broker: 1.")
-	if got := e.report.Findings[0].Examples; len(got) != 1 || got[0] != "tiered" {
+	expectFindings(t, e, "on brokers without tiered storage: 1.")
+	if got := e.report.Findings[0].Examples; !slices.Equal(got, []string{"tiered-0 on broker 2"}) {
 		t.Errorf("the finding names %v", got)
 	}
+}
+
+func TestUploadsThatLagOrFail(t *testing.T) {
+	e := &exam{}
+	e.judgeMetrics(1, map[string][]sample{uploadLagMetric: {{value: 899}}, "barnabas_remote_failing_partitions": {{value: 0}}}, time.Time{})
+	e.judgeMetrics(2, map[string][]sample{uploadLagMetric: {{value: 900}}, "barnabas_remote_failing_partitions": {{value: 3}}}, time.Time{})
+	expectFindings(t, e, "Node 2: A segment has waited 15m0s", "Node 2: Tiered partitions whose uploads or deletions fail or are held back: 3.")
 }
