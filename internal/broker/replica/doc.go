@@ -132,9 +132,11 @@
 //	fetch_read.go          reading the partitions of a fetch
 //	fetch_follower.go      a follower's fetch: checks, its position, the throttle
 //	fetch_consumer.go      a consumer's fetch: on the leader or a follower (KIP-392)
+//	fetch_remote.go        a consumer's fetch below the local log start
 //	led.go                 a led partition for a coordinator: append, read, wait
 //	marker.go              markers of transactions
 //	offsets.go             ListOffsets, OffsetForLeaderEpoch, DescribeProducers
+//	offsets_remote.go      ListOffsets in remote storage
 //	logdirs.go             DescribeLogDirs
 //	opentxn.go             which transactions hold up committed records
 //	explain.go             why old records are there; package why has the reasons

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/fetcher"
 	"barnabas/internal/broker/replica/purgatory"
+	"barnabas/internal/broker/replica/throttle"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 )
@@ -41,6 +42,8 @@ type env struct {
 	fromLastTiered atomic.Bool
 	// registered says that the roles are those of an image that has this process's registration.
 	registered atomic.Bool
+	// remoteQuota limits remote reads (KIP-956). It is nil without tiered storage.
+	remoteQuota *throttle.Limiter
 }
 
 // wokenInline is the number of parked fetches that an appender serves itself: a

@@ -164,6 +164,8 @@ func (m *Manager) tryFetch(f *Fetch) {
 		deadline, recheck := f.deadline, f.deadline
 		if f.fromFollower() {
 			deadline, recheck = m.followerDeadline(f)
+		} else if f.read.remoteWaits > 0 {
+			deadline, recheck = m.remoteDeadline(f)
 		}
 		if enough := f.read.enough(f); enough || !f.now.Before(deadline) {
 			if !enough && f.parked != nil && !f.now.Before(f.deadline) {

@@ -23,6 +23,8 @@ type fetchRead struct {
 	misfits   int  // partitions whose next batch did not fit into the response
 	unknown   int  // entries that are refused without a partition
 	final     bool // something besides enough bytes that ends the wait
+	// remoteWaits counts the entries that wait for remote storage. They are looked at again after delay.
+	remoteWaits int32
 
 	// Of a follower's fetch: it has records that it does not know to be committed; there is
 	// a high watermark that it does not know; the throttle holds records back for so long.
@@ -41,7 +43,9 @@ type readEntry struct {
 	// throttled entries count against the leader's throttle. With a delay they get no
 	// records.
 	throttled bool
-	delay     time.Duration
+	// outage is the error of remote storage that a response without any records reports.
+	outage kafka.ErrorCode
+	delay  time.Duration
 }
 
 func (r *fetchRead) reset() {
@@ -60,7 +64,7 @@ func (r *fetchRead) release() {
 
 // enough says whether the fetch is answered with this read.
 func (r *fetchRead) enough(f *Fetch) bool {
-	return r.final || r.available >= int64(f.minBytes) || r.unknown == f.session.Len()
+	return r.final || (r.available >= int64(f.minBytes) && !r.allRemote(f)) || r.unknown == f.session.Len()
 }
 
 // maxMisfits is how many partitions are read in vain before a response counts as full. Without
@@ -224,7 +228,10 @@ func (m *Manager) readLog(f *Fetch, e *readEntry, r *role, limit int) (done bool
 		if e.delay > 0 || f.Throttle > 0 || f.read.full(f) {
 			return e.slot.FetchOffset >= upTo
 		}
-		err := e.read(f, snap, upTo, limit)
+		err := e.read(f, snap, e.slot.FetchOffset, upTo, limit)
+		if errors.Is(err, commitlog.ErrBelowLocalStart) {
+			err = m.readRemote(f, e, snap, limit)
+		}
 		switch {
 		case err == nil:
 			return e.slot.FetchOffset >= upTo
@@ -274,10 +281,10 @@ func (e *readEntry) setOffsets(snap *commitlog.Snapshot) {
 // read reads from one snapshot. The first batch of the first partition that has
 // any comes whole whatever the limits say; a batch that begins later and does not
 // fit is left for the next fetch.
-func (e *readEntry) read(f *Fetch, snap *commitlog.Snapshot, upTo kafka.Offset, limit int) error {
+func (e *readEntry) read(f *Fetch, snap *commitlog.Snapshot, from, upTo kafka.Offset, limit int) error {
 	partitionMax := int(e.slot.MaxBytes)
 	slice, err := snap.Read(commitlog.ReadRequest{
-		From: e.slot.FetchOffset, UpTo: upTo, MaxBytes: min(partitionMax, limit), WholeFirst: f.read.bytes == 0,
+		From: from, UpTo: upTo, MaxBytes: min(partitionMax, limit), WholeFirst: f.read.bytes == 0,
 		Hint: e.slot.Value.tail, TrimLast: f.fromFollower() && f.minBytes <= 1, ForResponse: true,
 		CheckEpoch: f.fromFollower() || f.replica == debugReplica, SkipUnconfirmed: f.replica == debugReplica,
 	})
@@ -285,7 +292,7 @@ func (e *readEntry) read(f *Fetch, snap *commitlog.Snapshot, upTo kafka.Offset, 
 		return err
 	}
 	f.read.available += slice.Length
-	if e.slot.FetchOffset < upTo && slice.Segment < snap.SegmentBase(upTo) {
+	if from < upTo && slice.Segment < snap.SegmentBase(upTo) {
 		f.read.final = true // the rest of a sealed segment is not waited on top of
 	}
 	if slice.Length < int64(slice.FirstSize) {
@@ -336,6 +343,9 @@ func (m *Manager) buildAnswer(f *Fetch) *FetchAnswer {
 			e := &f.read.entries[i]
 			if e.unknown != unknown {
 				continue
+			}
+			if e.outage != kafka.ErrNone && f.read.bytes == 0 {
+				e.refuse(e.outage)
 			}
 			e.count(f)
 			told := e.told()

@@ -150,6 +150,9 @@ func Open(o Options) (*Manager, error) {
 	}
 	e.followers = newFollowers(o.Config)
 	e.remote = o.Remote
+	if o.Remote != nil {
+		e.remoteQuota = throttle.New(o.Config.Tiering.FetchQuotaWindows, o.Config.Tiering.FetchQuotaWindowSize)
+	}
 	e.alter = &alterSender{env: e, controller: o.Controller, epoch: o.BrokerEpoch, waiting: map[*Partition]isr.Proposal{}}
 	m := &Manager{
 		env: e, opts: o, topics: map[string]*hostedTopic{}, told: config.Told{}, droppedEarly: map[kafka.TopicPartition]*Partition{},

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -13,16 +14,38 @@ import (
 // the request's version knows the timestamp is for its caller to check. Clients
 // see the log to the high watermark or the last stable offset; other askers (a
 // replica id other than -1) to its end. Only the debugging id (-2) is served by
-// followers too.
+// followers too. A search by time that needs remote storage fails with
+// OFFSET_NOT_AVAILABLE; LookUpOffset can wait for it.
 func (m *Manager) ListOffsets(topic string, replica kafka.BrokerID, isolation kafka.IsolationLevel, q *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
-	out := kmsg.NewListOffsetsResponseTopicPartition()
+	out, _ := m.LookUpOffset(topic, replica, isolation, q)
+	return out
+}
+
+// LookUpOffset is ListOffsets for a caller that can wait. If search is not nil, its result replaces out.
+func (m *Manager) LookUpOffset(topic string, replica kafka.BrokerID, isolation kafka.IsolationLevel, q *kmsg.ListOffsetsRequestTopicPartition) (out kmsg.ListOffsetsResponseTopicPartition, search *OffsetSearch) {
+	out = kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition, out.Timestamp, out.Offset, out.LeaderEpoch = q.Partition, kafka.NoTimestamp, int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch)
 	part, code := m.hosted(topic, q.Partition)
 	if code == kafka.ErrNone {
-		code = part.listOffset(view{whole: replica != kafka.NoBroker, anyReplica: replica == debugReplica, isolation: isolation}, kafka.LeaderEpoch(q.CurrentLeaderEpoch), q.Timestamp, &out)
+		query := offsetQuery{
+			view:  view{whole: replica != kafka.NoBroker, anyReplica: replica == debugReplica, isolation: isolation},
+			epoch: kafka.LeaderEpoch(q.CurrentLeaderEpoch), timestamp: q.Timestamp,
+		}
+		var remote bool
+		code, remote = part.listOffset(query, nil, &out)
+		if remote {
+			search = &OffsetSearch{m: m, partition: part, query: query, out: out}
+		}
 	}
 	out.ErrorCode = int16(code)
-	return out
+	return out, search
+}
+
+// offsetQuery is what a ListOffsets request asks of a partition.
+type offsetQuery struct {
+	view
+	epoch     kafka.LeaderEpoch
+	timestamp kafka.TimestampMs
 }
 
 // view is how much of a log someone may see.
@@ -42,60 +65,71 @@ func (v view) end(snap *commitlog.Snapshot) kafka.Offset {
 	return snap.HighWatermark()
 }
 
-func (p *Partition) listOffset(v view, epoch kafka.LeaderEpoch, timestamp kafka.TimestampMs, out *kmsg.ListOffsetsResponseTopicPartition) kafka.ErrorCode {
+// listOffset fills in out. remote says that the result needs remote storage, and that search, which
+// may be nil, does not have it yet.
+func (p *Partition) listOffset(q offsetQuery, search *OffsetSearch, out *kmsg.ListOffsetsResponseTopicPartition) (code kafka.ErrorCode, remote bool) {
 	r := p.role.Load()
-	code := r.forClient(epoch)
-	if v.anyReplica {
-		code = r.forAnyReplica(epoch)
+	code = r.forClient(q.epoch)
+	if q.anyReplica {
+		code = r.forAnyReplica(q.epoch)
 	}
 	if code != kafka.ErrNone {
-		return code
+		return code, false
 	}
 	for range staleLimit {
 		snap := r.log.Snapshot()
-		at, code, err := r.lookup(snap, v, timestamp)
+		at, code, err := p.lookup(r, snap, q, search)
 		switch {
+		case errors.Is(err, remotelog.ErrPending):
+			return kafka.ErrOffsetNotAvailable, true
 		case errors.Is(err, commitlog.ErrStale):
 			if now := p.role.Load(); now.code == r.code && now.leaderEpoch == r.leaderEpoch {
 				r = now // its log may have moved to another directory
 			}
 			continue
 		case err != nil:
-			return p.readFailed(r, err)
+			return p.readFailed(r, err), false
 		case code == kafka.ErrNone:
 			out.Timestamp, out.Offset, out.LeaderEpoch = at.Timestamp, int64(at.Offset), int32(at.LeaderEpoch)
 		}
-		return code
+		return code, false
 	}
-	return p.role.Load().gone()
+	return p.role.Load().gone(), false
 }
 
 // lookup finds the offset for a timestamp, or for one of the special ones. What
 // is not found has offset -1.
-func (r *role) lookup(snap *commitlog.Snapshot, v view, timestamp kafka.TimestampMs) (at commitlog.TimestampOffset, code kafka.ErrorCode, err error) {
+func (p *Partition) lookup(r *role, snap *commitlog.Snapshot, q offsetQuery, search *OffsetSearch) (at commitlog.TimestampOffset, code kafka.ErrorCode, err error) {
+	v, timestamp := q.view, q.timestamp
 	none := commitlog.TimestampOffset{Timestamp: kafka.NoTimestamp, Offset: kafka.NoOffset, LeaderEpoch: kafka.NoLeaderEpoch}
 	end := v.end(snap)
 	// Until the high watermark has reached this leader's epoch, its end says less
 	// than what was committed before (KIP-207).
 	unsure := !v.whole && snap.HighWatermark() < r.epochStart
-	found := true
+	var found bool
 	switch timestamp {
 	case kafka.TimestampLatest:
 		if unsure {
 			return none, kafka.ErrOffsetNotAvailable, nil
 		}
 		return commitlog.TimestampOffset{Timestamp: kafka.NoTimestamp, Offset: end, LeaderEpoch: r.leaderEpoch}, kafka.ErrNone, nil
-	case kafka.TimestampEarliest, kafka.TimestampEarliestLocal:
-		start := snap.LogStart()
-		return commitlog.TimestampOffset{Timestamp: kafka.NoTimestamp, Offset: start, LeaderEpoch: snap.EpochOf(start)}, kafka.ErrNone, nil
+	case kafka.TimestampEarliest:
+		return offsetWithEpoch(snap, snap.LogStart()), kafka.ErrNone, nil
+	case kafka.TimestampEarliestLocal:
+		return offsetWithEpoch(snap, snap.LocalStart()), kafka.ErrNone, nil
 	case kafka.TimestampLatestTiered, kafka.TimestampEarliestPendingUpload:
-		return none, kafka.ErrNone, nil // nothing is tiered here
-	case kafka.TimestampMax:
-		at, found, err = snap.MaxTimestamp()
-	default:
-		at, found, err = snap.OffsetByTimestamp(timestamp)
+		at, code = p.uploadBoundary(snap, timestamp)
+		return at, code, nil
+	}
+	// A recovering leader compares local logs with the debugging id, and must not wait for the store.
+	if snap.LogStart() < snap.LocalStart() && !v.anyReplica {
+		at, found, err = search.find(snap)
+	} else {
+		at, found, err = searchLocal(snap, timestamp)
 	}
 	switch {
+	case errors.Is(err, errRemoteUnreadable):
+		return none, kafka.ErrKafkaStorageError, nil
 	case err != nil || !found:
 		return none, kafka.ErrNone, err
 	case at.Offset < end:
@@ -104,6 +138,18 @@ func (r *role) lookup(snap *commitlog.Snapshot, v view, timestamp kafka.Timestam
 		return none, kafka.ErrOffsetNotAvailable, nil
 	}
 	return none, kafka.ErrNone, nil
+}
+
+// searchLocal searches the local segments for a timestamp, or for the largest one.
+func searchLocal(snap *commitlog.Snapshot, timestamp kafka.TimestampMs) (at commitlog.TimestampOffset, found bool, err error) {
+	if timestamp == kafka.TimestampMax {
+		return snap.MaxTimestamp()
+	}
+	return snap.OffsetByTimestamp(timestamp)
+}
+
+func offsetWithEpoch(snap *commitlog.Snapshot, o kafka.Offset) commitlog.TimestampOffset {
+	return commitlog.TimestampOffset{Timestamp: kafka.NoTimestamp, Offset: o, LeaderEpoch: snap.EpochOf(o)}
 }
 
 // OffsetForLeaderEpoch answers what an OffsetForLeaderEpoch request asks of one

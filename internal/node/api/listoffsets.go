@@ -1,6 +1,10 @@
 package api
 
 import (
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/broker/replica"
 	"barnabas/internal/broker/replica/leaderrecovery"
 	"barnabas/internal/protocol/kafka"
 
@@ -35,24 +39,69 @@ func (b *Broker) listOffsets(c *call) {
 			case !kafka.IsolationLevel(req.IsolationLevel).Valid():
 				a.add(t.Topic, noOffset(q.Partition, kafka.ErrInvalidRequest))
 			default:
-				p := b.Replicas.ListOffsets(t.Topic, kafka.BrokerID(req.ReplicaID), kafka.IsolationLevel(req.IsolationLevel), q)
-				if req.Version < 5 && kafka.ErrorCode(p.ErrorCode) == kafka.ErrOffsetNotAvailable {
-					p.ErrorCode = int16(kafka.ErrLeaderNotAvailable)
+				p, search := b.Replicas.LookUpOffset(t.Topic, kafka.BrokerID(req.ReplicaID), kafka.IsolationLevel(req.IsolationLevel), q)
+				a.add(t.Topic, adaptOffset(req.Version, p))
+				if search != nil {
+					a.addSearch(t.Topic, search)
 				}
-				a.add(t.Topic, p)
 			}
 			asked[tp] = 0
 		}
 	}
+	if len(a.searches) > 0 {
+		a.replyAfterSearches(*c, req)
+		return
+	}
 	c.ReplyMessage(a.resp)
+}
+
+// adaptOffset replaces an error code that clients of a version do not know.
+func adaptOffset(version int16, p kmsg.ListOffsetsResponseTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+	if version < 5 && kafka.ErrorCode(p.ErrorCode) == kafka.ErrOffsetNotAvailable {
+		p.ErrorCode = int16(kafka.ErrLeaderNotAvailable)
+	}
+	return p
+}
+
+// remoteSearch is a partition of the response that waits for remote storage.
+type remoteSearch struct {
+	search           *replica.OffsetSearch
+	topic, partition int // its place in the response
+}
+
+// addSearch has a search replace the last partition of a topic.
+func (a *offsetsAnswer) addSearch(topic string, search *replica.OffsetSearch) {
+	at := a.topics[topic]
+	a.searches = append(a.searches, remoteSearch{search: search, topic: at, partition: len(a.resp.Topics[at].Partitions) - 1})
+}
+
+// replyAfterSearches runs all searches at once. The last one to end sends the response.
+func (a *offsetsAnswer) replyAfterSearches(c call, req *kmsg.ListOffsetsRequest) {
+	resp := a.resp
+	version := req.Version
+	var timeout time.Duration
+	if version >= 10 {
+		timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
+	}
+	var left atomic.Int64
+	left.Store(int64(len(a.searches)))
+	for _, s := range a.searches {
+		s.search.Start(timeout, func(p kmsg.ListOffsetsResponseTopicPartition) {
+			resp.Topics[s.topic].Partitions[s.partition] = adaptOffset(version, p)
+			if left.Add(-1) == 0 {
+				c.ReplyMessage(resp)
+			}
+		})
+	}
 }
 
 // offsetsAnswer is an answer in the making. Topics appear when they have a
 // partition, each once.
 type offsetsAnswer struct {
-	resp   *kmsg.ListOffsetsResponse
-	topics map[string]int // where they stand in the answer
-	asked  int            // partitions of the topic that is being answered
+	resp     *kmsg.ListOffsetsResponse
+	topics   map[string]int // where they stand in the answer
+	asked    int            // partitions of the topic that is being answered
+	searches []remoteSearch
 }
 
 func (a *offsetsAnswer) add(topic string, p kmsg.ListOffsetsResponseTopicPartition) {

@@ -29,12 +29,13 @@ type window struct {
 	bytes  int64
 }
 
-// readAheadLocked notes that n bytes of a block were served, and downloads the blocks after it. It
+// readAheadLocked notes that records of a block were served, and downloads the blocks after it. It
 // returns the part of the window that is beyond the span. The first read of a stream has no window,
 // because many readers want only a few records.
-func (r *Reader) readAheadLocked(b *block, in *span, h remotelog.History, n int64) window {
+func (r *Reader) readAheadLocked(b *block, in *span, h remotelog.History, served *remotelog.Records) window {
+	n := served.Length
 	w := window{stream: b.stream, bytes: windowGrowth * b.stream.served}
-	if b.next >= in.end {
+	if served.Next >= in.end {
 		w.bytes = max(w.bytes, n) // or a stream would end with each small segment
 	}
 	w.bytes = min(w.bytes, int64(r.limits.Threads+2)*maxBlock, r.memory.share()-b.charge/2)

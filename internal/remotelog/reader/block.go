@@ -32,6 +32,7 @@ type block struct {
 
 	stream  *stream
 	active  bool  // counted in stream.blocks
+	lent    bool  // some of it has been served
 	charge  int64 // taken from the budget
 	holds   int   // of the segment and of loans
 	used    time.Time

@@ -121,10 +121,10 @@ func (r *Reader) spendLocked(b *block) {
 
 // evictLocked takes a block out of its segment. Its memory is free once no response holds it.
 func (r *Reader) evictLocked(b *block) {
-	switch b.list {
-	case &r.memory.spent:
+	if b.download == nil {
 		b.segment.remember(b.successor())
-	case &r.memory.stale:
+	}
+	if b.list == &r.memory.stale {
 		b.stream.served = 0 // its window was too large for its pace
 	}
 	r.memory.place(b, nil)
@@ -181,6 +181,7 @@ func (r *Reader) lendLocked(b *block, part []byte) *vfs.Shared {
 	l := &loan{reader: r, block: b, bytes: part, since: r.now}
 	l.element = r.memory.loans.PushBack(l)
 	b.holds++
+	b.lent = true
 	return vfs.NewShared(l)
 }
 

@@ -92,7 +92,7 @@ func (r *Reader) readSpan(h remotelog.History, in *span, q remotelog.Read, w rem
 	records, finished := r.sliceLocked(b, in, q)
 	var rest window
 	if records.Length > 0 {
-		rest = r.readAheadLocked(b, in, h, records.Length)
+		rest = r.readAheadLocked(b, in, h, &records)
 	}
 	if finished {
 		r.spendLocked(b)
@@ -155,6 +155,7 @@ func (r *Reader) blockLocked(s *segment, q remotelog.Read, w remotelog.Waiter) (
 		index = value.(offsetIndex)
 		at = s.startFor(q.From, index)
 	}
+	r.passLocked(s, at)
 	switch b := s.holding(at.position); {
 	case b == nil:
 	case b.download != nil:
@@ -168,6 +169,18 @@ func (r *Reader) blockLocked(s *segment, q remotelog.Read, w remotelog.Waiter) (
 		r.evictLocked(b) // it began at an index entry, and contradicts the batches before it
 	}
 	return nil, s.errorOr(at, r.demandLocked(s, at, demand{offset: q.From, size: size, index: index}, w))
+}
+
+// passLocked gives up the block before a start if it only led there, as blocks do where the index has
+// no entry. Otherwise a reader on its way to an offset would fill the memory with them.
+func (r *Reader) passLocked(s *segment, at start) {
+	for _, b := range s.blocks {
+		if b.end == at.position && b.list == &r.memory.fresh && !b.lent {
+			b.stream.served += int64(len(b.data))
+			r.spendLocked(b)
+			return
+		}
+	}
 }
 
 // demand is what a reader waits for: a block of about size bytes that includes an offset.

@@ -87,6 +87,13 @@ func (w *Watcher) Park(need int64) bool {
 // complete (P2).
 func (w *Watcher) Unpark() bool { return w.need.Swap(0) > 0 }
 
+// Interrupt has the owner look again although no partition has changed. Any goroutine may call it.
+// If it returns true, the watcher was parked, and the caller must wake it (P2).
+func (w *Watcher) Interrupt() bool {
+	w.first.Or(1)
+	return w.Unpark()
+}
+
 // deliver takes bytes off what a parked watcher needs and says whether that was
 // the last of it.
 func (w *Watcher) deliver(bytes int64) bool {

@@ -1,0 +1,144 @@
+package replica
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
+	"barnabas/internal/storage/commitlog"
+)
+
+// remoteRecheck is how often a request looks again at a remote read that has failed.
+const remoteRecheck = 100 * time.Millisecond
+
+// readRemote reads an offset in [log start, local start) from what has been downloaded. It never
+// blocks: the fetch parks as it does at the log end, and a download wakes it. Only the snapshot
+// decides that an offset is out of range. The errors that it returns are those of the local log.
+func (m *Manager) readRemote(f *Fetch, e *readEntry, snap *commitlog.Snapshot, limit int) error {
+	part := e.slot.Value.partition
+	upTo := f.readEnd(snap)
+	if f.readCommitted() {
+		e.out.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
+	}
+	switch {
+	case f.fromFollower():
+		f.read.final = true
+		e.out.ErrorCode = int16(kafka.ErrOffsetMovedToTieredStorage)
+		return nil
+	case e.slot.FetchOffset >= upTo:
+		return nil // the last stable offset can be below the local start
+	case !part.isTiered():
+		f.read.failRemote(e, remotelog.ErrNotReady) // tiering was just turned off, and the log start will rise
+		return nil
+	}
+	m.env.remoteQuota.SetRate(m.config().Tiering.FetchBytesPerSecond)
+	if delay := m.env.remoteQuota.Delay(f.now); delay > 0 {
+		f.read.awaitRemote(delay)
+		return nil
+	}
+	partitionMax := int(e.slot.MaxBytes)
+	records, err := m.env.remote.Reads.Read(part.history(snap), remotelog.Read{
+		From: e.slot.FetchOffset, UpTo: upTo, MaxBytes: min(partitionMax, limit), UsualBytes: min(partitionMax, f.maxBytes),
+		WholeFirst: f.read.bytes == 0, Committed: f.readCommitted(),
+	}, remotelog.Waiter{Waker: downloadWaker{env: m.env, session: f.session}, Until: m.longestRemoteWait(f)})
+	switch {
+	case err != nil:
+		f.read.failRemote(e, err)
+	case records.Length > 0:
+		m.env.remoteQuota.Record(f.now, records.Length)
+		return e.takeRemote(f, snap, records)
+	case records.FirstSize > 0:
+		f.read.final = true // the response has other records
+	case records.Next >= snap.LocalStart():
+		return e.read(f, snap, min(records.Next, snap.LogEnd()), upTo, limit) // compaction has left no remote record
+	}
+	return nil
+}
+
+// takeRemote puts records into the entry, with the transactions that were aborted in the local log.
+func (e *readEntry) takeRemote(f *Fetch, snap *commitlog.Snapshot, records remotelog.Records) error {
+	aborted := records.Aborted
+	if records.AbortsFrom != kafka.NoOffset {
+		err := commitlog.ErrTxnsInDoubt
+		if !snap.TxnsInDoubt() {
+			aborted, err = snap.AbortedBetween(records.AbortsFrom, records.Next, aborted)
+		}
+		if err != nil {
+			records.File.Release()
+			return err
+		}
+	}
+	for _, t := range aborted {
+		e.out.AbortedTransactions = append(e.out.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{
+			ProducerID: int64(t.ProducerID), FirstOffset: int64(t.FirstOffset),
+		})
+	}
+	e.records = commitlog.Slice{File: records.File, Length: records.Length}
+	f.read.available += records.Length
+	f.read.final = true // as for a sealed segment, more is not waited for
+	return nil
+}
+
+// awaitRemote counts an entry that waits for remote storage, and has it looked at again after a delay.
+func (r *fetchRead) awaitRemote(delay time.Duration) {
+	r.remoteWaits++
+	if r.delay == 0 || delay < r.delay {
+		r.delay = delay
+	}
+}
+
+// failRemote notes why an entry has no remote records. No error ends the wait, so that a client which
+// repeats its request at once does not spin.
+func (r *fetchRead) failRemote(e *readEntry, err error) {
+	switch {
+	case errors.Is(err, remotelog.ErrPending):
+		r.remoteWaits++
+		return
+	case errors.Is(err, remotelog.ErrUnreadable):
+		e.refuse(kafka.ErrCorruptMessage)
+	default:
+		e.outage = kafka.ErrKafkaStorageError
+	}
+	r.awaitRemote(remoteRecheck)
+}
+
+// allRemote reports whether every partition of the fetch waits for remote storage.
+func (r *fetchRead) allRemote(f *Fetch) bool {
+	return r.remoteWaits > 0 && int(r.remoteWaits) == f.session.Len()
+}
+
+// longestRemoteWait is the deadline of a fetch that has no local partition to delay.
+func (m *Manager) longestRemoteWait(f *Fetch) time.Time {
+	if remote := f.received.Add(m.config().Tiering.RemoteFetchMaxWait); remote.After(f.deadline) {
+		return remote
+	}
+	return f.deadline
+}
+
+// remoteDeadline is followerDeadline for a consumer's fetch that waits for remote storage.
+func (m *Manager) remoteDeadline(f *Fetch) (deadline, recheck time.Time) {
+	deadline = f.deadline
+	if f.read.allRemote(f) {
+		deadline = m.longestRemoteWait(f)
+	}
+	if f.read.delay > 0 {
+		return deadline, earlier(deadline, f.now.Add(f.read.delay))
+	}
+	return deadline, deadline
+}
+
+// downloadWaker wakes the fetch that waits on a session. It marks no particular partition, because
+// one that waits for a download stays pending.
+type downloadWaker struct {
+	env     *env
+	session *session
+}
+
+func (w downloadWaker) Wake() {
+	if w.session.Value.watcher.Interrupt() {
+		w.env.answers.submit(wakeTask{sessionWaker{w.session}})
+	}
+}
