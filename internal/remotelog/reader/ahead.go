@@ -35,7 +35,7 @@ type window struct {
 func (r *Reader) readAheadLocked(b *block, in *span, h remotelog.History, served *remotelog.Records) window {
 	n := served.Length
 	w := window{stream: b.stream, bytes: windowGrowth * b.stream.served}
-	if served.Next >= in.end {
+	if served.Next >= min(in.end, b.segment.emptyFrom) {
 		w.bytes = max(w.bytes, n) // or a stream would end with each small segment
 	}
 	w.bytes = min(w.bytes, int64(r.limits.Threads+2)*maxBlock, r.memory.share()-b.charge/2)

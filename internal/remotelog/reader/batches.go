@@ -29,6 +29,8 @@ type batches struct {
 	data []byte
 	// They are all that the segment has of the offsets [from, next).
 	from, next kafka.Offset
+	// final says that the segment ends with them.
+	final bool
 	// nextSize is the size of the batch after them, or 0 if that is unknown.
 	nextSize int64
 	// points shorten the search for a batch. The first is at position 0.
@@ -93,7 +95,7 @@ func checkBatches(s *remotelog.Segment, at start, data []byte, limit int) (batch
 	}
 	c.found.data = data[:position]
 	if at.position+int64(position) == int64(s.Size) {
-		c.found.next = s.Last + 1 // compaction can leave a gap at the end
+		c.found.final = true
 	}
 	return c.found, nil
 }
@@ -207,7 +209,7 @@ func mustHeader(batch []byte) record.Header {
 	return h
 }
 
-// find returns the position of the first batch that ends at or after an offset, or len(b.data).
+// find returns the position of the first batch that ends at or after an offset, which is below next.
 func (b *batches) find(o kafka.Offset) int {
 	i := sort.Search(len(b.points), func(i int) bool { return b.points[i].offset > o })
 	position := b.points[max(i-1, 0)].position

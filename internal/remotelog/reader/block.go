@@ -114,6 +114,9 @@ func (r *Reader) finishBlockLocked(b *block, found batches, err error) {
 		b.download = nil
 		b.batches = found
 		b.end = b.start.position + int64(len(found.data))
+		if found.final {
+			s.emptyFrom = found.next
+		}
 		r.useLocked(b)
 	}
 }

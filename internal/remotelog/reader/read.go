@@ -71,6 +71,10 @@ func (r *Reader) readSpan(h remotelog.History, in *span, q remotelog.Read, w rem
 	var known aborts
 	r.lock()
 	s := r.segmentLocked(&in.meta)
+	if q.From >= s.emptyFrom {
+		r.unlock()
+		return remotelog.Records{Next: in.end, AbortsFrom: kafka.NoOffset}, nil
+	}
 	b, err := r.blockLocked(s, q, w)
 	for err == nil && q.Committed && b.transactional && known.upTo < min(b.next, in.end) {
 		upTo := min(b.next, in.end)
@@ -108,10 +112,6 @@ func (r *Reader) readSpan(h remotelog.History, in *span, q remotelog.Read, w rem
 func (r *Reader) sliceLocked(b *block, in *span, q remotelog.Read) (records remotelog.Records, finished bool) {
 	records = remotelog.Records{Next: q.From, AbortsFrom: kafka.NoOffset}
 	first := b.find(q.From)
-	if first == len(b.data) {
-		records.Next = min(b.next, in.end)
-		return records, true
-	}
 	h := mustHeader(b.data[first:])
 	upTo := min(q.UpTo, in.end)
 	switch {

@@ -40,6 +40,9 @@ type segment struct {
 	loading   [parts]*download
 	failures  []failure
 	later     *laterAborts
+	// emptyFrom is the offset after the last batch, once that has been downloaded. Compaction can leave
+	// a gap there, which readers then pass without the last block.
+	emptyFrom kafka.Offset
 }
 
 // start is a place where a block can begin.
@@ -59,7 +62,7 @@ type start struct {
 func (r *Reader) segmentLocked(meta *remotelog.Segment) *segment {
 	s := r.segments[keyOf(meta)]
 	if s == nil {
-		s = &segment{meta: *meta}
+		s = &segment{meta: *meta, emptyFrom: meta.Last + 1}
 		s.element = r.recent.PushBack(s)
 		r.segments[keyOf(meta)] = s
 	}
