@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/acls"
+	"barnabas/internal/cli/tools/backups"
 	"barnabas/internal/cli/tools/checkup"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
@@ -95,7 +96,7 @@ func commands() []command {
 		{"Consumer groups", "streams-application-reset", "kafka-streams-application-reset", "reset a Streams application's offsets and delete its internal topics", waits("streams-application-reset", groups.StreamsReset)},
 		{"Transactions", "transactions", "kafka-transactions", "list, describe and abort transactions; find hanging ones", waits("transactions", transactions.Transactions)},
 		{"Cluster", "doctor", "", "check a cluster and its addresses, and say what to do", waits("doctor", checkup.Doctor(node.Rules{}))},
-		{"Cluster", "cluster", "kafka-cluster", "rebalance; drain BROKER; show the cluster id and endpoints; unregister a node", clusterCommand},
+		{"Cluster", "cluster", "kafka-cluster", "rebalance; drain BROKER; backup; restore; verify-remote; list and unregister nodes", clusterCommand},
 		{"Cluster", "broker-api-versions", "kafka-broker-api-versions", "list the API versions that each broker supports", waits("broker-api-versions", cluster.BrokerAPIVersions)},
 		{"Cluster", "features", "kafka-features", "describe and change feature levels", waits("features", features.Features)},
 		{"Cluster", "metadata-quorum", "kafka-metadata-quorum", "describe the controller quorum; add and remove controllers", waits("metadata-quorum", quorum.MetadataQuorum)},
@@ -133,6 +134,9 @@ func waits(name string, f func([]string, tool.IO) int) func(context.Context, []s
 func clusterCommand(ctx context.Context, args []string, s Streams) int {
 	if len(args) > 0 && slices.Contains(rebalance.Commands(), args[0]) {
 		return direct(rebalance.Run)(ctx, args, s)
+	}
+	if len(args) > 0 && slices.Contains(backups.Commands(), args[0]) {
+		return waits("cluster "+args[0], backups.Run)(ctx, args, s)
 	}
 	return waits("cluster", cluster.Cluster)(ctx, args, s)
 }

@@ -56,6 +56,27 @@ func TargetOfArgs(args *argparse.Args) Target {
 
 // NewAdmin creates an admin client without contacting the cluster. The caller calls Done.
 func NewAdmin(o IO, target Target) (*Admin, error) {
+	props, err := ClientProperties(target)
+	if err != nil {
+		return nil, err
+	}
+	logger := o.ClientLogger()
+	if o.ServerProperties {
+		logger = client.Logger(slog.New(slog.DiscardHandler))
+	}
+	a := &Admin{IO: o}
+	a.Admin, err = client.NewAdmin(props,
+		logger,
+		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
+		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })))
+	if err != nil {
+		return nil, AsConfigError(err)
+	}
+	return a, nil
+}
+
+// ClientProperties returns the properties with which a client reaches the target.
+func ClientProperties(target Target) (map[string]string, error) {
 	props, err := ReadProperties(target.ConfigFile, nil)
 	if err != nil {
 		return nil, err
@@ -73,19 +94,7 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	if target.Timeout > 0 {
 		props["default.api.timeout.ms"] = strconv.FormatInt(max(target.Timeout.Milliseconds(), 1), 10)
 	}
-	logger := o.ClientLogger()
-	if o.ServerProperties {
-		logger = client.Logger(slog.New(slog.DiscardHandler))
-	}
-	a := &Admin{IO: o}
-	a.Admin, err = client.NewAdmin(props,
-		logger,
-		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })))
-	if err != nil {
-		return nil, AsConfigError(err)
-	}
-	return a, nil
+	return props, nil
 }
 
 // OpenAdmin is NewAdmin, and waits until a node responds. It warns after the first failed

@@ -5,6 +5,7 @@ import (
 	"barnabas/internal/cli/completion"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tools/acls"
+	"barnabas/internal/cli/tools/backups"
 	"barnabas/internal/cli/tools/checkup"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
@@ -54,6 +55,13 @@ func Completion() map[string]completion.Command {
 	for _, name := range rebalance.Commands() {
 		c := out["cluster"]
 		sub := completion.OfSet(rebalance.Options(name))
+		sub.Name = name
+		c.Commands = append(c.Commands, sub)
+		out["cluster"] = c
+	}
+	for _, name := range backups.Commands() {
+		c := out["cluster"]
+		sub := completion.OfSet(backups.Options(name))
 		sub.Name = name
 		c.Commands = append(c.Commands, sub)
 		out["cluster"] = c

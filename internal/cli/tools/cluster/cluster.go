@@ -70,6 +70,7 @@ commands:
   api-versions          list the API versions that each node supports
   rebalance             even out replicas, bytes and leaders
   drain BROKER          move all replicas off a broker
+  verify-remote         compare the remote segments with the store
 `
 )
 

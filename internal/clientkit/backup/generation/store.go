@@ -1,0 +1,95 @@
+package generation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/remotelog/bucket"
+)
+
+// Dir begins the names of all objects of this package.
+const Dir = "_backup/"
+
+const indexFile = "index.json.gz"
+
+func dirOf(number int64) string { return fmt.Sprintf("%s%010d/", Dir, number) }
+
+// List returns the numbers of the generations that have an index, newest first.
+func List(ctx context.Context, b *bucket.Bucket) ([]int64, error) {
+	var numbers []int64
+	for entry, err := range b.List(ctx, Dir) {
+		if err != nil {
+			return nil, err
+		}
+		if number, ok := numberOf(entry.Key); ok && entry.Key == dirOf(number)+indexFile {
+			numbers = append(numbers, number)
+		}
+	}
+	slices.Sort(numbers)
+	slices.Reverse(numbers)
+	return numbers, nil
+}
+
+func numberOf(name string) (int64, bool) {
+	text, _, _ := strings.Cut(strings.TrimPrefix(name, Dir), "/")
+	number, err := strconv.ParseInt(text, 10, 64)
+	return number, err == nil && number > 0 && strings.HasPrefix(name, dirOf(number))
+}
+
+// Read downloads the index of a generation. One that cannot be understood is a bucket.ErrDamaged.
+func Read(ctx context.Context, b *bucket.Bucket, number int64) (*Index, error) {
+	name := dirOf(number) + indexFile
+	data, err := b.GetObject(ctx, name, maxIndexSize)
+	if err != nil {
+		return nil, err
+	}
+	x, err := decodeIndex(data)
+	if err == nil && x.Number != number {
+		err = fmt.Errorf("it is the index of generation %d", x.Number)
+	}
+	if err != nil {
+		return nil, damaged(b, name, err)
+	}
+	return x, nil
+}
+
+func damaged(b *bucket.Bucket, name string, cause error) error {
+	return fmt.Errorf("%q: %w: %w", b.Prefix()+name, bucket.ErrDamaged, cause)
+}
+
+// Write completes a generation whose records have been written.
+func Write(ctx context.Context, b *bucket.Bucket, x *Index) error {
+	data, err := x.encode()
+	if err != nil {
+		return err
+	}
+	return b.PutObject(ctx, dirOf(x.Number)+indexFile, data)
+}
+
+// Prune deletes the generations that are not in keep and are older than the newest one in it, and
+// what an interrupted deletion has left of such generations.
+func Prune(ctx context.Context, b *bucket.Bucket, keep []int64) error {
+	var indexes, others []string
+	newest := slices.Max(keep)
+	for entry, err := range b.List(ctx, Dir) {
+		if err != nil {
+			return err
+		}
+		switch number, ok := numberOf(entry.Key); {
+		case !ok || number > newest || slices.Contains(keep, number):
+		case entry.Key == dirOf(number)+indexFile:
+			indexes = append(indexes, entry.Key)
+		default:
+			others = append(others, entry.Key)
+		}
+	}
+	for _, name := range slices.Concat(indexes, others) {
+		if err := b.DeleteObject(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"barnabas/client"
+	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/kafka"
+)
+
+// Cluster is the connection to a cluster. Any goroutine may call its methods.
+type Cluster struct {
+	Admin *client.Admin
+	Conn  *adminconn.Conn
+	// NewConsumer and NewProducer open a client with the user's properties and the given ones.
+	NewConsumer func(client.Properties, ...client.Option) (*client.Consumer, error)
+	NewProducer func(client.Properties, ...client.Option) (*client.Producer, error)
+}
+
+// Topic is a topic of the cluster.
+type Topic struct {
+	Name       string
+	ID         kafka.UUID
+	Partitions int32
+	// Replicas is the size of the smallest assignment, which a reassignment does not inflate.
+	Replicas int
+}
+
+// Partition returns one partition of the topic.
+func (t Topic) Partition(number int32) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{ID: t.ID, Topic: t.Name, Partition: number}
+}
+
+// AllPartitions returns the partitions of the topic, in order.
+func (t Topic) AllPartitions() []kafka.TopicIDPartition {
+	all := make([]kafka.TopicIDPartition, t.Partitions)
+	for i := range all {
+		all[i] = t.Partition(int32(i))
+	}
+	return all
+}
+
+// Topics returns the topics that the client may describe, by name.
+func (c *Cluster) Topics(ctx context.Context) (map[string]Topic, error) {
+	return c.describe(ctx, nil)
+}
+
+// Topic returns one topic, or client.ErrUnknownTopic.
+func (c *Cluster) Topic(ctx context.Context, name string) (Topic, error) {
+	topics, err := c.describe(ctx, []string{name})
+	if _, ok := topics[name]; err == nil && !ok {
+		err = fmt.Errorf("topic %s: %w", name, client.ErrUnknownTopic)
+	}
+	return topics[name], err
+}
+
+func (c *Cluster) describe(ctx context.Context, names []string) (map[string]Topic, error) {
+	metadata, err := c.Conn.Metadata(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	topics := map[string]Topic{}
+	for _, t := range metadata.Topics {
+		err := adminconn.ResponseError(t.ErrorCode, nil)
+		if errors.Is(err, client.ErrUnknownTopic) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("topic %s: %w", *t.Topic, err)
+		}
+		topic := Topic{Name: *t.Topic, ID: t.TopicID, Partitions: int32(len(t.Partitions))}
+		for i, p := range t.Partitions {
+			if i == 0 || len(p.Replicas) < topic.Replicas {
+				topic.Replicas = len(p.Replicas)
+			}
+		}
+		topics[topic.Name] = topic
+	}
+	return topics, nil
+}
+
+// Config is the configuration of a topic or a group, without its sensitive keys.
+type Config struct {
+	// Own has the keys that are set on the resource. Effective has all keys.
+	Own, Effective map[string]string
+}
+
+// Tiered reports whether the topic has remote storage.
+func (c Config) Tiered() bool { return IsTrue(c.Effective["remote.storage.enable"]) }
+
+// IsTrue reads a boolean value of a configuration.
+func IsTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
+
+// configsPerRequest keeps a response below a few megabytes.
+const configsPerRequest = 500
+
+// Configs describes resources of one kind. The error names those that are not in the result.
+func (c *Cluster) Configs(ctx context.Context, kind func(string) client.ConfigResource, names []string) (map[string]Config, error) {
+	configs := map[string]Config{}
+	var failures []error
+	for len(names) > 0 {
+		batch := names[:min(len(names), configsPerRequest)]
+		names = names[len(batch):]
+		var resources []client.ConfigResource
+		for _, name := range batch {
+			resources = append(resources, kind(name))
+		}
+		described, err := c.Admin.DescribeConfigsOf(ctx, resources...)
+		failures = append(failures, adminconn.SplitErrors(err)...)
+		for _, name := range batch {
+			if entries, ok := described[kind(name)]; ok {
+				configs[name] = configOf(entries)
+			}
+		}
+	}
+	return configs, errors.Join(failures...)
+}
+
+func configOf(entries []client.ConfigDescription) Config {
+	config := Config{Own: map[string]string{}, Effective: map[string]string{}}
+	for _, e := range entries {
+		if e.Sensitive || e.Null {
+			continue
+		}
+		config.Effective[e.Name] = e.Value
+		if strings.Contains(e.Source, "TOPIC_CONFIG") || strings.Contains(e.Source, "GROUP_CONFIG") {
+			config.Own[e.Name] = e.Value
+		}
+	}
+	return config
+}
+
+// Brokers describes the live brokers of a cluster.
+type Brokers struct {
+	ClusterID string
+	Count     int
+	// Barnabas and Tiering say whether one of them is Barnabas, and has tiered storage. Both are
+	// false if Described is: the client may not describe the brokers' configurations.
+	Described, Barnabas, Tiering bool
+}
+
+// Brokers describes the cluster by the configuration of its first broker.
+func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
+	cluster, err := c.Admin.DescribeCluster(ctx)
+	if err != nil {
+		return Brokers{}, err
+	}
+	if len(cluster.Nodes) == 0 {
+		return Brokers{}, errors.New("the cluster has no live broker")
+	}
+	brokers := Brokers{ClusterID: cluster.ID, Count: len(cluster.Nodes)}
+	var configs map[string]Config
+	// A broker that has just died is still listed, so the next one is asked soon.
+	for _, node := range cluster.Nodes {
+		id := strconv.Itoa(int(node.ID))
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		configs, err = c.Configs(attempt, client.BrokerConfigs, []string{id})
+		cancel()
+		if errors.Is(err, client.ErrClusterAuthorization) {
+			return brokers, nil
+		}
+		if err != nil {
+			continue
+		}
+		brokers.Described = true
+		brokers.Tiering = IsTrue(configs[id].Effective["remote.log.storage.system.enable"])
+		for key := range maps.Keys(configs[id].Effective) {
+			brokers.Barnabas = brokers.Barnabas || strings.HasPrefix(key, "barnabas.")
+		}
+		break
+	}
+	return brokers, err
+}

@@ -1,0 +1,13 @@
+// Package inspect reads, as a client, what a backup, a restore and a verification need to know of a
+// cluster. It changes nothing, and works against any Kafka.
+//
+// Files:
+//
+//	cluster.go    the connection; topics, configurations and the kind of the brokers
+//	positions.go  the offsets and leader epochs of partitions
+//	records.go    reads a range of committed records
+//	catalog.go    follows __remote_log_metadata
+//	store.go      checks that a bucket is the cluster's
+//	batches.go    reads the batches of a remote segment
+//	indexes.go    decodes the leader epochs and transactions of a remote segment
+package inspect
