@@ -25,6 +25,7 @@ func (m *Manager) openFetchers() {
 	if o.Remote != nil {
 		checkpoints = o.Remote.Checkpoints
 	}
+	m.env.fromLastTiered.Store(o.Config.Tiering.FetchLastTieredOffset)
 	m.env.fetchers = fetcher.NewPool(fetcher.Options{
 		Self: o.ID, ClusterID: o.ClusterID, Cluster: (*clusterView)(m), Throttle: m.followerThrottle,
 		Peer: fetcherPeer(o.Peer, o.Config), Now: o.Now, Log: o.Log, Manual: o.ManualFetchers, Checkpoints: checkpoints,
@@ -62,6 +63,7 @@ func fetcherPeer(o peer.Options, c *config.Broker) peer.Options {
 // configureFetchers applies the settings that can change on a running broker.
 func (m *Manager) configureFetchers(c *config.Broker) {
 	m.followerThrottle.SetRate(c.Replication.FollowerThrottledRate)
+	m.env.fromLastTiered.Store(c.Tiering.FetchLastTieredOffset)
 	if !m.env.fetchers.SetShards(c.Replication.Fetchers) {
 		return
 	}
