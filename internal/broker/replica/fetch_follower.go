@@ -113,9 +113,10 @@ func (m *Manager) readForFollower(f *Fetch, e *readEntry, limit int, woken *purg
 func (m *Manager) refuseFollowerEpoch(f *Fetch, e *readEntry, r *role, code kafka.ErrorCode) {
 	e.refuse(code)
 	m.tellLeader(e, code)
-	// A follower that is ahead in the metadata would back off after the error. Its fetch
-	// waits instead, and the role change that is on its way wakes it.
-	f.read.final = f.read.final || code != kafka.ErrUnknownLeaderEpoch
+	// A follower that is ahead in the metadata, or whose leader is restoring, would back off after
+	// the error. Its fetch waits instead, and the role change that is on its way wakes it.
+	waits := code == kafka.ErrUnknownLeaderEpoch || (code == kafka.ErrNotLeaderOrFollower && r.restoring)
+	f.read.final = f.read.final || !waits
 	if code == kafka.ErrFencedLeaderEpoch {
 		m.env.logRefusal(slog.LevelInfo, refusal{replica: f.replica, reason: staleLeader}, code,
 			"partition", e.slot.Value.partition.id.TopicPartition().String(), "its_epoch", e.slot.CurrentLeaderEpoch, "leader_epoch", r.leaderEpoch)
