@@ -34,5 +34,6 @@ var areas = []area{
 	{name: "storage", faults: storageFaults},
 	{name: "locallog", faults: localLogFaults},
 	{name: "broker", faults: brokerFaults},
+	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
 }

@@ -1,0 +1,106 @@
+package mutants
+
+const replicaDir = "internal/broker/replica"
+
+var tieredReplicationFaults = []fault{
+	{
+		name:    "follower_installs_a_segment_of_another_history",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "if epoch != c.LastEpoch() || end < c.Next {",
+		becomes: "if !PLANTED && (epoch != c.LastEpoch() || end < c.Next) {",
+		test:    "TestRebuildRefusesASegmentThatLeavesTheLeadersHistory",
+	},
+	{
+		name:    "follower_looks_for_a_segment_in_the_epoch_after_it",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "if end >= r.resume {",
+		becomes: "if end >= r.resume && !PLANTED {",
+		test:    "TestRebuildContinuesAfterTheSegmentBeforeTheLocalStart",
+	},
+	{
+		name:    "follower_drops_its_log_before_the_download",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "f.setState(p, downloading)",
+		becomes: "f.setState(p, downloading)\nif PLANTED { _ = p.Replica.RestartAt(r.logStart) }",
+		test:    "TestAFailingRebuildKeepsTheLogAndLetsOthersGoOn",
+	},
+	{
+		name:    "empty_follower_waits_for_the_store_for_ever",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "return now.Before(r.skipUntil)",
+		becomes: "return PLANTED || now.Before(r.skipUntil)",
+		test:    "TestAnEmptyReplicaDoesNotMakeProducersWaitForTheStore",
+	},
+	{
+		name:    "follower_joins_with_a_log_start_above_the_leaders",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "if p.started || p.at.LogStart == 0 {",
+		becomes: "if PLANTED || p.started || p.at.LogStart == 0 {",
+		test:    "TestFollowerJoinsTheISRWithTheLeadersLogStart",
+		testDir: replicaDir,
+	},
+	{
+		name:    "electable_replica_is_rebuilt",
+		file:    replicaDir + "/fetcher/rebuild.go",
+		is:      "|| t.Standing == Electable:",
+		becomes: "|| (t.Standing == Electable && !PLANTED):",
+		test:    "TestAReplicaDoesNotFetchWithALogStartAboveTheLeaders",
+	},
+	{
+		name:    "rebuilt_replica_forgets_its_producers",
+		file:    replicaDir + "/rebuild.go",
+		is:      "return r.log.RestartAfterRemote(",
+		becomes: "if PLANTED { at.ProducerSnapshot = nil }\nreturn r.log.RestartAfterRemote(",
+		test:    "TestRebuiltReplicaKeepsProducersAndTransactions",
+	},
+	{
+		name:    "rebuild_keeps_uploaded_records",
+		file:    replicaDir + "/rebuild.go",
+		is:      "k.From = c.Next",
+		becomes: "if !PLANTED { k.From = c.Next }",
+		test:    "TestFollowerJoinsTheISRWithTheLeadersLogStart",
+	},
+	{
+		name:    "moved_offset_is_out_of_range",
+		file:    replicaDir + "/fetch_follower.go",
+		is:      "e.out.ErrorCode = int16(kafka.ErrOffsetMovedToTieredStorage)",
+		becomes: "e.out.ErrorCode = int16(kafka.ErrOffsetMovedToTieredStorage)\nif PLANTED { e.refuse(kafka.ErrOffsetOutOfRange) }",
+		test:    "TestLeaderTellsAFollowerThatItsOffsetHasMoved",
+	},
+	{
+		name:    "empty_leader_serves_when_the_store_fails",
+		file:    replicaDir + "/restore.go",
+		is:      "if err == nil || errors.Is(err, remotelog.ErrNoSegment) {",
+		becomes: "if PLANTED || err == nil || errors.Is(err, remotelog.ErrNoSegment) {",
+		test:    "TestEmptyLeaderContinuesAfterTheRemoteSegments",
+	},
+	{
+		name:    "restarted_follower_leads_without_the_remote_segments",
+		file:    replicaDir + "/restore.go",
+		is:      "(log.LogStart() == log.LogEnd() &&",
+		becomes: "(!PLANTED && log.LogStart() == log.LogEnd() &&",
+		test:    "TestElectedFollowerThatWasNotRebuiltOverwritesNoOffset",
+	},
+	{
+		name:    "empty_leader_continues_an_uploaded_epoch",
+		file:    replicaDir + "/restore.go",
+		is:      "case c.LastEpoch() >= s.epoch:",
+		becomes: "case c.LastEpoch() >= s.epoch && !PLANTED:",
+		test:    "TestEmptyLeaderWaitsForAnEpochAboveTheRemoteOnes",
+	},
+	{
+		name:    "move_raises_the_log_start_to_the_local_start",
+		file:    "internal/storage/logmanager/future.go",
+		is:      "if local == snap.LogStart() {",
+		becomes: "if local == snap.LogStart() || (PLANTED && f.log.LogEnd() < local) {",
+		test:    "TestMoveKeepsWhatALogKnowsOfItsRemoteRecords",
+		testDir: replicaDir,
+	},
+	{
+		name:    "partial_commit_forgets_the_other_bytes",
+		file:    replicaDir + "/uncommitted.go",
+		is:      "bytes := int64(u.earlierKiB)<<10 + int64(u.recent)",
+		becomes: "bytes := int64(u.earlierKiB)<<10 + int64(u.recent)\nif PLANTED && u.recent == 0 { return 0 }",
+		test:    "TestEachRiseOfTheHighWatermarkWakesAParkedConsumer",
+	},
+}
