@@ -55,3 +55,18 @@ func (p *Partition) restartAfter(c remotelog.Checkpoint, logStart kafka.Offset) 
 		return r.log.RestartAfterRemote(at, p.env.now().UnixMilli(), k)
 	}
 }
+
+// uploadedEnd returns the offset below which remote storage has all records of the log. Without the
+// catalog that is the local start. It is 0 if the topic is not tiered.
+func (p *Partition) uploadedEnd() kafka.Offset {
+	r := p.role.Load()
+	if r.phase != online || !p.isTiered() {
+		return 0
+	}
+	snap := r.log.Snapshot()
+	end, err := p.env.remote.Catalog.Covered(p.history(snap), snap.LocalStart())
+	if err != nil {
+		return snap.LocalStart()
+	}
+	return end
+}

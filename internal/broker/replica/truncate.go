@@ -37,14 +37,16 @@ func truncateToBatch(log *commitlog.Log, o kafka.Offset, now kafka.TimestampMs, 
 }
 
 // truncate cuts the log of a follower. Records that may be committed are kept in files of the log
-// directory, even if they are uploaded: remote segments of another history than the leader's get
-// deleted. It does nothing unless the partition still follows as f, and nothing without the space
-// to keep them.
+// directory, unless remote storage has them. It does nothing unless the partition still follows as
+// f, and nothing without the space to keep them.
 func (p *Partition) truncate(f *following, to kafka.Offset, cut cutFunc) error {
-	t := truncation{to: to}
+	t := truncation{to: to, uploaded: p.uploadedEnd()}
 	var err error
 	t.before, err = p.cutLog(f.lock, func(r *role) *commitlog.Keeper {
 		t.keeper = p.keeperLocked(r, to)
+		if t.keeper != nil {
+			t.keeper.From = t.uploaded
+		}
 		return t.keeper
 	}, func(r *role, keeper *commitlog.Keeper) (commitlog.Garbage, error) {
 		garbage, err := cut(r.log, to, p.env.now().UnixMilli(), keeper)
@@ -158,6 +160,7 @@ func (p *Partition) checkTruncationSpace() error {
 type truncation struct {
 	before    *commitlog.Snapshot
 	to, end   kafka.Offset      // end is lower if to is in a batch or in remote storage
+	uploaded  kafka.Offset      // remote storage has the records below it
 	committed bool              // it went below the high watermark
 	keeper    *commitlog.Keeper // may be nil
 }
@@ -172,9 +175,9 @@ func (p *Partition) logTruncation(f *following, t truncation) {
 	if kept {
 		log = log.With("kept_files", len(keeper.Kept), "kept", keeper.Kept[0].Path)
 	}
-	if from := max(t.to, before.LogStart()); from < before.LocalStart() {
-		log.Error("truncated a log below its local start: the leader does not have these committed records, and they are only in "+
-			"remote segments, which the leader may delete; copy those to a safe place", "first_offset", from, "last_offset", before.LocalStart()-1)
+	if from := max(t.to, before.LogStart()); from < min(t.uploaded, before.LogEnd()) {
+		log.Error("truncated uploaded records: the leader does not have these committed records, and will delete their remote segments; "+
+			"copy their .log objects to a safe place, and produce them again with barnabas restore-records", "first_offset", from, "last_offset", t.uploaded-1)
 	}
 	switch {
 	case to > before.LogEnd() || before.LogStart() == before.LogEnd():
