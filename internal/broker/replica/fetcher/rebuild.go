@@ -193,7 +193,7 @@ func (f *Fetcher) takeResume(now time.Time, p *partition, offset kafka.Offset, e
 	}
 	switch {
 	case r.resume < 0:
-		return errNoOffset
+		return kafka.ErrOffsetNotAvailable // a new leader of Apache Kafka does not know its uploads yet
 	case r.cause == firstFetch && r.resume <= r.logStart:
 		return f.install(p, remotelog.Checkpoint{Next: r.logStart})
 	case r.cause != firstFetch && r.resume <= max(r.logStart, p.at.LogEnd):
