@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// maxIndexBytes limits the cache whatever the setting says. Apache Kafka keeps that cache on disk,
-	// so the setting's default is too large for memory.
-	maxIndexBytes = 128 << 20
+	// indexShare limits the cache in proportion to the budget for records, whatever the setting says.
+	// Apache Kafka keeps that cache on disk, so the setting's default is too large for memory.
+	indexShare = 2
 	// entryOverhead is about what an entry takes besides its content.
 	entryOverhead = 256
 )

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -14,8 +15,11 @@ import (
 	"barnabas/internal/remotelog/bucket"
 )
 
-// DefaultMemoryBytes is the default budget for records.
-const DefaultMemoryBytes = 256 << 20
+// The default budget for records is a share of the process's memory limit, up to a fixed size.
+const (
+	defaultMemory = 256 << 20
+	memoryShare   = 8
+)
 
 const (
 	// lease is how long unread data is safe from eviction after its last use.
@@ -32,7 +36,8 @@ type Options struct {
 	Bucket  *bucket.Bucket
 	Limits  Limits
 	Log     *slog.Logger
-	// MemoryBytes is the budget for records. Zero means DefaultMemoryBytes.
+	// MemoryBytes is the budget for records. Zero means 256 MiB, or an eighth of Go's memory limit
+	// if that is less.
 	MemoryBytes int64
 	// Clock is the system's if it is nil.
 	Clock Clock
@@ -46,7 +51,7 @@ type Limits struct {
 	// Threads is the number of concurrent downloads. MaxPending is the number of downloads that may
 	// wait for a thread with their memory reserved. Both are at least 1.
 	Threads, MaxPending int
-	// IndexBytes limits the cache of manifests and indexes, which never exceeds maxIndexBytes.
+	// IndexBytes limits the cache of manifests and indexes, which never exceeds half of MemoryBytes.
 	IndexBytes int64
 	// IndexTTL is how long an unused entry stays in that cache. Unless positive, there is no limit.
 	IndexTTL time.Duration
@@ -100,7 +105,7 @@ func New(o Options) *Reader {
 	}
 	r.memory.budget = o.MemoryBytes
 	if o.MemoryBytes <= 0 {
-		r.memory.budget = DefaultMemoryBytes
+		r.memory.budget = min(defaultMemory, debug.SetMemoryLimit(-1)/memoryShare)
 	}
 	r.cache.entries = map[cacheKey]*cacheEntry{}
 	r.counters.topics = map[string]*topicCounters{}
@@ -113,7 +118,7 @@ func New(o Options) *Reader {
 func (r *Reader) SetLimits(l Limits) {
 	l.Threads = max(l.Threads, 1)
 	l.MaxPending = max(l.MaxPending, 1)
-	l.IndexBytes = min(l.IndexBytes, maxIndexBytes)
+	l.IndexBytes = min(l.IndexBytes, r.memory.budget/indexShare)
 	r.lock()
 	defer r.unlock()
 	r.limits = l
