@@ -36,4 +36,5 @@ var areas = []area{
 	{name: "broker", faults: brokerFaults},
 	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
+	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
 }
