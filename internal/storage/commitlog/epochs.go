@@ -113,6 +113,9 @@ func (e epochs) encode() []byte {
 	return b
 }
 
+// ParseEpochs reads the text of a leader-epoch-checkpoint.
+func ParseEpochs(text []byte) ([]kafka.EpochStart, error) { return parseEpochs(text) }
+
 // parseEpochs reads the checkpoint file. An empty file has no entries.
 func parseEpochs(text []byte) (epochs, error) {
 	if len(text) == 0 {

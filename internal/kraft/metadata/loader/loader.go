@@ -37,6 +37,9 @@ type Options struct {
 	// CaughtUp says whether everything below next is all that is known to be
 	// committed. It is called by the feeder until it has said yes once.
 	CaughtUp func(next kafka.Offset) bool
+	// TopicRemoved, if not nil, is called by the feeder for each RemoveTopicRecord, also before the
+	// first publication, whose delta shows no deletion. The image is an earlier one. It must not block.
+	TopicRemoved func(earlier *image.Image, id kafka.UUID)
 
 	// CreateSnapshot begins a snapshot of an image at that position. A nil writer
 	// and no error say that there is one already. Without it none are made.
@@ -125,10 +128,24 @@ func (l *Loader) Apply(batches []record.Batch) error {
 		return err
 	}
 	l.countBytes(size)
+	l.reportRemovals(decoded)
 	for _, d := range deltas {
 		l.take(d.New, func() *image.Delta { return d })
 	}
 	return nil
+}
+
+func (l *Loader) reportRemovals(batches []image.Batch) {
+	if l.opts.TopicRemoved == nil {
+		return
+	}
+	for _, b := range batches {
+		for _, m := range b.Records {
+			if r, ok := m.(*metarec.RemoveTopicRecord); ok {
+				l.opts.TopicRemoved(l.loaded.Load(), r.TopicID)
+			}
+		}
+	}
 }
 
 // decode reads the records of a batch. Control records are the quorum's affair.
