@@ -24,8 +24,8 @@ func isTemporary(name string) bool {
 	return strings.HasPrefix(name, ".") && strings.HasSuffix(name, temporarySuffix)
 }
 
-// checkRoot keeps a directory that is missing, as after a failed mount, from passing for an empty one.
-func (f Files) checkRoot() error {
+// CheckRoot keeps a directory that is missing, as after a failed mount, from passing for an empty one.
+func (f Files) CheckRoot() error {
 	info, err := os.Stat(string(f))
 	if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
 		return fmt.Errorf("%w: create the directory %s, or correct its name", ErrNoBucket, string(f))
@@ -58,7 +58,7 @@ func (f Files) OpenRange(_ context.Context, key string, r Range) (io.ReadCloser,
 
 // PutFrom implements Archive. It does not create the store's own directory.
 func (f Files) PutFrom(ctx context.Context, key string, content io.ReaderAt, size int64) error {
-	if err := f.checkRoot(); err != nil {
+	if err := f.CheckRoot(); err != nil {
 		return err
 	}
 	u, err := f.Begin(ctx, key, PutOptions{})
@@ -105,7 +105,7 @@ func (f Files) AbortUploads(_ context.Context, key string) error {
 	}
 	entries, err := os.ReadDir(filepath.Dir(path))
 	if errors.Is(err, fs.ErrNotExist) {
-		return f.checkRoot()
+		return f.CheckRoot()
 	}
 	prefix := temporaryPrefix(path)
 	for _, entry := range entries {
@@ -118,7 +118,7 @@ func (f Files) AbortUploads(_ context.Context, key string) error {
 
 // List implements Archive. Its token is the last key of the page before.
 func (f Files) List(_ context.Context, prefix, token string) (Page, error) {
-	if err := errors.Join(CheckPrefix(prefix), f.checkRoot()); err != nil {
+	if err := errors.Join(CheckPrefix(prefix), f.CheckRoot()); err != nil {
 		return Page{}, err
 	}
 	l := fileListing{root: string(f), prefix: prefix, after: token}

@@ -45,7 +45,7 @@ type Bucket struct {
 // Open sends no request. A program without an S3 client passes a nil openS3.
 func Open(c Config, openS3 objectstore.S3Opener) (*Bucket, error) {
 	if c.Root != "" {
-		return New(objectstore.Files(c.Root), c.Layout), nil
+		return New(directory{Files: objectstore.Files(c.Root)}, c.Layout), nil
 	}
 	if c.secretKey == nil {
 		return nil, errors.New("no store is configured: set rsm.config.storage.backend.class")

@@ -25,4 +25,5 @@
 //	read.go      reads of manifests and of the log
 //	copy.go      copies, for a restore
 //	delete.go    deletions
+//	directory.go the file system backend, which needs its root
 package bucket
