@@ -4,4 +4,5 @@
 //	coordinator  the group and transaction coordinators
 //	membership   registration, heartbeats and controlled shutdown
 //	producerid   blocks of producer ids
+//	tiering      uploads and deletions of remote segments, and their metadata topic
 package broker

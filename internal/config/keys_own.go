@@ -10,6 +10,7 @@ func ownKeys() []Key {
 		{"barnabas.fast.failover.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.jaas.file", String, null, nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.oauthbearer.allowed.urls", List, "", nil, Medium, ReadOnly, Honoured, public, nil},
+		{acceptedLossesKey, List, "", nil, Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.scrub.bytes.per.second", Long, "16777216", atLeast(1024), Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.scrub.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.scrub.interval.ms", Long, "86400000", atLeast(10), Low, ReadOnly, Honoured, public, nil},

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"barnabas/internal/protocol/kafka"
 )
 
 // The plug-ins of Apache Kafka whose formats Barnabas implements.
@@ -18,6 +20,8 @@ const (
 	tieringEnableKey  = "remote.log.storage.system.enable"
 	storagePrefixKey  = "remote.log.storage.manager.impl.prefix"
 	metadataPrefixKey = "remote.log.metadata.manager.impl.prefix"
+
+	acceptedLossesKey = "barnabas.remote.log.metadata.accepted.losses"
 
 	defaultStoragePrefix  = "rsm.config."
 	defaultMetadataPrefix = "rlmm.config."
@@ -42,6 +46,8 @@ type Tiering struct {
 
 	// MetadataTopic comes from the keys under remote.log.metadata.manager.impl.prefix.
 	MetadataTopic RemoteMetadataTopic
+	// AcceptedLosses is barnabas.remote.log.metadata.accepted.losses: offsets by partition.
+	AcceptedLosses map[int32]kafka.Offset
 
 	CopierThreads     int           `key:"remote.log.manager.copier.thread.pool.size"`
 	ExpirationThreads int           `key:"remote.log.manager.expiration.thread.pool.size"`
@@ -106,7 +112,26 @@ func (b *Broker) buildTiering(v values, static settings) error {
 	t.MetadataTopic.Partitions = number(metadataPartitionsKey, Int, 50)
 	t.MetadataTopic.ReplicationFactor = number(metadataReplicationKey, Short, 3)
 	t.MetadataTopic.MinInsyncReplicas = number(metadataMinISRKey, Short, min(2, t.MetadataTopic.ReplicationFactor))
+	var err error
+	t.AcceptedLosses, err = parseAcceptedLosses(v.list(acceptedLossesKey))
+	if err != nil {
+		errs = append(errs, static.at(acceptedLossesKey, err))
+	}
 	return errors.Join(errs...)
+}
+
+func parseAcceptedLosses(entries []string) (map[int32]kafka.Offset, error) {
+	losses := map[int32]kafka.Offset{}
+	for _, entry := range entries {
+		before, after, _ := strings.Cut(entry, ":")
+		partition, partitionErr := strconv.ParseUint(before, 10, 31)
+		offset, offsetErr := strconv.ParseUint(after, 10, 63)
+		if partitionErr != nil || offsetErr != nil {
+			return nil, fmt.Errorf("%s: %q is not partition:offset", acceptedLossesKey, entry)
+		}
+		losses[int32(partition)] = max(losses[int32(partition)], kafka.Offset(offset))
+	}
+	return losses, nil
 }
 
 // tieringEnabled reports whether the settings enable tiered storage.

@@ -1,0 +1,33 @@
+// Package task has the rounds of work of tiered storage: one upload, one batch of deletions, one
+// sweep, one download of a checkpoint. Package catalog decides what is due, and a round carries it
+// out in the order that survives a crash at any point.
+//
+// It starts no goroutine, reads no clock but Options.Now, and blocks only inside the injected
+// interfaces and the bucket, never under a lock. So the simulation runs it from a seed. Rounds of
+// different kinds may run at the same time, but two of one kind and partition may not.
+//
+// Invariants:
+//
+//  1. A leader reads the metadata to its end, once in each leader epoch, before it uploads or deletes.
+//  2. COPY_SEGMENT_FINISHED follows all objects, and only in the epoch in which the upload began.
+//  3. The log start rises before DELETE_SEGMENT_STARTED, which is committed before an object of a
+//     finished segment is removed.
+//  4. A segment counts as Covered only after this broker has seen it in its own store.
+//  5. Nothing is deleted, locally or remotely, on the basis of a metadata partition that has lost records.
+//  6. Nothing is recorded or removed while the store's progress object is ahead of the metadata topic.
+//  7. A sweep needs a record of the topic's deletion, or a current image in which its tiering is
+//     turned off. It leaves an unfinished upload that has a manifest to the partition's leader.
+//
+// Files:
+//
+//	worker.go       Worker: what the rounds share, and how they write records
+//	catalogs.go     Catalogs: the followed partitions of the metadata topic, as a remotelog.Catalog
+//	shard.go        one of them, and its losses
+//	partition.go    Partition: a hosted replica, its plan and its status
+//	copy.go         uploads
+//	expire.go       retention and deletions
+//	verify.go       which segments exist in this broker's store
+//	sweep.go        deleted topics, topics that are no longer tiered, and abandoned uploads
+//	progress.go     the objects under _clusters/, which detect a copy of the cluster
+//	checkpoint.go   the state at the end of a remote segment
+package task
