@@ -49,6 +49,7 @@ type broker struct {
 	transactions *transactions.Coordinator
 	telemetry    *telemetry.Manager
 	watcher      *watch.Watcher
+	tiered       *tieredStorage // nil without remote.log.storage.system.enable
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests
@@ -78,6 +79,9 @@ func newBroker(s *shared) *broker {
 func (n *broker) assemble() error {
 	c := n.config
 	n.toController = newControllerClient(n.shared)
+	if err := n.openTiering(); err != nil {
+		return err
+	}
 	if err := n.openReplicas(); err != nil {
 		return err
 	}
@@ -111,6 +115,9 @@ func (n *broker) openReplicas() error {
 		Controller: n.toController, Membership: replicaMembership{n}, Transactions: enlister{n}, Fatal: n.fatal,
 		Peer: n.brokerPeers, InterBrokerListener: c.Network.InterBrokerListenerName, ClusterID: n.dirs.ClusterID(),
 		Flushed: n.meters.flushes.Observe,
+	}
+	if n.tiered != nil {
+		o.Remote = n.tiered.remote()
 	}
 	if n.soleVoter() {
 		o.MetadataCuts = n.quorum.Cuts() // any other node fetches the lost records again
@@ -202,6 +209,9 @@ func (n *broker) discard() error {
 	if n.replicas != nil {
 		n.replicas.Close(kafka.NoBrokerEpoch)
 	}
+	if n.tiered != nil {
+		n.tiered.close()
+	}
 	return err
 }
 
@@ -212,6 +222,9 @@ const answersTimeout = 5 * time.Second
 // written or ctx ends.
 func (n *broker) stopServing(ctx context.Context) error {
 	n.endMembership()
+	if n.tiered != nil {
+		n.tiered.service.Close()
+	}
 	// Who waits for a rebalance or for records is answered before the answers are
 	// waited for.
 	n.transactions.Close()
@@ -231,6 +244,9 @@ func (n *broker) close() (err error) {
 	}
 	n.assignments.Close()
 	n.replicas.Close(n.brokerEpoch())
+	if n.tiered != nil {
+		n.tiered.close()
+	}
 	n.producerIDs.Close()
 	n.dirs.NoteOffline(n.replicas.Dirs())
 	return err

@@ -12,6 +12,7 @@ func (n *broker) publishers() []loader.Publisher {
 		{Name: "ACLs", Publish: publishACLs(n.acls.broker)},
 		{Name: "configuration", Publish: n.publishConfig},
 		{Name: "quotas", Publish: n.publishQuotas},
+		{Name: "tiering", Publish: n.publishTiering},
 		{Name: "replicas", Publish: n.replicas.Apply},
 		{Name: "groups", Publish: n.publishGroups},
 		{Name: "transactions", Publish: n.publishTransactions},
@@ -32,6 +33,9 @@ func (n *broker) publishConfig(d *image.Delta) {
 		srv.SetLimits(limits(c))
 	}
 	n.replicas.SetConfig(c)
+	if n.tiered != nil {
+		n.tiered.setConfig(&c.Tiering)
+	}
 	if m := n.member.Load(); m != nil {
 		_, cordoned := n.brokerDirectories()
 		m.Cordon(cordoned)

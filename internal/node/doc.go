@@ -66,6 +66,8 @@
 //	coordinator.go          the group coordinators
 //	grouptopics.go          topics as consumer groups see them
 //	transactions.go         the transaction coordinator and markers
+//	tiering.go              tiered storage: the store, the uploads and the reader
+//	tiering_metrics.go      its metrics
 //	telemetry.go            metrics that clients push
 //	quotas.go               client quotas: publishing them, and new connections
 //	admin.go, readiness.go  the admin listener

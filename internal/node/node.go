@@ -25,6 +25,7 @@ import (
 	"barnabas/internal/node/listenerauth"
 	"barnabas/internal/node/network"
 	"barnabas/internal/node/quota"
+	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/security"
@@ -66,6 +67,9 @@ type Options struct {
 	Clock Clock
 	// Dial opens all connections to other nodes; nil is plain TCP.
 	Dial peer.Dialer
+	// OpenS3 makes the S3 client of tiered storage. Without it only the file system backend works,
+	// and the program does not link the AWS SDK.
+	OpenS3 objectstore.S3Opener
 }
 
 // shared is what the broker and the controller of a node have in common.
@@ -79,6 +83,7 @@ type shared struct {
 	clock       Clock
 	peers       peer.Options // for connections to controllers
 	brokerPeers peer.Options // for connections to brokers
+	openS3      objectstore.S3Opener
 	auth        *listenerauth.Set
 	incarnation kafka.UUID
 	meters      *meters
@@ -157,7 +162,7 @@ func Start(o Options) (*Node, error) {
 	n := &Node{shared: &shared{
 		config: o.Config, log: slog.New(loggers.Handler(o.Log.Handler())), loggers: loggers, meters: newMeters(),
 		clock: o.Clock, peers: peer.Options{ClientID: fmt.Sprintf("barnabas-node-%d", o.Config.Node.ID), Dial: o.Dial, ConnectTimeout: o.Config.Network.ConnectionSetupTimeout},
-		autoFormat: o.AutoFormat, budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
+		openS3: o.OpenS3, autoFormat: o.AutoFormat, budget: o.RequestBudget, quotas: quota.New(o.Config.Quotas), serving: make(chan struct{}), failed: make(chan struct{}), stop: make(chan struct{}),
 	}}
 	n.acls = n.newAuthorization(o)
 	n.descriptors = divideDescriptors(cmp.Or(o.Descriptors, vfs.DescriptorLimit()))
@@ -231,6 +236,9 @@ func (n *Node) assemble() error {
 			return err
 		}
 		o.Publishers = n.broker.publishers()
+		if t := n.broker.tiered; t != nil {
+			o.TopicRemoved = t.service.TopicRemoved
+		}
 	}
 	n.loader = loader.New(o)
 	return nil

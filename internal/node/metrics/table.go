@@ -189,6 +189,47 @@ const (
 	TruncatedCommittedBytes
 	StrayBytes
 
+	// Tiered storage. Only brokers that enable it have these.
+	RemoteCopyBytes
+	RemoteCopyRequests
+	RemoteCopyErrors
+	RemoteCopyLagBytes
+	RemoteCopyLagSegments
+	RemoteDeleteRequests
+	RemoteDeleteErrors
+	RemoteDeleteLagBytes
+	RemoteDeleteLagSegments
+	RemoteLogSize
+	RemoteLogSegments
+	RemoteFetchBytes
+	RemoteFetchRequests
+	RemoteFetchErrors
+	RemoteCopiersIdle
+	RemoteReadersIdle
+	RemoteReaderQueue
+	RemoteUploadBytes
+	RemoteUploadLagBytes
+	RemoteUploadLagTime
+	RemoteSize
+	RemoteFailing
+	RemoteUnready
+	RemoteUnknownTopics
+	RemoteReadBytes
+	RemoteReadErrors
+	RemoteDownloads
+	RemoteDownloadTime
+	RemoteDownloadBytes
+	RemoteReadMemory
+	RemoteIndexCache
+	TopicRemoteSize
+	TopicRemoteCopyBytes
+	TopicRemoteCopyErrors
+	TopicRemoteCopyLagBytes
+	TopicRemoteCopyLagSegments
+	TopicRemoteCopyLagTime
+	TopicRemoteDeleteLagBytes
+	TopicRemoteFetchBytes
+
 	// The metadata log, and what it says.
 	QuorumEpoch
 	QuorumLeader
@@ -444,6 +485,46 @@ var table = [idCount]Metric{
 	HeartbeatsTimedOut:    {"kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount_total", Counter, "", "Broker heartbeats that timed out in this controller's queue.", "kafka.controller:type=KafkaController,name=TimedOutBrokerHeartbeatCount"},
 	ControllerActivations: {"barnabas_controller_activations_total", Counter, "", "Times that this controller became the active one.", ""},
 	BrokerFencings:        {"barnabas_controller_broker_fencings_total", Counter, "reason", "Brokers that this controller fenced as dead: connection_refused (fast failover) or session_timeout.", ""},
+
+	RemoteCopyBytes:            {"kafka_server_brokertopicmetrics_remotecopybytes_total", Counter, "", "Bytes of the segments that were uploaded.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyBytesPerSec"},
+	RemoteCopyRequests:         {"kafka_server_brokertopicmetrics_remotecopyrequests_total", Counter, "", "Uploads of segments that were begun.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyRequestsPerSec"},
+	RemoteCopyErrors:           {"kafka_server_brokertopicmetrics_remotecopyerrors_total", Counter, "", "Uploads that failed or were held back.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyErrorsPerSec"},
+	RemoteCopyLagBytes:         {"kafka_server_brokertopicmetrics_remotecopylagbytes", Gauge, "", "Bytes of the sealed segments that are due for an upload, or would be without an open transaction.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagBytes"},
+	RemoteCopyLagSegments:      {"kafka_server_brokertopicmetrics_remotecopylagsegments", Gauge, "", "The number of those segments.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagSegments"},
+	RemoteDeleteRequests:       {"kafka_server_brokertopicmetrics_remotedeleterequests_total", Counter, "", "Remote segments that were deleted.", "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteRequestsPerSec"},
+	RemoteDeleteErrors:         {"kafka_server_brokertopicmetrics_remotedeleteerrors_total", Counter, "", "Batches of deletions that failed or were held back.", "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteErrorsPerSec"},
+	RemoteDeleteLagBytes:       {"kafka_server_brokertopicmetrics_remotedeletelagbytes", Gauge, "", "Bytes of the remote segments that are due for deletion, of partitions that are led here.", "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteLagBytes"},
+	RemoteDeleteLagSegments:    {"kafka_server_brokertopicmetrics_remotedeletelagsegments", Gauge, "", "The number of those segments.", "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteLagSegments"},
+	RemoteLogSize:              {"kafka_server_brokertopicmetrics_remotelogsizebytes", Gauge, "", "Bytes of the remote segments of partitions that are led here, without indexes.", "kafka.server:type=BrokerTopicMetrics,name=RemoteLogSizeBytes"},
+	RemoteLogSegments:          {"kafka_server_brokertopicmetrics_remotelogmetadatacount", Gauge, "", "The number of those segments.", "kafka.server:type=BrokerTopicMetrics,name=RemoteLogMetadataCount"},
+	RemoteFetchBytes:           {"kafka_server_brokertopicmetrics_remotefetchbytes_total", Counter, "", "Bytes of remote batches that were read for fetches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
+	RemoteFetchRequests:        {"kafka_server_brokertopicmetrics_remotefetchrequests_total", Counter, "", "Reads that returned remote batches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchRequestsPerSec"},
+	RemoteFetchErrors:          {"kafka_server_brokertopicmetrics_remotefetcherrors_total", Counter, "", "Downloads for fetches and searches that failed.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchErrorsPerSec"},
+	RemoteCopiersIdle:          {"kafka_log_remote_remotelogmanager_remotelogmanagertasksavgidlepercent", Gauge, "", "The share, from 0 to 1, of remote.log.manager.copier.thread.pool.size that is unused now.", "kafka.log.remote:type=RemoteLogManager,name=RemoteLogManagerTasksAvgIdlePercent"},
+	RemoteReadersIdle:          {"kafka_log_remote_remotestoragethreadpool_remotelogreaderavgidlepercent", Gauge, "", "The share, from 0 to 1, of remote.log.reader.threads that is unused now.", "kafka.log.remote:type=RemoteStorageThreadPool,name=RemoteLogReaderAvgIdlePercent"},
+	RemoteReaderQueue:          {"kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize", Gauge, "", "Downloads that wait for memory or for a thread.", "kafka.log.remote:type=RemoteStorageThreadPool,name=RemoteLogReaderTaskQueueSize"},
+	RemoteUploadBytes:          {"barnabas_remote_upload_bytes_total", Counter, "", "Bytes of the segments that were uploaded.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyBytesPerSec"},
+	RemoteUploadLagBytes:       {"barnabas_remote_upload_lag_bytes", Gauge, "", "Bytes of the sealed segments that are due for an upload, or would be without an open transaction.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagBytes"},
+	RemoteUploadLagTime:        {"barnabas_remote_upload_lag_seconds", Gauge, "", "How long the oldest segment that is due has waited for its upload under the current leader.", ""},
+	RemoteSize:                 {"barnabas_remote_size_bytes", Gauge, "", "Bytes of the remote segments of partitions that are led here, without indexes.", "kafka.server:type=BrokerTopicMetrics,name=RemoteLogSizeBytes"},
+	RemoteFailing:              {"barnabas_remote_failing_partitions", Gauge, "", "Replicas whose last upload, deletion or check of an uploaded segment failed or was held back, and partitions of the metadata topic whose last sweep failed.", ""},
+	RemoteUnready:              {"barnabas_remote_catalog_unready_partitions", Gauge, "", "Tiered replicas whose segment metadata is not loaded. They neither upload nor serve remote reads.", ""},
+	RemoteUnknownTopics:        {"barnabas_remote_unknown_topics", Gauge, "", "Topics with remote segments that neither exist nor are known as deleted, in the partitions of the metadata topic that are led here.", ""},
+	RemoteReadBytes:            {"barnabas_remote_read_bytes_total", Counter, "", "Bytes of remote batches that were read for fetches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
+	RemoteReadErrors:           {"barnabas_remote_read_errors_total", Counter, "", "Downloads for fetches and searches that failed.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchErrorsPerSec"},
+	RemoteDownloads:            {"barnabas_remote_downloads_total", Counter, "", "Downloads for fetches and searches that have ended.", "kafka.log.remote:type=RemoteLogManager,name=RemoteLogReaderFetchRateAndTimeMs"},
+	RemoteDownloadTime:         {"barnabas_remote_download_seconds_total", Counter, "", "The time that they took.", "kafka.log.remote:type=RemoteLogManager,name=RemoteLogReaderFetchRateAndTimeMs"},
+	RemoteDownloadBytes:        {"barnabas_remote_download_bytes_total", Counter, "", "Their bytes, including those that were read ahead in vain.", ""},
+	RemoteReadMemory:           {"barnabas_remote_read_memory_bytes", Gauge, "", "Memory that holds downloaded batches.", ""},
+	RemoteIndexCache:           {"barnabas_remote_index_cache_bytes", Gauge, "", "Memory that holds manifests and indexes of remote segments.", ""},
+	TopicRemoteSize:            {"barnabas_topic_remote_size_bytes", Gauge, "topic", "Bytes of the remote segments of the partitions that are led here. At most 1,000 topics have remote metrics: those that lag most, then the largest.", "kafka.server:type=BrokerTopicMetrics,name=RemoteLogSizeBytes,topic=*"},
+	TopicRemoteCopyBytes:       {"barnabas_topic_remote_upload_bytes_total", Counter, "topic", "Bytes of the segments that were uploaded.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyBytesPerSec,topic=*"},
+	TopicRemoteCopyErrors:      {"barnabas_topic_remote_upload_errors_total", Counter, "topic", "Uploads that failed or were held back.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyErrorsPerSec,topic=*"},
+	TopicRemoteCopyLagBytes:    {"barnabas_topic_remote_upload_lag_bytes", Gauge, "topic", "Bytes of the sealed segments that are due for an upload.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagBytes,topic=*"},
+	TopicRemoteCopyLagSegments: {"barnabas_topic_remote_upload_lag_segments", Gauge, "topic", "The number of those segments.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagSegments,topic=*"},
+	TopicRemoteCopyLagTime:     {"barnabas_topic_remote_upload_lag_seconds", Gauge, "topic", "How long the oldest of them has waited.", ""},
+	TopicRemoteDeleteLagBytes:  {"barnabas_topic_remote_delete_lag_bytes", Gauge, "topic", "Bytes of the remote segments that are due for deletion.", "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteLagBytes,topic=*"},
+	TopicRemoteFetchBytes:      {"barnabas_topic_remote_read_bytes_total", Counter, "topic", "Bytes of remote batches that were read for fetches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec,topic=*"},
 
 	PartitionSize:        {"kafka_log_log_size", Gauge, "topic partition", "Strimzi page only. Bytes of the replica, without indexes.", "kafka.log:type=Log,name=Size,topic=*,partition=*"},
 	PartitionReplicas:    {"kafka_cluster_partition_replicascount", Gauge, "topic partition", "Strimzi page only. Replicas of a partition that is led here; otherwise 0.", "kafka.cluster:type=Partition,name=ReplicasCount,topic=*,partition=*"},
