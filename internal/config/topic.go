@@ -56,7 +56,7 @@ type Topic struct {
 
 	// The upload delays of KIP-1241. A configured -1 is replaced by the local retention, and stays
 	// -1 if that has no limit. A segment is due once it has reached either delay that is not -1.
-	// If both are -1, there is no delay.
+	// If both are -1, it never is, as in Apache Kafka.
 	RemoteCopyLagMs    int64 `key:"remote.copy.lag.ms"`
 	RemoteCopyLagBytes int64 `key:"remote.copy.lag.bytes"`
 }
