@@ -12,6 +12,7 @@
 //	process.go  a child process with a log file and a condition for readiness
 //	apache.go   Apache Kafka: install, format, start, tools, Java programs
 //	apache_releases.go  earlier releases of Apache Kafka, from 3.7 on
+//	tiered.go   Apache Kafka with Aiven's tiered storage plug-in; the properties for both kinds
 //	barnabas.go our binary: build, start
 //	clients.go  third-party clients in Python and JavaScript: install
 //	debezium.go Debezium's connectors: install

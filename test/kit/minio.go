@@ -83,12 +83,17 @@ type MinIO struct {
 	data string
 }
 
-// StartMinIO installs MinIO from conda-forge if needed and runs it in dir, with the given buckets.
-// The process is killed when the test ends.
-func StartMinIO(t Test, dir string, buckets ...string) (*MinIO, error) {
-	binary, err := installed([]string{"minio", "2025.01.20"}, func(dir string) error {
+// InstallMinIO fetches MinIO from conda-forge if needed, and returns the path of its binary.
+func InstallMinIO() (string, error) {
+	return installed([]string{"minio", "2025.01.20"}, func(dir string) error {
 		return commands(dir, []string{"micromamba", "create", "-q", "-y", "-p", filepath.Join(dir, "env"), "-c", "conda-forge", minioPackage})
 	}, "env/bin/minio")
+}
+
+// StartMinIO installs MinIO if needed and runs it in dir, with the given buckets.
+// The process is killed when the test ends.
+func StartMinIO(t Test, dir string, buckets ...string) (*MinIO, error) {
+	binary, err := InstallMinIO()
 	if err != nil {
 		return nil, err
 	}

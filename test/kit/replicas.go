@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,8 @@ type Comparison struct {
 // included, hold the same batches on disk, byte for byte, from the log start offset
 // to the same end. Where compaction has left different batches, the replicas must
 // agree on the end, on every record that both have, and on the last value of each
-// key. The metadata log keeps growing, so it must be equal where the copies overlap.
+// key. Replicas of tiered topics are compared from the highest local log start.
+// The metadata log keeps growing, so it must be equal where the copies overlap.
 // All nodes must be running and clients must have stopped writing.
 func (c *Cluster) WaitEqualReplicas() (result Comparison, err error) {
 	err = c.Await("equal replicas", func() (err error) {
@@ -63,6 +65,12 @@ func (c *Cluster) comparePartition(p Partition, result *Comparison) error {
 	start, err := logStartOffset(leader, p)
 	if err != nil {
 		return err
+	}
+	if topicConfig(leader, p.Topic, "remote.storage.enable") == "true" {
+		start, err = c.commonLocalStart(p, start)
+		if err != nil {
+			return err
+		}
 	}
 	want, err := readLog(filepath.Join(leader.DataDir(), p.String()), start)
 	if err != nil {
@@ -127,12 +135,56 @@ func logStartOffset(leader *Node, p Partition) (int64, error) {
 
 // isCompacted reports whether a broker confirms that cleanup.policy includes compact.
 func isCompacted(broker *Node, topic string) bool {
+	return strings.Contains(topicConfig(broker, topic, "cleanup.policy"), "compact")
+}
+
+// topicConfig returns the value of a topic's key, or "" if the broker gives none.
+func topicConfig(broker *Node, topic, key string) string {
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"cleanup.policy"}}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key}}}
 	resp, err := Request[*kmsg.DescribeConfigsResponse](broker.Address(), req)
-	return err == nil && slices.ContainsFunc(resp.Resources[0].Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-		return c.Value != nil && strings.Contains(*c.Value, "compact")
-	})
+	if err != nil || len(resp.Resources[0].Configs) == 0 || resp.Resources[0].Configs[0].Value == nil {
+		return ""
+	}
+	return *resp.Resources[0].Configs[0].Value
+}
+
+// commonLocalStart returns the first offset from start on that all replicas of a tiered partition
+// have on disk. Because they may have no batch in common, it also checks that their ends are equal.
+func (c *Cluster) commonLocalStart(p Partition, start int64) (int64, error) {
+	var ends []int64
+	for _, id := range p.Replicas {
+		dir := filepath.Join(c.Node(id).DataDir(), p.String())
+		first, err := LocalStart(dir)
+		if err != nil {
+			return 0, err
+		}
+		log, err := readLog(dir, 0)
+		if err != nil {
+			return 0, err
+		}
+		end := first
+		if len(log) > 0 {
+			end = log[len(log)-1].lastOffset() + 1
+		}
+		start = max(start, first)
+		ends = append(ends, end)
+	}
+	if slices.Min(ends) != slices.Max(ends) {
+		return 0, fmt.Errorf("replicas %v end at %v", p.Replicas, ends)
+	}
+	return start, nil
+}
+
+// LocalStart returns the base offset of the first segment in a partition directory.
+func LocalStart(dir string) (int64, error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if base, ok := strings.CutSuffix(entry.Name(), ".log"); ok {
+			return strconv.ParseInt(base, 10, 64)
+		}
+	}
+	return 0, errors.Join(err, fmt.Errorf("%s has no segment", dir))
 }
 
 // batch is a record batch as it is stored.
