@@ -14,6 +14,7 @@
 //	guide_test.go    the migration guide, step by step and back
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
 //	repair_test.go   Barnabas repairs its replicas from Apache Kafka
+//	tiered_test.go   a tiered cluster is taken over and handed back
 //	load_test.go     the clients that run meanwhile, and what they must have seen
 //	kerberos_test.go GSSAPI with an MIT KDC: a mixed cluster, and a KDC that is down
 //	kerberos_logins_test.go  the logins that both servers accept and refuse
