@@ -207,7 +207,7 @@ func TestFollowerBehindTheLogStartIsRebuiltWithIt(t *testing.T) {
 	})
 }
 
-// KAFKA-15351: a replica has taken the start of its first segment for its log start.
+// KAFKA-15351: a replica has a log start that the leader does not know.
 func TestFollowerJoinsTheISRWithTheLeadersLogStart(t *testing.T) {
 	inRebuildCluster(t, 2, func(c rebuildCluster) {
 		c.produce(1, AcksAll, batch(2, nil))
@@ -215,7 +215,7 @@ func TestFollowerJoinsTheISRWithTheLeadersLogStart(t *testing.T) {
 		rollLocally(t, c.partition(2))
 		c.produce(1, AcksAll, batch(2, nil))
 		c.run(time.Second)
-		c.deleteRecordsLocally(2, 2)
+		c.deleteRecordsLocally(2, 1)
 		c.elect(1)
 		for range 20 {
 			c.run(10 * time.Millisecond)
@@ -281,5 +281,17 @@ func TestRepairWorksAboveTheLocalStart(t *testing.T) {
 		expect(c.t, "damaged ranges", len(c.snapshot(2).Damage()), 0)
 		c.expectLogged(2, 1, "source_brokers=[1]")
 		c.expectLog(2, "0/4/7 [{0 0} {1 1} {2 4}]")
+	})
+}
+
+func TestFollowerInTheISRKeepsALogThatStartsAboveTheLeaders(t *testing.T) {
+	inRebuildCluster(t, 2, func(c rebuildCluster) {
+		c.produce(1, AcksAll, batch(4, nil))
+		c.run(time.Second)
+		c.deleteRecordsLocally(2, 2)
+		c.change(1, 1, 2)
+		c.publish()
+		c.run(time.Second)
+		c.expectLog(2, "2/2/4 [{0 2}]")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/protocol/kafka"
@@ -122,5 +123,36 @@ func TestPowerCutAtEveryStepOfARestore(t *testing.T) {
 			c.expectLog(1, fmt.Sprintf("1/4/4 [{0 1} {%d 4}]", c.registration().LeaderEpoch))
 			expect(c.t, "producers", len(c.member(1).m.DescribeProducers("a", 0).ActiveProducers), 1)
 		}
+	})
+}
+
+// Until it has registered, a broker can see leaderships of the process that had the lost disk.
+func TestEmptyLeaderInstallsNothingBeforeItHasRegistered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &checkpointStore{checkpoints: []remotelog.Checkpoint{{Next: 4, Epochs: []kafka.EpochStart{{}}}}}
+		n := newNode(t, oneDisk())
+		n.remote = store.remote()
+		n.unregistered.Store(true)
+		n.create("a", 1, remoteStorageOn)
+		n.lead("a", 0, self)
+		defer n.start().close()
+		time.Sleep(time.Second)
+		expect(t, "the reason", n.m.Why("a")[0].Facts.Restoring, errUnregistered.Error())
+		n.unregistered.Store(false)
+		n.lead("a", 0, self)
+		time.Sleep(time.Second)
+		expect(t, "the log", showTiered(n.snapshot()), "0/4/4 [{0 0} {2 4}]")
+	})
+}
+
+func TestFollowersDoNotBackOffWhileTheirLeaderRestores(t *testing.T) {
+	inRebuildCluster(t, 2, func(c rebuildCluster) {
+		c.store.fail(remotelog.ErrNotReady)
+		c.change(2, 1, 2)
+		c.publish()
+		c.run(300 * time.Millisecond)
+		c.store.fail(nil)
+		c.run(50 * time.Millisecond)
+		takes(t, 0, func() { c.produce(2, AcksAll, batch(1, nil)) })
 	})
 }

@@ -89,10 +89,10 @@ var tieredReplicationFaults = []fault{
 		test:    "TestEmptyLeaderWaitsForAnEpochAboveTheRemoteOnes",
 	},
 	{
-		name:    "move_raises_the_log_start_to_the_local_start",
+		name:    "move_forgets_the_producers_of_remote_records",
 		file:    "internal/storage/logmanager/future.go",
-		is:      "if local == snap.LogStart() {",
-		becomes: "if local == snap.LogStart() || (PLANTED && f.log.LogEnd() < local) {",
+		is:      "return f.discard(f.log.RestartAfterRemote(",
+		becomes: "if PLANTED { at.ProducerSnapshot = nil }\nreturn f.discard(f.log.RestartAfterRemote(",
 		test:    "TestMoveKeepsWhatALogKnowsOfItsRemoteRecords",
 		testDir: replicaDir,
 	},
