@@ -203,8 +203,8 @@ var mutants = []mutant{
 	},
 	{
 		"a follower truncates one batch too many", 1, "broker/replica/fetcher/response.go",
-		"return p.Replica.TruncateTo(to)",
-		"if PLANTED { to = max(to-1, 0) }\nreturn p.Replica.TruncateTo(to)",
+		"return replica.TruncateTo(to)",
+		"if PLANTED { to = max(to-1, 0) }\nreturn replica.TruncateTo(to)",
 	},
 	{
 		"a fetch names no last epoch", 4, "broker/replica/fetcher/request.go",
