@@ -57,7 +57,8 @@ func (s storedReplica) Locked(log *commitlog.Log, do func()) bool {
 		s.p.mu.Unlock()
 		return false
 	}
-	start, sealed := log.LogStart(), log.SealedEnd()
+	start := log.LogStart()
+	sealed := log.SealedEnd()
 	do()
 	if log.Usable() && log.SealedEnd() != sealed {
 		s.p.reportChangeLocked()

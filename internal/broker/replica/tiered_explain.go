@@ -26,7 +26,8 @@ func (p *Partition) tieredFacts(f *why.Facts, r *role) {
 		}
 	}
 	var err error
-	if f.Remote, err = p.remoteFacts(snap); err != nil {
+	f.Remote, err = p.remoteFacts(snap)
+	if err != nil {
 		f.Tiering.CatalogError = err.Error()
 	}
 }
@@ -42,10 +43,12 @@ func (p *Partition) remoteFacts(snap *commitlog.Snapshot) (*why.Remote, error) {
 	for i := range segments {
 		out.Bytes += int64(segments[i].Size)
 	}
-	if out.GaplessEnd, err = catalog.Covered(h, h.LogStart); err != nil {
+	out.GaplessEnd, err = catalog.Covered(h, h.LogStart)
+	if err != nil {
 		return nil, err
 	}
-	if out.UploadedEnd, err = catalog.Covered(h, h.LocalStart); err != nil {
+	out.UploadedEnd, err = catalog.Covered(h, h.LocalStart)
+	if err != nil {
 		return nil, err
 	}
 	snap.SealedSizes(func(_, next kafka.Offset, size int64) {

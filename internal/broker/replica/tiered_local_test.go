@@ -64,7 +64,8 @@ func (u *uploader) UploadError(kafka.TopicIDPartition) (reason string, at time.T
 
 func (u *uploader) Covered(h remotelog.History, from kafka.Offset) (end kafka.Offset, err error) {
 	u.with(func() {
-		if end, err = u.Catalog.Covered(h, from); u.loading {
+		end, err = u.Catalog.Covered(h, from)
+		if u.loading {
 			err = remotelog.ErrNotReady
 		}
 	})
@@ -77,7 +78,10 @@ func (u *uploader) hosted() (r remotelog.Replica) {
 }
 
 func (u *uploader) takeChanges() (n int) {
-	u.with(func() { n, u.changes = u.changes, 0 })
+	u.with(func() {
+		n = u.changes
+		u.changes = 0
+	})
 	return n
 }
 
@@ -403,7 +407,8 @@ func TestWhyExplainsATieredPartition(t *testing.T) {
 
 func TestFollowerKeepsItsOwnLocalRetentionAndFollowsTheLogStart(t *testing.T) {
 	inCluster(t, 2, []string{quickRetention, quickFirstCheck}, func(c *cluster) {
-		leader, follower := newUploader(t), newUploader(t)
+		leader := newUploader(t)
+		follower := newUploader(t)
 		c.remote = leader.remote()
 		c.start(1)
 		c.remote = follower.remote()

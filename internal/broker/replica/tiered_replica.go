@@ -54,7 +54,8 @@ func (m *Manager) coveredFunc() func(logmanager.Replica, *commitlog.Snapshot) ka
 // View implements remotelog.Replica.
 func (t tieredReplica) View() (view remotelog.View, err error) {
 	for range staleLimit {
-		if view, err = t.tryView(); !errors.Is(err, commitlog.ErrStale) {
+		view, err = t.tryView()
+		if !errors.Is(err, commitlog.ErrStale) {
 			break
 		}
 	}
@@ -88,7 +89,8 @@ func (t tieredReplica) tryView() (remotelog.View, error) {
 	})
 	for i := range view.Sealed {
 		var err error
-		if view.Sealed[i].MaxTimestamp, err = snap.LargestTimestamp(i); err != nil {
+		view.Sealed[i].MaxTimestamp, err = snap.LargestTimestamp(i)
+		if err != nil {
 			return remotelog.View{}, p.tieredReadFailed(r, err)
 		}
 	}

@@ -194,7 +194,8 @@ func TestTieredLogStartSurvivesLostFiles(t *testing.T) {
 					fx.overwrite(name, 0, []byte("garbled"))
 				}
 				fx.config.Tiered = !c.notTiered
-				c.o.Clean, c.o.Replicated = clean, true
+				c.o.Clean = clean
+				c.o.Replicated = true
 				fx.open(c.o)
 				fx.expectTiered("the first opening", c.want)
 				if len(fx.report.Gaps) > 0 || fx.report.LostEpochs != strings.Contains(name, "no epochs") {

@@ -36,16 +36,20 @@ func (s *Snapshot) HoldSealed(base kafka.Offset) (files SegmentFiles, err error)
 		s.Suspect(kafka.NoOffset)
 		return files, err
 	}
-	if files.OffsetIndex, err = v.indexBytes(byOffset()); err != nil {
+	files.OffsetIndex, err = v.indexBytes(byOffset())
+	if err != nil {
 		return files, err
 	}
-	if files.TimeIndex, err = v.indexBytes(byTimestamp()); err != nil {
+	files.TimeIndex, err = v.indexBytes(byTimestamp())
+	if err != nil {
 		return files, err
 	}
-	if files.TxnIndex, err = v.txnIndexBytes(); err != nil {
+	files.TxnIndex, err = v.txnIndexBytes()
+	if err != nil {
 		return files, err
 	}
-	if files.ProducerSnapshot, err = s.ProducerSnapshotAt(v.end()); err != nil {
+	files.ProducerSnapshot, err = s.ProducerSnapshotAt(v.end())
+	if err != nil {
 		return files, err
 	}
 	history, _ := s.epochs.truncateEnd(v.end())

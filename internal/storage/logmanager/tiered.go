@@ -37,12 +37,16 @@ func (d *Dir) planTiered(r *removal, snap *commitlog.Snapshot, now kafka.Timesta
 // applyLocalRetention takes the segments that end at or below covered and exceed the local
 // retention. It returns when the next one does by its age, or 0.
 func (r *removal) applyLocalRetention(snap *commitlog.Snapshot, covered kafka.Offset, now kafka.TimestampMs) (next kafka.TimestampMs, err error) {
-	prefix, ms, bytes := "local.", r.topic.LocalRetentionMs, r.topic.LocalRetentionBytes
+	prefix := "local."
+	ms := r.topic.LocalRetentionMs
+	bytes := r.topic.LocalRetentionBytes
 	if r.topic.RemoteLogCopyDisable {
 		if !r.topic.Delete {
 			return 0, nil
 		}
-		prefix, ms, bytes = "", r.topic.RetentionMs, r.topic.RetentionBytes
+		prefix = ""
+		ms = r.topic.RetentionMs
+		bytes = r.topic.RetentionBytes
 	}
 	uploaded := func(s commitlog.SegmentInfo) bool {
 		r.unsettled = true // an upload does not change the log

@@ -60,7 +60,8 @@ func (x *explanation) tiered() {
 }
 
 func (x *explanation) remote() {
-	f, r := x.f, x.f.Remote
+	f := x.f
+	r := x.f.Remote
 	if r.Segments == 0 {
 		x.add("tiered", 0, "no records are in remote storage")
 	} else {
@@ -73,7 +74,9 @@ func (x *explanation) remote() {
 
 // upload says what the next upload waits for.
 func (x *explanation) upload() {
-	f, t, r := x.f, x.f.Tiering, x.f.Remote
+	f := x.f
+	t := x.f.Tiering
+	r := x.f.Remote
 	waiting := count(int64(r.LagSegments), "sealed segment") + " with " + size(r.LagBytes)
 	switch {
 	case t.CopyDisabled:
@@ -97,7 +100,8 @@ func (x *explanation) upload() {
 
 // localRetention says what keeps the oldest local segment.
 func (x *explanation) localRetention() {
-	f, t := x.f, x.f.Tiering
+	f := x.f
+	t := x.f.Tiering
 	if f.Segments < 2 || t.CopyDisabled {
 		return
 	}

@@ -74,13 +74,17 @@ func facts(c script.Command) Facts {
 
 // addTiering makes the log the local part of a tiered partition whose segments have 100 offsets.
 func addTiering(f *Facts, c script.Command) {
-	f.Oldest.Base, f.Oldest.End, f.Bytes, f.Segments = 500, 600, 5<<20, 5
+	f.Oldest.Base = 500
+	f.Oldest.End = 600
+	f.Bytes = 5<<20
+	f.Segments = 5
 	f.Tiering = &Tiering{
 		LocalStart: 500, Leads: !c.Has("follower"), CopyDisabled: c.Has("nocopy"),
 		LocalRetentionMs: c.Int("localms", -1), LocalRetentionBytes: c.Int("localbytes", -1), CopyLagMs: c.Int("lag", 0), CopyLagBytes: -1,
 	}
 	if c.Has("denied") {
-		f.Tiering.UploadError, f.Tiering.UploadErrorAt = "access denied", f.NextCheck-200_000
+		f.Tiering.UploadError = "access denied"
+		f.Tiering.UploadErrorAt = f.NextCheck-200_000
 	}
 	if c.Has("loading") {
 		f.Tiering.CatalogError = "the metadata of the remote segments is still loading"

@@ -39,8 +39,8 @@ var replicaMutants = []mutant{
 	},
 	{
 		"a tiered topic is hosted", 0, "broker/replica/tiered.go",
-		"if !m.isTiered(topic, img) {",
-		"if PLANTED || !m.isTiered(topic, img) {",
+		"if m.env.remote != nil || !m.isTiered(topic, img) {",
+		"if PLANTED || m.env.remote != nil || !m.isTiered(topic, img) {",
 	},
 	{
 		"a skipped log counts as closed cleanly", 0, "storage/logmanager/open.go",
