@@ -210,6 +210,9 @@ func TestIdleTieredSegmentRollsAtSegmentMs(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		expect(t, "sealed segments afterwards", len(n.u.view().Sealed), 5)
 		expect(t, "notifications", n.u.takeChanges(), 1)
+		visits := fmt.Sprint(n.m.dirs[0].Visits())
+		time.Sleep(10 * time.Minute)
+		n.same("visits of the idle partition", fmt.Sprint(n.m.dirs[0].Visits()), visits)
 	})
 }
 

@@ -243,5 +243,8 @@ func (d *Dir) revisitAt(job Job, p Replica, at kafka.TimestampMs) {
 func (d *Dir) Visits() []int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.opts.Covered == nil {
+		return slices.Clone(d.agenda.visits[:jobRoll]) // that job runs only with tiered storage
+	}
 	return slices.Clone(d.agenda.visits[:])
 }

@@ -76,7 +76,7 @@ func facts(c script.Command) Facts {
 func addTiering(f *Facts, c script.Command) {
 	f.Oldest.Base = 500
 	f.Oldest.End = 600
-	f.Bytes = 5<<20
+	f.Bytes = 5 << 20
 	f.Segments = 5
 	f.Tiering = &Tiering{
 		LocalStart: 500, Leads: !c.Has("follower"), CopyDisabled: c.Has("nocopy"),
@@ -84,7 +84,7 @@ func addTiering(f *Facts, c script.Command) {
 	}
 	if c.Has("denied") {
 		f.Tiering.UploadError = "access denied"
-		f.Tiering.UploadErrorAt = f.NextCheck-200_000
+		f.Tiering.UploadErrorAt = f.NextCheck - 200_000
 	}
 	if c.Has("loading") {
 		f.Tiering.CatalogError = "the metadata of the remote segments is still loading"
