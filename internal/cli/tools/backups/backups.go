@@ -35,7 +35,7 @@ type command struct {
 	prepare func(*options.Set) (func(*session) (exit int, err error), error)
 }
 
-func commands() []command { return []command{verifyCommand()} }
+func commands() []command { return []command{backupCommand(), restoreCommand(), verifyCommand()} }
 
 // Commands returns the names of the subcommands of cluster that Run serves.
 func Commands() []string {

@@ -4,5 +4,7 @@
 // Files:
 //
 //	backups.go  the commands, and the cluster and stores that they open
+//	backup.go   cluster backup
+//	restore.go  cluster restore
 //	verify.go   cluster verify-remote
 package backups

@@ -70,6 +70,8 @@ commands:
   api-versions          list the API versions that each node supports
   rebalance             even out replicas, bytes and leaders
   drain BROKER          move all replicas off a broker
+  backup                write a backup into the store of tiered storage
+  restore               restore another cluster from its store
   verify-remote         compare the remote segments with the store
 `
 )

@@ -70,6 +70,8 @@ type Topic struct {
 	Name     string `json:"name"`
 	ID       ID     `json:"id"`
 	Replicas int    `json:"replicationFactor"`
+	// LeaderEpoch is the highest of its partitions.
+	LeaderEpoch kafka.LeaderEpoch `json:"leaderEpoch"`
 	// Configs are set on the topic. Inherited has the values of KeptKeys that come from the brokers.
 	Configs   map[string]string `json:"configs,omitempty"`
 	Inherited map[string]string `json:"inherited,omitempty"`

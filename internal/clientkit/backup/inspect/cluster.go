@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 
@@ -29,6 +28,8 @@ type Topic struct {
 	Partitions int32
 	// Replicas is the size of the smallest assignment, which a reassignment does not inflate.
 	Replicas int
+	// LeaderEpoch is the highest of its partitions.
+	LeaderEpoch kafka.LeaderEpoch
 }
 
 // Partition returns one partition of the topic.
@@ -75,6 +76,7 @@ func (c *Cluster) describe(ctx context.Context, names []string) (map[string]Topi
 		}
 		topic := Topic{Name: *t.Topic, ID: t.TopicID, Partitions: int32(len(t.Partitions))}
 		for i, p := range t.Partitions {
+			topic.LeaderEpoch = max(topic.LeaderEpoch, kafka.LeaderEpoch(p.LeaderEpoch))
 			if i == 0 || len(p.Replicas) < topic.Replicas {
 				topic.Replicas = len(p.Replicas)
 			}
@@ -169,7 +171,7 @@ func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
 		}
 		brokers.Described = true
 		brokers.Tiering = IsTrue(configs[id].Effective["remote.log.storage.system.enable"])
-		for key := range maps.Keys(configs[id].Effective) {
+		for key := range configs[id].Effective {
 			brokers.Barnabas = brokers.Barnabas || strings.HasPrefix(key, "barnabas.")
 		}
 		break

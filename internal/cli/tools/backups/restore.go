@@ -1,0 +1,184 @@
+package backups
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/backup/generation"
+	"barnabas/internal/clientkit/backup/restore"
+	"barnabas/internal/protocol/kafka"
+)
+
+func restoreCommand() command {
+	return command{
+		name: "restore",
+		about: "Usage: barnabas cluster restore --bootstrap-server HOST:PORT --storage-config FILE --from FILE [--execute]\n\n" +
+			"Copies the remote segments and the backup of another cluster into this one. The source is not changed.\n" +
+			"Run it again to continue after an interruption.",
+		options: []options.Option{
+			{Name: "from", Argument: options.Required, Value: "server.properties", Help: "REQUIRED: A file with the rsm.config.* keys of the old cluster."},
+			{Name: "execute", Help: "Run the plan. Without it, the command only prints the plan."},
+			{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "Restore only this topic, with its ACLs and committed offsets. May be repeated."},
+			{Name: "as", Argument: options.Required, Value: "name", Help: "The new name of the only --topic."},
+			{Name: "exclude", Argument: options.Required, Many: true, Value: "topic", Help: "Do not restore this topic. May be repeated."},
+			{Name: "generation", Argument: options.Required, Value: "number", Help: "The backup to use instead of the newest, or none to use only the segments."},
+			{Name: "history", Argument: options.Required, Value: "backup or newest", Help: "What to follow where the newest segments contradict the backup."},
+			{Name: "allow-gaps", Help: "Restore a partition although some of its segments are missing or damaged."},
+			{Name: "replication-factor", Argument: options.Required, Value: "replicas", Help: "The replication factor of every restored topic."},
+			{Name: "config", Argument: options.Required, Many: true, Value: "name=value", Help: "A configuration for every restored topic. May be repeated."},
+			{Name: "skip-acls", Help: "Restore no ACLs, although clients may then read what they could not before."},
+			{Name: "skip-offsets", Help: "Restore no committed offsets."},
+			parallelismOption(),
+		},
+		prepare: prepareRestore,
+	}
+}
+
+func prepareRestore(set *options.Set) (func(*session) (int, error), error) {
+	o := restore.Options{Topics: tool.SortedSet(set.All("topic")), Exclude: set.All("exclude"), As: set.Get("as"), History: restore.History(set.Get("history")),
+		AllowGaps: set.Has("allow-gaps"), SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets")}
+	err := errors.Join(tool.MissingArgument(set, "from"), tool.Excludes(set, "topic", "exclude"), readNumbers(set, &o), readNames(set, &o))
+	return func(s *session) (int, error) {
+		source, err := openStore(s.IO, set, "from")
+		if err != nil {
+			return 0, err
+		}
+		defer source.Close()
+		if source.location == s.store.location {
+			return 0, restore.ErrSameStore
+		}
+		o.Cluster = s.cluster
+		o.Source = source.Bucket
+		o.Target = s.store.Bucket
+		o.Progress = s.Progressf
+		plan, err := restore.NewPlan(s.Context, o)
+		if err != nil {
+			return 0, err
+		}
+		if s.asJSON {
+			err = tool.PrintJSON(s.IO, plan)
+		} else {
+			s.Printf("Restore from %s to %s.\n", source.location, s.store.location)
+			printPlan(s, plan)
+		}
+		switch {
+		case err != nil:
+		case len(plan.Problems) > 0:
+			err = fmt.Errorf("the plan has %s, so nothing was changed", tool.Counted(len(plan.Problems), "problem"))
+		case set.Has("execute"):
+			err = execute(s, plan)
+		case !s.asJSON:
+			s.Printf("Nothing was changed. Add --execute to run this plan.\n")
+		}
+		return 0, err
+	}, err
+}
+
+func readNumbers(set *options.Set, o *restore.Options) (err error) {
+	if set.Get("generation") == "none" {
+		o.Generation = restore.NoGeneration
+	} else if set.Has("generation") {
+		o.Generation, err = strconv.ParseInt(set.Get("generation"), 10, 64)
+		if err != nil || o.Generation < 1 {
+			return errors.New("--generation must be a positive number, or none")
+		}
+	}
+	if set.Has("replication-factor") {
+		replicas, err := strconv.ParseInt(set.Get("replication-factor"), 10, 16)
+		if err != nil || replicas < 1 {
+			return errors.New("--replication-factor must be a positive number")
+		}
+		o.Replicas = int(replicas)
+	}
+	o.Parallelism, err = parallelismOf(set)
+	return err
+}
+
+func readNames(set *options.Set, o *restore.Options) error {
+	if set.Has("history") && o.History != restore.BackupHistory && o.History != restore.NewestHistory {
+		return errors.New("--history must be backup or newest")
+	}
+	if set.Has("as") && len(o.Topics) != 1 {
+		return errors.New("--as needs exactly one --topic")
+	}
+	for _, name := range append(set.All("as"), o.Topics...) {
+		if err := kafka.CheckTopicName(name); err != nil {
+			return err
+		}
+	}
+	o.Configs = map[string]string{}
+	for _, pair := range set.All("config") {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok || name == "" {
+			return errors.New("--config must have the form name=value")
+		}
+		if name == "remote.storage.enable" || name == kafka.RestoreTopicIDKey || name == kafka.RestoreLeaderEpochKey {
+			return fmt.Errorf("--config cannot set %s", name)
+		}
+		o.Configs[name] = value
+	}
+	return nil
+}
+
+func printPlan(s *session, p *restore.Plan) {
+	if p.Generation > 0 {
+		s.Printf("Backup: generation %d of %s, %v old.\n", p.Generation, p.Time.Format(time.RFC3339), time.Since(p.Time).Round(time.Second))
+	}
+	rows := [][]string{{"TOPIC", "PARTITIONS", "REPLICAS", "RECORDS"}}
+	for _, t := range p.Topics {
+		name, replicas := t.Name, "default"
+		if t.Source != t.Name {
+			name = t.Source + " as " + t.Name
+		}
+		if t.Replicas > 0 {
+			replicas = strconv.Itoa(t.Replicas)
+		}
+		rows = append(rows, []string{name, strconv.Itoa(t.Partitions), replicas, describeRecords(t)})
+	}
+	tool.PrintTable(s.IO, rows)
+	s.Printf("Also: %s, %s, %s, the offsets of %s.\n", tool.Counted(p.ACLs, "ACL"), tool.Counted(p.Quotas, "quota"),
+		tool.Counted(p.GroupConfigs, "group setting"), tool.Counted(p.Groups, "group"))
+	if len(p.Users) > 0 {
+		s.Printf("Create these SCRAM users again, because a backup cannot hold credentials: %s\n", tool.Printable(strings.Join(p.Users, ", ")))
+	}
+	printLines(s, "Warning: ", p.Warnings)
+	printLines(s, "PROBLEM: ", p.Problems)
+}
+
+func describeRecords(t *restore.Topic) string {
+	text := "none"
+	switch {
+	case t.Phase == generation.Done:
+		return "restored already"
+	case t.Phase == generation.Creating:
+		return "continues an earlier run"
+	case t.Kind == generation.Tiered:
+		text = tool.Counted(t.Segments, "segment") + ", " + formatBytes(t.Bytes)
+	case t.Kind == generation.Copied:
+		text = tool.Counted(t.Records, "record") + ", at new offsets"
+	}
+	if t.Phase != "" {
+		text += "; continues an earlier run"
+	}
+	return text
+}
+
+func execute(s *session, plan *restore.Plan) error {
+	began := time.Now()
+	warnings, err := plan.Execute(s.Context)
+	for _, warning := range warnings {
+		s.Warnf("%s", tool.Printable(warning))
+	}
+	if err != nil {
+		return fmt.Errorf("the restore is not complete, and the same command continues it: %w", err)
+	}
+	if !s.asJSON {
+		s.Printf("Restored %s in %v.\n", tool.Counted(len(plan.Topics), "topic"), time.Since(began).Round(10*time.Millisecond))
+	}
+	return nil
+}

@@ -1,0 +1,202 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"barnabas/client"
+)
+
+// access is the settings of the backup that the target lacks.
+type access struct {
+	acls   []client.ACL
+	quotas []client.QuotaChange
+	groups map[client.ConfigResource][]client.ConfigChange
+}
+
+func (p *Plan) planAccess(ctx context.Context) error {
+	if err := p.planACLs(ctx); err != nil || len(p.options.Topics) > 0 {
+		return err
+	}
+	return errors.Join(p.planQuotas(ctx), p.planGroupConfigs(ctx), p.planUsers(ctx))
+}
+
+// applies reports whether an ACL is about a topic, by its name, a prefix or the wildcard.
+func applies(acl client.ACL, topic string) bool {
+	if acl.ResourceType != "TOPIC" {
+		return false
+	}
+	if acl.PatternType == "PREFIXED" {
+		return strings.HasPrefix(topic, acl.ResourceName)
+	}
+	return acl.ResourceName == topic || acl.ResourceName == "*"
+}
+
+// wantedACLs returns all ACLs of the backup, or those that applied to the selected topics. These become
+// literal ACLs of the new names, so that they cover those and no other topic of the target.
+func (p *Plan) wantedACLs() []client.ACL {
+	var wanted []client.ACL
+	for _, saved := range p.index.ACLs {
+		acl := client.ACL(saved)
+		if len(p.options.Topics) == 0 {
+			wanted = append(wanted, acl)
+			continue
+		}
+		for _, t := range p.Topics {
+			if applies(acl, t.Source) {
+				wanted = append(wanted, literal(acl, t.Name))
+			}
+		}
+	}
+	return wanted
+}
+
+func literal(acl client.ACL, topic string) client.ACL {
+	acl.PatternType = "LITERAL"
+	acl.ResourceName = topic
+	return acl
+}
+
+func (p *Plan) planACLs(ctx context.Context) error {
+	if p.options.SkipACLs {
+		p.warn("No ACL is restored. The target's own ACLs decide who may read the topics.")
+		return nil
+	}
+	if p.index.ACLsUnknown {
+		p.problem("Generation %d has no ACLs, because the backup could not read them. Choose another, or create them and use --skip-acls.", p.Generation)
+	}
+	wanted := p.wantedACLs()
+	present, err := p.options.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
+	if errors.Is(err, kerr.SecurityDisabled) {
+		if len(wanted) > 0 {
+			p.problem("The backup has %d ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.", len(wanted))
+		}
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the target's ACLs: %w", err)
+	}
+	missing := map[client.ACL]bool{}
+	for _, acl := range wanted {
+		missing[acl] = true
+	}
+	for _, acl := range present {
+		p.warnOfWiderAccess(acl, missing)
+	}
+	for _, acl := range present {
+		delete(missing, acl)
+	}
+	p.access.acls = slices.SortedFunc(maps.Keys(missing), func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
+	p.ACLs = len(missing)
+	return nil
+}
+
+// warnOfWiderAccess points out an ACL of the target that allows more than the backup did.
+func (p *Plan) warnOfWiderAccess(acl client.ACL, wanted map[client.ACL]bool) {
+	if acl.Permission != "ALLOW" || wanted[acl] {
+		return
+	}
+	if i := slices.IndexFunc(p.Topics, func(t *Topic) bool { return applies(acl, t.Name) && !wanted[literal(acl, t.Name)] }); i >= 0 {
+		p.warn("An ACL of the target that the backup does not have applies to topic %s: %s", p.Topics[i].Name, acl)
+	}
+}
+
+func (p *Plan) planQuotas(ctx context.Context) error {
+	described, err := p.options.Cluster.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
+	if err != nil {
+		return fmt.Errorf("read the target's quotas: %w", err)
+	}
+	present := map[string]map[string]float64{}
+	for _, q := range described {
+		present[q.Entity.String()] = q.Values
+	}
+	for _, q := range p.index.Quotas {
+		change := client.QuotaChange{Entity: q.Entity}
+		for key, value := range q.Values {
+			if _, set := present[change.Entity.String()][key]; !set {
+				change.Ops = append(change.Ops, client.QuotaOp{Key: key, Value: &value})
+			}
+		}
+		if len(change.Ops) > 0 {
+			p.access.quotas = append(p.access.quotas, change)
+			p.Quotas += len(change.Ops)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) planGroupConfigs(ctx context.Context) error {
+	var ids []string
+	for _, g := range p.index.Groups {
+		if len(g.Configs) > 0 {
+			ids = append(ids, g.ID)
+		}
+	}
+	present, err := p.options.Cluster.Configs(ctx, client.GroupConfigs, ids)
+	if err != nil {
+		return fmt.Errorf("read the configurations of the target's groups: %w", err)
+	}
+	p.access.groups = map[client.ConfigResource][]client.ConfigChange{}
+	for _, g := range p.index.Groups {
+		for key, value := range g.Configs {
+			if _, set := present[g.ID].Own[key]; !set {
+				resource := client.GroupConfigs(g.ID)
+				p.access.groups[resource] = append(p.access.groups[resource], client.Set(key, value))
+				p.GroupConfigs++
+			}
+		}
+	}
+	if len(p.access.groups) == 0 {
+		return nil
+	}
+	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigsOf(ctx, p.access.groups); err != nil {
+		p.problem("The target refuses the configuration of a group. Set that key in the target first: %v", err)
+	}
+	return nil
+}
+
+func (p *Plan) planUsers(ctx context.Context) error {
+	present, err := p.options.Cluster.Admin.DescribeUserSCRAMCredentials(ctx)
+	if err != nil {
+		return fmt.Errorf("read the target's SCRAM users: %w", err)
+	}
+	for _, name := range p.index.Users {
+		if !slices.ContainsFunc(present, func(u client.SCRAMUser) bool { return u.Name == name }) {
+			p.Users = append(p.Users, name)
+		}
+	}
+	return nil
+}
+
+// changesPerRequest is below the controller's limit of records for one request.
+const changesPerRequest = 1000
+
+func (e *execution) applyAccess(ctx context.Context) error {
+	e.options.Progress("creating ACLs and quotas")
+	admin := e.options.Cluster.Admin
+	// An interruption must not leave an ALLOW without the DENY that limits it.
+	slices.SortStableFunc(e.access.acls, func(a, b client.ACL) int { return strings.Compare(b.Permission, a.Permission) })
+	for acls := range slices.Chunk(e.access.acls, changesPerRequest) {
+		if err := admin.CreateACLs(ctx, acls...); err != nil {
+			return fmt.Errorf("create the ACLs: %w", err)
+		}
+	}
+	for quotas := range slices.Chunk(e.access.quotas, changesPerRequest) {
+		if err := admin.AlterClientQuotas(ctx, quotas...); err != nil {
+			return fmt.Errorf("set the quotas: %w", err)
+		}
+	}
+	if len(e.access.groups) == 0 {
+		return nil
+	}
+	if err := admin.AlterConfigsOf(ctx, e.access.groups); err != nil {
+		return fmt.Errorf("configure the groups: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"barnabas/client"
+	"barnabas/internal/base/workers"
+	"barnabas/internal/clientkit/backup/generation"
+	"barnabas/internal/protocol/kafka"
+)
+
+// planOffsets translates the offsets that groups had committed for a topic. They get no leader epoch,
+// because the restored log need not have the one that was committed.
+func (p *Plan) planOffsets(t *Topic, translate func(partition int32, committed kafka.Offset) kafka.Offset) {
+	if p.options.SkipOffsets || !t.inBackup {
+		return
+	}
+	t.offsets = map[string]client.Offsets{}
+	for _, saved := range p.savedOffsets[t.Source] {
+		if saved.Partition < 0 || int(saved.Partition) >= t.Partitions {
+			continue
+		}
+		if t.offsets[saved.group] == nil {
+			t.offsets[saved.group] = client.Offsets{}
+		}
+		t.offsets[saved.group][client.TopicPartition{Topic: t.Name, Partition: saved.Partition}] = client.OffsetAndMetadata{
+			Offset: int64(translate(saved.Partition, saved.Offset.Offset)), Metadata: saved.Metadata}
+	}
+}
+
+// groupOffset is an offset of the backup with its group.
+type groupOffset struct {
+	generation.Offset
+	group string
+}
+
+func offsetsByTopic(groups []generation.Group) map[string][]groupOffset {
+	byTopic := map[string][]groupOffset{}
+	for _, g := range groups {
+		for _, offset := range g.Offsets {
+			byTopic[offset.Topic] = append(byTopic[offset.Topic], groupOffset{Offset: offset, group: g.ID})
+		}
+	}
+	return byTopic
+}
+
+// translate returns the offset of the first restored record that a group has not read.
+func translate(extent generation.Extent, committed kafka.Offset) kafka.Offset {
+	if extent.Diverged >= 0 {
+		committed = min(committed, extent.Diverged)
+	}
+	if committed >= extent.RecordsEnd {
+		return extent.End
+	}
+	return max(committed, extent.LogStart)
+}
+
+func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warnings []string, err error) {
+	wanted := map[string]client.Offsets{}
+	for _, t := range topics {
+		for group, offsets := range t.offsets {
+			if wanted[group] == nil {
+				wanted[group] = client.Offsets{}
+			}
+			maps.Copy(wanted[group], offsets)
+		}
+	}
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	e.options.Progress("committing the offsets of %d groups", len(wanted))
+	groups := slices.Sorted(maps.Keys(wanted))
+	present, err := e.options.Cluster.Admin.ListOffsetsOfGroups(ctx, groups...)
+	if err != nil {
+		return nil, err
+	}
+	for _, group := range groups {
+		others := 0
+		for p, committed := range present[group] {
+			if offset, ok := wanted[group][p]; ok && offset.Offset != committed.Offset {
+				others++
+			}
+			delete(wanted[group], p) // invariant 7
+		}
+		if others > 0 {
+			warnings = append(warnings, fmt.Sprintf("Group %s has committed its own offsets for %d restored partitions, and keeps them.", group, others))
+		}
+	}
+	failures := make([]error, len(groups))
+	workers.Each(len(groups), e.options.Parallelism, func(i int) {
+		err := e.await(ctx, func() error {
+			return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, groups[i], wanted[groups[i]])
+		})
+		if errors.Is(err, client.ErrUnknownMember) {
+			err = errors.New("it has members; stop them and restore again, or use --skip-offsets")
+		}
+		if err != nil {
+			failures[i] = fmt.Errorf("the offsets of group %s: %w", groups[i], err)
+		}
+	})
+	return warnings, errors.Join(failures...)
+}

@@ -1,0 +1,241 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"barnabas/internal/clientkit/backup/generation"
+	"barnabas/internal/clientkit/backup/inspect"
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
+	"barnabas/internal/remotelog/bucket"
+)
+
+// piece is a segment that is restored. Its records up to end, exclusive, belong to the history.
+type piece struct {
+	*stored
+	end kafka.Offset
+}
+
+func (p piece) whole() bool { return p.end == p.manifest.Segment.Last+1 }
+
+// partition is the plan of one partition of a tiered topic.
+type partition struct {
+	source   *bucket.Bucket
+	segments []*stored
+	saved    generation.Partition
+	choice   History
+
+	// history is the one that is restored. It ends with the last piece.
+	history remotelog.History
+	// pieces ascend by their starts and ends.
+	pieces  []piece
+	markers []markerSegment
+	extent  generation.Extent
+	// conflict describes two histories between which the operator has not chosen.
+	conflict    string
+	gaps, notes []string
+}
+
+// errDefect means that a segment was found to be unusable, so that the plan must be made again.
+var errDefect = errors.New("a segment has a defect")
+
+func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) error {
+	slices.SortFunc(p.segments, func(a, b *stored) int {
+		return cmp.Or(cmp.Compare(a.name.Start, b.name.Start), slices.Compare(a.name.ID[:], b.name.ID[:]))
+	})
+	for {
+		*p = partition{source: p.source, segments: p.segments, saved: p.saved, choice: p.choice}
+		err := p.chooseHistory(ctx)
+		if err == nil {
+			p.choosePieces()
+			p.findGaps()
+			err = p.planMarkers(ctx, closingEpoch)
+		}
+		if !errors.Is(err, errDefect) {
+			return err
+		}
+	}
+}
+
+// readEnd downloads the state at the end of a segment.
+func (p *partition) readEnd(ctx context.Context, s *stored) (end inspect.SegmentEnd, err error) {
+	indexes, err := p.source.ReadIndexes(ctx, s.manifest, bucket.ProducerSnapshot, bucket.TxnIndex)
+	if err == nil {
+		end, err = inspect.DecodeIndexes(s.manifest, indexes)
+	}
+	return end, s.noteDefect(err)
+}
+
+func (s *stored) noteDefect(err error) error {
+	if !inspect.IsUnusable(err) {
+		return err
+	}
+	s.defect = err
+	return errDefect
+}
+
+func lastEpoch(epochs []kafka.EpochStart) kafka.LeaderEpoch {
+	if len(epochs) == 0 {
+		return kafka.NoLeaderEpoch
+	}
+	return epochs[len(epochs)-1].Epoch
+}
+
+// newestHistory returns the history of the last segment of the highest leader epoch.
+func (p *partition) newestHistory(ctx context.Context) (remotelog.History, error) {
+	usable := slices.DeleteFunc(slices.Clone(p.segments), func(s *stored) bool { return s.defect != nil })
+	if len(usable) == 0 {
+		return remotelog.History{}, nil
+	}
+	newest := slices.MaxFunc(usable, func(a, b *stored) int {
+		x, y := a.manifest.Segment, b.manifest.Segment
+		return cmp.Or(cmp.Compare(lastEpoch(x.Epochs), lastEpoch(y.Epochs)), cmp.Compare(x.Last, y.Last))
+	})
+	end, err := p.readEnd(ctx, newest)
+	if err != nil {
+		return remotelog.History{}, err
+	}
+	h := remotelog.History{Epochs: end.Epochs, LogEnd: newest.manifest.Segment.Last + 1}
+	if len(h.Epochs) == 0 || h.SharedEnd(newest.manifest.Segment) != h.LogEnd {
+		return h, newest.noteDefect(fmt.Errorf("%q: %w: its leader epochs contradict the manifest", newest.manifest.Stem.Key(bucket.IndexesSuffix), bucket.ErrDamaged))
+	}
+	// A leader drops the epochs below its log start.
+	h.LogStart = h.Epochs[0].Start
+	return h, nil
+}
+
+// divergence returns the first offset at which two histories have different records, or -1.
+func divergence(a, b remotelog.History) kafka.Offset {
+	common := remotelog.Segment{Start: max(a.LogStart, b.LogStart), Last: min(a.LogEnd, b.LogEnd) - 1, Epochs: a.Epochs}
+	if len(a.Epochs) == 0 || len(b.Epochs) == 0 || common.Start > common.Last {
+		return kafka.NoOffset
+	}
+	if end := b.SharedEnd(common); end <= common.Last {
+		return end
+	}
+	return kafka.NoOffset
+}
+
+func (p *partition) chooseHistory(ctx context.Context) (err error) {
+	p.history, err = p.newestHistory(ctx)
+	if err != nil {
+		return err
+	}
+	saved := p.saved.History()
+	at := divergence(p.history, saved)
+	p.extent.Diverged = at
+	if at >= 0 {
+		both := fmt.Sprintf("from offset %d on, the newest segments (leader epoch %d) have other records than the backup's history (leader epoch %d)",
+			at, lastEpoch(p.history.Epochs), lastEpoch(saved.Epochs))
+		switch p.choice {
+		case BackupHistory:
+			p.notes = append(p.notes, both+". It follows the backup's history")
+			p.extent.Diverged = kafka.NoOffset
+			p.history = saved
+			// The leader may have gone on in its epoch after the backup.
+			p.history.LogEnd = math.MaxInt64
+		case NewestHistory:
+			p.notes = append(p.notes, fmt.Sprintf("%s. It follows the newest history, and committed offsets are lowered to %d", both, at))
+		default:
+			p.conflict = both
+		}
+	}
+	p.history.LogStart = max(p.history.LogStart, p.saved.LogStart)
+	return nil
+}
+
+// choosePieces covers the history with as few segments as possible (invariant 2).
+func (p *partition) choosePieces() {
+	foreign, deleted := 0, 0
+	for _, s := range p.segments {
+		if s.defect != nil {
+			continue
+		}
+		segment := s.manifest.Segment
+		next := piece{stored: s, end: p.history.SharedEnd(segment)}
+		switch {
+		case segment.Last < p.history.LogStart:
+			deleted++
+		case next.end <= max(segment.Start, p.history.LogStart):
+			foreign++
+		case next.end > p.reached(len(p.pieces)) || (next.end == p.reached(len(p.pieces)) && next.whole() && !p.pieces[len(p.pieces)-1].whole()):
+			for len(p.pieces) > 0 && segment.Start <= max(p.reached(len(p.pieces)-1), p.pieces[len(p.pieces)-1].name.Start) {
+				p.pieces = p.pieces[:len(p.pieces)-1]
+			}
+			p.pieces = append(p.pieces, next)
+		}
+	}
+	p.history.LogEnd = p.reached(len(p.pieces))
+	if foreign > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("it follows the history of leader epoch %d, and leaves out %d segments of another history", lastEpoch(p.history.Epochs), foreign))
+	}
+	if deleted > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("it leaves out %d segments below its log start %d", deleted, p.history.LogStart))
+	}
+}
+
+// reached returns the end of the first n pieces.
+func (p *partition) reached(n int) kafka.Offset {
+	if n == 0 {
+		return p.history.LogStart
+	}
+	return p.pieces[n-1].end
+}
+
+// findGaps names the offsets that the source should have and lacks (invariant 3). It moves the log
+// start past a gap at the beginning.
+func (p *partition) findGaps() {
+	end := p.history.LogEnd
+	for i, next := range p.pieces {
+		from, to := p.reached(i), next.name.Start
+		switch {
+		case from >= to:
+		case i > 0 || len(p.defectsIn(from, to)) > 0:
+			p.addGap(from, to, "")
+		case len(p.saved.Epochs) > 0:
+			p.addGap(from, to, " (retention may have deleted them after the backup)")
+		default:
+			p.notes = append(p.notes, fmt.Sprintf("its oldest segment begins at offset %d", to))
+		}
+	}
+	if p.extent.Diverged < 0 && p.saved.Uploaded > end {
+		p.addGap(end, p.saved.Uploaded, " (they had been uploaded at the time of the backup)")
+	} else if defects := p.defectsIn(end, math.MaxInt64); len(defects) > 0 {
+		p.gaps = append(p.gaps, fmt.Sprintf("the offsets from %d on cannot be read: %s", end, strings.Join(defects, "; ")))
+	}
+	if len(p.pieces) > 0 {
+		p.history.LogStart = max(p.history.LogStart, p.pieces[0].name.Start)
+	}
+}
+
+func (p *partition) addGap(from, to kafka.Offset, remark string) {
+	gap := fmt.Sprintf("offsets %d to %d are missing%s", from, to-1, remark)
+	p.gaps = append(p.gaps, strings.Join(append([]string{gap}, p.defectsIn(from, to)...), ": "))
+}
+
+// defectsIn describes the unusable segments that hold, or may hold, some offsets of a range.
+func (p *partition) defectsIn(from, to kafka.Offset) []string {
+	var defects []string
+	for i, s := range p.segments {
+		if s.defect == nil {
+			continue
+		}
+		// A segment without a readable manifest is taken to end where the next one starts.
+		end := kafka.Offset(math.MaxInt64)
+		if s.manifest != nil {
+			end = s.manifest.Segment.Last + 1
+		} else if next := slices.IndexFunc(p.segments[i:], func(n *stored) bool { return n.name.Start > s.name.Start }); next >= 0 {
+			end = p.segments[i+next].name.Start
+		}
+		if s.name.Start < to && end > from {
+			defects = append(defects, s.defect.Error())
+		}
+	}
+	return defects
+}
