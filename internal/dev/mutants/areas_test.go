@@ -37,4 +37,5 @@ var areas = []area{
 	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
+	{name: "backup", faults: backupFaults},
 }
