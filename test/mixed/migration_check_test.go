@@ -146,7 +146,7 @@ func (m *migrationRun) plant() []string {
 	m.must("configs", "--alter", "--entity-type", "brokers", "--entity-name", "1", "--add-config", "listener.security.protocol.map=["+migrationProtocols+",NEXT:SSL]")
 	if !m.apache.Before(3, 9) {
 		m.must("topics", "--create", "--topic", "tiered", "--config", "remote.storage.enable=true")
-		wanted = append(wanted, "blocker remote.log.storage.system.enable", "blocker topics with tiered storage")
+		wanted = append(wanted, "blocker remote.log.storage.manager.class.name", "blocker topics with tiered storage")
 	}
 	if !m.apache.Before(4, 0) {
 		m.heartbeat(awkwardGroup, &kmsg.ShareGroupHeartbeatRequest{GroupID: awkwardGroup, MemberID: "member", SubscribedTopicNames: []string{"orders"}},

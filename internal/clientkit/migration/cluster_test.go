@@ -86,13 +86,30 @@ func TestReleasesAndFeatures(t *testing.T) {
 
 func TestTopics(t *testing.T) {
 	r := reviewFile(t, "")
-	r.state = &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "moving"}, Replicas: []int32{2, 1}}}}
+	r.state = &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "moving"}, Replicas: []int32{2, 1}},
+		{TopicPartition: client.TopicPartition{Topic: "staying"}, Replicas: []int32{2}}}}
 	r.checkTopic("moving", map[string]string{"remote.storage.enable": "true", "local.retention.ms": "5"}, nil)
 	r.checkTopic("staying", map[string]string{"remote.storage.enable": "true", "segment.bytes": "14"}, nil)
 	r.checkTopic("old", map[string]string{differenceKey: "9", "message.format.version": "2.8", "segment.bytes": "15", "retention.ms": "1"},
 		map[string]string{beforeKey: unlimited, afterKey: "5"})
 	expect(t, r.report(), "blocker|[moving]|true}", "change|tiered|[staying]", "note|[local.retention.ms (topics) message.format.version (topics)]",
 		"change|[staying old]|old --add-config segment.bytes=1048576", "change|--add-config message.timestamp.before.max.ms=9 --delete-config")
+}
+
+func TestTieredTopicMovesOnlyWithAivensPlugin(t *testing.T) {
+	const store = tieringKey + "=true\nrsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage\nrsm.config.storage.root=/remote\n"
+	const blocked = "blocker|cannot use their remote storage|[tiered]"
+	const turnOff = "blocker|stay on Apache Kafka|edit 7 " + tieringKey + ">;"
+	for lines, want := range map[string][]string{
+		"remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager\n": nil,
+		"remote.log.storage.manager.class.name=a.B\n":                                               {blocked, turnOff},
+		"rsm.config.encryption.enabled=true\n":                                                      {blocked, turnOff},
+	} {
+		r := reviewFile(t, store+lines)
+		r.state = &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "tiered"}, Replicas: []int32{1}}}}
+		r.checkTopic("tiered", map[string]string{"remote.storage.enable": "true"}, nil)
+		expect(t, r.report(), want...)
+	}
 }
 
 func TestGroups(t *testing.T) {

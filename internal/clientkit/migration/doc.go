@@ -20,6 +20,7 @@
 //	running.go    a node's running settings compared with its file and with the defaults
 //	dynamic.go    dynamic broker settings
 //	topics.go     topic settings
+//	tiered.go     topics with tiered storage, and the keys of their store
 //	groups.go     share groups, streams groups and the preview of the consumer protocol
 //	acls.go       stored ACLs that begin to match
 package migration

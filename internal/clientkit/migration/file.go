@@ -209,6 +209,10 @@ func (f *file) describe(refusal config.Refusal) Finding {
 	case refusal.Key == authorizerKey && f.value(authorizerKey) == zooKeeperAuthorizer:
 		finding.Action = "In KRaft mode, use the standard authorizer. It applies the same ACLs, which the migration to KRaft copies."
 		finding.Edits = f.edit(authorizerKey, config.StandardAuthorizer)
+	case f.isAboutRemoteStorage(refusal):
+		finding.Action = keepOnApache
+		finding.Affected = []string{place}
+		finding.Edits = f.edit(tieringKey, "")
 	case canLeaveOut(refusal):
 		value, action := replacement(refusal.Key, refusal.Err)
 		finding.Action = action
@@ -304,8 +308,6 @@ func replacement(key string, err error) (value, action string) {
 		return assignors + "UniformAssignor," + assignors + "RangeAssignor", "Use the built-in assignors, and name no other in a consumer's group.remote.assignor."
 	case "zookeeper.metadata.migration.enable":
 		return "", finalizeMigration
-	case "remote.log.storage.system.enable":
-		return "", "Remove the key once the node has no replica of a tiered topic."
 	}
 	if strings.Contains(err.Error(), "class") {
 		return "", "Do without the class: what it enforces or provides ends with this change."

@@ -86,7 +86,7 @@ func TestFileFindings(t *testing.T) {
 			lines: "zookeeper.metadata.migration.enable=true\nlog.segment.bytes=1000\nreplica.selector.class=a.B\nauthorizer.class.name=a.C\n" +
 				"alter.config.policy.class.name=a.D\ngroup.consumer.assignors=a.E\nremote.log.storage.manager.class.name=a.F\nremote.log.storage.system.enable=true\n",
 			want: []string{"blocker|edit 7 zookeeper.metadata.migration.enable>;", "blocker|edit 8 log.segment.bytes>log.segment.bytes=1048576;", "blocker|edit 9 replica",
-				"blocker|edit 10 |StandardAuthorizer;", "blocker|edit 11 alter", "blocker|edit 12 |RangeAssignor;", "blocker|edit 13 remote"}},
+				"blocker|edit 10 |StandardAuthorizer;", "blocker|edit 11 alter", "blocker|edit 12 |RangeAssignor;", "blocker|edit 14 remote.log.storage.system.enable"}},
 		{name: "a repeated key is removed everywhere", lines: "create.topic.policy.class.name=a.B\ncreate.topic.policy.class.name=a.C\n",
 			want: []string{"blocker|edit 7 create|edit 8 create"}},
 		{name: "refusals of every listener and mechanism",

@@ -91,19 +91,3 @@ func (r *review) checkTopic(topic string, overrides, inForce map[string]string) 
 		}
 	}
 }
-
-// checkTieredTopic goes by the files: a node without one may be meant to stay on Apache Kafka.
-func (r *review) checkTieredTopic(topic string) {
-	severity := Change
-	for _, p := range r.state.Partitions {
-		if p.Topic == topic && slices.ContainsFunc(p.Replicas, func(id int32) bool { return r.files[id] != nil }) {
-			severity = Blocker
-		}
-	}
-	disable := r.alter(topicEntity(topic), []string{"remote.storage.enable=false", "remote.log.delete.on.disable=true"})
-	disable.DiscardsData = true
-	r.add(Finding{Severity: severity, Check: "topics", Problem: "Replicas of topics with tiered storage stay offline on a Barnabas broker.", Affected: []string{topic},
-		Action: "Keep them on brokers that stay on Apache Kafka; barnabas reassign-partitions moves them. " +
-			"Or, on Apache Kafka 3.9 or later, turn tiering off, which deletes the records that are only in remote storage.",
-		Commands: []Command{disable}})
-}
