@@ -197,6 +197,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log, or has left events out of it"
+      - alert: KafkaRemoteUploadsLag
+        expr: barnabas_remote_upload_lag_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a segment on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for its upload"
+      - alert: KafkaRemoteStorageFailing
+        expr: barnabas_remote_failing_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "uploads or deletions of {{ $value }} partitions fail on {{ $labels.instance }}; its disks can fill"
+      - alert: KafkaRemoteReadsFailing
+        expr: rate(barnabas_remote_read_errors_total[5m]) > 0 or barnabas_remote_catalog_unready_partitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read old records of tiered topics"
       # These two need the /metrics of the Connect workers.
       - alert: KafkaConnectTaskStalled
         expr: kafka_connect_task_stalled > 0
