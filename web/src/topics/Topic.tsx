@@ -72,7 +72,8 @@ export function TopicPage() {
               <Stat label="Partitions" value={formatCount(topic.partitions)} />
               <Stat label="Replication factor" value={topic.replicas} />
               <Stat label="Records" value={formatCount(topic.records)} />
-              <Stat label="Size" value={formatBytes(topic.bytes)} />
+              <Stat label={sizeLabel(topic)} value={formatBytes(topic.bytes)} />
+              {topic.tiered && <RemoteSize topic={topic} />}
               <Stat label="Cleanup" value={topic.cleanupPolicy || UNKNOWN} />
               <Stat label="Retention" value={formatRetention(topic)} />
             </Stats>
@@ -181,7 +182,7 @@ function Partitions({ topic }: { topic: Topic }) {
           { header: 'Start offset', right: true, cell: (p) => formatCount(p.start) },
           { header: 'End offset', right: true, cell: (p) => formatCount(p.end) },
           { header: 'Records', right: true, sort: (p) => records(p) ?? -1, cell: (p) => formatCount(records(p)) },
-          { header: 'Size', right: true, sort: (p) => p.bytes ?? -1, cell: (p) => formatBytes(p.bytes) },
+          { header: sizeLabel(topic), right: true, sort: (p) => p.bytes ?? -1, cell: (p) => formatBytes(p.bytes) },
         ]}
       />
     </Card>
@@ -250,8 +251,32 @@ function Configuration({ name }: { name: string }) {
 
 interface RetentionReport {
   rules: string[];
-  partitions: { partition: number; reasons: { text: string }[] | null; facts: { bytes: number; segments: number } }[];
+  partitions: { partition: number; reasons: { text: string }[] | null; facts: Extent & { remote: RemoteFacts | null } }[];
   missing: string;
+}
+
+interface Extent {
+  bytes: number;
+  segments: number;
+}
+
+type RemoteFacts = Extent & { lagBytes: number };
+
+const sizeLabel = (topic: Topic) => (topic.tiered ? 'Local size' : 'Size');
+
+const formatExtent = (extent: Extent) => `${formatBytes(extent.bytes)} in ${plural(extent.segments, 'segment')}`;
+
+function formatRemote(remote: RemoteFacts | null) {
+  if (remote === null) return UNKNOWN;
+  return remote.lagBytes > 0 ? `${formatExtent(remote)}; ${formatBytes(remote.lagBytes)} to upload` : formatExtent(remote);
+}
+
+/** The sum is shown only if every partition reports its remote segments. */
+function RemoteSize({ topic }: { topic: Topic }) {
+  const report = useGet<RetentionReport>(`${topicPath(topic.name)}/retention`, undefined, { every: 15000 }).data;
+  const sizes = report?.partitions.flatMap((p) => p.facts.remote?.bytes ?? []) ?? [];
+  const total = sizes.length === topic.partitions ? sizes.reduce((sum, size) => sum + size, 0) : null;
+  return <Stat label="Remote size" value={formatBytes(total)} />;
 }
 
 const Reasons = ({ texts }: { texts: string[] }) => (
@@ -280,7 +305,10 @@ function Retention({ name }: { name: string }) {
                 columns={[
                   { header: 'Partition', cell: (p) => p.partition, width: 90 },
                   { header: 'Reasons', cell: (p) => <Reasons texts={p.reasons?.map((r) => r.text) ?? []} /> },
-                  { header: 'Log', right: true, cell: (p) => `${formatBytes(p.facts.bytes)} in ${plural(p.facts.segments, 'segment')}` },
+                  { header: 'Log', right: true, cell: (p) => formatExtent(p.facts) },
+                  ...(partitions.some((p) => p.facts.remote !== null)
+                    ? [{ header: 'Remote', right: true, cell: (p: RetentionReport['partitions'][number]) => formatRemote(p.facts.remote) }]
+                    : []),
                 ]}
               />
             </Card>

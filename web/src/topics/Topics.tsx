@@ -98,7 +98,7 @@ export function TopicsPage() {
                 { header: 'Partitions', sortKey: 'partitions', right: true, cell: (t) => formatCount(t.partitions) },
                 { header: 'Replicas', sortKey: 'replicas', right: true, cell: (t) => t.replicas },
                 { header: 'Records', right: true, cell: (t) => formatCount(of(t)?.records) },
-                { header: 'Size', sortKey: 'size', right: true, cell: (t) => formatBytes(of(t)?.bytes) },
+                { header: 'Size', sortKey: 'size', right: true, cell: (t) => formatBytes(of(t)?.bytes) + (of(t)?.tiered ? ' local' : '') },
               ]}
               empty={
                 q !== '' || unhealthy === 'true' ? (

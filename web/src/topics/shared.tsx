@@ -14,6 +14,7 @@ export interface TopicStats {
   bytes: number | null;
   cleanupPolicy: string;
   retentionMs: string;
+  tiered: boolean;
 }
 
 export interface Partition {

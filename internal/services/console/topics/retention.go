@@ -32,7 +32,16 @@ type partitionReport struct {
 	Facts struct {
 		Bytes    int64 `json:"bytes"`
 		Segments int   `json:"segments"`
+		// Remote is null unless the partition is tiered and its leader knows the remote segments.
+		Remote *remoteFacts `json:"remote"`
 	} `json:"facts"`
+}
+
+type remoteFacts struct {
+	Bytes    int64 `json:"bytes"`
+	Segments int   `json:"segments"`
+	// LagBytes is the size of the sealed segments that are not uploaded yet.
+	LagBytes int64 `json:"lagBytes"`
 }
 
 func explainRetention(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
@@ -80,6 +89,9 @@ func retentionRules(config map[string]string) (rules []string) {
 	}
 	if deletes && bySize {
 		add("A partition's oldest segment is deleted when the others hold at least %s (retention.bytes).", describeBytes(config["retention.bytes"]))
+	}
+	if config[remoteStorageKey] == "true" {
+		add("Segments are uploaded to remote storage. Their local copies are then deleted by local.retention.ms and local.retention.bytes.")
 	}
 	if compacts {
 		add("Compaction removes a record after a newer one with the same key, once the uncompacted share of the log exceeds %s (min.cleanable.dirty.ratio). "+

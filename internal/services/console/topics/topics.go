@@ -21,6 +21,8 @@ import (
 // maxStats bounds the topics of one request for statistics.
 const maxStats = 100
 
+const remoteStorageKey = "remote.storage.enable"
+
 // Routes returns the area's routes.
 func Routes() []backend.Route {
 	const one = "/api/topics/{topic}"
@@ -174,6 +176,8 @@ type stats struct {
 	Bytes         *int64 `json:"bytes"`
 	CleanupPolicy string `json:"cleanupPolicy"`
 	RetentionMs   string `json:"retentionMs"`
+	// Tiered says that Bytes leaves out the remote segments.
+	Tiered bool `json:"tiered"`
 }
 
 func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map[string]stats, measures) {
@@ -195,6 +199,8 @@ func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map
 				s.CleanupPolicy = entry.Value
 			case "retention.ms":
 				s.RetentionMs = entry.Value
+			case remoteStorageKey:
+				s.Tiered = entry.Value == "true"
 			}
 		}
 		result[*t.Topic] = s
