@@ -97,7 +97,7 @@ func Run(args []string, o tool.IO) int {
 	defer s.store.Close()
 	// With --every, a cluster that is down at the start is one more outage.
 	open := tool.OpenAdmin
-	if set.Has("every") {
+	if args[0] == "backup" && set.Has("every") {
 		open = tool.NewAdmin
 	}
 	admin, err := open(s.IO, tool.TargetOf(set))
