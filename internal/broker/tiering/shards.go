@@ -32,7 +32,7 @@ func (sh *shard) name() string { return fmt.Sprintf("%s-%d", remotelog.MetadataT
 
 // replaceTopicLocked switches to another metadata topic, or to none.
 func (s *Service) replaceTopicLocked(id kafka.UUID, partitions int) {
-	if !s.topicID.IsZero() {
+	if !s.topicID.IsZero() && s.image.Load().Configs.FirstTiered() != "" {
 		s.recreated = true
 		s.o.Log.Error("tiered storage: " + remotelog.MetadataTopic + " was deleted; the segments that it described can no longer be read")
 	}

@@ -11,6 +11,7 @@ type area struct {
 var areas = []area{
 	{name: "jdbc", trees: []string{jdbcDir}, faults: jdbcFaults},
 	{name: "catalog", trees: []string{catalogDir}, faults: catalogFaults},
+	{name: "tiering", trees: []string{tieringDir + "/task"}, faults: tieringFaults},
 	{name: "values", faults: valuesFaults},
 	{name: "cdc", faults: cdcFaults},
 	{name: "postgres", trees: []string{postgresDir}, faults: postgresFaults},
