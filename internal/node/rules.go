@@ -10,12 +10,15 @@ import (
 // Rules gives tools the verdicts that a node reaches beyond those of config.Load.
 type Rules struct{}
 
-// Refusals returns why Start would refuse the listeners' security or the assignors of a
-// configuration. It binds no port and touches no log directory. Warnings go to log.
+// Refusals returns why Start would refuse the listeners' security, the assignors or the store of a
+// configuration. It binds no port and touches no log directory or store. Warnings go to log.
 func (Rules) Refusals(c *config.Broker, log *slog.Logger) []config.Refusal {
 	refusals := listenerauth.Check(c, log)
 	if _, err := groupSettings(&c.Groups); err != nil && c.Node.IsBroker {
 		refusals = append(refusals, config.Refusal{Err: err})
+	}
+	if c.Tiering.Enable && c.Node.IsBroker {
+		refusals = append(refusals, storeRefusals(&c.Tiering, log)...)
 	}
 	return refusals
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	"barnabas/internal/base/retry"
@@ -37,12 +39,9 @@ func (n *broker) openTiering() error {
 		return nil
 	}
 	log := n.log.With("part", "tiering")
-	store, warnings, err := bucket.ParseConfig(storageProperties(c))
+	store, err := parseStore(c, log)
 	if err != nil {
 		return err
-	}
-	for _, w := range warnings {
-		log.Warn("the setting " + w)
 	}
 	t := &tieredStorage{copyQuota: throttle.New(c.CopyQuotaWindows, c.CopyQuotaWindowSize)}
 	t.copyQuota.SetRate(c.CopyBytesPerSecond)
@@ -68,12 +67,30 @@ func (n *broker) publishTiering(d *image.Delta) {
 	}
 }
 
-func storageProperties(c *config.Tiering) map[string]string {
+func parseStore(c *config.Tiering, log *slog.Logger) (bucket.Config, error) {
 	properties := map[string]string{"remote.log.storage.manager.impl.prefix": c.StoragePrefix}
 	for key, value := range c.StorageSettings {
 		properties[c.StoragePrefix+key] = value
 	}
-	return properties
+	store, warnings, err := bucket.ParseConfig(properties)
+	for _, w := range warnings {
+		key, text, _ := strings.Cut(w, " ")
+		log.Warn("the setting "+text, "key", key)
+	}
+	return store, err
+}
+
+// storeRefusals returns the errors of parseStore, each of which begins with its key.
+func storeRefusals(c *config.Tiering, log *slog.Logger) []config.Refusal {
+	_, err := parseStore(c, log)
+	if err == nil {
+		return nil
+	}
+	refusals := config.SplitRefusals(err)
+	for i := range refusals {
+		refusals[i].Key, _, _ = strings.Cut(refusals[i].Err.Error(), " ")
+	}
+	return refusals
 }
 
 func readerLimits(c *config.Tiering) reader.Limits {
