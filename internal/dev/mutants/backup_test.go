@@ -154,7 +154,7 @@ var backupFaults = []fault{
 		testDir: backupTools,
 	},
 	{
-		name:    "deleted_object_reported_as_orphan",
+		name:    "owned_object_reported_as_orphan",
 		file:    backupDir + "/verify/objects.go",
 		is:      "if keys[entry.Key] {",
 		becomes: "if keys[entry.Key] || PLANTED {",

@@ -75,7 +75,7 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	present, err := p.options.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		if len(wanted) > 0 {
-			p.problem("The backup has %d ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.", len(wanted))
+			p.problem("The backup has ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
 		}
 		return nil
 	}

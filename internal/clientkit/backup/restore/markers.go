@@ -186,7 +186,7 @@ func (p *partition) addMarkers(plan markerPlan) error {
 	m.segment.Size = int32(len(m.log))
 	p.markers = append(p.markers, m)
 	if len(txns) > 0 {
-		p.notes = append(p.notes, fmt.Sprintf("%d transactions that are open at offset %d are aborted, because their outcome is not in the store", len(txns), start))
+		p.notes = append(p.notes, fmt.Sprintf("the transactions that are open at offset %d (%d) are aborted, because their outcome is not in the store", start, len(txns)))
 	}
 	return nil
 }

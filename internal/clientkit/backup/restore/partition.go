@@ -173,10 +173,10 @@ func (p *partition) choosePieces() {
 	}
 	p.history.LogEnd = p.reached(len(p.pieces))
 	if foreign > 0 {
-		p.notes = append(p.notes, fmt.Sprintf("it follows the history of leader epoch %d, and leaves out %d segments of another history", lastEpoch(p.history.Epochs), foreign))
+		p.notes = append(p.notes, fmt.Sprintf("it follows the history of leader epoch %d, and leaves out the segments of another history (%d)", lastEpoch(p.history.Epochs), foreign))
 	}
 	if deleted > 0 {
-		p.notes = append(p.notes, fmt.Sprintf("it leaves out %d segments below its log start %d", deleted, p.history.LogStart))
+		p.notes = append(p.notes, fmt.Sprintf("it leaves out the segments below its log start %d (%d)", p.history.LogStart, deleted))
 	}
 }
 

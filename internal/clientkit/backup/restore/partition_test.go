@@ -185,7 +185,7 @@ func TestHistoriesAreNeverMixed(t *testing.T) {
 
 	p := s.plan(backupOf(elected, 14), "")
 	s.want(p, newest)
-	wantText(t, p.notes, "history of leader epoch 1", "leaves out 1 segments")
+	wantText(t, p.notes, "history of leader epoch 1", "another history (1)")
 	if p.conflict != "" {
 		t.Errorf("a backup after the election: %s", p.conflict)
 	}

@@ -171,7 +171,7 @@ func (p *Plan) checkCreation(ctx context.Context, t *Topic) error {
 		t.problem("Topic %s is tiered, and the target's brokers lack remote.log.storage.system.enable=true.", t.Name)
 		return nil
 	case t.Replicas > p.brokers.Count:
-		t.problem("Topic %s has %d replicas, and the target has only %d live brokers. Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
+		t.problem("Topic %s has %d replicas, which is more than the number of live brokers in the target (%d). Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
 		return nil
 	}
 	_, err := validate(ctx, p.options.Cluster, t.request(t.configs))

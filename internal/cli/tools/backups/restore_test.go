@@ -1,0 +1,418 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/clientkit/backup/generation"
+	"barnabas/internal/clientkit/backup/restore"
+	"barnabas/internal/objectstore"
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog/bucket"
+	"barnabas/kafkatest"
+)
+
+func TestALostClusterComesBack(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	old := startSite(t, append(withACLs(), kafkatest.Config("log.retention.ms", "-1"))...)
+	old.createTiered("orders", 2)
+	old.create("_schemas", 1, "cleanup.policy=compact", "message.timestamp.type=LogAppendTime")
+	old.create("clicks", 3, "retention.ms=1234567")
+	plain, txn := old.producer(nil), old.producer(client.Properties{"transactional.id": "x"})
+	check(t, txn.InitTransactions(ctx))
+	transact := func(topic string, end func(context.Context) error, keys ...string) {
+		check(t, txn.BeginTransaction())
+		old.send(txn, topic, keys...)
+		check(t, end(ctx))
+		// The marker is written after the response.
+		await(t, "the marker", func() bool {
+			return !slices.ContainsFunc(must(old.Admin.DescribeProducers(ctx, client.TopicPartition{Topic: topic})), func(p client.ProducerState) bool { return p.TransactionStart >= 0 })
+		})
+	}
+	old.send(plain, "orders", "deleted", "first")
+	transact("orders", txn.AbortTransaction, "padA", "padB", "padC") // offsets 2 to 5
+	transact("orders", txn.CommitTransaction, "kept")                // 6 and 7
+	transact("orders", txn.AbortTransaction, "padD", "padE")         // 8; 9 and the marker stay local
+	old.awaitUpload("orders", 9)
+	must(old.Admin.DeleteRecords(ctx, map[client.TopicPartition]int64{{Topic: "orders"}: 1}))
+	transact("_schemas", txn.AbortTransaction, "aborted")
+	old.send(plain, "_schemas", "s1", "s2")
+	must(plain.SendSync(ctx, client.ProducerRecord{Topic: "_schemas", Key: []byte("gone"), Headers: []client.Header{{Key: "h", Value: []byte("w")}}}))
+	old.send(plain, "clicks", "c")
+	schemas := old.records("_schemas")
+	old.commit("behind", "orders", 6)
+	old.commit("ahead", "orders", 11)
+	old.commit("behind", "_schemas", 3)
+	old.commit("behind", "clicks", 1)
+	acl := topicACL("DENY", "eve", "PREFIXED", "ord")
+	old.createACLs(acl)
+	check(t, old.Admin.AlterClientQuotas(ctx, client.QuotaChange{Entity: client.QuotaEntity{"user": nil}, Ops: []client.QuotaOp{{Key: "request_percentage", Value: new(900.0)}}}))
+	check(t, old.Admin.AlterConfigs(ctx, client.GroupConfigs("idle"), client.Set("consumer.session.timeout.ms", "50000")))
+	check(t, old.Admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("alice", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, "secret")))
+	await(t, "the user", func() bool { return len(must(old.Admin.DescribeUserSCRAMCredentials(ctx))) == 1 })
+	old.run("backup", 0, "generation 1", "Not protected: the records of clicks", "s old")
+	old.wantUnchanged()
+
+	s := startSite(t, withACLs()...)
+	command := "restore --from " + old.config
+	s.run(command, 0, "Nothing was changed", "SCRAM users again", "alice", "clicks is restored empty", "open at offset 9 (1) are aborted")
+	if _, err := s.Topic(ctx, "orders"); !errors.Is(err, client.ErrUnknownTopic) {
+		t.Fatalf("after the plan alone: %v", err)
+	}
+	s.run(command+" --execute", 0, "Restored 3 topics")
+	s.wantRecords("orders", "1:first 6:kept")
+	s.wantRecords("_schemas", "0:s1 1:s2 2:gone")
+	for i, r := range s.records("_schemas") {
+		if want := schemas[i]; !r.Timestamp.Equal(want.Timestamp) || (r.Value == nil) != (want.Value == nil) || fmt.Sprint(r.Headers) != fmt.Sprint(want.Headers) {
+			t.Errorf("record %d is %+v, want %+v", i, r, want)
+		}
+	}
+	s.wantOffset("behind", "orders", 6)
+	s.wantOffset("ahead", "orders", 10)
+	s.wantOffset("behind", "_schemas", 1)
+	s.wantOffset("behind", "clicks", 0)
+	if got := fmt.Sprint(s.configOf("_schemas"), s.configOf("clicks")); got != "map[cleanup.policy:compact message.timestamp.type:LogAppendTime retention.ms:-1] map[retention.ms:1234567]" {
+		t.Errorf("configurations: %s", got)
+	}
+	if got := must(s.Admin.DescribeACLs(ctx, client.ACLFilter{})); !slices.Equal(got, []client.ACL{acl}) {
+		t.Errorf("ACLs: %v", got)
+	}
+	quotas := must(s.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{}))
+	group := must(s.Configs(ctx, client.GroupConfigs, []string{"idle"}))["idle"]
+	if len(quotas) != 1 || quotas[0].Values["request_percentage"] != 900 || group.Own["consumer.session.timeout.ms"] != "50000" {
+		t.Errorf("quotas %v, group %v", quotas, group.Own)
+	}
+
+	// The new cluster hands out the same producer ids, and a group continues into the new records.
+	txn = s.producer(client.Properties{"transactional.id": "x"})
+	check(t, txn.InitTransactions(ctx))
+	check(t, txn.InTransaction(ctx, func() error { s.send(txn, "orders", "new"); return nil }))
+	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": "behind", "isolation.level": "read_committed", "fetch.max.wait.ms": "20"}))
+	check(t, consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}))
+	var keys []string
+	for !slices.Contains(keys, "new") {
+		for r := range must(consumer.Poll(ctx)).All() {
+			keys = append(keys, string(r.Key))
+		}
+	}
+	check(t, errors.Join(consumer.CommitSync(ctx, nil), consumer.Close()))
+	if !slices.Equal(keys, []string{"kept", "new"}) {
+		t.Errorf("the group read %s", keys)
+	}
+	s.run(command+" --execute", 0, "restored already")
+	s.wantRecords("orders", "1:first 6:kept 10:new")
+	s.run("verify-remote --read-data", 0, "agree")
+}
+
+func TestARestoredTopicIsReplicatedAndRestoredAgain(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	old.fill("logs")
+	old.commit("g", "logs", 3)
+	old.run("backup", 0)
+	// As after an unclean election whose leader has uploaded nothing: the second segment is half foreign.
+	x := must(generation.Read(t.Context(), old.bucket(), 1))
+	x.Topics[0].Partitions[0] = generation.Partition{End: 5, Uploaded: 3, Epochs: []generation.Epoch{{}, {Epoch: 1, Start: 3}}}
+	check(t, generation.Write(t.Context(), old.bucket(), x))
+	old.wantUnchanged()
+
+	dir := t.TempDir()
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Tiered(dir))
+	s := connect(t, cluster.Node(1), dir)
+	command := "restore --execute --replication-factor 3 --from " + old.config
+	s.run(command, 1, "two histories: from offset 3 on")
+	s.run(command+" --history backup", 0, "follows the backup's history")
+	s.send(s.producer(nil), "logs", "padA", "padB", "padC")
+	s.awaitUpload("logs", 6)
+	await(t, "all replicas", func() bool {
+		return len(must(s.Admin.DescribeTopics(t.Context(), "logs"))["logs"].Partitions[0].InSync) == 3
+	})
+	leader := cluster.Leader("logs", 0)
+	check(t, cluster.Node(leader).Stop())
+	s = connect(t, cluster.Node(leader%3+1), dir)
+	s.wantRecords("logs", "0:pad0 1:pad1 2:pad2 4:padA 5:padB 6:padC")
+	s.run("backup", 0)
+
+	third := startSite(t)
+	third.run("restore --execute --from "+s.config, 1, "has 3 replicas")
+	third.run("restore --execute --replication-factor 1 --from "+s.config, 0)
+	third.wantRecords("logs", "0:pad0 1:pad1 2:pad2 4:padA 5:padB")
+	third.wantOffset("g", "logs", 4)
+	if epoch := must(third.Topic(t.Context(), "logs")).LeaderEpoch; epoch != 2_000_000 {
+		t.Errorf("the leader epoch is %d", epoch)
+	}
+}
+
+// interrupter ends a restore at its n-th step. A step is a report of progress, or the moment before or
+// after a write to the store.
+type interrupter struct {
+	objectstore.Archive
+	remaining atomic.Int32
+	cancel    func()
+}
+
+func (i *interrupter) step() {
+	if i.remaining.Add(-1) == 0 {
+		i.cancel()
+	}
+}
+
+func (i *interrupter) around(ctx context.Context, write func() error) error {
+	i.step()
+	defer i.step()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return write()
+}
+
+func (i *interrupter) Put(ctx context.Context, key string, body objectstore.Body, o objectstore.PutOptions) error {
+	return i.around(ctx, func() error { return i.Archive.Put(ctx, key, body, o) })
+}
+
+func (i *interrupter) PutFrom(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+	return i.around(ctx, func() error { return i.Archive.PutFrom(ctx, key, content, size) })
+}
+
+func (i *interrupter) Copy(ctx context.Context, key string, from objectstore.Source) error {
+	return i.around(ctx, func() error { return i.Archive.Copy(ctx, key, from) })
+}
+
+// restoreUntil restores one topic, and reports whether it was interrupted at the step.
+func (s *site) restoreUntil(step int, old *site, topic, as string, atProgress func(string)) bool {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	target := &interrupter{Archive: objectstore.Files(s.dir), cancel: cancel}
+	plan := must(restore.NewPlan(ctx, restore.Options{Cluster: s.Cluster, Source: bucket.New(objectstore.Files(old.dir), bucket.Layout{}),
+		Target: bucket.New(target, bucket.Layout{}), Topics: []string{topic}, As: as, Parallelism: 1,
+		Progress: func(format string, _ ...any) {
+			if atProgress != nil {
+				atProgress(format)
+			}
+			target.step()
+		}}))
+	target.remaining.Store(int32(step))
+	if _, err := plan.Execute(ctx); ctx.Err() == nil {
+		check(s.t, err)
+	}
+	return ctx.Err() != nil
+}
+
+func TestARestoreContinuesAfterEachStep(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	old.createTiered("tiered", 1)
+	old.create("table", 1, "cleanup.policy=compact")
+	p := old.producer(nil)
+	old.send(p, "tiered", "pad0", "pad1", "pad2")
+	old.send(p, "table", "a", "b", "c")
+	old.awaitUpload("tiered", 2)
+	old.commit("g", "tiered", 1)
+	old.commit("g", "table", 1)
+	old.run("backup", 0)
+	old.wantUnchanged()
+	s := startSite(t)
+	for topic, want := range map[string]string{"tiered": "0:pad0 1:pad1", "table": "0:a 1:b 2:c"} {
+		step := 0
+		for interrupted := true; interrupted; {
+			step++
+			name := fmt.Sprint(topic, step)
+			interrupted = s.restoreUntil(step, old, topic, name, nil)
+			s.restoreUntil(0, old, topic, name, nil)
+			s.wantRecords(name, want)
+			s.wantOffset("g", name, 1)
+			if _, left := s.configOf(name)["max.message.bytes"]; left {
+				t.Errorf("%s keeps the configuration of its loading", name)
+			}
+		}
+		if step < 8 {
+			t.Errorf("%s took only %d steps", topic, step)
+		}
+	}
+	s.run("verify-remote", 0, "agree")
+
+	// A topic that was deleted before its restore ended must not get the same id again.
+	for step := 1; ; step++ {
+		s.restoreUntil(step, old, "tiered", "again", nil)
+		if first, err := s.Topic(t.Context(), "again"); err == nil {
+			check(t, s.Admin.DeleteTopics(t.Context(), "again"))
+			s.restoreUntil(0, old, "tiered", "again", nil)
+			if must(s.Topic(t.Context(), "again")).ID == first.ID {
+				t.Error("the id of a deleted topic is used again")
+			}
+			break
+		}
+	}
+	s.wantRecords("again", "0:pad0 1:pad1")
+
+	// A group that has begun to read keeps its offset.
+	s.restoreUntil(0, old, "table", "read", func(format string) {
+		if strings.HasPrefix(format, "committing") {
+			s.commit("g", "read", 3)
+		}
+	})
+	s.wantOffset("g", "read", 3)
+
+	// Records of another client must not pass for those of an earlier run.
+	s.restoreUntil(5, old, "table", "shared", nil) // the step before its records
+	s.wantRecords("shared", "")
+	s.send(s.producer(nil), "shared", "foreign")
+	s.run("restore --execute --topic table --as shared --from "+old.config, 1, "another client has written")
+}
+
+func TestARenamedTopicKeepsItsACLs(t *testing.T) {
+	t.Parallel()
+	old := startSite(t, withACLs()...)
+	old.createACLs(topicACL("DENY", "eve", "PREFIXED", "pay"), topicACL("ALLOW", "*", "LITERAL", "*"), topicACL("ALLOW", "bob", "LITERAL", "payments"), topicACL("ALLOW", "carl", "LITERAL", "other"))
+	old.create("payments", 1, "cleanup.policy=compact")
+	old.send(old.producer(nil), "payments", "a")
+	old.run("backup", 0)
+	command := "restore --execute --topic payments --as drill --from " + old.config
+
+	open := startSite(t)
+	open.run(command, 1, "the target has no authorizer", "nothing was changed")
+	open.run(command+" --skip-acls", 0, "No ACL is restored")
+
+	s := startSite(t, withACLs()...)
+	s.createACLs(topicACL("ALLOW", "dave", "PREFIXED", "dr"))
+	s.run(strings.Replace(command, "--execute", "", 1), 0, "An ACL of the target that the backup does not have applies to topic drill", "User:dave")
+	want := []client.ACL{topicACL("DENY", "eve", "LITERAL", "drill"), topicACL("ALLOW", "*", "LITERAL", "drill"), topicACL("ALLOW", "bob", "LITERAL", "drill"), topicACL("ALLOW", "dave", "PREFIXED", "dr")}
+	checked := false
+	s.restoreUntil(0, old, "payments", "drill", func(format string) {
+		if format != "creating %s" {
+			return
+		}
+		checked = true
+		var got []client.ACL
+		for deadline := time.Now().Add(5 * time.Second); len(got) < len(want) && time.Now().Before(deadline); {
+			got = must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))
+		}
+		if len(got) != len(want) || slices.ContainsFunc(want, func(acl client.ACL) bool { return !slices.Contains(got, acl) }) {
+			t.Errorf("before the topic exists, the ACLs are %v", got)
+		}
+	})
+	if !checked {
+		t.Error("the topic was not created")
+	}
+}
+
+func TestARestoreRefusesWhatWouldGoWrong(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	segments := old.fill("logs")
+	old.create("table", 1, "cleanup.policy=compact")
+	old.create("reborn", 1)
+	old.send(old.producer(nil), "table", "a")
+	old.run("backup", 0)
+	old.run("backup", 0)
+	check(t, old.Admin.DeleteTopics(t.Context(), "reborn"))
+	old.fill("reborn")
+	old.fill("newer")
+	from := "restore --execute --from " + old.config
+	old.run(from, 1, "the same store and prefix")
+	alias := filepath.Join(t.TempDir(), "alias")
+	check(t, os.Symlink(old.dir, alias))
+	old.run("restore --execute --topic logs --as copy --from "+storeConfig(t, alias), 1, "the same store and prefix")
+	check(t, old.node.Stop())
+
+	connect(t, kafkatest.Start(t), t.TempDir()).run(from+" --topic logs", 1, "lack remote.log.storage.system.enable=true")
+	s := startSite(t)
+	s.run("restore --from "+storeConfig(t, t.TempDir()), 1, "no backup and no segment")
+	s.run(from+" --topic absent", 1, "Topic absent is not in the backup")
+	s.run(from+" --topic logs --replication-factor 3", 1, "live brokers in the target (1)")
+	s.run(from+" --topic logs --config no.such.key=1", 1, "The target refuses topic logs")
+	s.run("restore --topic logs --config retention.ms=1 --from "+old.config, 0, "3 of 3 segments are older than retention.ms")
+	s.create("logs", 1)
+	s.run(from, 1, "Topic logs exists in the target", "reborn was deleted and created again after the backup")
+	s.run(from+" --exclude logs --history newest", 0, "newer is not in the backup, and is restored from its manifests")
+	s.wantRecords("newer", filled)
+	s.wantRecords("reborn", filled)
+	s.wantRecords("logs", "")
+	s.run(from+" --topic reborn --as first --history backup", 0, "restored empty")
+
+	check(t, os.Truncate(old.path(segments[1], bucket.LogSuffix), 100))
+	s.run(from+" --topic logs --as gaps", 1, "offsets 2 to 3 are missing", segments[1].ID.String()+".log", "--allow-gaps")
+	s.run(from+" --topic logs --as gaps --allow-gaps", 0, "restored with a gap")
+	s.wantRecords("gaps", "0:pad0 1:pad1 4:pad4 5:pad5")
+
+	object := must(filepath.Glob(old.dir + "/_backup/0000000002/*.log"))[0]
+	check(t, os.Truncate(object, 10))
+	s.run(from+" --topic table --as t2", 1, filepath.Base(object), "--generation")
+	check(t, os.Truncate(old.dir+"/_backup/0000000002/index.json.gz", 40))
+	s.run(from+" --topic table --as t2", 1, "0000000002/index.json.gz", "the store has [2 1]")
+	s.run(from+" --topic table --as t2 --generation 1", 0)
+	s.wantRecords("t2", "0:a")
+	s.run("restore --topic newer --as n2 --generation none --from "+old.config, 0, "No backup is used", "3 segments")
+	s.run("verify-remote --read-data", 0)
+}
+
+func TestAWrongStoreIsRefused(t *testing.T) {
+	t.Parallel()
+	s := startSite(t)
+	wrong := t.TempDir()
+	option := " --storage-config " + storeConfig(t, wrong)
+	s.run("restore --execute --from "+s.config+option, 1, "not the store that the cluster uses", "_clusters/")
+	s.fill("logs")
+	s.run("backup"+option, 1, "not the store that the cluster uses", "logs-")
+	s.run("backup --every 1ms"+option, 1, "not the store that the cluster uses")
+	s.run("verify-remote"+option, 3, "WRONG-STORE")
+	if entries := must(os.ReadDir(wrong)); len(entries) > 0 {
+		t.Errorf("the wrong store has %v", entries)
+	}
+}
+
+// Apache Kafka 4.4 responds to the restore keys as to any unknown key.
+func TestApacheKafkaIsNoTarget(t *testing.T) {
+	t.Parallel()
+	listener := tooltest.Listen(t)
+	port := int32(listener.Addr().(*net.TCPAddr).Port)
+	go tooltest.FakeNode{MaxVersions: map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.CreateTopics: 7}, Fill: func(response kmsg.Response) {
+		switch r := response.(type) {
+		case *kmsg.MetadataResponse:
+			r.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "127.0.0.1", Port: port}}
+			r.ControllerID = 1
+		case *kmsg.CreateTopicsResponse:
+			r.Topics = []kmsg.CreateTopicsResponseTopic{{ErrorCode: int16(kafka.ErrInvalidConfig), ErrorMessage: new("Unknown topic config name: " + kafka.RestoreLeaderEpochKey)}}
+		}
+	}}.Serve(listener)
+	_, stderr, exit := tooltest.Call(Run, "restore", "--bootstrap-server", listener.Addr().String(), "--storage-config", storeConfig(t, t.TempDir()), "--from", storeConfig(t, t.TempDir()))
+	if exit != 1 || !strings.Contains(stderr, "only a Barnabas cluster") {
+		t.Errorf("exit code %d: %s", exit, stderr)
+	}
+}
+
+func TestMistakesOnTheCommandLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"restore":                                  "from",
+		"restore --from f --as x":                  "--as needs exactly one --topic",
+		"restore --from f --topic ../x":            "Topic name is invalid",
+		"restore --from f --history both":          "--history must be",
+		"restore --from f --generation 0":          "--generation must be",
+		"restore --from f --config retention.ms":   "name=value",
+		"restore --from f --topic a --exclude b":   "exclude",
+		"backup --every 0s":                        "--every must be",
+		"verify-remote --parallelism 0":            "--parallelism must be",
+		"verify-remote --grace soon":               "--grace must be",
+		"restore --from f --replication-factor -1": "--replication-factor must be",
+	} {
+		_, stderr, exit := tooltest.CallLine(Run, line+" --bootstrap-server 127.0.0.1:1 --storage-config absent")
+		if first, _, _ := strings.Cut(stderr, "\n"); exit != 1 || !strings.Contains(first, want) {
+			t.Errorf("%s: exit code %d: %s", line, exit, first)
+		}
+	}
+}
