@@ -25,6 +25,7 @@ type broker struct {
 	replicas                            *replica.Manager
 	member                              *membership.Member // nil before the first image
 	assignments                         *membership.Assignments
+	tiering                             *tiering // nil without tiered storage
 	heartbeats, partitions, directories channel
 
 	image    *image.Image   // as far as it is applied; nil before the first
@@ -57,6 +58,10 @@ func (p *process) openBroker() error {
 	}
 	if p.soleVoter() {
 		o.MetadataCuts = p.quorum.Cuts()
+	}
+	if w.Tiering.Enabled {
+		b.tiering = newTiering(p)
+		o.Remote = b.tiering.remote()
 	}
 	var err error
 	p.broker = b
@@ -155,6 +160,9 @@ func (b *broker) applyDeltas() {
 	first := b.image == nil
 	b.deltas = nil
 	b.image = d.New
+	if b.tiering != nil {
+		b.tiering.publish(d)
+	}
 	b.replicas.Apply(d)
 	at := membership.Metadata{Offset: d.New.Position.Offset, Version: d.New.Features.MetadataVersion}
 	switch {
@@ -282,6 +290,10 @@ func (b *broker) serve(req kmsg.Request, reply func(kmsg.Response)) {
 			resp.Topics = append(resp.Topics, out)
 		}
 		reply(resp)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		reply(b.epochEnds(r))
+	case *kmsg.DeleteRecordsRequest:
+		b.deleteRecords(r, reply)
 	case *kmsg.ProduceRequest:
 		in := r.Topics[0].Partitions[0]
 		out := kmsg.NewProduceResponseTopicPartition()
@@ -291,6 +303,28 @@ func (b *broker) serve(req kmsg.Request, reply func(kmsg.Response)) {
 			Appends: []replica.Append{{Topic: topicName, Records: in.Records, Out: &out}},
 		}})
 	}
+}
+
+func (b *broker) epochEnds(r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for _, t := range r.Topics {
+		out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for i := range t.Partitions {
+			out.Partitions = append(out.Partitions, b.replicas.OffsetForLeaderEpoch(t.Topic, &t.Partitions[i]))
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
+}
+
+func (b *broker) deleteRecords(r *kmsg.DeleteRecordsRequest, reply func(kmsg.Response)) {
+	in := r.Topics[0].Partitions[0]
+	timeout := time.Duration(r.TimeoutMillis) * time.Millisecond
+	list := []replica.RecordDeletion{{Topic: topicName, Partition: in.Partition, Offset: kafka.Offset(in.Offset), Timeout: timeout}}
+	b.replicas.DeleteRecords(list, func() {
+		out := kmsg.DeleteRecordsResponseTopicPartition{Partition: in.Partition, ErrorCode: int16(list[0].Code)}
+		reply(&kmsg.DeleteRecordsResponse{Topics: []kmsg.DeleteRecordsResponseTopic{{Topic: topicName, Partitions: []kmsg.DeleteRecordsResponseTopicPartition{out}}}})
+	})
 }
 
 type fetchCaller struct {

@@ -47,6 +47,10 @@ func (c *recordChecker) refresh(p *process) {
 		}
 		reopened := m.owner != any(r)
 		before := m.highWatermark
+		startBefore := m.logStart
+		if reopened {
+			startBefore = 0
+		}
 		lost, firstNew, err := m.refresh(r, v.Log)
 		if err != nil {
 			c.w.fail(LogMatching, "%s: broker %d: %v", h.name, p.id, err)
@@ -74,7 +78,9 @@ func (c *recordChecker) refresh(p *process) {
 			}
 		}
 		h.checkStart(p.id, m)
-		if m.start > 0 && !c.w.Retention {
+		if c.w.remote != nil {
+			c.w.remote.checker.logStartSeen(number, p.id, m, startBefore)
+		} else if m.start > 0 && !c.w.Retention {
 			c.w.fail(CommittedIsKept, "%s: the log of broker %d starts at %d without retention", h.name, p.id, m.start)
 		}
 	}
@@ -116,6 +122,9 @@ func (c *recordChecker) check(p *process) {
 			// A restarted broker takes its old role until it is registered, but serves nobody.
 			if p.broker.serving {
 				h.checkLeader(p.id, v.LeaderEpoch, &p.replicas[number])
+			}
+			if p.broker.serving && c.w.remote != nil && v.LeaderEpoch == c.w.metadata.partition(number).LeaderEpoch {
+				c.w.remote.checker.checkLeader(number, p.id, v.LeaderEpoch, &p.replicas[number])
 			}
 		}
 		c.checkInSync(number)

@@ -7,7 +7,7 @@
 // docs/design/simulation.md says what is modelled and how to replay a failure.
 //
 // A run depends on its Scenario alone. Nothing here may read a real clock, start a goroutine
-// or let the order of a map decide anything.
+// that is not a coroutine, or let the order of a map decide anything.
 //
 // Files:
 //
@@ -20,6 +20,11 @@
 //	broker.go          its broker role
 //	channel.go         a broker's requests to the active controller
 //	producer.go        the load
+//	consumer.go        the readers of a tiered topic, and DeleteRecords
+//	coroutine.go       blocking code as a series of events
+//	tiering.go         a broker's uploads, deletions and remote reads
+//	remote_storage.go  the store and the topic __remote_log_metadata, and their faults
+//	remote_topic.go    a broker's client of that topic
 //	faults.go          crashes, freezes, cuts, administrative changes, the fault budget
 //	damage.go          flipped bits and lost files of the metadata log
 //	lost_disk.go       emptied disks, removed directories, restored backups; their budget
@@ -29,6 +34,7 @@
 //	check_metadata.go  the checks of the quorum
 //	check_records.go   the checks of the partitions
 //	check_elections.go unclean elections and the sessions of leaders
+//	check_tiered.go    remote segments and log starts
 //	durability.go      what a power cut would leave
 //	recovery.go        liveness
 package sim

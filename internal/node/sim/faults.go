@@ -27,6 +27,12 @@ func (w *world) injectFaults() {
 	if w.FalseRefusals {
 		faults = append(faults, w.refuse, w.refuse, w.refuse)
 	}
+	if w.Tiering.Enabled {
+		faults = append(faults, w.remote.failStore, w.remote.failTopic)
+	}
+	if w.Tiering.DeleteRecords {
+		faults = append(faults, w.deleteRecords, w.deleteRecords)
+	}
 	w.faulty = true
 	for end := w.elapsed + w.Duration; w.elapsed < end; {
 		w.runFor(w.upTo(2 * w.FaultInterval))
@@ -181,8 +187,10 @@ func (w *world) restartNode(n *node) {
 	w.after(0, p, p.beginStop)
 }
 
-func (w *world) freeze() {
-	if p := w.victim().process; p != nil && p.quorum != nil {
+func (w *world) freeze() { w.freezeNode(w.victim()) }
+
+func (w *world) freezeNode(n *node) {
+	if p := n.process; p != nil && p.quorum != nil {
 		p.frozenUntil = max(p.frozenUntil, w.elapsed+w.outage())
 		w.note("freeze", p.id, p.frozenUntil)
 	}

@@ -24,6 +24,10 @@ const (
 	LiveLeaderStays     Invariant = "no unclean election within a live leader's session"
 	AckedIsCommitted    Invariant = "an acknowledged record is committed"
 	NoDuplicates        Invariant = "idempotent batches are committed once, in order"
+	Readable            Invariant = "committed records above the log start are readable"
+	LogStartIsRight     Invariant = "the log start moves only as allowed"
+	FinishedIsComplete  Invariant = "a finished segment is complete and committed"
+	ObjectsAreRecorded  Invariant = "every object is recorded"
 	NoFailure           Invariant = "no node fails"
 	Liveness            Invariant = "the cluster recovers"
 )
@@ -36,6 +40,9 @@ type history struct {
 
 	leaders map[kafka.LeaderEpoch]kafka.BrokerID
 	written map[position]writtenBatch
+	// bytesAt has the largest bytesThrough of the batches that end at an offset, and mostBytes that of all.
+	bytesAt   map[kafka.Offset]int64
+	mostBytes int64
 	// committed is the longest prefix that was below a high watermark, and committedIn the
 	// leader epoch in which each of its batches first was.
 	committed   entries
@@ -50,10 +57,14 @@ type position struct {
 	offset kafka.Offset
 }
 
-type writtenBatch struct{ batch, previous entry }
+type writtenBatch struct {
+	batch, previous entry
+	// bytesThrough is the size of the log from offset 0 to the end of the batch.
+	bytesThrough int64
+}
 
 func newHistory(w *world, name string) *history {
-	return &history{w: w, name: name, leaders: map[kafka.LeaderEpoch]kafka.BrokerID{}, written: map[position]writtenBatch{}}
+	return &history{w: w, name: name, leaders: map[kafka.LeaderEpoch]kafka.BrokerID{}, written: map[position]writtenBatch{}, bytesAt: map[kafka.Offset]int64{}}
 }
 
 // leads notes a leader and reports whether it is the first sight of its epoch.
@@ -78,13 +89,29 @@ func (h *history) match(id kafka.BrokerID, log entries, from int) {
 		first, known := h.written[at]
 		switch {
 		case !known:
-			h.written[at] = now
+			h.noteWritten(at, now)
 		case first.batch != now.batch:
 			h.w.fail(LogMatching, "%s: node %d has %v, another log had %v", h.name, id, now.batch, first.batch)
 		case i > 0 && first.previous != entry{} && first.previous != now.previous:
 			h.w.fail(LogMatching, "%s: node %d has %v after %v, another log had it after %v", h.name, id, now.batch, now.previous, first.previous)
 		}
 	}
+}
+
+func (h *history) noteWritten(at position, b writtenBatch) {
+	before := h.bytesAt[b.batch.base]
+	if b.previous != (entry{}) {
+		before = h.written[position{epoch: b.previous.epoch, offset: b.previous.base}].bytesThrough
+	}
+	b.bytesThrough = before + int64(b.batch.size)
+	h.written[at] = b
+	h.bytesAt[b.batch.next] = max(h.bytesAt[b.batch.next], b.bytesThrough)
+	h.mostBytes = max(h.mostBytes, b.bytesThrough)
+}
+
+// isWritten reports whether some replica has had a batch.
+func (h *history) isWritten(e entry) bool {
+	return h.written[position{epoch: e.epoch, offset: e.base}].batch == e
 }
 
 // commit notes that a node takes a batch for committed, and reports whether it is the first.

@@ -16,9 +16,11 @@ type entry struct {
 	base, next kafka.Offset
 	epoch      kafka.LeaderEpoch
 	// content is the batch's own CRC, which leaves out the offset and the epoch.
-	content  uint32
-	producer kafka.ProducerID
-	sequence int32
+	content   uint32
+	producer  kafka.ProducerID
+	sequence  int32
+	size      int
+	timestamp kafka.TimestampMs
 }
 
 // checksumFrom is where the bytes begin that a batch's CRC covers.
@@ -26,12 +28,14 @@ const checksumFrom = 21
 
 func entryOf(b record.Batch) entry {
 	return entry{
-		base:     b.BaseOffset(),
-		next:     b.NextOffset(),
-		epoch:    b.LeaderEpoch(),
-		content:  crc32.ChecksumIEEE(b[checksumFrom:]),
-		producer: b.ProducerID(),
-		sequence: b.Header().BaseSequence,
+		base:      b.BaseOffset(),
+		next:      b.NextOffset(),
+		epoch:     b.LeaderEpoch(),
+		content:   crc32.ChecksumIEEE(b[checksumFrom:]),
+		producer:  b.ProducerID(),
+		sequence:  b.Header().BaseSequence,
+		size:      len(b),
+		timestamp: b.MaxTimestamp(),
 	}
 }
 
@@ -62,9 +66,10 @@ func (es entries) end() kafka.Offset {
 // mirror is what the checkers have read of one log. It outlives the process, so that a
 // restart can be compared with it.
 type mirror struct {
-	entries       entries
-	start         kafka.Offset
-	highWatermark kafka.Offset
+	entries entries
+	// start is where the entries begin. With tiering, logStart can be below it.
+	start, logStart kafka.Offset
+	highWatermark   kafka.Offset
 
 	// doubtful says that the disk may have less than the entries. The next opening ends that.
 	doubtful bool
@@ -78,6 +83,11 @@ type mirror struct {
 // holds reports whether the log has the batch, or has deleted it as old.
 func (m *mirror) holds(e entry) bool { return e.next <= m.start || m.entries.contains(e) }
 
+// hasEpochOf reports whether a batch that ends above the log start belongs to the log, by its epochs.
+func (m *mirror) hasEpochOf(e entry) bool {
+	return e.next <= m.logStart || (e.next <= m.seen.LogEnd() && m.seen.EpochOf(e.next-1) == e.epoch)
+}
+
 // agrees reports whether the other log holds every batch of this one.
 func (m *mirror) agrees(other *mirror) bool {
 	return !slices.ContainsFunc(m.entries, func(e entry) bool { return !other.holds(e) })
@@ -86,7 +96,7 @@ func (m *mirror) agrees(other *mirror) bool {
 // refresh reads what has changed. It returns the batches that the log has lost or replaced,
 // and the index of the first new one.
 func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firstNew int, err error) {
-	old := m.entries[m.entries.search(log.LogStart()):]
+	old := m.entries[m.entries.search(log.LocalStart()):]
 	// If the last batch that is still within the log is unchanged, only the rest is read.
 	keep := old.search(log.LogEnd())
 	if owner != m.owner {
@@ -94,7 +104,7 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 	}
 	var read entries
 	if keep > 0 {
-		read, err = readEntries(log, max(old[keep-1].base, log.LogStart()))
+		read, err = readEntries(log, max(old[keep-1].base, log.LocalStart()))
 		if len(read) > 0 && read[0] == old[keep-1] {
 			read = read[1:]
 		} else {
@@ -102,7 +112,7 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 		}
 	}
 	if keep == 0 {
-		read, err = readEntries(log, log.LogStart())
+		read, err = readEntries(log, log.LocalStart())
 	}
 	for _, e := range old[keep:] {
 		if !read.contains(e) {
@@ -120,7 +130,8 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 	m.doubtful = m.doubtful && owner == m.owner
 	m.owner = owner
 	m.seen = log
-	m.start = log.LogStart()
+	m.start = log.LocalStart()
+	m.logStart = log.LogStart()
 	m.highWatermark = log.HighWatermark()
 	return lost, keep, err
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -117,7 +118,7 @@ func (n *node) configure() {
 		}
 	}
 	var err error
-	n.config, _, err = config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: []string{
+	n.config, _, err = config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: append([]string{
 		fmt.Sprint("node.id=", n.id), "process.roles=" + strings.Join(roles, ","), "listeners=" + strings.Join(listeners, ","),
 		"controller.listener.names=" + controllerListener, quorumKey + strings.Join(quorum, ","), "log.dirs=" + dataDir,
 		"controller.quorum.election.timeout.ms=400", "controller.quorum.election.backoff.max.ms=400",
@@ -129,8 +130,20 @@ func (n *node) configure() {
 		"log.flush.offset.checkpoint.interval.ms=2000", "log.flush.start.offset.checkpoint.interval.ms=2500",
 		"log.initial.task.delay.ms=500", "log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000",
 		"leader.imbalance.check.interval.seconds=5", fmt.Sprint("auto.leader.rebalance.enable=", w.Rebalance),
-	}})
+	}, w.tieringKeys()...)})
 	w.must(err)
+}
+
+// tieringKeys turns tiered storage on. The store that the keys name is never opened.
+func (w *world) tieringKeys() []string {
+	if !w.Tiering.Enabled {
+		return nil
+	}
+	return []string{
+		"remote.log.storage.system.enable=true", "remote.fetch.max.wait.ms=200", "log.retention.check.interval.ms=300",
+		"rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage", "rsm.config.storage.root=/bucket",
+		fmt.Sprint("follower.fetch.last.tiered.offset.enable=", w.Tiering.FromLastTiered),
+	}
 }
 
 func (n *node) format(voters raft.VoterSet) {
@@ -187,6 +200,13 @@ func (w *world) createTopic() {
 	}
 	set("min.insync.replicas", w.MinISR)
 	set("internal.segment.bytes", pick(w.random, 1500, 6000, 1<<20))
+	if tiering := w.Tiering; tiering.Enabled {
+		set("remote.storage.enable", true)
+		set("segment.ms", 700)
+		set("local.retention.ms", tiering.LocalRetention.Milliseconds())
+		set("retention.ms", cmp.Or(tiering.Retention.Milliseconds(), -1))
+		set("retention.bytes", cmp.Or(tiering.RetentionBytes, -1))
+	}
 	if w.FlushEach {
 		set("flush.messages", 1)
 	}

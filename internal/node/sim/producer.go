@@ -36,7 +36,7 @@ func (w *world) startProducers() {
 		for i, acks := range []int16{replica.AcksAll, replica.AcksAll, replica.AcksLeader} {
 			// A replica that restarts at the leader's log start forgets producers, so with
 			// retention a late retry can be appended again. An unclean election loses sequences.
-			idempotent := i == 0 && !w.Retention && !w.UncleanElections
+			idempotent := i == 0 && !w.Retention && !w.UncleanElections && !w.Tiering.deletes()
 			p := &producer{w: w, id: kafka.ProducerID(len(w.producers) + 1), partition: partition, acks: acks, idempotent: idempotent}
 			w.producers = append(w.producers, p)
 			p.pause()
@@ -53,7 +53,7 @@ func (p *producer) pause() {
 func (p *producer) send() {
 	w := p.w
 	if p.leader == nil {
-		p.leader = p.findLeader()
+		p.leader = w.findLeader(p.partition)
 		if p.leader == nil {
 			p.pause()
 			return
@@ -69,13 +69,14 @@ func (p *producer) send() {
 	}}})
 }
 
-func (p *producer) findLeader() *node {
-	n := p.w.nodes[p.w.random.IntN(p.w.Brokers)]
+// findLeader returns the leader of a partition by the metadata of any broker, or nil.
+func (w *world) findLeader(partition int32) *node {
+	n := w.nodes[w.random.IntN(w.Brokers)]
 	if n.process == nil || n.process.broker == nil || n.process.broker.image == nil {
 		return nil
 	}
-	if t := n.process.broker.image.Topics.ByName(topicName); t != nil && t.Partition(p.partition).Leader != kafka.NoBroker {
-		return p.w.nodes[t.Partition(p.partition).Leader-1]
+	if t := n.process.broker.image.Topics.ByName(topicName); t != nil && t.Partition(partition).Leader != kafka.NoBroker {
+		return w.nodes[t.Partition(partition).Leader-1]
 	}
 	return nil
 }

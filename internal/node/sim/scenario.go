@@ -50,7 +50,26 @@ type Scenario struct {
 	FalseRefusals    bool
 	UncleanElections bool // unclean.leader.election.enable
 	WithoutELR       bool // eligible.leader.replicas.version 0; it needs LostDisks or UncleanElections
+
+	Tiering Tiering
 }
+
+// Tiering is the part of a scenario that concerns tiered storage. It excludes Scenario.Retention.
+type Tiering struct {
+	Enabled bool
+	// Retention and RetentionBytes limit the whole log unless they are zero.
+	Retention      time.Duration
+	RetentionBytes int64
+	LocalRetention time.Duration
+	DeleteRecords  bool
+	FromLastTiered bool // follower.fetch.last.tiered.offset.enable
+	// Failures is the share of the requests to the store and to the metadata topic that fail.
+	// Crashes is the share before which the broker crashes, and that before which it freezes.
+	Failures, Crashes float64
+}
+
+// deletes reports whether the log start can rise.
+func (t Tiering) deletes() bool { return t.Retention > 0 || t.RetentionBytes > 0 || t.DeleteRecords }
 
 // NewScenario draws the scenario of a seed.
 func NewScenario(seed uint64) Scenario {
@@ -88,6 +107,40 @@ func NewRefusalScenario(seed uint64) Scenario {
 	s.FalseRefusals = true
 	s.UncleanElections = r.IntN(4) > 0
 	s.WithoutELR = s.UncleanElections && r.IntN(3) == 0
+	return s
+}
+
+// NewTieredScenario draws a scenario with a tiered topic. A third have lost disks, and a third
+// unclean elections.
+func NewTieredScenario(seed uint64) Scenario {
+	s, r := newSmallScenario(seed)
+	s.Retention = false
+	// A small quorum and fewer faults leave time for uploads.
+	s.Brokers = min(s.Brokers, 4)
+	s.Voters = 1
+	s.Spares = 0
+	s.DynamicVoters = false
+	s.FetchBytes = max(s.FetchBytes, 2000)
+	s.FaultInterval = max(s.FaultInterval, 700*time.Millisecond)
+	s.Partitions = min(s.Partitions, 2)
+	switch seed % 3 {
+	case 1:
+		s.LostDisks = true
+		s.Reassignments = false
+	case 2:
+		s.UncleanElections = true
+		s.WithoutELR = r.IntN(2) == 0
+	}
+	s.Tiering = Tiering{
+		Enabled:        true,
+		Retention:      pick[time.Duration](r, 0, 0, 0, 6) * time.Second,
+		RetentionBytes: pick[int64](r, 0, 0, 5000),
+		LocalRetention: pick[time.Duration](r, 100, 1500) * time.Millisecond,
+		DeleteRecords:  r.IntN(3) == 0,
+		FromLastTiered: r.IntN(3) == 0,
+		Failures:       pick(r, 0, 0.02, 0.1),
+		Crashes:        pick(r, 0, 0.002, 0.005),
+	}
 	return s
 }
 

@@ -23,6 +23,9 @@ const gateSeeds = 30
 // smallGateSeeds is how many seeds each of the other kinds of scenario gets.
 const smallGateSeeds = 15
 
+// tieredGateSeeds take about three seconds of CPU.
+const tieredGateSeeds = 6
+
 // check runs one scenario and reports a violation with the command that replays it.
 func check(t *testing.T, s Scenario, trace io.Writer) Result {
 	t.Helper()
@@ -53,6 +56,13 @@ func TestFalseRefusals(t *testing.T) {
 	runSeeds(t, NewRefusalScenario, smallGateSeeds,
 		"acks=all batch acknowledged", "false refusal", "unclean election",
 		"stopped leader replaced within its session", "live leader replaced while it refuses",
+	)
+}
+
+func TestTiered(t *testing.T) {
+	runSeeds(t, NewTieredScenario, tieredGateSeeds,
+		"segment uploaded", "segment expired", "segments overlap", "unfinished upload deleted", "remote batch read", "checkpoint for a follower",
+		"store request failed", "metadata committed late", "crash between two steps", "records deleted", "unclean election", "disk emptied",
 	)
 }
 

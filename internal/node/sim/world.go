@@ -62,6 +62,12 @@ type world struct {
 	metadata  *metadataChecker
 	records   *recordChecker
 	elections *electionChecker
+
+	// The following fields are used only with tiering.
+	remote     *remoteStorage
+	consumers  []*consumer
+	coroutines map[*coroutine]bool // that have begun and not ended
+	running    *coroutine
 }
 
 // Run simulates a scenario: it forms the cluster, injects faults under load, ends them, and
@@ -69,6 +75,7 @@ type world struct {
 // the log lines of all nodes.
 func Run(s Scenario, trace io.Writer) (result Result) {
 	w := newWorld(s, trace)
+	defer w.endCoroutines()
 	defer func() {
 		result = Result{Digest: w.digest, Counts: w.counts}
 		switch v := recover().(type) {
@@ -81,8 +88,16 @@ func Run(s Scenario, trace io.Writer) (result Result) {
 	}()
 	w.formCluster()
 	w.startProducers()
+	if s.Tiering.Enabled {
+		w.startConsumers()
+	}
 	w.injectFaults()
 	w.awaitRecovery()
+	if s.Tiering.Enabled {
+		w.readEverything()
+		w.await("remote storage does not converge", w.remote.checker.missingWork)
+		w.readEverything()
+	}
 	return result
 }
 
@@ -96,6 +111,10 @@ func newWorld(s Scenario, trace io.Writer) *world {
 	w.metadata = newMetadataChecker(w)
 	w.records = newRecordChecker(w)
 	w.elections = newElectionChecker(w)
+	if s.Tiering.Enabled {
+		w.remote = newRemoteStorage(w)
+		w.coroutines = map[*coroutine]bool{}
+	}
 	return w
 }
 
