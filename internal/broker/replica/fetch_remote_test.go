@@ -103,7 +103,7 @@ func (n *readingNode) write(topic string, partition int32, timestamps ...kafka.T
 		b.Append(record.Record{Timestamp: timestamp, Value: []byte("value-0000")})
 		raw, err := b.Build()
 		n.check(err)
-		n.put(put{topic, partition, raw})
+		n.put(put{topic: topic, partition: partition, records: raw})
 	}
 }
 
@@ -179,10 +179,10 @@ func TestADownloadWakesTheFetch(t *testing.T) {
 		n.tier(0, 2)
 		n.slow(100 * time.Millisecond)
 		long := fetchOptions{wait: time.Minute, minBytes: 1 << 20}
-		n.same("cold", n.timed(long, from{"a", 0, 0}), "a-0 hw=3 [0..0] after 200ms")
+		n.same("cold", n.timed(long, from{topic: "a"}), "a-0 hw=3 [0..0] after 200ms")
 		time.Sleep(time.Second)
-		n.same("read ahead", n.timed(long, from{"a", 0, 1}), "a-0 hw=3 [1..1] after 0s")
-		n.same("local", n.timed(fetchOptions{}, from{"a", 0, 2}), "a-0 hw=3 [2..2] after 0s")
+		n.same("read ahead", n.timed(long, from{topic: "a", offset: 1}), "a-0 hw=3 [1..1] after 0s")
+		n.same("local", n.timed(fetchOptions{}, from{topic: "a", offset: 2}), "a-0 hw=3 [2..2] after 0s")
 	})
 }
 
@@ -191,7 +191,7 @@ func TestABucketSlowerThanTheWaitDeliversInASession(t *testing.T) {
 		n.write("a", 0, 1, 2)
 		n.tier(0, 1)
 		n.slow(600 * time.Millisecond)
-		first := n.fetch(fetchOptions{}, from{"a", 0, 0})
+		first := n.fetch(fetchOptions{}, from{topic: "a"})
 		id := first.answer.Response.SessionID
 		n.same("first", first.show(), "a-0 hw=2")
 		n.same("second", n.timed(fetchOptions{id: id, epoch: 1}), " after 500ms")
@@ -206,11 +206,11 @@ func TestAHangingBucketDoesNotDelayLocalPartitions(t *testing.T) {
 		n.tier(0, 1)
 		n.slow(time.Hour)
 		o := fetchOptions{wait: 50 * time.Millisecond}
-		n.same("with records", n.timed(o, from{"a", 0, 0}, from{"local", 0, 0}), "a-0 hw=2; local-0 hw=1 [0..0] after 0s")
-		n.same("without", n.timed(o, from{"a", 0, 0}, from{"local", 0, 1}), "a-0 hw=2; local-0 hw=1 after 50ms")
-		n.same("remote only", n.timed(o, from{"a", 0, 0}), "a-0 hw=2 after 500ms")
+		n.same("with records", n.timed(o, from{topic: "a"}, from{topic: "local"}), "a-0 hw=2; local-0 hw=1 [0..0] after 0s")
+		n.same("without", n.timed(o, from{topic: "a"}, from{topic: "local", offset: 1}), "a-0 hw=2; local-0 hw=1 after 50ms")
+		n.same("remote only", n.timed(o, from{topic: "a"}), "a-0 hw=2 after 500ms")
 		time.AfterFunc(time.Second, func() { n.write("local", 0, 2) })
-		n.same("an append", n.timed(fetchOptions{wait: time.Minute}, from{"a", 0, 0}, from{"local", 0, 1}), "a-0 hw=2; local-0 hw=2 [1..1] after 1s")
+		n.same("an append", n.timed(fetchOptions{wait: time.Minute}, from{topic: "a"}, from{topic: "local", offset: 1}), "a-0 hw=2; local-0 hw=2 [1..1] after 1s")
 	})
 }
 
@@ -221,13 +221,13 @@ func TestAFailingBucketOrCatalogGivesARetriableErrorAfterTheWait(t *testing.T) {
 		n.write("local", 0, 1)
 		n.tier(0, 1)
 		n.with(func() { n.loading = true })
-		n.same("catalog", n.timed(fetchOptions{}, from{"a", 0, 0}), "a-0 KAFKA_STORAGE_ERROR after 500ms")
+		n.same("catalog", n.timed(fetchOptions{}, from{topic: "a"}), "a-0 KAFKA_STORAGE_ERROR after 500ms")
 		n.with(func() { n.loading = false })
 		n.slow(-1)
-		n.same("bucket", n.timed(fetchOptions{}, from{"a", 0, 0}), "a-0 KAFKA_STORAGE_ERROR after 500ms")
-		n.same("beside records", n.timed(fetchOptions{}, from{"a", 0, 0}, from{"local", 0, 0}), "a-0 hw=2; local-0 hw=1 [0..0] after 0s")
+		n.same("bucket", n.timed(fetchOptions{}, from{topic: "a"}), "a-0 KAFKA_STORAGE_ERROR after 500ms")
+		n.same("beside records", n.timed(fetchOptions{}, from{topic: "a"}, from{topic: "local"}), "a-0 hw=2; local-0 hw=1 [0..0] after 0s")
 		time.AfterFunc(time.Second, func() { n.slow(0) })
-		n.same("recovery", n.fetch(fetchOptions{wait: time.Minute}, from{"a", 0, 0}).show(), "a-0 hw=2 [0..0]")
+		n.same("recovery", n.fetch(fetchOptions{wait: time.Minute}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
 	})
 }
 
@@ -240,9 +240,9 @@ func TestAMissingObjectIsOutOfRangeOnlyBelowTheLogStart(t *testing.T) {
 		}
 		o := fetchOptions{wait: 5 * time.Second}
 		time.AfterFunc(50*time.Millisecond, func() { n.check(n.replicaOf(0).RaiseLogStart(0, 1)) })
-		n.same("deleted by retention", n.timed(o, from{"a", 0, 0}), "a-0 OFFSET_OUT_OF_RANGE after 100ms")
+		n.same("deleted by retention", n.timed(o, from{topic: "a"}), "a-0 OFFSET_OUT_OF_RANGE after 100ms")
 		n.same("errors logged", fmt.Sprint(strings.Count(n.logs.String(), "level=ERROR")), "0")
-		n.same("lost", n.timed(o, from{"a", 0, 1}), "a-0 CORRUPT_MESSAGE after 5s")
+		n.same("lost", n.timed(o, from{topic: "a", offset: 1}), "a-0 CORRUPT_MESSAGE after 5s")
 		n.same("errors logged", fmt.Sprint(strings.Count(n.logs.String(), "level=ERROR")), "1")
 	})
 }
@@ -254,7 +254,7 @@ func TestRemotePartitionsOfASessionTakeTurns(t *testing.T) {
 		for p := range int32(3) {
 			n.write("a", p, 1, 2, 3)
 			n.tier(p, 2)
-			parts = append(parts, from{"a", p, 0})
+			parts = append(parts, from{topic: "a", partition: p})
 		}
 		n.slow(time.Second)
 		first := n.fetch(fetchOptions{maxBytes: 1}, parts...)
@@ -263,9 +263,9 @@ func TestRemotePartitionsOfASessionTakeTurns(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		n.same("first", n.timed(fetchOptions{id: id, epoch: 1, maxBytes: 1}), "a-0 hw=3 [0..0] after 0s")
 		time.Sleep(3 * time.Second)
-		n.same("second", n.timed(fetchOptions{id: id, epoch: 2, maxBytes: 1}, from{"a", 0, 1}), "a-1 hw=3 [0..0] after 0s")
+		n.same("second", n.timed(fetchOptions{id: id, epoch: 2, maxBytes: 1}, from{topic: "a", offset: 1}), "a-1 hw=3 [0..0] after 0s")
 		time.Sleep(3 * time.Second)
-		n.same("all", n.timed(fetchOptions{id: id, epoch: 3}, from{"a", 1, 1}), "a-2 hw=3 [0..0]; a-0 hw=3 [1..1]; a-1 hw=3 [1..1] after 0s")
+		n.same("all", n.timed(fetchOptions{id: id, epoch: 3}, from{topic: "a", partition: 1, offset: 1}), "a-2 hw=3 [0..0]; a-0 hw=3 [1..1]; a-1 hw=3 [1..1] after 0s")
 	})
 }
 
@@ -278,7 +278,7 @@ func TestTheSeamIsReadableWhileItMoves(t *testing.T) {
 			n.upload(0, kafka.Offset(o+1))
 			time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // retention runs at this moment
 			for range 20 {
-				n.same("a fetch", n.fetch(fetchOptions{epoch: -1}, from{"a", 0, o}).show(), fmt.Sprintf("a-0 hw=%d [%d..%[2]d]", o+2, o))
+				n.same("a fetch", n.fetch(fetchOptions{epoch: -1}, from{topic: "a", offset: o}).show(), fmt.Sprintf("a-0 hw=%d [%d..%[2]d]", o+2, o))
 			}
 		}
 		n.tier(0, 20)
@@ -290,7 +290,7 @@ func TestACommittedRemoteReadListsRemoteAndLocalAborts(t *testing.T) {
 	withReadingNode(t, 1, func(n *readingNode) {
 		n.enlist = new(asked).agree
 		for _, id := range []kafka.ProducerID{7, 8} {
-			n.put(put{"a", 0, transactional(t, id, 0, 0)})
+			n.put(put{topic: "a", records: transactional(t, id, 0, 0)})
 		}
 		n.write("a", 0, 1)
 		for _, id := range []kafka.ProducerID{7, 8} {
@@ -300,9 +300,9 @@ func TestACommittedRemoteReadListsRemoteAndLocalAborts(t *testing.T) {
 		n.write("a", 0, 1)
 		n.tier(0, 4)
 		o := fetchOptions{committed: true, epoch: -1}
-		n.same("remote marker", n.fetch(o, from{"a", 0, 0}).show(), "a-0 hw=6 aborted=7@0 [0..0]")
-		n.same("local marker", n.fetch(o, from{"a", 0, 1}).show(), "a-0 hw=6 aborted=7@0 aborted=8@1 [1..1]")
-		n.same("uncommitted", n.fetch(fetchOptions{epoch: -1}, from{"a", 0, 1}).show(), "a-0 hw=6 [1..1]")
+		n.same("remote marker", n.fetch(o, from{topic: "a"}).show(), "a-0 hw=6 aborted=7@0 [0..0]")
+		n.same("local marker", n.fetch(o, from{topic: "a", offset: 1}).show(), "a-0 hw=6 aborted=7@0 aborted=8@1 [1..1]")
+		n.same("uncommitted", n.fetch(fetchOptions{epoch: -1}, from{topic: "a", offset: 1}).show(), "a-0 hw=6 [1..1]")
 	})
 }
 
@@ -311,7 +311,7 @@ func TestAFollowerServesRemoteRecords(t *testing.T) {
 		n.write("a", 0, 1, 2)
 		n.tier(0, 1)
 		n.lead("a", 0, 2)
-		n.same("on a follower", n.fetch(fetchOptions{epoch: -1}, from{"a", 0, 0}).show(), "a-0 hw=2 [0..0]")
+		n.same("on a follower", n.fetch(fetchOptions{epoch: -1}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
 	})
 }
 
@@ -321,8 +321,8 @@ func TestTheFetchQuotaDelaysOnlyRemoteReads(t *testing.T) {
 		n.tier(0, 1)
 		began := time.Now()
 		for range 20 {
-			n.same("remote", n.fetch(fetchOptions{wait: time.Minute, epoch: -1}, from{"a", 0, 0}).show(), "a-0 hw=2 [0..0]")
-			n.same("local", n.timed(fetchOptions{}, from{"a", 0, 1}), "a-0 hw=2 [1..1] after 0s")
+			n.same("remote", n.fetch(fetchOptions{wait: time.Minute, epoch: -1}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
+			n.same("local", n.timed(fetchOptions{}, from{topic: "a", offset: 1}), "a-0 hw=2 [1..1] after 0s")
 		}
 		if took := time.Since(began); took < 17*time.Second || took > 20*time.Second {
 			t.Errorf("20 batches at one a second took %v", took)

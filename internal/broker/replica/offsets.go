@@ -100,7 +100,8 @@ func (p *Partition) listOffset(q offsetQuery, search *OffsetSearch, out *kmsg.Li
 // lookup finds the offset for a timestamp, or for one of the special ones. What
 // is not found has offset -1.
 func (p *Partition) lookup(r *role, snap *commitlog.Snapshot, q offsetQuery, search *OffsetSearch) (at commitlog.TimestampOffset, code kafka.ErrorCode, err error) {
-	v, timestamp := q.view, q.timestamp
+	v := q.view
+	timestamp := q.timestamp
 	none := commitlog.TimestampOffset{Timestamp: kafka.NoTimestamp, Offset: kafka.NoOffset, LeaderEpoch: kafka.NoLeaderEpoch}
 	end := v.end(snap)
 	// Until the high watermark has reached this leader's epoch, its end says less
