@@ -9,10 +9,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-const (
-	enableKey          = "remote.storage.enable"
-	deleteOnDisableKey = "remote.log.delete.on.disable"
-)
+const deleteOnDisableKey = "remote.log.delete.on.disable"
 
 // cluster implements task.Cluster. It does not take Service.mu.
 type cluster struct{ s *Service }
@@ -33,6 +30,24 @@ func (c cluster) State(p kafka.TopicIDPartition) task.TopicState {
 
 func (c cluster) Refresh(ctx context.Context) error { return c.s.o.Controller.AwaitImage(ctx) }
 
+// sweeperOf returns the broker that sweeps for a partition of the metadata topic. That is its leader,
+// unless the leader is Apache Kafka or has no tiered storage. Then it is the first active broker that has.
+func sweeperOf(img *image.Image, p *image.Partition) kafka.BrokerID {
+	if p == nil || p.Leader == kafka.NoBroker {
+		return kafka.NoBroker
+	}
+	if leader := img.Cluster.Broker(p.Leader); leader != nil && leader.Supports(kafka.FeatureTieredStorage, 1) {
+		return p.Leader
+	}
+	first := kafka.NoBroker
+	for b := range img.Cluster.Brokers.Values() {
+		if b.Active() && b.Supports(kafka.FeatureTieredStorage, 1) && (first == kafka.NoBroker || b.ID < first) {
+			first = b.ID
+		}
+	}
+	return first
+}
+
 func topicSetting(img *image.Image, topic, key string) string {
 	value, _ := img.Configs.Value(image.ConfigResource{Type: image.TopicResource, Name: topic}, key)
 	return strings.ToLower(strings.TrimSpace(value))
@@ -40,11 +55,11 @@ func topicSetting(img *image.Image, topic, key string) string {
 
 // isDisabled reports whether a topic is not tiered and asks for the deletion of its segments.
 func isDisabled(img *image.Image, topic string) bool {
-	enable := topicSetting(img, topic, enableKey)
+	enable := topicSetting(img, topic, image.RemoteStorageKey)
 	return (enable == "" || enable == "false") && topicSetting(img, topic, deleteOnDisableKey) == "true"
 }
 
 // mayHaveSegments reports whether a topic is tiered or may have been.
 func mayHaveSegments(img *image.Image, topic string) bool {
-	return topicSetting(img, topic, enableKey) != "" || topicSetting(img, topic, deleteOnDisableKey) != ""
+	return topicSetting(img, topic, image.RemoteStorageKey) != "" || topicSetting(img, topic, deleteOnDisableKey) != ""
 }

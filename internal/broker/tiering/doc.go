@@ -15,8 +15,8 @@
 //  2. A job runs on one goroutine at a time. After an error it does not run before its back-off
 //     has passed, unless its replica or its leadership has changed.
 //  3. Each cause of failure is logged once, however many partitions it affects, and so is its end.
-//  4. The broker follows a partition of the metadata topic while it leads that partition or hosts
-//     a tiered replica whose records are in it.
+//  4. The broker follows a partition of the metadata topic while it sweeps for that partition or
+//     hosts a tiered replica whose records are in it.
 //
 // Files:
 //
@@ -25,7 +25,7 @@
 //	partitions.go   the hosted replicas: remotelog.Observer
 //	shards.go       the followed partitions of the metadata topic, and their sweeps
 //	checkpoints.go  remotelog.Checkpoints
-//	cluster.go      the state of a topic, for sweeps
+//	cluster.go      the state of a topic, and who sweeps
 //	deletions.go    the ids of deleted topics, and their file
 //	create.go       the creation of the metadata topic
 //	scheduler.go    jobs, pools and back-off

@@ -41,7 +41,7 @@ func (s *Service) publishMetadataTopicLocked(d *image.Delta) {
 		s.jobs.hurry(s.create)
 	case topic == nil && len(d.Brokers) > 0:
 		s.jobs.hurry(s.create)
-	case topic == before:
+	case topic == before && len(d.Brokers) == 0:
 	case topic.ID != s.topicID:
 		s.replaceTopicLocked(topic.ID, topic.Len())
 		s.jobs.hurry(s.create) // which ends its failure

@@ -127,7 +127,8 @@ func TestLatestDeletionsSurviveARestart(t *testing.T) {
 	if err := d.save(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if d = loadDeletions(disk, "/", log); d.has(id(0)) || !d.has(id(1)) || !d.has(id(maxDeletions)) {
+	d = loadDeletions(disk, "/", log)
+	if d.has(id(0)) || !d.has(id(1)) || !d.has(id(maxDeletions)) {
 		t.Error("exactly the oldest id must be gone")
 	}
 }

@@ -23,7 +23,7 @@ type shard struct {
 	// state and load are nil unless it is followed.
 	state *task.Shard
 	load  *job
-	// sweeper and sweep are nil unless this broker leads it.
+	// sweeper and sweep are nil unless this broker sweeps for it.
 	sweeper *task.Sweeper
 	sweep   *job
 }
@@ -55,16 +55,16 @@ func (s *Service) replaceTopicLocked(id kafka.UUID, partitions int) {
 
 // reconcileLocked establishes invariant 4 for a shard, and starts or ends its sweeps.
 func (s *Service) reconcileLocked(sh *shard) {
-	p := s.image.Load().Topics.Partition(s.topicID, sh.number)
-	leads := p != nil && p.Leader == s.o.Config.Node.ID
-	if s.ctx.Err() != nil || (!leads && len(sh.users) == 0) {
+	img := s.image.Load()
+	sweeps := sweeperOf(img, img.Topics.Partition(s.topicID, sh.number)) == s.o.Config.Node.ID
+	if s.ctx.Err() != nil || (!sweeps && len(sh.users) == 0) {
 		s.unfollowLocked(sh)
 		return
 	}
 	if sh.state == nil {
 		s.followLocked(sh)
 	}
-	if !leads {
+	if !sweeps {
 		s.endSweepsLocked(sh)
 	} else if sh.sweeper == nil {
 		s.beginSweepsLocked(sh)

@@ -67,7 +67,7 @@ func FuzzCursor(f *testing.F) {
 	f.Add(batchAt(f, 0))
 	f.Fuzz(func(t *testing.T, batches []byte) {
 		c := newCursor(0, new(events))
-		if _ = c.read(c.at, 0, batches); c.at.next < 0 {
+		if err := c.read(c.at, 0, batches); err == nil && c.at.next < 0 {
 			t.Fatal(c.at)
 		}
 	})

@@ -40,7 +40,7 @@ type Cluster interface {
 // refreshLifetime is how long a sweep relies on a Refresh. It is shorter than reenableGrace.
 const refreshLifetime = reenableGrace / 2
 
-// Sweeper cleans up for a shard whose partition this broker leads.
+// Sweeper cleans up for a shard. One broker does so, but two do no harm.
 type Sweeper struct {
 	w       *Worker
 	shard   *Shard
