@@ -13,6 +13,7 @@
 //	reset.go      builds TCP resets
 //	reject.go     builds the ICMP messages of a firewall
 //	relay.go      a TCP relay in front of a host's listeners
+//	http_proxy.go an HTTP proxy that hangs, refuses and cuts responses
 //	disk.go       a file system that can lose power and fill up
 //	throttle.go   limits the rate of a process's writes to a disk
 package rig

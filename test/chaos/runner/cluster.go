@@ -51,6 +51,7 @@ type cluster struct {
 	router *rig.Router
 	nodes  []*node      // by id, from 1
 	view   *kit.Cluster // has the nodes' first addresses
+	store  *store       // nil without Modes.Tiered
 	binary string
 	modes  Modes
 	flush  bool
@@ -63,6 +64,12 @@ func newCluster(o Options, report *Report) (*cluster, error) {
 		return nil, err
 	}
 	c := &cluster{router: router, view: &kit.Cluster{}, binary: o.Binary, modes: o.Modes, flush: o.Flush}
+	if o.Tiered {
+		c.store, err = newStore(o)
+		if err != nil {
+			return nil, errors.Join(err, c.close())
+		}
+	}
 	var voters []string
 	for id := 1; id <= nodeCount; id++ {
 		n := &kit.Node{ID: int32(id), Dir: filepath.Join(o.Dir, fmt.Sprint("node-", id)), Host: rig.Address(id, 0), Port: 9092, Controller: 9093}
@@ -70,7 +77,7 @@ func newCluster(o Options, report *Report) (*cluster, error) {
 		voters = append(voters, fmt.Sprintf("%d@%s", id, n.ControllerAddress()))
 	}
 	for _, view := range c.view.Nodes {
-		n := &node{Node: view, id: int(view.ID), router: router, report: report}
+		n := &node{Node: view, id: int(view.ID), router: router, report: report, tiered: o.Tiered}
 		n.command = []string{o.Binary, "server", n.Properties(), "--auto-format", "--cluster-id", kit.ClusterID, "--initial-controllers", strings.Join(voters, ",")}
 		c.nodes = append(c.nodes, n)
 		if err := c.equip(n); err != nil {
@@ -111,6 +118,10 @@ func (c *cluster) writeProperties(n *node) error {
 	if c.flush {
 		text = append(text, "log.flush.interval.messages=1\n"...)
 	}
+	if c.store != nil {
+		text = fmt.Appendln(text, strings.Join(kit.TieredBucket(c.store.proxy.URL, bucketName, c.modes.replicas()), "\n"))
+		text = fmt.Appendf(text, "rlmm.config.remote.log.metadata.topic.min.isr=%d\n", minISR)
+	}
 	return os.WriteFile(n.Properties(), text, 0o644)
 }
 
@@ -144,5 +155,8 @@ func (c *cluster) close() error {
 		}
 		return err
 	})
+	if c.store != nil {
+		err = errors.Join(err, c.store.close())
+	}
 	return errors.Join(err, c.router.Close())
 }

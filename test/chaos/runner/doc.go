@@ -19,6 +19,8 @@
 //	faults_operator.go      replaced disks, removed files and restored backups
 //	faults_last_leader.go   the same on the last leader of a partition
 //	faults_reassignment.go  canceled reassignments
+//	faults_bucket.go        MinIO, and the faults of the proxy before it
+//	tiered.go               the checks of tiered topics
 //	remedies.go             the advice of doctor, and following it
 //	unclean.go              the checks of the topic with unclean elections
 //	elections.go            elections that can lose records, from the metadata log

@@ -1,6 +1,10 @@
 package runner
 
-import "slices"
+import (
+	"slices"
+
+	"barnabas/test/chaos/rig"
+)
 
 // effect is the worst that a fault does to a node. The fault budget is stated in effects.
 type effect int
@@ -24,6 +28,8 @@ type kind struct {
 	allNodes, network bool
 	// relays says that the fault needs Modes.Relays.
 	relays bool
+	// bucket says that the fault needs Modes.Tiered.
+	bucket bool
 	// manual says that the cluster may wait for an operator afterwards, if it says what to do.
 	manual bool
 	// cards is how often the kind is in the deck from which faults are drawn.
@@ -50,6 +56,9 @@ func allKinds() []*kind {
 		{name: "relay-restart", network: true, relays: true, cards: 3, inject: restartRelay},
 		{name: "relay-restart-all", network: true, relays: true, cards: 4, inject: restartAllRelays},
 		{name: "last-leader-relay-restart", network: true, relays: true, cards: 2, inject: restartRelayOfLastLeader},
+		{name: "bucket-hang", network: true, bucket: true, cards: 6, inject: disturbBucket(rig.HangRequest, rig.HangResponse)},
+		{name: "bucket-refuse", network: true, bucket: true, cards: 6, inject: disturbBucket(rig.Unavailable, rig.Forbidden, rig.DropRequest)},
+		{name: "bucket-cut", network: true, bucket: true, cards: 6, inject: disturbBucket(rig.CutResponse, rig.DropResponse)},
 		{name: "freeze", cards: 2, inject: freeze},
 		{name: "slow-disk", cards: 2, inject: slowDisk},
 		{name: "full-disk", effect: stops, cards: 2, inject: fillDisk},

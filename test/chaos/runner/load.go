@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -24,6 +25,8 @@ const (
 	observerPause    = time.Second
 	tablePause       = 150 * time.Millisecond
 	ledgerPause      = 50 * time.Millisecond
+	rereadPause      = time.Second
+	expiringPause    = 200 * time.Millisecond
 	churnPause       = 3 * time.Second
 )
 
@@ -38,6 +41,10 @@ type load struct {
 	churn     *workload.Churn
 	ledger    *workload.Ledger // nil without Modes.Unclean
 	replicas  int16
+
+	// These are nil without Modes.Tiered.
+	rereaders []*workload.Rereader
+	expiring  *workload.Ledger
 
 	stop    context.CancelCauseFunc
 	clients sync.WaitGroup
@@ -56,6 +63,13 @@ func newLoad(address string, modes Modes, report *Report) *load {
 	for _, p := range l.pipelines {
 		p.ConfirmCoordinator = true
 	}
+	if modes.Tiered {
+		l.expiring = &workload.Ledger{Address: address, Topic: expiringTopic}
+		l.churn.Configs = tieredConfigs(2 * time.Second)
+		for _, p := range l.pipelines {
+			l.rereaders = append(l.rereaders, &workload.Rereader{Pipeline: p})
+		}
+	}
 	return l
 }
 
@@ -68,7 +82,33 @@ func (l *load) topics() []string {
 	if l.ledger != nil {
 		topics = append(topics, l.ledger.Topic)
 	}
+	if l.isTiered() {
+		topics = append(topics, l.expiring.Topic)
+	}
 	return topics
+}
+
+func (l *load) isTiered() bool { return l.expiring != nil }
+
+// configs returns the configuration of a lasting topic.
+func (l *load) configs(topic string) map[string]*string {
+	configs := map[string]*string{}
+	switch {
+	case topic == l.table.Topic:
+		configs["cleanup.policy"] = new("compact")
+		configs["segment.ms"] = new("5000")
+	case l.isTiered() && topic == ledgerTopic: // it is read after each round, so it has fewer segments
+		configs = tieredConfigs(30 * time.Second)
+	case l.isTiered():
+		configs = tieredConfigs(10 * time.Second)
+	}
+	switch topic {
+	case ledgerTopic:
+		configs["unclean.leader.election.enable"] = new("true")
+	case expiringTopic:
+		configs["retention.ms"] = new(fmt.Sprint(expiringRetention.Milliseconds()))
+	}
+	return configs
 }
 
 // withClient calls do with a new client.
@@ -84,17 +124,11 @@ func (l *load) withClient(do func(*kgo.Client) error) error {
 func (l *load) createTopics(ctx context.Context) error {
 	return l.withClient(func(cl *kgo.Client) error {
 		for _, topic := range l.topics() {
-			configs := map[string]*string{}
-			if topic == l.table.Topic {
-				configs["cleanup.policy"] = new("compact")
-				configs["segment.ms"] = new("5000")
-			}
 			partitions := int32(workload.Partitions)
 			if topic == ledgerTopic {
 				partitions = ledgerPartitions
-				configs["unclean.leader.election.enable"] = new("true")
 			}
-			if _, err := kadm.NewClient(cl).CreateTopic(ctx, partitions, l.replicas, configs, topic); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			if _, err := kadm.NewClient(cl).CreateTopic(ctx, partitions, l.replicas, l.configs(topic), topic); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 				return err
 			}
 		}
@@ -126,6 +160,13 @@ func (l *load) start() {
 	if l.ledger != nil {
 		client("the producer of "+l.ledger.Topic, func() error { return l.ledger.Write(ctx, ledgerPause) })
 	}
+	for i, reader := range l.rereaders {
+		rng := rand.New(rand.NewPCG(uint64(i), 0))
+		client("the reader of old records of "+reader.Group, func() error { return reader.Run(ctx, rng, rereadPause) })
+	}
+	if l.isTiered() {
+		client("the producer of "+expiringTopic, func() error { return l.expiring.Write(ctx, expiringPause) })
+	}
 	client("topic churn", func() error { return l.churn.Run(ctx, churnPause) })
 }
 
@@ -135,9 +176,11 @@ func (l *load) end(cause error) {
 	l.clients.Wait()
 }
 
-func (l *load) probe(ctx context.Context) error {
+func (l *load) probe(ctx context.Context) error { return l.probes.Probe(ctx, l.nextProbe()) }
+
+func (l *load) nextProbe() string {
 	l.probed++
-	return l.probes.Probe(ctx, fmt.Sprint("probe-", l.probed))
+	return fmt.Sprint("probe-", l.probed)
 }
 
 // progress returns a check that each pipeline has written an input, committed a transaction
@@ -190,8 +233,12 @@ func (l *load) audit(ctx context.Context, dir string) {
 const shownAnomalies = 2
 
 func (l *load) auditPipeline(ctx context.Context, p *workload.Pipeline, dir string) error {
+	limit := time.Minute
+	if l.isTiered() {
+		limit = bucketLimit
+	}
 	err := poll(ctx, auditRetries, func(context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		return p.Audit(ctx)
 	})

@@ -22,6 +22,8 @@ type Modes struct {
 	DefaultTimeouts bool
 	// Relays puts a TCP relay in front of the listeners of each node.
 	Relays bool
+	// Tiered gives the topics tiered storage on MinIO, which kit.InstallMinIO must have installed.
+	Tiered bool
 }
 
 func (m Modes) replicas() int { return cmp.Or(m.Replicas, 3) }
@@ -39,8 +41,8 @@ func (m Modes) check() error {
 
 // String lists the modes as the command's flags.
 func (m Modes) String() string {
-	return fmt.Sprintf("-replicas=%d -log-dirs=%d -unclean=%t -elr=%t -default-timeouts=%t -relays=%t",
-		m.replicas(), m.logDirs(), m.Unclean, !m.WithoutELR, m.DefaultTimeouts, m.Relays)
+	return fmt.Sprintf("-replicas=%d -log-dirs=%d -unclean=%t -elr=%t -default-timeouts=%t -relays=%t -tiered=%t",
+		m.replicas(), m.logDirs(), m.Unclean, !m.WithoutELR, m.DefaultTimeouts, m.Relays, m.Tiered)
 }
 
 // shortTimeouts are below the length of a fault.

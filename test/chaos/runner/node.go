@@ -28,6 +28,7 @@ type node struct {
 	router    *rig.Router
 	command   []string
 	report    *Report
+	tiered    bool // the pipelines' topics have tiered storage
 
 	// directory is the id of its log directory when the cluster was last whole.
 	directory [16]byte
@@ -107,6 +108,7 @@ func (n *node) launch() error {
 		return errors.Join(err, log.Close())
 	}
 	cmd := exec.Command(n.command[0], n.command[1:]...)
+	cmd.Env = append(os.Environ(), kit.NoAWSLookups()...)
 	cmd.Stdout = log
 	cmd.Stderr = log
 	if err := errors.Join(n.router.Start(n.id, cmd), log.Close()); err != nil {

@@ -47,6 +47,9 @@ func (r *run) operate(ctx context.Context, rd round) {
 func (r *run) reassign(ctx context.Context, rng *rand.Rand) (string, error) {
 	const name = "reassignment"
 	topics := append(r.load.topics(), "__consumer_offsets", "__transaction_state")
+	if r.modes.Tiered {
+		topics = append(topics, remoteMetadataTopic)
+	}
 	topic := topics[rng.IntN(len(topics))]
 	partition := rng.Int32N(workload.Partitions)
 	var to []int32

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"barnabas/test/kit"
 )
 
 // toolLimit bounds one command. doctor watches a reassignment for 15 s.
@@ -20,10 +22,15 @@ const toolLimit = time.Minute
 
 // tool runs a command of the server's binary on the clients' host, and returns its output.
 func (c *cluster) tool(ctx context.Context, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toolLimit)
+	return c.toolWithin(ctx, toolLimit, args...)
+}
+
+func (c *cluster) toolWithin(ctx context.Context, limit time.Duration, args ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, c.binary, args...)
+	cmd.Env = append(cmd.Environ(), kit.NoAWSLookups()...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -59,7 +59,7 @@ func (n *node) checkLogsComplete() error {
 		}
 		for _, e := range entries {
 			if isPipelineTopic(e.Name()) && !strings.Contains(e.Name(), ".") {
-				if err := checkContiguous(filepath.Join(logDir, e.Name())); err != nil {
+				if err := n.checkContiguous(filepath.Join(logDir, e.Name())); err != nil {
 					return err
 				}
 			}
@@ -75,13 +75,21 @@ const (
 	lastOffsetDeltaAt = 23
 )
 
-// checkContiguous returns an error unless a log has every offset from 0 to its end.
-func checkContiguous(dir string) error {
+// checkContiguous returns an error unless a log has every offset from 0 to its end, or from its
+// first segment if it is tiered.
+func (n *node) checkContiguous(dir string) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil {
 		return err
 	}
 	var next uint64
+	if n.tiered {
+		start, err := kit.LocalStart(dir)
+		if err != nil {
+			return err
+		}
+		next = uint64(start)
+	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {

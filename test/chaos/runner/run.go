@@ -54,6 +54,9 @@ type run struct {
 
 	unclean *uncleanCheck // nil without Modes.Unclean
 
+	outages int // of the bucket, by checkOutage
+	expired int // records of expiringTopic, as of its last audit
+
 	partitions []partition                                            // of the lasting topics, when the cluster was last whole
 	before     kmsg.DescribeQuorumResponseTopicPartition              // when the cluster was last whole
 	removing   *kmsg.DescribeQuorumResponseTopicPartitionReplicaState // a removal of unknown outcome
@@ -165,6 +168,9 @@ func (r *run) play(ctx context.Context, o Options, rounds iter.Seq[round]) error
 		}
 		if err == nil && r.report.Rounds%progressEach == 0 {
 			err = r.require(recovery, "the clients make no progress", wholeLimit, r.load.progress())
+		}
+		if err == nil {
+			err = r.checkTiered(recovery)
 		}
 		if err != nil {
 			return err
@@ -367,6 +373,11 @@ func (r *run) conclude(ctx context.Context, dir string) {
 		r.load.end(workload.ErrAbandoned)
 	} else {
 		r.load.end(nil)
+	}
+	if r.store != nil {
+		_ = r.auditExpiring(ctx) // it has reported its finding
+		r.checkMostlyRemote(ctx)
+		defer r.concludeTiered(ctx)
 	}
 	r.load.audit(ctx, dir)
 	if u := r.unclean; u != nil && r.checkUnclean(ctx, false) == nil {

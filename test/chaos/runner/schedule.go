@@ -102,7 +102,7 @@ func drawRounds(o Options) (iter.Seq[round], error) {
 	var cards []*kind
 	for _, k := range allKinds() {
 		skipped := slices.ContainsFunc(o.Skip, func(pattern string) bool { return matches(pattern, k.name) })
-		if !skipped && (o.Relays || !k.relays) && checkBudget([]fault{{kind: k}}, o.Flush) == nil {
+		if !skipped && (o.Relays || !k.relays) && (o.Tiered || !k.bucket) && checkBudget([]fault{{kind: k}}, o.Flush) == nil {
 			cards = append(cards, slices.Repeat([]*kind{k}, k.cards)...)
 		}
 	}
@@ -158,6 +158,9 @@ func scriptedRounds(o Options) (iter.Seq[round], error) {
 			}
 			if k.relays && !o.Relays {
 				return nil, fmt.Errorf("%s needs -relays", name)
+			}
+			if k.bucket && !o.Tiered {
+				return nil, fmt.Errorf("%s needs -tiered", name)
 			}
 			r.faults = append(r.faults, o.stretch(newFault(rng, k)))
 		}

@@ -37,7 +37,7 @@ func TestSeedDecidesTheRounds(t *testing.T) {
 func TestEveryKindIsDrawnEarly(t *testing.T) {
 	for seed := range uint64(20) {
 		missing := Kinds()
-		for _, r := range draw(t, Options{Seed: seed, Flush: true, Modes: Modes{Relays: true}}, 60) {
+		for _, r := range draw(t, Options{Seed: seed, Flush: true, Modes: Modes{Relays: true, Tiered: true}}, 60) {
 			missing = slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(strings.Split(r.String(), "+"), name) })
 		}
 		if len(missing) > 0 {

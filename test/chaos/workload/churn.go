@@ -22,6 +22,8 @@ const churnNames = 3
 // Churn creates topics, writes a record to each, and later reads and deletes them.
 type Churn struct {
 	Address string
+	// Configs is the configuration of each topic.
+	Configs map[string]*string
 	// Created counts topics. It may be read after Run has returned.
 	Created int
 
@@ -79,7 +81,7 @@ func (c *Churn) replace(ctx context.Context, i int) error {
 			return err
 		}
 	}
-	created, err := adm.CreateTopic(ctx, 1, 3, nil, name)
+	created, err := adm.CreateTopic(ctx, 1, 3, c.Configs, name)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@
 //	transformer.go  its transactional group members
 //	audit.go        its observers, and the final read for package history
 //	probe.go        tests whether a new producer can write
+//	reread.go       reads old records of tiered topics
 //	table.go        updates and deletes the keys of a compacted topic
 //	churn.go        creates, writes and deletes topics
 //	ledger.go       writes to a topic with unclean elections

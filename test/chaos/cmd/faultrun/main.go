@@ -46,6 +46,7 @@ func main() {
 	elr := flag.Bool("elr", true, "keep eligible leader replicas on")
 	flag.BoolVar(&o.DefaultTimeouts, "default-timeouts", false, "keep the server's default timeouts, and make the faults longer")
 	flag.BoolVar(&o.Relays, "relays", false, "put a TCP relay in front of each node's listeners")
+	flag.BoolVar(&o.Tiered, "tiered", false, "tier the topics to MinIO behind a proxy that fails")
 	flag.StringVar(&o.Dir, "dir", "", "new directory for the nodes' logs (default: a temporary one, kept only after findings)")
 	flag.Parse()
 	if flag.NArg() > 0 {
@@ -53,6 +54,12 @@ func main() {
 		os.Exit(exitFailed)
 	}
 	o.WithoutELR = !*elr
+	if o.Tiered { // there is no network after rig.Isolate
+		if _, err := kit.InstallMinIO(); err != nil {
+			fmt.Fprintln(os.Stderr, "faultrun:", err)
+			os.Exit(exitFailed)
+		}
+	}
 	code, err := rig.Isolate(func() int { return run(o) })
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "faultrun:", err)

@@ -67,6 +67,7 @@ func TestBadScriptsAreRefused(t *testing.T) {
 		"unknown kind":           {"-script", "earthquake"},
 		"only one node may stop": {"-script", "power-cut+kill", "-flush=false"},
 		"needs -relays":          {"-script", "relay-restart"},
+		"needs -tiered":          {"-script", "bucket-hang"},
 		"2 or 3 replicas":        {"-replicas", "1"},
 		"no kind of fault":       {"-skip", "earthquake"},
 	} {
