@@ -33,6 +33,9 @@ func (t Told) New(warnings []Warning) (out []Warning) {
 func TopicWithoutEffect(overrides map[string]string) []Warning {
 	var out []Warning
 	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+		if needsRemoteStorage(name) && !isTrue(overrides["remote.storage.enable"]) {
+			out = append(out, Warning{Key: name, Text: "has no effect: remote.storage.enable is false"})
+		}
 		if k := TopicKeys().Lookup(name); k != nil {
 			if why := k.withoutEffect(); why != "" {
 				out = append(out, Warning{Key: name, Text: why})

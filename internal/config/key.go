@@ -95,7 +95,7 @@ const (
 	needsShareGroups
 	needsStreamsGroups
 	needsTwoPhaseCommit
-	needsTiering
+	builtInTiering
 	needsQuotaCallback
 	needsAssertions
 	loginOnDemand
@@ -120,8 +120,8 @@ func (s Status) Reason() string {
 		return "streams groups are not part of this release"
 	case needsTwoPhaseCommit:
 		return "two-phase commit (KIP-939) is not part of this release; it is unstable in Apache Kafka 4.4"
-	case needsTiering:
-		return "tiered storage is not part of this release"
+	case builtInTiering:
+		return "the plug-ins of tiered storage are built in; they use the inter-broker listener and write no custom metadata"
 	case needsQuotaCallback:
 		return "Java classes cannot be loaded; the quotas that are set with barnabas configs apply"
 	case needsAssertions:

@@ -260,7 +260,7 @@ func TestSettingsOfTopicsWithoutEffectAreNamed(t *testing.T) {
 		got = append(got, w.Key+" "+w.Text)
 	}
 	want := []string{
-		"local.retention.ms has no effect: tiered storage is not part of this release",
+		"local.retention.ms has no effect: remote.storage.enable is false",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))

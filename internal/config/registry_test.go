@@ -138,6 +138,8 @@ var derived = map[string]bool{
 	"security.inter.broker.protocol": true, "listener.security.protocol.map": true, "max.connections.per.ip.overrides": true,
 	"controller.quorum.voters": true, "controller.quorum.bootstrap.servers": true, "config.providers": true,
 	"metadata.log.segment.bytes": true, "internal.metadata.log.segment.bytes": true, "barnabas.admin.listener": true,
+	"remote.log.storage.manager.class.name": true, "remote.log.metadata.manager.class.name": true, "remote.log.metadata.manager.impl.prefix": true,
+	"barnabas.remote.log.metadata.accepted.losses": true,
 	"cleanup.policy": true, "message.timestamp.type": true, "internal.segment.bytes": true,
 }
 

@@ -136,8 +136,10 @@ func parseAcceptedLosses(entries []string) (map[int32]kafka.Offset, error) {
 
 // tieringEnabled reports whether the settings enable tiered storage.
 func (s settings) tieringEnabled() bool {
-	return strings.EqualFold(strings.TrimSpace(s[tieringEnableKey].value), "true")
+	return isTrue(s[tieringEnableKey].value)
 }
+
+func isTrue(text string) bool { return strings.EqualFold(strings.TrimSpace(text), "true") }
 
 // textOr returns the trimmed text of a key, or byDefault if it is not set.
 func (s settings) textOr(key, byDefault string) string {

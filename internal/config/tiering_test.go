@@ -82,6 +82,9 @@ func TestMetadataTopicSettings(t *testing.T) {
 
 func TestTieringSettingsWithoutEffectAreNamed(t *testing.T) {
 	for _, c := range []struct{ before, line, want string }{
+		{line: "remote.fetch.max.wait.ms=5", want: "remote.log.storage.system.enable is false"},
+		{before: tieringOn, line: "remote.fetch.max.wait.ms=5"},
+		{before: tieringOn, line: "remote.log.metadata.manager.listener.name=A", want: "inter-broker listener"},
 		{line: "rsm.config.key.prefix=a", want: "remote.log.storage.system.enable is false"},
 		{before: tieringOn + "remote.log.storage.manager.impl.prefix=s.\n", line: "rsm.config.key.prefix=a", want: "the prefixes of tiered storage are s."},
 		{before: tieringOn, line: "rlmm.config.remote.log.metadata.topic.retention.ms=5", want: "unlimited retention"},
@@ -154,6 +157,9 @@ func TestTieredTopicResolvesValuesThatStandForOthers(t *testing.T) {
 		"retention.ms=5": {5, 9, 0, 9},
 		"retention.ms=5 local.retention.ms=3 remote.copy.lag.ms=-1 local.retention.bytes=-2": {3, -1, 3, -1},
 	} {
+		if w := TopicWithoutEffect(tieredOverrides(list)); w != nil {
+			t.Errorf("%s: %v", list, w)
+		}
 		got, err := b.Topic(tieredOverrides(list))
 		if err != nil || want != [4]int64{got.LocalRetentionMs, got.LocalRetentionBytes, got.RemoteCopyLagMs, got.RemoteCopyLagBytes} {
 			t.Errorf("%s: %+v, %v", list, got, err)

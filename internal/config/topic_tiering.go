@@ -80,3 +80,12 @@ func checkCopyDisabled(v values, unit string) error {
 	}
 	return nil
 }
+
+// needsRemoteStorage reports whether a topic key matters only with remote.storage.enable=true.
+func needsRemoteStorage(key string) bool {
+	switch key {
+	case "local.retention.ms", "local.retention.bytes", "remote.copy.lag.ms", "remote.copy.lag.bytes", "remote.log.copy.disable":
+		return true
+	}
+	return false
+}

@@ -215,6 +215,9 @@ func (m *Manager) newSettings(c *config.Broker, topic string, overrides map[stri
 	if kafka.IsInternalTopic(topic) || topic == remotelog.MetadataTopic {
 		t.RemoteStorageEnable = false
 	}
+	if topic == remotelog.MetadataTopic && c.Tiering.Enable && dropInheritedRetention(&t, overrides) {
+		m.env.log.Warn("this broker's default retention and compaction do not apply to the metadata of remote segments", "topic", topic)
+	}
 	s := newSettings(t, &c.Producers)
 	if _, timed := s.flushInterval(); timed {
 		m.timedFlush.Store(true)

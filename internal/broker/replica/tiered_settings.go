@@ -62,3 +62,20 @@ func (p *Partition) endTieringIfOff() {
 	}
 	r.dir.keepLogStarts(func(error) {}) // the directory handles a failure
 }
+
+// dropInheritedRetention turns off the retention and compaction that __remote_log_metadata only
+// inherits, and reports whether there was any. Apache Kafka creates the topic without
+// retention.bytes, and the controller cannot see the defaults in a broker's file.
+func dropInheritedRetention(t *config.Topic, overrides map[string]string) bool {
+	before := *t
+	if _, set := overrides["retention.ms"]; !set {
+		t.RetentionMs = -1
+	}
+	if _, set := overrides["retention.bytes"]; !set {
+		t.RetentionBytes = -1
+	}
+	if _, set := overrides["cleanup.policy"]; !set {
+		t.Compact = false
+	}
+	return t.RetentionMs != before.RetentionMs || t.RetentionBytes != before.RetentionBytes || t.Compact != before.Compact
+}

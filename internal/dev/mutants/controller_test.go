@@ -4,6 +4,22 @@ const controllerDir = "internal/kraft/controller"
 
 var controllerFaults = []fault{
 	{
+		name:    "records_of_remote_metadata_are_deleted",
+		file:    "internal/node/api/deleterecords.go",
+		is:      "if b.protectsRemoteMetadata(tp) {",
+		becomes: "if !PLANTED && b.protectsRemoteMetadata(tp) {",
+		test:    "TestRemoteMetadataKeepsItsRecords",
+		testDir: "internal/node",
+	},
+	{
+		name:    "remote_metadata_inherits_the_retention_of_a_file",
+		file:    "internal/broker/replica/apply.go",
+		is:      "c.Tiering.Enable && dropInheritedRetention(",
+		becomes: "c.Tiering.Enable && !PLANTED && dropInheritedRetention(",
+		test:    "TestRemoteMetadataKeepsItsRecords",
+		testDir: "internal/node",
+	},
+	{
 		name:      "old_release_registers",
 		invariant: controllerDir + " 9",
 		file:      controllerDir + "/tiered_brokers.go",
