@@ -53,6 +53,7 @@ func (r *Report) find(format string, args ...any) {
 }
 
 func (r *Report) checked(format string, args ...any) {
+	r.logf("checked "+format, args...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Checked = append(r.Checked, fmt.Sprintf(format, args...))

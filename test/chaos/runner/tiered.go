@@ -143,6 +143,7 @@ func (r *run) concludeTiered(ctx context.Context) {
 		out, err := r.toolWithin(ctx, bucketLimit, "cluster", "verify-remote", "--bootstrap-server", r.view.Bootstrap(),
 			"--storage-config", r.nodes[0].Properties(), "--read-data", "--grace", "0s")
 		if err != nil {
+			r.report.logf("  %.300s: %.300s", err, bytes.Join(bytes.Fields(out), []byte(" ")))
 			workload.Sleep(ctx, attemptLimit) // each attempt downloads the whole bucket
 			return errors.Join(err, errors.New(string(out)))
 		}
