@@ -32,9 +32,12 @@ const (
 	latestTiered  = -5
 )
 
+// noScrub keeps the reads of the background check out of the figures of uploads and downloads.
+const noScrub = "barnabas.scrub.enable=false"
+
 // tiering returns the settings with which either kind of server tiers to a prefix.
 func tiering(endpoint, prefix string) []string {
-	return append(kit.TieredBucket(endpoint, bucketName, 1), "rsm.config.key.prefix="+prefix,
+	return append(kit.TieredBucket(endpoint, bucketName, 1), "rsm.config.key.prefix="+prefix, noScrub,
 		"log.segment.delete.delay.ms=0", "rlmm.config.remote.log.metadata.topic.num.partitions=1")
 }
 

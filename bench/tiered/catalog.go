@@ -4,7 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,7 +23,8 @@ import (
 // startCost is that of a start, up to the first remote read.
 type startCost struct {
 	seconds float64
-	memory  int64
+	// memory is private memory, which includes garbage. heap is what a collection leaves.
+	memory, heap int64
 }
 
 func (t *trial) catalog() error {
@@ -62,7 +67,9 @@ func (t *trial) catalog() error {
 	millions := float64(segments) / 1e6
 	t.add(figure{what: "start, to fetching the metadata topic", unit: "s/million", goal: table.Goal{OursAtMost: 10},
 		bound: bare.Wall.Seconds() / millions, ours: whole.seconds / millions, noisy: noisy(bare)})
-	t.add(figure{what: "private memory, to the size of the records", unit: "bytes/segment", goal: table.Goal{OursAtMost: 200},
+	t.add(figure{what: "live heap, to the size of the records", unit: "bytes/segment", goal: table.Goal{OursAtMost: 200},
+		bound: float64(bare.bytes) / float64(segments), ours: float64(whole.heap-empty.heap) / float64(segments)})
+	t.add(figure{what: "private memory right after the start, to the same", unit: "bytes/segment", goal: table.Goal{OursAtMost: 200},
 		bound: float64(bare.bytes) / float64(segments), ours: float64(whole.memory-empty.memory) / float64(segments)})
 	t.add(figure{what: "start, to a tenth of the segments", unit: "s", goal: atMost(12), bound: tenth.seconds, ours: whole.seconds})
 	t.add(figure{what: "private memory, to a tenth of the segments", unit: "MB", goal: atMost(12), bound: megabytes(tenth.memory), ours: megabytes(whole.memory)})
@@ -80,7 +87,23 @@ func (b *broker) timeStart(l *topic) (startCost, error) {
 	_, err := scan{log: l, to: 1, fetchBytes: batchBytes}.run(b.Address())
 	seconds := since(began)
 	memory, memoryErr := proc.ReadMemory(b.PID())
-	return startCost{seconds: seconds, memory: memory.Anon}, errors.Join(err, memoryErr)
+	heap, heapErr := b.liveHeap()
+	return startCost{seconds: seconds, memory: memory.Anon, heap: heap}, errors.Join(err, memoryErr, heapErr)
+}
+
+// liveHeap makes the broker collect its garbage, and returns the bytes that remain.
+func (b *broker) liveHeap() (bytes int64, err error) {
+	response, err := http.Get("http://" + b.Admin + "/debug/pprof/heap?gc=1&debug=1")
+	if err != nil {
+		return 0, err
+	}
+	text, err := io.ReadAll(response.Body)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(text), "# HeapAlloc = ")
+	_, err = fmt.Sscan(rest, &bytes)
+	return bytes, err
 }
 
 // writeMetadata records the uploads numbered [from, to). They belong to 100 partitions of a topic that

@@ -112,7 +112,7 @@ func (t *trial) latency() error {
 func (t *trial) runPaced(state bucketState) (c pacedCost, err error) {
 	const rate, requestBytes, segments = 4000, 4 << 10, 5
 	duration := max(time.Second, time.Duration(scaled(int64(5*time.Second))))
-	var settings []string
+	settings := []string{noScrub}
 	configs := map[string]string{}
 	if state != unused {
 		settings = tiering(t.minio.URL, fmt.Sprint(t.nodes, "/"))

@@ -66,11 +66,15 @@ type remoteCost struct {
 	downloaded float64
 }
 
-func (t *trial) readRemote(b *broker, l *topic, bytesPerFetch int32) (remoteCost, error) {
+func (t *trial) measureRemote(b *broker, read func() (int64, error)) (remoteCost, error) {
 	before, beforeErr := received(b.Node)
-	c, err := t.measure(b, func() (int64, error) { return scan{log: l, to: l.sealed, fetchBytes: bytesPerFetch}.run(b.Address()) })
+	c, err := t.measure(b, read)
 	after, afterErr := received(b.Node)
 	return remoteCost{cost: c, downloaded: float64(after-before) / float64(c.bytes)}, errors.Join(beforeErr, err, afterErr)
+}
+
+func (t *trial) readRemote(b *broker, l *topic, bytesPerFetch int32) (remoteCost, error) {
+	return t.measureRemote(b, func() (int64, error) { return scan{log: l, to: l.sealed, fetchBytes: bytesPerFetch}.run(b.Address()) })
 }
 
 // readCold restarts the broker first, so that it has nothing in its caches.
@@ -159,16 +163,17 @@ func (t *trial) readers() error {
 	}
 	t.add(figure{what: fmt.Sprintf("peak RSS of %d readers, to local ones plus the budget", count), unit: "MB", goal: atMost(1),
 		bound: megabytes(localMemory.Peak + readBudget), ours: megabytes(remoteMemory.Peak)})
-	t.add(figure{what: "their rate, to local ones", unit: "MB/s", bound: local.rate(), ours: remote.rate(), noisy: noisy(local, remote)})
+	t.add(figure{what: "their rate, to local ones", unit: "MB/s", bound: local.rate(), ours: remote.rate(), noisy: noisy(local.cost, remote.cost)})
+	t.add(figure{what: "downloaded", unit: "bytes/byte", bound: 1, ours: remote.downloaded})
 	return nil
 }
 
 // readShares restarts the broker. Then each of count readers reads its share of the sealed segments.
-func (t *trial) readShares(b *broker, l *topic, count int64) (cost, proc.Memory, error) {
+func (t *trial) readShares(b *broker, l *topic, count int64) (remoteCost, proc.Memory, error) {
 	if err := b.restart(l); err != nil {
-		return cost{}, proc.Memory{}, err
+		return remoteCost{}, proc.Memory{}, err
 	}
-	c, err := t.measure(b, func() (int64, error) {
+	c, err := t.measureRemote(b, func() (int64, error) {
 		var total atomic.Int64
 		err := inParallel(int(count), int(count), func(i int) error {
 			share := scan{log: l, from: l.sealed * int64(i) / count, to: l.sealed * int64(i+1) / count, fetchBytes: 256 << 10}
