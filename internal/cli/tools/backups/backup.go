@@ -126,7 +126,8 @@ func printProtection(s *session, report backupReport) {
 	rows := [][]string{{"TOPIC", "RECORDS", "NEWEST PROTECTED RECORD", "OFFSETS NOT UPLOADED"}}
 	var unprotected []string
 	for _, t := range report.Topics {
-		age, pending := "none", "-"
+		age := "none"
+		pending := "-"
 		if !t.Newest.IsZero() {
 			age = max(0, report.Time.Sub(t.Newest)).Round(time.Second).String() + " old"
 		}

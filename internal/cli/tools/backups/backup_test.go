@@ -134,7 +134,8 @@ func TestRepeatedBackupsSurviveOutages(t *testing.T) {
 	check(t, os.Mkdir(dir, 0o700))
 	node := kafkatest.Start(t, kafkatest.Tiered(dir), kafkatest.Topic("t", 1))
 	properties := storeConfig(t, dir, "default.api.timeout.ms=1000", "request.timeout.ms=1000")
-	written, failed := &counter{text: "Wrote generation"}, &counter{text: "will be repeated"}
+	written := &counter{text: "Wrote generation"}
+	failed := &counter{text: "will be repeated"}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	exit := make(chan int, 1)

@@ -131,7 +131,8 @@ func printPlan(s *session, p *restore.Plan) {
 	}
 	rows := [][]string{{"TOPIC", "PARTITIONS", "REPLICAS", "RECORDS"}}
 	for _, t := range p.Topics {
-		name, replicas := t.Name, "default"
+		name := t.Name
+		replicas := "default"
 		if t.Source != t.Name {
 			name = t.Source + " as " + t.Name
 		}

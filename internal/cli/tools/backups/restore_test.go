@@ -33,7 +33,8 @@ func TestALostClusterComesBack(t *testing.T) {
 	old.createTiered("orders", 2)
 	old.create("_schemas", 1, "cleanup.policy=compact", "message.timestamp.type=LogAppendTime")
 	old.create("clicks", 3, "retention.ms=1234567")
-	plain, txn := old.producer(nil), old.producer(client.Properties{"transactional.id": "x"})
+	plain := old.producer(nil)
+	txn := old.producer(client.Properties{"transactional.id": "x"})
 	check(t, txn.InitTransactions(ctx))
 	transact := func(topic string, end func(context.Context) error, keys ...string) {
 		check(t, txn.BeginTransaction())

@@ -109,7 +109,8 @@ func (p *partition) openAfter(ctx context.Context, n int) (openTransactions, err
 		return end.Open, err
 	}
 	// The snapshot of this segment is that of another history, so its batches are replayed.
-	open, from := openTransactions{}, last.name.Start
+	open := openTransactions{}
+	from := last.name.Start
 	if n > 1 && p.reached(n-1) >= from {
 		var err error
 		from = p.reached(n - 1)

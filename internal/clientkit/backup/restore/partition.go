@@ -94,7 +94,8 @@ func (p *partition) newestHistory(ctx context.Context) (remotelog.History, error
 		return remotelog.History{}, nil
 	}
 	newest := slices.MaxFunc(usable, func(a, b *stored) int {
-		x, y := a.manifest.Segment, b.manifest.Segment
+		x := a.manifest.Segment
+		y := b.manifest.Segment
 		return cmp.Or(cmp.Compare(lastEpoch(x.Epochs), lastEpoch(y.Epochs)), cmp.Compare(x.Last, y.Last))
 	})
 	end, err := p.readEnd(ctx, newest)
@@ -152,7 +153,8 @@ func (p *partition) chooseHistory(ctx context.Context) (err error) {
 
 // choosePieces covers the history with as few segments as possible (invariant 2).
 func (p *partition) choosePieces() {
-	foreign, deleted := 0, 0
+	foreign := 0
+	deleted := 0
 	for _, s := range p.segments {
 		if s.defect != nil {
 			continue
@@ -193,7 +195,8 @@ func (p *partition) reached(n int) kafka.Offset {
 func (p *partition) findGaps() {
 	end := p.history.LogEnd
 	for i, next := range p.pieces {
-		from, to := p.reached(i), next.name.Start
+		from := p.reached(i)
+		to := next.name.Start
 		switch {
 		case from >= to:
 		case i > 0 || len(p.defectsIn(from, to)) > 0:

@@ -163,7 +163,8 @@ func backupOf(log sourceLog, end kafka.Offset) generation.Partition {
 
 // KAFKA-16890: replicas roll at different offsets.
 func TestOverlappingSegmentsLeaveNoGap(t *testing.T) {
-	s, log := newSource(t), plain(kafka.EpochStart{Epoch: 1, Start: 12})
+	s := newSource(t)
+	log := plain(kafka.EpochStart{Epoch: 1, Start: 12})
 	for _, r := range [][2]kafka.Offset{{0, 5}, {5, 10}, {0, 4}, {4, 14}, {14, 20}, {14, 20}} {
 		s.upload(log, r[0], r[1])
 	}
@@ -176,7 +177,9 @@ func TestOverlappingSegmentsLeaveNoGap(t *testing.T) {
 
 // KAFKA-15241: after an unclean election the store has two histories.
 func TestHistoriesAreNeverMixed(t *testing.T) {
-	s, old, elected := newSource(t), plain(), plain(kafka.EpochStart{Epoch: 1, Start: 7})
+	s := newSource(t)
+	old := plain()
+	elected := plain(kafka.EpochStart{Epoch: 1, Start: 7})
 	s.upload(old, 0, 5)
 	s.upload(old, 5, 10)
 	s.upload(old, 10, 30)
@@ -205,7 +208,8 @@ func TestHistoriesAreNeverMixed(t *testing.T) {
 
 // The new leader has uploaded nothing, so the highest epoch in the store is that of the dead history.
 func TestATransactionThatOnlyTheOtherHistoryCommitsIsAborted(t *testing.T) {
-	s, dead := newSource(t), sourceLog{epochs: []kafka.EpochStart{{}}, events: "ab.2c.1.3."}
+	s := newSource(t)
+	dead := sourceLog{epochs: []kafka.EpochStart{{}}, events: "ab.2c.1.3."}
 	s.upload(dead, 0, 3)
 	s.upload(dead, 3, 10)
 	saved := backupOf(plain(kafka.EpochStart{Epoch: 1, Start: 6}), 8)
@@ -214,7 +218,8 @@ func TestATransactionThatOnlyTheOtherHistoryCommitsIsAborted(t *testing.T) {
 }
 
 func TestOpenTransactionsAreAborted(t *testing.T) {
-	s, log := newSource(t), sourceLog{epochs: []kafka.EpochStart{{}}, events: "cab.2b"}
+	s := newSource(t)
+	log := sourceLog{epochs: []kafka.EpochStart{{}}, events: "cab.2b"}
 	s.upload(log, 0, 3)
 	s.upload(log, 3, 6)
 	p := s.plan(generation.Partition{}, "")
@@ -227,7 +232,8 @@ func TestOpenTransactionsAreAborted(t *testing.T) {
 }
 
 func TestGapsAreNamedAndFilled(t *testing.T) {
-	s, log := newSource(t), sourceLog{epochs: []kafka.EpochStart{{}}, events: "abc.A...B..c"}
+	s := newSource(t)
+	log := sourceLog{epochs: []kafka.EpochStart{{}}, events: "abc.A...B..c"}
 	s.upload(log, 0, 4)
 	lost := s.upload(log, 4, 8)
 	s.upload(log, 8, 12)
@@ -271,7 +277,8 @@ func TestLossAtEitherEndIsAGap(t *testing.T) {
 }
 
 func TestDeletedRecordsStayDeleted(t *testing.T) {
-	s, log := newSource(t), plain()
+	s := newSource(t)
+	log := plain()
 	s.upload(log, 0, 4)
 	s.upload(log, 4, 8)
 	saved := backupOf(log, 30)

@@ -158,7 +158,8 @@ func (p *Plan) checkTarget(ctx context.Context) (err error) {
 // checkSeparate refuses a target that has the source's objects. It compares objects, because one store
 // can have many addresses. A target's prefix that extends the source's within a name is refused too.
 func (p *Plan) checkSeparate(ctx context.Context) error {
-	source, target := p.options.Source, p.options.Target
+	source := p.options.Source
+	target := p.options.Target
 	rest, nested := strings.CutPrefix(target.Prefix(), source.Prefix())
 	if nested && rest != "" && !strings.Contains(rest, "/") {
 		_, found, err := firstObject(ctx, source, rest+inspect.MarkerDir)

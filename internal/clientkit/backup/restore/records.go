@@ -22,7 +22,8 @@ import (
 func (p *Plan) planRecords(ctx context.Context, t *Topic) error {
 	offsets := make([][]kafka.Offset, t.Partitions)
 	var content []string
-	expired, expiry := int64(0), p.expiry(t)
+	expired := int64(0)
+	expiry := p.expiry(t)
 	for i, saved := range t.saved.Partitions {
 		if saved.Records == nil {
 			continue

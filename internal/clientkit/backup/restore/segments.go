@@ -58,7 +58,8 @@ func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 		return err
 	}
 	var content []string
-	expired, expiry := int64(0), p.expiry(t)
+	expired := int64(0)
+	expiry := p.expiry(t)
 	for i, part := range t.partitions {
 		p.reportPartition(t, kafka.TopicPartition{Topic: t.Source, Partition: int32(i)}, part)
 		t.progress.Partitions = append(t.progress.Partitions, part.extent)

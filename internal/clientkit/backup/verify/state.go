@@ -107,7 +107,8 @@ func (v *verifier) gaps(h remotelog.History) []Finding {
 	var findings []Finding
 	next := h.LogStart
 	reach := func(offset kafka.Offset) {
-		if offset = min(offset, h.LocalStart); offset > next {
+		offset = min(offset, h.LocalStart)
+		if offset > next {
 			detail := fmt.Sprintf("offsets %d to %d are neither on the leader nor in a remote segment", next, offset-1)
 			findings = append(findings, Finding{Kind: Gap, Subject: h.Partition.TopicPartition().String(), Detail: detail})
 		}
