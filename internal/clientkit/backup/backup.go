@@ -88,6 +88,9 @@ func (b *run) begin(ctx context.Context) ([]int64, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if len(b.catalog.Unreadable) > 0 {
+		b.warn("More may be uploaded than this backup knows: %v", b.catalog.Unreadable[0])
+	}
 	b.topics, err = b.Cluster.Topics(ctx)
 	if err != nil {
 		return nil, err

@@ -22,6 +22,7 @@ import (
 	"barnabas/internal/clientkit/backup/restore"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/kafkatest"
 )
@@ -368,13 +369,24 @@ func TestAWrongStoreIsRefused(t *testing.T) {
 	wrong := t.TempDir()
 	option := " --storage-config " + storeConfig(t, wrong)
 	s.run("restore --execute --from "+s.config+option, 1, "not the store that the cluster uses", "_clusters/")
-	s.fill("logs")
+	segments := s.fill("logs")
 	s.run("backup"+option, 1, "not the store that the cluster uses", "logs-")
 	s.run("backup --every 1ms"+option, 1, "not the store that the cluster uses")
 	s.run("verify-remote"+option, 3, "WRONG-STORE")
 	if entries := must(os.ReadDir(wrong)); len(entries) > 0 {
 		t.Errorf("the wrong store has %v", entries)
 	}
+
+	// A broker that has used the wrong store by mistake has left its marker there, and then an upload.
+	check(t, os.CopyFS(wrong+"/_clusters", os.DirFS(s.dir+"/_clusters")))
+	must(s.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: remotelog.MetadataTopic, Value: []byte("unreadable")}))
+	s.run("backup"+option, 1, "lacks the newest uploads")
+	manifest := s.path(segments[2], bucket.ManifestSuffix)
+	stray := strings.Replace(manifest, s.dir, wrong, 1)
+	check(t, os.MkdirAll(filepath.Dir(stray), 0o700))
+	check(t, os.Rename(manifest, stray))
+	s.run("backup"+option, 1, "lacks most of the uploads")
+	s.run("backup", 0, "More may be uploaded")
 }
 
 // Apache Kafka 4.4 responds to the restore keys as to any unknown key.

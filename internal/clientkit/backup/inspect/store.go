@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/base/retry"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
 )
@@ -29,7 +30,7 @@ const (
 	// A broker that has just started may need markerAttempts pauses to write its marker.
 	markerAttempts = 10
 	markerPause    = 200 * time.Millisecond
-	sampledUploads = 5
+	sampledUploads = 7
 	maxMarkerSize  = 1 << 20
 )
 
@@ -44,7 +45,7 @@ func Reach(ctx context.Context, b *bucket.Bucket) error {
 	return err
 }
 
-// CheckStore checks that the cluster's newest uploads are in a bucket, or if it has none, its marker.
+// CheckStore checks that the cluster's uploads are in a bucket, or if it has none, its marker.
 // It brings the catalog up to date. A cluster without tiered storage has no store, so any is right.
 func (c *Cluster) CheckStore(ctx context.Context, b *bucket.Bucket, brokers Brokers, segments *Catalog) error {
 	if err := Reach(ctx, b); err != nil {
@@ -53,23 +54,20 @@ func (c *Cluster) CheckStore(ctx context.Context, b *bucket.Bucket, brokers Brok
 	if err := segments.CatchUp(ctx, c); err != nil {
 		return err
 	}
-	sample := newestUploads(segments)
-	for _, s := range sample {
-		_, err := b.Manifest(ctx, s)
-		if err == nil || errors.Is(err, bucket.ErrDamaged) {
-			return nil
-		}
-		if !errors.Is(err, objectstore.ErrNotFound) {
+	confirmed := false
+	for _, sample := range sampleUploads(segments) {
+		found, missing, err := c.lookFor(ctx, b, sample.segments, segments)
+		if err != nil {
 			return err
 		}
+		if len(missing) > 0 && found < sample.needed(found+len(missing)) {
+			return fmt.Errorf("%w: it lacks %s, such as %s", ErrWrongStore, sample.what, bucket.NameOf(missing[0]))
+		}
+		confirmed = confirmed || found > 0
 	}
-	// The sample may have been deleted meanwhile.
-	if err := segments.CatchUp(ctx, c); err != nil {
-		return err
-	}
-	switch missing := slices.IndexFunc(sample, segments.Finished); {
-	case missing >= 0:
-		return fmt.Errorf("%w: it lacks the newest uploads, such as %s", ErrWrongStore, bucket.NameOf(sample[missing]))
+	switch {
+	case confirmed:
+		return nil
 	case brokers.Described && !brokers.Tiering:
 		return nil
 	case brokers.Barnabas:
@@ -78,15 +76,64 @@ func (c *Cluster) CheckStore(ctx context.Context, b *bucket.Bucket, brokers Brok
 	return ErrUnconfirmedStore
 }
 
-func newestUploads(segments *Catalog) []remotelog.Segment {
-	var newest []remotelog.Segment
-	for _, p := range segments.Partitions() {
-		if s, err := segments.Newest(p); err == nil {
-			newest = append(newest, s)
+// sample is some finished segments, of which a store must have needed(n) out of n.
+type sample struct {
+	what     string
+	segments []remotelog.Segment
+	needed   func(n int) int
+}
+
+// sampleUploads returns the newest uploads, which an outdated copy of the store lacks, and some of all
+// ages, which a store lacks that a broker has used by mistake. Metadata that cannot be read has no effect.
+func sampleUploads(segments *Catalog) []sample {
+	type upload struct {
+		partition int
+		id        kafka.UUID
+		time      kafka.TimestampMs
+	}
+	var uploads []upload
+	partitions := segments.Partitions()
+	for i, p := range partitions {
+		for _, s := range segments.All(p) {
+			if s.State == remotelog.CopyFinished {
+				uploads = append(uploads, upload{partition: i, id: s.ID, time: s.EventTimestamp})
+			}
 		}
 	}
-	slices.SortFunc(newest, func(a, b remotelog.Segment) int { return cmp.Compare(b.EventTimestamp, a.EventTimestamp) })
-	return newest[:min(len(newest), sampledUploads)]
+	slices.SortFunc(uploads, func(a, b upload) int { return cmp.Compare(b.time, a.time) })
+	at := func(i int) remotelog.Segment {
+		s, _ := segments.Get(partitions[uploads[i].partition], uploads[i].id)
+		return s
+	}
+	newest := sample{what: "the newest uploads", needed: func(int) int { return 1 }}
+	spread := sample{what: "most of the uploads that were looked for", needed: func(n int) int { return (n + 1) / 2 }}
+	count := min(len(uploads), sampledUploads)
+	for i := range count {
+		newest.segments = append(newest.segments, at(i))
+		spread.segments = append(spread.segments, at(i*len(uploads)/count))
+	}
+	return []sample{newest, spread}
+}
+
+// lookFor counts the segments that a bucket has, and returns those that it lacks and should still have.
+func (c *Cluster) lookFor(ctx context.Context, b *bucket.Bucket, wanted []remotelog.Segment, segments *Catalog) (found int, missing []remotelog.Segment, err error) {
+	for _, s := range wanted {
+		switch _, err := b.Manifest(ctx, s); {
+		case errors.Is(err, objectstore.ErrNotFound):
+			missing = append(missing, s)
+		case err == nil || IsUnusable(err):
+			found++
+		default:
+			return 0, nil, err
+		}
+	}
+	if len(missing) == 0 {
+		return found, nil, nil
+	}
+	if err := segments.CatchUp(ctx, c); err != nil {
+		return 0, nil, err
+	}
+	return found, slices.DeleteFunc(missing, func(s remotelog.Segment) bool { return !segments.Finished(s) }), nil
 }
 
 func awaitMarker(ctx context.Context, b *bucket.Bucket, clusterID string) error {
