@@ -13,9 +13,9 @@ import (
 // Archive is a Store for large objects that are written once and read in ranges.
 type Archive interface {
 	Store
-	// OpenRange starts to read a range that is not empty. It fails with ErrTruncated if the object ends
-	// before the range does. The reader returns io.EOF only after the whole range. It lasts until it
-	// is closed or ctx is done.
+	// OpenRange starts to read a range that is not empty. It fails with the error of r.CheckObject if the
+	// store reports the object's size. The reader returns io.EOF only after the whole range.
+	// It lasts until it is closed or ctx is done.
 	OpenRange(ctx context.Context, key string, r Range) (io.ReadCloser, error)
 	// List returns one page of the objects whose keys begin with a prefix, in the order of their keys.
 	// The token is empty, or the Next of the page before.
@@ -32,7 +32,11 @@ type Archive interface {
 }
 
 // Range is a part of an object, in bytes.
-type Range struct{ Offset, Length int64 }
+type Range struct {
+	Offset, Length int64
+	// ObjectSize, unless it is 0, is the size that the whole object must have.
+	ObjectSize int64
+}
 
 // End returns the offset after the range.
 func (r Range) End() int64 { return r.Offset + r.Length }
@@ -41,6 +45,17 @@ func (r Range) End() int64 { return r.Offset + r.Length }
 func (r Range) Check() error {
 	if r.Offset < 0 || r.Length <= 0 || r.Length > math.MaxInt64-r.Offset {
 		return fmt.Errorf("%w: a range of %d bytes at %d", ErrInvalid, r.Length, r.Offset)
+	}
+	return nil
+}
+
+// CheckObject returns an ErrTruncated or an ErrWrongSize unless the range fits an object of a size.
+func (r Range) CheckObject(size int64) error {
+	switch {
+	case size < r.End():
+		return fmt.Errorf("%w: it has %d bytes, and %d are needed", ErrTruncated, size, r.End())
+	case r.ObjectSize != 0 && size != r.ObjectSize:
+		return fmt.Errorf("%w: it has %d bytes instead of %d", ErrWrongSize, size, r.ObjectSize)
 	}
 	return nil
 }

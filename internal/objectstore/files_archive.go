@@ -44,8 +44,10 @@ func (f Files) OpenRange(_ context.Context, key string, r Range) (io.ReadCloser,
 		return nil, fileError(err)
 	}
 	info, err := file.Stat()
-	if err == nil && info.Size() < r.End() {
-		err = fmt.Errorf("%w: %s has %d bytes, and %d are needed", ErrTruncated, path, info.Size(), r.End())
+	if err == nil {
+		if err = r.CheckObject(info.Size()); err != nil {
+			err = fmt.Errorf("%s: %w", path, err)
+		}
 	}
 	if err == nil {
 		_, err = file.Seek(r.Offset, io.SeekStart)

@@ -86,6 +86,8 @@ var (
 	ErrCredentials = fmt.Errorf("%w: check the access key and the secret key", ErrDenied)
 	// ErrTruncated means that an object ends before the end of a range that was requested.
 	ErrTruncated = errors.New("the object is shorter than expected")
+	// ErrWrongSize means that an object does not have the size that a Range requires.
+	ErrWrongSize = errors.New("the object has the wrong size")
 )
 
 // Permanent reports whether err stays until someone changes the configuration or the store.

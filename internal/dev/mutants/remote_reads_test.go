@@ -1,11 +1,48 @@
 package mutants
 
 const (
-	readerDir  = "internal/remotelog/reader"
-	headerBits = "TestNoFlippedBitOfAHeaderGivesWrongRecords"
+	readerDir     = "internal/remotelog/reader"
+	headerBits    = "TestNoFlippedBitOfAHeaderGivesWrongRecords"
+	foreignObject = "TestTheObjectOfAnotherSegmentIsRefusedBeforeAnyRecord"
 )
 
 var remoteReadFaults = []fault{
+	{
+		name:      "remote_batches_not_compared_with_the_index",
+		invariant: readerDir + " 6",
+		file:      readerDir + "/identity.go",
+		is:        "if wrong <= right ||",
+		becomes:   "if PLANTED || wrong <= right ||",
+		test:      foreignObject,
+	},
+	{
+		name:    "remote_offsets_beyond_the_segment_tolerated",
+		file:    readerDir + "/identity.go",
+		is:      "d.checkEnd(s); err != nil {",
+		becomes: "d.checkEnd(s); err != nil && !PLANTED {",
+		test:    foreignObject,
+	},
+	{
+		name:    "remote_gap_not_confirmed_by_the_index",
+		file:    readerDir + "/identity.go",
+		is:      "if gap && len(",
+		becomes: "if !PLANTED && gap && len(",
+		test:    foreignObject,
+	},
+	{
+		name:    "remote_gap_passed_against_its_only_entry",
+		file:    readerDir + "/identity.go",
+		is:      "(wrong == 1 && !gap)",
+		becomes: "(wrong == 1 && (PLANTED || !gap))",
+		test:    foreignObject,
+	},
+	{
+		name:    "remote_object_size_not_checked",
+		file:    "internal/remotelog/bucket/read.go",
+		is:      "\tif !m.Compressed() {",
+		becomes: "\tif PLANTED { r.ObjectSize = 0 }; if !m.Compressed() {",
+		test:    "TestAnObjectOfAnotherSizeIsRefusedByEveryStore",
+	},
 	{
 		name:      "remote_batch_not_verified",
 		invariant: readerDir + " 1",

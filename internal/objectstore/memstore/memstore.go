@@ -258,8 +258,8 @@ func (s *Store) OpenRange(ctx context.Context, key string, r objectstore.Range) 
 		if err := errors.Join(err, r.Check()); err != nil {
 			return err
 		}
-		if int64(len(o.data)) < r.End() {
-			return objectstore.ErrTruncated
+		if err := r.CheckObject(int64(len(o.data))); err != nil {
+			return err
 		}
 		body = s.respond(key, o.data[r.Offset:r.End()], f)
 		return nil

@@ -44,14 +44,14 @@ func checkRange(out *s3.GetObjectOutput, r objectstore.Range) error {
 	header := aws.ToString(out.ContentRange)
 	if header == "" {
 		if r.Offset == 0 && aws.ToInt64(out.ContentLength) == r.Length { // The range is the whole object.
-			return nil
+			return r.CheckObject(r.Length)
 		}
 		return errors.New("the response ignores the Range header")
 	}
 	var first, last, size int64
 	fields, _ := fmt.Sscanf(header, "bytes %d-%d/%d", &first, &last, &size) // The size may be "*".
-	if fields == 3 && size < r.End() {
-		return fmt.Errorf("%w: it has %d bytes, and %d are needed", objectstore.ErrTruncated, size, r.End())
+	if err := r.CheckObject(size); fields == 3 && err != nil {
+		return err
 	}
 	if fields < 2 || first != r.Offset || last != r.End()-1 {
 		return fmt.Errorf("the response has the range %.80q instead of %s", header, *rangeHeader(r))

@@ -59,7 +59,7 @@ func (s *Store) tryRepeatedly(ctx context.Context, r request) error {
 		}
 		final := objectstore.Permanent(err) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrExists) || needsRenewal(s.config.KeySource, err)
 		_, ofSource := errors.AsType[sourceError](err)
-		final = final || ofSource || errors.Is(err, objectstore.ErrTruncated)
+		final = final || ofSource || errors.Is(err, objectstore.ErrTruncated) || errors.Is(err, objectstore.ErrWrongSize)
 		if attempt < s.config.Attempts && !final {
 			select {
 			case <-time.After(pause):

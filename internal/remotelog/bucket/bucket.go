@@ -22,12 +22,12 @@ var (
 	ErrUnsupported = errors.New("the object is not supported")
 )
 
-// objectError names the key in an error of the store, and gives a truncated object the class ErrDamaged.
+// objectError names the key in an error of the store, and gives an object of another size the class ErrDamaged.
 func objectError(key string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, objectstore.ErrTruncated):
+	case errors.Is(err, objectstore.ErrTruncated), errors.Is(err, objectstore.ErrWrongSize):
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if strings.Contains(err.Error(), key) {

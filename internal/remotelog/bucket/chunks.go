@@ -138,7 +138,7 @@ func (c *chunkIndex) stored(first, last int64) objectstore.Range {
 	if first > 0 {
 		offset = c.ends[first-1]
 	}
-	return objectstore.Range{Offset: offset, Length: c.ends[last] - offset}
+	return objectstore.Range{Offset: offset, Length: c.ends[last] - offset, ObjectSize: c.storedSize()}
 }
 
 // chunkReader decompresses a range of the log. It holds one chunk at a time, in both forms.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 
 	"barnabas/internal/objectstore"
@@ -109,8 +110,16 @@ func (b *Bucket) ReadIndexes(ctx context.Context, m *Manifest, first, last Index
 	if size > MaxIndexRead {
 		return x, fmt.Errorf("%q: %w: indexes of %d bytes exceed the limit of %d", key, ErrUnsupported, size, MaxIndexRead)
 	}
+	if size == 0 {
+		return x, nil
+	}
+	body, err := b.store.OpenRange(ctx, key, objectstore.Range{Offset: offset, Length: size, ObjectSize: m.ObjectSize(IndexesSuffix)})
+	if err != nil {
+		return x, objectError(key, err)
+	}
 	data := make([]byte, size)
-	if err := objectstore.ReadAt(ctx, b.store, key, data, offset); err != nil {
+	_, err = io.ReadFull(body, data)
+	if err := errors.Join(err, body.Close()); err != nil {
 		return x, objectError(key, err)
 	}
 	for i := first; i <= last; i++ {

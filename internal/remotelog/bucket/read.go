@@ -67,10 +67,11 @@ func (b *Bucket) CheckSizes(ctx context.Context, m *Manifest) error {
 
 // OpenLog starts to read length bytes at a position of the log as it was before any compression, with
 // one request. The range must not be empty and must end within m.Segment.Size. The reader returns io.EOF
-// only after the whole range, and lasts until it is closed or ctx is done.
+// only after the whole range, and lasts until it is closed or ctx is done. An object of another size than
+// the manifest implies is an ErrDamaged.
 func (b *Bucket) OpenLog(ctx context.Context, m *Manifest, position, length int64) (io.ReadCloser, error) {
 	key := m.Stem.Key(LogSuffix)
-	r := objectstore.Range{Offset: position, Length: length}
+	r := objectstore.Range{Offset: position, Length: length, ObjectSize: m.ObjectSize(LogSuffix)}
 	if r.Check() != nil || r.End() > m.chunks.OriginalFileSize {
 		return nil, fmt.Errorf("%q: %w: %d bytes at %d are not within the log of %d bytes",
 			key, objectstore.ErrInvalid, length, position, m.chunks.OriginalFileSize)

@@ -88,7 +88,7 @@ func (r *Reader) fillLocked(s *segment, at start, upTo kafka.Offset, w window) w
 		switch {
 		case b == nil:
 			at.stream = w.stream
-			b = r.newBlock(s, at, s.endFor(at, size, r.memory.blockLimit(), index))
+			b = r.newBlock(s, at, s.endFor(at, size, r.memory.blockLimit(), index), index)
 			if !r.admitAheadLocked(b) {
 				return window{}
 			}

@@ -25,6 +25,8 @@ type block struct {
 	end int64
 	// length is the size of the download: the planned range, and the header that follows it.
 	length int64
+	// index is what the download is compared with. It is dropped afterwards.
+	index offsetIndex
 	// download is nil once the block has its batches.
 	download *download
 	buffer   *bufpool.Buffer
@@ -62,12 +64,12 @@ func (r *Reader) blockSizeLocked(s *segment, wanted int64) int64 {
 func (m *memory) blockLimit() int64 { return max(m.budget/8, minBlock) }
 
 // newBlock returns a block that is in no segment and no line yet.
-func (r *Reader) newBlock(s *segment, at start, end int64) *block {
-	b := &block{segment: s, start: at, end: end, stream: at.stream, holds: 1}
+func (r *Reader) newBlock(s *segment, at start, end int64, index offsetIndex) *block {
+	b := &block{segment: s, start: at, end: end, index: index, stream: at.stream, holds: 1}
 	b.length = min(end+record.HeaderSize, s.size()) - at.position
 	b.download = &download{
 		block:         b,
-		run:           func(ctx context.Context) func() { return r.downloadBlock(ctx, b, end) },
+		run:           func(ctx context.Context) func() { return r.downloadBlock(ctx, b, end, index) },
 		abandonLocked: func() { r.evictLocked(b) },
 	}
 	return b
@@ -79,7 +81,7 @@ func (r *Reader) addLocked(b *block) {
 }
 
 // downloadBlock runs without the lock, and reads only the fields of b that never change.
-func (r *Reader) downloadBlock(ctx context.Context, b *block, end int64) (finishLocked func()) {
+func (r *Reader) downloadBlock(ctx context.Context, b *block, end int64, index offsetIndex) (finishLocked func()) {
 	meta := &b.segment.meta
 	buffer := r.buffers.Get(int(b.length))
 	data := buffer.Bytes()[:b.length]
@@ -88,6 +90,9 @@ func (r *Reader) downloadBlock(ctx context.Context, b *block, end int64) (finish
 	if err == nil {
 		found, err = checkBatches(meta, b.start, data, int(end-b.start.position))
 		err = r.inObject(meta, logPart, err)
+	}
+	if err == nil && len(found.data) > 0 {
+		err = r.checkIdentity(ctx, meta, downloaded{position: b.start.position, data: data, good: &found}, index)
 	}
 	return func() {
 		b.buffer = buffer
@@ -112,6 +117,7 @@ func (r *Reader) finishBlockLocked(b *block, found batches, err error) {
 	default:
 		s.recover(place{part: logPart, position: b.start.position})
 		b.download = nil
+		b.index = offsetIndex{}
 		b.batches = found
 		b.end = b.start.position + int64(len(found.data))
 		if found.final {
@@ -129,7 +135,7 @@ func (r *Reader) enlargeLocked(small *block, need int64) {
 	if err := r.checkNeedLocked(s, at); err != nil || r.closed {
 		return
 	}
-	b := r.newBlock(s, at, at.position+need)
+	b := r.newBlock(s, at, at.position+need, small.index)
 	b.download.wanted = r.now
 	r.addLocked(b)
 	r.downloads.blockLine = append(r.downloads.blockLine, b.download)

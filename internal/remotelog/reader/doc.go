@@ -19,6 +19,8 @@
 //     response holds them. A batch larger than that is admitted alone.
 //  5. A block that has not been read to its end is not evicted within a lease of its last use.
 //     Readers that find no memory wait in line instead.
+//  6. No batch of a download is served if the object has another size than the manifest says, or if
+//     the download contradicts the segment's last offset or most of its entries in the offset index.
 //
 // # Files
 //
@@ -30,6 +32,7 @@
 //	ahead.go      read-ahead
 //	block.go      the download of a block
 //	batches.go    the check of a block, and finding batches in it
+//	identity.go   whether a block belongs to its segment
 //	memory.go     the memory budget: eviction and loans
 //	downloads.go  the line, the queues and the threads
 //	failure.go    failed downloads: retries and log messages

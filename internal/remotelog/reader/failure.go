@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -83,6 +84,9 @@ func (r *Reader) failLocked(s *segment, where place, err error) {
 		return
 	}
 	r.cache.remove(cacheKey{segment: keyOf(&s.meta), part: manifestPart}) // it may be the cause
+	if errors.Is(err, errForeign) {
+		r.cache.remove(cacheKey{segment: keyOf(&s.meta), part: offsetPart})
+	}
 	if f.damaged >= damageAttempts {
 		f.err = fmt.Errorf("%w: %w", remotelog.ErrUnreadable, err)
 		r.logUnreadableLocked(s, err)

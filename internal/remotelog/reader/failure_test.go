@@ -126,17 +126,23 @@ func TestAWrongOffsetIndexCostsOnlyDownloads(t *testing.T) {
 		}
 		undo()
 	}
-	// Each entry names the batch after its own, and stays in order.
+}
+
+// Each entry names the batch after its own, and stays in order. Either object may be the wrong one.
+func TestAnOffsetIndexThatContradictsAllBatchesIsAnError(t *testing.T) {
+	w := newWorld(t)
+	s := w.source(0)
+	s.write(40, 5000)
+	segment := s.seal()
 	size := uint32(mustHeader(s.all).Size)
-	w.change(segment, bucket.IndexesSuffix, func(b []byte) []byte {
+	key, _ := w.change(segment, bucket.IndexesSuffix, func(b []byte) []byte {
 		for i := range 38 {
 			position := b[i*offsetEntrySize+4:]
 			binary.BigEndian.PutUint32(position, binary.BigEndian.Uint32(position)+size)
 		}
 		return b
 	})
-	w.restart()
-	w.mustReadAll(s, 41, minBlock)
+	w.mustRefuse(s, 41, key)
 }
 
 func TestAFailingStoreIsRetriedWithPausesAndNeverCalledDamaged(t *testing.T) {

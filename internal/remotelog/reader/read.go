@@ -208,7 +208,7 @@ func (r *Reader) demandLocked(s *segment, at start, d demand, w remotelog.Waiter
 	if at.stream == nil {
 		at.stream = new(stream)
 	}
-	b := r.newBlock(s, at, s.endFor(at, d.size, limit, d.index))
+	b := r.newBlock(s, at, s.endFor(at, d.size, limit, d.index), d.index)
 	r.addLocked(b)
 	r.downloads.blockLine = append(r.downloads.blockLine, b.download)
 	return r.awaitLocked(b.download, w)

@@ -92,6 +92,17 @@ func (ps *Table) Import(snapshot []byte) error { return decodeSnapshot(snapshot,
 // IsSnapshot reports whether b is an intact snapshot file.
 func IsSnapshot(b []byte) bool { return decodeSnapshot(b, func(*Producer) {}) == nil }
 
+// HighestOffset returns the highest offset that a snapshot names. It is NoOffset if the snapshot
+// names none or is invalid.
+func HighestOffset(b []byte) kafka.Offset {
+	highest := kafka.NoOffset
+	err := decodeSnapshot(b, func(p *Producer) { highest = max(highest, p.txnStart, p.batches[0].LastOffset) })
+	if err != nil {
+		return kafka.NoOffset
+	}
+	return highest
+}
+
 // decodeSnapshot reads a snapshot file and calls take for each producer.
 func decodeSnapshot(b []byte, take func(*Producer)) error {
 	be := binary.BigEndian

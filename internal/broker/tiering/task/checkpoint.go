@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/remotelog/catalog"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/producerstate"
 )
 
 // Holding returns the finished segment that has an offset in a leader epoch. It does no I/O.
@@ -54,15 +56,35 @@ func (w *Worker) Checkpoint(ctx context.Context, s remotelog.Segment) (remotelog
 	}
 	epochs, err := commitlog.ParseEpochs(indexes.LeaderEpochs)
 	epochs = slices.DeleteFunc(epochs, func(e kafka.EpochStart) bool { return e.Start > s.Last })
-	// The file has no checksum, so it is compared with the metadata.
-	last := s.Epochs[len(s.Epochs)-1].Epoch
-	if err == nil && !slices.ContainsFunc(epochs, func(e kafka.EpochStart) bool { return e.Epoch == last }) {
-		err = fmt.Errorf("the segment's epoch %d is missing", last)
+	if err == nil {
+		err = compareEpochs(epochs, s)
 	}
 	if err != nil {
 		return remotelog.Checkpoint{}, fmt.Errorf("%q: %w: leader epochs: %w", m.Stem.Key(bucket.IndexesSuffix), bucket.ErrDamaged, err)
 	}
+	if highest := producerstate.HighestOffset(indexes.ProducerSnapshot); highest > s.Last {
+		return remotelog.Checkpoint{}, fmt.Errorf("%q: %w: the producer snapshot has offset %d, and the segment ends at %d",
+			m.Stem.Key(bucket.IndexesSuffix), bucket.ErrDamaged, highest, s.Last)
+	}
 	return remotelog.Checkpoint{Next: s.Last + 1, Epochs: epochs, ProducerSnapshot: indexes.ProducerSnapshot}, nil
+}
+
+// compareEpochs checks the leader epochs of a checkpoint, which have no checksum, against the metadata.
+// Both begin at a log start, so only the offsets that both know are compared.
+func compareEpochs(epochs []kafka.EpochStart, s remotelog.Segment) error {
+	if len(epochs) == 0 {
+		return errors.New("none begins within or before the segment")
+	}
+	first := max(epochs[0].Start, s.Epochs[0].Start, s.Start)
+	for _, e := range slices.Concat(epochs, s.Epochs) {
+		o := min(max(e.Start, first), s.Last)
+		got := remotelog.Checkpoint{Next: o + 1, Epochs: epochs}.LastEpoch()
+		want := remotelog.Checkpoint{Next: o + 1, Epochs: s.Epochs}.LastEpoch()
+		if got != want {
+			return fmt.Errorf("offset %d has epoch %d, and %d in the segment's metadata", o, got, want)
+		}
+	}
+	return nil
 }
 
 // LogStart returns the first offset of the history that ends in a checkpoint.
