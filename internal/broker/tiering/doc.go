@@ -22,6 +22,7 @@
 //
 //	service.go      Service: options, start and stop
 //	publish.go      what a metadata image changes
+//	hold.go         the changes of the metadata topic that stop uploads and deletions
 //	partitions.go   the hosted replicas: remotelog.Observer
 //	shards.go       the followed partitions of the metadata topic, and their sweeps
 //	checkpoints.go  remotelog.Checkpoints

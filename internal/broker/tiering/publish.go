@@ -1,6 +1,8 @@
 package tiering
 
 import (
+	"cmp"
+
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
@@ -21,6 +23,7 @@ func (s *Service) Publish(d *image.Delta) {
 		s.jobs.wake(s.mark)
 	}
 	s.publishMetadataTopicLocked(d)
+	s.catalogs.Hold(cmp.Or(s.grown, retentionError(s.o.Config, d.New)))
 	sweep := s.publishConfigsLocked(d)
 	for i := range d.Topics {
 		c := &d.Topics[i]
@@ -45,10 +48,12 @@ func (s *Service) publishMetadataTopicLocked(d *image.Delta) {
 	case topic.ID != s.topicID:
 		s.replaceTopicLocked(topic.ID, topic.Len())
 		s.jobs.hurry(s.create) // which ends its failure
+	case topic.Len() != len(s.shards) && s.grown == nil && d.Old.Configs.FirstTiered() == "":
+		s.resetShardsLocked(topic.ID, topic.Len())
 	default:
-		if topic.Len() != before.Len() {
-			s.o.Log.Error("tiered storage: the number of partitions of "+remotelog.MetadataTopic+" has changed; "+
-				"a broker that restarts will not find the segments that were recorded so far", "partitions", len(s.shards), "now", topic.Len())
+		if topic.Len() != len(s.shards) && s.grown == nil {
+			s.grown = growthError(len(s.shards), topic.Len())
+			s.o.Log.Error("tiered storage: " + s.grown.Error())
 		}
 		for _, sh := range s.shards {
 			s.reconcileLocked(sh)

@@ -94,6 +94,9 @@ type Service struct {
 	shards     []*shard                              // guarded by mu; one for each of its partitions
 	recreated  bool                                  // guarded by mu
 	hosted     map[kafka.TopicIDPartition]*partition // guarded by mu
+	// grown is set once the topic has got partitions while tiered topics existed. The shards then
+	// keep their earlier number, by which the recorded segments can still be read.
+	grown error // guarded by mu
 	// reenabled has the time at which a topic's tiering was turned on again, by topic id.
 	reenabled map[kafka.UUID]time.Time // guarded by mu
 	// ended has the counts of the replicas and sweeps that have ended, and endedByTopic those of

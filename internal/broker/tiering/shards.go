@@ -36,6 +36,12 @@ func (s *Service) replaceTopicLocked(id kafka.UUID, partitions int) {
 		s.recreated = true
 		s.o.Log.Error("tiered storage: " + remotelog.MetadataTopic + " was deleted; the segments that it described can no longer be read")
 	}
+	s.grown = nil
+	s.resetShardsLocked(id, partitions)
+}
+
+// resetShardsLocked assigns the hosted replicas to the partitions of the metadata topic anew.
+func (s *Service) resetShardsLocked(id kafka.UUID, partitions int) {
 	for _, sh := range s.shards {
 		s.unfollowLocked(sh)
 	}

@@ -83,4 +83,12 @@ var controllerFaults = []fault{
 		becomes:   "if t.Compact && !PLANTED {",
 		test:      "TestRemoteMetadataIsProtected.*",
 	},
+	{
+		name:      "remote_metadata_grows_before_the_first_tiered_topic",
+		invariant: controllerDir + " 10",
+		file:      controllerDir + "/tiered_metadata.go",
+		is:        "if declaresTiering(b) {",
+		becomes:   "if declaresTiering(b) && !PLANTED {",
+		test:      "TestRemoteMetadataGetsNoPartitions.*",
+	},
 }

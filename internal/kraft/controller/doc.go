@@ -50,7 +50,7 @@
 //  9. A topic becomes tiered only while every registered broker declares tiered storage. While one
 //     is tiered, no broker of release 9564dad or e911f70 registers or gets a replica of it.
 //  10. While a topic is tiered, __remote_log_metadata is not deleted, gets no partitions, and
-//     gets no setting that drops records.
+//     gets no setting that drops records. It also gets no partitions while a broker serves tiering.
 //
 // Files:
 //

@@ -28,6 +28,22 @@ func (a *active) protectRemoteMetadata(topic, action string) *refusal {
 	return refuse(kafka.ErrPolicyViolation, "%s is refused while tiered topics such as '%s' exist: brokers could no longer find their remote segments.", action, tiered)
 }
 
+// checkMetadataGrowth refuses more partitions for __remote_log_metadata while a tiered topic exists
+// or a broker serves tiered storage. Such a broker already relies on their number.
+func (a *active) checkMetadataGrowth(topic string) *refusal {
+	const action = "Adding partitions to " + kafka.RemoteLogMetadataTopic
+	if refused := a.protectRemoteMetadata(topic, action); refused != nil || topic != kafka.RemoteLogMetadataTopic {
+		return refused
+	}
+	for id, b := range a.image.Cluster.Brokers.All() {
+		if declaresTiering(b) {
+			return refuse(kafka.ErrPolicyViolation, "%s is refused while brokers such as %d serve tiered storage. Before any topic is tiered, "+
+				"you can set rlmm.config.remote.log.metadata.topic.num.partitions, restart the brokers and delete the topic. They create it again.", action, id)
+		}
+	}
+	return nil
+}
+
 // lossySettings returns the settings with which a topic drops records, as "key=value".
 func lossySettings(broker *config.Broker, overrides map[string]string) map[string]bool {
 	t, _ := broker.Topic(overrides) // brokers skip an invalid value in the same way

@@ -123,9 +123,15 @@ func TestRemoteMetadataIsProtectedWhileTopicsAreTiered(t *testing.T) {
 	c.want("cannot have tiered storage", "alter-configs", "topic:"+metadata+" +remote.storage.enable=true")
 	c.want("NONE", "alter-configs", "broker: +log.retention.ms=5")
 	c.want("NONE", "delete t", "")
-	for _, slip := range slips {
+	for _, slip := range slips[1:] {
 		c.want("NONE", slip[0], slip[1])
 	}
+}
+
+func TestRemoteMetadataGetsNoPartitionsBeforeTheFirstTieredTopic(t *testing.T) {
+	c := newTieredCluster(t)
+	c.want("NONE", "create", createMetadata)
+	c.want("serve tiered storage", "grow", "__remote_log_metadata 7")
 }
 
 // Apache Kafka creates the topic without retention.bytes, so it inherits log.retention.bytes.

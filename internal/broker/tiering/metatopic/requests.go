@@ -38,6 +38,7 @@ const (
 func (t *Topic) Append(ctx context.Context, partition int32, values [][]byte) (end kafka.Offset, err error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
+	began := t.layout()
 	for len(values) > 0 && err == nil {
 		var batch record.Batch
 		batch, values, err = buildBatch(values)
@@ -45,6 +46,9 @@ func (t *Topic) Append(ctx context.Context, partition int32, values [][]byte) (e
 			break
 		}
 		end, err = t.repeat(ctx, partition, func(ctx context.Context, c *peer.Client, to leader) (kafka.Offset, error) {
+			if t.layout() != began {
+				return kafka.NoOffset, fmt.Errorf("%w with the id and the partitions that it had", ErrNoTopic)
+			}
 			return produce(ctx, c, partition, to, batch)
 		})
 	}

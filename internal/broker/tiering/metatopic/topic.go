@@ -161,3 +161,19 @@ func (t *Topic) leaderLocked(partition int32) (leader, error) {
 	address := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 	return leader{topicID: topic.ID, id: p.Leader, epoch: p.LeaderEpoch, address: address}, nil
 }
+
+// layout is what decides where a record belongs.
+type layout struct {
+	topicID    kafka.UUID
+	partitions int
+}
+
+func (t *Topic) layout() layout {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	topic := t.image.Topics.ByName(remotelog.MetadataTopic)
+	if topic == nil {
+		return layout{}
+	}
+	return layout{topicID: topic.ID, partitions: topic.Len()}
+}

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"errors"
 	"sync"
 
 	"barnabas/internal/protocol/kafka"
@@ -15,7 +16,11 @@ type Catalogs struct {
 	topicID  kafka.UUID                            // guarded by mu
 	shards   []*Shard                              // guarded by mu; nil where a partition is not followed
 	replicas map[kafka.TopicIDPartition]*Partition // guarded by mu
+	held     error                                 // guarded by mu
 }
+
+// ErrTopicChanged means that records in the metadata topic would not be found again.
+var ErrTopicChanged = errors.New(remotelog.MetadataTopic + " has changed")
 
 var _ remotelog.Catalog = (*Catalogs)(nil)
 
@@ -26,6 +31,25 @@ func (c *Catalogs) SetTopic(id kafka.UUID, partitions int) {
 	c.topicID = id
 	c.shards = make([]*Shard, partitions)
 }
+
+// Hold stops uploads and all deletions with a reason (invariant 8). Reads continue. Nil ends it.
+func (c *Catalogs) Hold(reason error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = reason
+}
+
+// checkCurrent fails while work is held, and for a shard from before the last SetTopic.
+func (c *Catalogs) checkCurrent(s *Shard) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if s.topicID != c.topicID || s.partitions != len(c.shards) {
+		return errStaleShard
+	}
+	return c.held
+}
+
+var errStaleShard = errors.New(remotelog.MetadataTopic + " was replaced during the round")
 
 // Number returns the partition of the metadata topic that has the records of p. It reports false
 // while there is no such topic.
@@ -43,6 +67,7 @@ func (c *Catalogs) Follow(number int32, o ShardOptions) *Shard {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.shards[number] = newShard(c.topicID, number, o)
+	c.shards[number].partitions = len(c.shards)
 	return c.shards[number]
 }
 
@@ -103,6 +128,9 @@ func (c *Catalogs) Covered(h remotelog.History, from kafka.Offset) (kafka.Offset
 	shard := c.shard(h.Partition)
 	if !shard.Ready() {
 		return from, remotelog.ErrNotReady
+	}
+	if err := c.checkCurrent(shard); err != nil {
+		return from, err
 	}
 	end, segments, err := shard.covered(h, from)
 	if err != nil {

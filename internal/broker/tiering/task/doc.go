@@ -17,6 +17,8 @@
 //  6. Nothing is recorded or removed while the store's progress object is ahead of the metadata topic.
 //  7. A sweep needs a record of the topic's deletion, or a current image in which its tiering is
 //     turned off. It leaves an unfinished upload that has a manifest to the partition's leader.
+//  8. Nothing is recorded or deleted by an earlier id or number of partitions of the metadata topic,
+//     or while Catalogs.Hold has a reason.
 //
 // Files:
 //

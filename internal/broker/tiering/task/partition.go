@@ -137,6 +137,9 @@ type session struct {
 func (p *Partition) beginAsLeader(ctx context.Context, synced *session) (round, error) {
 	for {
 		r, err := p.begin()
+		if err == nil && r.view.Leads {
+			err = p.w.o.Catalogs.checkCurrent(r.shard)
+		}
 		current := session{shard: r.shard, epoch: r.view.LeaderEpoch}
 		if err != nil || !r.view.Leads || *synced == current {
 			return r, err

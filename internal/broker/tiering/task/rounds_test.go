@@ -336,3 +336,41 @@ func FuzzProgressObject(f *testing.F) {
 		}
 	})
 }
+
+func TestUploadIsNotFinishedInAChangedTopic(t *testing.T) {
+	for id, partitions := range map[kafka.UUID]int{{9}: 7, {8}: 1} {
+		w := newWorld(t)
+		b := w.broker("", 1)
+		w.during(memstore.Put, bucket.ManifestSuffix, func() error {
+			b.catalogs.SetTopic(id, partitions)
+			return nil
+		})
+		if err := w.run(b.Copy); !errors.Is(err, errStaleShard) {
+			t.Fatalf("the upload ends with %v", err)
+		}
+		w.expect("0:started", 3)
+	}
+}
+
+func TestHoldStopsUploadsAndAllDeletions(t *testing.T) {
+	w := newWorld(t)
+	b := w.broker("", 2)
+	w.must(b.Copy)
+	b.roll(1)
+	b.keepLast()
+	w.state = Deleted
+	b.catalogs.Hold(ErrTopicChanged)
+	for _, err := range []error{w.run(b.Copy), w.run(b.Expire), w.run(b.sweeper.Sweep)} {
+		if !errors.Is(err, ErrTopicChanged) {
+			t.Errorf("a round ends with %v", err)
+		}
+	}
+	w.expect("0:finished 10:finished", 6)
+	if b.covered() != 0 || b.view.History.LogStart != 0 {
+		t.Error("local segments may be deleted")
+	}
+	b.catalogs.Hold(nil)
+	if b.covered() != 20 {
+		t.Error("the hold does not end")
+	}
+}

@@ -45,6 +45,8 @@ type Shard struct {
 	number  int32
 	o       ShardOptions
 	ready   atomic.Bool
+	// partitions is the number by which records were assigned to it.
+	partitions int
 
 	mu       sync.RWMutex
 	catalog  *catalog.Catalog // guarded by mu

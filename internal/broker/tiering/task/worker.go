@@ -74,6 +74,9 @@ func (w *Worker) append(ctx context.Context, shard *Shard, values [][]byte) erro
 	if len(values) == 0 {
 		return nil
 	}
+	if err := w.o.Catalogs.checkCurrent(shard); err != nil {
+		return err
+	}
 	end, err := w.o.Topic.Append(ctx, shard.number, values)
 	if err != nil {
 		return err
@@ -104,6 +107,9 @@ func (w *Worker) record(ctx context.Context, shard *Shard, state remotelog.State
 
 // delete carries out the deletion of segments, and returns how many are gone.
 func (w *Worker) delete(ctx context.Context, shard *Shard, segments []remotelog.Segment) (int, error) {
+	if stale := w.o.Catalogs.checkCurrent(shard); stale != nil {
+		return 0, stale
+	}
 	if err := w.record(ctx, shard, remotelog.DeleteStarted, segments...); err != nil {
 		return 0, err
 	}
