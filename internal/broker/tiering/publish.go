@@ -20,7 +20,7 @@ func (s *Service) Publish(d *image.Delta) {
 	s.topic.SetImage(d.New)
 	if s.firstImage == nil {
 		s.firstImage = d.New
-		s.jobs.wake(s.mark)
+		s.jobs.wake(s.mark, s.claim)
 	}
 	s.publishMetadataTopicLocked(d)
 	s.catalogs.Hold(cmp.Or(s.grown, retentionError(s.o.Config, d.New)))

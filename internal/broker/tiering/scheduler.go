@@ -235,7 +235,7 @@ func (s *scheduler) runRoundLocked(j *job) {
 	case ctx.Err() != nil:
 		j.woken = true
 	case errors.Is(err, remotelog.ErrNotReady):
-		// The shard wakes the job when it has caught up.
+		again = time.Time{} // the shard or the claim wakes the job
 	case err != nil:
 		s.failures.add(j, err, began, now)
 		j.stopTimer()

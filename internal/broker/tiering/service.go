@@ -29,7 +29,7 @@ const (
 	loadThreads       = 64
 	checkpointThreads = 16
 	// upkeepThreads has one for each of the service's own jobs.
-	upkeepThreads = 4
+	upkeepThreads = 5
 )
 
 const (
@@ -84,7 +84,7 @@ type Service struct {
 	image     atomic.Pointer[image.Image]
 
 	copies, expirations, verifications, measurements, sweeps, loads, upkeep pool
-	create, mark, recordProgress, saveDeletions                             *job
+	create, mark, claim, recordProgress, saveDeletions                      *job
 	// lookups and downloads hold a token for each call of Checkpoints that is at that stage.
 	lookups, downloads chan struct{}
 
@@ -127,10 +127,12 @@ func New(o Options) *Service {
 	s.worker = task.New(task.Options{
 		Broker: o.Config.Node.ID, ClusterID: o.ClusterID, Catalogs: &s.catalogs, Topic: s.topic, Bucket: o.Bucket,
 		Now: o.Clock.Now, Random: rand.Reader, Throttle: o.Throttle, Lifetime: s.ctx, CheckInterval: interval,
-		Appended: func() { s.jobs.wakeWithin(s.recordProgress, interval) },
+		Appended:    func() { s.jobs.wakeWithin(s.recordProgress, interval) },
+		ClaimPeriod: claimPeriod(interval), ClaimDecided: s.claimDecided,
 	})
 	s.create = s.upkeepJob("creating "+remotelog.MetadataTopic, s.createTopic)
 	s.mark = s.upkeepJob("the first write to the store", s.worker.WriteMarker)
+	s.claim = &job{pool: &s.upkeep, activity: "renewing the claim in the store", subject: "this broker", round: s.renewClaim}
 	s.recordProgress = s.upkeepJob("recording the progress in the store", s.worker.RecordProgress)
 	s.saveDeletions = s.upkeepJob("saving the ids of deleted topics", s.deletions.save)
 	return s
@@ -159,7 +161,7 @@ func (s *Service) Close() {
 	s.mu.Lock()
 	closed := s.ctx.Err() != nil
 	s.cancel()
-	s.jobs.remove(s.create, s.mark, s.recordProgress, s.saveDeletions)
+	s.jobs.remove(s.create, s.mark, s.claim, s.recordProgress, s.saveDeletions)
 	for _, p := range s.hosted {
 		s.jobs.remove(p.jobs()...)
 	}
@@ -173,5 +175,7 @@ func (s *Service) Close() {
 	s.topic.Close()
 	if !s.jobs.wait(closeTimeout) {
 		s.o.Log.Warn("tiered storage: a request to the store has not ended, and is abandoned")
+		return
 	}
+	s.releaseClaim()
 }

@@ -63,6 +63,9 @@ func (p *Partition) Copy(ctx context.Context) (time.Time, error) {
 }
 
 func (p *Partition) checkBeforeUpload(ctx context.Context, r round) error {
+	if err := p.w.claim.rivalError(); err != nil {
+		return err
+	}
 	if err := p.w.checkProgress(ctx, r.shard); err != nil {
 		return err
 	}

@@ -19,6 +19,8 @@
 //     turned off. It leaves an unfinished upload that has a manifest to the partition's leader.
 //  8. Nothing is recorded or deleted by an earlier id or number of partitions of the metadata topic,
 //     or while Catalogs.Hold has a reason.
+//  9. A process deletes the objects of a recorded segment only while it holds its broker's claim,
+//     unless it has just failed to upload them. Once it has seen a rival, it also uploads nothing.
 //
 // Files:
 //
@@ -30,6 +32,7 @@
 //	expire.go       retention and deletions
 //	verify.go       which segments exist in this broker's store
 //	sweep.go        deleted topics, topics that are no longer tiered, and abandoned uploads
-//	progress.go     the objects under _clusters/, which detect a copy of the cluster
+//	progress.go     the progress object, which stops a copy of the cluster that is behind
+//	claim.go        the claim, which stops a copy that runs beside the original
 //	checkpoint.go   the state at the end of a remote segment
 package task

@@ -63,7 +63,7 @@ func (r round) gap() (err error) {
 
 func deletionCounts(ctx context.Context, deleted int, err error) Counts {
 	c := Counts{Deletions: int64(deleted)}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errUnclaimed) {
 		c.DeleteErrors = 1
 	}
 	return c

@@ -162,6 +162,10 @@ func (w *Worker) RecordProgress(ctx context.Context) error {
 	if len(appended) == 0 {
 		return nil
 	}
+	// The uploads of a copy must not put the store ahead of the original.
+	if err := w.checkClaim(ctx); err != nil {
+		return err
+	}
 	stored, _, err := w.compareProgress(ctx, topicID)
 	if err == nil {
 		stored.raise(appended)

@@ -24,7 +24,7 @@ type Topic interface {
 	Ends(ctx context.Context, partitions []int32) map[int32]kafka.Offset
 }
 
-// Options configure a Worker. Throttle, Appended and CheckInterval may be zero.
+// Options configure a Worker. Throttle and the fields from CheckInterval on may be zero.
 type Options struct {
 	Broker    kafka.BrokerID
 	ClusterID string
@@ -41,22 +41,30 @@ type Options struct {
 	CheckInterval time.Duration
 	// Appended is called when RecordProgress has something to write.
 	Appended func()
+	// ClaimPeriod is the time between two rounds of RenewClaim. With zero, no claim is needed.
+	ClaimPeriod time.Duration
+	// ClaimDecided is called when the rounds that have waited for the claim are to be repeated.
+	ClaimDecided func()
 }
 
 // Worker is what the rounds of one broker share.
 //
 // A round returns the time at which it has more to do if nothing else happens. The zero time is
 // never. After an error the caller repeats the round later. The error remotelog.ErrNotReady needs
-// no repetition before the shard has caught up.
+// no repetition before the shard has caught up or Options.ClaimDecided is called.
 type Worker struct {
 	o        Options
 	progress progress
+	claim    claim
 }
 
 // New returns a worker.
 func New(o Options) *Worker {
 	if o.Appended == nil {
 		o.Appended = func() {}
+	}
+	if o.ClaimDecided == nil {
+		o.ClaimDecided = func() {}
 	}
 	return &Worker{o: o}
 }
@@ -109,6 +117,9 @@ func (w *Worker) record(ctx context.Context, shard *Shard, state remotelog.State
 func (w *Worker) delete(ctx context.Context, shard *Shard, segments []remotelog.Segment) (int, error) {
 	if stale := w.o.Catalogs.checkCurrent(shard); stale != nil {
 		return 0, stale
+	}
+	if err := w.checkClaim(ctx); err != nil {
+		return 0, err
 	}
 	if err := w.record(ctx, shard, remotelog.DeleteStarted, segments...); err != nil {
 		return 0, err
