@@ -56,6 +56,10 @@ func (c *recordChecker) refresh(p *process) {
 			c.w.fail(LogMatching, "%s: broker %d: %v", h.name, p.id, err)
 		}
 		switch {
+		case m.logStart < startBefore && c.mayTakeLowerStart(number, p.id, lost):
+			c.w.note("replica rebuilt at the leader's lower log start", h.name, p.id, startBefore, m.logStart)
+			startBefore = 0
+			before = 0
 		case len(lost) > 0 && reopened:
 			// Whether it may have is for checkInSync to say.
 			c.w.note("replica reopened with less", h.name, p.id, lost[0].base)
@@ -84,6 +88,18 @@ func (c *recordChecker) refresh(p *process) {
 			c.w.fail(CommittedIsKept, "%s: the log of broker %d starts at %d without retention", h.name, p.id, m.start)
 		}
 	}
+}
+
+// mayTakeLowerStart reports whether a tiered replica may be rebuilt because its log start was above
+// the leader's. It must not be electable, and the leader must have the committed batches that it drops.
+func (c *recordChecker) mayTakeLowerStart(number int, id kafka.BrokerID, lost entries) bool {
+	p := c.w.metadata.partition(number)
+	if c.w.remote == nil || slices.Contains(p.ISR, id) || slices.Contains(p.ELR(), id) {
+		return false
+	}
+	return !slices.ContainsFunc(lost, func(e entry) bool {
+		return c.partitions[number].committed.contains(e) && !c.w.leaderMirror(number).holds(e)
+	})
 }
 
 func (c *recordChecker) checkSequence(h *history, e entry) {

@@ -23,7 +23,7 @@ const gateSeeds = 30
 // smallGateSeeds is how many seeds each of the other kinds of scenario gets.
 const smallGateSeeds = 15
 
-// tieredGateSeeds take about three seconds of CPU.
+// tieredGateSeeds take about two seconds of CPU.
 const tieredGateSeeds = 6
 
 // check runs one scenario and reports a violation with the command that replays it.
@@ -137,6 +137,15 @@ func TestASeedGivesTheSameRunEveryTime(t *testing.T) {
 	}
 	if len(digests) != int(seeds) {
 		t.Errorf("%d seeds gave %d different runs", seeds, len(digests))
+	}
+}
+
+func TestATieredSeedGivesTheSameRunEveryTime(t *testing.T) {
+	var first, second bytes.Buffer
+	Run(NewTieredScenario(3), &first)
+	Run(NewTieredScenario(3), &second)
+	if !bytes.Equal(first.Bytes(), second.Bytes()) {
+		t.Fatalf("the traces differ:\n%s", firstDifference(first.Bytes(), second.Bytes()))
 	}
 }
 

@@ -3,7 +3,7 @@ package mutants
 // tieredMutants are found by TestTiered.
 var tieredMutants = []mutant{
 	{
-		name: "a segment is found by its offset alone", seed: 1, file: "remotelog/catalog/entry.go",
+		name: "a segment is found by its offset alone", seed: 5, file: "remotelog/catalog/entry.go",
 		is:      "return h.SharedEnd(",
 		becomes: "if PLANTED { return min(e.end, max(e.start, h.LogEnd)) }; return h.SharedEnd(",
 	},
@@ -18,7 +18,7 @@ var tieredMutants = []mutant{
 		becomes: "if local.Next <= covered || (PLANTED && local.Start < covered) {",
 	},
 	{
-		name: "a segment is recorded with its last epoch only", seed: 1, file: "remotelog/catalog/upload.go",
+		name: "a segment is recorded with its last epoch only", seed: 2, file: "remotelog/catalog/upload.go",
 		is:      "return within",
 		becomes: "if PLANTED { return []kafka.EpochStart{{Epoch: within[len(within)-1].Epoch, Start: start}} }; return within",
 	},
@@ -28,7 +28,7 @@ var tieredMutants = []mutant{
 		becomes: "x := pl.partition.finished; if PLANTED && len(sealed) > 0 { missing -= x.amount(x.reaching(h.LocalStart), len(x)).Bytes }",
 	},
 	{
-		name: "retention by time ignores the newest record", seed: 1, file: "remotelog/catalog/upload.go",
+		name: "retention by time ignores the newest record", seed: 5, file: "remotelog/catalog/upload.go",
 		is:      "MaxTimestamp: local.MaxTimestamp,",
 		becomes: "MaxTimestamp: local.MaxTimestamp - map[bool]int64{true: 3000}[PLANTED],",
 	},
@@ -43,12 +43,12 @@ var tieredMutants = []mutant{
 		becomes: "if PLANTED { return start }; return max(start, min(pl.nextHeld(start), passed))",
 	},
 	{
-		name: "an interrupted deletion is not resumed", seed: 1, file: "remotelog/catalog/deletion.go",
+		name: "an interrupted deletion is not resumed", seed: 3, file: "remotelog/catalog/deletion.go",
 		is:      "if e.state == remotelog.DeleteStarted || pl.isUselessCopy(e) {",
 		becomes: "if (e.state == remotelog.DeleteStarted || pl.isUselessCopy(e)) && !(PLANTED && e.state == remotelog.DeleteStarted) {",
 	},
 	{
-		name: "an abandoned upload is kept", seed: 1, file: "remotelog/catalog/deletion.go",
+		name: "an abandoned upload is kept", seed: 3, file: "remotelog/catalog/deletion.go",
 		is:      "return pl.isCovered(e.start, e.end)",
 		becomes: "return !PLANTED && pl.isCovered(e.start, e.end)",
 	},
@@ -58,7 +58,7 @@ var tieredMutants = []mutant{
 		becomes: "if !PLANTED && e.end > logStart && pl.isSuperseded(e) {",
 	},
 	{
-		name: "an expiry has no deadline", seed: 1, file: "remotelog/catalog/plan.go",
+		name: "an expiry has no deadline", seed: 5, file: "remotelog/catalog/plan.go",
 		is:      "pl.plan.Deadline = min(pl.plan.Deadline, at)",
 		becomes: "if !PLANTED { pl.plan.Deadline = min(pl.plan.Deadline, at) }",
 	},
@@ -68,7 +68,7 @@ var tieredMutants = []mutant{
 		becomes: "end: h.SharedEnd(meta)}; if PLANTED { s.end = meta.Last + 1 }",
 	},
 	{
-		name: "a failed write of the indexes is ignored", seed: 1, file: "remotelog/bucket/upload.go",
+		name: "a failed write of the indexes is ignored", seed: 2, file: "remotelog/bucket/upload.go",
 		is:      "indexes); err != nil {",
 		becomes: "indexes); err != nil && !PLANTED {",
 	},
@@ -78,7 +78,7 @@ var tieredMutants = []mutant{
 		becomes: "range [...]Suffix{ManifestSuffix, IndexesSuffix} { if PLANTED && suffix == IndexesSuffix { continue }",
 	},
 	{
-		name: "objects are written before their record", seed: 1, file: "broker/tiering/task/copy.go",
+		name: "objects are written before their record", seed: 3, file: "broker/tiering/task/copy.go",
 		is:      "[][]byte{value}); err != nil {",
 		becomes: "[][]byte{value}); err != nil && !PLANTED {",
 	},
@@ -88,7 +88,7 @@ var tieredMutants = []mutant{
 		becomes: "r.replica.RaiseLogStart(r.view.LeaderEpoch, map[bool]kafka.Offset{false: plan.LogStart, true: r.view.History.LogStart}[PLANTED && len(plan.Delete) > 0])",
 	},
 	{
-		name: "objects are removed before their deletion is recorded", seed: 1, file: "broker/tiering/task/worker.go",
+		name: "objects are removed before their deletion is recorded", seed: 5, file: "broker/tiering/task/worker.go",
 		is:      "remotelog.DeleteStarted, segments...); err != nil {",
 		becomes: "remotelog.DeleteStarted, segments...); err != nil && !PLANTED {",
 	},
