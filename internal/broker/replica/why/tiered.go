@@ -42,7 +42,7 @@ func (x *explanation) tiered() {
 		x.add("tiered", 0, "no records are local")
 	}
 	if f.Remote == nil {
-		x.add("tiered", 0, "nothing is uploaded or deleted now, because %s", f.Tiering.CatalogError)
+		x.add("tiered", 0, "no segment is deleted now, because %s", f.Tiering.CatalogError)
 	} else {
 		x.remote()
 		x.upload()
