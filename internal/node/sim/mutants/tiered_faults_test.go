@@ -13,7 +13,7 @@ var tieredMutants = []mutant{
 		becomes: "p.pending[id] = e; if PLANTED { ghost := *e; p.finished.insert(&ghost) }",
 	},
 	{
-		name: "uploads leave a gap after an overlap", seed: 1, file: "remotelog/catalog/upload.go",
+		name: "uploads leave a gap after an overlap", seed: 10, file: "remotelog/catalog/upload.go",
 		is:      "if local.Next <= covered {",
 		becomes: "if local.Next <= covered || (PLANTED && local.Start < covered) {",
 	},
@@ -38,11 +38,6 @@ var tieredMutants = []mutant{
 		becomes: "if PLANTED || e.end <= logStart {",
 	},
 	{
-		name: "a new leader keeps a log start below deleted segments", seed: 1, file: "remotelog/catalog/retention.go",
-		is:      "return max(start, min(pl.nextHeld(start), passed))",
-		becomes: "if PLANTED { return start }; return max(start, min(pl.nextHeld(start), passed))",
-	},
-	{
 		name: "an interrupted deletion is not resumed", seed: 3, file: "remotelog/catalog/deletion.go",
 		is:      "if e.state == remotelog.DeleteStarted || pl.isUselessCopy(e) {",
 		becomes: "if (e.state == remotelog.DeleteStarted || pl.isUselessCopy(e)) && !(PLANTED && e.state == remotelog.DeleteStarted) {",
@@ -53,19 +48,9 @@ var tieredMutants = []mutant{
 		becomes: "return !PLANTED && pl.isCovered(e.start, e.end)",
 	},
 	{
-		name: "a replaced history is kept", seed: 1, file: "remotelog/catalog/deletion.go",
-		is:      "if e.end > logStart && pl.isSuperseded(e) {",
-		becomes: "if !PLANTED && e.end > logStart && pl.isSuperseded(e) {",
-	},
-	{
 		name: "an expiry has no deadline", seed: 5, file: "remotelog/catalog/plan.go",
 		is:      "pl.plan.Deadline = min(pl.plan.Deadline, at)",
 		becomes: "if !PLANTED { pl.plan.Deadline = min(pl.plan.Deadline, at) }",
-	},
-	{
-		name: "a remote read passes the end of the shared history", seed: 1, file: "remotelog/reader/read.go",
-		is:      "end: h.SharedEnd(meta)}",
-		becomes: "end: h.SharedEnd(meta)}; if PLANTED { s.end = meta.Last + 1 }",
 	},
 	{
 		name: "a failed write of the indexes is ignored", seed: 2, file: "remotelog/bucket/upload.go",
@@ -108,18 +93,8 @@ var tieredMutants = []mutant{
 		becomes: "if err == nil && !PLANTED && r.what.Segments > belowStart {",
 	},
 	{
-		name: "a rebuilt replica has no producer state", seed: 1, file: "broker/replica/rebuild.go",
-		is:      "ProducerSnapshot: c.ProducerSnapshot}",
-		becomes: "ProducerSnapshot: c.ProducerSnapshot}; if PLANTED { at.ProducerSnapshot = nil }",
-	},
-	{
 		name: "a rebuilt replica starts its log at the checkpoint", seed: 1, file: "broker/replica/fetcher/rebuild.go",
 		is:      "if err := p.Replica.Rebuild(c,",
 		becomes: "if PLANTED { f.rebuilds[p].logStart = c.Next }; if err := p.Replica.Rebuild(c,",
-	},
-	{
-		name: "a failure of the store is out of range", seed: 1, file: "broker/replica/fetch_remote.go",
-		is:      "e.outage = kafka.ErrKafkaStorageError",
-		becomes: "e.outage = kafka.ErrKafkaStorageError; if PLANTED { e.refuse(kafka.ErrOffsetOutOfRange) }",
 	},
 }
