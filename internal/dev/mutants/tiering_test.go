@@ -38,8 +38,8 @@ var tieringFaults = []fault{
 	{
 		name:    "swept_upload_keeps_its_objects",
 		file:    tieringDir + "/task/copy.go",
-		is:      "|| r.shard.Loss() != nil {",
-		becomes: "|| r.shard.Loss() != nil || PLANTED {",
+		is:      "case shard.Loss() == nil:",
+		becomes: "case shard.Loss() == nil && !PLANTED:",
 		test:    "TestUploadThatWasDeleted.*",
 	},
 	{

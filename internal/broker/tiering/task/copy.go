@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/kafka"
@@ -19,6 +20,8 @@ const (
 	maxUploadTime = abandonedAge / 2
 	// cleanupTimeout bounds the removal of what a failed upload has left.
 	cleanupTimeout = 30 * time.Second
+	// maxUnsettled limits copier.unsettled.
+	maxUnsettled = 64
 )
 
 // copier is the state of a partition's uploads.
@@ -28,6 +31,8 @@ type copier struct {
 	storeFailed bool
 	// uploaded is a segment whose objects are complete, and whose end may not be recorded yet.
 	uploaded *attempt
+	// unsettled are the latest uploads that have neither finished nor been removed by this broker.
+	unsettled []remotelog.Segment
 }
 
 // attempt is an upload, and the leadership in which it began.
@@ -39,15 +44,20 @@ type attempt struct {
 // Copy is the round that uploads the next segment that is due.
 func (p *Partition) Copy(ctx context.Context) (time.Time, error) {
 	r, err := p.beginAsLeader(ctx, &p.copier.synced)
-	if err != nil || !r.view.Leads {
+	if err != nil {
 		return time.Time{}, err
+	}
+	// A store that refuses deletions must not stop uploads.
+	unremoved := p.removeLateObjects(ctx, r.shard)
+	if !r.view.Leads {
+		return time.Time{}, unremoved
 	}
 	if p.copier.uploaded != nil {
 		return p.w.o.Now(), p.finish(ctx, r)
 	}
 	plan := p.plan(r)
 	if plan.Upload == nil {
-		return timeOf(plan.Deadline), nil
+		return timeOf(plan.Deadline), unremoved
 	}
 	err = p.checkBeforeUpload(ctx, r)
 	if err == nil {
@@ -101,6 +111,8 @@ func (p *Partition) upload(ctx context.Context, r round, s remotelog.Segment) er
 		return err
 	}
 	p.count(Counts{Copies: 1})
+	earlier := p.copier.unsettled
+	p.copier.unsettled = append(earlier[max(0, len(earlier)-maxUnsettled+1):], s)
 	err = p.w.o.Bucket.Upload(ctx, s, u, p.w.o.Throttle)
 	if errors.Is(err, bucket.ErrBadSegment) {
 		r.replica.ReportDamage(s.Start)
@@ -138,14 +150,32 @@ func (p *Partition) finish(ctx context.Context, r round) error {
 		return err
 	}
 	p.copier.uploaded = nil
-	var known bool
-	var recorded remotelog.Segment
-	r.shard.read(func(c *catalog.Catalog) { recorded, known = c.Get(p.id, a.segment.ID) })
-	if (known && recorded.State == remotelog.CopyFinished) || r.shard.Loss() != nil {
-		return nil
+	return p.removeLateObjects(ctx, r.shard)
+}
+
+// removeLateObjects removes the objects of this broker's uploads whose deletion another broker has
+// begun. That deletion may have missed the objects that came later, and no record would name them.
+func (p *Partition) removeLateObjects(ctx context.Context, shard *Shard) error {
+	for _, s := range slices.Clone(p.copier.unsettled) {
+		var known bool
+		var recorded remotelog.Segment
+		shard.read(func(c *catalog.Catalog) { recorded, known = c.Get(p.id, s.ID) })
+		switch {
+		case known && recorded.State == remotelog.CopyStarted:
+			continue
+		case known && recorded.State == remotelog.CopyFinished:
+		case shard.Loss() == nil:
+			if err := p.w.o.Bucket.Delete(ctx, s); err != nil {
+				return err
+			}
+		}
+		p.settle(s)
 	}
-	// Its deletion began during the upload, and may have missed the objects that came later.
-	return p.w.o.Bucket.Delete(ctx, a.segment)
+	return nil
+}
+
+func (p *Partition) settle(s remotelog.Segment) {
+	p.copier.unsettled = slices.DeleteFunc(p.copier.unsettled, func(other remotelog.Segment) bool { return other.ID == s.ID })
 }
 
 // discard deletes an upload whose end was never sent. No replica can rely on it, so its objects go
@@ -155,6 +185,9 @@ func (p *Partition) discard(shard *Shard, s remotelog.Segment) {
 	defer cancel()
 	begun := p.w.record(ctx, shard, remotelog.DeleteStarted, s)
 	removed := p.w.o.Bucket.Delete(ctx, s)
+	if removed == nil {
+		p.settle(s)
+	}
 	if begun == nil && removed == nil {
 		_ = p.w.record(ctx, shard, remotelog.DeleteFinished, s)
 	}

@@ -114,6 +114,23 @@ func TestUploadThatWasDeletedMeanwhileLeavesNoObject(t *testing.T) {
 	w.expect("", 0)
 }
 
+// A frozen leader completes its objects after another broker has deleted the upload.
+func TestUploadThatWasDeletedBeforeItsLeaderResignedLeavesNoObject(t *testing.T) {
+	w := newWorld(t)
+	b := w.broker("", 1)
+	w.during(memstore.Put, bucket.ManifestSuffix, func() error {
+		w.state = Deleted
+		err := w.run(b.sweeper.Sweep)
+		w.failAppend(1)
+		return err
+	})
+	expectError(t, w.run(b.Copy), errDown)
+	w.expect("", 1)
+	b.view.Leads = false
+	w.must(b.Copy)
+	w.expect("", 0)
+}
+
 func TestDeletionRaisesTheLogStartAndIsRecordedFirst(t *testing.T) {
 	w := newWorld(t)
 	b := w.broker("", 2)
