@@ -41,6 +41,8 @@ type Result struct {
 	Index *generation.Index
 	// Warnings do not make the generation incomplete.
 	Warnings []string
+	// Misplaced describes the partitions whose metadata the brokers do not read. A restore does not need it.
+	Misplaced []string
 }
 
 // run is the state of one backup.

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -77,6 +78,9 @@ func (b *run) readPositions(ctx context.Context) error {
 	for _, t := range b.Index.Topics {
 		for i := 0; t.Kind == generation.Tiered && i < len(t.Partitions); i++ {
 			id := b.topics[t.Name].Partition(int32(i))
+			if err := b.catalog.Misplaced(id); err != nil {
+				b.Misplaced = append(b.Misplaced, fmt.Sprintf("Partition %s: %v. A restore does not need this metadata.", id.TopicPartition(), err))
+			}
 			if p := positions[id]; p.Err == nil {
 				t.Partitions[i] = b.describePartition(p.History)
 			} else if !p.Deleted() {

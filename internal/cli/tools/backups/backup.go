@@ -91,10 +91,11 @@ func backUp(s *session, runner *backup.Runner) (exit int, err error) {
 		return 0, fmt.Errorf("backup to %s: %w", s.store.location, err)
 	}
 	x := result.Index
-	if len(x.Lacks) > 0 {
+	if len(x.Lacks) > 0 || len(result.Misplaced) > 0 {
 		exit = exitWarning
 	}
 	report := backupReport{Generation: x.Number, Time: x.Time, Topics: []topicReport{}, Lacks: append([]string{}, x.Lacks...), Warnings: append([]string{}, result.Warnings...)}
+	report.Warnings = append(report.Warnings, result.Misplaced...)
 	for _, t := range x.Topics {
 		report.Topics = append(report.Topics, reportTopic(t))
 	}

@@ -15,6 +15,8 @@ import (
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/remotelog/catalog"
+	"barnabas/internal/remotelog/remoterec"
+	"barnabas/kafkatest"
 )
 
 // record appends the start of a segment's upload to the metadata topic.
@@ -117,4 +119,20 @@ func TestVerifyRemoteFindsAGap(t *testing.T) {
 	if len(findings) == 0 || findings[0] != want || findings[len(findings)-1].Kind != verify.UnreadableMetadata {
 		t.Errorf("findings: %v", findings)
 	}
+}
+
+// A broker that kept an earlier partition count of the metadata topic wrote such records.
+func TestMetadataInAPartitionThatBrokersDoNotReadIsReported(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, kafkatest.Config("rlmm.config.remote.log.metadata.topic.num.partitions", "2"))
+	segment := s.fill("logs")[0]
+	s.run("verify-remote", 0)
+	s.run("backup", 0)
+	segment.ID = kafka.UUID{9}
+	segment.Broker = kafka.NoBroker
+	segment.State = remotelog.CopyStarted
+	other := 1 - remoterec.Partition(segment.Partition, 2)
+	must(s.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: remotelog.MetadataTopic, Partition: &other, Value: must(catalog.EncodeSegment(segment))}))
+	s.run("verify-remote", 3, "MISPLACED-METADATA logs-0", "brokers read only partition")
+	s.run("backup", 2, "Wrote generation 2", "Partition logs-0", "brokers read only partition")
 }

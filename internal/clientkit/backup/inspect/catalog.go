@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/catalog"
+	"barnabas/internal/remotelog/remoterec"
 )
 
 // Catalog is all partitions of __remote_log_metadata, as far as CatchUp has read them. It belongs
@@ -23,6 +25,8 @@ type Catalog struct {
 	// DeletedAt has the time of the first record about each deleted partition.
 	DeletedAt map[kafka.TopicIDPartition]time.Time
 	next      map[int32]int64
+	// foundIn has the partitions of the metadata topic that hold records of each partition.
+	foundIn map[kafka.TopicIDPartition][]int32
 }
 
 const maxUnreadable = 100
@@ -41,7 +45,8 @@ func (c *Catalog) catchUp(ctx context.Context, cluster *Cluster) error {
 		return err
 	}
 	if c.Catalog == nil || topic.ID != c.Topic.ID {
-		*c = Catalog{Catalog: catalog.New(), DeletedAt: map[kafka.TopicIDPartition]time.Time{}, next: map[int32]int64{}}
+		*c = Catalog{Catalog: catalog.New(), DeletedAt: map[kafka.TopicIDPartition]time.Time{}, next: map[int32]int64{},
+			foundIn: map[kafka.TopicIDPartition][]int32{}}
 	}
 	c.Topic = topic
 	if topic.ID == kafka.ZeroUUID {
@@ -61,6 +66,9 @@ func (c *Catalog) catchUp(ctx context.Context, cluster *Cluster) error {
 	return cluster.Read(ctx, ranges, func(r *client.Record) error {
 		c.next[r.Partition] = r.Offset + 1
 		p, err := c.Replay(r.Value)
+		if !p.ID.IsZero() && !slices.Contains(c.foundIn[p], r.Partition) {
+			c.foundIn[p] = append(c.foundIn[p], r.Partition)
+		}
 		if err == nil && c.Deletion(p) != catalog.PartitionLive && c.DeletedAt[p].IsZero() {
 			c.DeletedAt[p] = r.Timestamp
 		}
@@ -75,4 +83,16 @@ func (c *Catalog) catchUp(ctx context.Context, cluster *Cluster) error {
 func (c *Catalog) Finished(s remotelog.Segment) bool {
 	now, ok := c.Get(s.Partition, s.ID)
 	return ok && now.State == remotelog.CopyFinished
+}
+
+// Misplaced returns an error if p has segments, and some of its records are in a partition of the
+// metadata topic that its brokers do not read. The catalog has those records, and the brokers do not.
+func (c *Catalog) Misplaced(p kafka.TopicIDPartition) error {
+	for _, found := range c.foundIn[p] {
+		if read := remoterec.Partition(p, c.Topic.Partitions); found != read && len(c.All(p)) > 0 {
+			return fmt.Errorf("metadata of its remote segments is in partition %d of %s, and brokers read only partition %d, so they may not find those segments; "+
+				"this happens when partitions are added to that topic, which has %d now", found, remotelog.MetadataTopic, read, c.Topic.Partitions)
+		}
+	}
+	return nil
 }

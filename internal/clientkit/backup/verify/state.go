@@ -144,6 +144,9 @@ func (v *verifier) leftovers(topics map[string]inspect.Topic) []Finding {
 				Detail: fmt.Sprintf("%d segments of the deleted topic with the id %s remain", len(segments), p.ID)})
 		default:
 			findings = append(findings, v.unfinished(segments)...)
+			if err := v.catalog.Misplaced(p); err != nil {
+				findings = append(findings, Finding{Kind: MisplacedMetadata, Subject: p.TopicPartition().String(), Detail: err.Error()})
+			}
 		}
 	}
 	return findings

@@ -32,7 +32,7 @@ type Options struct {
 // Kind is the kind of a finding.
 type Kind string
 
-// The kinds of findings. The first six mean that records cannot be read.
+// The kinds of findings. The first seven mean that records cannot be read.
 const (
 	WrongStore         Kind = "wrong-store"
 	Missing            Kind = "missing"
@@ -40,6 +40,7 @@ const (
 	Damaged            Kind = "damaged"
 	Gap                Kind = "gap"
 	UnreadableMetadata Kind = "unreadable-metadata"
+	MisplacedMetadata  Kind = "misplaced-metadata"
 	Orphan             Kind = "orphan"
 	UnfinishedUpload   Kind = "unfinished-upload"
 	UnfinishedDeletion Kind = "unfinished-deletion"
@@ -50,7 +51,7 @@ const (
 
 // Critical reports whether records are affected, and not only storage is wasted.
 func (k Kind) Critical() bool {
-	return slices.Contains([]Kind{WrongStore, Missing, WrongSize, Damaged, Gap, UnreadableMetadata}, k)
+	return slices.Contains([]Kind{WrongStore, Missing, WrongSize, Damaged, Gap, UnreadableMetadata, MisplacedMetadata}, k)
 }
 
 // Finding is one disagreement.
