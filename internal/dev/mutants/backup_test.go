@@ -161,4 +161,33 @@ var backupFaults = []fault{
 		test:    "TestVerifyRemoteIgnoresWhatChangesMeanwhile",
 		testDir: backupTools,
 	},
+	{
+		name:    "rebuild_forgets_earlier_segments",
+		file:    restoreDir + "/rebuild.go",
+		is:      "if i == 0 {",
+		becomes: "if i == 0 || PLANTED {",
+		test:    "TestRebuiltIndexesAgreeWithTheLostOnes",
+	},
+	{
+		name:    "rebuild_guesses_across_a_gap",
+		file:    restoreDir + "/rebuild.go",
+		is:      "&& len(open) > 0 {",
+		becomes: "&& len(open) > 0 && !PLANTED {",
+		test:    "TestIndexesAreNotRebuiltFromIncompleteEvidence",
+	},
+	{
+		name:    "rebuilt_transaction_ended_in_a_gap",
+		file:    restoreDir + "/markers.go",
+		is:      "other.First < txn.First {",
+		becomes: "other.First < txn.First && !PLANTED {",
+		test:    "TestATransactionOfARebuiltSegmentDoesNotEndEarlyInAGap",
+	},
+	{
+		name:    "misplaced_metadata_not_reported",
+		file:    backupDir + "/inspect/catalog.go",
+		is:      "found != read &&",
+		becomes: "found != read && !PLANTED &&",
+		test:    "TestMetadataInAPartitionThatBrokersDoNotReadIsReported",
+		testDir: backupTools,
+	},
 }

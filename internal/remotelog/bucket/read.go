@@ -52,15 +52,20 @@ func (b *Bucket) readManifest(ctx context.Context, stem Stem, n Name) (*Manifest
 
 // CheckSizes checks that the log and the indexes exist and have the sizes that the manifest implies.
 func (b *Bucket) CheckSizes(ctx context.Context, m *Manifest) error {
-	for _, suffix := range [...]Suffix{LogSuffix, IndexesSuffix} {
-		key := m.Stem.Key(suffix)
-		info, err := b.store.Head(ctx, key)
-		if err != nil {
-			return objectError(key, err)
-		}
-		if size := m.ObjectSize(suffix); info.Size != size {
-			return fmt.Errorf("%q: %w: it has %d bytes instead of %d", key, ErrDamaged, info.Size, size)
-		}
+	if err := b.checkSize(ctx, m, LogSuffix); err != nil {
+		return err
+	}
+	return b.checkSize(ctx, m, IndexesSuffix)
+}
+
+func (b *Bucket) checkSize(ctx context.Context, m *Manifest, suffix Suffix) error {
+	key := m.Stem.Key(suffix)
+	info, err := b.store.Head(ctx, key)
+	if err != nil {
+		return objectError(key, err)
+	}
+	if size := m.ObjectSize(suffix); info.Size != size {
+		return fmt.Errorf("%q: %w: it has %d bytes instead of %d", key, ErrDamaged, info.Size, size)
 	}
 	return nil
 }

@@ -429,3 +429,30 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreRebuildsLostIndexes(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	old.createTiered("orders", 1)
+	txn := old.producer(client.Properties{"transactional.id": "x"})
+	check(t, txn.InitTransactions(t.Context()))
+	check(t, txn.BeginTransaction())
+	old.send(txn, "orders", "padA", "padB", "padC")
+	check(t, txn.AbortTransaction(t.Context()))
+	await(t, "the marker", func() bool {
+		return must(old.Ranges(t.Context(), must(old.Topic(t.Context(), "orders"))))[client.TopicPartition{Topic: "orders"}].End == 4
+	})
+	old.send(old.producer(nil), "orders", "pad4", "pad5", "pad6", "pad7")
+	segments := old.awaitUpload("orders", 7)
+	old.run("backup", 0)
+	// The abort marker is in the second segment, and its transaction begins in the first.
+	for _, segment := range segments[1:] {
+		check(t, os.Remove(old.path(segment, bucket.IndexesSuffix)))
+	}
+	old.wantUnchanged()
+
+	s := startSite(t)
+	s.run("restore --execute --from "+old.config, 0, "offsets 2 to 4 are rebuilt from the log")
+	s.wantRecords("orders", "4:pad4 5:pad5 6:pad6")
+	s.run("verify-remote --read-data", 0)
+}

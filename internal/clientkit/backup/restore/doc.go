@@ -18,6 +18,7 @@
 //	selection.go  which topics are restored, and from what
 //	topic.go      the plan of one topic
 //	partition.go  the history of a partition, its segments and its gaps
+//	rebuild.go    rebuilds the indexes of a segment from its log
 //	markers.go    the segments that abort open transactions
 //	access.go     ACLs, quotas and the configurations of groups
 //	execute.go    the steps of a topic

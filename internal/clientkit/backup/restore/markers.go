@@ -68,6 +68,7 @@ func (p *partition) planMarkers(ctx context.Context, closingEpoch kafka.LeaderEp
 		if err != nil {
 			return err
 		}
+		adoptEarlierStarts(gap.abort, abortedLater)
 		for txn, epoch := range gap.abort {
 			if _, later := abortedLater[txn]; later {
 				delete(gap.abort, txn)
@@ -84,7 +85,7 @@ func (p *partition) planMarkers(ctx context.Context, closingEpoch kafka.LeaderEp
 
 func (p *partition) collectAborted(ctx context.Context, pieces []piece, aborted openTransactions) error {
 	for _, piece := range pieces {
-		if piece.manifest.Segment.TxnIndexEmpty || !piece.whole() {
+		if (piece.manifest.Segment.TxnIndexEmpty && piece.rebuilt == nil) || !piece.whole() {
 			continue
 		}
 		end, err := p.readEnd(ctx, piece.stored)
@@ -158,7 +159,7 @@ func (p *partition) addMarkers(plan markerPlan) error {
 	}
 	m := markerSegment{
 		segment: remotelog.Segment{Start: start, Last: plan.end - 1, Epochs: epochsIn(plan.epochs, start, plan.end), TxnIndexEmpty: len(plan.abort) == 0},
-		indexes: remotelog.Indexes{ProducerSnapshot: emptySnapshot(), LeaderEpochs: encodeEpochs(epochsIn(plan.epochs, 0, plan.end))},
+		indexes: remotelog.Indexes{ProducerSnapshot: encodeSnapshot(nil, 0), LeaderEpochs: encodeEpochs(epochsIn(plan.epochs, 0, plan.end))},
 	}
 	if plan.after > 0 {
 		// With this timestamp it expires with the segment before it, and no search by time ends in it.
@@ -171,10 +172,7 @@ func (p *partition) addMarkers(plan markerPlan) error {
 		if i+1 < len(txns) {
 			stable = min(stable, txns[i+1].First)
 		}
-		m.indexes.Txn = append(m.indexes.Txn, 0, 0) // the version of the entry
-		for _, field := range []int64{int64(txn.Producer), int64(txn.First), int64(offset), int64(stable)} {
-			m.indexes.Txn = binary.BigEndian.AppendUint64(m.indexes.Txn, uint64(field))
-		}
+		m.indexes.Txn = appendAborted(m.indexes.Txn, txn, offset, stable)
 		if err := m.appendMarker(offset, txn.Producer, plan.abort[txn]); err != nil {
 			return err
 		}
@@ -222,10 +220,43 @@ func encodeEpochs(epochs []kafka.EpochStart) []byte {
 	return text
 }
 
-// emptySnapshot returns a producer snapshot without producers: version 1, a CRC, and a count of 0.
-func emptySnapshot() []byte {
-	snapshot := make([]byte, inspect.SnapshotHeaderSize)
-	binary.BigEndian.PutUint16(snapshot, 1)
-	binary.BigEndian.PutUint32(snapshot[2:], crc32.Checksum(snapshot[6:], crc32.MakeTable(crc32.Castagnoli)))
+// appendAborted appends the entry of a transaction index.
+func appendAborted(index []byte, txn inspect.Transaction, marker, stable kafka.Offset) []byte {
+	index = append(index, 0, 0) // the version of the entry
+	for _, field := range []int64{int64(txn.Producer), int64(txn.First), int64(marker), int64(stable)} {
+		index = binary.BigEndian.AppendUint64(index, uint64(field))
+	}
+	return index
+}
+
+// encodeSnapshot returns a producer snapshot that has only open transactions, and no sequence numbers.
+func encodeSnapshot(open openTransactions, timestamp kafka.TimestampMs) []byte {
+	be := binary.BigEndian
+	snapshot := be.AppendUint32([]byte{0, 1, 0, 0, 0, 0}, uint32(len(open))) // the version, the CRC and the count
+	for _, txn := range slices.SortedFunc(maps.Keys(open), func(a, b inspect.Transaction) int { return cmp.Compare(a.First, b.First) }) {
+		snapshot = be.AppendUint64(snapshot, uint64(txn.Producer))
+		snapshot = be.AppendUint16(snapshot, uint16(open[txn]))
+		snapshot = be.AppendUint32(snapshot, math.MaxUint32) // no last sequence
+		snapshot = be.AppendUint64(snapshot, math.MaxUint64) // no last offset
+		snapshot = be.AppendUint32(snapshot, 0)              // the offset delta
+		snapshot = be.AppendUint64(snapshot, uint64(timestamp))
+		snapshot = be.AppendUint32(snapshot, math.MaxUint32) // no coordinator epoch
+		snapshot = be.AppendUint64(snapshot, uint64(txn.First))
+	}
+	be.PutUint32(snapshot[2:], crc32.Checksum(snapshot[6:], crc32.MakeTable(crc32.Castagnoli)))
 	return snapshot
+}
+
+// adoptEarlierStarts gives open transactions the first offsets that later segments have for them.
+// A rebuilt snapshot has a later one if the transaction's first records are not restored.
+func adoptEarlierStarts(open, later openTransactions) {
+	for txn, epoch := range maps.Clone(open) {
+		for other := range later {
+			if other.Producer == txn.Producer && other.First < txn.First {
+				delete(open, txn)
+				open[other] = epoch
+				break
+			}
+		}
+	}
 }

@@ -30,6 +30,8 @@ type partition struct {
 	segments []*stored
 	saved    generation.Partition
 	choice   History
+	// bare are the segments that have a log and no manifest.
+	bare []bucket.Name
 
 	// history is the one that is restored. It ends with the last piece.
 	history remotelog.History
@@ -50,11 +52,17 @@ func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) er
 		return cmp.Or(cmp.Compare(a.name.Start, b.name.Start), slices.Compare(a.name.ID[:], b.name.ID[:]))
 	})
 	for {
-		*p = partition{source: p.source, segments: p.segments, saved: p.saved, choice: p.choice}
+		*p = partition{source: p.source, segments: p.segments, saved: p.saved, choice: p.choice, bare: p.bare}
+		for _, s := range p.segments {
+			s.rebuilt = nil
+		}
 		err := p.chooseHistory(ctx)
 		if err == nil {
 			p.choosePieces()
 			p.findGaps()
+			err = p.rebuildIndexes(ctx)
+		}
+		if err == nil {
 			err = p.planMarkers(ctx, closingEpoch)
 		}
 		if !errors.Is(err, errDefect) {
@@ -65,11 +73,19 @@ func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) er
 
 // readEnd downloads the state at the end of a segment.
 func (p *partition) readEnd(ctx context.Context, s *stored) (end inspect.SegmentEnd, err error) {
+	if s.rebuilt != nil {
+		return inspect.DecodeIndexes(s.manifest, *s.rebuilt)
+	}
 	indexes, err := p.source.ReadIndexes(ctx, s.manifest, bucket.ProducerSnapshot, bucket.TxnIndex)
 	if err == nil {
 		end, err = inspect.DecodeIndexes(s.manifest, indexes)
 	}
-	return end, s.noteDefect(err)
+	if inspect.IsUnusable(err) {
+		s.badIndexes = err
+		return end, errDefect
+	}
+	s.decoded = err == nil
+	return end, err
 }
 
 func (s *stored) noteDefect(err error) error {
@@ -98,17 +114,29 @@ func (p *partition) newestHistory(ctx context.Context) (remotelog.History, error
 		y := b.manifest.Segment
 		return cmp.Or(cmp.Compare(lastEpoch(x.Epochs), lastEpoch(y.Epochs)), cmp.Compare(x.Last, y.Last))
 	})
-	end, err := p.readEnd(ctx, newest)
+	epochs, err := p.epochsOf(ctx, newest)
 	if err != nil {
 		return remotelog.History{}, err
 	}
-	h := remotelog.History{Epochs: end.Epochs, LogEnd: newest.manifest.Segment.Last + 1}
-	if len(h.Epochs) == 0 || h.SharedEnd(newest.manifest.Segment) != h.LogEnd {
-		return h, newest.noteDefect(fmt.Errorf("%q: %w: its leader epochs contradict the manifest", newest.manifest.Stem.Key(bucket.IndexesSuffix), bucket.ErrDamaged))
-	}
 	// A leader drops the epochs below its log start.
-	h.LogStart = h.Epochs[0].Start
-	return h, nil
+	return remotelog.History{Epochs: epochs, LogStart: epochs[0].Start, LogEnd: newest.manifest.Segment.Last + 1}, nil
+}
+
+// epochsOf returns the leader epochs of the log that a segment was part of, up to its end. There is at least one.
+func (p *partition) epochsOf(ctx context.Context, s *stored) ([]kafka.EpochStart, error) {
+	if s.badIndexes != nil {
+		return p.deriveEpochs(ctx, s)
+	}
+	end, err := p.readEnd(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	h := remotelog.History{Epochs: end.Epochs, LogEnd: s.manifest.Segment.Last + 1}
+	if len(h.Epochs) == 0 || h.SharedEnd(s.manifest.Segment) != h.LogEnd {
+		s.badIndexes = fmt.Errorf("%q: %w: its leader epochs contradict the manifest", s.manifest.Stem.Key(bucket.IndexesSuffix), bucket.ErrDamaged)
+		return nil, errDefect
+	}
+	return h.Epochs, nil
 }
 
 // divergence returns the first offset at which two histories have different records, or -1.
@@ -205,12 +233,15 @@ func (p *partition) findGaps() {
 			p.addGap(from, to, " (retention may have deleted them after the backup)")
 		default:
 			p.notes = append(p.notes, fmt.Sprintf("its oldest segment begins at offset %d", to))
+			p.notes = append(p.notes, p.bareLogsIn(from, to)...)
 		}
 	}
 	if p.extent.Diverged < 0 && p.saved.Uploaded > end {
 		p.addGap(end, p.saved.Uploaded, " (they had been uploaded at the time of the backup)")
 	} else if defects := p.defectsIn(end, math.MaxInt64); len(defects) > 0 {
-		p.gaps = append(p.gaps, fmt.Sprintf("the offsets from %d on cannot be read: %s", end, strings.Join(defects, "; ")))
+		p.gaps = append(p.gaps, fmt.Sprintf("the offsets from %d on cannot be read: %s", end, strings.Join(append(defects, p.bareLogsIn(end, math.MaxInt64)...), "; ")))
+	} else {
+		p.notes = append(p.notes, p.bareLogsIn(end, math.MaxInt64)...)
 	}
 	if len(p.pieces) > 0 {
 		p.history.LogStart = max(p.history.LogStart, p.pieces[0].name.Start)
@@ -219,7 +250,7 @@ func (p *partition) findGaps() {
 
 func (p *partition) addGap(from, to kafka.Offset, remark string) {
 	gap := fmt.Sprintf("offsets %d to %d are missing%s", from, to-1, remark)
-	p.gaps = append(p.gaps, strings.Join(append([]string{gap}, p.defectsIn(from, to)...), ": "))
+	p.gaps = append(p.gaps, strings.Join(slices.Concat([]string{gap}, p.defectsIn(from, to), p.bareLogsIn(from, to)), ": "))
 }
 
 // defectsIn describes the unusable segments that hold, or may hold, some offsets of a range.
@@ -241,4 +272,18 @@ func (p *partition) defectsIn(from, to kafka.Offset) []string {
 		}
 	}
 	return defects
+}
+
+// bareLogsIn describes the logs without a manifest that may hold some offsets of a range that no piece has.
+func (p *partition) bareLogsIn(from, to kafka.Offset) []string {
+	var texts []string
+	for _, name := range p.bare {
+		replaced := slices.ContainsFunc(p.pieces, func(x piece) bool { return x.name.Start >= name.Start && x.name.Start < from })
+		if name.Start < to && !replaced {
+			texts = append(texts, fmt.Sprintf("%q has records from offset %d on, but cannot be restored without its %s object, which is lost or belongs to an unfinished upload or deletion",
+				p.source.Prefix()+name.String()+string(bucket.LogSuffix), name.Start, bucket.ManifestSuffix))
+		}
+	}
+	slices.Sort(texts)
+	return texts
 }

@@ -105,9 +105,10 @@ func snapshotOf(open map[kafka.ProducerID]kafka.Offset) []byte {
 }
 
 func (s *source) plan(saved generation.Partition, choice History) *partition {
-	found, err := readSource(s.t.Context(), Options{Source: s.bucket, Parallelism: 2, Progress: func(string, ...any) {}})
+	found, bare, err := readSource(s.t.Context(), Options{Source: s.bucket, Parallelism: 2, Progress: func(string, ...any) {}})
 	check(s.t, err)
 	p := &partition{source: s.bucket, saved: saved, choice: choice}
+	p.bare = bare[kafka.TopicIDPartition{ID: kafka.UUID{1}, Topic: "t"}]
 	if len(found) > 0 {
 		p.segments = found["t"][0].partitions[0]
 	}
@@ -258,10 +259,7 @@ func TestLossAtEitherEndIsAGap(t *testing.T) {
 		"last deleted":     {saved, 2, func(s *memstore.Store, stem string) { s.Remove(stem + ".rsm-manifest") }, "offsets 8 to 11"},
 		"last truncated":   {generation.Partition{}, 2, func(s *memstore.Store, stem string) { s.Set(stem+".log", []byte("x")) }, "from 8 on"},
 		"manifest damaged": {generation.Partition{}, 2, func(s *memstore.Store, stem string) { s.Set(stem+".rsm-manifest", []byte("{")) }, ".rsm-manifest"},
-		"snapshot damaged": {generation.Partition{}, 2, func(s *memstore.Store, stem string) {
-			data, _ := s.Object(stem + ".indexes")
-			s.Set(stem+".indexes", append([]byte{0, 1, 0, 0}, data[4:]...))
-		}, ".indexes"},
+		"manifest lost":    {saved, 1, func(s *memstore.Store, stem string) { s.Remove(stem + ".rsm-manifest") }, `.log" has records from offset 4 on`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSource(t)

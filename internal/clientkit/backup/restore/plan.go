@@ -83,6 +83,7 @@ type Plan struct {
 	defaults map[string]string
 	existing map[string]inspect.Topic
 	access   access
+	bareLogs bareLogs
 }
 
 // topicsAtATime is how many topics are planned or restored at a time.
@@ -104,13 +105,14 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	if err := p.readGeneration(ctx); err != nil {
 		return nil, err
 	}
-	found, err := readSource(ctx, o)
+	found, bare, err := readSource(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("--from: %w", err)
 	}
 	if len(found) == 0 && p.Generation == 0 {
 		return nil, errors.New("--from: the store has no backup and no segment to restore under that prefix")
 	}
+	p.bareLogs = bare
 	p.selectTopics(found)
 	err = each(ctx, len(p.Topics), topicsAtATime, func(ctx context.Context, i int) error {
 		o.Progress("planning topic %d of %d", i+1, len(p.Topics))

@@ -37,6 +37,7 @@ func (p *Plan) planSegments(ctx context.Context, t *Topic) error {
 func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 	for number := range t.Partitions {
 		part := &partition{source: p.options.Source, saved: t.savedPartition(number), choice: p.options.History}
+		part.bare = p.bareLogs[kafka.TopicIDPartition{ID: kafka.UUID(t.saved.ID), Topic: t.Source, Partition: int32(number)}]
 		if t.found != nil {
 			part.segments = t.found.partitions[int32(number)]
 		}
@@ -65,7 +66,7 @@ func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 		t.progress.Partitions = append(t.progress.Partitions, part.extent)
 		content = append(content, fmt.Sprint(i, part.extent, t.epoch))
 		for _, piece := range part.pieces {
-			content = append(content, piece.name.ID.String())
+			content = append(content, piece.origin())
 			t.Segments++
 			t.Bytes += int64(piece.manifest.Segment.Size)
 			if piece.manifest.Segment.MaxTimestamp < expiry {
@@ -99,6 +100,8 @@ type transfer struct {
 	segment remotelog.Segment
 	source  *bucket.Manifest
 	upload  remotelog.Upload
+	// rebuilt, unless nil, replaces the indexes of source.
+	rebuilt *remotelog.Indexes
 }
 
 // transfers returns the segments of a topic that has its id. Their ids are the same in every run.
@@ -116,7 +119,11 @@ func (t *Topic) transfers() []transfer {
 			return s
 		}
 		for _, piece := range part.pieces {
-			all = append(all, transfer{segment: adopt(piece.manifest.Segment, piece.name.ID.String()), source: piece.manifest})
+			x := transfer{segment: adopt(piece.manifest.Segment, piece.origin()), source: piece.manifest, rebuilt: piece.rebuilt}
+			if x.rebuilt != nil {
+				x.segment.TxnIndexEmpty = x.rebuilt.Txn == nil
+			}
+			all = append(all, x)
 		}
 		for _, m := range part.markers {
 			all = append(all, transfer{segment: adopt(m.segment, t.progress.Digest), upload: m.upload()})
@@ -138,6 +145,8 @@ func (e *execution) copySegments(ctx context.Context, t *Topic, transfers []tran
 		case present[bucket.NameOf(x.segment)] == objectsPerSegment:
 		case x.source == nil:
 			err = target.Upload(ctx, x.segment, x.upload, nil)
+		case x.rebuilt != nil:
+			err = target.CopyLog(ctx, e.options.Source, x.source, x.segment, *x.rebuilt)
 		default:
 			err = target.Copy(ctx, e.options.Source, x.source, x.segment)
 		}

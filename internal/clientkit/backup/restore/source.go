@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
 )
 
@@ -22,6 +23,12 @@ type stored struct {
 	manifest *bucket.Manifest
 	// defect says why the segment cannot be restored, and names the object.
 	defect error
+	// badIndexes says why the indexes must be rebuilt, and names the object.
+	badIndexes error
+	// decoded is set once the indexes have been read without an error.
+	decoded bool
+	// rebuilt replaces bad indexes, for the pieces of one plan.
+	rebuilt *remotelog.Indexes
 }
 
 // storedTopic is the segments of one topic id.
@@ -36,18 +43,24 @@ type storedTopic struct {
 // listing is the sizes of a segment's objects. An absent object has none.
 type listing map[bucket.Suffix]int64
 
+// bareLogs has the segments that have a log and no manifest.
+type bareLogs map[kafka.TopicIDPartition][]bucket.Name
+
 // readSource returns the topics that the options select, by name. A name has several topics if it
 // was deleted and created again.
-func readSource(ctx context.Context, o Options) (map[string][]*storedTopic, error) {
+func readSource(ctx context.Context, o Options) (map[string][]*storedTopic, bareLogs, error) {
 	listed, err := listSource(ctx, o)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	bare := bareLogs{}
 	var segments []*stored
 	for name, sizes := range listed {
 		// Without a manifest, the upload has not ended or the deletion has begun.
 		if _, ok := sizes[bucket.ManifestSuffix]; ok {
 			segments = append(segments, &stored{name: name})
+		} else if _, ok := sizes[bucket.LogSuffix]; ok {
+			bare[name.Partition] = append(bare[name.Partition], name)
 		}
 	}
 	var done atomic.Int64
@@ -56,7 +69,7 @@ func readSource(ctx context.Context, o Options) (map[string][]*storedTopic, erro
 		return segments[i].read(ctx, o.Source, listed[segments[i].name])
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	byName := map[string][]*storedTopic{}
 	for _, s := range segments {
@@ -75,7 +88,7 @@ func readSource(ctx context.Context, o Options) (map[string][]*storedTopic, erro
 			t.lastUpload = max(t.lastUpload, s.manifest.Segment.EventTimestamp)
 		}
 	}
-	return byName, nil
+	return byName, bare, nil
 }
 
 func listSource(ctx context.Context, o Options) (map[bucket.Name]listing, error) {
@@ -115,6 +128,10 @@ func (s *stored) read(ctx context.Context, source *bucket.Bucket, sizes listing)
 	if err == nil && (sizes[bucket.LogSuffix] != s.manifest.ObjectSize(bucket.LogSuffix) || sizes[bucket.IndexesSuffix] != s.manifest.ObjectSize(bucket.IndexesSuffix)) {
 		// The listing may be older than the upload.
 		err = source.CheckSizes(ctx, s.manifest)
+		if inspect.IsUnusable(err) && sizes[bucket.LogSuffix] == s.manifest.ObjectSize(bucket.LogSuffix) {
+			s.badIndexes = err
+			return nil
+		}
 	}
 	if inspect.IsUnusable(err) {
 		s.defect = err
