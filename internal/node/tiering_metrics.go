@@ -16,6 +16,7 @@ func (n *broker) collectTieringMetrics(s *metrics.Scrape) {
 	}
 	st := n.tiered.service.Stats()
 	reads := n.tiered.reader.Stats()
+	s.Set(metrics.RemoteWaitingLeaders, float64(n.replicas.RestoringLeaders()))
 	collectUploadMetrics(s, &st)
 	collectRemoteReadMetrics(s, &reads)
 	collectTieredTopicMetrics(s, st.Topics, reads.Topics)
@@ -52,6 +53,7 @@ func collectRemoteReadMetrics(s *metrics.Scrape, st *reader.Stats) {
 	s.Set(metrics.RemoteReadersIdle, idleShare(st.Running, st.Threads))
 	s.Set(metrics.RemoteReadBytes, float64(st.Total.Bytes))
 	s.Set(metrics.RemoteReadErrors, float64(st.Total.Errors))
+	s.Set(metrics.RemoteUnreadable, float64(st.Unreadable))
 	s.Set(metrics.RemoteDownloads, float64(st.Downloads))
 	s.Set(metrics.RemoteDownloadTime, st.DownloadTime.Seconds())
 	s.Set(metrics.RemoteDownloadBytes, float64(st.DownloadedBytes))

@@ -28,6 +28,17 @@ type Reads interface {
 	SearchTime(timestamp kafka.TimestampMs) Search
 	// SearchMax looks for the first record with the largest timestamp, if that is at least floor.
 	SearchMax(floor kafka.TimestampMs) Search
+	// Unreadable returns the segments of h that recent reads have found damaged or missing, in the
+	// order of their offsets.
+	Unreadable(h History) []Damage
+}
+
+// Damage is the last failed read of a segment with a damaged or missing object.
+type Damage struct {
+	// Start and Last are the segment's offsets.
+	Start, Last kafka.Offset
+	Err         error
+	At          time.Time
 }
 
 // Waiter is a request that waits for downloads.

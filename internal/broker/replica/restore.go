@@ -44,6 +44,7 @@ type restores struct {
 type restore struct {
 	p            *Partition
 	epoch        kafka.LeaderEpoch
+	began        time.Time
 	retry, alarm wheel.Timer
 	pause        time.Duration
 
@@ -65,7 +66,7 @@ func (p *Partition) awaitsRestoreLocked(next *role) bool {
 	if all.of == nil {
 		all.of = map[*Partition]*restore{}
 	}
-	s := &restore{p: p, epoch: next.leaderEpoch, pause: firstRestorePause, cause: errAwaitsCatalog}
+	s := &restore{p: p, epoch: next.leaderEpoch, began: p.env.now(), pause: firstRestorePause, cause: errAwaitsCatalog}
 	all.of[p] = s
 	s.after(&s.retry, 0, s.attempt)
 	s.after(&s.alarm, restoreLoggedAfter, s.warn)
@@ -80,6 +81,21 @@ func (all *restores) reasonOf(p *Partition) string {
 		return s.cause.Error()
 	}
 	return ""
+}
+
+// RestoringLeaders returns the number of leaders of empty logs that have waited for remote storage
+// for more than a few seconds.
+func (m *Manager) RestoringLeaders() int {
+	all := &m.env.restores
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	n := 0
+	for _, s := range all.of {
+		if s.current() && m.env.now().Sub(s.began) >= restoreLoggedAfter {
+			n++
+		}
+	}
+	return n
 }
 
 type taskFunc func()

@@ -57,6 +57,10 @@ func (e *exam) judgeUploads(id int32, samples map[string][]sample) {
 
 func tieringRules() []metricRule {
 	return []metricRule{
+		{name: "barnabas_remote_unreadable_segments", severity: Critical, problem: "Remote segments that reads found damaged or missing within the last hour",
+			action: "Consumers cannot read past them. barnabas topics why and the node's log name the objects; restore those in the store. barnabas cluster verify-remote looks for others."},
+		{name: "barnabas_remote_waiting_leaders", severity: Critical, problem: "Leaders of empty logs that wait for the newest remote segment",
+			action: "Their partitions are unavailable. barnabas topics why and the node's log name the cause."},
 		{name: "barnabas_remote_failing_partitions", severity: Warning, problem: "Tiered partitions whose uploads or deletions fail or are held back",
 			action: "Their segments stay on the disk, which can fill. barnabas topics why and the node's log name the cause."},
 		{name: "barnabas_remote_catalog_unready_partitions", severity: Warning, problem: "Tiered partitions whose remote segments are not known yet",

@@ -34,3 +34,11 @@ func TestUploadsThatLagOrFail(t *testing.T) {
 	e.judgeMetrics(2, map[string][]sample{uploadLagMetric: {{value: 900}}, "barnabas_remote_failing_partitions": {{value: 3}}}, time.Time{})
 	expectFindings(t, e, "Node 2: A segment has waited 15m0s", "Node 2: Tiered partitions whose uploads or deletions fail or are held back: 3.")
 }
+
+func TestUnreadableSegmentsAndWaitingLeaders(t *testing.T) {
+	e := &exam{}
+	e.judgeMetrics(1, map[string][]sample{"barnabas_remote_unreadable_segments": {{value: 2}}, "barnabas_remote_waiting_leaders": {{value: 0}}}, time.Time{})
+	e.judgeMetrics(2, map[string][]sample{"barnabas_remote_unreadable_segments": {{value: 0}}, "barnabas_remote_waiting_leaders": {{value: 1}}}, time.Time{})
+	expectFindings(t, e, "Node 1: Remote segments that reads found damaged or missing within the last hour: 2.",
+		"Node 2: Leaders of empty logs that wait for the newest remote segment: 1.")
+}

@@ -214,6 +214,8 @@ const (
 	RemoteFailing
 	RemoteUnready
 	RemoteUnknownTopics
+	RemoteWaitingLeaders
+	RemoteUnreadable
 	RemoteReadBytes
 	RemoteReadErrors
 	RemoteDownloads
@@ -510,6 +512,8 @@ var table = [idCount]Metric{
 	RemoteFailing:              {"barnabas_remote_failing_partitions", Gauge, "", "Replicas whose last upload, deletion or check of an uploaded segment failed or was held back, and partitions of the metadata topic whose last sweep failed.", ""},
 	RemoteUnready:              {"barnabas_remote_catalog_unready_partitions", Gauge, "", "Tiered replicas whose segment metadata is not loaded. They neither upload nor serve remote reads.", ""},
 	RemoteUnknownTopics:        {"barnabas_remote_unknown_topics", Gauge, "", "Topics with remote segments that neither exist nor are known as deleted, in the partitions of the metadata topic that are led here.", ""},
+	RemoteWaitingLeaders:       {"barnabas_remote_waiting_leaders", Gauge, "", "Leaders of empty tiered logs that have waited at least 5 seconds for the newest remote segment. Their partitions are unavailable.", ""},
+	RemoteUnreadable:           {"barnabas_remote_unreadable_segments", Gauge, "", "Remote segments in which a read found a damaged or missing object, up to 1,024. One counts until it is read again, or for an hour after its last failed read.", ""},
 	RemoteReadBytes:            {"barnabas_remote_read_bytes_total", Counter, "", "Bytes of remote batches that were read for fetches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
 	RemoteReadErrors:           {"barnabas_remote_read_errors_total", Counter, "", "Downloads for fetches and searches that failed.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchErrorsPerSec"},
 	RemoteDownloads:            {"barnabas_remote_downloads_total", Counter, "", "Downloads for fetches and searches that have ended.", "kafka.log.remote:type=RemoteLogManager,name=RemoteLogReaderFetchRateAndTimeMs"},

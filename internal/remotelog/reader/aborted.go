@@ -129,6 +129,7 @@ func (r *Reader) compareOutcomesLocked(b *block, in *span, a *aborts) error {
 	if err == nil {
 		b.outcomes = nil
 		s.recover(where)
+		r.unreadable.passed(s, where, 1)
 		return nil
 	}
 	if f := s.failureAt(where); f == nil || !r.now.Before(f.retry) {

@@ -120,6 +120,7 @@ func (r *Reader) finishBlockLocked(b *block, found batches, err error) {
 		b.index = offsetIndex{}
 		b.batches = found
 		b.end = b.start.position + int64(len(found.data))
+		r.unreadable.passed(s, place{part: logPart, position: b.start.position}, b.end)
 		if found.final {
 			s.emptyFrom = found.next
 		}

@@ -171,6 +171,9 @@ func (r *Reader) downloadIndex(ctx context.Context, s *segment, p part) (finishL
 		if f := s.failureAt(place{part: p}); f != nil && !errors.Is(f.err, errContradiction) {
 			s.recover(place{part: p})
 		}
+		if !errors.Is(r.unreadable[e.key.segment].Err, errContradiction) {
+			r.unreadable.passed(s, place{part: p}, 1)
+		}
 		e.used = r.now
 		r.cache.put(e)
 		r.cache.trim(r.limits, r.now)

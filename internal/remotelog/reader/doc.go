@@ -36,6 +36,7 @@
 //	memory.go     the memory budget: eviction and loans
 //	downloads.go  the line, the queues and the threads
 //	failure.go    failed downloads: retries and log messages
+//	unreadable.go the segments that reads have found damaged or missing
 //	cache.go      the cache of manifests and indexes
 //	index.go      the formats of the indexes
 //	objects.go    the requests to the bucket

@@ -89,7 +89,7 @@ func (r *Reader) failLocked(s *segment, where place, err error) {
 	}
 	if f.damaged >= damageAttempts {
 		f.err = fmt.Errorf("%w: %w", remotelog.ErrUnreadable, err)
-		r.logUnreadableLocked(s, err)
+		r.reportUnreadableLocked(s, where, err)
 	}
 }
 
@@ -100,7 +100,8 @@ func (r *Reader) logStoreFailureLocked(s *segment, err error) {
 	}
 }
 
-func (r *Reader) logUnreadableLocked(s *segment, err error) {
+func (r *Reader) reportUnreadableLocked(s *segment, where place, err error) {
+	r.unreadable.add(s, where, err, r.now)
 	const text = "an object of a remote segment is damaged or missing; consumers cannot read past it until it is restored in the store"
 	if r.logged.Allow(text+s.meta.ID.String(), r.now, logInterval, maxLogKinds) {
 		r.after = append(r.after, func() { r.log.Error(text, s.attributes(err)...) })

@@ -78,17 +78,18 @@ type Reader struct {
 
 	mu sync.Mutex
 	// guarded by mu
-	limits    Limits
-	closed    bool
-	now       time.Time // when mu was taken
-	segments  map[segmentKey]*segment
-	recent    list.List // of *segment, the least recently used first
-	memory    memory
-	downloads downloads
-	cache     cache
-	counters  counters
-	cleanup   timer
-	after     []func() // run once mu is released
+	limits     Limits
+	closed     bool
+	now        time.Time // when mu was taken
+	segments   map[segmentKey]*segment
+	recent     list.List // of *segment, the least recently used first
+	memory     memory
+	downloads  downloads
+	cache      cache
+	counters   counters
+	unreadable unreadable
+	cleanup    timer
+	after      []func() // run once mu is released
 }
 
 // timer is the next cleanup. stop is nil if there is none.
@@ -108,6 +109,7 @@ func New(o Options) *Reader {
 		r.memory.budget = min(defaultMemory, debug.SetMemoryLimit(-1)/memoryShare)
 	}
 	r.cache.entries = map[cacheKey]*cacheEntry{}
+	r.unreadable = unreadable{}
 	r.counters.topics = map[string]*topicCounters{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.SetLimits(o.Limits)

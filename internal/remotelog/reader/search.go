@@ -129,7 +129,7 @@ func (r *Reader) unsearchable(meta *remotelog.Segment, err error) error {
 	err = r.inObject(meta, logPart, err)
 	r.lock()
 	defer r.unlock()
-	r.logUnreadableLocked(r.segmentLocked(meta), err)
+	r.reportUnreadableLocked(r.segmentLocked(meta), place{part: logPart, position: -1}, err) // no download disproves it
 	return errors.Join(remotelog.ErrUnreadable, err)
 }
 

@@ -23,6 +23,8 @@ type Stats struct {
 	Pending, Running, Threads int
 	// MemoryBytes is the part of the budget that is in use. IndexBytes is the size of the cache.
 	MemoryBytes, IndexBytes int64
+	// Unreadable segments had a damaged or missing object at their last read, within an hour.
+	Unreadable int
 }
 
 // counters are guarded by Reader.mu, but for the atomic one.
@@ -44,12 +46,13 @@ type topicCounters struct {
 func (r *Reader) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.unreadable.expire(r.clock.Now())
 	c := &r.counters
 	s := Stats{
 		Total: c.total, Topics: make(map[string]Traffic, len(c.topics)),
 		Downloads: c.downloads, DownloadTime: c.downloadTime, DownloadedBytes: c.downloadedBytes.Load(),
 		Pending: r.downloads.pending() + r.downloads.inLine(), Running: r.downloads.running, Threads: r.limits.Threads,
-		MemoryBytes: r.memory.used, IndexBytes: r.cache.bytes,
+		MemoryBytes: r.memory.used, IndexBytes: r.cache.bytes, Unreadable: len(r.unreadable),
 	}
 	for name, t := range c.topics {
 		s.Topics[name] = t.Traffic

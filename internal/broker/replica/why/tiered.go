@@ -16,7 +16,20 @@ type Tiering struct {
 	// UploadError is why this broker's last upload or deletion failed; "": it succeeded.
 	UploadError   string            `json:"uploadError,omitempty"`
 	UploadErrorAt kafka.TimestampMs `json:"uploadErrorAt,omitempty"`
+	// Unreadable are the remote segments that recent reads on this broker found damaged or missing.
+	Unreadable []Unreadable `json:"unreadable,omitempty"`
 }
+
+// Unreadable is the last failed read of a remote segment.
+type Unreadable struct {
+	Base  kafka.Offset      `json:"baseOffset"`
+	End   kafka.Offset      `json:"endOffset"` // exclusive
+	Error string            `json:"error"`
+	At    kafka.TimestampMs `json:"at"`
+}
+
+// maxUnreadable is the number of unreadable segments that get a reason of their own.
+const maxUnreadable = 5
 
 // Remote describes the finished remote segments of a replica's history, from its log start on.
 type Remote struct {
@@ -26,6 +39,10 @@ type Remote struct {
 	// start and from the local log start on.
 	GaplessEnd  kafka.Offset `json:"gaplessEndOffset"`
 	UploadedEnd kafka.Offset `json:"uploadedEndOffset"`
+	// ConfirmedEnd is at most UploadedEnd. This broker has not found the segment there in its own store.
+	ConfirmedEnd kafka.Offset `json:"confirmedEndOffset"`
+	// Doubt says why the metadata may be incomplete, so that nothing counts as confirmed.
+	Doubt string `json:"doubt,omitempty"`
 	// LagBytes and LagSegments count the sealed segments that wait for their upload. The first of
 	// them ends at NextUploadEnd.
 	LagBytes      int64        `json:"lagBytes"`
@@ -49,6 +66,7 @@ func (x *explanation) tiered() {
 		x.localRetention()
 		x.totalRetention()
 	}
+	x.unreadable()
 	if t := f.Tiering; t.UploadError != "" {
 		x.add("failure", 0, "the last upload or remote deletion failed at %s and is retried: %s", when(t.UploadErrorAt), t.UploadError)
 	}
@@ -67,8 +85,22 @@ func (x *explanation) remote() {
 	} else {
 		x.add("tiered", 0, "offsets %d to %d are in remote storage: %s in %s", f.LogStart, r.UploadedEnd-1, size(r.Bytes), count(int64(r.Segments), "segment"))
 	}
+	if r.ConfirmedEnd < r.UploadedEnd && r.Doubt == "" {
+		x.add("tiered", 0, "offsets %d to %d are recorded as uploaded, but this broker has not confirmed that its own store has them", r.ConfirmedEnd, r.UploadedEnd-1)
+	}
 	if r.GaplessEnd < f.Tiering.LocalStart {
 		x.add("failure", 0, "offset %d is neither local nor in a remote segment of this replica's history, so readers wait there; check it with barnabas cluster verify-remote", r.GaplessEnd)
+	}
+}
+
+func (x *explanation) unreadable() {
+	all := x.f.Tiering.Unreadable
+	for _, u := range all[:min(len(all), maxUnreadable)] {
+		x.add("failure", 0, "a read at %s found the remote segment with offsets %d to %d damaged or missing, and consumers cannot pass it until the object is restored: %s",
+			when(u.At), u.Base, u.End-1, u.Error)
+	}
+	if len(all) > maxUnreadable {
+		x.add("failure", 0, "in all, reads found %s damaged or missing; barnabas cluster verify-remote checks every segment", count(int64(len(all)), "remote segment"))
 	}
 }
 
@@ -102,6 +134,10 @@ func (x *explanation) upload() {
 func (x *explanation) localRetention() {
 	f := x.f
 	t := x.f.Tiering
+	if f.Remote.Doubt != "" {
+		x.add("local-retention", 0, "local retention deletes nothing now, because %s", f.Remote.Doubt)
+		return
+	}
 	if f.Segments < 2 || t.CopyDisabled {
 		return
 	}
@@ -110,6 +146,8 @@ func (x *explanation) localRetention() {
 	switch {
 	case f.Oldest.End > f.Remote.UploadedEnd:
 		x.add("local-retention", 0, "the oldest local segment stays until it is uploaded, whatever local.retention.ms and local.retention.bytes say")
+	case f.Oldest.End > f.Remote.ConfirmedEnd:
+		x.add("local-retention", 0, "the oldest local segment stays until this broker has found its upload in the store, whatever local.retention.ms and local.retention.bytes say")
 	case t.LocalRetentionBytes >= 0 && f.Bytes-f.Oldest.Bytes >= t.LocalRetentionBytes:
 		x.add("local-retention", f.NextCheck, "the oldest local segment is uploaded and exceeds local.retention.bytes (%s). The next retention check deletes its local copy at %s",
 			size(t.LocalRetentionBytes), when(f.NextCheck))

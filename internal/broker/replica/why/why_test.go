@@ -86,6 +86,9 @@ func addTiering(f *Facts, c script.Command) {
 		f.Tiering.UploadError = "access denied"
 		f.Tiering.UploadErrorAt = f.NextCheck - 200_000
 	}
+	for i := range kafka.Offset(c.Int("unreadable", 0)) {
+		f.Tiering.Unreadable = append(f.Tiering.Unreadable, Unreadable{Base: 50 * i, End: 50*i + 50, Error: "object a.log: damaged", At: f.NextCheck - 200_000})
+	}
 	if c.Has("loading") {
 		f.Tiering.CatalogError = "the metadata of the remote segments is still loading"
 		return
@@ -93,6 +96,7 @@ func addTiering(f *Facts, c script.Command) {
 	end := c.Int("uploaded", 900)
 	f.Remote = &Remote{
 		Bytes: end / 100 << 20, Segments: int(end / 100), GaplessEnd: kafka.Offset(c.Int("gap", end)), UploadedEnd: kafka.Offset(end),
-		LagBytes: (900 - end) / 100 << 20, LagSegments: int(900-end) / 100, NextUploadEnd: kafka.Offset(end + 100),
+		ConfirmedEnd: kafka.Offset(c.Int("confirmed", end)),
+		LagBytes:     (900 - end) / 100 << 20, LagSegments: int(900-end) / 100, NextUploadEnd: kafka.Offset(end + 100),
 	}
 }
