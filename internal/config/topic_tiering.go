@@ -53,7 +53,8 @@ func (b *Broker) checkTieredTopic(v values) error {
 }
 
 func checkLocalRetention(v values, unit string) error {
-	local, total := v.int("local.retention."+unit), v.int("retention."+unit)
+	local := v.int("local.retention." + unit)
+	total := v.int("retention." + unit)
 	switch {
 	case total < 0:
 	case local == -1:
