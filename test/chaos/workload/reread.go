@@ -62,6 +62,8 @@ func (w *Rereader) Settle(ctx context.Context, adm *kadm.Client) error {
 const (
 	passOffsets = 150
 	passLimit   = 5 * time.Second
+	// A broker reports a failure of the bucket only when the fetch has waited this long.
+	passFetchWait = 200 * time.Millisecond
 )
 
 // Run reads from drawn offsets, with a pause after each pass. Some lie within transactions.
@@ -89,7 +91,8 @@ func (w *Rereader) Run(ctx context.Context, rng *rand.Rand, pause time.Duration)
 func (w *Rereader) pass(ctx context.Context, extent Extent, next int64) error {
 	const client = "rereader"
 	cl, err := NewClient(w.Address, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{extent.Topic: {extent.Index: kgo.NewOffset().At(next)}}), kgo.FetchMaxPartitionBytes(4096))
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{extent.Topic: {extent.Index: kgo.NewOffset().At(next)}}),
+		kgo.FetchMaxPartitionBytes(4096), kgo.FetchMaxWait(passFetchWait))
 	if err != nil {
 		return err
 	}
