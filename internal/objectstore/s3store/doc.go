@@ -13,6 +13,7 @@
 //	upload.go       multipart uploads
 //	stream.go       uploads from an io.ReaderAt
 //	range.go        ranged reads
+//	resume.go       downloads that continue after a cut
 //	list.go         listings of objects and of unfinished uploads
 //	copy.go         copies inside the store
 //	credentials.go  the chain of AWS credentials, and assumed roles

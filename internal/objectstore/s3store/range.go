@@ -13,23 +13,23 @@ import (
 	"barnabas/internal/objectstore"
 )
 
-// OpenRange implements objectstore.Archive. It repeats the request only until a response begins.
+// OpenRange implements objectstore.Archive. The reader resumes a response that ends early.
 func (s *Store) OpenRange(ctx context.Context, key string, r objectstore.Range) (io.ReadCloser, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
-	in := s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key, Range: rangeHeader(r),
-		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+	in := s.getInput(key)
+	in.Range = rangeHeader(r)
 	var body io.ReadCloser
 	err := s.do(ctx, request{method: http.MethodGet, key: key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
-		out, err := s.api.GetObject(ctx, &in, sign)
+		out, err := s.api.GetObject(ctx, in, sign)
 		if err != nil {
 			return err
 		}
 		if err := checkRange(out, r); err != nil {
 			return errors.Join(err, out.Body.Close())
 		}
-		body = objectstore.Exactly(out.Body, key, r.Length)
+		body = s.resumable(ctx, key, r, out)
 		return nil
 	}})
 	return body, err

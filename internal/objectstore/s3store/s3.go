@@ -191,15 +191,23 @@ func (s *Store) headInput(key string) *s3.HeadObjectInput {
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
 }
 
+func (s *Store) getInput(key string) *s3.GetObjectInput {
+	return &s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key,
+		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+}
+
 // Get implements objectstore.Store.
 func (s *Store) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
-	in := s3.GetObjectInput{Bucket: &s.config.Bucket, Key: &key,
-		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest}
+	in := s.getInput(key)
 	var data []byte
 	err := s.do(ctx, request{method: http.MethodGet, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
-		out, err := s.api.GetObject(ctx, &in, sign)
+		out, err := s.api.GetObject(ctx, in, sign)
 		if err != nil {
 			return err
+		}
+		// Such an object may be rewritten with the same size, so only an ETag makes it safe to resume.
+		if v := versionOf(out); v.etag != "" && v.size > 0 {
+			out.Body = s.resumable(ctx, key, objectstore.Range{Length: v.size}, out)
 		}
 		defer func() { _ = out.Body.Close() }()
 		data, err = io.ReadAll(io.LimitReader(out.Body, limit+1))
