@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: "uploads or deletions of {{ $value }} partitions fail on {{ $labels.instance }}; its disks can fill"
       - alert: KafkaRemoteReadsFailing
-        expr: rate(barnabas_remote_read_errors_total[5m]) > 0 or barnabas_remote_catalog_unready_partitions > 0
+        expr: rate(barnabas_remote_read_errors_total[5m]) > 0 or barnabas_remote_catalog_unready_partitions > 0 or barnabas_remote_unreadable_segments > 0 or barnabas_remote_waiting_leaders > 0
         for: 10m
         labels: {severity: warning}
         annotations:
