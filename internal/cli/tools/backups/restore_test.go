@@ -363,6 +363,34 @@ func TestARestoreRefusesWhatWouldGoWrong(t *testing.T) {
 	s.run("verify-remote --read-data", 0)
 }
 
+func TestThePlanWarnsOfAGroupWithMembers(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	old.fill("logs")
+	old.commit("app", "logs", 1)
+	old.commit("idle", "logs", 1)
+	old.run("backup", 0)
+
+	s := startSite(t)
+	s.create("other", 1)
+	s.send(s.producer(nil), "other", "a")
+	s.commit("idle", "other", 0)
+	s.commit("app", "other", 0)
+	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": "app", "fetch.max.wait.ms": "20"}))
+	check(t, consumer.Subscribe([]string{"other"}, client.RebalanceListener{}))
+	await(t, "the member", func() bool { return len(slices.Collect(must(consumer.Poll(t.Context())).All())) > 0 })
+	command := "restore --topic logs --as copy --from " + old.config
+	if out := s.run(command, 0, "Warning: Group app has members", "Nothing was changed"); strings.Contains(out, "Group idle") {
+		t.Errorf("an empty group is reported:\n%s", out)
+	}
+	if out := s.run(command+" --skip-offsets", 0); strings.Contains(out, "has members") {
+		t.Errorf("a group that gets no offsets is reported:\n%s", out)
+	}
+	check(t, consumer.Close())
+	s.run(command+" --execute", 0)
+	s.wantOffset("app", "copy", 1)
+}
+
 func TestAWrongStoreIsRefused(t *testing.T) {
 	t.Parallel()
 	s := startSite(t)

@@ -32,6 +32,24 @@ func (p *Plan) planOffsets(t *Topic, translate func(partition int32, committed k
 	}
 }
 
+// warnOfMembers warns about those of the groups that have members in the target. That is no problem of
+// the plan, because a repeated restore may find the offsets committed and the consumers running.
+func (p *Plan) warnOfMembers(ctx context.Context, groups map[string]bool) {
+	if len(groups) == 0 {
+		return
+	}
+	listed, err := p.options.Cluster.Admin.ListGroups(ctx)
+	if err != nil {
+		p.warn("Cannot check whether the target's groups have members: %v", err)
+	}
+	for _, g := range listed {
+		if groups[g.GroupID] && g.State != "Empty" && g.State != "Dead" {
+			p.warn("Group %s has members in the target, so it cannot be given offsets, and they may start to read restored topics "+
+				"at their auto.offset.reset position. Stop them first, or use --skip-offsets.", g.GroupID)
+		}
+	}
+}
+
 // groupOffset is an offset of the backup with its group.
 type groupOffset struct {
 	generation.Offset

@@ -130,6 +130,7 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 		}
 	}
 	p.Groups = len(groups)
+	p.warnOfMembers(ctx, groups)
 	return p, p.planAccess(ctx)
 }
 
