@@ -91,6 +91,7 @@ func (e *exam) checkPartitions(ctx context.Context) {
 func (e *exam) judgePartitions() {
 	strays := e.straysByNumber()
 	var withStray, offline, unconfirmed, underMin, under, atMin, single []string
+	var tieredLacksReplica bool
 	for _, p := range e.state.Partitions {
 		minISR, _ := strconv.Atoi(e.topics[p.Topic][minISRKey].Value) // 0 if unknown
 		factor := len(p.Replicas) - len(p.Adding)
@@ -98,6 +99,9 @@ func (e *exam) judgePartitions() {
 		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) })
 		lacks := func() string {
 			return fmt.Sprintf("%s (not in sync: %s)", p.TopicPartition, e.describeReplicas(&p, missing))
+		}
+		if len(missing) > 0 && p.Leader >= 0 && isTrue(e.topics[p.Topic][remoteStorageKey].Value) {
+			tieredLacksReplica = true
 		}
 		var itsStrays string
 		if p.Leader < 0 {
@@ -122,7 +126,10 @@ func (e *exam) judgePartitions() {
 		}
 	}
 	const elect = "barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --all-topic-partitions"
-	const restore = "Start the brokers that are down, and repair failed or full disks. A broker that runs is catching up, is throttled, has a slow disk, or cannot reach the leader."
+	restore := "Start the brokers that are down, and repair failed or full disks. A broker that runs is catching up, is throttled, has a slow disk, or cannot reach the leader."
+	if tieredLacksReplica {
+		restore += " A new or wiped replica of a tiered topic also cannot catch up while its broker cannot read the remote store."
+	}
 	caution := e.strayCaution()
 	if len(withStray) > 0 {
 		caution += "The election would include the partitions that have a stray, so deal with those first. "

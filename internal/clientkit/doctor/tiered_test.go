@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +27,18 @@ func TestTieredTopics(t *testing.T) {
 	expectFindings(t, e, "on brokers without tiered storage: 1.")
 	if got := e.report.Findings[0].Examples; !slices.Equal(got, []string{"tiered-0 on broker 2"}) {
 		t.Errorf("the finding names %v", got)
+	}
+}
+
+func TestAdviceNamesTheStoreOnlyForTieredTopics(t *testing.T) {
+	for _, tiered := range []bool{false, true} {
+		e := &exam{state: brokersInRacks(""), topics: map[string]balance.Settings{"t": {remoteStorageKey: {Value: fmt.Sprint(tiered)}}}}
+		e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "t"}, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}}}
+		e.judgePartitions()
+		expectFindings(t, e, "Under-replicated partitions")
+		if got := fmt.Sprint(e.report.Findings); strings.Contains(got, "remote store") != tiered {
+			t.Errorf("tiered is %t: %s", tiered, got)
+		}
 	}
 }
 
