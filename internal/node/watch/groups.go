@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/broker/replica"
 	"barnabas/internal/node/adminhttp"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/protocol/kafka"
@@ -102,23 +103,29 @@ func askCoordinator[T any](w *Watcher, partition int32, question func(*group.Cor
 
 // endOf is the high watermark of a partition that is led here, else -1.
 func (w *Watcher) endOf(p kafka.TopicPartition) kafka.Offset {
-	topic := w.opts.Image().Topics.ByName(p.Topic)
-	if topic == nil {
-		return -1
-	}
-	at := topic.Partition(p.Partition)
-	if at == nil || at.Leader != w.opts.NodeID {
-		return -1
-	}
-	led := w.opts.Replicas.Led(p.Topic, p.Partition, at.LeaderEpoch)
-	if led == nil {
-		return -1
-	}
-	state, code := led.State()
-	if code != kafka.ErrNone {
+	state, ok := w.ledState(p)
+	if !ok {
 		return -1
 	}
 	return state.HighWatermark
+}
+
+// ledState returns the offsets of a partition, if this broker leads it.
+func (w *Watcher) ledState(p kafka.TopicPartition) (state replica.LedState, ok bool) {
+	topic := w.opts.Image().Topics.ByName(p.Topic)
+	if topic == nil {
+		return state, false
+	}
+	at := topic.Partition(p.Partition)
+	if at == nil || at.Leader != w.opts.NodeID {
+		return state, false
+	}
+	led := w.opts.Replicas.Led(p.Topic, p.Partition, at.LeaderEpoch)
+	if led == nil {
+		return state, false
+	}
+	state, code := led.State()
+	return state, code == kafka.ErrNone
 }
 
 func (w *Watcher) groupRows() ([]lag.Row, int) {
@@ -182,6 +189,8 @@ type PartitionReport struct {
 	BehindSeconds float64      `json:"behindSeconds"`
 	Stuck         bool         `json:"stuck"`
 	StillSeconds  float64      `json:"stillSeconds,omitempty"`
+	// LogStart is set only if the committed offset is known to be below it.
+	LogStart kafka.Offset `json:"logStart,omitempty"`
 }
 
 // ExplainGroup says what became of a group lately.
@@ -210,6 +219,7 @@ func (w *Watcher) ExplainGroup(id string) (answer any, err error) {
 				Lag: row.Lag(), BehindSeconds: row.Behind.Seconds(), Stuck: row.Stuck(), StillSeconds: row.Still.Seconds()})
 		}
 	}
+	w.addLogStarts(report, partition)
 	report.Unwatched = len(report.Partitions) == 0 && dropped > 0
 	return report, nil
 }

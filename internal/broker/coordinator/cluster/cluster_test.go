@@ -160,6 +160,24 @@ func TestHighWatermarksComeFromRemoteLeadersInBatches(t *testing.T) {
 	}
 }
 
+func TestLogStartsAreTheEarliestOffsets(t *testing.T) {
+	f := newFixture(t)
+	f.lead("a", 2)
+	f.serve = func(_ kafka.BrokerID, req kmsg.Request) kmsg.Response {
+		offsets := map[int64]int64{-2: 5079, -1: 8602}
+		offset := offsets[req.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp]
+		resp := kmsg.NewPtrListOffsetsResponse()
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "a", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}}}
+		return resp
+	}
+	asked := []kafka.TopicPartition{{Topic: "a"}}
+	start := f.LogStarts(t.Context(), asked)[asked[0]]
+	end := f.HighWatermarks(t.Context(), asked)[asked[0]]
+	if start != 5079 || end != 8602 {
+		t.Errorf("the log has the offsets %d to %d", start, end)
+	}
+}
+
 // coordinators serves a cluster in which broker 2 has an open transaction of producer 7.
 // refusal is the error of broker 3 for the n-th request that it gets.
 func coordinators(f *fixture, refusal func(n int) kafka.ErrorCode) func(kafka.BrokerID, kmsg.Request) kmsg.Response {

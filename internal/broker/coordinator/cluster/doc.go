@@ -21,6 +21,6 @@
 // Files:
 //
 //	view.go          View: leaders, addresses, connections
-//	offsets.go       high watermarks of partitions that other brokers lead
+//	offsets.go       high watermarks and log starts of partitions that other brokers lead
 //	transactions.go  open transactions that other brokers coordinate
 package cluster

@@ -17,10 +17,22 @@ const maxOffsetsPerRequest = 2000
 // uncommitted records.
 const latestTimestamp = -1
 
+// earliestTimestamp makes ListOffsets return the log start offset.
+const earliestTimestamp = -2
+
 // HighWatermarks fetches the high watermarks of the given partitions from their leaders.
 // The result omits partitions that no other broker leads, or whose leader fails to
 // respond before ctx is done.
 func (v *View) HighWatermarks(ctx context.Context, partitions []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
+	return v.listOffsets(ctx, partitions, latestTimestamp)
+}
+
+// LogStarts is HighWatermarks for the log start offsets.
+func (v *View) LogStarts(ctx context.Context, partitions []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
+	return v.listOffsets(ctx, partitions, earliestTimestamp)
+}
+
+func (v *View) listOffsets(ctx context.Context, partitions []kafka.TopicPartition, timestamp int64) map[kafka.TopicPartition]kafka.Offset {
 	work := map[kafka.BrokerID][]kafka.TopicPartition{}
 	for _, tp := range partitions {
 		if leader, _ := v.Leader(tp); leader.Remote {
@@ -32,7 +44,7 @@ func (v *View) HighWatermarks(ctx context.Context, partitions []kafka.TopicParti
 	queryEach(ctx, v, work, func(list []kafka.TopicPartition, do roundTrip) {
 		slices.SortFunc(list, kafka.TopicPartition.Compare)
 		for chunk := range slices.Chunk(slices.Compact(list), maxOffsetsPerRequest) {
-			resp, ok := do(listOffsetsRequest(chunk)).(*kmsg.ListOffsetsResponse)
+			resp, ok := do(listOffsetsRequest(chunk, timestamp)).(*kmsg.ListOffsetsResponse)
 			if !ok {
 				return
 			}
@@ -52,7 +64,7 @@ func (v *View) HighWatermarks(ctx context.Context, partitions []kafka.TopicParti
 }
 
 // listOffsetsRequest takes partitions that are sorted by topic.
-func listOffsetsRequest(partitions []kafka.TopicPartition) *kmsg.ListOffsetsRequest {
+func listOffsetsRequest(partitions []kafka.TopicPartition, timestamp int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	req.TimeoutMillis = int32(queryTimeout.Milliseconds())
@@ -64,7 +76,7 @@ func listOffsetsRequest(partitions []kafka.TopicPartition) *kmsg.ListOffsetsRequ
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition = tp.Partition
-		p.Timestamp = latestTimestamp
+		p.Timestamp = timestamp
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, p)
 	}

@@ -25,6 +25,7 @@ type GroupReport struct {
 		BehindSeconds float64 `json:"behindSeconds"`
 		Stuck         bool    `json:"stuck"`
 		StillSeconds  float64 `json:"stillSeconds"`
+		LogStart      int64   `json:"logStart"`
 	} `json:"partitions"`
 	Unwatched bool `json:"unwatched"`
 }
@@ -59,6 +60,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 		fmt.Fprint(out, "\nIts lag is not tracked: all groups together have more partitions than the node tracks (barnabas_group_lag_dropped).\n")
 		return
 	}
+	w.printDeleted(out)
 	stuck := 0
 	for _, p := range w.Partitions {
 		if !p.Stuck {
@@ -83,6 +85,19 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			fmt.Fprint(out, "\nPartitions with lag:\n")
 		}
 		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, tool.Counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
+	}
+}
+
+// printDeleted lists the partitions whose committed offset is below the log start.
+func (w *GroupReport) printDeleted(out io.Writer) {
+	heading := "\nCommitted offsets below the log start (consumers continue as auto.offset.reset says):\n"
+	for _, p := range w.Partitions {
+		if p.LogStart <= max(p.Committed, 0) {
+			continue
+		}
+		fmt.Fprintf(out, "%s  %s-%d is at offset %d, but the log starts at %d: the lag includes %s\n",
+			heading, p.Topic, p.Partition, p.Committed, p.LogStart, tool.Counted(p.LogStart-p.Committed, "deleted offset"))
+		heading = ""
 	}
 }
 

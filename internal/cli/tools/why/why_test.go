@@ -60,6 +60,17 @@ func TestTopicsWhy(t *testing.T) {
 	}
 }
 
+func TestGroupsWhyReportsAnOffsetBelowTheLogStart(t *testing.T) {
+	address := serveAdmin(t, func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, `{"group":"lag","state":"Empty","partitions":[{"topic":"o","partition":0,"committed":100,"end":8602,"lag":8502,"logStart":5079},`+
+			`{"topic":"o","partition":1,"committed":1,"end":2,"lag":1}]}`)
+	})
+	stdout, _, exit := tooltest.Call(Groups, "why", "lag", "--admin", address)
+	if want := "says):\n  o-0 is at offset 100, but the log starts at 5079: the lag includes 4979 deleted offsets\n\n"; exit != 0 || !strings.Contains(stdout, want) {
+		t.Errorf("exit %d, %s", exit, stdout)
+	}
+}
+
 func TestGroupsWhy(t *testing.T) {
 	began := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339Nano)
 	address := serveAdmin(t, func(w http.ResponseWriter, r *http.Request) {
