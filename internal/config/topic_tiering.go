@@ -35,11 +35,11 @@ func localRetention(local, total int64) int64 {
 // the messages of Apache Kafka.
 func (b *Broker) checkTieredTopic(v values) error {
 	if !b.Tiering.Enable {
-		return errors.New("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+		return errors.New("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.") //nolint:staticcheck // Apache Kafka's message
 	}
 	for _, policy := range v.list("cleanup.policy") {
 		if policy != "delete" {
-			return errors.New("Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
+			return errors.New("Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.") //nolint:staticcheck // Apache Kafka's message
 		}
 	}
 	for _, check := range []func(v values, unit string) error{checkLocalRetention, checkCopyLag, checkCopyDisabled} {
@@ -58,9 +58,9 @@ func checkLocalRetention(v values, unit string) error {
 	switch {
 	case total < 0:
 	case local == -1:
-		return fmt.Errorf("Invalid value -1 for configuration local.retention.%s: Value must not be -1 as retention.%[1]s value is set as %d.", unit, total)
+		return fmt.Errorf("Invalid value -1 for configuration local.retention.%s: Value must not be -1 as retention.%[1]s value is set as %d.", unit, total) //nolint:staticcheck // Apache Kafka's message
 	case local > total:
-		return fmt.Errorf("Invalid value %d for configuration local.retention.%s: Value must not be more than retention.%[2]s property value: %d", local, unit, total)
+		return fmt.Errorf("Invalid value %d for configuration local.retention.%s: Value must not be more than retention.%[2]s property value: %d", local, unit, total) //nolint:staticcheck // Apache Kafka's message
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func checkLocalRetention(v values, unit string) error {
 func checkCopyLag(v values, unit string) error {
 	local := localRetention(v.int("local.retention."+unit), v.int("retention."+unit))
 	if lag := v.int("remote.copy.lag." + unit); local >= 0 && lag > local {
-		return fmt.Errorf("Invalid value %d for configuration remote.copy.lag.%s: Value must not exceed local.retention.%[2]s (effective value: %d)", lag, unit, local)
+		return fmt.Errorf("Invalid value %d for configuration remote.copy.lag.%s: Value must not exceed local.retention.%[2]s (effective value: %d)", lag, unit, local) //nolint:staticcheck // Apache Kafka's message
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func checkCopyLag(v values, unit string) error {
 func checkCopyDisabled(v values, unit string) error {
 	local := v.int("local.retention." + unit)
 	if v["remote.log.copy.disable"] == true && local != inheritRetention && local != v.int("retention."+unit) {
-		return fmt.Errorf("When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%[1]s` "+
+		return fmt.Errorf("When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%[1]s` "+ //nolint:staticcheck // Apache Kafka's message
 			"must be set to the identical value because there will be no more logs copied to the remote storage.", unit)
 	}
 	return nil

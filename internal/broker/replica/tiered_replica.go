@@ -122,7 +122,7 @@ func (p *Partition) checkUploader(r *role, epoch kafka.LeaderEpoch) error {
 // tieredReadFailed takes the directory offline after an error of the disk, and returns err.
 func (p *Partition) tieredReadFailed(r *role, err error) error {
 	if commitlog.IsDiskError(err) {
-		p.readFailed(r, err)
+		_ = p.readFailed(r, err) // the code is for clients
 	}
 	return err
 }

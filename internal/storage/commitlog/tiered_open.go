@@ -104,7 +104,7 @@ func (ld *loader) tieredStart() kafka.Offset {
 	switch {
 	case ld.tiered.recorded != nil:
 		return max(ld.o.LogStart, min(ld.tiered.recorded.LogStart, base))
-	case len(ld.epochs) > 0 && ld.epochs[0].Start < base && !(listed && ld.hasLocalStart):
+	case len(ld.epochs) > 0 && ld.epochs[0].Start < base && (!listed || !ld.hasLocalStart):
 		return max(ld.o.LogStart, ld.epochs[0].Start)
 	case listed || ld.hasLocalStart || !ld.names[epochFileName] || ld.report.BadEpochs != nil:
 		return ld.o.LogStart
