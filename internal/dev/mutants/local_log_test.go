@@ -143,4 +143,11 @@ var localLogFaults = []fault{
 		becomes: "t.RemoteStorageEnable = !PLANTED",
 		test:    "TestOldOrUnreadableConfigurationDoesNotEndTiering",
 	},
+	{
+		name:    "removal_forgets_retried_batches",
+		file:    "internal/storage/commitlog/producer_recall.go",
+		is:      "return l.producers.RecallAll(l.LocalStart(),",
+		becomes: "if PLANTED { return nil }; return l.producers.RecallAll(l.LocalStart(),",
+		test:    "TestRetriesAreRecognizedAfterTheirSegmentsWereUploaded",
+	},
 }

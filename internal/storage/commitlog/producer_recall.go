@@ -17,14 +17,26 @@ const recallHeaders = 16_384
 // recall reads the earlier batches of h's producer from the log. written is the size of the
 // active segment without the batches that are only staged.
 func (l *Log) recall(h *record.Header, written int64) error {
-	search := batchSearch{log: l, of: h, written: written, headers: recallHeaders}
+	search := batchSearch{log: l, id: h.ProducerID, epoch: h.ProducerEpoch, written: written, headers: recallHeaders}
 	return l.producers.Recall(h, l.LocalStart(), search.between)
+}
+
+// recallBeforeRemoval reads the earlier batches of all producers, because a retry can come after
+// its batch has left the disk for remote storage. The searches share one limit.
+func (l *Log) recallBeforeRemoval() error {
+	search := batchSearch{log: l, written: l.act.size, headers: recallHeaders}
+	return l.producers.RecallAll(l.LocalStart(), func(id kafka.ProducerID, epoch kafka.ProducerEpoch) producerstate.Search {
+		search.id = id
+		search.epoch = epoch
+		return search.between
+	})
 }
 
 // batchSearch finds the batches of one producer and epoch.
 type batchSearch struct {
 	log     *Log
-	of      *record.Header
+	id      kafka.ProducerID
+	epoch   kafka.ProducerEpoch
 	written int64
 	headers int // how many it may still read
 }
@@ -62,7 +74,7 @@ func (s *batchSearch) appendFrom(found []producerstate.Batch, v *view, from, to 
 	sc := scanner{f: f, pos: at.pos, size: v.size, env: v.env}
 	defer sc.close()
 	for ; s.headers > 0 && sc.next() && sc.header.BaseOffset < to; s.headers-- {
-		if h := &sc.header; h.ProducerID == s.of.ProducerID && h.ProducerEpoch == s.of.ProducerEpoch && !h.Attributes.IsControl() {
+		if h := &sc.header; h.ProducerID == s.id && h.ProducerEpoch == s.epoch && !h.Attributes.IsControl() {
 			found = append(found, producerstate.BatchOf(h))
 		}
 	}

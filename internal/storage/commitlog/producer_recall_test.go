@@ -51,6 +51,32 @@ func TestRetriesAreRecognizedAfterASnapshot(t *testing.T) {
 	}
 }
 
+// The fault runner found duplicates when a restarted replica removed uploaded segments and then
+// became the leader (-tiered -seed 5 -flush=false).
+func TestRetriesAreRecognizedAfterTheirSegmentsWereUploaded(t *testing.T) {
+	fx := newFixture(t, func(c *Config) { c.Tiered = true })
+	must(t, fx.log.AssignEpoch(0))
+	sent := func(id kafka.ProducerID, i int) record.Batch { return batch(1, fx.now, producerOpt(id, 0, int32(i))) }
+	for i := range 3 {
+		fx.append(sent(7, i), sent(8, i))
+	}
+	end := fx.log.LogEnd()
+	must(t, fx.log.Roll(fx.now))
+	fx.restart()
+	fx.log.SetHighWatermark(end)
+	fx.removeUploaded(end)
+	if got := fx.log.LocalStart(); got != end {
+		t.Fatalf("the local log starts at %d", got)
+	}
+	for i := range 3 {
+		for n, id := range []kafka.ProducerID{7, 8} {
+			if got := fx.try(sent(id, i))[0]; !got.Duplicate || got.Base != kafka.Offset(2*i+n) {
+				t.Errorf("retry of batch %d of producer %d: got %+v", i, id, got)
+			}
+		}
+	}
+}
+
 func TestSearchForARetryIsBoundedAndNotRepeated(t *testing.T) {
 	fx := newFixture(t)
 	fx.append(batch(1, fx.now, producerOpt(7, 0, 0)))

@@ -121,6 +121,11 @@ func (l *Log) Remove(r Removal, now kafka.TimestampMs) (Garbage, error) {
 	if (n == 0 && !all) || (r.uploaded && l.segments[n].base != r.Start) {
 		return g, nil
 	}
+	if r.uploaded {
+		if err := l.recallBeforeRemoval(); err != nil {
+			return g, err
+		}
+	}
 	if err := l.voidSwap(); err != nil {
 		return g, err
 	}

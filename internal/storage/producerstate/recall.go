@@ -1,6 +1,7 @@
 package producerstate
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -45,6 +46,43 @@ func (ps *Table) Recall(h *record.Header, logStart kafka.Offset, search Search) 
 	p.partial = found
 	ps.put(&p)
 	return nil
+}
+
+// RecallAll adds the earlier batches that lie at or above from to the state of every producer, before
+// they leave the log. It begins with the producers that have been idle longest, whose batches leave
+// first, and stops when a search says so. searchOf returns the search for a producer and epoch.
+func (ps *Table) RecallAll(from kafka.Offset, searchOf func(kafka.ProducerID, kafka.ProducerEpoch) Search) error {
+	var incomplete []Producer
+	for i := range ps.list {
+		if p := &ps.list[i]; p.partial && p.count > 0 && p.count < KeptBatches && p.batches[0].FirstOffset() > from {
+			incomplete = append(incomplete, *p)
+		}
+	}
+	slices.SortFunc(incomplete, func(a, b Producer) int { return cmp.Compare(a.batches[0].LastOffset, b.batches[0].LastOffset) })
+	for _, p := range incomplete {
+		more, err := p.recallFrom(from, searchOf(p.id, p.epoch))
+		ps.put(&p)
+		if err != nil || !more {
+			return err
+		}
+	}
+	return nil
+}
+
+// recallFrom searches backward until the state is full or the search has reached an offset.
+func (p *Producer) recallFrom(start kafka.Offset, search Search) (more bool, err error) {
+	to := p.batches[0].FirstOffset()
+	for window := kafka.Offset(firstRecallWindow); p.count < KeptBatches && to > start; window *= 2 {
+		from := max(start, to-window)
+		earlier, more, err := search(from, to)
+		if err != nil || !more {
+			return false, err
+		}
+		p.prepend(earlier)
+		to = from
+	}
+	p.partial = false
+	return true, nil
 }
 
 // prepend remembers as many of the earlier batches as fit, starting with the newest.
