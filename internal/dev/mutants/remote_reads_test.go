@@ -82,6 +82,13 @@ var remoteReadFaults = []fault{
 		test:      "TestOnlyTheSharedPartOfASegmentIsServed",
 	},
 	{
+		name:    "remote_empty_segment_downloaded",
+		file:    readerDir + "/segment.go",
+		is:      "if meta.Size == 0 {",
+		becomes: "if meta.Size == 0 && !PLANTED {",
+		test:    "TestEmptySegmentsArePassed",
+	},
+	{
 		name:      "remote_memory_freed_under_a_response",
 		invariant: readerDir + " 4",
 		file:      readerDir + "/memory.go",

@@ -37,6 +37,8 @@ func (r *Reader) readAheadLocked(b *block, in *span, h remotelog.History, served
 	w := window{stream: b.stream, bytes: windowGrowth * b.stream.served}
 	if served.Next >= min(in.end, b.segment.emptyFrom) {
 		w.bytes = max(w.bytes, n) // or a stream would end with each small segment
+		// A segment takes at least minBlock of a window, so it must earn as much for the window to grow.
+		b.stream.served += max(0, minBlock-b.segment.size())
 	}
 	w.bytes = min(w.bytes, int64(r.limits.Threads+2)*maxBlock, r.memory.share()-b.charge/2)
 	b.stream.served += n

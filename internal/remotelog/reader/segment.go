@@ -63,6 +63,9 @@ func (r *Reader) segmentLocked(meta *remotelog.Segment) *segment {
 	s := r.segments[keyOf(meta)]
 	if s == nil {
 		s = &segment{meta: *meta, emptyFrom: meta.Last + 1}
+		if meta.Size == 0 {
+			s.emptyFrom = meta.Start // compaction has removed every batch
+		}
 		s.element = r.recent.PushBack(s)
 		r.segments[keyOf(meta)] = s
 	}
