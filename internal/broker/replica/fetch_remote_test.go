@@ -30,6 +30,8 @@ type readingNode struct {
 	store    *memstore.Store
 	bucket   *bucket.Bucket
 	replicas map[int32]remotelog.Replica // guarded by uploader.mu
+	// emptied are the segments that are uploaded without their batch, as after compaction.
+	emptied map[kafka.Offset]bool
 }
 
 func withReadingNode(t *testing.T, partitions int, test func(*readingNode), overrides ...string) {
@@ -125,6 +127,10 @@ func (n *readingNode) upload(partition int32, upTo kafka.Offset) {
 			Start: local.Start, Last: local.Next - 1, Size: int32(local.Size), MaxTimestamp: local.MaxTimestamp,
 			Epochs: []kafka.EpochStart{{Epoch: epoch, Start: local.Start}}, TxnIndexEmpty: len(u.Indexes.Txn) == 0,
 		}
+		if n.emptied[local.Start] {
+			s.Size = 0
+			u.Log = strings.NewReader("")
+		}
 		n.check(n.bucket.Upload(context.Background(), s, u, nil))
 		u.Release()
 		started, err1 := catalog.EncodeSegment(s)
@@ -183,6 +189,31 @@ func TestADownloadWakesTheFetch(t *testing.T) {
 		time.Sleep(time.Second)
 		n.same("read ahead", n.timed(long, from{topic: "a", offset: 1}), "a-0 hw=3 [1..1] after 0s")
 		n.same("local", n.timed(fetchOptions{}, from{topic: "a", offset: 2}), "a-0 hw=3 [2..2] after 0s")
+	})
+}
+
+// KAFKA-15388: compaction leaves empty segments, also just before the local start.
+func TestAFetchPassesEmptyRemoteSegments(t *testing.T) {
+	withReadingNode(t, 1, func(n *readingNode) {
+		n.write("a", 0, 1, 2, 3, 4, 5)
+		n.emptied = map[kafka.Offset]bool{0: true, 2: true, 3: true}
+		n.tier(0, 4)
+		n.slow(100 * time.Millisecond)
+		long := fetchOptions{wait: time.Minute}
+		n.same("to a remote record", n.timed(long, from{topic: "a"}), "a-0 hw=5 [1..1] after 200ms")
+		n.same("to a local record", n.timed(long, from{topic: "a", offset: 2}), "a-0 hw=5 [4..4] after 0s")
+	})
+}
+
+// The wait of a fetch with a local partition at its end is that of the client.
+func TestADownloadWakesAFetchThatAlsoWaitsAtALogEnd(t *testing.T) {
+	withReadingNode(t, 1, func(n *readingNode) {
+		n.write("a", 0, 1, 2)
+		n.tier(0, 1)
+		n.slow(time.Second)
+		first := n.fetch(fetchOptions{}, from{topic: "local"})
+		o := fetchOptions{id: first.answer.Response.SessionID, epoch: 1, wait: 5 * time.Second, minBytes: 1}
+		n.same("in a session", n.timed(o, from{topic: "a"}), "a-0 hw=2 [0..0] after 2s")
 	})
 }
 
