@@ -36,6 +36,9 @@ const (
 	// maxProgressInterval is how old the progress object, and a comparison with it, may become.
 	// A shorter remote.log.manager.task.interval.ms replaces it.
 	maxProgressInterval = 5 * time.Second
+	// quietIntervals is the quiet period of an unfinished upload's deletion, in progress intervals.
+	// By default that is five minutes, and a request that makes no progress ends after one.
+	quietIntervals = 60
 	// closeTimeout is how long Close waits for a call that its context cannot end, such as a write
 	// to a file system that hangs.
 	closeTimeout = 2 * time.Second
@@ -129,6 +132,7 @@ func New(o Options) *Service {
 		Now: o.Clock.Now, Random: rand.Reader, Throttle: o.Throttle, Lifetime: s.ctx, CheckInterval: interval,
 		Appended:    func() { s.jobs.wakeWithin(s.recordProgress, interval) },
 		ClaimPeriod: claimPeriod(interval), ClaimDecided: s.claimDecided,
+		QuietPeriod: quietIntervals * interval,
 	})
 	s.create = s.upkeepJob("creating "+remotelog.MetadataTopic, s.createTopic)
 	s.mark = s.upkeepJob("the first write to the store", s.worker.WriteMarker)

@@ -243,6 +243,22 @@ var tieringFaults = []fault{
 		test:      "TestOutageIsNoSign.*",
 	},
 	{
+		name:      "deletion_finishes_in_its_quiet_period",
+		invariant: tieringDir + "/task 10",
+		file:      tieringDir + "/task/worker.go",
+		is:        "if !abandoned || end <= now {",
+		becomes:   "if !abandoned || end <= now || PLANTED {",
+		test:      "TestWriteThatArrivesAfter.*",
+	},
+	{
+		name:      "uploader_finishes_its_deletion_at_once",
+		invariant: tieringDir + "/task 10",
+		file:      tieringDir + "/task/copy.go",
+		is:        "&& p.w.o.QuietPeriod == 0 {",
+		becomes:   "&& (p.w.o.QuietPeriod == 0 || PLANTED) {",
+		test:      "TestWriteThatArrivesAfter.*",
+	},
+	{
 		name:    "copy_records_its_progress",
 		file:    tieringDir + "/task/progress.go",
 		is:      "w.checkClaim(ctx); err != nil {",

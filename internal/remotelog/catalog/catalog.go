@@ -98,6 +98,16 @@ func (c *Catalog) Get(id kafka.TopicIDPartition, segment kafka.UUID) (remotelog.
 	return e.segment(p.id), true
 }
 
+// AbandonedAt returns when the deletion of an upload that never finished was begun. It reports
+// false for any other segment, and once that deletion has finished.
+func (c *Catalog) AbandonedAt(id kafka.TopicIDPartition, segment kafka.UUID) (kafka.TimestampMs, bool) {
+	e := c.partition(id).byID[segment]
+	if e == nil || !e.abandoned {
+		return 0, false
+	}
+	return e.eventTime, true
+}
+
 // All returns the segments of every history and in any state but DeleteFinished, ordered by offset.
 func (c *Catalog) All(id kafka.TopicIDPartition) []remotelog.Segment {
 	p := c.partition(id)

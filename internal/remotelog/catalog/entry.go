@@ -24,6 +24,8 @@ type entry struct {
 	state         remotelog.State
 	hasCustom     bool
 	txnIndexEmpty bool
+	// abandoned is set if the deletion began before the upload had finished.
+	abandoned bool
 
 	// The index maintains the following fields for finished segments.
 

@@ -119,6 +119,7 @@ func (c *Catalog) update(p *partition, m *remoterec.RemoteLogSegmentMetadataUpda
 		p.deletedEnd = max(p.deletedEnd, e.end)
 	default:
 		c.abandoned.add(e.id)
+		e.abandoned = true
 	}
 	e.state = state
 	e.broker = m.BrokerID

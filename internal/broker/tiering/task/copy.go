@@ -179,7 +179,8 @@ func (p *Partition) settle(s remotelog.Segment) {
 }
 
 // discard deletes an upload whose end was never sent. No replica can rely on it, so its objects go
-// even if the deletion cannot be recorded. Whatever fails here is left to Expire and Sweep.
+// even if the deletion cannot be recorded. Expire or Sweep completes the deletion after the quiet
+// period, and repeats whatever fails here.
 func (p *Partition) discard(shard *Shard, s remotelog.Segment) {
 	ctx, cancel := context.WithTimeout(p.w.o.Lifetime, cleanupTimeout)
 	defer cancel()
@@ -188,7 +189,7 @@ func (p *Partition) discard(shard *Shard, s remotelog.Segment) {
 	if removed == nil {
 		p.settle(s)
 	}
-	if begun == nil && removed == nil {
+	if begun == nil && removed == nil && p.w.o.QuietPeriod == 0 {
 		_ = p.w.record(ctx, shard, remotelog.DeleteFinished, s)
 	}
 }

@@ -21,6 +21,8 @@
 //     or while Catalogs.Hold has a reason.
 //  9. A process deletes the objects of a recorded segment only while it holds its broker's claim,
 //     unless it has just failed to upload them. Once it has seen a rival, it also uploads nothing.
+//  10. The deletion of an upload that never finished ends only with a removal of its objects that
+//     began at least Options.QuietPeriod after DELETE_SEGMENT_STARTED.
 //
 // Files:
 //

@@ -23,8 +23,11 @@ func (p *Partition) Expire(ctx context.Context) (time.Time, error) {
 	if plan.Blocked != nil {
 		return time.Time{}, plan.Blocked
 	}
+	var quietEnd kafka.TimestampMs
+	now := p.w.nowMs()
+	r.shard.read(func(c *catalog.Catalog) { plan.Delete, quietEnd = p.w.withoutQuiet(c, plan.Delete, now) })
 	if plan.LogStart == r.view.History.LogStart && len(plan.Delete) == 0 {
-		return timeOf(plan.Deadline), r.gap()
+		return timeOf(min(plan.Deadline, quietEnd)), r.gap()
 	}
 	// The log start rises also while the store is down, which frees the local disk. The call is
 	// made even if it has risen already, because only then is it known to be durable.

@@ -94,25 +94,31 @@ func (s *Sweeper) Sweep(ctx context.Context) (time.Time, error) {
 	case len(sweep.Finished) > 0:
 		return s.w.o.Now(), s.recordPartitions(ctx, sweep.Finished, catalog.PartitionDeleteFinished)
 	}
-	return timeOf(sweep.Deadline), s.noteUnknown(ctx, sweep.Unknown)
+	return timeOf(min(sweep.Deadline, work.quietEnd)), s.noteUnknown(ctx, sweep.Unknown)
 }
 
 // survey is what the image adds to the catalog.
 type survey struct {
 	// deleted are the partitions of deleted topics that are not recorded as such.
 	deleted []kafka.TopicIDPartition
-	// disabled are all segments of one partition whose tiering is turned off.
+	// disabled are all segments of one partition whose tiering is turned off, except those in a quiet
+	// period. quietEnd is when the first of these periods ends, or catalog.Never.
 	disabled []remotelog.Segment
+	quietEnd kafka.TimestampMs
 }
 
 func (s *Sweeper) survey() (work survey) {
+	now := s.w.nowMs()
+	work.quietEnd = catalog.Never
 	s.shard.read(func(c *catalog.Catalog) {
 		for _, p := range c.Partitions() {
 			switch state := s.cluster.State(p); {
 			case state == Deleted && c.Deletion(p) == catalog.PartitionLive:
 				work.deleted = append(work.deleted, p)
 			case state == Disabled && len(work.disabled) == 0:
-				work.disabled = c.All(p)
+				due, quietEnd := s.w.withoutQuiet(c, c.All(p), now)
+				work.disabled = due
+				work.quietEnd = min(work.quietEnd, quietEnd)
 			}
 		}
 	})
@@ -127,7 +133,12 @@ func (s *Sweeper) plan(uploadTimeout time.Duration) (sweep catalog.Sweep) {
 			return state == Live || state == Disabled
 		},
 	}
-	s.shard.read(func(c *catalog.Catalog) { sweep = c.Sweep(o) })
+	s.shard.read(func(c *catalog.Catalog) {
+		sweep = c.Sweep(o)
+		due, quietEnd := s.w.withoutQuiet(c, sweep.Delete, o.Now)
+		sweep.Delete = due
+		sweep.Deadline = min(sweep.Deadline, quietEnd)
+	})
 	return sweep
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"barnabas/internal/objectstore"
@@ -45,6 +46,9 @@ type Options struct {
 	ClaimPeriod time.Duration
 	// ClaimDecided is called when the rounds that have waited for the claim are to be repeated.
 	ClaimDecided func()
+	// QuietPeriod is how long the deletion of an upload that never finished stays open. It must be
+	// longer than a request to the store can live. With zero, such a deletion finishes at once.
+	QuietPeriod time.Duration
 }
 
 // Worker is what the rounds of one broker share.
@@ -113,7 +117,27 @@ func (w *Worker) record(ctx context.Context, shard *Shard, state remotelog.State
 	return w.append(ctx, shard, values)
 }
 
-// delete carries out the deletion of segments, and returns how many are gone.
+// withoutQuiet drops the unfinished uploads whose deletion is in its quiet period at a time. It also
+// returns when the first of those periods ends, or catalog.Never.
+func (w *Worker) withoutQuiet(c *catalog.Catalog, segments []remotelog.Segment, now kafka.TimestampMs) ([]remotelog.Segment, kafka.TimestampMs) {
+	deadline := catalog.Never
+	if w.o.QuietPeriod == 0 {
+		return segments, deadline
+	}
+	due := slices.DeleteFunc(segments, func(s remotelog.Segment) bool {
+		begun, abandoned := c.AbandonedAt(s.Partition, s.ID)
+		end := begun + w.o.QuietPeriod.Milliseconds()
+		if !abandoned || end <= now {
+			return false
+		}
+		deadline = min(deadline, end)
+		return true
+	})
+	return due, deadline
+}
+
+// delete removes the objects of segments, and returns how many deletions have finished. Those in
+// their quiet period stay open for a later round (invariant 10).
 func (w *Worker) delete(ctx context.Context, shard *Shard, segments []remotelog.Segment) (int, error) {
 	if stale := w.o.Catalogs.checkCurrent(shard); stale != nil {
 		return 0, stale
@@ -124,6 +148,7 @@ func (w *Worker) delete(ctx context.Context, shard *Shard, segments []remotelog.
 	if err := w.record(ctx, shard, remotelog.DeleteStarted, segments...); err != nil {
 		return 0, err
 	}
+	began := w.nowMs()
 	var removed []remotelog.Segment
 	var failure error
 	for _, s := range segments {
@@ -138,6 +163,7 @@ func (w *Worker) delete(ctx context.Context, shard *Shard, segments []remotelog.
 			break
 		}
 	}
+	shard.read(func(c *catalog.Catalog) { removed, _ = w.withoutQuiet(c, removed, began) })
 	if err := w.record(ctx, shard, remotelog.DeleteFinished, removed...); err != nil {
 		return 0, err
 	}
