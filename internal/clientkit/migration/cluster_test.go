@@ -92,7 +92,7 @@ func TestTopics(t *testing.T) {
 	r.checkTopic("staying", map[string]string{"remote.storage.enable": "true", "segment.bytes": "14"}, nil)
 	r.checkTopic("old", map[string]string{differenceKey: "9", "message.format.version": "2.8", "segment.bytes": "15", "retention.ms": "1"},
 		map[string]string{beforeKey: unlimited, afterKey: "5"})
-	expect(t, r.report(), "blocker|[moving]|true}", "change|tiered|[staying]", "note|[local.retention.ms (topics) message.format.version (topics)]",
+	expect(t, r.report(), "blocker|[moving]|true}", "change|tiered|[staying]", "note|[message.format.version (topics)]",
 		"change|[staying old]|old --add-config segment.bytes=1048576", "change|--add-config message.timestamp.before.max.ms=9 --delete-config")
 }
 

@@ -117,6 +117,9 @@ func (f *file) isUnresolved(key string) bool {
 }
 
 func (f *file) record(refusal config.Refusal) {
+	if f.isAboutRemoteStorage(refusal) && slices.ContainsFunc(f.refusals, f.isAboutRemoteStorage) {
+		return // it has the same remedy, and may only follow from the key that was left out
+	}
 	known := slices.ContainsFunc(f.refusals, func(old config.Refusal) bool {
 		same := old.Key == refusal.Key && (old.Key != "" || old.Listener == refusal.Listener)
 		return same && (strings.HasSuffix(refusal.Err.Error(), old.Err.Error()) || (old.Key != "" && namesClass(old)))
