@@ -254,7 +254,7 @@ func (s settings) warnings() []Warning {
 		tieringWhy, ofTiering := s.tieringWarning(name)
 		switch {
 		case tieringWhy != "":
-			out = append(out, Warning{s[name].origin.String(), name, tieringWhy})
+			out = append(out, Warning{Origin: s[name].origin.String(), Key: name, Text: tieringWhy})
 		case nested || ofTiering:
 		case k == nil:
 			out = append(out, Warning{s[name].origin.String(), name, "is not a known key and has no effect"})

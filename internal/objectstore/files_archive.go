@@ -45,7 +45,8 @@ func (f Files) OpenRange(_ context.Context, key string, r Range) (io.ReadCloser,
 	}
 	info, err := file.Stat()
 	if err == nil {
-		if err = r.CheckObject(info.Size()); err != nil {
+		err = r.CheckObject(info.Size())
+		if err != nil {
 			err = fmt.Errorf("%s: %w", path, err)
 		}
 	}

@@ -32,7 +32,7 @@ func (f *file) servesTiering() bool {
 
 // checkTieredTopic goes by the files: a node without one may be meant to stay on Apache Kafka.
 func (r *review) checkTieredTopic(topic string) {
-	unserved, unchecked := false, false
+	var unserved, unchecked bool
 	for _, p := range r.state.Partitions {
 		if p.Topic != topic {
 			continue

@@ -98,10 +98,10 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) (err error) {
 		return nil
 	}
 	p.configure(t)
-	switch {
-	case t.Kind == generation.Copied:
+	switch t.Kind {
+	case generation.Copied:
 		err = p.planRecords(ctx, t)
-	case t.Kind == generation.Unprotected:
+	case generation.Unprotected:
 		t.warn("Topic %s is restored empty, because the backup did not protect its records: %s.", t.Source, t.saved.Reason)
 		p.planOffsets(t, func(int32, kafka.Offset) kafka.Offset { return 0 })
 	default:
