@@ -55,8 +55,8 @@ var bucketFaults = []fault{
 		name:      "config_prints_its_secret",
 		invariant: bucketDir + " 4",
 		file:      bucketDir + "/config.go",
-		is:        "c.secretKey = new(p.text(secretKey))",
-		becomes:   "c.secretKey = new(p.text(secretKey)); if PLANTED { c.s3.SecretKey = *c.secretKey }",
+		is:        "c.secretKey = new(p.credential(secretKey))",
+		becomes:   "c.secretKey = new(p.credential(secretKey)); if PLANTED { c.s3.SecretKey = *c.secretKey }",
 		test:      "TestConfigNeverPrintsItsSecret",
 	},
 	{

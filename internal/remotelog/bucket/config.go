@@ -7,11 +7,13 @@ import (
 	"maps"
 	"math"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/provider"
 	"barnabas/internal/objectstore"
 )
 
@@ -60,7 +62,8 @@ func (c Config) String() string {
 
 // ParseConfig reads the rsm.config.* keys from the properties of a broker, and also
 // remote.log.storage.manager.class.name and remote.log.storage.manager.impl.prefix. It skips other keys.
-// Each warning names a key that has no effect.
+// It resolves references to the providers of rsm.config.config.providers, which read files and the
+// environment of the process. Each warning names a key that has no effect.
 func ParseConfig(properties map[string]string) (c Config, warnings []string, err error) {
 	p := parser{prefix: cmp.Or(strings.TrimSpace(properties["remote.log.storage.manager.impl.prefix"]), "rsm.config."), unread: map[string]string{}}
 	for name, value := range properties {
@@ -72,6 +75,7 @@ func ParseConfig(properties map[string]string) (c Config, warnings []string, err
 	if class := strings.TrimSpace(properties[classKey]); class != "" && class != ManagerClass {
 		return Config{}, nil, fmt.Errorf("%s: %s is not supported; Barnabas implements only the layout of %s", classKey, class, ManagerClass)
 	}
+	p.resolveReferences()
 	c.Prefix = p.text("key.prefix")
 	if objectstore.CheckPrefix(c.Prefix) != nil {
 		p.refuse("key.prefix", `must be a relative path without empty, "." or ".." parts`)
@@ -100,6 +104,36 @@ func (p *parser) refuse(key, reason string) {
 
 func (p *parser) warn(key, reason string) {
 	p.warnings = append(p.warnings, fmt.Sprintf("%s%s has no effect: %s", p.prefix, key, reason))
+}
+
+// resolveReferences replaces the references to the store's own config providers.
+func (p *parser) resolveReferences() {
+	all := maps.Clone(p.unread)
+	providers, err := provider.Configure(func(key string) string {
+		delete(p.unread, key)
+		return all[key]
+	}, os.Environ())
+	if err != nil {
+		p.refuse("config.providers", "is invalid: "+err.Error())
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(p.unread)) {
+		value, err := providers.Expand(p.unread[key])
+		if err != nil {
+			p.refuse(key, "cannot be resolved: "+err.Error())
+		}
+		p.unread[key] = strings.TrimSpace(value)
+	}
+}
+
+// credential refuses a value that still has the form ${provider:key}, which the store would only call wrong.
+func (p *parser) credential(key string) string {
+	value := p.text(key)
+	_, rest, _ := strings.Cut(value, "${")
+	if reference, _, closed := strings.Cut(rest, "}"); closed && strings.Contains(reference, ":") {
+		p.refuse(key, "has an unresolved ${...} reference; check that config.providers or "+p.prefix+"config.providers names the provider, and that the value exists")
+	}
+	return value
 }
 
 func (p *parser) text(key string) string {
@@ -188,9 +222,9 @@ func isEndpoint(text string) bool {
 
 func (p *parser) readCredentials(c *Config) {
 	const accessKey, secretKey, tokenKey = "storage.aws.access.key.id", "storage.aws.secret.access.key", "storage.aws.session.token"
-	c.s3.AccessKey = p.text(accessKey)
-	c.secretKey = new(p.text(secretKey))
-	c.sessionToken = new(p.text(tokenKey))
+	c.s3.AccessKey = p.credential(accessKey)
+	c.secretKey = new(p.credential(secretKey))
+	c.sessionToken = new(p.credential(tokenKey))
 	if (c.s3.AccessKey == "") != (*c.secretKey == "") {
 		p.refuse(accessKey, "and "+p.prefix+secretKey+" must be set together")
 	}

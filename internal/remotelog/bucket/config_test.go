@@ -112,3 +112,28 @@ func TestWrongCredentialsAndAMissingBucketAreDistinct(t *testing.T) {
 		b.Close()
 	}
 }
+
+func TestTheStoresOwnConfigProviders(t *testing.T) {
+	t.Setenv("MYS", "resolved")
+	const secret = "storage.aws.secret.access.key"
+	const class = "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+	c, warnings, err := ParseConfig(s3Properties("config.providers=env", class, secret+"=${env:MYS}"))
+	if err != nil || warnings != nil || *c.secretKey != "resolved" {
+		t.Fatal(warnings, err)
+	}
+	for _, c := range []struct {
+		key      string
+		settings []string
+	}{
+		{key: secret, settings: []string{secret + "=${env:MYS}"}},
+		{key: secret, settings: []string{"config.providers=env", secret + "=${env:MYS_UNSET}"}},
+		{key: secret, settings: []string{"config.providers=env", "config.providers.env.param.allowlist.pattern=OTHER", secret + "=${env:MYS}"}},
+		{key: "storage.aws.session.token", settings: []string{"storage.aws.session.token=${env:MYS}"}},
+		{key: "config.providers", settings: []string{"config.providers=vault"}},
+	} {
+		_, _, err := ParseConfig(s3Properties(c.settings...))
+		if err == nil || !strings.HasPrefix(err.Error(), "rsm.config."+c.key+" ") || strings.Contains(err.Error(), "MYS") {
+			t.Errorf("%s: %v", c.settings, err)
+		}
+	}
+}
