@@ -19,7 +19,8 @@ const absentTopic = "barnabas-backup-probe"
 func (b *run) readAccess(ctx context.Context) error {
 	b.Progress("reading ACLs, quotas and users")
 	acls, err := b.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
-	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
+	b.Index.Authorizer = !errors.Is(err, kerr.SecurityDisabled)
+	if err != nil && b.Index.Authorizer {
 		b.Index.ACLsUnknown = true
 		b.lack("the ACLs", err)
 	}

@@ -55,6 +55,9 @@ func describeTopic(t inspect.Topic, config inspect.Config) generation.Topic {
 	switch {
 	case config.Tiered():
 		topic.Kind = generation.Tiered
+		if inspect.IsTrue(config.Effective["remote.log.copy.disable"]) {
+			topic.Reason = "remote.log.copy.disable=true stops its uploads"
+		}
 	case strings.Contains(config.Effective["cleanup.policy"], "compact"):
 		topic.Kind = generation.Copied
 	default:

@@ -125,26 +125,37 @@ func reportTopic(t generation.Topic) topicReport {
 
 func printProtection(s *session, report backupReport) {
 	rows := [][]string{{"TOPIC", "RECORDS", "NEWEST PROTECTED RECORD", "OFFSETS NOT UPLOADED"}}
-	var unprotected []string
+	var unprotected, stopped []string
 	for _, t := range report.Topics {
-		age := "none"
 		pending := "-"
-		if !t.Newest.IsZero() {
-			age = max(0, report.Time.Sub(t.Newest)).Round(time.Second).String() + " old"
-		}
 		if t.Kind == generation.Tiered {
 			pending = strconv.FormatInt(t.Pending, 10)
+		}
+		if t.Kind == generation.Tiered && t.Reason != "" {
+			stopped = append(stopped, fmt.Sprintf("%s: %s.", t.Name, t.Reason))
 		}
 		if t.Kind == generation.Unprotected {
 			unprotected = append(unprotected, fmt.Sprintf("%s: %s.", t.Name, t.Reason))
 		} else {
-			rows = append(rows, []string{t.Name, string(t.Kind), age, pending})
+			rows = append(rows, []string{t.Name, string(t.Kind), describeAge(t.Newest, report.Time), pending})
 		}
 	}
 	if len(rows) > 1 {
 		tool.PrintTable(s.IO, rows)
 	}
 	printLines(s, "Not protected: the records of ", unprotected)
+	printLines(s, "Not protected: the new records of ", stopped)
+}
+
+// describeAge gives the age of a record when the backup began. One that was written during the backup is 0s old.
+func describeAge(timestamp, began time.Time) string {
+	if timestamp.IsZero() {
+		return "none"
+	}
+	if ahead := time.Until(timestamp).Round(time.Second); ahead > 0 {
+		return fmt.Sprintf("age unknown: timestamp %v in the future", ahead)
+	}
+	return max(0, began.Sub(timestamp)).Round(time.Second).String() + " old"
 }
 
 func printLines(s *session, prefix string, lines []string) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/cli/tool"
@@ -159,5 +160,32 @@ func TestRepeatedBackupsSurviveOutages(t *testing.T) {
 	cancel()
 	if code := <-exit; code != 0 {
 		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestDisabledUploadsAreNamed(t *testing.T) {
+	t.Parallel()
+	old := startSite(t)
+	old.fill("logs")
+	check(t, old.Admin.AlterConfigs(t.Context(), client.TopicConfigs("logs"), client.Set("remote.log.copy.disable", "true")))
+	await(t, "the configuration", func() bool { return old.configOf("logs")["remote.log.copy.disable"] == "true" })
+	old.run("backup", 0, "Not protected: the new records of logs: remote.log.copy.disable=true")
+	startSite(t).run("restore --from "+old.config, 0, "logs is restored only up to its last upload", "remote.log.copy.disable=true")
+}
+
+func TestAFutureTimestampHasNoAge(t *testing.T) {
+	began := time.Now().Add(-time.Minute)
+	for after, want := range map[time.Duration]string{-time.Minute: "1m0s old", time.Second: "0s old", 50 * time.Minute: "age unknown"} {
+		if got := describeAge(began.Add(after), began); !strings.HasPrefix(got, want) {
+			t.Errorf("%v after the backup began: %s", after, got)
+		}
+	}
+}
+
+func TestAFileWithoutAStoreIsExplained(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "server.properties")
+	check(t, os.WriteFile(file, []byte("node.id=1"), 0o600))
+	if _, _, err := readStoreConfig(file); err == nil || !strings.Contains(err.Error(), "KAFKA_RSM_CONFIG_* are not read") {
+		t.Error(err)
 	}
 }

@@ -185,7 +185,11 @@ func readStoreConfig(file string) (bucket.Config, []string, error) {
 			return bucket.Config{}, nil, fmt.Errorf("%s: %w", key, err)
 		}
 	}
-	return bucket.ParseConfig(properties)
+	config, warnings, err := bucket.ParseConfig(properties)
+	if err != nil && properties[prefix+"storage.backend.class"] == "" {
+		err = fmt.Errorf("%w; write the keys into %s, because variables such as KAFKA_RSM_CONFIG_* are not read", err, file)
+	}
+	return config, warnings, err
 }
 
 func parallelismOption() options.Option {

@@ -484,3 +484,24 @@ func TestARestoreRebuildsLostIndexes(t *testing.T) {
 	s.wantRecords("orders", "4:pad4 5:pad5 6:pad6")
 	s.run("verify-remote --read-data", 0)
 }
+
+func TestAMoreOpenTargetIsReported(t *testing.T) {
+	t.Parallel()
+	old := startSite(t, withACLs()...)
+	old.create("hidden", 1)
+	old.run("backup", 0)
+	command := "restore --topic hidden --as copy --from " + old.config
+	startSite(t).run(command, 1, "the target has no authorizer")
+
+	s := startSite(t, authorizer("allow.everyone.if.no.acl.found", "true")...)
+	s.run(command, 0, "Warning: The target sets allow.everyone.if.no.acl.found", "which have no ACL: copy.")
+	acl := topicACL("ALLOW", "ANONYMOUS", "LITERAL", "copy")
+	acl.Operation = "ALL"
+	s.createACLs(acl)
+	await(t, "the ACL", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 1 })
+	for _, closed := range []*site{s, startSite(t, withACLs()...)} {
+		if out := closed.run(command, 0); strings.Contains(out, "allow.everyone") {
+			t.Errorf("a closed topic is reported:\n%s", out)
+		}
+	}
+}

@@ -31,6 +31,8 @@ type Index struct {
 	// Lacks says what the backup could not read. A generation without any is complete.
 	Lacks  []string `json:"lacks,omitempty"`
 	Topics []Topic  `json:"topics,omitempty"`
+	// Authorizer is set if the cluster has one.
+	Authorizer bool `json:"authorizer,omitempty"`
 	// ACLsUnknown is set if the ACLs could not be read.
 	ACLsUnknown bool    `json:"aclsUnknown,omitempty"`
 	ACLs        []ACL   `json:"acls,omitempty"`
@@ -76,7 +78,7 @@ type Topic struct {
 	Configs   map[string]string `json:"configs,omitempty"`
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Kind      Kind              `json:"records"`
-	// Reason says why the records are unprotected.
+	// Reason says why the records are unprotected, or for a tiered topic why its new records are.
 	Reason string `json:"reason,omitempty"`
 	// Secrets is set if the copied records are Connect's configurations.
 	Secrets    bool        `json:"secrets,omitempty"`

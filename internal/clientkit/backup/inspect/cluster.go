@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -90,6 +91,8 @@ func (c *Cluster) describe(ctx context.Context, names []string) (map[string]Topi
 type Config struct {
 	// Own has the keys that are set on the resource. Effective has all keys.
 	Own, Effective map[string]string
+	// hidden has the names of the sensitive keys.
+	hidden []string
 }
 
 // Tiered reports whether the topic has remote storage.
@@ -126,6 +129,9 @@ func (c *Cluster) Configs(ctx context.Context, kind func(string) client.ConfigRe
 func configOf(entries []client.ConfigDescription) Config {
 	config := Config{Own: map[string]string{}, Effective: map[string]string{}}
 	for _, e := range entries {
+		if e.Sensitive {
+			config.hidden = append(config.hidden, e.Name)
+		}
 		if e.Sensitive || e.Null {
 			continue
 		}
@@ -137,6 +143,8 @@ func configOf(entries []client.ConfigDescription) Config {
 	return config
 }
 
+const allowIfNoACLKey = "allow.everyone.if.no.acl.found"
+
 // Brokers describes the live brokers of a cluster.
 type Brokers struct {
 	ClusterID string
@@ -144,6 +152,8 @@ type Brokers struct {
 	// Barnabas and Tiering say whether one of them is Barnabas, and has tiered storage. Both are
 	// false if Described is: the client may not describe the brokers' configurations.
 	Described, Barnabas, Tiering bool
+	// MayAllowIfNoACL says that one of them sets allow.everyone.if.no.acl.found. Brokers hide its value.
+	MayAllowIfNoACL bool
 }
 
 // Brokers describes the cluster by the configuration of its first broker.
@@ -171,6 +181,7 @@ func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
 		}
 		brokers.Described = true
 		brokers.Tiering = IsTrue(configs[id].Effective["remote.log.storage.system.enable"])
+		brokers.MayAllowIfNoACL = slices.Contains(configs[id].hidden, allowIfNoACLKey) || IsTrue(configs[id].Effective[allowIfNoACLKey])
 		for key := range configs[id].Effective {
 			brokers.Barnabas = brokers.Barnabas || strings.HasPrefix(key, "barnabas.")
 		}

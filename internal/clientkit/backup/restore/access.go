@@ -76,12 +76,15 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	if errors.Is(err, kerr.SecurityDisabled) {
 		if len(wanted) > 0 {
 			p.problem("The backup has ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
+		} else if p.index.Authorizer {
+			p.problem("The source had an authorizer, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
 		}
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("read the target's ACLs: %w", err)
 	}
+	p.warnOfDefaultAccess(slices.Concat(wanted, present))
 	missing := map[client.ACL]bool{}
 	for _, acl := range wanted {
 		missing[acl] = true
@@ -95,6 +98,24 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	p.access.acls = slices.SortedFunc(maps.Keys(missing), func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
 	p.ACLs = len(missing)
 	return nil
+}
+
+// warnOfDefaultAccess names the topics that none of the target's future ACLs applies to, if the target
+// may open them. It is only a warning, because neither cluster shows the value of the key.
+func (p *Plan) warnOfDefaultAccess(acls []client.ACL) {
+	if !p.index.Authorizer || !p.brokers.MayAllowIfNoACL {
+		return
+	}
+	var open []string
+	for _, t := range p.Topics {
+		if !slices.ContainsFunc(acls, func(acl client.ACL) bool { return applies(acl, t.Name) }) {
+			open = append(open, t.Name)
+		}
+	}
+	if len(open) > 0 {
+		p.warn("The target sets allow.everyone.if.no.acl.found, and brokers do not show its value. If it is true, EVERY CLIENT CAN READ these topics, which have no ACL: %s. "+
+			"Check that it is false or as in the source, or create ACLs first.", strings.Join(open, ", "))
+	}
 }
 
 // warnOfWiderAccess points out an ACL of the target that allows more than the backup did.

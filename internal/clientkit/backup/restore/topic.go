@@ -105,6 +105,9 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) (err error) {
 		t.warn("Topic %s is restored empty, because the backup did not protect its records: %s.", t.Source, t.saved.Reason)
 		p.planOffsets(t, func(int32, kafka.Offset) kafka.Offset { return 0 })
 	default:
+		if t.saved.Reason != "" {
+			t.warn("Topic %s is restored only up to its last upload, because the backup did not protect its new records: %s.", t.Source, t.saved.Reason)
+		}
 		err = p.planSegments(ctx, t)
 	}
 	if err != nil || exists {
