@@ -11,6 +11,7 @@
 //	rows_test.go       the requests
 //	matrix_test.go     the matrix, and the test that every API has a row
 //	mutation_test.go   disables one authorization check at a time
+//	restore_test.go    the keys of a restore, which Apache Kafka lacks
 //	acls_test.go       validation of ACL requests, filters and single decisions
 //	cve_test.go        published vulnerabilities, and the log of denials
 package authmatrix

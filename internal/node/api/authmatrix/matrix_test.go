@@ -199,6 +199,7 @@ func TestMatrixEqualsApacheKafkas(t *testing.T) {
 	}
 	compare(t, "testdata/matrix.txt", sections)
 	if *apache == "" && !t.Failed() {
+		checkRestoreKeys(t, c, m)
 		t.Run("without any one check it differs", func(t *testing.T) { m.disableEachCheck(t, c) })
 	}
 }
