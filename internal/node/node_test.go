@@ -221,6 +221,10 @@ func TestEveryMetricIsTold(t *testing.T) {
 			if family != nil {
 				t.Errorf("%s is reported by a node without damage", m.Name)
 			}
+		case isOfTiering(m.Name):
+			if family != nil {
+				t.Errorf("%s is reported by a node without tiered storage", m.Name)
+			}
 		case family == nil:
 			t.Errorf("%s is not told", m.Name)
 		case strings.ToLower(family.GetType().String()) != string(m.Kind):

@@ -1,0 +1,33 @@
+package node
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"barnabas/internal/node/metrics"
+)
+
+// isOfTiering reports whether only a broker with tiered storage has a metric.
+func isOfTiering(name string) bool {
+	return regexp.MustCompile(`^(barnabas_(topic_)?remote_|kafka_log_remote_|kafka_server_brokertopicmetrics_remote)`).MatchString(name)
+}
+
+func TestTieredBrokerReportsEveryMetricOfTiering(t *testing.T) {
+	c := tieredNode(t)
+	c.createTopic()
+	c.write(30)
+	c.awaitTiered(1)
+	c.read(0)
+	eventually(t, "the topic's uploads are counted", func() bool { return sum(c.nodes[1].scrape()["barnabas_topic_remote_upload_bytes_total"]) > 0 })
+	families := c.nodes[1].scrape()
+	for _, m := range metrics.Table() {
+		switch family := families[m.Name]; {
+		case !isOfTiering(m.Name):
+		case family == nil:
+			t.Errorf("%s is not reported", m.Name)
+		case strings.ToLower(family.GetType().String()) != string(m.Kind):
+			t.Errorf("%s is a %s, want a %s", m.Name, family.GetType(), m.Kind)
+		}
+	}
+}
