@@ -48,7 +48,8 @@ func TestScriptedFaultsLoseNothing(t *testing.T) {
 			t.Errorf("the summary does not count %s", kind)
 		}
 	}
-	if strings.Count(out, ": 0 anomalies") != 3 || !strings.Contains(out, "equal replicas") {
+	_, summary, _ := strings.Cut(out, "\nChecked:\n") // each check is also printed when it ends
+	if strings.Count(summary, ": 0 anomalies") != 3 || !strings.Contains(summary, "equal replicas") {
 		t.Error("the summary lacks a final check")
 	}
 }
