@@ -25,6 +25,7 @@ import (
 // readingNode is a node with the real reader, catalog and bucket. Its tiered topic a has one batch
 // in each segment and keeps no uploaded one. Its topic local is not tiered.
 type readingNode struct {
+	uploaded map[[2]int64]bool // by partition and base offset
 	*node
 	*uploader
 	store    *memstore.Store
@@ -112,6 +113,9 @@ func (n *readingNode) write(topic string, partition int32, timestamps ...kafka.T
 // upload uploads the local segments below an offset.
 func (n *readingNode) upload(partition int32, upTo kafka.Offset) {
 	n.node.t.Helper()
+	if n.uploaded == nil {
+		n.uploaded = map[[2]int64]bool{}
+	}
 	r := n.replicaOf(partition)
 	v, err := r.View()
 	n.check(err)
@@ -119,6 +123,11 @@ func (n *readingNode) upload(partition int32, upTo kafka.Offset) {
 		if local.Next > upTo {
 			break
 		}
+		key := [2]int64{int64(partition), int64(local.Start)}
+		if n.uploaded[key] {
+			continue // retention may be removing it
+		}
+		n.uploaded[key] = true
 		u, err := r.Open(v.LeaderEpoch, local.Start)
 		n.check(err)
 		epoch := n.m.Partition("a", partition).role.Load().log.Snapshot().EpochOf(local.Start)
