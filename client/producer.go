@@ -163,7 +163,11 @@ func (p *Producer) CloseContext(ctx context.Context) error {
 		_ = p.room.take(context.Background(), p.room.limit, math.MaxInt64, nil, func() {})
 		p.cancelDeadlines()
 		p.giveUp(ErrClosed)
-		p.closed = errors.Join(err, p.takeFailure())
+		failure := p.takeFailure()
+		if p.transactionalID != "" && errors.Is(failure, ErrTransactionAborted) {
+			failure = nil // a record that was sent during the abort shares the outcome of the others
+		}
+		p.closed = errors.Join(err, failure)
 	})
 	return p.closed
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -186,6 +187,12 @@ func (p *Producer) applyPartitioner(s *sending) error {
 	return nil
 }
 
+// overtakenByClose reports whether a record has failed because Close ended its transaction after
+// Send had accepted it and before franz-go had it. franz-go does not export that error.
+func (p *Producer) overtakenByClose(err error) bool {
+	return p.isClosing.Load() && strings.Contains(err.Error(), "if not in a transaction")
+}
+
 // finish reports a record's outcome and releases what the record holds.
 func (s *sending) finish() {
 	p, r, err := s.topic.producer, &s.record, s.err
@@ -197,6 +204,9 @@ func (s *sending) finish() {
 	case err != nil:
 		if s.cohort != nil && !errors.Is(err, kgo.ErrClientClosed) && (s.cohort.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
 			err = fmt.Errorf("%w: no delivery within delivery.timeout.ms: %w", ErrTimeout, err)
+		}
+		if p.overtakenByClose(err) {
+			err = ErrClosed
 		}
 		err = p.transaction.sendFailed(told(err))
 	case p.transactionalID != "":

@@ -251,6 +251,32 @@ func TestCloseAmongTransactions(t *testing.T) {
 	}
 }
 
+// onBuffered is a hook that franz-go calls before it checks that a transaction is open.
+type onBuffered func()
+
+func (f onBuffered) OnProduceRecordBuffered(*kgo.Record) { f() }
+
+// TestRecordOvertakenByClose is accepted in a transaction that Close aborts before franz-go has the record.
+func TestRecordOvertakenByClose(t *testing.T) {
+	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	held, release := make(chan struct{}), make(chan struct{})
+	producer := newTransactional(t, node, client.EngineOption(kgo.WithHooks(onBuffered(func() {
+		close(held)
+		<-release
+	}))))
+	noFailure(t, producer.BeginTransaction())
+	outcome, closed := make(chan error, 1), make(chan error, 1)
+	go producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { outcome <- err })
+	<-held
+	go func() { closed <- producer.Close() }()
+	for !errors.Is(producer.BeginTransaction(), client.ErrClosed) {
+		time.Sleep(time.Millisecond)
+	}
+	close(release)
+	errorIs(t, <-outcome, func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
+	noFailure(t, <-closed)
+}
+
 // TestCloseEndsWithItsContext while no broker is there; every record is told of.
 func TestCloseEndsWithItsContext(t *testing.T) {
 	for _, properties := range [][]string{{}, {"transactional.id", "t"}} {
