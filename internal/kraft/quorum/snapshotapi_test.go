@@ -158,7 +158,8 @@ func TestRetentionMovesTheStartOfTheLog(t *testing.T) {
 	c.advance(4 * time.Hour)
 	q, f = startQuorum(t, o)
 	f.awaitLeader(t)
-	appendEach(t, q, f, 100) // behind the housekeeping of the start
+	appendEach(t, q, f, 100)
+	appendEach(t, q, f, 101) // retention runs at the end of a step, which may be that of the first record
 	if got := q.log.Snapshots(); !slices.Equal(got, ids[2:]) {
 		t.Errorf("snapshots %v, want %v", got, ids[2:])
 	}
@@ -168,7 +169,7 @@ func TestRetentionMovesTheStartOfTheLog(t *testing.T) {
 	if *f.snapshot != ids[3] {
 		t.Errorf("snapshot %v was loaded", f.snapshot)
 	}
-	if got := f.values(t); len(got) != 2 || f.end() != last+3 {
+	if got := f.values(t); len(got) != 3 || f.end() != last+4 {
 		t.Errorf("%d values, end %d", len(got), f.end())
 	}
 	stopQuorum(t, q)
