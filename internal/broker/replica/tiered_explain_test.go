@@ -7,23 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 )
-
-// wrongStore is the catalog of a broker whose store lacks every segment.
-type wrongStore struct{ remotelog.Catalog }
-
-func (wrongStore) Covered(_ remotelog.History, from kafka.Offset) (kafka.Offset, error) {
-	return from, nil
-}
-
-// lossyCatalog is a catalog whose metadata topic has lost records.
-type lossyCatalog struct{ remotelog.Catalog }
-
-func (lossyCatalog) Covered(_ remotelog.History, from kafka.Offset) (kafka.Offset, error) {
-	return from, errors.New("records are lost")
-}
 
 type damagedReads struct{ remotelog.Reads }
 
@@ -34,18 +19,15 @@ func (damagedReads) Unreadable(remotelog.History) []remotelog.Damage {
 func TestWhyTellsUploadsFromWhatThisBrokerCanRead(t *testing.T) {
 	withTieredNode(t, []string{tieredTopic}, func(n *tieredNode) {
 		n.u.finish(0, 0, 2)
-		p := n.m.Partition("a", 0)
-		remote := *p.env.remote
-		remote.Catalog = wrongStore{Catalog: remote.Catalog}
-		remote.Reads = damagedReads{}
 		time.Sleep(time.Second)
-		*p.env.remote = remote
+		n.u.with(func() { n.u.unconfirmed = true })
+		n.m.Partition("a", 0).env.remote.Reads = damagedReads{}
 		r := n.m.Why("a")[0].Facts.Remote
 		expect(t, "gapless, uploaded and confirmed ends, and lag", fmt.Sprint(r.GaplessEnd, r.UploadedEnd, r.ConfirmedEnd, r.LagSegments), "2 2 0 2")
 		failure := n.whyTiered("failure")
 		expect(t, failure, strings.Contains(failure, "offsets 0 to 1 damaged or missing") && strings.HasSuffix(failure, "a.log: damaged"), true)
 
-		p.env.remote.Catalog = lossyCatalog{Catalog: remote.Catalog}
+		n.u.with(func() { n.u.loss = errors.New("records are lost") })
 		n.same("the parts", n.whyTiered("tiered"), "offsets 0 to 4 are local: 390 bytes in 5 segments; offsets 0 to 1 are in remote storage: 100 bytes in 1 segment")
 		n.same("local retention", n.whyTiered("local-retention"), "local retention deletes nothing now, because records are lost")
 	})

@@ -33,6 +33,9 @@ type uploader struct {
 	loading  bool
 	failure  string
 	segments byte
+
+	unconfirmed bool  // the broker's store lacks every segment
+	loss        error // the metadata topic has lost records
 }
 
 func newUploader(t testing.TB) *uploader { return &uploader{Catalog: catalog.New(), t: t} }
@@ -65,6 +68,9 @@ func (u *uploader) UploadError(kafka.TopicIDPartition) (reason string, at time.T
 func (u *uploader) Covered(h remotelog.History, from kafka.Offset) (end kafka.Offset, err error) {
 	u.with(func() {
 		end, err = u.Catalog.Covered(h, from)
+		if u.unconfirmed || u.loss != nil {
+			end, err = from, u.loss
+		}
 		if u.loading {
 			err = remotelog.ErrNotReady
 		}
