@@ -102,9 +102,19 @@ class Transformer:
                     self.transact()
         except KafkaException as e:
             print(self.client, "is over:", e, file=sys.stderr)
-            self.producer.purge()
-            self.producer.flush(TIMEOUT)  # for the delivery reports
+            self.give_up_records()
         self.consumer.close()
+
+    def give_up_records(self):
+        """Waits for the delivery reports. The queue that has them can also hold the producer's
+        fatal error, which flush raises once."""
+        self.producer.purge()
+        try:
+            self.producer.flush(TIMEOUT)
+        except KafkaException as e:
+            if not e.args[0].fatal():
+                raise
+            self.producer.flush(TIMEOUT)
 
     def forget(self, _, partitions):
         """Drops what was polled of partitions whose position changes."""
@@ -146,8 +156,7 @@ class Transformer:
             print(txn, "does not commit:", e, file=sys.stderr)
         except TimeoutError as e:
             print(txn, "is abandoned:", e, file=sys.stderr)
-            self.producer.purge()
-            self.producer.flush(TIMEOUT)  # for the delivery reports
+            self.give_up_records()
             self.open_producer()
             self.rewind()
             return
