@@ -35,6 +35,8 @@ func collectUploadMetrics(s *metrics.Scrape, st *tiering.Stats) {
 	s.Set(metrics.RemoteDeleteLagSegments, float64(t.DeleteLag.Segments))
 	s.Set(metrics.RemoteLogSize, float64(t.Remote.Bytes))
 	s.Set(metrics.RemoteLogSegments, float64(t.Remote.Segments))
+	s.Set(metrics.RemoteRebuildRequests, float64(st.Rebuilds))
+	s.Set(metrics.RemoteRebuildErrors, float64(st.RebuildErrors))
 	s.Set(metrics.RemoteCopiersIdle, idleShare(st.Copying, st.CopierThreads))
 	s.Set(metrics.RemoteUploadBytes, float64(t.CopiedBytes))
 	s.Set(metrics.RemoteUploadLagBytes, float64(t.CopyLag.Bytes))

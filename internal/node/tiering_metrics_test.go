@@ -10,7 +10,7 @@ import (
 
 // isOfTiering reports whether only a broker with tiered storage has a metric.
 func isOfTiering(name string) bool {
-	return regexp.MustCompile(`^(barnabas_(topic_)?remote_|kafka_log_remote_|kafka_server_brokertopicmetrics_remote)`).MatchString(name)
+	return regexp.MustCompile(`^(barnabas_(topic_)?remote_|kafka_log_remote_|kafka_server_brokertopicmetrics_(build)?remote)`).MatchString(name)
 }
 
 func TestTieredBrokerReportsEveryMetricOfTiering(t *testing.T) {

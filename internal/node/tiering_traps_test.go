@@ -163,6 +163,8 @@ func TestTrapDelayedMetadataTopic(t *testing.T) {
 	c.up(3)
 	c.write(9)
 	c.read(12)
+	const rebuilds = "kafka_server_brokertopicmetrics_buildremotelogauxstate"
+	eventually(t, "a failed rebuild is counted", func() bool { return c.metric(3, rebuilds+"errors_total") > 0 })
 	if code := c.nodes[2].fetchOnce("t", 0); code == kafka.ErrOffsetOutOfRange || c.listOffset(kafka.TimestampEarliest) != 0 {
 		t.Fatalf("a remote read gets %v, and the log start is %d", code, c.listOffset(kafka.TimestampEarliest))
 	}
@@ -171,6 +173,9 @@ func TestTrapDelayedMetadataTopic(t *testing.T) {
 	}
 	c.up(4)
 	c.awaitISR(2)
+	if failed, all := c.metric(3, rebuilds+"errors_total"), c.metric(3, rebuilds+"requests_total"); all <= failed {
+		t.Fatalf("%v of %v rebuilds count as failed, but one has succeeded", failed, all)
+	}
 	c.awaitTiered(2, 3)
 	c.kill(2)
 	c.awaitLeader(3)

@@ -9,14 +9,22 @@ var _ remotelog.Checkpoints = (*Service)(nil)
 
 // After implements remotelog.Checkpoints.
 func (s *Service) After(p kafka.TopicIDPartition, epoch kafka.LeaderEpoch, offset kafka.Offset, done func(remotelog.Checkpoint, error)) {
+	s.rebuilds.Add(1)
 	s.runLater(func() {
-		segment, err := s.worker.Holding(p, epoch, offset)
+		c, err := s.after(p, epoch, offset)
 		if err != nil {
-			done(remotelog.Checkpoint{}, err)
-			return
+			s.rebuildErrors.Add(1)
 		}
-		done(s.download(segment))
+		done(c, err)
 	})
+}
+
+func (s *Service) after(p kafka.TopicIDPartition, epoch kafka.LeaderEpoch, offset kafka.Offset) (remotelog.Checkpoint, error) {
+	segment, err := s.worker.Holding(p, epoch, offset)
+	if err != nil {
+		return remotelog.Checkpoint{}, err
+	}
+	return s.download(segment)
 }
 
 // Newest implements remotelog.Checkpoints.

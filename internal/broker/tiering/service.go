@@ -91,6 +91,8 @@ type Service struct {
 	// lookups and downloads hold a token for each call of Checkpoints that is at that stage.
 	lookups, downloads chan struct{}
 
+	rebuilds, rebuildErrors atomic.Int64
+
 	mu         sync.Mutex
 	firstImage *image.Image                          // guarded by mu
 	topicID    kafka.UUID                            // guarded by mu; zero while there is no metadata topic

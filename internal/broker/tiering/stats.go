@@ -44,6 +44,8 @@ type Stats struct {
 	UnknownTopics int
 	// Copying of the CopierThreads are in use.
 	Copying, CopierThreads int
+	// Rebuilds counts the calls of After, and RebuildErrors those that failed.
+	Rebuilds, RebuildErrors int64
 }
 
 // Stats returns the current numbers. It does no I/O.
@@ -69,6 +71,8 @@ func (s *Service) Stats() Stats {
 		}
 	}
 	s.addSweepsLocked(&st)
+	st.Rebuilds = s.rebuilds.Load()
+	st.RebuildErrors = s.rebuildErrors.Load()
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
 	st.Copying = s.copies.running

@@ -204,6 +204,8 @@ const (
 	RemoteFetchBytes
 	RemoteFetchRequests
 	RemoteFetchErrors
+	RemoteRebuildRequests
+	RemoteRebuildErrors
 	RemoteCopiersIdle
 	RemoteReadersIdle
 	RemoteReaderQueue
@@ -502,6 +504,8 @@ var table = [idCount]Metric{
 	RemoteFetchBytes:           {"kafka_server_brokertopicmetrics_remotefetchbytes_total", Counter, "", "Bytes of remote batches that were read for fetches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
 	RemoteFetchRequests:        {"kafka_server_brokertopicmetrics_remotefetchrequests_total", Counter, "", "Reads that returned remote batches.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchRequestsPerSec"},
 	RemoteFetchErrors:          {"kafka_server_brokertopicmetrics_remotefetcherrors_total", Counter, "", "Downloads for fetches and searches that failed.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchErrorsPerSec"},
+	RemoteRebuildRequests:      {"kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total", Counter, "", "Attempts of followers to download the leader epochs and producer state of a remote segment, in order to continue after it.", "kafka.server:type=BrokerTopicMetrics,name=BuildRemoteLogAuxStateRequestsPerSec"},
+	RemoteRebuildErrors:        {"kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total", Counter, "", "Those attempts that failed. The follower stays out of the ISR until one succeeds.", "kafka.server:type=BrokerTopicMetrics,name=BuildRemoteLogAuxStateErrorsPerSec"},
 	RemoteCopiersIdle:          {"kafka_log_remote_remotelogmanager_remotelogmanagertasksavgidlepercent", Gauge, "", "The share, from 0 to 1, of remote.log.manager.copier.thread.pool.size that is unused now.", "kafka.log.remote:type=RemoteLogManager,name=RemoteLogManagerTasksAvgIdlePercent"},
 	RemoteReadersIdle:          {"kafka_log_remote_remotestoragethreadpool_remotelogreaderavgidlepercent", Gauge, "", "The share, from 0 to 1, of remote.log.reader.threads that is unused now.", "kafka.log.remote:type=RemoteStorageThreadPool,name=RemoteLogReaderAvgIdlePercent"},
 	RemoteReaderQueue:          {"kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize", Gauge, "", "Downloads that wait for memory or for a thread.", "kafka.log.remote:type=RemoteStorageThreadPool,name=RemoteLogReaderTaskQueueSize"},
