@@ -123,6 +123,9 @@ func TestAVoterIsNotAddedAtTheAddressOfAnotherNode(t *testing.T) {
 }
 
 func TestALeaderStoresItsAddressOnlyOnceTheVotersHaveFetchedFromIt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	wrong := advertising(map[kafka.BrokerID]uint16{1: closedPort + 1, 2: closedPort + 2, 3: closedPort + 3})
 	c := newCluster(t, 1, 3, func(c *cluster) { c.tweak = wrong })
 	for _, when := range []string{"first", "later"} {

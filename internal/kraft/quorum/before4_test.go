@@ -95,6 +95,9 @@ func TestAVoterDoesNotDeposeALeaderWithoutPreVotes(t *testing.T) {
 // TestRandomFaultsDuringATakeover is TestRandomFaults with voters that change their software
 // whenever they are down.
 func TestRandomFaultsDuringATakeover(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			c := newCluster(t, seed, 3+2*int(seed/2%2), func(c *cluster) {

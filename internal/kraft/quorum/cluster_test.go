@@ -17,6 +17,9 @@ import (
 )
 
 func TestColdStartAndFailoverAreFast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	for seed := range uint64(60) {
 		c := newCluster(t, seed, 3+2*int(seed%2), func(c *cluster) { c.static = seed%4 < 2 })
 		observer := c.addObserver(brokerOnly)

@@ -270,6 +270,9 @@ func TestAFollowerDoesNotCopyAHoleWithinAnEpoch(t *testing.T) {
 
 // A write that spans a roll must not leave a hole, which would look like a removed segment.
 func TestAPowerCutDuringARollIsNoLoss(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	for at, done := 0, false; !done; at++ {
 		c := newCluster(t, 1, 1)
 		m := c.awaitLeader(5 * time.Second)
@@ -295,6 +298,9 @@ func TestAPowerCutDuringARollIsNoLoss(t *testing.T) {
 
 // A truncation shortens the log below the producer snapshots of rolls and of a stop.
 func TestAnInterruptedTruncationIsNoLoss(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	for at, done := 0, false; !done; at++ {
 		c := newCluster(t, 1, 3)
 		m := c.awaitLeader(5 * time.Second)

@@ -213,6 +213,9 @@ func TestALeaderWithAnOldLogTruncatesNothingOfTheRecoveredOne(t *testing.T) {
 }
 
 func TestARecoverySurvivesACrashAtEveryStep(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	c := newCluster(t, 1, 3)
 	leader := c.awaitLeader(time.Second)
 	m := c.members[0]

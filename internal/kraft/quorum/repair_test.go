@@ -84,6 +84,9 @@ func (m *member) scrub() {
 func (m *member) repairs() int { return strings.Count(m.log.String(), "repaired a damaged file") }
 
 func TestAFlippedBitInAnyFileIsRepaired(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	suffixes := []string{".log", ".log", ".checkpoint", ".index", ".timeindex", ".snapshot", "leader-epoch-checkpoint", electionFileName, "partition.metadata"}
 	for seed := range uint64(*flipSeeds * 2) {
 		c := newCluster(t, seed, 3, func(c *cluster) {

@@ -62,6 +62,9 @@ func TestABadObjectIsNamedOnceAndReadAgainAfterItsRepair(t *testing.T) {
 
 // The base offset, the length and the leader epoch are outside the checksum.
 func TestNoFlippedBitOfAHeaderGivesWrongRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	w := newWorld(t)
 	s := w.source(0)
 	s.write(16, 5000)

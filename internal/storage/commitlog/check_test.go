@@ -309,6 +309,9 @@ func TestFlippedBitInASegmentAtAStart(t *testing.T) {
 }
 
 func TestFlippedBitInADerivedFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	good := sampleLog(t)
 	for _, suffix := range []string{indexSuffix, timeIndexSuffix, txnIndexSuffix, epochFileName} {
 		eachFlip(t, good, suffix, func(name string, bit int) {

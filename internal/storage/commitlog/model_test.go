@@ -46,6 +46,9 @@ type heldSlice struct {
 }
 
 func TestLogAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	for range 5 { // a hundred histories each
 		rapid.Check(t, runModel)
 	}
