@@ -83,6 +83,8 @@ const (
 	unused    bucketState = "unused"
 	uploading bucketState = "uploading"
 	hanging   bucketState = "hanging"
+	// shared is a broker without tiering on cores on which the store receives as much from the bare client.
+	shared bucketState = "shared"
 )
 
 // pacedCost has the 99th percentile of the latency, in milliseconds.
@@ -97,6 +99,10 @@ func (t *trial) latency() error {
 		if err != nil {
 			return err
 		}
+		beside, err := t.runPaced(shared)
+		if err != nil {
+			return fmt.Errorf("%s: %w", shared, err)
+		}
 		for _, state := range []bucketState{uploading, hanging} {
 			ours, err := t.runPaced(state)
 			if err != nil {
@@ -104,6 +110,9 @@ func (t *trial) latency() error {
 			}
 			t.add(figure{what: fmt.Sprintf("produce p99, %s, to no tiering", state), unit: "ms", goal: atMost(1.2),
 				bound: bound.p99, ours: ours.p99, noisy: bound.noisy || ours.noisy})
+			if state == uploading {
+				t.add(figure{what: "the same, to no tiering beside bare uploads", unit: "ms", bound: beside.p99, ours: ours.p99, noisy: beside.noisy || ours.noisy})
+			}
 		}
 	}
 	return nil
@@ -114,7 +123,8 @@ func (t *trial) runPaced(state bucketState) (c pacedCost, err error) {
 	duration := max(time.Second, time.Duration(scaled(int64(5*time.Second))))
 	settings := []string{noScrub}
 	configs := map[string]string{}
-	if state != unused {
+	tiered := state == uploading || state == hanging
+	if tiered {
 		settings = tiering(t.minio.URL, fmt.Sprint(t.nodes, "/"))
 		configs["remote.storage.enable"] = "true"
 	}
@@ -127,7 +137,7 @@ func (t *trial) runPaced(state bucketState) (c pacedCost, err error) {
 	if err == nil {
 		_, err = b.produce(l, segmentBytes*3/2)
 	}
-	if err == nil && state != unused {
+	if err == nil && tiered {
 		err = b.await(l, latestTiered, 0)
 	}
 	if err != nil {
@@ -143,6 +153,10 @@ func (t *trial) runPaced(state bucketState) (c pacedCost, err error) {
 	}
 	var result load.PacedResult
 	used, err := t.measure(b, func() (_ int64, err error) {
+		if state == shared {
+			stop := t.store.putRepeatedly(filepath.Join(b.DataDir(), l.name+"-0", "00000000000000000000.log"), duration/segments)
+			defer func() { err = errors.Join(err, stop()) }()
+		}
 		result, err = load.Paced{Address: b.Address(), Topic: l.Topic, Connections: 4, Rate: rate, Duration: duration,
 			BatchBytes: requestBytes, RecordBytes: recordBytes, Acks: -1}.Run()
 		return result.Bytes, err
@@ -183,6 +197,29 @@ func (t *trial) upload() error {
 		t.add(figure{what: "rate, to a bare upload", unit: "MB/s", bound: bare.rate(), ours: ours.rate(), noisy: noisy(bare, ours)})
 	}
 	return nil
+}
+
+// putRepeatedly uploads a file in the middle of each period, when a tiered log would roll, until stop is called.
+func (s *store) putRepeatedly(path string, period time.Duration) (stop func() error) {
+	stopped := make(chan struct{})
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		for next := time.Now().Add(period / 2); err == nil; next = next.Add(period) {
+			select {
+			case <-stopped:
+				ended <- nil
+				return
+			case <-time.After(time.Until(next)):
+				_, err = s.putFiles([]string{path})
+			}
+		}
+		ended <- err
+	}()
+	return func() error {
+		close(stopped)
+		return <-ended
+	}
 }
 
 // putFiles uploads one file after the other, each with one request.
