@@ -244,7 +244,11 @@ func (m *migrationRun) expectRefusals(r migrationReport) {
 		out, err := kit.Run(exec.CommandContext(ctx, m.barnabas.Binary, "server", file))
 		cancel()
 		check(m.t, err)
-		if place := fmt.Sprintf("%s:%d: ", file, f.Edits[0].Line); out.Exit != 1 || !strings.Contains(out.Stderr, place) {
+		line := fmt.Sprint(f.Edits[0].Line)
+		if len(f.Affected) == 1 && strings.HasPrefix(f.Affected[0], m.node.Properties()+":") {
+			_, line, _ = strings.Cut(f.Affected[0], ":") // the edit is of another line than the refused one
+		}
+		if place := fmt.Sprintf("%s:%s: ", file, line); out.Exit != 1 || !strings.Contains(out.Stderr, place) {
 			m.t.Errorf("the server does not refuse %s(%s): %+v", place, f.Problem, out)
 		}
 	}

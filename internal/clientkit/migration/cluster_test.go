@@ -112,6 +112,13 @@ func TestTieredTopicMovesOnlyWithAivensPlugin(t *testing.T) {
 	}
 }
 
+// The report itself advises to remove the key, so its absence is no sign of a wrong file.
+func TestRemovingTieringFromTheFileIsAnEdit(t *testing.T) {
+	r := reviewFile(t, "")
+	r.compareWithFile(addNode(r, kmsg.ConfigSourceStaticBrokerConfig, tieringKey+"=true"))
+	expect(t, r.report(), "note|as they do after an edit|"+tieringKey)
+}
+
 func TestGroups(t *testing.T) {
 	r := reviewFile(t, "")
 	r.levels["metadata.version"] = 21

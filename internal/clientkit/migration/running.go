@@ -60,7 +60,7 @@ func (r *review) compareWithFile(n *node) {
 			continue
 		case !n.file.has(name) && running != nil && k.HasDefault() && k.Equal(*running, k.Default):
 			continue
-		case !n.file.has(name) && !k.Status.Refused() && !strings.HasSuffix(name, ".class"), identifiesNode(name):
+		case !n.file.has(name) && !mayBeRemovedOnAdvice(k), identifiesNode(name):
 			finding.Severity = Unknown
 			finding.Problem = "Nodes run with settings that are not in the given file, so it may be the wrong one or not all of their configuration."
 			finding.Action = "Add what comes from --override or from variables to the file, and run this check again."
@@ -70,6 +70,11 @@ func (r *review) compareWithFile(n *node) {
 		}
 		r.add(finding)
 	}
+}
+
+// mayBeRemovedOnAdvice reports whether a finding can advise to remove a key from the file.
+func mayBeRemovedOnAdvice(k *config.Key) bool {
+	return k.Status.Refused() || strings.HasSuffix(k.Name, ".class") || k.Name == tieringKey
 }
 
 func identifiesNode(key string) bool {
