@@ -259,13 +259,15 @@ func (f onBuffered) OnProduceRecordBuffered(*kgo.Record) { f() }
 // TestRecordOvertakenByClose is accepted in a transaction that Close aborts before franz-go has the record.
 func TestRecordOvertakenByClose(t *testing.T) {
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	held, release := make(chan struct{}), make(chan struct{})
+	held := make(chan struct{})
+	release := make(chan struct{})
 	producer := newTransactional(t, node, client.EngineOption(kgo.WithHooks(onBuffered(func() {
 		close(held)
 		<-release
 	}))))
 	noFailure(t, producer.BeginTransaction())
-	outcome, closed := make(chan error, 1), make(chan error, 1)
+	outcome := make(chan error, 1)
+	closed := make(chan error, 1)
 	go producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { outcome <- err })
 	<-held
 	go func() { closed <- producer.Close() }()

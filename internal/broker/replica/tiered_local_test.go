@@ -69,7 +69,8 @@ func (u *uploader) Covered(h remotelog.History, from kafka.Offset) (end kafka.Of
 	u.with(func() {
 		end, err = u.Catalog.Covered(h, from)
 		if u.unconfirmed || u.loss != nil {
-			end, err = from, u.loss
+			end = from
+			err = u.loss
 		}
 		if u.loading {
 			err = remotelog.ErrNotReady
