@@ -137,6 +137,10 @@ func startPipelines(t *testing.T, c *kit.Cluster) (all []pipeline) {
 			}
 			all = append(all, p)
 		}
+		// The Java programs compile themselves first, which takes several times as long beside other clients.
+		for _, p := range all {
+			p.awaitProgress(c, 0, 0)
+		}
 	}
 	return all
 }

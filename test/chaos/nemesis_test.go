@@ -105,11 +105,16 @@ func (n *nemesis) awaitRecovery() {
 	check(n.t, n.cluster.WaitBrokers())
 	check(n.t, n.cluster.WaitFullISR())
 	for i, p := range n.pipelines {
-		for deadline := time.Now().Add(stallLimit); p.Sent.Load() == sent[i] || p.Committed.Load() == committed[i]; workload.Sleep(p.ctx, 10*time.Millisecond) {
-			check(n.t, n.cluster.Crashed())
-			if n.t.Failed() || time.Now().After(deadline) {
-				n.t.Fatalf("%s makes no progress: %d new inputs, %d new transactions", p.name, p.Sent.Load()-sent[i], p.Committed.Load()-committed[i])
-			}
+		p.awaitProgress(n.cluster, sent[i], committed[i])
+	}
+}
+
+// awaitProgress waits until the pipeline has more inputs and transactions than these.
+func (p pipeline) awaitProgress(c *kit.Cluster, sent, committed int64) {
+	for deadline := time.Now().Add(stallLimit); p.Sent.Load() == sent || p.Committed.Load() == committed; workload.Sleep(p.ctx, 10*time.Millisecond) {
+		check(p.t, c.Crashed())
+		if p.t.Failed() || time.Now().After(deadline) {
+			p.t.Fatalf("%s makes no progress: %d new inputs, %d new transactions", p.name, p.Sent.Load()-sent, p.Committed.Load()-committed)
 		}
 	}
 }
