@@ -26,6 +26,9 @@ type Broker struct {
 	Topics         Topics
 	InternalTopics InternalTopics
 	Groups         Groups
+	Share          Share
+	ShareState     ShareState
+	Streams        Streams
 	Transactions   Transactions
 	Replication    Replication
 	Fetch          Fetch

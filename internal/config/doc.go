@@ -70,6 +70,9 @@
 //	review.go                   the verdicts of Load and With by key, for checking another node
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation
+//	group_share.go group_streams.go
+//	                            the settings of share groups and of streams groups
+//	group_values.go             a group's values within the broker's limits
 //	docs.go docs/               what each key is for, in words
 //	audit.go                    the settings of the audit log
 //	tiering.go topic_tiering.go the settings of tiered storage; the rules of tiered topics

@@ -92,8 +92,8 @@ const (
 	Honoured Status = iota
 	meaningless
 	fixedSetupTimeout
-	needsShareGroups
-	needsStreamsGroups
+	builtInGroupPlugins
+	noWarmupTasks
 	needsTwoPhaseCommit
 	builtInTiering
 	needsQuotaCallback
@@ -114,10 +114,10 @@ func (s Status) Reason() string {
 		return "it configures a thread pool, queue, delay or JVM feature that Barnabas does not have"
 	case fixedSetupTimeout:
 		return "every attempt to connect gets socket.connection.setup.timeout.ms"
-	case needsShareGroups:
-		return "share groups are not part of this release"
-	case needsStreamsGroups:
-		return "streams groups are not part of this release"
+	case builtInGroupPlugins:
+		return "Java classes cannot be loaded; the assignors simple and sticky, the state persister and dead letters are built in"
+	case noWarmupTasks:
+		return "streams groups have no warm-up tasks, as in Apache Kafka 4.4"
 	case needsTwoPhaseCommit:
 		return "two-phase commit (KIP-939) is not part of this release; it is unstable in Apache Kafka 4.4"
 	case builtInTiering:

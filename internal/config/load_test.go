@@ -183,14 +183,14 @@ server.properties:26: log.roll.ms must be greater than or equal to 1`
 }
 
 func TestEveryKeyWithoutEffectIsNamedOnce(t *testing.T) {
-	file := writeFile(t, "server.properties", shipped+"no.such.key=1\ngroup.share.max.size=5\nconfig.providers.x.class=y\nlistener.name.plaintext.num.io.threads=4\nlog.cleanup.policy=delete,compact\n")
+	file := writeFile(t, "server.properties", shipped+"no.such.key=1\ngroup.streams.num.warmup.replicas=5\nconfig.providers.x.class=y\nlistener.name.plaintext.num.io.threads=4\nlog.cleanup.policy=delete,compact\n")
 	_, warnings := mustLoad(t, Options{File: file})
 	var got []string
 	for _, w := range warnings {
 		got = append(got, strings.ReplaceAll(w.String(), filepath.Dir(file)+"/", ""))
 	}
 	want := []string{
-		"server.properties:27: group.share.max.size: has no effect: share groups are not part of this release",
+		"server.properties:27: group.streams.num.warmup.replicas: has no effect: streams groups have no warm-up tasks, as in Apache Kafka 4.4",
 		"server.properties:29: listener.name.plaintext.num.io.threads: has no effect: it configures a thread pool, queue, delay or JVM feature that Barnabas does not have",
 		"server.properties:26: no.such.key: is not a known key and has no effect",
 		"server.properties:11: num.io.threads: has no effect: it configures a thread pool, queue, delay or JVM feature that Barnabas does not have",

@@ -29,6 +29,8 @@ func (b *Broker) checkNumbers(v values, static settings) []error {
 	must("log.retention.ms", retention.(int64) != 0, "log.retention.ms must be unlimited (-1) or, greater than or equal to 1")
 	codec := b.InternalTopics.OffsetsCompressionCodec
 	must("offsets.topic.compression.codec", codec >= 0 && codec <= 4, "Unknown compression type id: %d", codec)
+	codec = b.InternalTopics.ShareStateCompressionCodec
+	must("share.coordinator.state.topic.compression.codec", codec >= 0 && codec <= 4, "Unknown compression type id: %d", codec)
 	must("replica.fetch.wait.max.ms", v.int("replica.fetch.wait.max.ms") <= v.int("replica.lag.time.max.ms"),
 		"replica.fetch.wait.max.ms should always be less than or equal to replica.lag.time.max.ms to prevent frequent changes in ISR")
 	selector := b.Fetch.ReplicaSelector

@@ -46,6 +46,8 @@ type Topic struct {
 	LeaderThrottledReplicas   []string `key:"leader.replication.throttled.replicas"`
 	FollowerThrottledReplicas []string `key:"follower.replication.throttled.replicas"`
 
+	DeadLetterEnable bool `key:"errors.deadletterqueue.group.enable"`
+
 	RemoteStorageEnable      bool `key:"remote.storage.enable"`
 	RemoteLogCopyDisable     bool `key:"remote.log.copy.disable"`
 	RemoteLogDeleteOnDisable bool `key:"remote.log.delete.on.disable"`
