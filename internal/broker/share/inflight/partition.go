@@ -1,0 +1,138 @@
+package inflight
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
+)
+
+// Config holds the settings of the share group.
+type Config struct {
+	LockDuration  time.Duration // share.record.lock.duration.ms
+	DeliveryLimit int16         // share.delivery.count.limit
+	// MaxLocks is share.partition.max.record.locks. It limits the distance from the start to the
+	// end, which the last record batch of a fetch may exceed.
+	MaxLocks    int
+	Renew       bool // share.renew.acknowledge.enable
+	DeadLetters bool // the group has a dead-letter topic, and share.version allows it
+}
+
+// Partition is one share partition on its leader.
+type Partition struct {
+	config      Config
+	stateEpoch  int32
+	leaderEpoch kafka.LeaderEpoch
+
+	// spans cover the offsets from start up to, but not including, end.
+	spans    []span
+	start    kafka.Offset
+	end      kafka.Offset
+	logStart kafka.Offset
+
+	writes writes
+	totals Totals
+}
+
+// Load returns the share partition that stored describes. stored.LeaderEpoch is the caller's epoch.
+//
+// initial is the start of a share partition that has none yet. Nothing is acquired until it is
+// committed: another leader would compute a later one for "latest", and skip records.
+func Load(stored sharestate.State, initial kafka.Offset, config Config) (*Partition, error) {
+	p := &Partition{
+		config:      config,
+		stateEpoch:  stored.StateEpoch,
+		leaderEpoch: stored.LeaderEpoch,
+		start:       stored.Start,
+	}
+	if stored.Start == sharestate.NoStart {
+		p.start = initial
+		p.writes.position = p.writes.add()
+	}
+	if p.start < 0 {
+		return nil, fmt.Errorf("the start offset %d is negative", p.start)
+	}
+	p.end = p.start
+	batches := slices.Clone(stored.Batches)
+	slices.SortFunc(batches, func(a, b sharestate.Batch) int { return cmp.Compare(a.First, b.First) })
+	for _, b := range batches {
+		if err := p.loadBatch(b); err != nil {
+			return nil, fmt.Errorf("the stored offsets %d to %d: %w", b.First, b.Last, err)
+		}
+	}
+	p.settle()
+	return p, nil
+}
+
+func (p *Partition) loadBatch(b sharestate.Batch) error {
+	if b.Last < b.First || b.Last > maxOffset {
+		return errors.New("the range is invalid")
+	}
+	if b.State < sharestate.Available || b.State > sharestate.Archived || b.Count < 0 {
+		return fmt.Errorf("the state %d with delivery count %d is invalid", b.State, b.Count)
+	}
+	if b.Last < p.start {
+		return nil
+	}
+	first := max(b.First, p.start)
+	if first < p.end {
+		return fmt.Errorf("they overlap the offsets up to %d", p.end-1)
+	}
+	p.extend(first)
+	s := span{
+		first: first,
+		last:  b.Last,
+		unit:  unit{first: first, size: int64(b.Last-first) + 1},
+		state: b.State,
+		count: b.Count,
+	}
+	if s.state == sharestate.Acquired {
+		s.state = sharestate.Available
+	}
+	// The cause is not stored.
+	if s.state == sharestate.Archiving && s.count >= p.config.DeliveryLimit {
+		s.cause = DeliveryLimitReached
+	}
+	p.spans = append(p.spans, s)
+	p.end = b.Last + 1
+	return nil
+}
+
+// Configure applies new settings. Locks that are held keep their deadlines.
+func (p *Partition) Configure(config Config) {
+	if config == p.config {
+		return
+	}
+	p.config = config
+	p.settle()
+}
+
+// Start returns the share-partition start offset. It may be ahead of the stored one.
+func (p *Partition) Start() kafka.Offset { return p.start }
+
+// End returns the offset after the last one in flight.
+func (p *Partition) End() kafka.Offset { return p.end }
+
+// AdvanceLogStart gives up the records below the log start. Acknowledgements for them succeed and
+// change nothing. A record that waits for its dead letter still gets it.
+func (p *Partition) AdvanceLogStart(logStart kafka.Offset) {
+	if logStart <= p.logStart {
+		return
+	}
+	p.logStart = logStart
+	if logStart <= p.start {
+		return
+	}
+	p.extend(logStart)
+	below := p.isolate(p.start, logStart-1)
+	for i := range below {
+		if s := &below[i]; s.state == sharestate.Available || s.state == sharestate.Acquired {
+			p.change(s, sharestate.Archived)
+		}
+	}
+	p.settle()
+}

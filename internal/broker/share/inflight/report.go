@@ -1,0 +1,99 @@
+package inflight
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
+)
+
+// Totals count offsets since Load.
+type Totals struct {
+	Delivered    int64
+	Redelivered  int64 // the part of Delivered that was delivered before
+	Accepted     int64
+	Released     int64 // by an acknowledgement, or because a session closed
+	Rejected     int64
+	Renewed      int64
+	Archived     int64 // after a rejection or at the delivery limit
+	LockTimeouts int64
+}
+
+// Stats describe a share partition in numbers of offsets.
+type Stats struct {
+	InFlight  int64 // from the start to the end
+	Acquired  int64 // locked now
+	Archiving int64 // waiting for a dead letter
+	Complete  int64 // in flight and finished
+	Totals
+}
+
+// Stats returns the current numbers.
+func (p *Partition) Stats() Stats {
+	stats := Stats{InFlight: int64(p.end - p.start), Totals: p.totals}
+	for i := range p.spans {
+		switch s := &p.spans[i]; {
+		case s.state == sharestate.Acquired:
+			stats.Acquired += s.size()
+		case s.state == sharestate.Archiving:
+			stats.Archiving += s.size()
+		case s.finished():
+			stats.Complete += s.size()
+		}
+	}
+	return stats
+}
+
+// Range describes unfinished offsets with one state. Both ends are inclusive.
+type Range struct {
+	First, Last kafka.Offset
+	State       sharestate.Delivery
+	Count       int16     // deliveries so far
+	Member      string    // the owner, while Acquired
+	Until       time.Time // the end of the lock, while Acquired
+	Unwritten   bool      // the last change is not committed
+}
+
+// maxRedelivered limits Explanation.Redelivered.
+const maxRedelivered = 5
+
+// Explanation says what keeps the start of a share partition where it is.
+type Explanation struct {
+	Start, End kafka.Offset
+	Config     Config
+	// Full means that no offset from End on is acquired until Start moves.
+	Full bool
+	// Unwritten means that a change waits for the share coordinator.
+	Unwritten bool
+	// Oldest begins at Start. It is nil if nothing is in flight.
+	Oldest *Range
+	// Redelivered holds up to five ranges that came back, the highest delivery count first.
+	Redelivered []Range
+}
+
+// Explain returns the current explanation.
+func (p *Partition) Explain() Explanation {
+	e := Explanation{
+		Start:     p.start,
+		End:       p.end,
+		Config:    p.config,
+		Full:      p.freeLocks() <= 0,
+		Unwritten: p.writes.latest() != 0,
+	}
+	for i := range p.spans {
+		s := &p.spans[i]
+		r := Range{First: s.first, Last: s.last, State: s.state, Count: s.count, Member: s.owner, Until: s.deadline, Unwritten: s.ticket != 0}
+		if i == 0 {
+			oldest := r
+			e.Oldest = &oldest
+		}
+		if !s.finished() && (s.count > 1 || (s.count == 1 && s.state == sharestate.Available)) {
+			e.Redelivered = append(e.Redelivered, r)
+		}
+	}
+	slices.SortStableFunc(e.Redelivered, func(a, b Range) int { return cmp.Compare(b.Count, a.Count) })
+	e.Redelivered = e.Redelivered[:min(len(e.Redelivered), maxRedelivered)]
+	return e
+}
