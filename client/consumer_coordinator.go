@@ -19,25 +19,31 @@ func (c *Consumer) findCoordinator(ctx context.Context) (*kgo.Broker, error) {
 	if id >= 0 {
 		return c.engine.Broker(int(id)), nil
 	}
-	request := kmsg.NewPtrFindCoordinatorRequest()
-	request.CoordinatorKeys = []string{c.group.GroupID}
-	response, err := request.RequestWith(ctx, c.engine)
+	id, err := lookUpCoordinator(ctx, c.engine, c.group.GroupID)
 	if err != nil {
 		return nil, err
-	}
-	id = response.NodeID
-	code := response.ErrorCode
-	if len(response.Coordinators) > 0 {
-		id = response.Coordinators[0].NodeID
-		code = response.Coordinators[0].ErrorCode
-	}
-	if code != 0 {
-		return nil, kerr.ErrorForCode(code)
 	}
 	c.mu.Lock()
 	c.coordinator = id
 	c.mu.Unlock()
 	return c.engine.Broker(int(id)), nil
+}
+
+// lookUpCoordinator returns the broker id of a group's coordinator.
+func lookUpCoordinator(ctx context.Context, engine *kgo.Client, group string) (int32, error) {
+	request := kmsg.NewPtrFindCoordinatorRequest()
+	request.CoordinatorKeys = []string{group}
+	response, err := request.RequestWith(ctx, engine)
+	if err != nil {
+		return -1, err
+	}
+	id := response.NodeID
+	code := response.ErrorCode
+	if len(response.Coordinators) > 0 {
+		id = response.Coordinators[0].NodeID
+		code = response.Coordinators[0].ErrorCode
+	}
+	return id, kerr.ErrorForCode(code)
 }
 
 // withCoordinator calls send with the coordinator, once. If the error of send shows that

@@ -74,7 +74,11 @@ func topicsRequest(topics []string) *kmsg.MetadataRequest {
 
 // loadMetadata sends a Metadata request to any broker.
 func (c *Consumer) loadMetadata(ctx context.Context, request *kmsg.MetadataRequest) (clusterMetadata, error) {
-	response, err := request.RequestWith(ctx, c.engine)
+	return requestMetadata(ctx, c.engine, request)
+}
+
+func requestMetadata(ctx context.Context, engine *kgo.Client, request *kmsg.MetadataRequest) (clusterMetadata, error) {
+	response, err := request.RequestWith(ctx, engine)
 	if err != nil {
 		return clusterMetadata{}, err
 	}

@@ -36,6 +36,11 @@
 // never waits. Both group protocols are supported (group.protocol), and Assign reads
 // without a group. A partition without a leader never blocks other partitions.
 //
+// # Work queues
+//
+// A ShareConsumer reads as a member of a share group. Any number of members read one partition,
+// and the program accepts, releases or rejects each record. Nothing is accepted implicitly.
+//
 // # Transactions
 //
 //	err = producer.InitTransactions(ctx)
@@ -96,7 +101,8 @@
 // The producer's buffer, each of its topics and the state of a transaction have a lock
 // each. A topic's lock is taken before franz-go's locks and released before callbacks.
 // Consumer.mu guards all state of a consumer and is never held during I/O or application
-// code. Consumer.polls serializes the calls that may change the assignment.
+// code. Consumer.polls serializes the calls that may change the assignment. ShareConsumer.mu
+// guards all state of a share consumer in the same way.
 //
 // Files:
 //
@@ -146,6 +152,13 @@
 //	consumer_assignor.go     custom and built-in assignors
 //	consumer_reconcile.go    group.protocol=consumer
 //	group_metadata.go        a consumer's place in its group
+//	share_consumer.go        ShareConsumer: open, subscribe, poll, close
+//	share_config.go          a share consumer's settings
+//	share_record.go          ShareRecord and Commit
+//	share_member.go          heartbeats of a share group
+//	share_metadata.go        the leaders of the assigned partitions
+//	share_session.go         the session with one broker; sending acknowledgements
+//	share_fetch.go           acquiring and decoding records
 //	admin.go                 Admin: open, close, timeouts, errors of resources
 //	admin_cluster.go         nodes, features, log directories
 //	admin_topics.go          topics and their partitions

@@ -38,8 +38,8 @@ type BatchMetrics struct {
 	Bytes, CompressedBytes int
 }
 
-// Metrics installs hooks in a Producer, Consumer or Admin. A client without this option
-// does no work for metrics.
+// Metrics installs hooks in a Producer, Consumer, ShareConsumer or Admin. A client without
+// this option does no work for metrics.
 func Metrics(hooks MetricsHooks) Option { return EngineOption(kgo.WithHooks(metricsAdapter{hooks})) }
 
 // metricsAdapter implements franz-go's hook interfaces.

@@ -8,7 +8,7 @@ const (
 	onlyBytes   = "keys and values are bytes in this client"
 	otherwise   = "this client does not use them"
 	noSecurity  = "depends on security.protocol" // securityIgnores gives the reason
-	noShareYet  = "share groups are not supported"
+	onlyShare   = "only a ShareConsumer uses them"
 	noProviders = "there are no Java classes here"
 )
 
@@ -25,8 +25,8 @@ var withoutEffect = map[string]translator{
 	"value.serializer":                                  {kinds: producer, option: checked(anything), without: onlyBytes},
 	"key.deserializer":                                  {kinds: consumer, option: checked(anything), without: onlyBytes},
 	"value.deserializer":                                {kinds: consumer, option: checked(anything), without: onlyBytes},
-	"share.acknowledgement.mode":                        {kinds: consumer, option: checked(word("implicit", "explicit")), without: noShareYet},
-	"share.acquire.mode":                                {kinds: consumer, option: checked(word("batch_optimized", "record_limit")), without: noShareYet},
+	"share.acknowledgement.mode":                        {kinds: consumer, option: checked(word("implicit", "explicit")), without: onlyShare},
+	"share.acquire.mode":                                {kinds: consumer, option: checked(word("batch_optimized", "record_limit")), without: onlyShare},
 	"bootstrap.resolve.timeout.ms":                      {kinds: all, option: checked(long(0)), without: otherwise},
 	"reconnect.backoff.ms":                              {kinds: all, option: checked(long(0)), without: otherwise},
 	"reconnect.backoff.max.ms":                          {kinds: all, option: checked(long(0)), without: otherwise},
