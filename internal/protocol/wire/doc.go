@@ -41,5 +41,6 @@
 //	small_fetch.go  the same for small Fetch requests, into reused memory
 //	piece.go        Piece: a part of an answer, in memory or in a file
 //	fetch.go        a Fetch answer as pieces
+//	share_fetch.go  a ShareFetch response as pieces
 //	apiversions.go  what ApiVersions answers
 package wire
