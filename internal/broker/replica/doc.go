@@ -134,6 +134,7 @@
 //	fetch_consumer.go      a consumer's fetch: on the leader or a follower (KIP-392)
 //	fetch_remote.go        a consumer's fetch below the local log start
 //	led.go                 a led partition for a coordinator: append, read, wait
+//	reader.go              a led partition for a share partition: read and watch
 //	marker.go              markers of transactions
 //	offsets.go             ListOffsets, OffsetForLeaderEpoch, DescribeProducers
 //	offsets_remote.go      ListOffsets in remote storage

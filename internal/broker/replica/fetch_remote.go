@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/storage/commitlog"
+	"barnabas/internal/storage/producerstate"
 )
 
 // remoteRecheck is how often a request looks again at a remote read that has failed.
@@ -60,16 +61,10 @@ func (m *Manager) readRemote(f *Fetch, e *readEntry, snap *commitlog.Snapshot, l
 
 // takeRemote puts records into the entry, with the transactions that were aborted in the local log.
 func (e *readEntry) takeRemote(f *Fetch, snap *commitlog.Snapshot, records remotelog.Records) error {
-	aborted := records.Aborted
-	if records.AbortsFrom != kafka.NoOffset {
-		err := commitlog.ErrTxnsInDoubt
-		if !snap.TxnsInDoubt() {
-			aborted, err = snap.AbortedBetween(records.AbortsFrom, records.Next, aborted)
-		}
-		if err != nil {
-			records.File.Release()
-			return err
-		}
+	aborted, err := remoteAborts(snap, records)
+	if err != nil {
+		records.File.Release()
+		return err
 	}
 	for _, t := range aborted {
 		e.out.AbortedTransactions = append(e.out.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{
@@ -80,6 +75,17 @@ func (e *readEntry) takeRemote(f *Fetch, snap *commitlog.Snapshot, records remot
 	f.read.available += records.Length
 	f.read.final = true // as for a sealed segment, more is not waited for
 	return nil
+}
+
+// remoteAborts returns the aborted transactions of remote records, including those whose markers are in the local log.
+func remoteAborts(snap *commitlog.Snapshot, records remotelog.Records) ([]producerstate.AbortedTxn, error) {
+	if records.AbortsFrom != kafka.NoOffset {
+		if snap.TxnsInDoubt() {
+			return nil, commitlog.ErrTxnsInDoubt
+		}
+		return snap.AbortedBetween(records.AbortsFrom, records.Next, records.Aborted)
+	}
+	return records.Aborted, nil
 }
 
 // awaitRemote counts an entry that waits for remote storage, and has it looked at again after a delay.

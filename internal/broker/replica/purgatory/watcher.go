@@ -83,6 +83,10 @@ func (w *Watcher) Park(need int64) bool {
 	return true
 }
 
+// Arm leaves the watcher to be woken by the next change. It is for an owner that uses no marks
+// and looks at its partition afterwards.
+func (w *Watcher) Arm() { w.need.Store(1) }
+
 // Unpark says whether the watcher was parked: then it is the caller's to
 // complete (P2).
 func (w *Watcher) Unpark() bool { return w.need.Swap(0) > 0 }
