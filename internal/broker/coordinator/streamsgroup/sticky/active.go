@@ -11,16 +11,16 @@ func (r *round) placeActive() {
 		if len(t.holders) > 0 {
 			continue
 		}
-		if m := t.leastLoadedCandidate(); r.activeQuota.admits(m) {
+		if m := r.candidateWithRoom(t, &r.activeQuota); m != nil {
 			r.keep(t, m)
 		}
 	}
-	processes := newQueue(r.processes)
+	processes := r.processesByLoad()
 	for _, t := range r.tasks {
 		if len(t.holders) == 0 {
-			p := processes.take()
+			p := r.processes[processes.take().index]
 			r.deal(t, p)
-			processes.put(p)
+			processes.put(p.load())
 		}
 	}
 }

@@ -9,7 +9,9 @@
 // The results are those of Apache Kafka 4.4, so that a group that moves between the two
 // servers moves no task. Where the order of a Java hash map breaks a tie, this package uses
 // the same order. Like that version, it ignores racks and client tags and assigns no warm-up
-// tasks.
+// tasks. There is one difference. If several threads of a process report state for a task and
+// the preferred one is full, another of them gets the task. Apache Kafka then gives it to any
+// process, which must restore the state.
 //
 // Assign is pure. It does not change or keep its arguments.
 //
@@ -23,7 +25,8 @@
 // Files:
 //
 //	sticky.go   Assign, its arguments and its result
-//	round.go    the state of one assignment: tasks, members and who had what
+//	round.go    the state of one assignment: tasks, members and processes
+//	history.go  who had a task, and who has state for it
 //	load.go     quotas, and the queues that find the least loaded process and member
 //	active.go   the placement of active tasks
 //	standby.go  the placement of standby tasks

@@ -1,10 +1,5 @@
 package sticky
 
-import (
-	"container/heap"
-	"slices"
-)
-
 // quota is the most tasks that a member may keep. It is the average, rounded up, of the
 // members that have not reached it, so it falls once the remainder is given out.
 type quota struct {
@@ -33,15 +28,20 @@ func (q *quota) note(m *member) {
 
 type process struct {
 	id      string
+	index   int32 // in round.processes
 	members []*member
 	tasks   int
 	// byLoad is built on demand, and dropped when a member gets a task outside of it.
-	byLoad *queue[*member]
+	byLoad queue
 }
 
 // lighter compares the tasks per member of two processes.
 func (p *process) lighter(other *process) bool {
-	return p.tasks*len(other.members) < other.tasks*len(p.members)
+	return p.load().lighter(other.load())
+}
+
+func (p *process) load() load {
+	return load{tasks: int32(p.tasks), members: int32(len(p.members)), index: p.index}
 }
 
 func (m *member) lighter(other *member) bool { return m.tasks < other.tasks }
@@ -55,35 +55,69 @@ func (r *round) keep(t *task, m *member) {
 // deal gives a task to the least loaded member of a process.
 func (r *round) deal(t *task, p *process) {
 	if p.byLoad == nil {
-		p.byLoad = newQueue(p.members)
+		p.byLoad = make(queue, 0, len(p.members))
+		for _, m := range p.members {
+			p.byLoad.put(m.load())
+		}
 	}
-	m := p.byLoad.take()
+	m := &r.members[p.byLoad.take().index]
 	r.give(t, m)
-	p.byLoad.put(m)
+	p.byLoad.put(m.load())
 }
 
-// queue is a binary heap with the lightest element first. It breaks ties as Java's
-// PriorityQueue does.
-type queue[T interface{ lighter(T) bool }] struct{ items []T }
+func (m *member) load() load { return load{tasks: int32(m.tasks), members: 1, index: m.index} }
 
-func newQueue[T interface{ lighter(T) bool }](items []T) *queue[T] {
-	q := &queue[T]{items: slices.Grow([]T(nil), len(items))}
-	for _, item := range items {
-		q.put(item)
+func (r *round) processesByLoad() queue {
+	q := make(queue, 0, len(r.processes))
+	for _, p := range r.processes {
+		q.put(p.load())
 	}
 	return q
 }
 
-func (q *queue[T]) put(item T) { heap.Push(q, item) }
-func (q *queue[T]) take() T    { return heap.Pop(q).(T) }
+// load is the tasks per member of the process or the member with this index.
+type load struct {
+	tasks   int32
+	members int32
+	index   int32
+}
 
-func (q *queue[T]) Len() int           { return len(q.items) }
-func (q *queue[T]) Less(i, j int) bool { return q.items[i].lighter(q.items[j]) }
-func (q *queue[T]) Swap(i, j int)      { q.items[i], q.items[j] = q.items[j], q.items[i] }
-func (q *queue[T]) Push(item any)      { q.items = append(q.items, item.(T)) }
+func (l load) lighter(other load) bool {
+	return int64(l.tasks)*int64(other.members) < int64(other.tasks)*int64(l.members)
+}
 
-func (q *queue[T]) Pop() any {
-	last := q.items[len(q.items)-1]
-	q.items = q.items[:len(q.items)-1]
-	return last
+// queue is a binary heap with the lightest load first. It breaks ties as Java's PriorityQueue
+// does. With container/heap, the calls through its interface dominated an assignment.
+type queue []load
+
+func (q *queue) put(l load) {
+	*q = append(*q, l)
+	heap := *q
+	i := len(heap) - 1
+	for i > 0 && l.lighter(heap[(i-1)/2]) {
+		heap[i] = heap[(i-1)/2]
+		i = (i - 1) / 2
+	}
+	heap[i] = l
+}
+
+func (q *queue) take() load {
+	heap := *q
+	first := heap[0]
+	n := len(heap) - 1
+	last := heap[n]
+	i := 0
+	for child := 1; child < n; child = 2*i + 1 {
+		if child+1 < n && heap[child+1].lighter(heap[child]) {
+			child++
+		}
+		if !heap[child].lighter(last) {
+			break
+		}
+		heap[i] = heap[child]
+		i = child
+	}
+	heap[i] = last
+	*q = heap[:n]
+	return first
 }

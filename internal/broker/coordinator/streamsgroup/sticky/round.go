@@ -1,7 +1,6 @@
 package sticky
 
 import (
-	"cmp"
 	"math/bits"
 	"slices"
 	"strings"
@@ -17,12 +16,14 @@ type round struct {
 	// byPartition is sorted by partition and then subtopology. A member above its quota
 	// keeps tasks in this order, so that those of one partition stay together.
 	byPartition []*task
+	members     []member // in the order of the arguments
 	processes   []*process
 	activeQuota quota
 	totalQuota  quota
 }
 
 type task struct {
+	index       int32 // in round.tasks
 	subtopology *Subtopology
 	partition   int32
 	previous    *member     // had the active task, or nil
@@ -30,15 +31,8 @@ type task struct {
 	holders     []*member   // the new active member, then the standbys
 }
 
-// candidate is a member that had the standby of a task or reports an offset for it.
-type candidate struct {
-	member  *member
-	standby bool
-	offset  int64
-}
-
 type member struct {
-	index   int // in the arguments and the result
+	index   int32 // in the arguments and the result
 	id      string
 	process *process
 	tasks   int
@@ -55,12 +49,7 @@ func newRound(subtopologies []Subtopology, members []Member, standbys int) *roun
 		}
 	}
 	r.totalQuota = newQuota(total, len(members))
-	for _, m := range r.addMembers(members) {
-		remember(m, &members[m.index], byID)
-	}
-	for _, t := range r.tasks {
-		slices.SortStableFunc(t.candidates, compareCandidates)
-	}
+	r.remember(r.addMembers(members), members, byID)
 	return r
 }
 
@@ -73,19 +62,31 @@ func (r *round) addTasks(subtopologies []Subtopology, standbys int) map[string][
 		copies := 1 + min(standbys, usualStandbys)
 		holders := make([]*member, len(tasks)*copies)
 		for p := range tasks {
-			tasks[p] = task{subtopology: &sorted[i], partition: int32(p), holders: holders[p*copies : p*copies : (p+1)*copies]}
+			tasks[p] = task{
+				index:       int32(len(r.tasks)),
+				subtopology: &sorted[i],
+				partition:   int32(p),
+				holders:     holders[p*copies : p*copies : (p+1)*copies],
+			}
 			r.tasks = append(r.tasks, &tasks[p])
 		}
 		byID[sorted[i].ID] = tasks
 	}
-	r.byPartition = slices.Clone(r.tasks)
-	slices.SortFunc(r.byPartition, func(a, b *task) int {
-		if a.partition != b.partition {
-			return cmp.Compare(a.partition, b.partition)
-		}
-		return strings.Compare(a.subtopology.ID, b.subtopology.ID)
-	})
+	r.byPartition = sortedByPartition(r.tasks)
 	return byID
+}
+
+func sortedByPartition(tasks []*task) []*task {
+	keys := make([]int64, len(tasks))
+	for i, t := range tasks {
+		keys[i] = int64(t.partition)<<32 | int64(i)
+	}
+	slices.Sort(keys)
+	sorted := make([]*task, len(tasks))
+	for i, key := range keys {
+		sorted[i] = tasks[int32(key)]
+	}
+	return sorted
 }
 
 // usualStandbys is how many standbys of a task have room without a further allocation.
@@ -94,9 +95,11 @@ const usualStandbys = 2
 // addMembers groups the members into processes. Members and processes are in the order of
 // Apache Kafka's hash maps, which breaks ties between equal loads.
 func (r *round) addMembers(members []Member) []*member {
+	r.members = make([]member, len(members))
 	all := make([]*member, len(members))
 	for i := range members {
-		all[i] = &member{index: i, id: members[i].ID}
+		r.members[i] = member{index: int32(i), id: members[i].ID}
+		all[i] = &r.members[i]
 	}
 	slices.SortFunc(all, func(a, b *member) int { return strings.Compare(a.id, b.id) })
 	sortMembers(all)
@@ -114,6 +117,9 @@ func (r *round) addMembers(members []Member) []*member {
 		sortMembers(p.members)
 	}
 	sortProcesses(r.processes, all)
+	for i, p := range r.processes {
+		p.index = int32(i)
+	}
 	return all
 }
 
@@ -134,74 +140,9 @@ func sortMembers(members []*member) {
 	java.SortByBucket(members, func(m *member) int32 { return java.StringHash(m.id) }, java.Buckets(java.DefaultBuckets, len(members)))
 }
 
-// remember notes on each task what the member had of it.
-func remember(m *member, had *Member, byID map[string][]task) {
-	for id, partitions := range had.Active {
-		tasks := byID[id]
-		for _, p := range partitions {
-			if exists(tasks, p) {
-				tasks[p].previous = m
-			}
-		}
-	}
-	for id, partitions := range had.Standby {
-		tasks := byID[id]
-		for _, p := range partitions {
-			if exists(tasks, p) {
-				tasks[p].candidate(m).standby = true
-			}
-		}
-	}
-	for id, offsets := range had.Offsets {
-		tasks := byID[id]
-		for p, offset := range offsets {
-			if exists(tasks, p) {
-				tasks[p].candidate(m).offset = offset
-			}
-		}
-	}
-}
-
-func exists(tasks []task, partition int32) bool { return partition >= 0 && int(partition) < len(tasks) }
-
-// candidate returns the entry of the member that remember is working on.
-func (t *task) candidate(m *member) *candidate {
-	if n := len(t.candidates); n == 0 || t.candidates[n-1].member != m {
-		t.candidates = append(t.candidates, candidate{member: m})
-	}
-	return &t.candidates[len(t.candidates)-1]
-}
-
-// compareCandidates puts standbys first, and then higher offsets.
-func compareCandidates(a, b candidate) int {
-	switch {
-	case a.standby == b.standby:
-		return cmp.Compare(b.offset, a.offset)
-	case a.standby:
-		return -1
-	}
-	return 1
-}
-
 // isIn reports whether the process has the task in any role.
 func (t *task) isIn(p *process) bool {
 	return slices.ContainsFunc(t.holders, func(m *member) bool { return m.process == p })
-}
-
-// leastLoadedCandidate returns a candidate whose process does not have the task, or nil. A
-// candidate displaces a better one only if both its process and itself have less to do.
-func (t *task) leastLoadedCandidate() *member {
-	var best *member
-	for _, c := range t.candidates {
-		m := c.member
-		if t.isIn(m.process) {
-			continue
-		}
-		if best == nil || (m.process.lighter(best.process) && m.tasks < best.tasks) {
-			best = m
-		}
-	}
-	return best
 }
 
 // give adds a task to a member. The first member that gets a task has it as active task.

@@ -10,10 +10,10 @@ func (r *round) placeStandbys(standbys int) {
 			r.keepStandbys(t, standbys)
 		}
 	}
-	processes := newQueue(r.processes)
+	processes := r.processesByLoad()
 	for _, t := range slices.Backward(r.tasks) {
 		if t.subtopology.Stateful {
-			r.dealStandbys(t, standbys, processes)
+			r.dealStandbys(t, standbys, &processes)
 		}
 	}
 }
@@ -23,9 +23,9 @@ func (r *round) keepStandbys(t *task, standbys int) {
 	for len(t.holders) <= standbys {
 		m := t.previous
 		if !r.totalQuota.admits(m) || t.isIn(m.process) {
-			m = t.leastLoadedCandidate()
+			m = r.candidateWithRoom(t, &r.totalQuota)
 		}
-		if !r.totalQuota.admits(m) {
+		if m == nil {
 			return
 		}
 		r.keep(t, m)
@@ -34,12 +34,12 @@ func (r *round) keepStandbys(t *task, standbys int) {
 
 // dealStandbys places the remaining standbys in the least loaded processes without the task.
 // Quotas do not apply, because a missing standby is worse than an uneven load.
-func (r *round) dealStandbys(t *task, standbys int, processes *queue[*process]) {
+func (r *round) dealStandbys(t *task, standbys int, processes *queue) {
 	taken := make([]*process, 0, usualStandbys+1)
 	for len(t.holders) <= standbys {
 		placed := false
-		for !placed && processes.Len() > 0 {
-			p := processes.take()
+		for !placed && len(*processes) > 0 {
+			p := r.processes[processes.take().index]
 			taken = append(taken, p)
 			if !t.isIn(p) {
 				r.deal(t, p)
@@ -47,7 +47,7 @@ func (r *round) dealStandbys(t *task, standbys int, processes *queue[*process]) 
 			}
 		}
 		for _, p := range slices.Backward(taken) {
-			processes.put(p)
+			processes.put(p.load())
 		}
 		if !placed {
 			return

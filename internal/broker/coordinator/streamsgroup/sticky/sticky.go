@@ -1,5 +1,7 @@
 package sticky
 
+import "slices"
+
 // Name is the assignor's name in group.streams.assignors and streams.assignor.name.
 const Name = "sticky"
 
@@ -41,19 +43,58 @@ func Assign(subtopologies []Subtopology, members []Member, standbys int) []Assig
 	if standbys > 0 {
 		r.placeStandbys(standbys)
 	}
-	result := make([]Assignment, len(members))
+	return r.result()
+}
+
+// result collects the tasks of each member.
+func (r *round) result() []Assignment {
+	held := make([][]*task, len(r.members))
+	for i := range held {
+		held[i] = make([]*task, 0, r.members[i].tasks)
+	}
 	for _, t := range r.tasks {
-		t.addTo(&result[t.holders[0].index].Active)
-		for _, m := range t.holders[1:] {
-			t.addTo(&result[m.index].Standby)
+		for _, m := range t.holders {
+			held[m.index] = append(held[m.index], t)
 		}
+	}
+	result := make([]Assignment, len(held))
+	var active, standby []*task
+	for i, tasks := range held {
+		for _, t := range tasks {
+			if t.holders[0] == &r.members[i] {
+				active = append(active, t)
+			} else {
+				standby = append(standby, t)
+			}
+		}
+		result[i] = Assignment{Active: grouped(active), Standby: grouped(standby)}
+		active = active[:0]
+		standby = standby[:0]
 	}
 	return result
 }
 
-func (t *task) addTo(tasks *Tasks) {
-	if *tasks == nil {
-		*tasks = Tasks{}
+// grouped lists tasks, which are sorted by subtopology, with one allocation for all partitions.
+func grouped(tasks []*task) Tasks {
+	if len(tasks) == 0 {
+		return nil
 	}
-	(*tasks)[t.subtopology.ID] = append((*tasks)[t.subtopology.ID], t.partition)
+	endsRun := func(i int) bool { return i+1 == len(tasks) || tasks[i+1].subtopology != tasks[i].subtopology }
+	runs := 0
+	for i := range tasks {
+		if endsRun(i) {
+			runs++
+		}
+	}
+	out := make(Tasks, runs)
+	partitions := make([]int32, len(tasks))
+	start := 0
+	for i, t := range tasks {
+		partitions[i] = t.partition
+		if endsRun(i) {
+			out[t.subtopology.ID] = slices.Clip(partitions[start : i+1])
+			start = i + 1
+		}
+	}
+	return out
 }

@@ -5,6 +5,7 @@
 //     oracle java testdata/Vectors.java 60 > testdata/vectors.jsonl
 import java.util.*;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import org.apache.kafka.coordinator.group.api.streams.assignor.*;
 import org.apache.kafka.coordinator.group.streams.assignor.*;
@@ -12,6 +13,7 @@ import org.apache.kafka.coordinator.group.streams.assignor.*;
 public class Vectors {
     static Random random;
 
+    @JsonInclude(JsonInclude.Include.NON_EMPTY)
     static class Member {
         public String ID = Long.toString(random.nextLong() >>> 44, 36), ProcessID;
         public Map<String, Set<Integer>> Active = Map.of(), Standby = Map.of();
@@ -67,7 +69,7 @@ public class Vectors {
     }
 
     public static void main(String[] args) throws Exception {
-        ObjectMapper json = new ObjectMapper().setSerializationInclusion(com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY);
+        ObjectMapper json = new ObjectMapper();
         for (int seed = 0; seed < Integer.parseInt(args[0]); seed++) {
             random = new Random(new Random(seed).nextLong());
             Shape shape = new Shape(new TreeMap<>());
@@ -87,6 +89,7 @@ public class Vectors {
                 for (Member m : members) {
                     m.Active = sorted(result.members().get(m.ID).activeTasks());
                     m.Standby = sorted(result.members().get(m.ID).standbyTasks());
+                    m.Offsets = new TreeMap<>();
                     want.add(new TreeMap<>(Map.of("Active", m.Active, "Standby", m.Standby)));
                 }
                 System.out.println(json.writeValueAsString(new TreeMap<>(Map.of("Subtopologies", shape.all().values(), "Standbys", standbys, "Members", before, "Want", want))));
