@@ -11,6 +11,7 @@ import (
 var outputs = []struct{ def, pkg, out string }{
 	{"../../../../schema/metadata.def", "metarec", "../../../kraft/metadata/metarec/metadata.gen.go"},
 	{"../../../../schema/raftcontrol.def", "metarec", "../../../kraft/metadata/metarec/raftcontrol.gen.go"},
+	{"../../../../schema/share.def", "sharerec", "../../../protocol/sharerec/share.gen.go"},
 	{"../../../../schema/group.def", "grouprec", "../../../protocol/grouprec/group.gen.go"},
 	{def: "../../../../schema/remotelog.def", pkg: "remoterec", out: "../../../remotelog/remoterec/remotelog.gen.go"},
 }
