@@ -1,6 +1,6 @@
 // Package cluster is the coordinators' view of the other brokers: which broker leads a
-// partition, how to reach it, and the read-only requests that the lag and
-// hanging-transaction reports send to it.
+// partition, how to reach it, the queues of requests to it, and the read-only requests
+// that the lag and hanging-transaction reports send to it.
 //
 //	v := cluster.New(cluster.Options{...})
 //	lost := v.Publish(delta)                  // before the coordinators see the delta
@@ -21,6 +21,7 @@
 // Files:
 //
 //	view.go          View: leaders, addresses, connections
+//	channels.go      Channels: one bounded, batching queue for each remote broker
 //	offsets.go       high watermarks and log starts of partitions that other brokers lead
 //	transactions.go  open transactions that other brokers coordinate
 package cluster

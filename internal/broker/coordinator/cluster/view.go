@@ -105,6 +105,14 @@ func (v *View) PartitionCount(topic string) int32 {
 	return 0
 }
 
+// PartitionCountByID is PartitionCount for a topic id.
+func (v *View) PartitionCountByID(topic kafka.UUID) int32 {
+	if t := v.image.Load().Topics.ByID(topic); t != nil {
+		return int32(t.Len())
+	}
+	return 0
+}
+
 // Connect returns a new connection to a broker. The caller closes it.
 func (v *View) Connect(id kafka.BrokerID) Connection {
 	return v.o.Connect(func() (string, bool) {

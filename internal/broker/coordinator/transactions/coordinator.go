@@ -73,8 +73,8 @@ type Coordinator struct {
 	runtime *runtime.Runtime[*txn.Core]
 	disks   []*disk
 
-	markers     *channels[kafka.ProducerID, *share] // to remote partition leaders
-	enlistments *channels[string, *enlistment]      // to remote coordinators
+	markers     *cluster.Channels[*share]      // to remote partition leaders
+	enlistments *cluster.Channels[*enlistment] // to remote coordinators
 	responses   *workers.Pool
 
 	enlisting sync.WaitGroup // calls of Enlist that have not answered; added to under mu
@@ -88,8 +88,8 @@ type Coordinator struct {
 // New returns a coordinator of nothing yet.
 func New(o Options) *Coordinator {
 	c := &Coordinator{o: o, paused: map[*job]struct{}{}, ending: map[string]*ending{}, responses: workers.New(responsesAtOnce)}
-	c.markers = newChannels[kafka.ProducerID](&o, protocol[*share]{writeTxnMarkersRequest, completeMarkers})
-	c.enlistments = newChannels[string](&o, protocol[*enlistment]{addPartitionsRequest, completeEnlistments})
+	c.markers = newChannels[kafka.ProducerID](&o, writeTxnMarkersRequest, completeMarkers)
+	c.enlistments = newChannels[string](&o, addPartitionsRequest, completeEnlistments)
 	for range o.Disks + 1 {
 		c.disks = append(c.disks, &disk{workers: workers.New(runsAtOnce)})
 	}
@@ -120,8 +120,8 @@ func (c *Coordinator) Lead(partition int32, l runtime.Leadership) { c.runtime.Le
 // new leader are resent without a pause.
 func (c *Coordinator) MetadataChanged(lost []kafka.BrokerID) {
 	for _, id := range lost {
-		c.markers.disconnect(id)
-		c.enlistments.disconnect(id)
+		c.markers.Disconnect(id)
+		c.enlistments.Disconnect(id)
 	}
 	c.wakeMoved()
 }
@@ -136,8 +136,8 @@ func (c *Coordinator) Close() {
 	c.closed = true
 	c.mu.Unlock()
 	c.runtime.Close()
-	c.markers.close()
-	c.enlistments.close()
+	c.markers.Close()
+	c.enlistments.Close()
 	c.enlisting.Wait() // those that pause are told now
 	c.responses.Close()
 	for _, d := range c.disks {

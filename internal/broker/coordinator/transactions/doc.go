@@ -46,7 +46,7 @@
 //	coordinator.go     Coordinator: operations
 //	enlist.go          partitions that are written to
 //	sender.go          marker jobs
-//	channel.go         one bounded, batching queue per remote broker
+//	channel.go         which entries share a request to a remote broker
 //	remote_markers.go  WriteTxnMarkers to remote leaders
 //	remote_enlist.go   AddPartitionsToTxn to remote coordinators
 package transactions

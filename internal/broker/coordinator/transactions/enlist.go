@@ -89,7 +89,7 @@ func (e *enlistment) run() {
 	case leader.ID == kafka.NoBroker:
 		e.end(e.all(kafka.ErrCoordinatorNotAvailable))
 	case leader.Remote:
-		c.enlistments.add(leader.ID, e)
+		c.enlistments.Add(leader.ID, e)
 	case e.speaks != SpeaksV2:
 		c.Verify(e.r, e.end)
 	default:

@@ -153,7 +153,7 @@ func (j *job) write() {
 	for _, s := range shares {
 		d := s.disk
 		if d == nil {
-			c.markers.add(s.broker, s)
+			c.markers.Add(s.broker, s)
 			continue
 		}
 		c.mu.Lock()
