@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/broker/coordinator/cluster"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/runtime"
+	"barnabas/internal/broker/coordinator/sharestore"
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/broker/producerid"
@@ -50,6 +51,9 @@ type broker struct {
 	telemetry    *telemetry.Manager
 	watcher      *watch.Watcher
 	tiered       *tieredStorage // nil without remote.log.storage.system.enable
+
+	shareCoordinator *sharestore.Coordinator
+	shareStates      *sharestore.Router // the sharestate.Store of this broker
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests
@@ -90,6 +94,7 @@ func (n *broker) assemble() error {
 		return err
 	}
 	n.makeTransactions()
+	n.makeShareCoordinator()
 	n.makeWatcher()
 	n.telemetry = telemetry.New(telemetry.Options{
 		Resources: n.telemetryResources, NewID: func() (kafka.UUID, error) { return kafka.RandomUUID(rand.Reader) },
@@ -147,6 +152,8 @@ func (n *broker) handlerOptions() api.Options {
 	o.Groups = n.groups
 	o.GroupSettings = &n.groupRules
 	o.Transactions = n.transactions
+	o.ShareCoordinator = n.shareCoordinator
+	o.ShareStates = n.shareStates
 	o.Markers = localMarkers{n}
 	o.Ports = func(name string) int { return int(n.address(name).Port()) }
 	return o
@@ -200,6 +207,9 @@ func (n *broker) discard() error {
 	if srv := n.server.Load(); srv != nil {
 		err = srv.Close()
 	}
+	if n.shareStates != nil {
+		n.closeShareCoordinator()
+	}
 	if n.transactions != nil {
 		n.transactions.Close()
 	}
@@ -227,6 +237,7 @@ func (n *broker) stopServing(ctx context.Context) error {
 	}
 	// Who waits for a rebalance or for records is answered before the answers are
 	// waited for.
+	n.closeShareCoordinator()
 	n.transactions.Close()
 	n.groups.Close()
 	n.replicas.Resign()

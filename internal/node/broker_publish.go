@@ -16,6 +16,7 @@ func (n *broker) publishers() []loader.Publisher {
 		{Name: "replicas", Publish: n.replicas.Apply},
 		{Name: "groups", Publish: n.publishGroups},
 		{Name: "transactions", Publish: n.publishTransactions},
+		{Name: "share coordinator", Publish: n.publishShareCoordinator},
 		{Name: "image", Publish: func(d *image.Delta) { n.image.Store(d.New) }},
 		{Name: "membership", Publish: n.publishMembership},
 		{Name: "forwarded requests", Publish: func(d *image.Delta) { n.waits.advance(d.New.Position.Offset) }},

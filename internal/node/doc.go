@@ -65,6 +65,7 @@
 //	metadata_waits.go       responses held until the broker has the metadata they describe
 //	coordinator.go          the group coordinators
 //	grouptopics.go          topics as consumer groups see them
+//	share_coordinator.go    the share coordinator, and the way to those of other brokers
 //	transactions.go         the transaction coordinator and markers
 //	tiering.go              tiered storage: the store, the uploads and the reader
 //	tiering_metrics.go      its metrics

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"sync/atomic"
 
 	"barnabas/internal/base/budget"
 	"barnabas/internal/broker/membership"
@@ -21,13 +22,15 @@ import (
 // meters are what is counted while requests are served; all other numbers are
 // read from their owners when a page is asked for.
 type meters struct {
-	requests                 *metrics.Requests
-	errors                   *metrics.Errors
-	flushes                  metrics.Durations
-	groupLoads, groupAppends metrics.Durations
-	transactionLoads         metrics.Durations
-	pools                    []pool // memory for requests
-	census                   census // owned by the scrape
+	requests                      *metrics.Requests
+	errors                        *metrics.Errors
+	flushes                       metrics.Durations
+	groupLoads, groupAppends      metrics.Durations
+	shareLoads, shareAppends      metrics.Durations
+	transactionLoads              metrics.Durations
+	sharePrunes, sharePruneErrors atomic.Int64
+	pools                         []pool // memory for requests
+	census                        census // owned by the scrape
 }
 
 // pool is a budget with its name.

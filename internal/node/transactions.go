@@ -69,20 +69,27 @@ func (n *broker) transactionPartition(id string) int32 {
 func (n *broker) publishTransactions(d *image.Delta) {
 	n.transactionLevel.Store(int32(d.New.Features.Level(kafka.FeatureTransaction)))
 	lost := n.cluster.Publish(d) // first: a coordinator drops the markers of partitions that the view lacks
-	registered, lead := n.registeredIn(d.New), n.transactions.Lead
-	if !registered {
-		lead = func(partition int32, _ runtime.Leadership) { n.transactions.Resign(partition) }
-	}
-	for i := range d.Topics {
-		if c := &d.Topics[i]; c.Topic().Name == kafka.TransactionStateTopic {
-			n.follow(c, lead, n.transactions.Resign)
-		}
-	}
-	if t := d.New.Topics.ByName(kafka.TransactionStateTopic); t != nil && registered != n.registeredIn(d.Old) {
-		n.follow(&image.TopicChange{New: t}, lead, n.transactions.Resign) // also the partitions that did not change
-	}
+	n.followRegistered(d, kafka.TransactionStateTopic, n.transactions.Lead, n.transactions.Resign)
 	if len(d.Topics) > 0 || len(lost) > 0 {
 		n.transactions.MetadataChanged(lost)
+	}
+	n.shareStates.Disconnect(lost)
+}
+
+// followRegistered is follow for the partitions of a topic that this process leads. It takes
+// no leadership from an image that lacks the registration of this process.
+func (n *broker) followRegistered(d *image.Delta, topic string, lead func(int32, runtime.Leadership), resign func(int32)) {
+	registered := n.registeredIn(d.New)
+	if !registered {
+		lead = func(partition int32, _ runtime.Leadership) { resign(partition) }
+	}
+	for i := range d.Topics {
+		if c := &d.Topics[i]; c.Topic().Name == topic {
+			n.follow(c, lead, resign)
+		}
+	}
+	if t := d.New.Topics.ByName(topic); t != nil && registered != n.registeredIn(d.Old) {
+		n.follow(&image.TopicChange{New: t}, lead, resign) // also the partitions that did not change
 	}
 }
 

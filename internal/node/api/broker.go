@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/base/retry"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/runtime"
+	"barnabas/internal/broker/coordinator/sharestore"
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/producerid"
 	"barnabas/internal/broker/replica"
@@ -24,6 +25,7 @@ import (
 	"barnabas/internal/node/quota"
 	"barnabas/internal/node/telemetry"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
@@ -77,6 +79,10 @@ type Options struct {
 	// Markers writes markers to partitions that are led here; Broker alone needs it.
 	Markers   transactions.Partitions
 	Telemetry *telemetry.Manager
+	// ShareCoordinator is the share coordinator of this node, and ShareStates reaches those
+	// of all nodes; Broker alone needs them.
+	ShareCoordinator *sharestore.Coordinator
+	ShareStates      sharestate.Store
 	// ValidateSecurity checks a change of the dynamic configuration against the listeners' stores.
 	ValidateSecurity func(current *config.Broker, level config.Level, wanted map[string]string, named []string) error
 	// Ports are the ports that listeners are bound to, by name of the listener:
@@ -159,6 +165,12 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.WriteTxnMarkers:      (*Broker).writeTxnMarkers,
 		kmsg.DescribeTransactions: (*Broker).describeTransactions,
 		kmsg.ListTransactions:     (*Broker).listTransactions,
+
+		kmsg.InitializeShareGroupState:  (*Broker).initializeShareGroupState,
+		kmsg.ReadShareGroupState:        (*Broker).readShareGroupState,
+		kmsg.WriteShareGroupState:       (*Broker).writeShareGroupState,
+		kmsg.DeleteShareGroupState:      (*Broker).deleteShareGroupState,
+		kmsg.ReadShareGroupStateSummary: (*Broker).readShareGroupStateSummary,
 
 		kmsg.DescribeClientQuotas: (*Broker).describeClientQuotas,
 		kmsg.AlterClientQuotas:    (*Broker).forward,

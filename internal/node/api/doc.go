@@ -29,6 +29,7 @@
 //	configchanges.go           what a node checks of changes to configurations by itself
 //	brokerloggers.go           levels of this node's loggers
 //	groups.go                  which coordinator a group has
+//	sharegroupstate.go         the five requests to the share coordinator
 //	transactions.go            which partitions may be in a transaction
 //	repeats.go                 how often a request may name one thing
 //	gathering.go               answers whose parts come from several coordinators

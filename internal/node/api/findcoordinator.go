@@ -1,11 +1,9 @@
 package api
 
 import (
-	"strconv"
-	"strings"
-
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -29,11 +27,6 @@ var coordinatorTexts = map[kafka.ErrorCode]string{
 
 // findCoordinator serves FindCoordinator v0-v6: v1 kinds of keys, v4 several keys
 // (KIP-699), v5 TRANSACTION_ABORTABLE, v6 share groups (KIP-932).
-//
-// This broker is never a share coordinator, but Apache Kafka brokers ask any broker of
-// their cluster for one. So share keys are located if the cluster has other brokers and
-// enables share groups. Otherwise they are refused with INVALID_REQUEST, which is not
-// retried, as Apache Kafka refuses a key type for which it has no coordinator.
 func (b *Broker) findCoordinator(c *call) {
 	req := c.Msg.(*kmsg.FindCoordinatorRequest)
 	f := coordinatorSearch{b: b, c: c, req: req, img: b.Image()}
@@ -96,25 +89,12 @@ func (f *coordinatorSearch) refusal(key string) (code kafka.ErrorCode, text stri
 		if f.req.Version >= 6 && !f.c.mayCluster(kmsg.ACLOperationClusterAction) {
 			return kafka.ErrClusterAuthorizationFailed, ""
 		}
-		if f.req.Version >= 6 && validShareKey(key) && f.img.Features.Level(kafka.FeatureShare) > 0 && f.img.Cluster.Brokers.Len() > 1 {
+		if _, valid := sharestate.ParseCoordinatorKey(key); valid && f.req.Version >= 6 {
 			return kafka.ErrNone, ""
 		}
 		return kafka.ErrInvalidRequest, ""
 	}
 	return kafka.ErrInvalidRequest, textInvalidRequest
-}
-
-// validShareKey reports whether key has the form groupId:topicId:partition. The group id
-// may contain colons.
-func validShareKey(key string) bool {
-	parts := strings.Split(key, ":")
-	n := len(parts)
-	if n < 3 {
-		return false
-	}
-	_, badTopic := kafka.ParseUUID(parts[n-2])
-	_, badPartition := strconv.ParseInt(parts[n-1], 10, 32)
-	return badTopic == nil && badPartition == nil && strings.TrimSpace(strings.Join(parts[:n-2], ":")) != ""
 }
 
 // topic is the internal topic in which keys of the kind live.
@@ -134,6 +114,10 @@ func (f *coordinatorSearch) locate(key string, out *kmsg.FindCoordinatorResponse
 	if topic == nil {
 		f.missing = true
 		return kafka.ErrCoordinatorNotAvailable
+	}
+	if f.req.CoordinatorType == shareKey {
+		parsed, _ := sharestate.ParseCoordinatorKey(key)
+		key = parsed.CoordinatorKey() // "g:id:01" is stored where "g:id:1" is
 	}
 	p := topic.Partition(kafka.CoordinatorPartition(key, int32(topic.Len())))
 	if p == nil {

@@ -267,6 +267,12 @@ func (m *metadataAnswer) create(topics []string) {
 	m.b.createOnDemand(m.c.Arrived, wanted, m.c)
 }
 
+// CreateInternalTopic asks the controller for an internal topic, with the shape that the
+// configuration gives it. It does not wait.
+func (b *Broker) CreateInternalTopic(now time.Time, name string) {
+	b.createOnDemand(now, []string{name}, nil)
+}
+
 // createOnDemand asks the controller for topics that somebody needs, but for those
 // that it was asked for already. It does not wait. The request is sent on behalf of the
 // client of c, or in the broker's own name if c is nil.

@@ -138,6 +138,17 @@ const (
 	GroupCount
 	GroupOffsets
 
+	// Share coordinators.
+	ShareStatePartitions
+	ShareStateLoadTime
+	ShareStateLoadErrors
+	ShareStateWrites
+	ShareStateAppendTime
+	ShareStateExpired
+	ShareStatePrunes
+	ShareStateRetries
+	ShareStateAbandoned
+
 	// Transaction coordinators.
 	TransactionPartitions
 	TransactionLoadTime
@@ -399,6 +410,16 @@ var table = [idCount]Metric{
 	GroupExpired:       {"barnabas_group_coordinator_expired_total", Counter, "", "Operations whose records were not committed within offsets.commit.timeout.ms.", ""},
 	GroupCount:         {"kafka_server_group_coordinator_metrics_group_count", Gauge, "protocol state", "Groups by protocol and state.", "kafka.server:type=group-coordinator-metrics,protocol=*: group-count; state=*: classic-group-count"},
 	GroupOffsets:       {"kafka_server_groupmetadatamanager_numoffsets", Gauge, "", "Committed offsets stored.", "kafka.coordinator.group:type=GroupMetadataManager,name=NumOffsets"},
+
+	ShareStatePartitions: {"barnabas_share_coordinator_partitions", Gauge, "state", "Partitions of `__share_group_state` led here, by state: active, loading or failed.", "kafka.server:type=share-coordinator-metrics: num-partitions"},
+	ShareStateLoadTime:   {"kafka_server_share_coordinator_metrics_partition_load_seconds", Histogram, "", "Time to load a partition of `__share_group_state`.", "kafka.server:type=share-coordinator-metrics: partition-load-time-avg, partition-load-time-max"},
+	ShareStateLoadErrors: {"barnabas_share_coordinator_load_errors_total", Counter, "", "Failed loads. The share partitions stored in such a partition have no coordinator.", ""},
+	ShareStateWrites:     {"barnabas_share_coordinator_writes_total", Counter, "", "Writes of share partition state that this coordinator received.", "kafka.server:type=share-coordinator-metrics: write-total"},
+	ShareStateAppendTime: {"barnabas_share_coordinator_append_seconds", Histogram, "", "Time to append one batch to `__share_group_state`, without replication.", ""},
+	ShareStateExpired:    {"barnabas_share_coordinator_timeouts_total", Counter, "", "Operations whose records were not committed within share.coordinator.write.timeout.ms.", ""},
+	ShareStatePrunes:     {"barnabas_share_coordinator_prunes_total", Counter, "result", "Attempts to delete obsolete records of `__share_group_state`, by result: ok or failed.", ""},
+	ShareStateRetries:    {"barnabas_share_state_retries_total", Counter, "", "Operations on share partition state that this broker repeated because their coordinator was not available.", ""},
+	ShareStateAbandoned:  {"barnabas_share_state_abandoned_total", Counter, "", "Operations on share partition state that failed because no coordinator served them within 15 seconds.", ""},
 
 	TransactionPartitions: {"barnabas_transaction_coordinator_partitions", Gauge, "state", "Partitions of `__transaction_state` led here, by state: active, loading or failed.", ""},
 	TransactionLoadTime:   {"kafka_server_transaction_coordinator_metrics_partition_load_seconds", Histogram, "", "Time to load a partition of `__transaction_state`.", "kafka.server:type=transaction-coordinator-metrics: partition-load-time-avg, -max"},

@@ -6,5 +6,6 @@
 // Files:
 //
 //	state.go  the state and its key
+//	key.go    the key as FindCoordinator names it
 //	store.go  the operations of the share coordinators
 package sharestate

@@ -14,16 +14,19 @@ type Error struct {
 //
 // No method blocks. Each callback runs once, on any goroutine, possibly before the method
 // returns, and must not block. A Store retries for a bounded time while a coordinator moves or
-// loads. A write that ends in an error other than a fencing error may still have been stored.
+// loads. A write that ends in an error may still have been stored, or be stored later.
 // The caller keeps at most one operation of a kind in flight for each key, and does not change
 // the batches that it passed until the callback runs.
 type Store interface {
 	// Initialize creates the state, or resets it to start.
 	Initialize(key Key, stateEpoch int32, start kafka.Offset, done func(Error))
 	// Read returns the state and fences leaders with a lower epoch. The result has no
-	// LeaderEpoch and no Complete.
+	// LeaderEpoch and no Complete. Its batches are sorted, do not overlap, and must not be changed.
 	Read(key Key, leader kafka.LeaderEpoch, done func(State, Error))
 	// Write merges a change into the state. done reports success once it is committed.
+	// The start offset only rises. Each offset keeps the highest Count that was written, and
+	// among equal counts the highest State, so the order of writes does not matter. A final
+	// state therefore needs a Count no lower than any that was passed for its offset before.
 	Write(key Key, change State, done func(Error))
 	// Summary returns the state without its batches, and fences nobody.
 	Summary(key Key, done func(State, Error))

@@ -98,7 +98,7 @@ func createToken(owner string) *kmsg.CreateDelegationTokenRequest {
 }
 
 func rows() (all []row) {
-	for _, group := range [][]row{recordRows(), logComparisonRows(), metadataRows(), groupRows(), transactionRows(), topicRows(), configRows(), adminRows(), securityRows(), nodeRows()} {
+	for _, group := range [][]row{recordRows(), logComparisonRows(), metadataRows(), groupRows(), transactionRows(), shareStateRows(), topicRows(), configRows(), adminRows(), securityRows(), nodeRows()} {
 		all = append(all, group...)
 	}
 	return all
@@ -216,6 +216,22 @@ func transactionRows() []row {
 		fixed("", &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "t-absent", Partitions: []int32{0}}}}}}),
 		fixed("", &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{openTxn}}),
 		fixed("", &kmsg.ListTransactionsRequest{DurationFilterMillis: -1}),
+	}
+}
+
+// shareStateRows name no group, so an allowed request does not depend on __share_group_state.
+func shareStateRows() []row {
+	return []row{
+		fixed("", &kmsg.InitializeShareGroupStateRequest{Topics: []kmsg.InitializeShareGroupStateRequestTopic{
+			{Partitions: make([]kmsg.InitializeShareGroupStateRequestTopicPartition, 1)}}}),
+		fixed("", &kmsg.ReadShareGroupStateRequest{Topics: []kmsg.ReadShareGroupStateRequestTopic{
+			{Partitions: make([]kmsg.ReadShareGroupStateRequestTopicPartition, 1)}}}),
+		fixed("", &kmsg.WriteShareGroupStateRequest{Topics: []kmsg.WriteShareGroupStateRequestTopic{
+			{Partitions: make([]kmsg.WriteShareGroupStateRequestTopicPartition, 1)}}}),
+		fixed("", &kmsg.DeleteShareGroupStateRequest{Topics: []kmsg.DeleteShareGroupStateRequestTopic{
+			{Partitions: make([]kmsg.DeleteShareGroupStateRequestTopicPartition, 1)}}}),
+		fixed("", &kmsg.ReadShareGroupStateSummaryRequest{Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{
+			{Partitions: make([]kmsg.ReadShareGroupStateSummaryRequestTopicPartition, 1)}}}),
 	}
 }
 
