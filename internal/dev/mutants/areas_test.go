@@ -38,5 +38,6 @@ var areas = []area{
 	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
+	{name: "inflight", trees: []string{inflightDir, deadLetterDir}, faults: inflightFaults},
 	{name: "backup", faults: backupFaults},
 }

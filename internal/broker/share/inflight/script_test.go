@@ -1,6 +1,7 @@
 package inflight
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -277,6 +278,10 @@ func (s *store) write(t *testing.T, change sharestate.State) {
 			t.Fatalf("a write with start %d holds %+v", s.start, b)
 		}
 		for o := b.First; o <= b.Last; o++ {
+			// A share coordinator keeps the highest delivery count of an offset, and then the highest state.
+			if old := s.offsets[o]; cmp.Or(cmp.Compare(b.Count, old.Count), cmp.Compare(b.State, old.State)) < 0 {
+				t.Fatalf("the coordinator would ignore %+v after %+v", b, old)
+			}
 			s.offsets[o] = sharestate.Batch{First: o, Last: o, State: b.State, Count: b.Count}
 		}
 	}
