@@ -43,11 +43,6 @@ func (r *review) checkGroups(ctx context.Context) {
 			r.checkGroup(g)
 		}
 	}
-	for _, feature := range []string{kafka.FeatureShare, kafka.FeatureStreams} {
-		if r.levels[feature] > 0 {
-			r.add(Finding{Severity: Note, Check: "features", Problem: "These features can stay enabled, but Barnabas does not serve their groups and logs a warning.", Affected: []string{feature}})
-		}
-	}
 }
 
 // mayListAllGroups checks for Describe on the cluster. Without it ListGroups omits groups silently.
@@ -87,11 +82,11 @@ func (r *review) checkGroup(g kmsg.ListGroupsResponseGroup) {
 	remove.DiscardsData = true
 	finding := Finding{Severity: Blocker, Check: "groups", Affected: []string{g.Group}, Commands: []Command{remove}}
 	switch kind := strings.ToLower(g.GroupType); {
-	case kind == "share":
-		finding.Problem = "Share groups are not served, so their clients fail."
+	case kind == "share" && r.levels[kafka.FeatureShare] == 0 && len(r.levels) > 0:
+		finding.Problem = "Share groups are refused at share.version 0, and Barnabas may not read the records of their early access in Apache Kafka 4.0."
 		finding.Action = "Move the applications to consumer groups. Then delete the groups, with their offsets."
-	case kind == "streams":
-		finding.Problem = "Streams groups are not served, so their clients fail."
+	case kind == "streams" && r.levels[kafka.FeatureStreams] == 0 && len(r.levels) > 0:
+		finding.Problem = "Streams groups are refused at streams.version 0."
 		finding.Action = "Stop all instances of each application, and start them with group.protocol=classic. The group keeps its offsets. Delete only one that is no longer used."
 	case kind == "consumer" && r.levels[kafka.FeatureGroup] == 0 && len(r.levels) > 0:
 		finding.Problem = "Groups use the consumer protocol, which is refused at group.version 0."
