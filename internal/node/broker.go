@@ -67,7 +67,6 @@ type broker struct {
 	topics           atomic.Pointer[groupTopics] // as consumer groups see them
 	transactionLevel atomic.Int32                // the finalized level of transaction.version
 	aliases          []kafka.UUID                // further ids of the metadata log's directory; see findAliases
-	unservedLogged   bool                        // the log says that share and streams groups are not served
 }
 
 func newBroker(s *shared) *broker {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"barnabas/internal/broker/producerid"
@@ -55,8 +56,20 @@ func (n *shared) controllerTimeout() time.Duration {
 // newChannel returns a channel to the active controller that the node closes when it stops.
 // It is called only while the node is assembled.
 func (n *shared) newChannel(connections, queueLimit int) *peer.ControllerChannel {
+	return n.newChannelWith(n.peers, connections, queueLimit)
+}
+
+// newHeartbeatChannel returns the channel of a broker's heartbeats. Its client id shows the
+// controller that this broker serves share groups and streams groups (decision 0011).
+func (n *shared) newHeartbeatChannel() *peer.ControllerChannel {
+	o := n.peers
+	o.ClientID = fmt.Sprintf("barnabas-heartbeat-%d", n.config.Node.ID)
+	return n.newChannelWith(o, 1, ownQueueLimit)
+}
+
+func (n *shared) newChannelWith(o peer.Options, connections, queueLimit int) *peer.ControllerChannel {
 	c := peer.NewControllerChannel(peer.ControllerOptions{
-		Options: n.peers, Find: n.findController, Local: n.serveLocal, Connections: connections, QueueLimit: queueLimit,
+		Options: o, Find: n.findController, Local: n.serveLocal, Connections: connections, QueueLimit: queueLimit,
 		Versions: &n.remoteVersions,
 	})
 	n.channels = append(n.channels, c)
@@ -98,7 +111,7 @@ type controllerClient struct {
 
 func newControllerClient(n *shared) *controllerClient {
 	return &controllerClient{
-		heartbeats: n.newChannel(1, ownQueueLimit), partitions: n.newChannel(1, ownQueueLimit), background: n.newChannel(1, ownQueueLimit),
+		heartbeats: n.newHeartbeatChannel(), partitions: n.newChannel(1, ownQueueLimit), background: n.newChannel(1, ownQueueLimit),
 		forwarding:       n.newChannel(forwardingConnections, forwardingQueueLimit),
 		heartbeatTimeout: n.config.Lifecycle.SessionTimeout / 2, timeout: n.controllerTimeout(),
 	}

@@ -107,7 +107,6 @@ func builtinAssignors(list []string) ([]string, error) {
 // the change already.
 func (n *broker) publishGroups(d *image.Delta) {
 	n.topics.Store(n.topics.Load().next(d))
-	n.logUnservedGroups(d.New)
 	deleted := map[string]kafka.UUID{}
 	for i := range d.Topics {
 		c := &d.Topics[i]
@@ -127,18 +126,6 @@ func (n *broker) publishGroups(d *image.Delta) {
 			return machine.Decision{}
 		}, func(kafka.ErrorCode) {})
 	}
-}
-
-// logUnservedGroups warns, once, if the cluster enables types of groups that this broker
-// does not serve.
-func (n *broker) logUnservedGroups(img *image.Image) {
-	share, streams := img.Features.Level(kafka.FeatureShare), img.Features.Level(kafka.FeatureStreams)
-	if n.unservedLogged || share == 0 && streams == 0 {
-		return
-	}
-	n.unservedLogged = true
-	n.log.Warn("share groups and streams groups are not served by this broker: their records are kept, but their clients fail "+
-		"while this broker leads a partition that they need", kafka.FeatureShare, share, kafka.FeatureStreams, streams)
 }
 
 // followGroups takes in a change of the topic of groups.

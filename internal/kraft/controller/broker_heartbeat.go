@@ -40,6 +40,7 @@ func (c *Controller) BrokerHeartbeat(ctx Context, req *kmsg.BrokerHeartbeatReque
 			d, refused := a.heartbeat(req, answer)
 			if refused == nil {
 				a.noteClient(&ctx, session)
+				a.noteGroupSupport(&ctx, session)
 			}
 			d.answer = func() { done(answer) }
 			return d, refused

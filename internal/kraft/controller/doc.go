@@ -75,6 +75,7 @@
 //	partitions.go     changes of partitions when a broker comes or goes
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
 //	topics_*.go       create, restore, delete, more partitions; assignments.go: replicas of new ones
+//	group_features.go which brokers serve share groups and streams groups
 //	tiered_brokers.go which brokers may host tiered topics
 //	tiered_metadata.go the protection of __remote_log_metadata
 //	alterpartition.go the ISR that leaders tell

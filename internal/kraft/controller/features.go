@@ -162,8 +162,9 @@ func (a *active) checkUpdate(u featureUpdate, proposed kafka.MetadataVersion) *r
 	if at < 0 {
 		return no("Feature %s not found.", u.name)
 	}
-	if u.level > current && !features[at].Served() {
-		return no("This release of Barnabas does not serve %s groups. Upgrade the other features by name, with --feature.", strings.TrimSuffix(u.name, ".version"))
+	if lacking := a.brokersLacking(u.name); u.level > current && len(lacking) > 0 {
+		return no("Brokers %v are not known to serve %s groups. Start them with a current release of Barnabas, or unregister those that are gone.",
+			lacking, strings.TrimSuffix(u.name, ".version"))
 	}
 	if need := features[at].Needs[u.level]; proposed < need {
 		return no("%s could not be set to %d because it depends on %s level %d", u.name, u.level, kafka.FeatureMetadataVersion, need)

@@ -21,12 +21,11 @@ type Levels struct {
 }
 
 // ServedLevels are the levels that this release serves at a metadata.version: what
-// a cluster begins with unless asked for otherwise. The record formats of the other
-// features are known, the features are not: docs/decisions/0001-fresh-format-levels.md.
+// a cluster begins with unless asked for otherwise (docs/decisions/0001-fresh-format-levels.md).
 func ServedLevels(mv kafka.MetadataVersion) Levels {
 	l := Levels{MetadataVersion: mv, Features: map[string]int16{}}
 	for _, f := range kafka.Features() {
-		if f.Served() && f.Name != kafka.FeatureKRaftVersion {
+		if f.Name != kafka.FeatureKRaftVersion {
 			l.Features[f.Name] = f.DefaultLevel(mv)
 		}
 	}

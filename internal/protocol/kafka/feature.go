@@ -157,10 +157,6 @@ type Feature struct {
 	Needs []MetadataVersion
 }
 
-// Served says whether this release implements the feature. It can replay and keep the records of
-// the others, so it runs in a cluster that has them, but it never turns them on.
-func (f Feature) Served() bool { return f.Name != FeatureShare && f.Name != FeatureStreams }
-
 // Max is the highest level.
 func (f Feature) Max() int16 { return int16(len(f.Levels) - 1) }
 

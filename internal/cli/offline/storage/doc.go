@@ -4,10 +4,8 @@
 //
 // Flags, output, complaints and exit codes are those of Apache Kafka 4.4, with
 // these differences: what Apache prints as a Java exception is its message alone;
-// directories are formatted in the order of their names; help texts are our own;
-// the levels of features that this release does not serve are 0 unless they are
-// asked for (docs/decisions/0001-fresh-format-levels.md). Settings in the
-// environment count as they do for the server. The message about another node's
+// directories are formatted in the order of their names; help texts are our own.
+// Settings in the environment count as they do for the server. The message about another node's
 // directory does not advise removing its data.
 //
 // It holds no state. What is written is metalog.Format's and metalog.Rewrite's.
