@@ -135,7 +135,7 @@ func (g *guide) awaitReady(n *kit.Node) {
 }
 
 // expectedWarnings are those that the guide announces.
-var expectedWarnings = regexp.MustCompile(`share groups and streams groups are not served|DUPLICATE_BROKER_REGISTRATION`)
+var expectedWarnings = regexp.MustCompile(`DUPLICATE_BROKER_REGISTRATION`)
 
 // checkWarnings reads what a node has logged from a position on.
 func (g *guide) checkWarnings(n *kit.Node, from int64) {

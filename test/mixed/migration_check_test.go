@@ -156,7 +156,7 @@ func (m *migrationRun) plant() []string {
 		m.heartbeat("app", &kmsg.StreamsGroupHeartbeatRequest{Group: "app", MemberID: "member", RebalanceTimeoutMillis: 1000, Topology: topology,
 			ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, ProcessID: kmsg.StringPtr("process")},
 			&kmsg.StreamsGroupHeartbeatRequest{Group: "app", MemberID: "member", MemberEpoch: -1, RebalanceTimeoutMillis: -1})
-		return append(wanted, "blocker Share groups", "blocker Streams groups")
+		return wanted // neither group blocks the migration
 	}
 	m.must("topics", "--create", "--topic=-old", "--config", "segment.bytes=1000", "--config", "message.timestamp.difference.max.ms=60000",
 		"--config", "message.downconversion.enable=false")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -60,13 +58,7 @@ func (r *replacement) run(apache, barnabas kit.Server) {
 	r.replace(2, barnabas)
 	r.controlBy(barnabas)
 	r.replace(3, barnabas)
-	for _, n := range r.c.Nodes {
-		log, err := os.ReadFile(n.LogFile())
-		check(r.t, err)
-		if !strings.Contains(string(log), "share groups and streams groups are not served") {
-			r.t.Errorf("node %d has not warned about share and streams groups", n.ID)
-		}
-	}
+	r.checkShareGroup()
 	for id := range int32(3) {
 		r.replace(id+1, apache)
 	}
@@ -145,7 +137,7 @@ const (
 	shareOffset = 7
 )
 
-// startShareGroup stores a share group, which Barnabas does not serve but must keep.
+// startShareGroup stores a share group, which both servers must describe alike.
 func (r *replacement) startShareGroup() {
 	check(r.t, r.c.Await("the share group", func() error {
 		offsets := kadm.Offsets{}

@@ -38,6 +38,7 @@
 //	exchange_test.go    members and producers go on while the servers exchange folders
 //	bytes_test.go       the same operations, the same files to the byte
 //	compaction_*test.go what both make of one folder, of half-done swaps, of committed offsets
+//	mixed_*_test.go     coordinators and live groups move between the servers of one cluster
 //	dirs_test.go        where the metadata log says that partitions lie
 //
 // What Apache's tools print is compared in two ways: side by side against one

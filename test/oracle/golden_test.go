@@ -10,9 +10,9 @@ import (
 	"barnabas/test/kit"
 )
 
-// goldenSections are the parts of a golden folder that a node without share groups and
+// goldenSections are the parts of a golden folder that a node without
 // security can answer for.
-const goldenSections = "cluster,features,topics,offsets,records,committed,seeks,times,producers,configs,groups,transactions"
+const goldenSections = "cluster,features,topics,offsets,records,committed,seeks,times,producers,configs,groups,transactions,share"
 
 // noSecurity drops the keys of the golden folder's configuration that a node
 // without an authorizer refuses.
@@ -78,7 +78,7 @@ func TestGoldenFolderGoesToOursAndBack(t *testing.T) {
 			stop(t, n)
 			back := n.As(apache)
 			start(t, back)
-			verifyFolder(t, verify, back, "testdata/golden/expect.json", variant, goldenSections+",share,quotas,scram")
+			verifyFolder(t, verify, back, "testdata/golden/expect.json", variant, goldenSections+",quotas,scram")
 			stop(t, back)
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -111,7 +110,7 @@ func TestCoordinatorsWorkAcrossApacheAndOurs(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		c.transact(version)
 	}
-	c.keepUnservedGroups()
+	c.keepOtherGroups()
 	c.explainTopic()
 	_, err := c.WaitEqualReplicas()
 	c.check(err)
@@ -220,8 +219,8 @@ func (c *coordinatorPair) transact(version int) {
 	}
 }
 
-// keepUnservedGroups hands a share group and a streams group to Barnabas and back.
-func (c *coordinatorPair) keepUnservedGroups() {
+// keepOtherGroups hands a share group and a streams group to Barnabas and back.
+func (c *coordinatorPair) keepOtherGroups() {
 	const member = "AAAAAAAAAAAAAAAAAAAAAg"
 	c.lead("__consumer_offsets", 0, c.apache)
 	find := &kmsg.FindCoordinatorRequest{CoordinatorType: 2, CoordinatorKeys: []string{"share:" + member + ":0"}}
@@ -269,12 +268,6 @@ func (c *coordinatorPair) keepUnservedGroups() {
 	c.lead("__consumer_offsets", 0, c.apache)
 	shareHeartbeat()
 	awaitCode(c, c.apache, streams, nil, streamsCode)
-
-	log, err := os.ReadFile(c.ours.LogFile())
-	c.check(err)
-	if n := strings.Count(string(log), "share groups and streams groups are not served"); n != 1 {
-		c.t.Errorf("%d warnings about groups that are not served", n)
-	}
 }
 
 // explainTopic runs topics why, which can report on one of the two partitions.
