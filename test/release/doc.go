@@ -19,6 +19,7 @@
 //	streams_test.go     a Streams state directory and its changelogs
 //	rolling_test.go     a rolling upgrade from the last release under load, and the way back
 //	tiered_test.go      the last release is kept away from tiered topics
+//	share_groups_test.go  share groups are enabled after an upgrade, and survive going back
 //	state_test.go       what the tests of recorded state share
 //	archive_test.go     archives with extended attributes
 //
