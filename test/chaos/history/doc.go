@@ -36,10 +36,27 @@
 // What was neither acknowledged nor refused may be there or not; of a transaction
 // whose end is unknown all must be there, or nothing.
 //
+// # Share groups
+//
+// CheckShare checks the requests of the clients of one share group.
+//
+//	skipped      finished without an accept, a reject or the delivery limit
+//	redelivered  delivered after a confirmed accept or reject
+//	two owners   two confirmed acknowledgements that exclude each other; or delivered
+//	             by a broker while it had locked the record for a member
+//	stuck        the lag does not reach 0
+//	lost         another record is at the offset that the producer was given
+//	phantom      delivered, and never sent
+//
+// Files:
+//
 //	event.go         what clients write down
 //	index.go         the events by what they say
 //	check.go         Check, anomalies
 //	records.go       lost, duplicate, phantom, aborted read, torn, order of producers
 //	consumers.go     skipped, order of consumers
 //	offsets.go       offsets of groups, and what was made of inputs
+//	share_event.go   what the clients of a share group record
+//	share_index.go   those events by record
+//	share_check.go   CheckShare
 package history

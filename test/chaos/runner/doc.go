@@ -31,5 +31,6 @@
 //	node.go                 one server process and its disk
 //	health.go               what writable and whole mean
 //	load.go                 the clients, and the final audit
+//	queue.go                the clients of the share group, and their audit
 //	report.go               counts and findings
 package runner

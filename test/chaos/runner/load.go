@@ -40,6 +40,7 @@ type load struct {
 	table     *workload.Table
 	churn     *workload.Churn
 	ledger    *workload.Ledger // nil without Modes.Unclean
+	queue     *workload.Queue  // nil without share groups
 	replicas  int16
 
 	// These are nil without Modes.Tiered.
@@ -81,6 +82,9 @@ func (l *load) topics() []string {
 	}
 	if l.ledger != nil {
 		topics = append(topics, l.ledger.Topic)
+	}
+	if l.queue != nil {
+		topics = append(topics, l.queue.Topic)
 	}
 	if l.isTiered() {
 		topics = append(topics, l.expiring.Topic)
@@ -167,6 +171,7 @@ func (l *load) start() {
 	if l.isTiered() {
 		client("the producer of "+expiringTopic, func() error { return l.expiring.Write(ctx, expiringPause) })
 	}
+	l.startQueue(ctx, client)
 	client("topic churn", func() error { return l.churn.Run(ctx, churnPause) })
 }
 
@@ -184,20 +189,21 @@ func (l *load) nextProbe() string {
 }
 
 // progress returns a check that each pipeline has written an input, committed a transaction
-// and read an output since this call.
+// and read an output since this call, and that the queue has moved.
 func (l *load) progress() func(context.Context) error {
 	counts := func(p *workload.Pipeline) [3]int64 { return [3]int64{p.Sent.Load(), p.Committed.Load(), p.Read.Load()} }
 	var before [][3]int64
 	for _, p := range l.pipelines {
 		before = append(before, counts(p))
 	}
+	queueProgress := l.queueProgress()
 	return func(context.Context) error {
 		for i, p := range l.pipelines {
 			if now, was := counts(p), before[i]; now[0] == was[0] || now[1] == was[1] || now[2] == was[2] {
 				return fmt.Errorf("%s has %d new inputs, %d new transactions and %d new outputs", p.Group, now[0]-was[0], now[1]-was[1], now[2]-was[2])
 			}
 		}
-		return nil
+		return queueProgress()
 	}
 }
 
@@ -211,6 +217,9 @@ func (l *load) audit(ctx context.Context, dir string) {
 		if err := l.auditPipeline(ctx, p, dir); err != nil {
 			l.report.find("audit of %s: %v", p.Inputs, err)
 		}
+	}
+	if err := l.auditQueue(ctx, dir); err != nil {
+		l.report.find("audit of the share group: %v", err)
 	}
 	err := poll(ctx, auditRetries, func(context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -252,13 +261,7 @@ func (l *load) auditPipeline(ctx context.Context, p *workload.Pipeline, dir stri
 	if len(anomalies) == 0 {
 		return nil
 	}
-	shown := map[history.Name]int{}
-	for _, a := range anomalies {
-		shown[a.Name]++
-		if shown[a.Name] <= shownAnomalies {
-			l.report.find("%s", a)
-		}
-	}
+	l.reportAnomalies(anomalies)
 	f, err := os.Create(filepath.Join(dir, p.Inputs+".history.json"))
 	if err != nil {
 		return err

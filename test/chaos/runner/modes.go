@@ -55,12 +55,17 @@ group.consumer.min.heartbeat.interval.ms=500
 group.consumer.heartbeat.interval.ms=1000
 group.consumer.min.session.timeout.ms=6000
 group.consumer.session.timeout.ms=6000
+group.share.min.heartbeat.interval.ms=500
+group.share.heartbeat.interval.ms=1000
+group.share.min.session.timeout.ms=6000
+group.share.session.timeout.ms=6000
+group.share.initialize.retry.interval.ms=6000
 transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
 `
 
 // settings returns the lines of server.properties that depend on the modes.
 func (m Modes) settings() string {
-	text := fmt.Sprintf("offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%[1]d\n", m.replicas())
+	text := fmt.Sprintf("offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%[1]d\nshare.coordinator.state.topic.replication.factor=%[1]d\n", m.replicas())
 	if !m.DefaultTimeouts {
 		text += shortTimeouts
 	}
@@ -80,6 +85,14 @@ func (m Modes) session() time.Duration {
 
 // writableLimit is the default of Options.WritableWithin.
 func (m Modes) writableLimit() time.Duration { return 5 * m.session() }
+
+// longestFault is how long a fault can hold up a request, with a margin.
+func (m Modes) longestFault() time.Duration {
+	if m.DefaultTimeouts {
+		return 45 * time.Second
+	}
+	return 10 * time.Second
+}
 
 // stretch adapts the length of a fault to the timeouts. With the defaults it is up to 15 s,
 // and for one fault in eight up to 40 s, which can outlast replica.lag.time.max.ms.

@@ -47,6 +47,9 @@ func (r *run) operate(ctx context.Context, rd round) {
 func (r *run) reassign(ctx context.Context, rng *rand.Rand) (string, error) {
 	const name = "reassignment"
 	topics := append(r.load.topics(), "__consumer_offsets", "__transaction_state")
+	if r.load.queue != nil {
+		topics = append(topics, shareStateTopic)
+	}
 	if r.modes.Tiered {
 		topics = append(topics, remoteMetadataTopic)
 	}

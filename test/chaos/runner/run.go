@@ -115,7 +115,7 @@ func (r *run) begin(ctx context.Context) error {
 	if err := r.eachNode((*node).start); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{r.whole, r.setFeatures, r.load.createTopics} {
+	for _, step := range []func(context.Context) error{r.whole, r.setFeatures, r.addQueue, r.load.createTopics} {
 		if err := poll(ctx, wholeLimit, step); err != nil {
 			return err
 		}

@@ -12,4 +12,7 @@
 //	table.go        updates and deletes the keys of a compacted topic
 //	churn.go        creates, writes and deletes topics
 //	ledger.go       writes to a topic with unclean elections
+//	queue.go          a share group: its producer, its observer and its audit
+//	queue_member.go   its members
+//	queue_session.go  their fetches and acknowledgements
 package workload

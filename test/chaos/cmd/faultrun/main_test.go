@@ -49,7 +49,7 @@ func TestScriptedFaultsLoseNothing(t *testing.T) {
 		}
 	}
 	_, summary, _ := strings.Cut(out, "\nChecked:\n") // each check is also printed when it ends
-	if strings.Count(summary, ": 0 anomalies") != 3 || !strings.Contains(summary, "equal replicas") {
+	if strings.Count(summary, ": 0 anomalies") != 4 || !strings.Contains(summary, "equal replicas") {
 		t.Error("the summary lacks a final check")
 	}
 }
