@@ -29,4 +29,5 @@
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere
 //	cluster.go    three nodes: start, memory, CPU, latency
 //	failover.go   three nodes: pauses when nodes are killed or restarted
+//	share.go      three nodes: share consumers beside a plain consumer
 package main

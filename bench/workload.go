@@ -102,6 +102,7 @@ func workloads() []workload {
 		workload{name: "cluster-start", about: "three nodes: start to the first record acknowledged by all, then idle memory", run: runClusterStart},
 		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", run: runClusterProduce},
 		workload{name: "cluster-failover", about: "three nodes: produce pause after kill -9 and during a rolling restart", run: runClusterFailover},
+		workload{name: "share", about: "three nodes, one partition: 1, 10 and 100 share consumers, and a plain one", run: runShare},
 	)
 }
 

@@ -66,3 +66,15 @@ func produceFrame(topic Topic, partition int32, acks int16, batch []byte) []byte
 // produceFrame, length included: length 4, correlation id 4, tags 1, topics 1,
 // topic id 16, partitions 1, index 4.
 const produceErrorAt = 31
+
+// BatchBytes returns the size of a batch with a number of records.
+func BatchBytes(records, recordBytes int) int {
+	size := batchHeader + records*recordBytes
+	for {
+		_, got := encodeBatch(size, recordBytes)
+		if got >= records {
+			return size
+		}
+		size += records - got
+	}
+}

@@ -33,6 +33,9 @@
 //	batch.go    record batches
 //	produce.go  the closed loop
 //	consume.go  the consumer
+//	consume_commit.go the consumer with a commit after each fetch
+//	share.go    share consumers
+//	share_group.go   their group
 //	paced.go    the open loop
 //	calls.go    a closed loop of small requests; many connections
 //	group.go    members of groups: join, commit, leave
