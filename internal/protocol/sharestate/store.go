@@ -15,7 +15,7 @@ type Error struct {
 // No method blocks. Each callback runs once, on any goroutine, possibly before the method
 // returns, and must not block. A Store retries for a bounded time while a coordinator moves or
 // loads. A write that ends in an error may still have been stored, or be stored later.
-// The caller keeps at most one operation of a kind in flight for each key, and does not change
+// The caller keeps at most one operation that changes a key in flight, and does not change
 // the batches that it passed until the callback runs.
 type Store interface {
 	// Initialize creates the state, or resets it to start.

@@ -124,11 +124,13 @@ func (c *Core) decide(now time.Time, op *Operation, current *entry, exists bool)
 		if op.LeaderEpoch > current.fence {
 			change := current.State
 			change.LeaderEpoch = op.LeaderEpoch
+			change.Batches = nil
 			records = c.store(now, op.Key, current, change)
 		}
 	case Write:
-		change := op.State
-		change.LeaderEpoch = current.LeaderEpoch // only a read raises it [4.4]
+		change := op.State // a write raises neither epoch [4.4]
+		change.StateEpoch = current.StateEpoch
+		change.LeaderEpoch = current.LeaderEpoch
 		records = c.store(now, op.Key, current, change)
 	case Summary:
 		result = sharestate.State{Start: sharestate.NoStart, Complete: sharestate.UnknownComplete}
