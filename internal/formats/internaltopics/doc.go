@@ -6,5 +6,6 @@
 //	groups.go        __consumer_offsets
 //	members.go       what the members of a classic group want and have
 //	transactions.go  __transaction_state
+//	share_state.go   __share_group_state
 //	json.go          JSON as those tools print it
 package internaltopics

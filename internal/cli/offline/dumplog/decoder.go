@@ -23,6 +23,8 @@ func newDecoder(set *options.Set) (decoder, error) {
 		return coordinatorRecord(internaltopics.GroupKey, internaltopics.GroupValueWithMembers), nil
 	case set.Has("transaction-log-decoder"):
 		return coordinatorRecord(internaltopics.TransactionKey, internaltopics.TransactionValue), nil
+	case set.Has("share-group-state-decoder"):
+		return coordinatorRecord(internaltopics.ShareStateKey, internaltopics.ShareStateValue), nil
 	case set.Has("cluster-metadata-decoder"):
 		return metadataRecord, nil
 	case set.Has("remote-log-metadata-decoder"):

@@ -11,9 +11,7 @@
 //   - a missing .index beside a .timeindex counts as empty; Apache makes an empty
 //     file there and fails;
 //   - keys and values are decoded by Apache's String, Integer and Long decoder;
-//     other classes cannot be loaded;
-//   - --share-group-state-decoder is refused: those records belong to a part that is
-//     not in this release.
+//     other classes cannot be loaded.
 //
 // The formats are read here anew, not by the packages that write them, so that
 // the tool is a second opinion on their files. It holds no state and writes

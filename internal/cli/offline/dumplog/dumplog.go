@@ -87,9 +87,6 @@ type dump struct {
 
 // configure reads the options.
 func (d *dump) configure(set *options.Set) error {
-	if set.Has("share-group-state-decoder") {
-		return errors.New("--share-group-state-decoder is not supported by this release")
-	}
 	var err error
 	if d.maxBytes, _, err = set.Int("max-bytes", 32); err != nil {
 		return err
@@ -97,7 +94,7 @@ func (d *dump) configure(set *options.Set) error {
 	if d.maxMessageSize, _, err = set.Int("max-message-size", 32); err != nil {
 		return err
 	}
-	d.printData = slices.ContainsFunc([]string{"print-data-log", "offsets-decoder", "transaction-log-decoder", "cluster-metadata-decoder", "remote-log-metadata-decoder", "value-decoder-class", "key-decoder-class"}, set.Has)
+	d.printData = slices.ContainsFunc([]string{"print-data-log", "offsets-decoder", "transaction-log-decoder", "share-group-state-decoder", "cluster-metadata-decoder", "remote-log-metadata-decoder", "value-decoder-class", "key-decoder-class"}, set.Has)
 	d.deep = d.printData || set.Has("deep-iteration")
 	d.skipMetadata = set.Has("skip-record-metadata")
 	d.verifyOnly, d.sanityOnly = set.Has("verify-index-only"), set.Has("index-sanity-check")

@@ -108,7 +108,6 @@ func TestCommandLine(t *testing.T) {
 		{args: "--files=a.foo extra", out: "Dumping a.foo\n", err: "Ignoring unknown file a.foo\n"},
 		{args: "--files a.foo --files b.foo", err: "barnabas dump-log: Found multiple arguments for option files, but you asked for only one; see barnabas dump-log --help\n", exit: 1},
 		{args: "--files x.log --max-bytes foo", err: "barnabas dump-log: Cannot parse argument 'foo' of option max-bytes; see barnabas dump-log --help\n", exit: 1},
-		{args: "--files x.log --share-group-state-decoder", err: "barnabas dump-log: --share-group-state-decoder is not supported by this release\n", exit: 1},
 		{args: "--files x.log --value-decoder-class com.example.D", err: "barnabas dump-log: decoder com.example.D is not supported: use", exit: 1},
 	} {
 		var stdout, stderr bytes.Buffer
@@ -167,7 +166,7 @@ func FuzzDumpLog(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		for _, decoder := range []string{"--print-data-log", "--cluster-metadata-decoder", "--offsets-decoder", "--transaction-log-decoder"} {
+		for _, decoder := range []string{"--print-data-log", "--cluster-metadata-decoder", "--offsets-decoder", "--transaction-log-decoder", "--share-group-state-decoder"} {
 			var stdout, stderr bytes.Buffer
 			for _, e := range []string{".log", ".index", ".timeindex", ".snapshot", ".txnindex"} {
 				Run(t.Context(), []string{"--files", base + e, decoder}, &stdout, &stderr, nobody)

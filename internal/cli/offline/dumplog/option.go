@@ -22,7 +22,7 @@ func Options() *options.Set {
 		options.Option{Name: "offsets-decoder", Help: "Decode records as those of __consumer_offsets."},
 		options.Option{Name: "print-data-log", Help: "Print keys and values. Implied by every decoder option."},
 		options.Option{Name: "remote-log-metadata-decoder", Help: "Decode records as those of __remote_log_metadata."},
-		options.Option{Name: "share-group-state-decoder", Help: "Not supported by this release."},
+		options.Option{Name: "share-group-state-decoder", Help: "Decode records as those of __share_group_state."},
 		options.Option{Name: "skip-record-metadata", Help: "Omit the metadata of records, and skip control records."},
 		options.Option{Name: "transaction-log-decoder", Help: "Decode records as those of __transaction_state."},
 		options.Option{Name: "value-decoder-class", Argument: options.Optional, Value: "String", Default: stringDecoder, Help: "The decoder for values; see --key-decoder-class."},

@@ -56,9 +56,11 @@ func newFormatter(class string, props formatProperties) (formatter, error) {
 		return &coordinatorFormatter{types: []int16{2}, key: internaltopics.GroupKey, value: internaltopics.GroupValue}, nil
 	case formatterPackage + "TransactionLogMessageFormatter":
 		return &coordinatorFormatter{types: []int16{0}, key: internaltopics.TransactionKey, value: internaltopics.TransactionValue}, nil
+	case formatterPackage + "group.share.ShareGroupStateMessageFormatter":
+		return &coordinatorFormatter{types: []int16{0, 1}, key: internaltopics.ShareStateKey, value: internaltopics.ShareStateValue}, nil
 	}
 	return nil, tool.WithHint(fmt.Errorf("formatter %s is not supported: Barnabas cannot load Java classes", class),
-		"The built-in formatters are %s{Default,Logging,NoOp,Offsets,GroupMetadata,TransactionLog}MessageFormatter.", formatterPackage)
+		"The built-in formatters are %s{Default,Logging,NoOp,Offsets,GroupMetadata,TransactionLog,group.share.ShareGroupState}MessageFormatter.", formatterPackage)
 }
 
 type noOpFormatter struct{}

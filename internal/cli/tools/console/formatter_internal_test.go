@@ -19,6 +19,8 @@ func TestFormattersOfInternalTopics(t *testing.T) {
 		{"GroupMetadataMessageFormatter", "0002" + "000167", "", `{"key":{"type":2,"data":{"group":"g"}},"value":null}`},
 		{"GroupMetadataMessageFormatter", offsetKey, "", ""},
 		{"TransactionLogMessageFormatter", "0000" + "000178", "", `{"key":{"type":0,"data":{"transactionalId":"x"}},"value":null}`},
+		{"group.share.ShareGroupStateMessageFormatter", "0000" + "000167" + "01000000000000000000000000000000" + "00000002", "",
+			`{"key":{"type":0,"data":{"groupId":"g","topicId":"AQAAAAAAAAAAAAAAAAAAAA","partition":2}},"value":null}`},
 		{"NoOpMessageFormatter", "00", "00", ""},
 	} {
 		p, err := newFormatter(formatterPackage+c.class, nil)

@@ -4,6 +4,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/formats/internaltopics"
 	"barnabas/internal/protocol/grouprec"
+	"barnabas/internal/protocol/sharerec"
 )
 
 // internalTopic decodes the records that a coordinator writes. The key's type determines the value's.
@@ -20,6 +21,8 @@ func internalTopicOf(name string) internalTopic {
 		return groupsTopic{}
 	case "__transaction_state":
 		return transactionsTopic{}
+	case "__share_group_state":
+		return shareStateTopic{}
 	}
 	return nil
 }
@@ -47,6 +50,18 @@ func (transactionsTopic) key(data []byte) (int16, []byte, error) {
 
 func (transactionsTopic) value(recordType int16, data []byte) ([]byte, error) {
 	return internaltopics.TransactionValue(recordType, data)
+}
+
+type shareStateTopic struct{}
+
+func (shareStateTopic) name(recordType int16) string { return sharerec.RecordType(recordType).String() }
+
+func (shareStateTopic) key(data []byte) (int16, []byte, error) {
+	return internaltopics.ShareStateKey(data)
+}
+
+func (shareStateTopic) value(recordType int16, data []byte) ([]byte, error) {
+	return internaltopics.ShareStateValue(recordType, data)
 }
 
 func (d *decoder) internal(topic internalTopic, p *part, r *client.Record, data []byte) decoded {
