@@ -32,6 +32,7 @@ func sequences() []sequence {
 		randomSequences(),
 		// They make both create topics of their own.
 		coordinatorSequences,
+		shareStateSequences,
 		transactionSequences,
 		transactionalProduceSequences,
 		transactionalOffsetSequences,

@@ -92,6 +92,17 @@ var unordered = map[string][]string{
 	"ProduceResponseTopic":                                  {"Topic", "TopicID"},
 	"ProduceResponseTopicPartition":                         {"Partition"},
 
+	"InitializeShareGroupStateResponseTopic":           {"TopicID"},
+	"InitializeShareGroupStateResponseTopicPartition":  {"Partition"},
+	"ReadShareGroupStateResponseTopic":                 {"TopicID"},
+	"ReadShareGroupStateResponseTopicPartition":        {"Partition"},
+	"WriteShareGroupStateResponseTopic":                {"TopicID"},
+	"WriteShareGroupStateResponseTopicPartition":       {"Partition"},
+	"DeleteShareGroupStateResponseTopic":               {"TopicID"},
+	"DeleteShareGroupStateResponseTopicPartition":      {"Partition"},
+	"ReadShareGroupStateSummaryResponseTopic":          {"TopicID"},
+	"ReadShareGroupStateSummaryResponseTopicPartition": {"Partition"},
+
 	"AddPartitionsToTxnResponseTopic":                     {"Topic"},
 	"AddPartitionsToTxnResponseTopicPartition":            {"Partition"},
 	"AddPartitionsToTxnResponseTransaction":               {"TransactionalID"},
