@@ -66,9 +66,12 @@ func (h *Hashes) of(t Topic) uint64 {
 
 // Hash is the metadata hash of the topics of a group that are there (KIP-1101, class
 // Utils.computeGroupHash): 0 if there are none.
-func (h *Hashes) Hash(g *Group, topics Topics) int64 {
+func (h *Hashes) Hash(g *Group, topics Topics) int64 { return h.HashNames(g.Topics(), topics) }
+
+// HashNames is Hash for a group of any type that uses the named topics.
+func (h *Hashes) HashNames(names iter.Seq[string], topics Topics) int64 {
 	byName := map[string]uint64{}
-	for name := range g.Topics() {
+	for name := range names {
 		if t, ok := topics.ByName(name); ok {
 			byName[name] = h.of(t)
 		}

@@ -89,6 +89,8 @@ func (c *Core) mayCommit(now time.Time, req *kmsg.OffsetCommitRequest) (stale *s
 		return nil, kafka.ErrGroupIDNotFound
 	case !ok:
 		return nil, kafka.ErrIllegalGeneration
+	case e.share != nil:
+		return nil, kafka.ErrGroupIDNotFound
 	case e.foreign != nil:
 		return nil, e.foreign.mayCommit(req)
 	case e.consumer != nil:

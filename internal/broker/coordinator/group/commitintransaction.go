@@ -56,6 +56,8 @@ func (c *Core) mayCommitInTransaction(r *TransactionalCommit) kafka.ErrorCode {
 		return kafka.ErrCoordinatorNotAvailable
 	case !ok:
 		return kafka.ErrNone
+	case e.share != nil:
+		return kafka.ErrGroupIDNotFound
 	case e.foreign != nil:
 		return e.foreign.mayCommitInTransaction(r)
 	case e.consumer != nil:

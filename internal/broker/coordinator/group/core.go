@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/broker/coordinator/sharegroup"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -21,6 +22,7 @@ type Settings struct {
 	OffsetsRetention      time.Duration // offsets.retention.minutes
 	RetentionCheck        time.Duration // offsets.retention.check.interval.ms
 	Consumer              ConsumerSettings
+	Share                 ShareSettings
 }
 
 // ConsumerSettings are the configuration of groups of the consumer protocol.
@@ -78,6 +80,12 @@ type Options struct {
 	// Background has a question answered, at some time, by a call of Resolved. It may
 	// lose a question: then it is asked again.
 	Background func(Resolution)
+
+	// ShareConfig returns the current configuration of a share group.
+	ShareConfig func(group string) GroupConfig
+	// InitializeShares requests the initialization of a share group's new partitions, which
+	// starts with BeginShareInitialization. It must not block. A lost request is repeated.
+	InitializeShares func(group string)
 }
 
 // Core is the coordinator of the groups of one partition of __consumer_offsets. It
@@ -115,8 +123,12 @@ type Core struct {
 	background      func(Resolution)
 	hashes          consumergroup.Hashes
 	softGroups      map[string]*softGroup
-	// consumerBytes has one number: what the members of consumer groups hold.
+	// consumerBytes has one number: what the members of consumer and share groups hold.
 	consumerBytes *timeline.Map[struct{}, int64]
+
+	shareConfigOf    func(group string) GroupConfig
+	initializeShares func(group string)
+	softShares       map[string]*softShare
 }
 
 // entry is what a group id stands for: one of the three.
@@ -125,6 +137,7 @@ type entry struct {
 	// waiting answers. It is no part of what the registry reverts.
 	classic  *classicGroup
 	consumer *consumergroup.Group
+	share    *sharegroup.Group
 	foreign  *foreignGroup
 }
 
@@ -139,6 +152,8 @@ func New(o Options) *Core {
 
 		topics: o.Topics, recentlyDeleted: o.RecentlyDeleted, configOf: o.Config, background: o.Background, softGroups: map[string]*softGroup{},
 		consumerBytes: timeline.NewMap[struct{}, int64](o.Registry),
+
+		shareConfigOf: o.ShareConfig, initializeShares: o.InitializeShares, softShares: map[string]*softShare{},
 	}
 	c.cleanup.kind, c.deletion.kind = timerCleanup, timerDeletion
 	return c
@@ -153,6 +168,7 @@ func (c *Core) Loaded(now time.Time) {
 	c.tell(now)
 	c.timers.set(&c.cleanup, now.Add(c.settings.RetentionCheck))
 	c.deleteLate(now, c.recentlyDeleted())
+	c.loadedShares(now)
 	for _, id := range c.ids() {
 		if g := c.consumer(id); g != nil {
 			c.loadedConsumer(now, g)
@@ -178,6 +194,7 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 	c.tell(now)
 	var decisions []machine.Decision
 	var late lateMembers
+	var lateShares []*shareSession
 	for _, t := range c.timers.expired(now) {
 		if !t.ring() {
 			continue // what was worked off before has moved or stopped it
@@ -187,7 +204,10 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 			decisions = append(decisions, c.expireOffsets(now)...)
 			c.timers.set(&c.cleanup, now.Add(c.settings.RetentionCheck))
 		case timerDeletion:
+			decisions = append(decisions, c.forgetDeletedShareTopics()...)
 			decisions = append(decisions, c.deleteOffsetsOfTopics()...)
+		case timerShareSession:
+			lateShares = append(lateShares, t.share)
 		case timerConsumerSession, timerRevoke, timerConsumerJoin, timerConsumerSync:
 			if why, is := c.late(t); is && !late.add(t, why) {
 				c.timers.set(t, now) // the next tick finds those that are left
@@ -201,6 +221,7 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 			}
 		}
 	}
+	decisions = append(decisions, c.expireShareSessions(now, lateShares)...)
 	for _, g := range late.groups {
 		decisions = append(decisions, c.fenceLate(now, g))
 	}
@@ -247,7 +268,7 @@ func (c *Core) Unload(err kafka.ErrorCode) {
 func (c *Core) ids() []string {
 	var ids []string
 	for id, e := range c.groups.All() {
-		if e.foreign == nil {
+		if e.foreign == nil && e.share == nil {
 			ids = append(ids, id)
 		}
 	}

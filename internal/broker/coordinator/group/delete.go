@@ -12,6 +12,8 @@ func (c *Core) Delete(group string, reply func(kafka.ErrorCode)) machine.Decisio
 	switch {
 	case !ok:
 		code = kafka.ErrGroupIDNotFound
+	case e.share != nil:
+		return c.deleteShare(e.share, reply)
 	case e.foreign != nil:
 		code = e.foreign.mayDelete()
 	case e.consumer != nil && e.consumer.Size() > 0:

@@ -84,6 +84,8 @@ func words(filter []string, trim func(string) string) []string {
 
 func (e *entry) listed() (protocolType, state, groupType string) {
 	switch {
+	case e.share != nil:
+		return shareType, e.share.State(), shareType
 	case e.foreign != nil:
 		return string(e.foreign.kind), e.foreign.state(), string(e.foreign.kind)
 	case e.consumer != nil:

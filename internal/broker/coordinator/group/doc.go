@@ -97,6 +97,11 @@
 //	consumer_offsets.go   who may commit and fetch
 //	consumer_describe.go  ConsumerGroupDescribe
 //
+//	share.go             ShareGroupHeartbeat
+//	share_session.go     sessions of members, and what is known beside the log
+//	share_describe.go    ShareGroupDescribe
+//	share_partitions.go  the steps that create, reset and delete the state of partitions
+//
 //	replay.go        from records to state
 //	records.go       from state to records
 package group

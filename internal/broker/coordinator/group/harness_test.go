@@ -23,6 +23,8 @@ type rig struct {
 	recent    []DeletedTopic
 	config    GroupConfig
 	questions []Resolution // that nobody has answered yet
+
+	initializations []string // share groups that have requested one
 }
 
 // counter is a source of member ids that people can read.
@@ -41,6 +43,7 @@ func defaults() Settings {
 	return Settings{
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second,
 		MaxSize: 1<<31 - 1, OffsetMetadataMax: 4096, OffsetsRetention: 7 * 24 * time.Hour, RetentionCheck: 10 * time.Minute,
+		Share: ShareSettings{MaxSize: 200, InitializeRetry: 30 * time.Second},
 		Consumer: ConsumerSettings{
 			MaxSize: 1<<31 - 1, Assignors: []string{"uniform", "range"}, RegexRefresh: 10 * time.Minute, Upgrade: true, Downgrade: true, Mixed: true,
 		},
@@ -66,10 +69,12 @@ func (r *rig) restart() {
 func (r *rig) options(registry *timeline.Registry) Options {
 	return Options{
 		Registry: registry, Settings: r.settings, Random: r.random,
-		Topics:          func() consumergroup.Topics { return r.cluster.now() },
-		RecentlyDeleted: func() []DeletedTopic { return r.recent },
-		Config:          func(string) GroupConfig { return r.config },
-		Background:      func(q Resolution) { r.questions = append(r.questions, q) },
+		Topics:           func() consumergroup.Topics { return r.cluster.now() },
+		RecentlyDeleted:  func() []DeletedTopic { return r.recent },
+		Config:           func(string) GroupConfig { return r.config },
+		ShareConfig:      func(string) GroupConfig { return r.config },
+		InitializeShares: func(group string) { r.initializations = append(r.initializations, group) },
+		Background:       func(q Resolution) { r.questions = append(r.questions, q) },
 	}
 }
 

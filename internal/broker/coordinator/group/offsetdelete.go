@@ -16,7 +16,7 @@ func (c *Core) DeleteOffsets(req *kmsg.OffsetDeleteRequest, reply func(*kmsg.Off
 	switch {
 	case req.Group == "":
 		code = kafka.ErrInvalidGroupID
-	case !ok:
+	case !ok, e.share != nil:
 		code = kafka.ErrGroupIDNotFound
 	case e.foreign != nil:
 		code = e.foreign.mayDeleteOffsets()

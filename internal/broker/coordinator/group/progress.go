@@ -70,5 +70,8 @@ func (c *Core) Membership(id string) (state string, members int) {
 	if e, ok := c.groups.GetCommitted(id); ok && e.consumer != nil {
 		return e.consumer.State(), e.consumer.Size()
 	}
+	if e, ok := c.groups.GetCommitted(id); ok && e.share != nil {
+		return e.share.State(), e.share.Size()
+	}
 	return "", 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
+	"barnabas/internal/broker/coordinator/sharegroup"
 	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
@@ -45,6 +46,10 @@ func (c *Core) Replay(r machine.Replayed) error {
 		v, _ := value.(*grouprec.GroupMetadataValue)
 		c.replayGroup(k.Group, v)
 	default:
+		if sharegroup.Is(key.Type()) {
+			c.replayShare(key, value)
+			return nil
+		}
 		if consumergroup.Is(key.Type()) {
 			c.replayConsumer(key, value)
 			return nil

@@ -9,13 +9,14 @@ import (
 type timerKind uint8
 
 const (
-	timerSession  timerKind = iota // a member has to be heard of
-	timerPending                   // a member has to join with the id it was given
-	timerInitial                   // the delay before the first rebalance
-	timerJoin                      // the members have to join
-	timerSync                      // the members have to fetch their assignments
-	timerCleanup                   // offsets expire
-	timerDeletion                  // offsets of deleted topics have to go
+	timerSession      timerKind = iota // a member has to be heard of
+	timerPending                       // a member has to join with the id it was given
+	timerInitial                       // the delay before the first rebalance
+	timerJoin                          // the members have to join
+	timerSync                          // the members have to fetch their assignments
+	timerCleanup                       // offsets expire
+	timerDeletion                      // offsets of deleted topics have to go
+	timerShareSession                  // a member of a share group has to send a heartbeat
 
 	// Of members of consumer groups.
 	timerConsumerSession // a member has to be heard of
@@ -36,6 +37,7 @@ type timer struct {
 	kind     timerKind
 	group    *classicGroup
 	member   *member
+	share    *shareSession
 	pending  string
 	consumer *memberTimers
 }

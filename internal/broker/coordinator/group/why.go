@@ -27,6 +27,10 @@ const (
 	CauseNotRevoked Cause = "revocation-expired" // a member did not let go of partitions in max.poll.interval.ms
 	CauseNotJoined  Cause = "rejoin-expired"     // a classic member did not join again in its rebalance timeout
 	CauseConverted  Cause = "protocol-converted" // the group went from one protocol to the other
+
+	// Of share groups alone.
+	CauseInitialized   Cause = "partitions-initialized"  // new partitions have state and can be assigned
+	CauseReinitialized Cause = "initialization-repeated" // the new epoch fences the earlier attempt
 )
 
 // Outcome says how a rebalance ended.
@@ -139,6 +143,8 @@ func (c *Core) Why(now time.Time, id string) ([]Rebalance, bool) {
 	var members int
 	e, ok := c.groups.Get(id)
 	switch {
+	case ok && e.share != nil:
+		h, generation, members = &c.softShare(id).history, e.share.Epoch, e.share.Size()
 	case ok && e.classic != nil:
 		h, generation, members = &e.classic.history, e.classic.generation, e.classic.size()
 	case ok && e.consumer != nil:
