@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/broker/coordinator/cluster"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/runtime"
+	"barnabas/internal/broker/coordinator/shareoffsets"
 	"barnabas/internal/broker/coordinator/sharestore"
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/membership"
@@ -54,6 +55,7 @@ type broker struct {
 
 	shareCoordinator *sharestore.Coordinator
 	shareStates      *sharestore.Router // the sharestate.Store of this broker
+	shareOffsets     *shareoffsets.Coordinator
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests
@@ -95,6 +97,7 @@ func (n *broker) assemble() error {
 	n.makeTransactions()
 	n.makeShareCoordinator()
 	n.makeWatcher()
+	n.makeShareOffsets()
 	n.telemetry = telemetry.New(telemetry.Options{
 		Resources: n.telemetryResources, NewID: func() (kafka.UUID, error) { return kafka.RandomUUID(rand.Reader) },
 		MaxBytes: func() int { return int(n.effective.Load().Telemetry.MaxBytes) },
@@ -153,6 +156,7 @@ func (n *broker) handlerOptions() api.Options {
 	o.Transactions = n.transactions
 	o.ShareCoordinator = n.shareCoordinator
 	o.ShareStates = n.shareStates
+	o.ShareOffsets = n.shareOffsets
 	o.Markers = localMarkers{n}
 	o.Ports = func(name string) int { return int(n.address(name).Port()) }
 	return o
@@ -206,6 +210,9 @@ func (n *broker) discard() error {
 	if srv := n.server.Load(); srv != nil {
 		err = srv.Close()
 	}
+	if n.shareOffsets != nil {
+		n.shareOffsets.Close()
+	}
 	if n.shareStates != nil {
 		n.closeShareCoordinator()
 	}
@@ -236,6 +243,7 @@ func (n *broker) stopServing(ctx context.Context) error {
 	}
 	// Who waits for a rebalance or for records is answered before the answers are
 	// waited for.
+	n.shareOffsets.Close()
 	n.closeShareCoordinator()
 	n.transactions.Close()
 	n.groups.Close()

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/runtime"
+	"barnabas/internal/broker/coordinator/sharegroup"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -29,14 +30,17 @@ func (n *broker) makeGroups() error {
 	if err != nil {
 		return err
 	}
+	settings.Share = group.ShareSettings{MaxSize: c.Share.MaxSize, InitializeRetry: c.Share.InitializeRetryInterval}
 	n.groupRules = settings
 	n.groups = runtime.New(runtime.Options[*group.Core]{
 		Topic: kafka.ConsumerOffsetsTopic,
 		New: func(_ int32, r *timeline.Registry) *group.Core {
 			return group.New(group.Options{
 				Registry: r, Settings: settings, Random: rand.Reader, Background: n.askLater, Config: n.groupConfig,
-				Topics:          func() consumergroup.Topics { return n.topics.Load() },
-				RecentlyDeleted: func() []group.DeletedTopic { return n.topics.Load().deleted },
+				Topics:           func() consumergroup.Topics { return n.topics.Load() },
+				RecentlyDeleted:  func() []group.DeletedTopic { return n.topics.Load().deleted },
+				ShareConfig:      n.shareMembershipConfig,
+				InitializeShares: func(id string) { n.shareOffsets.Initialize(id) },
 			})
 		},
 		Wheel: n.wheel, Now: n.clock.Now, Log: n.log.With("part", "groups"),
@@ -49,13 +53,17 @@ func (n *broker) makeGroups() error {
 
 // groupConfig is what is configured for a consumer group now.
 func (n *broker) groupConfig(id string) group.GroupConfig {
-	var overrides map[string]string
+	return group.GroupConfig(n.effective.Load().ConsumerGroup(n.groupOverrides(id)))
+}
+
+// groupOverrides returns the keys that are set on a group, or nil.
+func (n *broker) groupOverrides(id string) map[string]string {
 	if img := n.topics.Load(); img != nil {
 		if set := img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}); set.Len() > 0 {
-			overrides = maps.Collect(set.All())
+			return maps.Collect(set.All())
 		}
 	}
-	return group.GroupConfig(n.effective.Load().ConsumerGroup(overrides))
+	return nil
 }
 
 // appendLinger is how long a batch of the coordinator waits for more; negative:
@@ -228,6 +236,9 @@ func (n *broker) groupCensus() (groups group.Census, offsets int, ok bool) {
 	}
 	for _, state := range []string{consumergroup.StateEmpty, consumergroup.StateAssigning, consumergroup.StateReconciling, consumergroup.StateStable} {
 		groups[group.CensusKey{Type: "consumer", State: state}] = 0
+	}
+	for _, state := range []string{sharegroup.StateEmpty, sharegroup.StateStable} {
+		groups[group.CensusKey{Type: "share", State: state}] = 0
 	}
 	for range partitions {
 		select {

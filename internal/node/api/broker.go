@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/base/retry"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/runtime"
+	"barnabas/internal/broker/coordinator/shareoffsets"
 	"barnabas/internal/broker/coordinator/sharestore"
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/producerid"
@@ -83,6 +84,8 @@ type Options struct {
 	// of all nodes; Broker alone needs them.
 	ShareCoordinator *sharestore.Coordinator
 	ShareStates      sharestate.Store
+	// ShareOffsets changes and describes the offsets of share groups; Broker alone needs it.
+	ShareOffsets *shareoffsets.Coordinator
 	// ValidateSecurity checks a change of the dynamic configuration against the listeners' stores.
 	ValidateSecurity func(current *config.Broker, level config.Level, wanted map[string]string, named []string) error
 	// Ports are the ports that listeners are bound to, by name of the listener:
@@ -165,6 +168,12 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.WriteTxnMarkers:      (*Broker).writeTxnMarkers,
 		kmsg.DescribeTransactions: (*Broker).describeTransactions,
 		kmsg.ListTransactions:     (*Broker).listTransactions,
+
+		kmsg.ShareGroupHeartbeat:       (*Broker).shareGroupHeartbeat,
+		kmsg.ShareGroupDescribe:        (*Broker).shareGroupDescribe,
+		kmsg.DescribeShareGroupOffsets: (*Broker).describeShareGroupOffsets,
+		kmsg.AlterShareGroupOffsets:    (*Broker).alterShareGroupOffsets,
+		kmsg.DeleteShareGroupOffsets:   (*Broker).deleteShareGroupOffsets,
 
 		kmsg.InitializeShareGroupState:  (*Broker).initializeShareGroupState,
 		kmsg.ReadShareGroupState:        (*Broker).readShareGroupState,

@@ -10,9 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// textShareGroup says why a share group cannot be deleted.
-const textShareGroup = "Share groups are not part of this release; their state cannot be deleted."
-
 // deleteGroups serves DeleteGroups v0-v3; v3 has texts (KIP-1331). A group that is
 // named twice is deleted once; those that the client may not delete come last.
 func (b *Broker) deleteGroups(c *call) {
@@ -42,16 +39,18 @@ func (b *Broker) deleteGroups(c *call) {
 			answers[i] = deletion(id, code)
 			all.done()
 		}
-		b.withGroup(id, func(core *group.Core, _ time.Time) machine.Decision { return core.Delete(id, answer) }, answer)
+		b.withGroup(id, func(core *group.Core, _ time.Time) machine.Decision {
+			if core.IsShare(id) {
+				b.ShareOffsets.DeleteGroup(id, answer)
+				return machine.Decision{}
+			}
+			return core.Delete(id, answer)
+		}, answer)
 	}
 }
 
 func deletion(id string, code kafka.ErrorCode) kmsg.DeleteGroupsResponseGroup {
 	g := kmsg.NewDeleteGroupsResponseGroup()
 	g.Group, g.ErrorCode = id, int16(code)
-	if code == kafka.ErrUnsupportedVersion {
-		text := textShareGroup
-		g.ErrorMessage = &text
-	}
 	return g
 }

@@ -30,6 +30,8 @@
 //	brokerloggers.go           levels of this node's loggers
 //	groups.go                  which coordinator a group has
 //	sharegroupstate.go         the five requests to the share coordinator
+//	sharegroups.go             ShareGroupHeartbeat, ShareGroupDescribe
+//	sharegroupoffsets.go       DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets
 //	transactions.go            which partitions may be in a transaction
 //	repeats.go                 how often a request may name one thing
 //	gathering.go               answers whose parts come from several coordinators

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,6 +59,12 @@ func (w *Watcher) highWatermarks(samples []lag.Sample) map[kafka.TopicPartition]
 	}
 	ctx, cancel := w.reportContext()
 	defer cancel()
+	return w.HighWatermarks(ctx, partitions)
+}
+
+// HighWatermarks returns the ends of the partitions whose leaders, this broker included, respond
+// before ctx is done.
+func (w *Watcher) HighWatermarks(ctx context.Context, partitions []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
 	ends := w.opts.Cluster.HighWatermarks(ctx, partitions)
 	for _, tp := range partitions {
 		if end := w.endOf(tp); end >= 0 {
