@@ -20,6 +20,7 @@ func sequences() []sequence {
 		offsetSequences,
 		consumerGroupSequences,
 		upgradeSequences,
+		shareGroupSequences,
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,
