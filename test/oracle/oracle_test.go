@@ -42,6 +42,8 @@ var serverProperties = []string{
 	"group.consumer.assignment.interval.ms=0",
 	"group.consumer.min.session.timeout.ms=1000",
 	"group.consumer.min.heartbeat.interval.ms=100",
+	"group.share.min.session.timeout.ms=1000",
+	"group.share.min.heartbeat.interval.ms=100",
 }
 
 func startApache(t *testing.T) *kit.Node {

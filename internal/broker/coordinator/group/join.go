@@ -56,7 +56,7 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 	case ok && e.consumer != nil && e.consumer.Size() > 0:
 		return c.joinConsumer(r, e.consumer)
 	case ok && e.share != nil:
-		return r.refuse(req.MemberID, kafka.ErrInconsistentGroupProtocol)
+		return r.refuse("", kafka.ErrInconsistentGroupProtocol)
 	case ok && e.foreign != nil && !e.foreign.replaceable():
 		return r.refuse("", kafka.ErrInconsistentGroupProtocol)
 	case req.MemberID != "":

@@ -85,6 +85,9 @@ func replaceable(stored sharestate.State, epoch int32, start kafka.Offset) bool 
 }
 
 func (c *Coordinator) endInitialization(id string, stored sharegroup.Set) sharestate.Error {
+	if len(stored) == 0 {
+		return sharestate.Error{}
+	}
 	return c.step(id, func(core *group.Core, _ time.Time, done func(group.ShareStep)) machine.Decision {
 		return core.EndShareInitialization(id, stored, done)
 	}).Error
