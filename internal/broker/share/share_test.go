@@ -97,6 +97,19 @@ func TestAResetIsNoticedBeforeTheNextDelivery(t *testing.T) {
 	}
 }
 
+// The coordinator accepts a state epoch above its own, and those of a deleted group start again.
+func TestAnExpiredLockWritesNothingToAGroupThatWasCreatedAgain(t *testing.T) {
+	b := newBench(t)
+	b.logs[0].append(10)
+	old := b.member("old")
+	old.send(from(0)).want("0:0-9#1")
+	old.send(ack(0, 4, inflight.Accept), onlyAcks).want("")
+	b.store.initialize(0, 1, sharestate.NoStart)
+	b.pass(lockDuration)
+	b.eventually("the locks end", func() bool { return b.Stats().LockTimeouts == 5 })
+	b.member("new").send(from(0)).want("0:0-9#1")
+}
+
 func TestAFencedWriteFailsItsAcknowledgementsAndReloads(t *testing.T) {
 	b := newBench(t)
 	b.logs[0].append(5)

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"math"
 	"time"
 
 	"barnabas/internal/base/workers"
@@ -17,7 +18,8 @@ const retryDelay = 100 * time.Millisecond
 //
 // Nobody tells a leader that a group's offsets were reset or deleted. So a slot that is new, or was
 // away, gets records only after a confirmation that began later: a load, or a summary that equals
-// what this leader stored last.
+// what this leader stored last. A write after a pause also waits for one, because the coordinator
+// of a group that was deleted and created again would accept it.
 type storeState struct {
 	busy    bool
 	retryAt time.Time // no operation begins earlier; zero if the last one succeeded
@@ -26,6 +28,10 @@ type storeState struct {
 	stored sharestate.State
 	// unsure says that a write has failed since, which may have been stored.
 	unsure bool
+	// trustedUntil is awayLimit after the last operation that succeeded.
+	trustedUntil time.Time
+	// unwritten is the write that waits for a confirmation. Its ticket is 0 if there is none.
+	unwritten inflight.Write
 	// Confirmations are numbered from 1.
 	begun, confirmed, wanted uint64
 	// confirmedLast makes writes and confirmations take turns.
@@ -45,14 +51,14 @@ func (p *partition) driveStore() {
 		}
 		return
 	}
-	wanted := s.wanted > s.confirmed
-	if !wanted || s.confirmedLast {
-		if w, ok := p.core.NextWrite(); ok {
-			p.write(w)
-			return
-		}
+	if s.unwritten.Ticket == 0 {
+		s.unwritten, _ = p.core.NextWrite()
 	}
-	if wanted {
+	wanted := s.wanted > s.confirmed
+	switch writes := s.unwritten.Ticket != 0; {
+	case writes && (!wanted || s.confirmedLast) && p.m.opts.Now().Before(s.trustedUntil):
+		p.write()
+	case writes || wanted:
 		p.confirm()
 	}
 }
@@ -128,6 +134,7 @@ func (p *partition) install(state sharestate.State, initial kafka.Offset) {
 	p.core = core
 	p.m.count.loads.Add(1)
 	p.store.unsure = false
+	p.store.unwritten = inflight.Write{}
 	p.store.stored = sharestate.State{StateEpoch: state.StateEpoch, Start: state.Start, Complete: sharestate.UnknownComplete}
 	p.sendLetters()
 	p.confirmed()
@@ -156,8 +163,10 @@ func (p *partition) pause(err sharestate.Error) {
 	p.store.retryAt = p.m.opts.Now().Add(retryDelay)
 }
 
-func (p *partition) write(w inflight.Write) {
+func (p *partition) write() {
 	log := p.log
+	w := p.store.unwritten
+	p.store.unwritten = inflight.Write{}
 	p.store.busy = true
 	p.store.confirmedLast = false
 	p.m.opts.Store.Write(p.key, w.Change, func(err sharestate.Error) {
@@ -180,6 +189,7 @@ func (p *partition) written(w inflight.Write, err sharestate.Error) {
 	}
 	positioned := p.store.stored.Start == sharestate.NoStart
 	p.core.Committed()
+	p.store.trustedUntil = p.m.opts.Now().Add(awayLimit)
 	p.store.failure = sharestate.Error{}
 	p.store.unsure = false
 	p.store.stored.Start = w.Change.Start
@@ -202,6 +212,7 @@ func (p *partition) confirm() {
 			switch {
 			case err.Code != kafka.ErrNone && !fences(err.Code):
 				p.pause(err)
+				p.endWaits(math.MaxUint64, clientError(err))
 			case err.Code != kafka.ErrNone || !p.store.agrees(summary):
 				p.unload(sharestate.Error{Code: kafka.ErrNotLeaderOrFollower})
 			default:
@@ -221,11 +232,12 @@ func (s *storeState) agrees(summary sharestate.State) bool {
 		return summary.Start >= s.stored.Start
 	}
 	counted := summary.Complete != sharestate.UnknownComplete && s.stored.Complete != sharestate.UnknownComplete
-	return summary.Start == s.stored.Start && (!counted || summary.Complete == s.stored.Complete)
+	return summary.Start == s.stored.Start && (!counted || summary.Complete >= s.stored.Complete) // the coordinator keeps the highest
 }
 
 func (p *partition) confirmed() {
 	p.store.confirmed = p.store.begun
+	p.store.trustedUntil = p.m.opts.Now().Add(awayLimit)
 	if !p.store.unsure {
 		p.store.failure = sharestate.Error{}
 	}
