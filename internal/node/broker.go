@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/broker/producerid"
 	"barnabas/internal/broker/replica"
+	"barnabas/internal/broker/share"
 	"barnabas/internal/config"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/kraft/metadata/image"
@@ -56,6 +57,7 @@ type broker struct {
 	shareCoordinator *sharestore.Coordinator
 	shareStates      *sharestore.Router // the sharestate.Store of this broker
 	shareOffsets     *shareoffsets.Coordinator
+	shares           *share.Manager
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests
@@ -96,6 +98,7 @@ func (n *broker) assemble() error {
 	}
 	n.makeTransactions()
 	n.makeShareCoordinator()
+	n.makeShares()
 	n.makeWatcher()
 	n.makeShareOffsets()
 	n.telemetry = telemetry.New(telemetry.Options{
@@ -157,6 +160,7 @@ func (n *broker) handlerOptions() api.Options {
 	o.ShareCoordinator = n.shareCoordinator
 	o.ShareStates = n.shareStates
 	o.ShareOffsets = n.shareOffsets
+	o.Shares = n.shares
 	o.Markers = localMarkers{n}
 	o.Ports = func(name string) int { return int(n.address(name).Port()) }
 	return o
@@ -213,6 +217,9 @@ func (n *broker) discard() error {
 	if n.shareOffsets != nil {
 		n.shareOffsets.Close()
 	}
+	if n.shares != nil {
+		n.shares.Close()
+	}
 	if n.shareStates != nil {
 		n.closeShareCoordinator()
 	}
@@ -244,6 +251,7 @@ func (n *broker) stopServing(ctx context.Context) error {
 	// Who waits for a rebalance or for records is answered before the answers are
 	// waited for.
 	n.shareOffsets.Close()
+	n.shares.Close()
 	n.closeShareCoordinator()
 	n.transactions.Close()
 	n.groups.Close()

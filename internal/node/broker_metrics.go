@@ -13,6 +13,7 @@ func (n *broker) metricSources() []metrics.Source {
 	return []metrics.Source{
 		n.tellState, n.tellReplicas, n.tellGroups, n.tellTransactions, n.tellHoldups, n.tellDirectories, n.tellRecovery,
 		n.tellTelemetry, n.tellGroupLag, n.reportRepairs, n.collectTopicMetrics, n.collectTieringMetrics,
+		n.collectShareMetrics,
 		n.collectShareCoordinatorMetrics,
 	}
 }

@@ -18,6 +18,7 @@ func (n *broker) publishers() []loader.Publisher {
 		{Name: "transactions", Publish: n.publishTransactions},
 		{Name: "share coordinator", Publish: n.publishShareCoordinator},
 		{Name: "image", Publish: func(d *image.Delta) { n.image.Store(d.New) }},
+		{Name: "share partitions", Publish: n.publishShares},
 		{Name: "membership", Publish: n.publishMembership},
 		{Name: "forwarded requests", Publish: func(d *image.Delta) { n.waits.advance(d.New.Position.Offset) }},
 	}

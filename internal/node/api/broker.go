@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/producerid"
 	"barnabas/internal/broker/replica"
+	"barnabas/internal/broker/share"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/kraft/metadata/image"
@@ -77,6 +78,8 @@ type Options struct {
 	GroupSettings *group.Settings
 	// Transactions is the transaction coordinator of this node; Broker alone needs it.
 	Transactions *transactions.Coordinator
+	// Shares holds the share sessions and share partitions; Broker alone needs it.
+	Shares *share.Manager
 	// Markers writes markers to partitions that are led here; Broker alone needs it.
 	Markers   transactions.Partitions
 	Telemetry *telemetry.Manager
@@ -180,6 +183,9 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 		kmsg.WriteShareGroupState:       (*Broker).writeShareGroupState,
 		kmsg.DeleteShareGroupState:      (*Broker).deleteShareGroupState,
 		kmsg.ReadShareGroupStateSummary: (*Broker).readShareGroupStateSummary,
+
+		kmsg.ShareFetch:       (*Broker).shareFetch,
+		kmsg.ShareAcknowledge: (*Broker).shareAcknowledge,
 
 		kmsg.DescribeClientQuotas: (*Broker).describeClientQuotas,
 		kmsg.AlterClientQuotas:    (*Broker).forward,

@@ -33,6 +33,7 @@
 //	sharegroups.go             ShareGroupHeartbeat, ShareGroupDescribe
 //	sharegroupoffsets.go       DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets
 //	transactions.go            which partitions may be in a transaction
+//	sharesession.go            what ShareFetch and ShareAcknowledge have in common
 //	repeats.go                 how often a request may name one thing
 //	gathering.go               answers whose parts come from several coordinators
 //	throttle.go                quotas applied to requests; clientquotas.go describes and alters them

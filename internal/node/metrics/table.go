@@ -112,6 +112,21 @@ const (
 	GroupStuck
 	GroupRowsDropped
 
+	// Share groups, on the leaders of their partitions.
+	ShareSessions
+	ShareSessionPartitions
+	ShareSessionsRefused
+	SharePartitions
+	SharePartitionLoads
+	ShareFailedWrites
+	ShareRecordsInFlight
+	ShareRecordsAcquired
+	ShareDeliveries
+	ShareRedeliveries
+	ShareAcknowledgements
+	ShareLockTimeouts
+	ShareRecordsArchived
+
 	// What clients push of theirs.
 	QuotaThrottled
 	QuotaThrottleTime
@@ -374,7 +389,7 @@ var table = [idCount]Metric{
 	ISRShrinks:             {"kafka_server_replicamanager_isrshrinks_total", Counter, "", "ISR changes by which a leader here removed lagging followers. Removals by the controller, of fenced or stopping brokers, are not counted.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
 	ISRExpands:             {"kafka_server_replicamanager_isrexpands_total", Counter, "", "ISR changes by which a leader here added a follower.", "kafka.server:type=ReplicaManager,name=IsrExpandsPerSec"},
 	ISRUpdatesFailed:       {"kafka_server_replicamanager_failedisrupdates_total", Counter, "", "Proposed ISR changes that the controller rejected or that did not reach it; each attempt counts.", "kafka.server:type=ReplicaManager,name=FailedIsrUpdatesPerSec"},
-	PurgatorySize:          {"kafka_server_delayedoperationpurgatory_purgatorysize", Gauge, "delayedOperation", "Requests that wait: Fetch for data, Produce for replicas or the disk. DeleteRecords counts the partitions that wait for followers.", "kafka.server:type=DelayedOperationPurgatory,name=PurgatorySize,delayedOperation=*"},
+	PurgatorySize:          {"kafka_server_delayedoperationpurgatory_purgatorysize", Gauge, "delayedOperation", "Requests that wait: Fetch and ShareFetch for data, Produce for replicas or the disk. DeleteRecords counts the partitions that wait for followers.", "kafka.server:type=DelayedOperationPurgatory,name=PurgatorySize,delayedOperation=*"},
 	ProduceExpired:         {"kafka_server_delayedproducemetrics_expires_total", Counter, "", "Produce requests that timed out in the purgatory.", "kafka.server:type=DelayedProduceMetrics,name=ExpiresPerSec"},
 	FetchExpired:           {"kafka_server_delayedfetchmetrics_expires_total", Counter, "fetcherType", "Fetch requests that reached their maximum wait. This is normal for idle partitions.", "kafka.server:type=DelayedFetchMetrics,name=ExpiresPerSec,fetcherType=*"},
 	FetchSessions:          {"kafka_server_fetchsessioncache_numincrementalfetchsessions", Gauge, "", "Fetch sessions.", "kafka.server:type=FetchSessionCache,name=NumIncrementalFetchSessions"},
@@ -386,6 +401,20 @@ var table = [idCount]Metric{
 	GroupLagTime:     {"barnabas_group_lag_seconds", Gauge, "group topic partition", "How long unread records have been waiting, as far as this node has observed.", ""},
 	GroupStuck:       {"barnabas_group_stuck", Gauge, "group topic partition", "1 if the group has members, there are records to read, and the offset has not moved for a minute.", ""},
 	GroupRowsDropped: {"barnabas_group_lag_dropped", Gauge, "", "Group partitions omitted because of the limit of 10,000. Whole groups are omitted: first those without members, then the largest.", ""},
+
+	ShareSessions:          {"kafka_server_sharesessioncache_sharesessionscount", Gauge, "", "Share sessions.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
+	ShareSessionPartitions: {"kafka_server_sharesessioncache_sharepartitionscount", Gauge, "", "Partitions in share sessions.", "kafka.server:type=ShareSessionCache,name=SharePartitionsCount"},
+	ShareSessionsRefused:   {"barnabas_share_sessions_refused_total", Counter, "", "Requests that got SHARE_SESSION_LIMIT_REACHED.", ""},
+	SharePartitions:        {"barnabas_share_partitions", Gauge, "", "Share partitions in the memory of this broker.", ""},
+	SharePartitionLoads:    {"barnabas_share_partition_loads_total", Counter, "", "Times that the state of a share partition was loaded from its share coordinator.", "kafka.server:type=ShareGroupMetrics,name=PartitionLoadTimeMs (its count)"},
+	ShareFailedWrites:      {"barnabas_share_failed_writes_total", Counter, "", "Changes of share partitions that the share coordinator refused or did not confirm.", ""},
+	ShareRecordsInFlight:   {"barnabas_share_records_in_flight", Gauge, "", "Offsets between the start and the end of the share partitions that this broker leads.", "kafka.server:type=SharePartitionMetrics,name=InFlightMessageCount"},
+	ShareRecordsAcquired:   {"barnabas_share_records_acquired", Gauge, "", "Records that members of share groups have locked.", ""},
+	ShareDeliveries:        {"barnabas_share_deliveries_total", Counter, "", "Records delivered to members of share groups.", ""},
+	ShareRedeliveries:      {"barnabas_share_redeliveries_total", Counter, "", "Deliveries of records that had been delivered to the group before.", ""},
+	ShareAcknowledgements:  {"kafka_server_sharegroupmetrics_recordacknowledgements_total", Counter, "ackType", "Records acknowledged: Accept, Release, Reject or Renew. Release includes the records of closed sessions.", "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec"},
+	ShareLockTimeouts:      {"barnabas_share_lock_timeouts_total", Counter, "", "Records whose acquisition lock expired.", "kafka.server:type=SharePartitionMetrics,name=AcquisitionLockTimeoutPerSec"},
+	ShareRecordsArchived:   {"barnabas_share_records_archived_total", Counter, "", "Records that a share group gave up on, after a rejection or at the delivery limit.", ""},
 
 	QuotaThrottled:    {"barnabas_quota_throttled_total", Counter, "quota", "Requests or connections that a client quota has throttled.", ""},
 	QuotaThrottleTime: {"barnabas_quota_throttle_seconds_total", Counter, "quota", "The sum of their throttle times.", "kafka.server:type=Produce, Fetch, Request or ControllerMutation: throttle-time"},

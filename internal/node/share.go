@@ -1,0 +1,81 @@
+package node
+
+import (
+	"maps"
+	"slices"
+
+	"barnabas/internal/broker/share"
+	"barnabas/internal/config"
+	"barnabas/internal/kraft/metadata/image"
+	"barnabas/internal/node/metrics"
+	"barnabas/internal/protocol/kafka"
+)
+
+// deadLettersLevel is the level of share.version that enables dead letters (KIP-1191).
+const deadLettersLevel = 2
+
+// makeShares needs the replicas and the store of share partitions.
+func (n *broker) makeShares() {
+	n.shares = share.New(share.Options{
+		Open:        n.openShareLog,
+		Store:       n.shareStates,
+		Config:      n.sharePartitionConfig,
+		MaxSessions: n.config.Share.MaxShareSessions,
+		Wheel:       n.wheel,
+		Now:         n.clock.Now,
+		Log:         n.log.With("part", "share partitions"),
+	})
+}
+
+func (n *broker) openShareLog(id share.ID, wake func()) (share.Log, kafka.ErrorCode) {
+	reader, code := n.replicas.OpenReader(id.Topic, id.Partition, wake)
+	if code != kafka.ErrNone {
+		return nil, code
+	}
+	return reader, kafka.ErrNone
+}
+
+// sharePartitionConfig returns the settings of a share group that apply at the current share.version.
+func (n *broker) sharePartitionConfig(group string) config.ShareGroup {
+	img := n.Image()
+	overrides := img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: group})
+	c := n.effective.Load().ShareGroup(maps.Collect(overrides.All()))
+	if img.Features.Level(kafka.FeatureShare) < deadLettersLevel {
+		c.DeadLetterTopic = ""
+	}
+	return c
+}
+
+// publishShares tells the share partitions of new settings and leaders. Image returns d.New already.
+func (n *broker) publishShares(d *image.Delta) {
+	if len(d.Features) > 0 || slices.ContainsFunc(d.Configs, func(r image.ConfigResource) bool { return r.Type != image.TopicResource }) {
+		n.shares.Reconfigure()
+		return
+	}
+	if len(d.Topics) > 0 {
+		n.shares.Recheck(func(id share.ID) bool {
+			return d.Old.Topics.Partition(id.Topic, id.Partition) != d.New.Topics.Partition(id.Topic, id.Partition)
+		})
+	}
+}
+
+func (n *broker) collectShareMetrics(s *metrics.Scrape) {
+	st := n.shares.Stats()
+	s.Set(metrics.ShareSessions, float64(st.Sessions))
+	s.Set(metrics.ShareSessionPartitions, float64(st.SessionPartitions))
+	s.Set(metrics.ShareSessionsRefused, float64(st.SessionsRefused))
+	s.Set(metrics.SharePartitions, float64(st.Partitions))
+	s.Set(metrics.SharePartitionLoads, float64(st.Loads))
+	s.Set(metrics.ShareFailedWrites, float64(st.FailedWrites))
+	s.Set(metrics.PurgatorySize, float64(st.FetchesWaiting), "ShareFetch")
+	s.Set(metrics.ShareRecordsInFlight, float64(st.InFlight))
+	s.Set(metrics.ShareRecordsAcquired, float64(st.Acquired))
+	s.Set(metrics.ShareDeliveries, float64(st.Delivered))
+	s.Set(metrics.ShareRedeliveries, float64(st.Redelivered))
+	s.Set(metrics.ShareAcknowledgements, float64(st.Accepted), "Accept")
+	s.Set(metrics.ShareAcknowledgements, float64(st.Released), "Release")
+	s.Set(metrics.ShareAcknowledgements, float64(st.Rejected), "Reject")
+	s.Set(metrics.ShareAcknowledgements, float64(st.Renewed), "Renew")
+	s.Set(metrics.ShareLockTimeouts, float64(st.LockTimeouts))
+	s.Set(metrics.ShareRecordsArchived, float64(st.Archived))
+}
