@@ -80,6 +80,7 @@ func tables() []table {
 			kmsg.FindCoordinator: {group}, kmsg.DeleteRecords: {topic}, kmsg.DescribeLogDirs: {cluster}, kmsg.AlterReplicaLogDirs: {cluster},
 			kmsg.AddPartitionsToTxn: {tx, cluster}, kmsg.AddOffsetsToTxn: {tx}, kmsg.TxnOffsetCommit: {tx}, kmsg.EndTxn: {tx}, kmsg.WriteTxnMarkers: {cluster},
 			kmsg.DescribeClientQuotas: {cluster}, kmsg.AlterClientQuotas: {cluster},
+			kmsg.ShareFetch: {group}, kmsg.ShareAcknowledge: {group},
 			kmsg.DescribeACLs: {cluster}, kmsg.CreateACLs: {cluster}, kmsg.DeleteACLs: {cluster},
 			kmsg.DescribeUserSCRAMCredentials: {cluster}, kmsg.AlterUserSCRAMCredentials: {cluster},
 			kmsg.CreateDelegationToken: {token}, kmsg.RenewDelegationToken: {token}, kmsg.ExpireDelegationToken: {token}, kmsg.DescribeDelegationToken: {token},
