@@ -324,3 +324,52 @@ func TestManualCluster(t *testing.T) {
 	_, err = producer.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Partition: new(int32(0))})
 	succeed(t, err)
 }
+
+func TestManualShareConsumer(t *testing.T) {
+	node := shareNode(t)
+	address := node.Addr()
+	fillQueue(t, node, "jobs", "workers", 1)
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	attempts := 0
+	process := func(*client.Record) error {
+		attempts++
+		if attempts == 1 {
+			return errors.New("try again")
+		}
+		stop()
+		return nil
+	}
+	err := func() error {
+		consumer, err := client.NewShareConsumer(client.Properties{"bootstrap.servers": address, "group.id": "workers"})
+		if err != nil {
+			return err
+		}
+		defer consumer.Close()
+		if err := consumer.Subscribe([]string{"jobs"}); err != nil {
+			return err
+		}
+		for {
+			records, err := consumer.Poll(ctx)
+			if err != nil {
+				return err
+			}
+			for _, r := range records {
+				if process(r.Record) == nil {
+					err = r.Accept()
+				} else {
+					err = r.Release()
+				}
+				if err != nil {
+					return err
+				}
+			}
+			if err := consumer.Commit(ctx); err != nil {
+				log.Print("some jobs may run again: ", err)
+			}
+		}
+	}()
+	if !errors.Is(err, context.Canceled) || attempts != 2 {
+		t.Errorf("got %v after %d attempts, want 2", err, attempts)
+	}
+}

@@ -82,6 +82,8 @@ func (p *tap) exchange(conn, broker net.Conn) error {
 	header.NullableString()
 	if request.IsFlexible() {
 		kmsg.SkipTags(&header)
+	}
+	if request.IsFlexible() && request.Key() != kmsg.ApiVersions.Int16() {
 		responseHeader = append(responseHeader, 0)
 	}
 	if err := request.ReadFrom(header.Src); err != nil {

@@ -38,6 +38,7 @@ var areas = []area{
 	{name: "broker", faults: brokerFaults},
 	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
+	{name: "shareconsumer", faults: shareConsumerFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
 	{name: "inflight", trees: []string{inflightDir, deadLetterDir}, faults: inflightFaults},
 	{name: "backup", faults: backupFaults},

@@ -1,0 +1,315 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/client"
+	"barnabas/kafkatest"
+)
+
+// queue is a topic and a share group of the same name, behind a tap.
+type queue struct {
+	*tap
+	name string
+}
+
+// shareNode starts a node whose share groups react quickly.
+func shareNode(t *testing.T) *kafkatest.Node {
+	return kafkatest.Start(t,
+		kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"),
+		kafkatest.Config("group.share.min.record.lock.duration.ms", "1000"))
+}
+
+func newQueue(t *testing.T, node *kafkatest.Node, records int, groupConfigs ...string) queue {
+	q := queue{tap: newTap(t, node), name: strings.ReplaceAll(t.Name(), "/", "-")}
+	fillQueue(t, node, q.name, q.name, records, groupConfigs...)
+	return q
+}
+
+// fillQueue configures a group, and writes the values 0, 1 and so on to a new topic with one partition.
+func fillQueue(t *testing.T, node *kafkatest.Node, topic, group string, records int, groupConfigs ...string) {
+	engine, _, err := client.New(client.ForProducer, with(node), kgo.AllowAutoTopicCreation())
+	noFailure(t, err)
+	defer engine.Close()
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
+	configs := client.Properties{"share.auto.offset.reset": "earliest", "share.heartbeat.interval.ms": "100", "share.assignment.interval.ms": "0"}
+	for name, value := range and(configs, groupConfigs...) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	response, err := request.RequestWith(testContext(t), engine)
+	noFailure(t, err)
+	noFailure(t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
+	var batch []*kgo.Record
+	for i := range records {
+		batch = append(batch, &kgo.Record{Topic: topic, Value: []byte(strconv.Itoa(i))})
+	}
+	noFailure(t, engine.ProduceSync(testContext(t), batch...).FirstErr())
+}
+
+func (q queue) member(pairs ...string) *client.ShareConsumer {
+	q.t.Helper()
+	properties := and(q.properties([]string{"group.id", q.name, "fetch.max.wait.ms", "20"}), pairs...)
+	c, err := client.NewShareConsumer(properties, q.options()...)
+	noFailure(q.t, err)
+	q.t.Cleanup(func() { noFailure(q.t, c.Close()) })
+	noFailure(q.t, c.Subscribe([]string{q.name}))
+	return c
+}
+
+// take polls until it has these deliveries, each written as value#count.
+func take(t *testing.T, c *client.ShareConsumer, want ...string) (records []*client.ShareRecord) {
+	t.Helper()
+	var got []string
+	for len(records) < len(want) {
+		polled, err := c.Poll(testContext(t))
+		noFailure(t, err)
+		records = append(records, polled...)
+	}
+	slices.SortFunc(records, func(a, b *client.ShareRecord) int { return int(a.Record.Offset - b.Record.Offset) })
+	for _, r := range records {
+		got = append(got, fmt.Sprintf("%s#%d", r.Record.Value, r.DeliveryCount))
+	}
+	same(t, got, want...)
+	return records
+}
+
+// takeNothing polls until two more fetches have started.
+func (q queue) takeNothing(c *client.ShareConsumer) {
+	q.t.Helper()
+	ctx, cancel := context.WithCancel(testContext(q.t))
+	defer cancel()
+	q.once(kmsg.ShareFetch, func(_ kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+		q.once(kmsg.ShareFetch, func(_ kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+			cancel()
+			return forward()
+		})
+		return forward()
+	})
+	if records, err := c.Poll(ctx); !errors.Is(err, context.Canceled) {
+		q.t.Fatalf("got %d records and %v, want nothing", len(records), err)
+	}
+}
+
+func TestShareConsumer(t *testing.T) {
+	node := shareNode(t)
+	for name, test := range map[string]func(*testing.T, *kafkatest.Node){
+		"AcceptReleaseReject":         testAcceptReleaseReject,
+		"PollAndCloseAcceptNothing":   testPollAndCloseAcceptNothing,
+		"Renew":                       testRenew,
+		"RefusedRenewal":              testRefusedRenewal,
+		"ExpiredLock":                 testExpiredLock,
+		"FailureReachesItsWorker":     testFailureReachesItsWorker,
+		"LostResponse":                testLostResponse,
+		"RecordLimit":                 testRecordLimit,
+		"WorkerPool":                  testWorkerPool,
+		"LeavesWithoutPollAndRejoins": testLeavesWithoutPollAndRejoins,
+		"ShareGroupsOff":              testShareGroupsOff,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, node)
+		})
+	}
+}
+
+func testAcceptReleaseReject(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 3)
+	c := q.member()
+	r := take(t, c, "0#1", "1#1", "2#1")
+	errorIs(t, c.Commit(testContext(t), r[0]), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "ErrIllegalState")
+	noFailure(t, r[2].Reject(), r[0].Accept(), r[1].Release(), c.Commit(testContext(t)))
+	errorIs(t, r[1].Accept(), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "ErrIllegalState")
+	noFailure(t, take(t, c, "1#2")[0].Accept(), c.Close())
+	q.takeNothing(q.member())
+}
+
+func testPollAndCloseAcceptNothing(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 3)
+	c := q.member()
+	r := take(t, c, "0#1", "1#1", "2#1")
+	noFailure(t, r[2].Renew())
+	q.takeNothing(c)
+	noFailure(t, r[1].Accept(), c.Close(), c.Commit(testContext(t), r[1]))
+	errorIs(t, r[0].Accept(), func(err error) bool { return errors.Is(err, client.ErrClosed) }, "ErrClosed")
+	if epoch := lastSent[*kmsg.ShareGroupHeartbeatRequest](q.tap).MemberEpoch; epoch != -1 {
+		t.Errorf("the last heartbeat has epoch %d, want -1", epoch)
+	}
+	take(t, q.member(), "0#2", "2#2")
+}
+
+// The second record shows when the first lock would have expired.
+func testRenew(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 2, "share.record.lock.duration.ms", "1500")
+	c := q.member()
+	r := take(t, c, "0#1", "1#1")[0]
+	if r.LockDuration != 1500*time.Millisecond {
+		t.Fatalf("the lock lasts %v, want 1.5s", r.LockDuration)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	defer stop()
+	renewing.Go(func() {
+		for tick := time.Tick(r.LockDuration / 10); ctx.Err() == nil; <-tick {
+			if err := errors.Join(r.Renew(), c.Commit(t.Context(), r)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	second := take(t, c, "1#2")[0]
+	stop()
+	renewing.Wait()
+	noFailure(t, r.Accept(), second.Accept(), c.Commit(testContext(t)))
+}
+
+func testRefusedRenewal(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 2, "share.renew.acknowledge.enable", "false")
+	c := q.member()
+	r := take(t, c, "0#1", "1#1")
+	noFailure(t, r[0].Renew(), r[1].Accept(), c.Commit(testContext(t), r[1]))
+	errorIs(t, c.Commit(testContext(t), r[0]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, r[0].Accept(), c.Commit(testContext(t), r[0]))
+}
+
+// A late acknowledgement acts neither on the next delivery, nor on the others in its request.
+func testExpiredLock(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 2, "share.record.lock.duration.ms", "1500")
+	c := q.member()
+	old := take(t, c, "0#1", "1#1")
+	r := take(t, c, "0#2", "1#2")
+	<-time.After(old[0].LockDuration / 10) // the consumer starts its clock after the broker
+	noFailure(t, old[0].Reject(), r[1].Accept(), c.Commit(testContext(t), r[1]))
+	errorIs(t, c.Commit(testContext(t)), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, r[0].Accept(), c.Commit(testContext(t)))
+}
+
+func testFailureReachesItsWorker(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 3)
+	c := q.member()
+	r := take(t, c, "0#1", "1#1", "2#1")
+	timedOut := func(err error) bool {
+		resource, ok := errors.AsType[*client.ResourceError](err)
+		return ok && resource.Resource == "partition "+q.name+"-0" && errors.Is(err, kerr.RequestTimedOut)
+	}
+	timeOut := altering(func(r *kmsg.ShareAcknowledgeResponse) {
+		r.Topics[0].Partitions[0].ErrorCode = kerr.RequestTimedOut.Code
+	})
+	q.once(kmsg.ShareAcknowledge, timeOut)
+	noFailure(t, r[0].Accept())
+	errorIs(t, c.Commit(testContext(t)), timedOut, "the partition's error")
+	noFailure(t, r[1].Accept(), c.Commit(testContext(t), r[1]), c.Commit(testContext(t)))
+	errorIs(t, c.Commit(testContext(t), r[0], r[1]), timedOut, "the partition's error")
+	q.once(kmsg.ShareAcknowledge, altering(func(r *kmsg.ShareAcknowledgeResponse) { r.Topics = nil }))
+	noFailure(t, r[2].Accept())
+	errorIs(t, c.Close(), func(err error) bool { return strings.Contains(err.Error(), "omits the partition") }, "an unconfirmed acknowledgement")
+}
+
+func testLostResponse(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 2)
+	c := q.member()
+	r := take(t, c, "0#1", "1#1")
+	q.once(kmsg.ShareAcknowledge, func(kmsg.Request, func() kmsg.Response) kmsg.Response { return nil })
+	noFailure(t, r[0].Accept())
+	errorIs(t, c.Commit(testContext(t), r[0]), func(error) bool { return true }, "an unconfirmed acknowledgement")
+	again := take(t, c, "0#2", "1#2")
+	noFailure(t, r[1].Reject())
+	errorIs(t, c.Commit(testContext(t), r[1]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, again[0].Accept(), again[1].Accept(), c.Commit(testContext(t)))
+}
+
+func testRecordLimit(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 4)
+	limit := []string{"max.poll.records", "2", "share.acquire.mode", "record_limit"}
+	take(t, q.member(limit...), "0#1", "1#1")
+	take(t, q.member(limit...), "2#1", "3#1")
+}
+
+func testWorkerPool(t *testing.T, node *kafkatest.Node) {
+	const records = 300
+	q := newQueue(t, node, records)
+	c := q.member("max.poll.records", "7")
+	ctx, stop := context.WithCancel(testContext(t))
+	defer stop()
+	accepted := make(chan int64, 2*records)
+	var workers sync.WaitGroup
+	for range 8 {
+		workers.Go(func() {
+			for ctx.Err() == nil {
+				polled, err := c.Poll(ctx)
+				if len(polled) > 7 || (err != nil && ctx.Err() == nil) {
+					t.Errorf("Poll returned %d records and %v", len(polled), err)
+				}
+				for _, r := range polled {
+					if r.Record.Offset%10 == 0 && r.DeliveryCount == 1 {
+						err = errors.Join(err, r.Release())
+						continue
+					}
+					err = errors.Join(err, r.Accept())
+					accepted <- r.Record.Offset
+				}
+				if len(polled) == 0 {
+					continue
+				}
+				if err := errors.Join(err, c.Commit(t.Context(), polled...)); err != nil {
+					t.Error(err)
+				}
+				if len(accepted) >= records {
+					stop()
+				}
+			}
+		})
+	}
+	workers.Wait()
+	close(accepted)
+	distinct := map[int64]bool{}
+	count := len(accepted)
+	for offset := range accepted {
+		distinct[offset] = true
+	}
+	if count != records || len(distinct) != records {
+		t.Fatalf("%d acceptances of %d records, want %d of each", count, len(distinct), records)
+	}
+	noFailure(t, c.Close())
+	q.takeNothing(q.member())
+}
+
+func testLeavesWithoutPollAndRejoins(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 1)
+	c := q.member("max.poll.interval.ms", "100")
+	r := take(t, c, "0#1")[0]
+	eventually(t, "the member has left", func() bool { return lastSent[*kmsg.ShareGroupHeartbeatRequest](q.tap).MemberEpoch == -1 })
+	noFailure(t, r.Release(), c.Commit(testContext(t)))
+	q.once(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.NotCoordinator.Code }))
+	take(t, c, "0#2")
+}
+
+func testShareGroupsOff(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 1)
+	isOff := func(err error) bool {
+		return errors.Is(err, client.ErrUnsupportedVersion) && strings.Contains(err.Error(), "share.version")
+	}
+	q.handle(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.UnsupportedVersion.Code }))
+	_, err := q.member().Poll(testContext(t))
+	errorIs(t, err, isOff, "that share groups are disabled")
+
+	q.handle(kmsg.ShareGroupHeartbeat, nil)
+	older := queue{tap: newTap(t, node), name: q.name}
+	older.handle(kmsg.ApiVersions, altering(func(r *kmsg.ApiVersionsResponse) {
+		r.ApiKeys = slices.DeleteFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey >= kmsg.ShareGroupHeartbeat.Int16() })
+	}))
+	_, err = older.member().Poll(testContext(t))
+	errorIs(t, err, isOff, "that the broker lacks share groups")
+}
