@@ -35,6 +35,11 @@
 // libraries live through that, with Apache Kafka neither: kafka-python 3.0.13 waits for ever
 // in send_offsets_to_transaction if it is called while the broker is away.
 //
+// # Share groups
+//
+// TestJavaShareConsumer runs KafkaShareConsumer with implicit and explicit acknowledgement, renewals,
+// record_limit and read_committed.
+//
 // # Security
 //
 // TestSecureClients has six libraries log in to one node by each mechanism, with a right and a
