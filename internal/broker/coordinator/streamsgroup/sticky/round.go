@@ -93,7 +93,8 @@ func sortedByPartition(tasks []*task) []*task {
 const usualStandbys = 2
 
 // addMembers groups the members into processes. Members and processes are in the order of
-// Apache Kafka's hash maps, which breaks ties between equal loads.
+// Apache Kafka's hash maps, which breaks ties between equal loads. Members of one bucket keep
+// the order of the argument.
 func (r *round) addMembers(members []Member) []*member {
 	r.members = make([]member, len(members))
 	all := make([]*member, len(members))
@@ -101,7 +102,6 @@ func (r *round) addMembers(members []Member) []*member {
 		r.members[i] = member{index: int32(i), id: members[i].ID}
 		all[i] = &r.members[i]
 	}
-	slices.SortFunc(all, func(a, b *member) int { return strings.Compare(a.id, b.id) })
 	sortMembers(all)
 	byID := map[string]*process{}
 	for _, m := range all {

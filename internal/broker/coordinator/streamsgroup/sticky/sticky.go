@@ -15,7 +15,7 @@ type Subtopology struct {
 	Stateful bool
 }
 
-// Member is a member with its previous target assignment.
+// Member is a member with the tasks that it has now.
 type Member struct {
 	ID        string
 	ProcessID string
@@ -33,7 +33,8 @@ type Assignment struct {
 }
 
 // Assign returns an assignment for each member, in the order of members. Each stateful task
-// gets up to standbys standby tasks. Previous tasks that no longer exist are ignored.
+// gets up to standbys standby tasks. Previous tasks that no longer exist are ignored. The order
+// of members can break ties.
 func Assign(subtopologies []Subtopology, members []Member, standbys int) []Assignment {
 	if len(members) == 0 {
 		return nil
