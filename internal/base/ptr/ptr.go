@@ -16,3 +16,6 @@ func OrNil(text string) *string {
 	}
 	return new(text)
 }
+
+// Equal reports whether two pointers are both nil or point to equal values.
+func Equal[T comparable](a, b *T) bool { return a == b || (a != nil && b != nil && *a == *b) }
