@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/runtime"
 	"barnabas/internal/broker/coordinator/sharegroup"
+	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -31,6 +32,7 @@ func (n *broker) makeGroups() error {
 		return err
 	}
 	settings.Share = group.ShareSettings{MaxSize: c.Share.MaxSize, InitializeRetry: c.Share.InitializeRetryInterval}
+	settings.Streams = group.StreamsSettings(c.Streams)
 	n.groupRules = settings
 	n.groups = runtime.New(runtime.Options[*group.Core]{
 		Topic: kafka.ConsumerOffsetsTopic,
@@ -38,6 +40,7 @@ func (n *broker) makeGroups() error {
 			return group.New(group.Options{
 				Registry: r, Settings: settings, Random: rand.Reader, Background: n.askLater, Config: n.groupConfig,
 				Topics:           func() consumergroup.Topics { return n.topics.Load() },
+				StreamsConfig:    n.streamsConfig,
 				RecentlyDeleted:  func() []group.DeletedTopic { return n.topics.Load().deleted },
 				ShareConfig:      n.shareMembershipConfig,
 				InitializeShares: func(id string) { n.shareOffsets.Initialize(id) },
@@ -239,6 +242,9 @@ func (n *broker) groupCensus() (groups group.Census, offsets int, ok bool) {
 	}
 	for _, state := range []string{sharegroup.StateEmpty, sharegroup.StateStable} {
 		groups[group.CensusKey{Type: "share", State: state}] = 0
+	}
+	for _, state := range []string{streamsgroup.StateEmpty, streamsgroup.StateNotReady, streamsgroup.StateAssigning, streamsgroup.StateReconciling, streamsgroup.StateStable} {
+		groups[group.CensusKey{Type: "streams", State: state}] = 0
 	}
 	for range partitions {
 		select {

@@ -91,8 +91,8 @@ func (c *Core) mayCommit(now time.Time, req *kmsg.OffsetCommitRequest) (stale *s
 		return nil, kafka.ErrIllegalGeneration
 	case e.share != nil:
 		return nil, kafka.ErrGroupIDNotFound
-	case e.foreign != nil:
-		return nil, e.foreign.mayCommit(req)
+	case e.streams != nil:
+		return nil, mayCommitStreams(e.streams, req)
 	case e.consumer != nil:
 		return c.mayCommitConsumer(e.consumer, req)
 	}

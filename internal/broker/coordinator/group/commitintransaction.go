@@ -58,8 +58,8 @@ func (c *Core) mayCommitInTransaction(r *TransactionalCommit) kafka.ErrorCode {
 		return kafka.ErrNone
 	case e.share != nil:
 		return kafka.ErrGroupIDNotFound
-	case e.foreign != nil:
-		return e.foreign.mayCommitInTransaction(r)
+	case e.streams != nil:
+		return mayCommitStreamsInTransaction(e.streams, r)
 	case e.consumer != nil:
 		return c.mayCommitConsumerInTransaction(e.consumer, r)
 	}
@@ -95,23 +95,4 @@ func (c *Core) mayCommitConsumerInTransaction(g *consumergroup.Group, r *Transac
 // namesNobody says whether a commit comes without a member.
 func namesNobody(req *kmsg.OffsetCommitRequest) bool {
 	return req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil
-}
-
-// mayCommitInTransaction is why the group does not take the offsets of TxnOffsetCommit.
-func (f *foreignGroup) mayCommitInTransaction(r *TransactionalCommit) kafka.ErrorCode {
-	req := r.Offsets
-	m, ok := f.members[req.MemberID]
-	switch {
-	case f.kind == kindShare:
-		return kafka.ErrGroupIDNotFound
-	case req.Generation < 0 && len(f.members) == 0 || namesNobody(req):
-		return kafka.ErrNone
-	case !ok:
-		return kafka.ErrUnknownMemberID
-	case req.Generation != m.epoch && r.ByIDs:
-		return kafka.ErrStaleMemberEpoch
-	case req.Generation != m.epoch:
-		return kafka.ErrIllegalGeneration
-	}
-	return kafka.ErrNone
 }

@@ -301,5 +301,5 @@ func (e *entry) emptied() []machine.Record {
 	if e.consumer != nil {
 		return e.consumer.Tombstones()
 	}
-	return e.foreign.tombstones()
+	return e.streams.Tombstones()
 }

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/sharegroup"
+	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -23,6 +24,7 @@ type Settings struct {
 	RetentionCheck        time.Duration // offsets.retention.check.interval.ms
 	Consumer              ConsumerSettings
 	Share                 ShareSettings
+	Streams               StreamsSettings
 }
 
 // ConsumerSettings are the configuration of groups of the consumer protocol.
@@ -80,6 +82,8 @@ type Options struct {
 	// Background has a question answered, at some time, by a call of Resolved. It may
 	// lose a question: then it is asked again.
 	Background func(Resolution)
+	// StreamsConfig returns the current configuration of a streams group.
+	StreamsConfig func(group string) StreamsConfig
 
 	// ShareConfig returns the current configuration of a share group.
 	ShareConfig func(group string) GroupConfig
@@ -126,19 +130,23 @@ type Core struct {
 	// consumerBytes has one number: what the members of consumer and share groups hold.
 	consumerBytes *timeline.Map[struct{}, int64]
 
+	streamsConfigOf func(group string) StreamsConfig
+	streamsGroups   map[string]*streamsSoft
+	streamsBytes    int64 // what the streams groups hold
+
 	shareConfigOf    func(group string) GroupConfig
 	initializeShares func(group string)
 	softShares       map[string]*softShare
 }
 
-// entry is what a group id stands for: one of the three.
+// entry is what a group id stands for: one of the four.
 type entry struct {
 	// classic is a pointer to what changes without records: members, timers,
 	// waiting answers. It is no part of what the registry reverts.
 	classic  *classicGroup
 	consumer *consumergroup.Group
 	share    *sharegroup.Group
-	foreign  *foreignGroup
+	streams  *streamsgroup.Group
 }
 
 // New returns a core without groups.
@@ -152,6 +160,8 @@ func New(o Options) *Core {
 
 		topics: o.Topics, recentlyDeleted: o.RecentlyDeleted, configOf: o.Config, background: o.Background, softGroups: map[string]*softGroup{},
 		consumerBytes: timeline.NewMap[struct{}, int64](o.Registry),
+
+		streamsConfigOf: o.StreamsConfig, streamsGroups: map[string]*streamsSoft{},
 
 		shareConfigOf: o.ShareConfig, initializeShares: o.InitializeShares, softShares: map[string]*softShare{},
 	}
@@ -172,6 +182,9 @@ func (c *Core) Loaded(now time.Time) {
 	for _, id := range c.ids() {
 		if g := c.consumer(id); g != nil {
 			c.loadedConsumer(now, g)
+		}
+		if g := c.streams(id); g != nil {
+			c.loadedStreams(now, g)
 		}
 		g := c.classic(id)
 		if g == nil {
@@ -194,6 +207,7 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 	c.tell(now)
 	var decisions []machine.Decision
 	var late lateMembers
+	var ofStreams []*timer
 	var lateShares []*shareSession
 	for _, t := range c.timers.expired(now) {
 		if !t.ring() {
@@ -208,6 +222,8 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 			decisions = append(decisions, c.deleteOffsetsOfTopics()...)
 		case timerShareSession:
 			lateShares = append(lateShares, t.share)
+		case timerStreamsSession, timerStreamsRevoke, timerStreamsDelay:
+			ofStreams = append(ofStreams, t)
 		case timerConsumerSession, timerRevoke, timerConsumerJoin, timerConsumerSync:
 			if why, is := c.late(t); is && !late.add(t, why) {
 				c.timers.set(t, now) // the next tick finds those that are left
@@ -222,6 +238,7 @@ func (c *Core) Tick(now time.Time) []machine.Decision {
 		}
 	}
 	decisions = append(decisions, c.expireShareSessions(now, lateShares)...)
+	decisions = append(decisions, c.expireStreams(now, ofStreams)...)
 	for _, g := range late.groups {
 		decisions = append(decisions, c.fenceLate(now, g))
 	}
@@ -264,11 +281,11 @@ func (c *Core) Unload(err kafka.ErrorCode) {
 	}
 }
 
-// ids are the ids of all classic and consumer groups, in order.
+// ids are the ids of all classic, consumer and streams groups, in order.
 func (c *Core) ids() []string {
 	var ids []string
 	for id, e := range c.groups.All() {
-		if e.foreign == nil && e.share == nil {
+		if e.share == nil {
 			ids = append(ids, id)
 		}
 	}

@@ -14,8 +14,9 @@ func (c *Core) Delete(group string, reply func(kafka.ErrorCode)) machine.Decisio
 		code = kafka.ErrGroupIDNotFound
 	case e.share != nil:
 		return c.deleteShare(e.share, reply)
-	case e.foreign != nil:
-		code = e.foreign.mayDelete()
+	case e.streams != nil && e.streams.Size() > 0:
+		code = kafka.ErrNonEmptyGroup
+	case e.streams != nil:
 	case e.consumer != nil && e.consumer.Size() > 0:
 		code = kafka.ErrNonEmptyGroup
 	case e.consumer != nil:
@@ -37,6 +38,7 @@ func (c *Core) Delete(group string, reply func(kafka.ErrorCode)) machine.Decisio
 		} else if e.consumer != nil {
 			c.settleConsumer(group)
 		}
+		c.settleStreams(group)
 		reply(answerCode(code))
 	}}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,7 +69,7 @@ func (c *Core) List(states, types []string) []kmsg.ListGroupsResponseGroup {
 
 // filterName is by what a state is asked for.
 func filterName(state string) string {
-	if state == streamsNotReady {
+	if state == streamsgroup.StateNotReady {
 		return "not_ready"
 	}
 	return strings.ToLower(state)
@@ -86,8 +87,8 @@ func (e *entry) listed() (protocolType, state, groupType string) {
 	switch {
 	case e.share != nil:
 		return shareType, e.share.State(), shareType
-	case e.foreign != nil:
-		return string(e.foreign.kind), e.foreign.state(), string(e.foreign.kind)
+	case e.streams != nil:
+		return streamsType, e.streams.State(), streamsType
 	case e.consumer != nil:
 		return consumerProtocol, e.consumer.State(), "consumer"
 	}

@@ -35,10 +35,10 @@
 // record, memory or the heap. An operation that came before a deadline has moved
 // it before Tick looks.
 //
-// Groups of other kinds (share and streams protocol) are kept as the log
-// has them. Their ids are taken, they are listed, and offsets that their members
-// committed are served; they do not expire. An empty one goes when somebody deletes
-// it, or joins with the classic protocol, as in Apache Kafka.
+// Share groups (KIP-932) and streams groups (KIP-1071) are what their records say, too:
+// packages sharegroup and streamsgroup, and the files share*.go and streams*.go. A streams
+// group takes the id and the offsets of an empty classic group, and a classic group those
+// of an empty streams group. The limits of streams groups are in streams_check.go.
 //
 // Each group remembers its last 16 rebalances with their causes: Why.
 //
@@ -85,7 +85,6 @@
 //	delete.go        DeleteGroups
 //	expire.go        retention, and offsets of deleted topics
 //	describe.go      DescribeGroups, ListGroups, counts
-//	foreign.go       groups of other kinds
 //
 //	consumer.go           ConsumerGroupHeartbeat: from request to answer
 //	consumer_member.go    finding the group and the member, who may join
@@ -101,6 +100,14 @@
 //	share_session.go     sessions of members, and what is known beside the log
 //	share_describe.go    ShareGroupDescribe
 //	share_partitions.go  the steps that create, reset and delete the state of partitions
+//
+//	streams.go           StreamsGroupHeartbeat: from request to response
+//	streams_check.go     what is wrong with a heartbeat, and the limits
+//	streams_member.go    finding the group, the member and the topology; leaving
+//	streams_soft.go      what is known beside the log
+//	streams_timer.go     sessions, rebalance timeouts and the initial delay
+//	streams_offsets.go   who may commit and fetch
+//	streams_describe.go  StreamsGroupDescribe
 //
 //	replay.go        from records to state
 //	records.go       from state to records

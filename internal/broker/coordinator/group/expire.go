@@ -18,7 +18,7 @@ type DeletedTopic struct {
 const deletionRetry = 5 * time.Second
 
 // expireOffsets takes out what is older than the retention time, and empty groups
-// with nothing left. Groups of other kinds are not ours to judge.
+// with nothing left. Share groups do not expire.
 func (c *Core) expireOffsets(now time.Time) []machine.Decision {
 	var d machine.Decision
 	var gone []string
@@ -36,6 +36,7 @@ func (c *Core) expireOffsets(now time.Time) []machine.Decision {
 			if c.consumer(id) == nil {
 				c.forgetSoft(id)
 			}
+			c.settleStreams(id)
 		}
 	}
 	return divisible(d)
@@ -71,6 +72,9 @@ func (e *entry) isEmpty() bool {
 	if e.consumer != nil {
 		return e.consumer.Size() == 0
 	}
+	if e.streams != nil {
+		return e.streams.Size() == 0
+	}
 	return e.classic.state == stateEmpty && len(e.classic.pending) == 0
 }
 
@@ -80,7 +84,7 @@ func (e *entry) isEmpty() bool {
 func (e *entry) retentionBegins() (ms int64, expires bool) {
 	g := e.classic
 	switch {
-	case e.consumer != nil, g.protocolType == "":
+	case e.consumer != nil, e.streams != nil, g.protocolType == "":
 		return -1, true
 	case g.state == stateEmpty:
 		return g.stateSince, true

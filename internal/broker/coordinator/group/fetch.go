@@ -19,8 +19,8 @@ func (c *Core) Fetch(version int16, req *kmsg.OffsetFetchRequestGroup, stable bo
 	e, ok := c.entryFor(req.Group, stable)
 	code := kafka.ErrNone
 	switch {
-	case ok && e.foreign != nil:
-		code = e.foreign.mayFetch(req)
+	case ok && e.streams != nil:
+		code = mayFetchStreams(e.streams, req)
 	case ok && e.consumer != nil:
 		code = mayFetchConsumer(e.consumer, req)
 	}

@@ -19,10 +19,11 @@ type rig struct {
 	settings Settings
 	random   io.Reader
 
-	cluster   *cluster
-	recent    []DeletedTopic
-	config    GroupConfig
-	questions []Resolution // that nobody has answered yet
+	cluster       *cluster
+	recent        []DeletedTopic
+	config        GroupConfig
+	streamsConfig StreamsConfig
+	questions     []Resolution // that nobody has answered yet
 
 	initializations []string // share groups that have requested one
 }
@@ -43,7 +44,8 @@ func defaults() Settings {
 	return Settings{
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second,
 		MaxSize: 1<<31 - 1, OffsetMetadataMax: 4096, OffsetsRetention: 7 * 24 * time.Hour, RetentionCheck: 10 * time.Minute,
-		Share: ShareSettings{MaxSize: 200, InitializeRetry: 30 * time.Second},
+		Share:   ShareSettings{MaxSize: 200, InitializeRetry: 30 * time.Second},
+		Streams: StreamsSettings{MaxSize: 1<<31 - 1},
 		Consumer: ConsumerSettings{
 			MaxSize: 1<<31 - 1, Assignors: []string{"uniform", "range"}, RegexRefresh: 10 * time.Minute, Upgrade: true, Downgrade: true, Mixed: true,
 		},
@@ -53,6 +55,7 @@ func defaults() Settings {
 func newRig(s Settings) *rig {
 	r := &rig{Rig: machinetest.Rig{Now: beginning}, settings: s, random: &counter{}, cluster: newCluster()}
 	r.config = GroupConfig{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, AssignmentInterval: time.Second}
+	r.streamsConfig = defaultStreamsConfig()
 	r.restart()
 	return r
 }
@@ -74,6 +77,7 @@ func (r *rig) options(registry *timeline.Registry) Options {
 		Config:           func(string) GroupConfig { return r.config },
 		ShareConfig:      func(string) GroupConfig { return r.config },
 		InitializeShares: func(group string) { r.initializations = append(r.initializations, group) },
+		StreamsConfig:    func(string) StreamsConfig { return r.streamsConfig },
 		Background:       func(q Resolution) { r.questions = append(r.questions, q) },
 	}
 }
@@ -108,6 +112,7 @@ func (r *rig) leftover() string {
 		"offsets": int64(r.offsets.values.Len()), "groups with offsets": int64(r.offsets.partitions.Len()),
 		"transactions": int64(r.offsets.pending.Len()), "groups with transactions": int64(r.offsets.open.Len()),
 		"ids that were given away": int64(r.pendingMembers), "bytes of classic members": r.heldBytes, "bytes of members": held,
+		"streams groups beside the log": int64(len(r.streamsGroups)), "bytes of streams groups": r.streamsBytes,
 		"deadlines beside that of offsets": int64(r.timers.Len() - 1),
 	} {
 		if n != 0 {

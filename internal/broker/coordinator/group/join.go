@@ -57,8 +57,8 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 		return c.joinConsumer(r, e.consumer)
 	case ok && e.share != nil:
 		return r.refuse("", kafka.ErrInconsistentGroupProtocol)
-	case ok && e.foreign != nil && !e.foreign.replaceable():
-		return r.refuse("", kafka.ErrInconsistentGroupProtocol)
+	case ok && e.streams != nil && e.streams.Size() > 0:
+		return r.refuse(req.MemberID, kafka.ErrInconsistentGroupProtocol)
 	case req.MemberID != "":
 		return r.refuse(req.MemberID, kafka.ErrUnknownMemberID)
 	case c.groups.Len() >= maxGroups:
@@ -67,7 +67,10 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 	g := newClassicGroup(req.Group, now.UnixMilli())
 	var d machine.Decision
 	if ok {
-		d = machine.Decision{Records: e.emptied(), Done: func(kafka.ErrorCode) { c.settleConsumer(req.Group) }}
+		d = machine.Decision{Records: e.emptied(), Done: func(kafka.ErrorCode) {
+			c.settleConsumer(req.Group)
+			c.settleStreams(req.Group)
+		}}
 	}
 	d = after(d, c.create(g))
 	return after(d, c.joinGroup(r, g))

@@ -18,8 +18,6 @@ func (c *Core) DeleteOffsets(req *kmsg.OffsetDeleteRequest, reply func(*kmsg.Off
 		code = kafka.ErrInvalidGroupID
 	case !ok, e.share != nil:
 		code = kafka.ErrGroupIDNotFound
-	case e.foreign != nil:
-		code = e.foreign.mayDeleteOffsets()
 	case e.classic != nil && e.classic.state != stateEmpty && !e.classic.isConsumer():
 		code = kafka.ErrNonEmptyGroup
 	}
@@ -59,8 +57,8 @@ func (c *Core) DeleteOffsets(req *kmsg.OffsetDeleteRequest, reply func(*kmsg.Off
 
 func (e *entry) subscribed(topic string) bool {
 	switch {
-	case e.foreign != nil:
-		return e.foreign.isSubscribed(topic)
+	case e.streams != nil:
+		return e.streams.Subscribed(topic)
 	case e.consumer != nil:
 		return e.consumer.Subscribed(topic)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/lag"
+	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -58,11 +59,14 @@ func (c *Core) membership(id string) (members int, stable bool) {
 	if e, ok := c.groups.GetCommitted(id); ok && e.consumer != nil {
 		return e.consumer.Size(), e.consumer.State() == consumergroup.StateStable
 	}
+	if e, ok := c.groups.GetCommitted(id); ok && e.streams != nil {
+		return e.streams.Size(), e.streams.State() == streamsgroup.StateStable
+	}
 	return 0, false
 }
 
-// Membership says in which state a group of the classic or the consumer protocol is,
-// and how many members it has: zeros if there is none of that name.
+// Membership says in which state a group is, and how many members it has:
+// zeros if there is none of that name.
 func (c *Core) Membership(id string) (state string, members int) {
 	if g := c.classic(id); g != nil {
 		return g.state.String(), g.size()
@@ -72,6 +76,9 @@ func (c *Core) Membership(id string) (state string, members int) {
 	}
 	if e, ok := c.groups.GetCommitted(id); ok && e.share != nil {
 		return e.share.State(), e.share.Size()
+	}
+	if e, ok := c.groups.GetCommitted(id); ok && e.streams != nil {
+		return e.streams.State(), e.streams.Size()
 	}
 	return "", 0
 }

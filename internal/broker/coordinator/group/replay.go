@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/sharegroup"
+	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/grouprec"
 	"barnabas/internal/protocol/kafka"
 
@@ -54,7 +55,9 @@ func (c *Core) Replay(r machine.Replayed) error {
 			c.replayConsumer(key, value)
 			return nil
 		}
-		return c.replayForeign(r, key, value)
+		if id, ok := streamsgroup.GroupOf(key); ok {
+			c.replayStreams(id, key, value)
+		}
 	}
 	return nil
 }

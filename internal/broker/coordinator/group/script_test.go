@@ -495,6 +495,9 @@ func (s *stage) foreignRecords(c script.Command) {
 		if member != "" {
 			add(&grouprec.StreamsGroupMemberMetadataKey{GroupID: group, MemberID: member}, grouprec.NewStreamsGroupMemberMetadataValue())
 		}
+		add(&grouprec.StreamsGroupTopologyKey{GroupID: group}, &grouprec.StreamsGroupTopologyValue{
+			Subtopologies: []grouprec.Subtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},
+		})
 		add(&grouprec.StreamsGroupMetadataKey{GroupID: group}, grouprec.NewStreamsGroupMetadataValue())
 	}
 }

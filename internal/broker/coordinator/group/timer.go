@@ -23,6 +23,11 @@ const (
 	timerRevoke          // a member has to let go of partitions
 	timerConsumerJoin    // a classic member has to join again
 	timerConsumerSync    // a classic member has to fetch its assignment
+
+	// Of streams groups.
+	timerStreamsSession // a member has to send a heartbeat
+	timerStreamsRevoke  // a member has to close tasks
+	timerStreamsDelay   // the initial rebalance delay
 )
 
 // timer is a deadline that can be moved. Putting it off, which every heartbeat
@@ -40,6 +45,7 @@ type timer struct {
 	share    *shareSession
 	pending  string
 	consumer *memberTimers
+	streams  *streamsTimer
 }
 
 // timers is a heap of timers.

@@ -31,6 +31,10 @@ const (
 	// Of share groups alone.
 	CauseInitialized   Cause = "partitions-initialized"  // new partitions have state and can be assigned
 	CauseReinitialized Cause = "initialization-repeated" // the new epoch fences the earlier attempt
+
+	// Of streams groups alone.
+	CauseMemberChanged Cause = "member-changed" // a member has another process, rack, endpoint or tags
+	CauseGroupConfig   Cause = "config-changed" // the number of standbys or the rack-aware tags changed
 )
 
 // Outcome says how a rebalance ended.
@@ -149,6 +153,10 @@ func (c *Core) Why(now time.Time, id string) ([]Rebalance, bool) {
 		h, generation, members = &e.classic.history, e.classic.generation, e.classic.size()
 	case ok && e.consumer != nil:
 		h, generation, members = &c.soft(id).history, e.consumer.Epoch, e.consumer.Size()
+	case ok && e.streams != nil:
+		h = &c.streamsSoftOf(id).history
+		generation = e.streams.Epoch()
+		members = e.streams.Size()
 	default:
 		return nil, false
 	}
