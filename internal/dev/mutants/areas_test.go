@@ -33,6 +33,7 @@ var areas = []area{
 	{name: "sharestate", trees: []string{shareShardDir, shareStoreDir}, faults: shareStateFaults},
 	{name: "controller", faults: controllerFaults},
 	{name: "node", faults: nodeFaults},
+	{name: "streamsgroups", faults: streamsGroupFaults},
 	{name: "storage", faults: storageFaults},
 	{name: "locallog", faults: localLogFaults},
 	{name: "broker", faults: brokerFaults},
