@@ -21,6 +21,7 @@
 //	oracle_test.go      starts both servers, runs all sequences, compares
 //	sequences_test.go   the list of sequences
 //	seq_*_test.go       the sequences, by subject
+//	streams_app_test.go  the members of a streams group that sequences play, and their recording
 //	played_brokers_test.go  brokers that a sequence plays on the controller listener
 //	migration_test.go   what each group.consumer.migration.policy allows
 //	txn_levels_test.go  transactional ids with few epochs left, and lower levels of transaction.version

@@ -44,6 +44,8 @@ var serverProperties = []string{
 	"group.consumer.min.heartbeat.interval.ms=100",
 	"group.share.min.session.timeout.ms=1000",
 	"group.share.min.heartbeat.interval.ms=100",
+	"group.streams.min.session.timeout.ms=1000",
+	"group.streams.min.heartbeat.interval.ms=100",
 }
 
 func startApache(t *testing.T) *kit.Node {

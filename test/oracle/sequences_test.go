@@ -21,6 +21,7 @@ func sequences() []sequence {
 		consumerGroupSequences,
 		upgradeSequences,
 		shareGroupSequences,
+		streamsGroupSequences(),
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,

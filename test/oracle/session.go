@@ -25,6 +25,7 @@ type Session struct {
 	out        *Transcript
 	groups     []string // whose coordinator was asked for
 	conns      []*Conn
+	recording  []string // of sequences about streams groups, for a replay without a server
 }
 
 // Conn is one client connection of a session.

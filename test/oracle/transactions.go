@@ -157,8 +157,11 @@ func marker(pid int64, epoch int16, coordinator int32, level int8, commit bool, 
 const transactionLog = "__transaction_state"
 
 // partitionOf is the partition of __transaction_state in which an id lives.
-func (c *Conn) partitionOf(id string) int32 {
-	m := c.Ask(metadata(12, transactionLog)).(*kmsg.MetadataResponse).Topics[0]
+func (c *Conn) partitionOf(id string) int32 { return c.partitionIn(transactionLog, id) }
+
+// partitionIn is the partition of a coordinator's topic that has a key.
+func (c *Conn) partitionIn(topic, id string) int32 {
+	m := c.Ask(metadata(12, topic)).(*kmsg.MetadataResponse).Topics[0]
 	hash := int32(0)
 	for _, b := range []byte(id) {
 		hash = 31*hash + int32(b)

@@ -120,6 +120,13 @@ var unordered = map[string][]string{
 	"WriteTxnMarkersResponseMarker":                       {"ProducerID"},
 	"WriteTxnMarkersResponseMarkerTopic":                  {"Topic"},
 	"WriteTxnMarkersResponseMarkerTopicPartition":         {"Partition"},
+
+	"StreamsGroupDescribeResponseGroupMember":                               {"MemberID"},
+	"StreamsGroupDescribeResponseGroupMemberClientTag":                      {"Key"},
+	"StreamsGroupHeartbeatResponsePartitionsByUserEndpoint":                 {"UserEndpoint"},
+	"StreamsGroupHeartbeatResponsePartitionsByUserEndpointActivePartition":  {"Topic"},
+	"StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition": {"Topic"},
+	"TaskIDs": {"SubtopologyID"},
 }
 
 // unorderedFields are lists of scalars whose order means nothing: sets of Java's.
