@@ -67,11 +67,8 @@
 //	grouptopics.go          topics as consumer groups see them
 //	share_coordinator.go    the share coordinator, and the way to those of other brokers
 //	share_groups.go         what the group coordinator needs for share groups
-<<<<<<< HEAD
 //	share.go                share sessions and share partitions
-=======
 //	streams_groups.go       the configuration of a streams group
->>>>>>> b522706a (wip)
 //	transactions.go         the transaction coordinator and markers
 //	tiering.go              tiered storage: the store, the uploads and the reader
 //	tiering_metrics.go      its metrics
