@@ -51,7 +51,7 @@ func (s *Session) shareState() shareStateClient {
 	c.untilDone("loaded share coordinators", func() bool {
 		resp := c.Ask(c.on(-1, 0, 1, 2, 9).summaryRequest()).(*kmsg.ReadShareGroupStateSummaryResponse)
 		return !slices.ContainsFunc(resp.Topics[0].Partitions, func(p kmsg.ReadShareGroupStateSummaryResponseTopicPartition) bool {
-			return p.ErrorCode >= 14 && p.ErrorCode <= 16
+			return p.ErrorCode != map[int32]int16{-1: 42, 9: 3}[p.Partition]
 		})
 	})
 	return c.on(0)
@@ -129,7 +129,12 @@ func (c shareStateClient) records() (lines []string) {
 		hash = 31*hash + int32(b)
 	}
 	count := len(c.Ask(metadata(12, shareStateLog)).(*kmsg.MetadataResponse).Topics[0].Partitions)
-	f := fetch(12, at(topic{name: shareStateLog}, max(hash, -hash)%int32(count), 0))
+	partition := max(hash, -hash) % int32(count)
+	earliest := &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: shareStateLog, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, Timestamp: -2}}},
+	}}
+	logStart := c.Ask(earliest).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
+	f := fetch(12, at(topic{name: shareStateLog}, partition, logStart))
 	f.MaxWaitMillis = 0
 	f.MaxBytes = 50 << 20
 	f.Topics[0].Partitions[0].PartitionMaxBytes = 50 << 20
