@@ -65,7 +65,7 @@ func sgOffsetsRefused(s *Session) {
 	c.Send(deleteShareOffsets(g, t))
 	c.Send(deleteShareOffsets(g))
 	c.Send(describeShareOffsets(1, ""))
-	c.Send(describeShareOffsets(1, "", t))
+	c.Say("no group id").Send(describeShareOffsets(1, "", t))
 	c.Send(alterShareOffsets("", t, 0))
 	c.Send(deleteShareOffsets("", t))
 	alter := alterShareOffsets(g, t)
@@ -100,14 +100,12 @@ func sgAlter(s *Session) {
 	c.Say("beyond the end; partition 2 does not exist").Send(alterShareOffsets(g, t, 20, 0, 0))
 	c.Send(describeShareOffsets(1, g))
 	c.storedShareState(g, t)
-	c.Send(alterShareOffsets(g, t, -1))
-	c.Send(describeShareOffsets(1, g))
 	c.Say("no partitions").Send(alterShareOffsets(g, t))
 	r := alterShareOffsets(g, t, 1)
 	r.Topics[0].Partitions[0].Partition = -1
 	c.Say("a negative partition").Send(r)
 	c.Send(describeShareGroups(g))
-	c.Send(alterShareOffsets(g, t, -2))
+	c.Say("no start offset").Send(alterShareOffsets(g, t, -1))
 	c.Send(describeShareOffsets(1, g))
 }
 

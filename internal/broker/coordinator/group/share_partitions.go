@@ -65,12 +65,18 @@ func (c *Core) BeginShareInitialization(now time.Time, id string, done func(Shar
 }
 
 // BeginShareReset is the first step of AlterShareGroupOffsets. It creates the group if necessary.
-func (c *Core) BeginShareReset(id string, partitions sharegroup.Set, done func(ShareStep)) machine.Decision {
+// A reset to no start offset raises the group epoch, because with an epoch that it already has, a
+// share coordinator would take it for a late initialization.
+func (c *Core) BeginShareReset(id string, partitions sharegroup.Set, starts []kafka.Offset, done func(ShareStep)) machine.Decision {
 	g, r := requireEmpty(c.findOrCreateShare(id))
 	if r != nil {
 		return refuseShareStep(r, done)
 	}
 	d := sharegroup.Begin(g)
+	if slices.Contains(starts, sharestate.NoStart) {
+		d.BumpEpoch(g.MetadataHash)
+		d.SetTargetEpoch(0)
+	}
 	if len(partitions) > 0 {
 		d.SetPartitions(g.Partitions.BeginInitializing(partitions))
 	}

@@ -1,6 +1,8 @@
 package shareoffsets
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/internal/broker/coordinator/group"
@@ -64,7 +66,7 @@ func (c *Coordinator) alter(req *kmsg.AlterShareGroupOffsetsRequest) *kmsg.Alter
 // reset runs the three steps. The error is one of the group's coordinator.
 func (c *Coordinator) reset(id string, partitions sharegroup.Set, starts map[sharestate.Key]kafka.Offset) (map[sharestate.Key]result, sharestate.Error) {
 	begun := c.step(id, func(core *group.Core, _ time.Time, done func(group.ShareStep)) machine.Decision {
-		return core.BeginShareReset(id, partitions, done)
+		return core.BeginShareReset(id, partitions, slices.Collect(maps.Values(starts)), done)
 	})
 	if begun.Error.Code != kafka.ErrNone {
 		return nil, begun.Error

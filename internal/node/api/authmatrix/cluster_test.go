@@ -285,6 +285,7 @@ func (c *cluster) populate() *cluster {
 	admin[*kmsg.FindCoordinatorResponse](c, findCoordinator(1, openTxn))
 	admin[*kmsg.OffsetCommitResponse](c, c.offsetCommit(simpleGroup))
 	c.joinConsumerGroup("admin", &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: consumerGroup, SubscribedTopicNames: []string{dataTopic}})
+	c.populateShareGroups()
 	p := admin[*kmsg.InitProducerIDResponse](c, initProducerID(new(openTxn)))
 	c.producerID = p.ProducerID
 	c.epoch = p.ProducerEpoch
