@@ -37,6 +37,7 @@
 //	golden_test.go      folders that Apache wrote; older releases: releases_test.go
 //	swap_test.go        a folder of ours, after a stop and a kill; deletion_test.go: with deletions
 //	exchange_test.go    members and producers go on while the servers exchange folders
+//	sharegroups_exchange_test.go  the same for a share group; share.version 0
 //	bytes_test.go       the same operations, the same files to the byte
 //	compaction_*test.go what both make of one folder, of half-done swaps, of committed offsets
 //	mixed_*_test.go     coordinators and live groups move between the servers of one cluster

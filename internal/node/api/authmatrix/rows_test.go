@@ -98,7 +98,7 @@ func createToken(owner string) *kmsg.CreateDelegationTokenRequest {
 }
 
 func rows() (all []row) {
-	for _, group := range [][]row{recordRows(), shareFetchRows(), logComparisonRows(), metadataRows(), groupRows(), transactionRows(), shareStateRows(), topicRows(), configRows(), adminRows(), securityRows(), nodeRows()} {
+	for _, group := range [][]row{recordRows(), shareFetchRows(), logComparisonRows(), metadataRows(), groupRows(), shareGroupRows(), transactionRows(), shareStateRows(), topicRows(), configRows(), adminRows(), securityRows(), nodeRows()} {
 		all = append(all, group...)
 	}
 	return all
