@@ -48,8 +48,8 @@ func (c *Conn) storedShareState(group string, t topic) {
 	c.Send(r)
 }
 
-// sgOffsetsRefused describes no partition that its topic lacks: Apache Kafka takes half a minute for that.
-func sgOffsetsRefused(s *Session) {
+// shareGroupOffsetsRefused describes no partition that its topic lacks: Apache Kafka takes half a minute for that.
+func shareGroupOffsetsRefused(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 2)
 	absent := topic{name: s.Topic("absent")}
@@ -82,7 +82,7 @@ func sgOffsetsRefused(s *Session) {
 	c.Send(deleteShareGroup(3, g))
 }
 
-func sgAlter(s *Session) {
+func shareGroupAlter(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 2)
 	produce(c, t.name, 0, Batch{Records: filled(10, 1)})
@@ -109,7 +109,7 @@ func sgAlter(s *Session) {
 	c.Send(describeShareOffsets(1, g))
 }
 
-func sgDelete(s *Session) {
+func shareGroupDelete(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 2)
 	u := c.topic("u", 1)
@@ -135,8 +135,8 @@ func sgDelete(s *Session) {
 	c.storedShareState(g, u)
 }
 
-// sgLag writes state as a partition's leader would.
-func sgLag(s *Session) {
+// shareGroupLag writes state as a partition's leader would.
+func shareGroupLag(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	produce(c, t.name, 0, Batch{Records: filled(10, 1)})

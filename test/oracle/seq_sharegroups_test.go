@@ -12,19 +12,19 @@ import (
 // seq_sharegroups_offsets_test.go their offsets. The assignors of the two servers pick different
 // partitions, so sequences with a choice compare the counts.
 var shareGroupSequences = []sequence{
-	{"sharegroups/refused", sgRefused},
-	{"sharegroups/life", sgLife},
-	{"sharegroups/epochs", sgEpochs},
-	{"sharegroups/topics", sgTopics},
-	{"sharegroups/interval", sgInterval},
-	{"sharegroups/expiry", sgExpiry},
-	{"sharegroups/balance", sgBalance},
-	{"sharegroups/other-types", sgOtherTypes},
-	{"sharegroups/other-requests", sgOtherRequests},
-	{"sharegroups/offsets-refused", sgOffsetsRefused},
-	{"sharegroups/alter", sgAlter},
-	{"sharegroups/delete", sgDelete},
-	{"sharegroups/lag", sgLag},
+	{"sharegroups/refused", shareGroupRefused},
+	{"sharegroups/life", shareGroupLife},
+	{"sharegroups/epochs", shareGroupEpochs},
+	{"sharegroups/topics", shareGroupTopics},
+	{"sharegroups/interval", shareGroupInterval},
+	{"sharegroups/expiry", shareGroupExpiry},
+	{"sharegroups/balance", shareGroupBalance},
+	{"sharegroups/other-types", shareGroupOtherTypes},
+	{"sharegroups/other-requests", shareGroupOtherRequests},
+	{"sharegroups/offsets-refused", shareGroupOffsetsRefused},
+	{"sharegroups/alter", shareGroupAlter},
+	{"sharegroups/delete", shareGroupDelete},
+	{"sharegroups/lag", shareGroupLag},
 }
 
 // shareHeartbeat is a ShareGroupHeartbeat. Without topics it keeps the subscription.
@@ -75,7 +75,7 @@ func (c *Conn) awaitInitialized(g string, n int) {
 	})
 }
 
-func sgRefused(s *Session) {
+func shareGroupRefused(s *Session) {
 	c, g := s.shareGroup()
 	t := topic{name: s.Topic("absent")}
 	c.Say("no member").Send(shareHeartbeat(g, "", 0, t))
@@ -98,7 +98,7 @@ func sgRefused(s *Session) {
 	c.Say("a group id that no record can hold").Send(shareHeartbeat(strings.Repeat("g", 1<<15), "m", 0, t))
 }
 
-func sgLife(s *Session) {
+func shareGroupLife(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	u := c.topic("u", 3)
@@ -130,7 +130,7 @@ func sgLife(s *Session) {
 	c.Say("the partitions are still initialized").Send(shareHeartbeat(g, "m", 0, t, u))
 }
 
-func sgEpochs(s *Session) {
+func shareGroupEpochs(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	first := c.shareEpoch(shareHeartbeat(g, "m", 0, t))
@@ -145,7 +145,7 @@ func sgEpochs(s *Session) {
 	c.Send(describeShareGroups(g))
 }
 
-func sgTopics(s *Session) {
+func shareGroupTopics(s *Session) {
 	c, g := s.shareGroup()
 	epoch := c.shareEpoch(shareHeartbeat(g, "m", 0, topic{name: s.Topic("t")}))
 	for range 2 {
@@ -173,7 +173,7 @@ func sgTopics(s *Session) {
 // awaitCoordinator waits until the coordinators of the session know all earlier changes of topics.
 func (c *Conn) awaitCoordinator() { c.topic(fmt.Sprint("later", len(c.s.out.names["id"])), 1) }
 
-func sgInterval(s *Session) {
+func shareGroupInterval(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	u := c.topic("u", 1)
@@ -192,7 +192,7 @@ func sgInterval(s *Session) {
 	c.Say("joins an empty group within the interval").Send(shareHeartbeat(g, "m", 0, t))
 }
 
-func sgExpiry(s *Session) {
+func shareGroupExpiry(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	c.setShareConfig(g, "share.heartbeat.interval.ms", "500")
@@ -205,7 +205,7 @@ func sgExpiry(s *Session) {
 	c.Say("too late").Send(shareHeartbeat(g, "m", epoch))
 }
 
-func sgBalance(s *Session) {
+func shareGroupBalance(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 3)
 	u := c.topic("u", 2)
@@ -240,7 +240,7 @@ func sgBalance(s *Session) {
 	join("only-t", t)
 }
 
-func sgOtherTypes(s *Session) {
+func shareGroupOtherTypes(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 2)
 	for _, create := range []kmsg.Request{commitTo(8, g, t, 0, 1, nil), beat(1, g, "m", 0)} {
@@ -256,7 +256,7 @@ func sgOtherTypes(s *Session) {
 	}
 }
 
-func sgOtherRequests(s *Session) {
+func shareGroupOtherRequests(s *Session) {
 	c, g := s.shareGroup()
 	t := c.topic("t", 1)
 	c.Ask(shareHeartbeat(g, "m", 0, t))
