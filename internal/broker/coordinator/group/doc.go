@@ -50,7 +50,8 @@
 // offset.metadata.max.bytes each. Of consumer groups: group.consumer.max.size members,
 // 512 MiB of what the members of a core are subscribed to, with their ids
 // (GROUP_MAX_SIZE_REACHED), regular expressions of 4096 bytes and 10,000 instructions
-// (INVALID_REGULAR_EXPRESSION).
+// (INVALID_REGULAR_EXPRESSION). Of share groups: group.share.max.size members, whose
+// subscriptions count towards the 512 MiB of consumer groups.
 //
 // Invariants:
 //
