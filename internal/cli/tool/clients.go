@@ -2,6 +2,7 @@ package tool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -35,6 +36,35 @@ func OpenConsumer(o IO, props map[string]string) (*client.Consumer, error) {
 	}
 	c, err := client.NewConsumer(props, o.ClientLogger())
 	return c, AsConfigError(err)
+}
+
+// OpenShareConsumer is OpenProducer for a share consumer, which it subscribes to a topic. The tools
+// acknowledge each record themselves, whatever share.acknowledgement.mode says.
+func OpenShareConsumer(o IO, props map[string]string, topic string) (*client.ShareConsumer, error) {
+	delete(props, "key.deserializer")
+	delete(props, "value.deserializer")
+	if strings.EqualFold(props["share.acknowledgement.mode"], "implicit") {
+		delete(props, "share.acknowledgement.mode")
+	}
+	if err := addFileLogin(props); err != nil {
+		return nil, err
+	}
+	c, err := client.NewShareConsumer(props, o.ClientLogger())
+	if err != nil {
+		return nil, AsConfigError(err)
+	}
+	if err := c.Subscribe([]string{topic}); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// CloseShareConsumer closes a share consumer, which releases the records that were not
+// acknowledged. It warns if an acknowledgement was not confirmed.
+func CloseShareConsumer(o IO, c *client.ShareConsumer) {
+	if err := c.Close(); err != nil {
+		o.Warnf("Records may be delivered again: %s", err)
+	}
 }
 
 // Subscribe subscribes to the topic of --topic, or to those that match --include.

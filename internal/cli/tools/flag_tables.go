@@ -35,6 +35,8 @@ func Completion() map[string]completion.Command {
 		"log-dirs": cluster.LogDirsOptions(), "broker-api-versions": cluster.BrokerAPIVersionsOptions(), "consumer-perf-test": perf.ConsumerOptions(),
 		"e2e-latency": perf.E2ELatencyOptions(), "reassign-partitions": reassign.ReassignOptions(), "leader-election": reassign.LeaderElectionOptions(),
 		"replica-verification": reassign.ReplicaVerificationOptions(), "streams-application-reset": groups.StreamsResetOptions(),
+		"share-groups": groups.ShareGroupsOptions(), "streams-groups": groups.StreamsGroupsOptions(),
+		"console-share-consumer": console.ShareConsumerOptions(), "share-consumer-perf-test": perf.ShareConsumerOptions(),
 		"delegation-tokens": tokens.Options(), "doctor": checkup.Options(), "restore-records": records.RestoreRecordsOptions(),
 	} {
 		out[name] = completion.OfSet(set)
@@ -42,6 +44,7 @@ func Completion() map[string]completion.Command {
 	for name, tool := range map[string]*argparse.Tool{
 		"cluster": cluster.ClusterTool(), "features": features.FeaturesTool(), "metadata-quorum": quorum.MetadataQuorumTool(), "transactions": transactions.TransactionsTool(),
 		"producer-perf-test": perf.ProducerTool(), "verifiable-producer": verifiable.ProducerTool(), "verifiable-consumer": verifiable.ConsumerTool(),
+		"verifiable-share-consumer": verifiable.ShareConsumerTool(),
 	} {
 		out[name] = completion.OfTool(tool)
 	}

@@ -75,6 +75,8 @@ type lineFormatter struct {
 	keys, values, headerValues                    decoder
 	// These replace keys and values if they are not nil.
 	registryKeys, registryValues *registryColumn
+	// deliveryCount is that of the next record. It is 0 outside of a share group.
+	deliveryCount int
 }
 
 // column appends one field of a line.
@@ -103,8 +105,8 @@ func newLineFormatter(props formatProperties) (*lineFormatter, error) {
 		{"timestamp", appendTimestamp},
 		{"partition", numberColumn("Partition:", func(r *client.Record) int64 { return int64(r.Partition) })},
 		{"offset", numberColumn("Offset:", func(r *client.Record) int64 { return r.Offset })},
-		// Apache Kafka's console consumer passes neither of these to its formatter.
-		{"delivery", constantColumn("Delivery:NOT_PRESENT")},
+		{"delivery", f.appendDeliveryCount},
+		// Apache Kafka's console consumers do not pass the epoch to their formatter.
 		{"epoch", constantColumn("Epoch:NOT_PRESENT")},
 		{"headers", f.appendHeaders},
 		{"key", f.appendKey},
@@ -144,6 +146,13 @@ func (f *lineFormatter) appendValue(dst []byte, r *client.Record) ([]byte, error
 		return f.registryValues.appendField(dst, r, r.Value, f.nullLiteral)
 	}
 	return f.appendField(dst, f.values, r.Topic, r.Value)
+}
+
+func (f *lineFormatter) appendDeliveryCount(dst []byte, _ *client.Record) ([]byte, error) {
+	if f.deliveryCount == 0 {
+		return append(dst, "Delivery:NOT_PRESENT"...), nil
+	}
+	return strconv.AppendInt(append(dst, "Delivery:"...), int64(f.deliveryCount), 10), nil
 }
 
 func constantColumn(text string) column {

@@ -55,16 +55,26 @@ func (t *groupsTool) delete() error {
 
 // deleteOffsets deletes the offsets of topics or partitions from a group.
 func (t *groupsTool) deleteOffsets() error {
-	group := t.set.Get("group")
 	results := map[client.TopicPartition]error{}
-	partitions, err := t.partitionsToDelete(results)
+	partitions, err := t.partitionsToDelete(t.set.All("topic"), results)
 	if err != nil {
 		return err
 	}
+	return t.deletePartitionOffsets(t.set.Get("group"), partitions, results, t.checkConsumerGroup)
+}
+
+func (t *groupsTool) checkConsumerGroup(group string) error {
+	_, failed, _ := t.describeGroups([]string{group})
+	return failed[group]
+}
+
+// deletePartitionOffsets deletes offsets, and prints their results with those that results has.
+// checkGroup returns the error of a description of the group.
+func (t *groupsTool) deletePartitionOffsets(group string, partitions []client.TopicPartition, results map[client.TopicPartition]error, checkGroup func(string) error) error {
 	failed, ofGroup := tool.ResourceErrors(t.admin.DeleteConsumerGroupOffsets(t.o.Context, group, partitions...), "")
 	ofGroup = cmp.Or(ofGroup, failed["group "+group])
 	if len(partitions) == 0 { // No request was sent, but a missing group is still reported.
-		if _, failed, _ := t.describeGroups([]string{group}); tool.CodeOf(failed[group]) == kafka.ErrGroupIDNotFound {
+		if tool.CodeOf(checkGroup(group)) == kafka.ErrGroupIDNotFound {
 			ofGroup = tool.CodeError(int16(kafka.ErrGroupIDNotFound), nil)
 		}
 	}
@@ -85,9 +95,9 @@ func (t *groupsTool) deleteOffsets() error {
 
 // partitionsToDelete returns the partitions of the command line. A topic that cannot be described
 // is noted in results under partition -1.
-func (t *groupsTool) partitionsToDelete(results map[client.TopicPartition]error) ([]client.TopicPartition, error) {
+func (t *groupsTool) partitionsToDelete(words []string, results map[client.TopicPartition]error) ([]client.TopicPartition, error) {
 	var partitions []client.TopicPartition
-	for _, word := range tool.Distinct(t.set.All("topic")) {
+	for _, word := range tool.Distinct(words) {
 		if strings.Contains(word, ":") {
 			some, err := topicAndPartitions(word)
 			if err != nil {

@@ -65,6 +65,11 @@ func (t *groupsTool) resetOffsets() error {
 	if t.asJSON {
 		return t.printNewOffsetsJSON(results)
 	}
+	return t.reportNewOffsets(results, t.printNewOffsets)
+}
+
+// reportNewOffsets prints the CSV of --export, or else calls printTable.
+func (t *groupsTool) reportNewOffsets(results []groupOffsets, printTable func([]groupOffsets)) error {
 	results = tool.AsInHashMap(results, func(g groupOffsets) int32 { return java.StringHash(g.group) }, tool.SmallestTable)
 	if t.set.Has("export") {
 		// The export is the only copy of the old offsets in a backup, so a failed write counts.
@@ -74,32 +79,45 @@ func (t *groupsTool) resetOffsets() error {
 		}
 		return nil
 	}
-	t.printNewOffsets(results)
+	printTable(results)
 	return nil
 }
 
 // resetGroup computes the new offsets of a group, and commits them with --execute. The state is
 // empty if the group does not exist.
 func (t *groupsTool) resetGroup(group, state string) ([]newOffset, error) {
-	if state != "" && state != "Empty" && state != "Dead" {
-		return nil, &skippedGroup{fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state)}
+	if err := checkInactive(group, state); err != nil {
+		return nil, err
 	}
 	partitions, err := t.partitionsToReset(group)
 	if err != nil {
 		return nil, err
 	}
-	leaders, err := t.leadersOf(topicsOf(partitions))
-	if err != nil {
-		return nil, wrapped(err)
-	}
-	if err := cmp.Or(checkExist(partitions, leaders), checkLed(partitions, leaders)); err != nil {
+	if err := t.checkPartitions(partitions); err != nil {
 		return nil, err
 	}
-	offsets, err := t.newOffsets(group, inJavaOrder(partitions))
+	offsets, err := t.newOffsets(group, inJavaOrder(partitions), t.committedOffsets)
 	if err != nil || !t.set.Has("execute") {
 		return offsets, err
 	}
 	return offsets, t.commitOffsets(group, offsets)
+}
+
+// checkInactive returns a skippedGroup if the group has members.
+func checkInactive(group, state string) error {
+	if state == "" || state == "Empty" || state == "Dead" {
+		return nil
+	}
+	return &skippedGroup{fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state)}
+}
+
+// checkPartitions fails unless all partitions exist and have a leader.
+func (t *groupsTool) checkPartitions(partitions []client.TopicPartition) error {
+	leaders, err := t.leadersOf(topicsOf(partitions))
+	if err != nil {
+		return wrapped(err)
+	}
+	return cmp.Or(checkExist(partitions, leaders), checkLed(partitions, leaders))
 }
 
 func (t *groupsTool) commitOffsets(group string, offsets []newOffset) error {
@@ -119,9 +137,14 @@ func (t *groupsTool) partitionsToReset(group string) ([]client.TopicPartition, e
 	case !t.set.Has("topic") && !t.set.Has("from-file"):
 		return nil, &tool.UsageError{Text: "One of the reset scopes should be defined: --all-topics, --topic."}
 	}
+	return t.namedPartitions(t.set.All("topic"))
+}
+
+// namedPartitions returns the partitions of words of the form "topic" or "topic:0,1,2".
+func (t *groupsTool) namedPartitions(words []string) ([]client.TopicPartition, error) {
 	var partitions []client.TopicPartition
 	var whole []string
-	for _, word := range t.set.All("topic") {
+	for _, word := range words {
 		if !strings.Contains(word, ":") {
 			whole = append(whole, word)
 			continue
@@ -152,9 +175,12 @@ func checkLed(partitions []client.TopicPartition, leaders map[client.TopicPartit
 	return tool.CodeFailure(kafka.ErrLeaderNotAvailable, fmt.Sprintf(`The partitions "%s" have no leader`, tool.JoinAll(leaderless, ",")))
 }
 
+// offsetReader returns the offsets that a group has.
+type offsetReader func(group string) (client.Offsets, error)
+
 // newOffsets follows the scenario of the command line, and keeps the order of the partitions.
-func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition) ([]newOffset, error) {
-	switch {
+func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition, read offsetReader) ([]newOffset, error) {
+	switch given := t.set.Given(); { // share-groups does not have all scenarios
 	case t.set.Has("to-offset"):
 		offset, _, err := t.set.Int("to-offset", 64)
 		if err != nil {
@@ -165,9 +191,9 @@ func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition
 		return t.warnAdjusted(t.lister().LogStart(partitions))
 	case t.set.Has("to-latest"):
 		return t.warnAdjusted(t.lister().OrLogEnd(partitions, nil))
-	case t.set.Has("shift-by"):
-		return t.shifted(group, partitions)
-	case t.set.HasAny("to-datetime", "by-duration"):
+	case slices.Contains(given, "shift-by"):
+		return t.shifted(group, partitions, read)
+	case t.set.Has("to-datetime"), slices.Contains(given, "by-duration"):
 		at, err := t.resetTime()
 		if err != nil {
 			return nil, err
@@ -176,7 +202,7 @@ func (t *groupsTool) newOffsets(group string, partitions []client.TopicPartition
 	case t.set.Has("from-file"):
 		return t.fromFile(group)
 	case t.set.Has("to-current"):
-		return t.current(group, partitions)
+		return t.current(group, partitions, read)
 	}
 	return nil, &tool.UsageError{Text: "Option '[reset-offsets]' requires one of the following scenarios: [[" + strings.Join(resetScenarios, "], [") + "]]"}
 }
@@ -221,12 +247,12 @@ func (t *groupsTool) warnAdjusted(offsets []adminops.NewOffset, err error) ([]ne
 }
 
 // shifted moves the committed offsets.
-func (t *groupsTool) shifted(group string, partitions []client.TopicPartition) ([]newOffset, error) {
+func (t *groupsTool) shifted(group string, partitions []client.TopicPartition, read offsetReader) ([]newOffset, error) {
 	by, _, err := t.set.Int("shift-by", 64)
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := t.committedOffsets(group)
+	offsets, err := read(group)
 	if err != nil {
 		return nil, err
 	}
@@ -239,8 +265,8 @@ func (t *groupsTool) shifted(group string, partitions []client.TopicPartition) (
 }
 
 // current keeps the committed offsets; partitions without one go to the log end offset.
-func (t *groupsTool) current(group string, partitions []client.TopicPartition) ([]newOffset, error) {
-	offsets, err := t.committedOffsets(group)
+func (t *groupsTool) current(group string, partitions []client.TopicPartition, read offsetReader) ([]newOffset, error) {
+	offsets, err := read(group)
 	if err != nil {
 		return nil, err
 	}

@@ -160,8 +160,11 @@ var internalSuffix = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
 })
 
-func (r *streamsReset) isNamedAsInternal(topic string) bool {
-	return strings.HasPrefix(topic, r.id+"-") && internalSuffix().MatchString(topic)
+func (r *streamsReset) isNamedAsInternal(topic string) bool { return isInternalName(r.id, topic) }
+
+// isInternalName reports whether Kafka Streams could have named a topic for an application.
+func isInternalName(application, topic string) bool {
+	return strings.HasPrefix(topic, application+"-") && internalSuffix().MatchString(topic)
 }
 
 // warnOfOmittedTopics names the topics that the application has read and that the reset leaves out. Apache
