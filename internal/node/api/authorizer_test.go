@@ -77,6 +77,7 @@ func tables() []table {
 			kmsg.OffsetCommit: {group}, kmsg.OffsetFetch: {group}, kmsg.JoinGroup: {group}, kmsg.Heartbeat: {group}, kmsg.LeaveGroup: {group},
 			kmsg.SyncGroup: {group}, kmsg.DescribeGroups: {group}, kmsg.ListGroups: {none}, kmsg.DeleteGroups: {group}, kmsg.OffsetDelete: {group},
 			kmsg.ConsumerGroupHeartbeat: {group}, kmsg.ConsumerGroupDescribe: {group},
+			kmsg.StreamsGroupHeartbeat: {group}, kmsg.StreamsGroupDescribe: {group}, kmsg.StreamsGroupTopologyDescriptionUpdate: {group},
 			kmsg.FindCoordinator: {group}, kmsg.DeleteRecords: {topic}, kmsg.DescribeLogDirs: {cluster}, kmsg.AlterReplicaLogDirs: {cluster},
 			kmsg.AddPartitionsToTxn: {tx, cluster}, kmsg.AddOffsetsToTxn: {tx}, kmsg.TxnOffsetCommit: {tx}, kmsg.EndTxn: {tx}, kmsg.WriteTxnMarkers: {cluster},
 			kmsg.DescribeClientQuotas: {cluster}, kmsg.AlterClientQuotas: {cluster},

@@ -103,6 +103,8 @@ type Broker struct {
 	functions  [kmsg.MaxKey + 1]func(*Broker, *call)
 	errors     *errorCounter
 	autoCreate *autoCreate
+
+	creationFailures creationFailures // of the internal topics of streams groups
 }
 
 // brokerFunctions is the table of what a broker serves. Produce comes in runs and
@@ -189,6 +191,10 @@ func brokerFunctions() map[kmsg.Key]func(*Broker, *call) {
 
 		kmsg.DescribeClientQuotas: (*Broker).describeClientQuotas,
 		kmsg.AlterClientQuotas:    (*Broker).forward,
+
+		kmsg.StreamsGroupHeartbeat:                 (*Broker).streamsGroupHeartbeat,
+		kmsg.StreamsGroupDescribe:                  (*Broker).streamsGroupDescribe,
+		kmsg.StreamsGroupTopologyDescriptionUpdate: (*Broker).streamsGroupTopologyDescriptionUpdate,
 
 		kmsg.GetTelemetrySubscriptions: (*Broker).getTelemetrySubscriptions,
 		kmsg.PushTelemetry:             (*Broker).pushTelemetry,

@@ -32,6 +32,8 @@
 //	sharegroupstate.go         the five requests to the share coordinator
 //	sharegroups.go             ShareGroupHeartbeat, ShareGroupDescribe
 //	sharegroupoffsets.go       DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets
+//	streamstopics.go           creates the internal topics of streams groups
+//	creationfailures.go        why they could not be created
 //	transactions.go            which partitions may be in a transaction
 //	sharesession.go            what ShareFetch and ShareAcknowledge have in common
 //	repeats.go                 how often a request may name one thing

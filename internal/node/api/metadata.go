@@ -277,25 +277,34 @@ func (b *Broker) CreateInternalTopic(now time.Time, name string) {
 // that it was asked for already. It does not wait. The request is sent on behalf of the
 // client of c, or in the broker's own name if c is nil.
 func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
-	var asked []string
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.TimeoutMillis = 30_000
 	for _, name := range topics {
 		if b.autoCreate.begin(name, now) {
-			asked = append(asked, name)
 			req.Topics = append(req.Topics, b.newTopic(name))
 		}
 	}
-	if len(asked) == 0 {
-		return
+	if len(req.Topics) > 0 {
+		b.sendCreation(now, req, c, func(_, _ string) {})
+	}
+}
+
+// sendCreation sends a request whose topics autoCreate has admitted, on behalf of the client of
+// c if there is one. It calls failed for each topic that neither was created nor exists.
+func (b *Broker) sendCreation(now time.Time, req *kmsg.CreateTopicsRequest, c *call, failed func(topic, reason string)) {
+	var asked []string
+	for i := range req.Topics {
+		asked = append(asked, req.Topics[i].Topic)
 	}
 	var sent kmsg.Request = req
+	var cause string
 	var correlationID int32
 	var client audit.Client
 	if c != nil {
 		sent, correlationID = c.envelope(req), c.Header.CorrelationID
 		client = c.auditClient()
+		cause = c.API.Name
 	}
 	b.Forwarding.Send(sent, forwardTimeout, func(resp kmsg.Response, err error) {
 		if envelope, ok := resp.(*kmsg.EnvelopeResponse); ok && err == nil {
@@ -306,13 +315,14 @@ func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
 		if err != nil {
 			resp = errorResponse(req, kafka.ErrRequestTimedOut, err.Error())
 		}
-		b.autoCreate.end(asked)
+		defer b.autoCreate.end(asked)
 		if c != nil {
-			b.Audit.Changes(client, kmsg.Metadata.Name(), req, resp)
+			b.Audit.Changes(client, cause, req, resp)
 		}
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
 				b.notCreated(t, code, now)
+				failed(t.Topic, failureReason(t))
 			}
 		}
 	})

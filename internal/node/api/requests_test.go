@@ -77,6 +77,15 @@ func (g target) fill(r kmsg.Request) {
 		r.RebalanceTimeoutMillis, r.Topics = 1000, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	case *kmsg.ConsumerGroupDescribeRequest:
 		r.Groups = []string{"g"}
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		version := r.Version
+		*r = *streamsJoin("streams", g.topic)
+		r.Version = version
+	case *kmsg.StreamsGroupDescribeRequest:
+		r.Groups = []string{"streams"}
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		r.Group = "streams"
+		r.MemberID = "m"
 	case *kmsg.DescribeGroupsRequest:
 		r.Groups, r.IncludeAuthorizedOperations = []string{"g"}, true
 	case *kmsg.DeleteGroupsRequest:

@@ -11,6 +11,7 @@
 //	rows_test.go       the requests
 //	rows_sharefetch_test.go  those of share sessions
 //	rows_sharegroups_test.go  those of share group members and administrators
+//	streams_test.go    those of streams groups
 //	matrix_test.go     the matrix, and the test that every API has a row
 //	mutation_test.go   disables one authorization check at a time
 //	restore_test.go    the keys of a restore, which Apache Kafka lacks

@@ -101,7 +101,7 @@ func rows() (all []row) {
 	for _, group := range [][]row{recordRows(), shareFetchRows(), logComparisonRows(), metadataRows(), groupRows(), shareGroupRows(), transactionRows(), shareStateRows(), topicRows(), configRows(), adminRows(), securityRows(), nodeRows()} {
 		all = append(all, group...)
 	}
-	return all
+	return append(all, streamsRows()...)
 }
 
 // logComparisonRows are the requests of a recovering leader.
