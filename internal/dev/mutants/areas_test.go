@@ -32,6 +32,7 @@ var areas = []area{
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "sharegroups", trees: []string{shareGroupDir, shareOffsetsDir}, faults: shareGroupFaults},
 	{name: "sharestate", trees: []string{shareShardDir, shareStoreDir}, faults: shareStateFaults},
+	{name: "topologies", trees: []string{topologyDir, stickyDir}, faults: topologyFaults},
 	{name: "controller", faults: controllerFaults},
 	{name: "node", faults: nodeFaults},
 	{name: "streamsgroups", faults: streamsGroupFaults},
