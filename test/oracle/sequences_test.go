@@ -22,6 +22,7 @@ func sequences() []sequence {
 		upgradeSequences,
 		shareGroupSequences,
 		streamsGroupSequences(),
+		topologySequences,
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,
