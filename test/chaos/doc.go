@@ -5,6 +5,7 @@
 //	go test . -apache                             the same on Apache Kafka: a check of the checks
 //	go test . -kills 100 -transactions 100000 -java-transactions 50000 -timeout 5h
 //	go test . -v -run TestCluster -faults 100 -seed 7 -keep DIR -timeout 1h
+//	go test . -v -run TestStreamsGroup -restarts 10 -timeout 30m
 //	go test . -v -run TestExamplesAreExact -kills 30 -seed 7 -timeout 30m
 //
 // franz-go (package workload) and Apache's Java clients (java/Transform.java, with both
@@ -17,6 +18,7 @@
 //	world_test.go      runs the clients of package workload for a test
 //	java_test.go       transformers in Java
 //	streams_test.go    Kafka Streams
+//	streamsgroup_test.go  Kafka Streams in a streams group, on three nodes
 //	connect_test.go    Kafka Connect
 //	program_test.go    Java and Python programs as processes
 //	cluster_test.go    three nodes; Java, librdkafka (python/transform.py) and franz-go

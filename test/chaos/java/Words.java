@@ -14,7 +14,7 @@ import org.apache.kafka.streams.kstream.*;
  *     minute; each pair gives one output.
  * </ul>
  *
- * Arguments: bootstrap, state directory. Writes "running" whenever it is.
+ * Arguments: bootstrap, state directory, further settings as key=value. Writes "running" whenever it is.
  */
 public class Words {
     public static void main(String[] args) throws Exception {
@@ -25,6 +25,12 @@ public class Words {
         // Soon back at work after the broker was away; what is repartitioned is deleted soon.
         p.putAll(Map.of("reconnect.backoff.max.ms", 500, "consumer.session.timeout.ms", 6000, "consumer.heartbeat.interval.ms", 500,
             "repartition.purge.interval.ms", 1000));
+        for (String setting : Arrays.copyOfRange(args, 2, args.length)) {
+            p.put(setting.split("=")[0], setting.split("=")[1]);
+        }
+        if ("streams".equals(p.get("group.protocol"))) { // the broker sets the timeouts
+            p.keySet().removeAll(List.of("consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"));
+        }
         KafkaStreams streams = new KafkaStreams(topology(), p);
         streams.setUncaughtExceptionHandler(e -> {
             e.printStackTrace();
