@@ -1,7 +1,6 @@
 package mutants
 
 const (
-	groupCoreDir    = "internal/broker/coordinator/group"
 	shareGroupDir   = "internal/broker/coordinator/sharegroup"
 	shareOffsetsDir = "internal/broker/coordinator/shareoffsets"
 )
