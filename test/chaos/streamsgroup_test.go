@@ -66,6 +66,28 @@ func TestStreamsGroupIsExactlyOnce(t *testing.T) {
 	check(t, a.cluster.Crashed())
 }
 
+// TestStreamsGroupMigratesOffline follows the manual from the classic protocol to a streams
+// group and back. The outputs are exact only if offsets and state survive.
+func TestStreamsGroupMigratesOffline(t *testing.T) {
+	ctx, done := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer done()
+	a := newStreamsApplication(t)
+	dir := t.TempDir()
+	for _, protocol := range []string{"classic", "streams", "classic"} {
+		a.protocol = protocol
+		a.start(0, dir)
+		a.trade(ctx, 300)
+		a.waitFor(ctx, 1)
+		check(t, a.instances[0].program.end())
+		waitFor(t, ctx, "an empty group of type "+protocol, func() bool {
+			groups, err := a.adm.ListGroupsByType(ctx, []string{protocol}, "Empty")
+			return err == nil && slices.Contains(groups.Groups(), "words")
+		})
+	}
+	a.checkCounts(ctx)
+	a.checkTotals(ctx)
+}
+
 // streamsApplication is the instances of Words, their cluster and their input.
 type streamsApplication struct {
 	*shop
@@ -73,6 +95,7 @@ type streamsApplication struct {
 	java      *kit.Apache
 	instances [streamsInstances]streamsInstance
 	started   int
+	protocol  string // of the next start
 }
 
 type streamsInstance struct {
@@ -97,7 +120,7 @@ func newStreamsApplication(t *testing.T) *streamsApplication {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...))
 	check(t, err)
 	t.Cleanup(cl.Close)
-	return &streamsApplication{cluster: c, java: java, shop: &shop{
+	return &streamsApplication{cluster: c, java: java, protocol: "streams", shop: &shop{
 		T:       t,
 		address: c.Addresses()[0],
 		cl:      cl,
@@ -112,7 +135,7 @@ func (a *streamsApplication) start(i int, dir string) {
 	a.started++
 	name := fmt.Sprint("instance", a.started)
 	p := newProgram(a.T, a.java.Program("256m", "java/Words.java", a.cluster.Bootstrap(), dir,
-		"group.protocol=streams", "replication.factor=3", "client.id="+name, fmt.Sprint("num.stream.threads=", streamsThreads)))
+		"group.protocol="+a.protocol, "replication.factor=3", "client.id="+name, fmt.Sprint("num.stream.threads=", streamsThreads)))
 	check(a.T, p.start(func([]byte) error { return nil }))
 	a.instances[i] = streamsInstance{name: name, dir: dir, program: p}
 }
