@@ -65,5 +65,5 @@
 // # franz-go
 //
 // TestFranzGoOwnTests runs the tests of that client's package kgo against the node; all
-// that need no share group and no SASL have to pass.
+// that need no SASL have to pass.
 package compat

@@ -16,11 +16,6 @@ import (
 // notServed are the tests of franz-go's package kgo that skip themselves or are left
 // out, with what they need. Everything else has to pass.
 var notServed = map[string]string{
-	"TestConsumeRegexShareSkipsInternal":       "share groups",
-	"TestShareGroup":                           "share groups",
-	"TestShareGroupAckOnClose":                 "share groups",
-	"TestShareGroupETL":                        "share groups",
-	"TestShareGroupOffsetsAdmin":               "share groups",
 	"TestOAuthAuth":                            "a cluster with OAUTHBEARER",
 	"TestSCRAMAuth":                            "a cluster with SCRAM",
 	"TestSCRAMAuthBadCredentials":              "a cluster with SCRAM",
