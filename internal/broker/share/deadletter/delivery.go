@@ -72,18 +72,18 @@ func (d *delivery) attempt(ctx context.Context, conn *slot) error {
 
 // findRoute reads the metadata. A broker that lags must not drop letters for a topic that was just
 // created or enabled, so it catches up before it believes a refusal (invariant 2).
-func (d *delivery) findRoute(ctx context.Context) (err error) {
-	d.route, err = d.opts.Route(d.key)
-	if err != nil || d.route.Topic == "" || d.route.refusal() == "" {
-		return err
+func (d *delivery) findRoute(ctx context.Context) error {
+	d.route = d.opts.Route(d.key)
+	if d.route.Topic == "" || d.route.refusal() == "" {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := d.opts.AwaitMetadata(ctx); err != nil {
 		return fmt.Errorf("waiting for the metadata: %w", err)
 	}
-	d.route, err = d.opts.Route(d.key)
-	return err
+	d.route = d.opts.Route(d.key)
+	return nil
 }
 
 // refusal says why the group's topic takes no letters, or returns "". A group's configuration could

@@ -61,7 +61,7 @@ var _ Client = (*peer.Client)(nil)
 
 // Options are the parts of a broker that a Sender uses. The functions are called concurrently.
 type Options struct {
-	Route func(sharestate.Key) (Route, error)
+	Route func(sharestate.Key) Route
 	// AwaitMetadata returns once Route reflects what the controller had committed before the call.
 	AwaitMetadata func(context.Context) error
 	CreateTopics  func(context.Context, *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error)

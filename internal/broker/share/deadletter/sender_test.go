@@ -81,10 +81,10 @@ func (c *cluster) Write(line []byte) (int, error) {
 	return c.log.Write(line)
 }
 
-func (c *cluster) currentRoute(sharestate.Key) (Route, error) {
+func (c *cluster) currentRoute(sharestate.Key) Route {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.route, nil
+	return c.route
 }
 
 func (c *cluster) awaitMetadata(context.Context) error {
