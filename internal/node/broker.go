@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/broker/producerid"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/broker/share"
+	"barnabas/internal/broker/share/deadletter"
 	"barnabas/internal/config"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/kraft/metadata/image"
@@ -58,6 +59,7 @@ type broker struct {
 	shareStates      *sharestore.Router // the sharestate.Store of this broker
 	shareOffsets     *shareoffsets.Coordinator
 	shares           *share.Manager
+	deadLetters      *deadletter.Sender
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests
@@ -219,6 +221,7 @@ func (n *broker) discard() error {
 	}
 	if n.shares != nil {
 		n.shares.Close()
+		n.deadLetters.Close()
 	}
 	if n.shareStates != nil {
 		n.closeShareCoordinator()
@@ -252,6 +255,7 @@ func (n *broker) stopServing(ctx context.Context) error {
 	// waited for.
 	n.shareOffsets.Close()
 	n.shares.Close()
+	n.deadLetters.Close()
 	n.closeShareCoordinator()
 	n.transactions.Close()
 	n.groups.Close()

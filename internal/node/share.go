@@ -16,7 +16,9 @@ const deadLettersLevel = 2
 
 // makeShares needs the replicas and the store of share partitions.
 func (n *broker) makeShares() {
+	n.deadLetters = n.newDeadLetters()
 	n.shares = share.New(share.Options{
+		DeadLetters: n.deadLetters,
 		Open:        n.openShareLog,
 		Store:       n.shareStates,
 		Config:      n.sharePartitionConfig,
@@ -78,4 +80,5 @@ func (n *broker) collectShareMetrics(s *metrics.Scrape) {
 	s.Set(metrics.ShareAcknowledgements, float64(st.Renewed), "Renew")
 	s.Set(metrics.ShareLockTimeouts, float64(st.LockTimeouts))
 	s.Set(metrics.ShareRecordsArchived, float64(st.Archived))
+	n.collectDeadLetterMetrics(s)
 }

@@ -126,6 +126,10 @@ const (
 	ShareAcknowledgements
 	ShareLockTimeouts
 	ShareRecordsArchived
+	ShareDeadLetters
+	ShareDeadLettersDropped
+	ShareDeadLettersNotCopied
+	ShareDeadLetterFailures
 
 	// What clients push of theirs.
 	QuotaThrottled
@@ -415,6 +419,11 @@ var table = [idCount]Metric{
 	ShareAcknowledgements:  {"kafka_server_sharegroupmetrics_recordacknowledgements_total", Counter, "ackType", "Records acknowledged: Accept, Release, Reject or Renew. Release includes the records of closed sessions.", "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec"},
 	ShareLockTimeouts:      {"barnabas_share_lock_timeouts_total", Counter, "", "Records whose acquisition lock expired.", "kafka.server:type=SharePartitionMetrics,name=AcquisitionLockTimeoutPerSec"},
 	ShareRecordsArchived:   {"barnabas_share_records_archived_total", Counter, "", "Records that a share group gave up on, after a rejection or at the delivery limit.", ""},
+
+	ShareDeadLetters:          {"barnabas_share_dead_letters_total", Counter, "", "Dead letters written for share groups.", ""},
+	ShareDeadLettersDropped:   {"barnabas_share_dead_letters_dropped_total", Counter, "", "Records archived without a dead letter, because the group's topic is missing, not enabled or wrongly named.", ""},
+	ShareDeadLettersNotCopied: {"barnabas_share_dead_letters_not_copied_total", Counter, "", "Dead letters without the requested key and value, because the record was gone, damaged or too large.", ""},
+	ShareDeadLetterFailures:   {"barnabas_share_dead_letter_failures_total", Counter, "", "Failed attempts to write dead letters. Each is retried.", ""},
 
 	QuotaThrottled:    {"barnabas_quota_throttled_total", Counter, "quota", "Requests or connections that a client quota has throttled.", ""},
 	QuotaThrottleTime: {"barnabas_quota_throttle_seconds_total", Counter, "quota", "The sum of their throttle times.", "kafka.server:type=Produce, Fetch, Request or ControllerMutation: throttle-time"},
