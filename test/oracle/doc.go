@@ -23,6 +23,7 @@
 //	seq_*_test.go       the sequences, by subject
 //	streams_app_test.go  the members of a streams group that sequences play, and their recording
 //	played_brokers_test.go  brokers that a sequence plays on the controller listener
+//	share_player_test.go  the commands of the scripts that seq_share_delivery_test.go plays
 //	migration_test.go   what each group.consumer.migration.policy allows
 //	txn_levels_test.go  transactional ids with few epochs left, and lower levels of transaction.version
 //

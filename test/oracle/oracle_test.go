@@ -42,6 +42,7 @@ var serverProperties = []string{
 	"group.consumer.assignment.interval.ms=0",
 	"group.consumer.min.session.timeout.ms=1000",
 	"group.consumer.min.heartbeat.interval.ms=100",
+	"group.share.min.record.lock.duration.ms=1000",
 	"group.share.min.session.timeout.ms=1000",
 	"group.share.min.heartbeat.interval.ms=100",
 	"group.streams.min.session.timeout.ms=1000",

@@ -36,6 +36,7 @@ func sequences() []sequence {
 		// They make both create topics of their own.
 		coordinatorSequences,
 		shareStateSequences,
+		shareDeliverySequences(),
 		transactionSequences,
 		transactionalProduceSequences,
 		transactionalOffsetSequences,

@@ -270,7 +270,7 @@ func scalarKind(k reflect.Kind) bool {
 
 // bytes prints record sets batch by batch, so that a difference can be read.
 func (t *Transcript) bytes(path string, b []byte) {
-	if !strings.HasSuffix(path, "RecordBatches") {
+	if !strings.HasSuffix(path, "RecordBatches") && !strings.HasSuffix(path, "].Records") {
 		t.printf("%s = 0x%s", path, hex.EncodeToString(b))
 		return
 	}
