@@ -105,7 +105,7 @@ var streamsGroupFaults = []fault{
 		file:    streamsGroupDir + "/member.go",
 		is:      "return owned != nil && (",
 		becomes: "return !PLANTED && owned != nil && (",
-		test:    "TestStreamsModel",
+		test:    "TestStreamsAssignmentIsSentAgainAfterALostResponse",
 		testDir: groupCoreDir,
 	},
 	{

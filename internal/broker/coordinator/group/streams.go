@@ -101,7 +101,7 @@ func (c *Core) StreamsHeartbeat(now time.Time, client Client, req *kmsg.StreamsG
 func (h *streamsOp) decision(done func(kafka.ErrorCode)) machine.Decision {
 	c := h.c
 	id := h.draft.ID
-	c.countStreamsBytes(h.soft, h.draft.Bytes())
+	c.countStreamsBytes(h.soft, h.draft.Group)
 	return machine.Decision{Records: h.draft.Records, Done: func(code kafka.ErrorCode) {
 		if h.replaced != nil {
 			c.settleConverted(h.replaced)

@@ -59,10 +59,21 @@ func (h *streamsOp) admit(client Client, req *kmsg.StreamsGroupHeartbeatRequest)
 	if r := cmp.Or(checkOwnedTasks(req, h.soft.configured), checkTaskOffsets(req)); r != nil {
 		return nil, "", r
 	}
-	if growth := h.draft.Bytes() - before; growth > 0 && h.c.streamsBytes+growth > maxHeldBytes {
-		return nil, "", refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has reached its limit of %d bytes for streams groups.", maxHeldBytes)
+	if h.draft.Bytes() > before {
+		r = h.reserve()
 	}
-	return old, why, nil
+	return old, why, r
+}
+
+// reserve checks that the core can hold a group that has grown, with the tasks that it will
+// be assigned later.
+func (h *streamsOp) reserve() *refusal {
+	tasks := streamsgroup.AssignedBytes(h.soft.configured, h.config.StandbyReplicas)
+	if h.c.streamsBytes-h.soft.bytes+max(h.draft.Bytes(), tasks) > maxHeldBytes {
+		return refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has reached its limit of %d bytes for streams groups.", maxHeldBytes)
+	}
+	h.soft.reserved = tasks
+	return nil
 }
 
 func (h *streamsOp) checkCapacity(req *kmsg.StreamsGroupHeartbeatRequest) *refusal {

@@ -18,6 +18,8 @@ type streamsSoft struct {
 	delay   timer // the initial rebalance delay
 	history history
 	bytes   int64 // the group's share of Core.streamsBytes, without task offsets
+	// reserved is the least that the group counts for while it has members.
+	reserved int64
 
 	// The topology as it was last configured.
 	topology      *streamsgroup.Topology
@@ -142,7 +144,11 @@ func (c *Core) replaceOffsets(kept *reportedOffsets, list []kmsg.TaskOffset) {
 	}
 }
 
-func (c *Core) countStreamsBytes(s *streamsSoft, bytes int64) {
+func (c *Core) countStreamsBytes(s *streamsSoft, g *streamsgroup.Group) {
+	bytes := g.Bytes()
+	if g.Size() > 0 {
+		bytes = max(bytes, s.reserved)
+	}
 	c.streamsBytes += bytes - s.bytes
 	s.bytes = bytes
 }
@@ -178,11 +184,11 @@ func (c *Core) settleStreams(id string) {
 	if g == nil {
 		c.forgetStreamsMembers(id, sortedKeys(s.members))
 		c.timers.stop(&s.delay)
-		c.countStreamsBytes(s, 0)
+		c.streamsBytes -= s.bytes
 		delete(c.streamsGroups, id)
 		return
 	}
-	c.countStreamsBytes(s, g.Bytes())
+	c.countStreamsBytes(s, g)
 	switch g.State() {
 	case streamsgroup.StateEmpty:
 		s.history.end(c.latest, g.Epoch(), 0, OutcomeEmpty)
@@ -194,7 +200,7 @@ func (c *Core) settleStreams(id string) {
 // loadedStreams starts the time of the members of a group from the log.
 func (c *Core) loadedStreams(now time.Time, g *streamsgroup.Group) {
 	s := c.streamsSoftOf(g.ID)
-	c.countStreamsBytes(s, g.Bytes())
+	c.countStreamsBytes(s, g)
 	session := c.streamsConfigOf(g.ID).SessionTimeout
 	for m := range g.Members() {
 		live := c.hearOfStreams(now, s, m.ID, session)

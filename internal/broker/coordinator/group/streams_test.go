@@ -346,6 +346,21 @@ func TestStreamsLimits(t *testing.T) {
 	expect(t, "what is left", r.leftover(), "")
 }
 
+func TestStreamsTasksCountBeforeTheyAreAssigned(t *testing.T) {
+	r := newStreamsRig(topology.MaxTasks)
+	r.streamsConfig.InitialRebalanceDelay = time.Minute
+	accepted := 0
+	for i := range 30 {
+		req := streamsJoin("a", "p")
+		req.Group = fmt.Sprint("g", i)
+		if r.streamsBeat(req).ErrorCode == 0 {
+			accepted++
+		}
+	}
+	expect(t, "groups of 25 MB", accepted, 20)
+	expect(t, "what is left", r.leftover(), "")
+}
+
 func TestManyStreamsMembersExpireInBatchesOfBoundedSize(t *testing.T) {
 	r := newStreamsRig(1)
 	r.streamsConfig.AssignmentInterval = time.Hour

@@ -9,7 +9,7 @@ func (d *Draft) Reconcile(m *Member, owned *Assignment) bool {
 	switch {
 	case m.State == Stable && m.Epoch == d.TargetEpoch:
 		return false
-	case m.State == Unrevoked && mayHold(owned, m.Revoking):
+	case m.Revoking.Len() > 0 && mayHold(owned, m.Revoking):
 		return false
 	}
 	next := d.step(m, owned)

@@ -54,6 +54,19 @@ func AssignmentConfigs(standbys int, rackAwareTags []string) []grouprec.Assignme
 	return configs
 }
 
+// AssignedBytes is about what the tasks of a topology take of memory once they are assigned,
+// each in a target and with a member.
+func AssignedBytes(t *topology.Configured, standbys int) int64 {
+	var tasks int64
+	for _, s := range t.Subtopologies {
+		tasks += int64(s.Tasks)
+		if s.Stateful() {
+			tasks += int64(s.Tasks) * int64(standbys)
+		}
+	}
+	return 2 * taskBytes * tasks
+}
+
 // Offsets are sums of changelog offsets, by subtopology and partition.
 type Offsets = map[string]map[int32]int64
 
