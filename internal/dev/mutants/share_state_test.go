@@ -12,7 +12,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/merge.go",
 		is:        "b.State == next.State && b.Count == next.Count",
 		becomes:   "b.State == next.State && (b.Count == next.Count || PLANTED)",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "batch_covers_the_gap_before_it",
@@ -20,7 +20,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/merge.go",
 		is:        "return b.Last == next.First-1 &&",
 		becomes:   "return (b.Last == next.First-1 || PLANTED) &&",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "later_write_wins",
@@ -44,7 +44,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/operations.go",
 		is:        "&& current.Start >= 0 {",
 		becomes:   "&& current.Start >= 0 && !PLANTED {",
-		test:      "TestLateInitializationKeeps",
+		test:      "TestLateInitializationKeepsTheStartOffsetOfTheLeader",
 	},
 	{
 		name:      "old_leader_is_not_fenced",
@@ -52,7 +52,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/operations.go",
 		is:        "op.LeaderEpoch < current.fence:",
 		becomes:   "op.LeaderEpoch < current.fence && !PLANTED:",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "old_state_epoch_is_not_fenced",
@@ -60,7 +60,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/operations.go",
 		is:        "op.StateEpoch < current.StateEpoch:",
 		becomes:   "op.StateEpoch < current.StateEpoch && !PLANTED:",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "failed_append_is_reported_as_success",
@@ -68,7 +68,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/operations.go",
 		is:        "if code != kafka.ErrNone {",
 		becomes:   "if code != kafka.ErrNone && !PLANTED {",
-		test:      "TestResultsWaitForTheCommit",
+		test:      "TestResultsWaitForTheCommitOfWhatTheyShow",
 	},
 	{
 		name:      "snapshot_holds_only_the_last_write",
@@ -76,7 +76,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/operations.go",
 		is:        "change.Batches = merge(current.Batches, change.Batches, change.Start)",
 		becomes:   "if !PLANTED { change.Batches = merge(current.Batches, change.Batches, change.Start) }",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "log_is_pruned_to_the_newest_snapshot",
@@ -84,7 +84,7 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/maintenance.go",
 		is:        "e.base < first {",
 		becomes:   "(e.base < first) != PLANTED {",
-		test:      "TestCoreEqualsAModel",
+		test:      "TestCoreEqualsAModelWithOneStateForEachOffset",
 	},
 	{
 		name:      "log_is_pruned_to_an_uncommitted_snapshot",
@@ -92,21 +92,21 @@ var shareStateFaults = []fault{
 		file:      shareShardDir + "/maintenance.go",
 		is:        "range c.entries.AllCommitted() {",
 		becomes:   "range map[bool]func(func(sharestate.Key, entry) bool){false: c.entries.AllCommitted(), true: c.entries.All()}[PLANTED] {",
-		test:      "TestSnapshotThatIsNotCommitted",
+		test:      "TestSnapshotThatIsNotCommittedMakesNothingObsolete",
 	},
 	{
 		name:    "log_is_pruned_at_once",
 		file:    shareShardDir + "/maintenance.go",
 		is:      "if c.obsolete > 0 {",
 		becomes: "if PLANTED { c.obsolete = c.firstNeeded() }; if c.obsolete > 0 {",
-		test:    "TestRecordsArePrunedOneIntervalAfter",
+		test:    "TestRecordsArePrunedOneIntervalAfterTheyBecameObsolete",
 	},
 	{
 		name:    "cold_snapshot_revives_a_deleted_topic",
 		file:    shareShardDir + "/maintenance.go",
 		is:      "<= limit && c.topicExists(key)",
 		becomes: "<= limit && (c.topicExists(key) || PLANTED)",
-		test:    "TestTopicDeletedWithoutACoordinator",
+		test:    "TestTopicDeletedWithoutACoordinatorIsDroppedAfterTheLoad",
 	},
 	{
 		name:      "close_forgets_paused_operations",
@@ -137,6 +137,6 @@ var shareStateFaults = []fault{
 		file:    shareStoreDir + "/requests.go",
 		is:      "|| c.Key.Group != first.Key.Group ||",
 		becomes: "|| (c.Key.Group != first.Key.Group && !PLANTED) ||",
-		test:    "TestWritesThatWaitShare",
+		test:    "TestWritesThatWaitShareARequestOfTheirGroup",
 	},
 }
