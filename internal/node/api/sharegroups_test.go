@@ -1,0 +1,54 @@
+package api_test
+
+import (
+	"testing"
+
+	"barnabas/internal/protocol/kafka"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// TestShareGroupFromResetToDeletion goes through both coordinators of a node. The colon in the
+// group's id is also the separator of a share coordinator's keys (KAFKA-20183).
+func TestShareGroupFromResetToDeletion(t *testing.T) {
+	const id = "a:b"
+	n := start(t, nil, "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=2", "group.share.assignment.interval.ms=0")
+	c := n.conn("PLAINTEXT")
+	to := target{topic: "t"}
+	to.id = c.create("t", 2)
+	c.coordinated(id)
+	eventually(t, "a record", func() bool {
+		return ask[*kmsg.ProduceResponse](c, to.produce(9)[0]).Topics[0].Partitions[0].ErrorCode == 0
+	})
+	offsets := func() []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition {
+		named := []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}
+		req := &kmsg.DescribeShareGroupOffsetsRequest{Version: 1, Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id, Topics: named}}}
+		return ask[*kmsg.DescribeShareGroupOffsetsResponse](c, req).Groups[0].Topics[0].Partitions
+	}
+	deleteGroup := func() kafka.ErrorCode {
+		return kafka.ErrorCode(ask[*kmsg.DeleteGroupsResponse](c, &kmsg.DeleteGroupsRequest{Groups: []string{id}}).Groups[0].ErrorCode)
+	}
+
+	ask[*kmsg.AlterShareGroupOffsetsResponse](c, &kmsg.AlterShareGroupOffsetsRequest{GroupID: id,
+		Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "t", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}})
+	heartbeat := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: id, MemberID: "m", SubscribedTopicNames: []string{"t"}}
+	eventually(t, "both partitions", func() bool {
+		assigned := ask[*kmsg.ShareGroupHeartbeatResponse](c, heartbeat).Assignment.TopicPartitions
+		return len(assigned) == 1 && len(assigned[0].Partitions) == 2
+	})
+	if got := offsets()[0]; got.ErrorCode != 0 || got.StartOffset != 0 || got.Lag <= 0 {
+		t.Errorf("after a reset to 0: %+v", got)
+	}
+	if code := deleteGroup(); code != kafka.ErrNonEmptyGroup {
+		t.Errorf("deleting a group with a member: %v", code)
+	}
+
+	heartbeat.MemberEpoch = -1
+	ask[*kmsg.ShareGroupHeartbeatResponse](c, heartbeat)
+	if code := deleteGroup(); code != kafka.ErrNone {
+		t.Errorf("deleting an empty group: %v", code)
+	}
+	if got := offsets()[0]; got.ErrorCode != 0 || got.StartOffset != -1 {
+		t.Errorf("after the deletion: %+v", got)
+	}
+}
