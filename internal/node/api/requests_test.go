@@ -149,6 +149,7 @@ func (g target) fill(r kmsg.Request) {
 		r.BrokerID, r.ClusterID = 1, g.cluster
 	default:
 		g.fillTransactional(r)
+		g.fillShare(r)
 	}
 }
 

@@ -52,3 +52,37 @@ func TestShareGroupFromResetToDeletion(t *testing.T) {
 		t.Errorf("after the deletion: %+v", got)
 	}
 }
+
+// fillShare is fill for the requests of share groups.
+func (g target) fillShare(r kmsg.Request) {
+	switch r := r.(type) {
+	case *kmsg.ShareGroupHeartbeatRequest:
+		r.GroupID = "g"
+		r.MemberID = "m"
+		r.SubscribedTopicNames = []string{g.topic}
+	case *kmsg.ShareGroupDescribeRequest:
+		r.GroupIDs = []string{"g"}
+	case *kmsg.ShareFetchRequest:
+		r.GroupID = new("g")
+		r.MemberID = new("m")
+	case *kmsg.ShareAcknowledgeRequest:
+		r.GroupID = new("g")
+		r.MemberID = new("m")
+	case *kmsg.DescribeShareGroupOffsetsRequest:
+		r.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		r.GroupID = "g"
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		r.GroupID = "g"
+	case *kmsg.InitializeShareGroupStateRequest:
+		r.Topics = []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: g.id, Partitions: []kmsg.InitializeShareGroupStateRequestTopicPartition{{}}}}
+	case *kmsg.ReadShareGroupStateRequest:
+		r.Topics = []kmsg.ReadShareGroupStateRequestTopic{{TopicID: g.id, Partitions: []kmsg.ReadShareGroupStateRequestTopicPartition{{}}}}
+	case *kmsg.WriteShareGroupStateRequest:
+		r.Topics = []kmsg.WriteShareGroupStateRequestTopic{{TopicID: g.id, Partitions: []kmsg.WriteShareGroupStateRequestTopicPartition{{}}}}
+	case *kmsg.DeleteShareGroupStateRequest:
+		r.Topics = []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: g.id, Partitions: []kmsg.DeleteShareGroupStateRequestTopicPartition{{}}}}
+	case *kmsg.ReadShareGroupStateSummaryRequest:
+		r.Topics = []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: g.id, Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{}}}}
+	}
+}
