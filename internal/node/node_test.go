@@ -221,6 +221,10 @@ func TestEveryMetricIsTold(t *testing.T) {
 			if family != nil {
 				t.Errorf("%s is reported by a node without damage", m.Name)
 			}
+		case strings.HasPrefix(m.Name, "barnabas_share_group_") && m.Labels != "":
+			if family != nil {
+				t.Errorf("%s is reported by a node without share groups", m.Name)
+			}
 		case isOfTiering(m.Name):
 			if family != nil {
 				t.Errorf("%s is reported by a node without tiered storage", m.Name)

@@ -81,4 +81,5 @@ func (n *broker) collectShareMetrics(s *metrics.Scrape) {
 	s.Set(metrics.ShareLockTimeouts, float64(st.LockTimeouts))
 	s.Set(metrics.ShareRecordsArchived, float64(st.Archived))
 	n.collectDeadLetterMetrics(s)
+	n.watcher.CollectShareMetrics(s)
 }

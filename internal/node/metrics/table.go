@@ -130,6 +130,10 @@ const (
 	ShareDeadLettersDropped
 	ShareDeadLettersNotCopied
 	ShareDeadLetterFailures
+	ShareGroupLag
+	ShareGroupLagDropped
+	ShareGroupInFlight
+	ShareGroupRedeliveries
 
 	// What clients push of theirs.
 	QuotaThrottled
@@ -419,6 +423,10 @@ var table = [idCount]Metric{
 	ShareAcknowledgements:  {"kafka_server_sharegroupmetrics_recordacknowledgements_total", Counter, "ackType", "Records acknowledged: Accept, Release, Reject or Renew. Release includes the records of closed sessions.", "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec"},
 	ShareLockTimeouts:      {"barnabas_share_lock_timeouts_total", Counter, "", "Records whose acquisition lock expired.", "kafka.server:type=SharePartitionMetrics,name=AcquisitionLockTimeoutPerSec"},
 	ShareRecordsArchived:   {"barnabas_share_records_archived_total", Counter, "", "Records that a share group gave up on, after a rejection or at the delivery limit.", ""},
+	ShareGroupLag:          {"barnabas_share_group_lag", Gauge, "group topic partition", "Records that a share group has not finished with. The group coordinator samples it every ten seconds, for at most 10,000 share partitions.", ""},
+	ShareGroupLagDropped:   {"barnabas_share_group_lag_dropped", Gauge, "", "Share partitions omitted from the lag because of the limit of 10,000. Whole groups are omitted: first those without members, then the largest.", ""},
+	ShareGroupInFlight:     {"barnabas_share_group_records_in_flight", Gauge, "group topic partition", "Offsets between the start and the end of a share partition. Its leader samples it every ten seconds, for at most 10,000 share partitions.", ""},
+	ShareGroupRedeliveries: {"barnabas_share_group_redeliveries_total", Counter, "group topic partition", "Redeliveries in a share partition since its leader loaded it, sampled with the records in flight.", ""},
 
 	ShareDeadLetters:          {"barnabas_share_dead_letters_total", Counter, "", "Dead letters written for share groups.", ""},
 	ShareDeadLettersDropped:   {"barnabas_share_dead_letters_dropped_total", Counter, "", "Records archived without a dead letter, because the group's topic is missing, not enabled or wrongly named.", ""},

@@ -16,6 +16,7 @@
 //	watcher.go       Watcher and its loop
 //	groups.go        lag and rebalances of groups
 //	log_starts.go    committed offsets below the log start
+//	shares.go        lag, records in flight and redeliveries of share groups
 //	stuck.go         the stuck partitions of all groups
 //	transactions.go  open transactions that block consumers
 package watch

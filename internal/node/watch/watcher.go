@@ -13,8 +13,10 @@ import (
 	"barnabas/internal/broker/coordinator/runtime"
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/replica"
+	"barnabas/internal/broker/share"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
 )
 
 // Bounds of the watch, and how often it looks.
@@ -38,6 +40,8 @@ type Options struct {
 	Cluster      *cluster.View
 	Groups       *runtime.Runtime[*group.Core]
 	Transactions *transactions.Coordinator
+	Shares       *share.Manager
+	ShareStates  sharestate.Store
 	// MaxTransactionTimeout is transaction.max.timeout.ms.
 	MaxTransactionTimeout time.Duration
 
@@ -52,6 +56,7 @@ type Watcher struct {
 	opts    Options
 	lags    groupWatch
 	holdups holdupWatch
+	shares  shareWatch
 }
 
 // New returns a Watcher without samples.
@@ -70,6 +75,7 @@ func (w *Watcher) Run() {
 		case now := <-ticker.C:
 			w.ObserveGroups(now)
 			w.ObserveTransactions(now)
+			w.ObserveShareGroups()
 		}
 	}
 }

@@ -100,6 +100,7 @@
 //	share.go             ShareGroupHeartbeat
 //	share_session.go     sessions of members, and what is known beside the log
 //	share_describe.go    ShareGroupDescribe
+//	share_progress.go    the share groups whose lag is sampled
 //	share_partitions.go  the steps that create, reset and delete the state of partitions
 //
 //	streams.go           StreamsGroupHeartbeat: from request to response
