@@ -87,7 +87,7 @@ func runFranzGoTests(t *testing.T, seeds string, replicationFactor int) {
 		t.Logf("%d tests have passed (%v)", passed, append(args, env...))
 		return passed
 	}
-	if passed := run(nil); passed < 152 {
+	if passed := run(nil); passed < 157 {
 		t.Errorf("only %d tests have passed", passed)
 	}
 	// Groups and transactions once more, while each connection is cut after a second.
