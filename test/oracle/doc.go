@@ -22,6 +22,7 @@
 //	sequences_test.go   the list of sequences
 //	seq_*_test.go       the sequences, by subject
 //	streams_app_test.go  the members of a streams group that sequences play, and their recording
+//	share_clients_test.go  share groups and their members, for the sequences of share sessions
 //	played_brokers_test.go  brokers that a sequence plays on the controller listener
 //	share_player_test.go  the commands of the scripts that seq_share_delivery_test.go plays
 //	migration_test.go   what each group.consumer.migration.policy allows

@@ -23,6 +23,7 @@ func sequences() []sequence {
 		shareGroupSequences,
 		streamsGroupSequences(),
 		topologySequences,
+		shareFetchSequences,
 		clusterSequences,
 		protocolSequences,
 		controllerSequences,
