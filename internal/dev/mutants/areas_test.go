@@ -44,5 +44,6 @@ var areas = []area{
 	{name: "shareconsumer", faults: shareConsumerFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
 	{name: "inflight", trees: []string{inflightDir, deadLetterDir}, faults: inflightFaults},
+	{name: "shareleader", faults: shareLeaderFaults},
 	{name: "backup", faults: backupFaults},
 }
