@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,6 +19,8 @@ import (
 	"barnabas/client"
 	"barnabas/kafkatest"
 )
+
+var shareFailover = flag.Bool("share-failover", false, "restart each node of a cluster under a share consumer")
 
 // queue is a topic and a share group of the same name, behind a tap.
 type queue struct {
@@ -105,6 +108,9 @@ func (q queue) takeNothing(c *client.ShareConsumer) {
 
 func TestShareConsumer(t *testing.T) {
 	node := shareNode(t)
+	// The cases mostly wait, so all run at once, whatever the number of processors.
+	var cases sync.WaitGroup
+	defer cases.Wait()
 	for name, test := range map[string]func(*testing.T, *kafkatest.Node){
 		"AcceptReleaseReject":         testAcceptReleaseReject,
 		"PollAndCloseAcceptNothing":   testPollAndCloseAcceptNothing,
@@ -116,12 +122,11 @@ func TestShareConsumer(t *testing.T) {
 		"RecordLimit":                 testRecordLimit,
 		"WorkerPool":                  testWorkerPool,
 		"LeavesWithoutPollAndRejoins": testLeavesWithoutPollAndRejoins,
+		"ChangeOfSubscription":        testChangeOfSubscription,
+		"GroupOfAnotherType":          testGroupOfAnotherType,
 		"ShareGroupsOff":              testShareGroupsOff,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, node)
-		})
+		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, node) }) })
 	}
 }
 
@@ -294,6 +299,70 @@ func testLeavesWithoutPollAndRejoins(t *testing.T, node *kafkatest.Node) {
 	noFailure(t, r.Release(), c.Commit(testContext(t)))
 	q.once(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.NotCoordinator.Code }))
 	take(t, c, "0#2")
+}
+
+func testChangeOfSubscription(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 2)
+	fillQueue(t, node, q.name+"-other", q.name, 1)
+	c := q.member("max.poll.records", "1")
+	held := take(t, c, "0#1")[0]
+	noFailure(t, c.Subscribe([]string{q.name + "-other"}))
+	if topic := take(t, c, "0#1")[0].Record.Topic; topic != q.name+"-other" {
+		t.Fatalf("got a record of %s", topic)
+	}
+	noFailure(t, held.Accept(), c.Commit(testContext(t)))
+	if value := string(takeOne(t, q.member()).Record.Value); value != "1" {
+		t.Errorf("another member got %s, want 1", value)
+	}
+}
+
+func takeOne(t *testing.T, c *client.ShareConsumer) *client.ShareRecord {
+	t.Helper()
+	records, err := c.Poll(testContext(t))
+	noFailure(t, err)
+	return records[0]
+}
+
+func testGroupOfAnotherType(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 1)
+	plain := newConsumer(t, with(node, "group.id", q.name, "group.protocol", "consumer", "auto.offset.reset", "earliest", "fetch.max.wait.ms", "20"))
+	noFailure(t, plain.Subscribe([]string{q.name}, client.RebalanceListener{}))
+	poll(t, plain, 1)
+	_, err := q.member().Poll(testContext(t))
+	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrUnknownGroup) }, "ErrUnknownGroup")
+}
+
+// Each node stops once, so the partition's leader and both coordinators move.
+func TestShareConsumerFollowsLeadersAndCoordinators(t *testing.T) {
+	if !*shareFailover {
+		t.Skip("needs -share-failover")
+	}
+	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("jobs", 1),
+		kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"))
+	fillQueue(t, cluster.Node(1), "jobs", "workers", 0)
+	properties := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")}
+	producer := newProducer(t, properties)
+	c, err := client.NewShareConsumer(and(properties, "group.id", "workers"))
+	noFailure(t, err)
+	defer func() { noFailure(t, c.Close()) }()
+	noFailure(t, c.Subscribe([]string{"jobs"}))
+	process := func(value string) {
+		_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "jobs", Value: []byte(value)})
+		noFailure(t, err)
+		r := takeOne(t, c)
+		same(t, []string{string(r.Record.Value)}, value)
+		noFailure(t, r.Accept(), c.Commit(testContext(t), r))
+	}
+	process("first")
+	for id := 1; id <= 3; id++ {
+		noFailure(t, cluster.Node(id).Stop())
+		process(fmt.Sprint("without node ", id))
+		noFailure(t, cluster.Node(id).Restart())
+		eventually(t, "all replicas are in sync", func() bool {
+			partitions, err := producer.PartitionsFor(testContext(t), "jobs")
+			return err == nil && len(partitions[0].InSync) == 3
+		})
+	}
 }
 
 func testShareGroupsOff(t *testing.T, node *kafkatest.Node) {
