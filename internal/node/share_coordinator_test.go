@@ -156,3 +156,31 @@ func TestShareStateLogIsPrunedAndDeletedTopicsLeaveIt(t *testing.T) {
 		return start > 0 && start == end
 	})
 }
+
+// The metadata of a restarted broker can be older than its log of __share_group_state. As a
+// coordinator, it would delete the state of the topics that it does not know yet.
+func TestRestartedBrokerCoordinatesNoShareStateBeforeItIsRegistered(t *testing.T) {
+	p := newPlan(t, 1, "controller", "broker")
+	launchNode := func(id int) *fixture {
+		n := p.launch(id, "barnabas.fast.failover.enable=false", "broker.session.timeout.ms=600000", "share.coordinator.state.topic.num.partitions=1",
+			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
+		t.Cleanup(func() { _ = n.Kill() })
+		return n
+	}
+	launchNode(1)
+	n := launchNode(2)
+	n.awaitServing()
+	n.create("jobs", 1, nil)
+	n.shareStore().initialize(sharestate.Key{Group: "g", TopicID: n.topicID("jobs")})
+	if err := n.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	n = launchNode(2) // the session of its predecessor keeps it from registering
+	n.topicID(kafka.ShareGroupStateTopic)
+	if leader := n.Image().Topics.ByName(kafka.ShareGroupStateTopic).Partition(0).Leader; leader != 2 {
+		t.Fatalf("the metadata names node %d as the coordinator, want 2", leader)
+	}
+	if stats := n.broker.shareCoordinator.Stats(); stats.Active+stats.Loading+stats.Failed != 0 {
+		t.Errorf("the unregistered broker coordinates share state: %+v", stats)
+	}
+}
