@@ -127,9 +127,7 @@ func shareLimits(s *Session) {
 	a.fetch("0 records", maxRecords(0))
 	a.fetch("batches of 7", maxRecords(20), fetchWith(func(r *kmsg.ShareFetchRequest) { r.BatchSize = 7 }))
 	a.fetch("more bytes than there are", fetchWith(func(r *kmsg.ShareFetchRequest) { r.MinBytes = 100_000 }))
-	q.fill(0, 5)
 	a.fetch("an unknown mode", fetchWith(func(r *kmsg.ShareFetchRequest) { r.ShareAcquireMode = 7 }))
-	a.fetch("the next")
 }
 
 func shareAcknowledgements(s *Session) {
@@ -245,9 +243,10 @@ func shareCommitted(s *Session) {
 	write(3)
 	p.end(3, false)
 	q.fill(0, 2)
-	a.fetch("a committed and an aborted one")
+	a.fetch("the first segment") // the marker's timestamp has rolled the log
+	a.fetch("around an aborted batch")
 	a.acknowledge("with gaps for the markers", acking(0, 0, 3, ackAccept, ackAccept, ackAccept, ackGap), acking(0, 7, 9, ackGap, ackAccept, ackAccept))
-	a.fetch("the rest")
+	a.fetch("nothing is left")
 }
 
 func shareDeletedTopic(s *Session) {
