@@ -61,7 +61,8 @@ func TestTheChosenStartIsStoredBeforeTheFirstDelivery(t *testing.T) {
 	fetch := b.member("a").send(from(0), waiting)
 	b.awaitWrite()
 	b.logs[0].append(2)
-	if fetch.parked(); b.Stats().Delivered > 0 {
+	fetch.parked()
+	if b.Stats().Delivered > 0 {
 		t.Fatal("records were delivered before the start was stored")
 	}
 	b.finishWrite(kafka.ErrNone)
@@ -217,7 +218,8 @@ func TestMinBytesCountsAllPartitionsAndEndsAtMaxWait(t *testing.T) {
 	b.logs[0].append(5)
 	fetch := a.send(waiting, minBytes).parked()
 	b.logs[1].append(1)
-	if fetch.parked(); b.Stats().Delivered > 0 {
+	fetch.parked()
+	if b.Stats().Delivered > 0 {
 		t.Fatal("records were acquired below MinBytes")
 	}
 	b.logs[1].append(4)
