@@ -34,15 +34,17 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 		return err
 	}
 	topicsWhy, groupsWhy := notABroker, notABroker
+	sharesWhy := notABroker
 	var stuckGroups func() any
 	if n.broker != nil {
 		topicsWhy, groupsWhy = n.broker.topicsWhy, n.broker.groupsWhy
+		sharesWhy = func(group string) (any, error) { return n.broker.watcher.ExplainShares(group) }
 		stuckGroups = func() any { return n.broker.watcher.StuckGroups() }
 	}
 	n.admin, err = adminhttp.Listen(adminhttp.Options{
 		Address: c.Address, MaxConnections: n.descriptors.admin, ClusterID: n.dirs.ClusterID(), NodeID: int32(n.config.Node.ID),
 		Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness, CatchingUp: n.catchingUp, OutOfSync: n.outOfSync,
-		Security: security, Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy, StuckGroups: stuckGroups,
+		Security: security, Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy, SharesWhy: sharesWhy, StuckGroups: stuckGroups,
 	})
 	if err != nil && c.Configured {
 		return fmt.Errorf("barnabas.admin.listener: %w", err)

@@ -11,6 +11,7 @@
 //	/groups/why     ?group=NAME, JSON: a group's last rebalances, lag, stuck partitions
 //	/loglevel       GET says it, PUT with debug, info, warn or error sets it: a page in
 //	                a browser can send a POST to any address, a PUT only to its own
+//	/shares/why     ?group=NAME, JSON: the partitions of a share group that the node leads
 //	/topics/why     why old records of a topic (?topic=NAME) are still there, as JSON
 //	/debug/pprof/   Go's profiles; heap?gc=1 gives free memory back to the system first
 //

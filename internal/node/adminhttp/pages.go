@@ -61,6 +61,7 @@ const index = `/metrics        metrics in Prometheus's text format
 /groups/stuck   the partitions in which this node's groups make no progress
 /groups/why     ?group=NAME: the group's recent rebalances and its lag
 /loglevel       GET returns the log level, PUT sets it (debug, info, warn, error)
+/shares/why     ?group=NAME: locks and redeliveries in the share partitions that this node leads
 /topics/why     ?topic=NAME: when the topic's old records are deleted, and why
 /debug/pprof/   profiles of the Go runtime
 `
@@ -75,6 +76,7 @@ func (s *Server) pages() http.Handler {
 	m.HandleFunc("GET /groups/why", s.why("group", s.options.GroupsWhy))
 	m.HandleFunc("GET /loglevel", s.level)
 	m.HandleFunc("PUT /loglevel", s.setLevel)
+	m.HandleFunc("GET /shares/why", s.why("group", s.options.SharesWhy))
 	m.HandleFunc("GET /topics/why", s.why("topic", s.options.TopicsWhy))
 	m.HandleFunc("GET /debug/pprof/", pprof.Index)
 	m.HandleFunc("GET /debug/pprof/heap", heap)

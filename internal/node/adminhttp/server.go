@@ -36,6 +36,8 @@ type Options struct {
 	// now.
 	TopicsWhy func(topic string) (answer any, err error)
 	GroupsWhy func(group string) (answer any, err error)
+	// SharesWhy describes the partitions of a share group that the node leads.
+	SharesWhy func(group string) (answer any, err error)
 	// StuckGroups lists the stuck partitions of all groups. It is nil on a node that is no broker.
 	StuckGroups func() any
 	// Level is the level of the log.

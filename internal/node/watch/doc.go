@@ -17,6 +17,7 @@
 //	groups.go        lag and rebalances of groups
 //	log_starts.go    committed offsets below the log start
 //	shares.go        lag, records in flight and redeliveries of share groups
+//	share_reports.go why a share group does not move
 //	stuck.go         the stuck partitions of all groups
 //	transactions.go  open transactions that block consumers
 package watch

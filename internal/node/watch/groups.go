@@ -168,6 +168,10 @@ type GroupReport struct {
 	Partitions []PartitionReport `json:"partitions"` // as of the last look, some seconds ago
 	// Unwatched says that there are none because the watch has no room for the group.
 	Unwatched bool `json:"unwatched,omitempty"`
+
+	// IsShare marks a share group, which has Shares instead of Partitions.
+	IsShare bool             `json:"isShareGroup,omitempty"`
+	Shares  []ShareLagReport `json:"shares,omitempty"`
 }
 
 // RebalanceReport is one rebalance of a group.
@@ -217,7 +221,10 @@ func (w *Watcher) ExplainGroup(id string) (answer any, err error) {
 	case !answered:
 		return nil, errors.New("the coordinator of the group does not respond: its partition is being loaded or has no leader")
 	case report == nil:
-		return nil, adminhttp.Absent(fmt.Sprintf("there is no group %q of the classic or the consumer protocol", id))
+		return nil, adminhttp.Absent(fmt.Sprintf("there is no group %q", id))
+	case report.IsShare:
+		report.Shares = w.shareLags(partition, id)
+		return report, nil
 	}
 	rows, dropped := w.groupRows()
 	for i := range rows {
@@ -239,6 +246,7 @@ func reportOfGroup(core *group.Core, now time.Time, id string) *GroupReport {
 	}
 	state, members := core.Membership(id)
 	report := &GroupReport{Group: id, State: state, Members: members, Rebalances: []RebalanceReport{}, Partitions: []PartitionReport{}}
+	report.IsShare = core.IsShareGroup(id)
 	for i := len(list) - 1; i >= 0; i-- {
 		report.Rebalances = append(report.Rebalances, reportOf(list[i]))
 	}

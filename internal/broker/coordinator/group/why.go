@@ -138,8 +138,14 @@ func short(s string) string {
 	return s
 }
 
+// IsShareGroup reports whether id names a share group.
+func (c *Core) IsShareGroup(id string) bool {
+	e, ok := c.groups.Get(id)
+	return ok && e.share != nil
+}
+
 // Why are the last rebalances of a group, oldest first, and whether there is such a
-// group of the classic or the consumer protocol. What runs has taken the time until
+// group. What runs has taken the time until
 // now.
 func (c *Core) Why(now time.Time, id string) ([]Rebalance, bool) {
 	var h *history

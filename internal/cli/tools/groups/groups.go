@@ -36,7 +36,7 @@ func Groups(args []string, o tool.IO) int {
 		return why.Run(&why.GroupReport{}, rest, o)
 	}
 	set := GroupsOptions()
-	set.About = "Lists groups of all types.\nbarnabas groups why GROUP explains a group's recent rebalances and its lag."
+	set.About = "Lists groups of all types.\nbarnabas groups why GROUP explains a group's recent rebalances and its lag, and why a share group does not move."
 	if done, exit := tool.Parse(set, args, o); done {
 		return exit
 	}

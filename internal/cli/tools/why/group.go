@@ -28,6 +28,9 @@ type GroupReport struct {
 		LogStart      int64   `json:"logStart"`
 	} `json:"partitions"`
 	Unwatched bool `json:"unwatched"`
+
+	IsShare bool                       `json:"isShareGroup"`
+	Shares  []whyclient.SharePartition `json:"shares"`
 }
 
 func (*GroupReport) subject() string { return "group" }
@@ -55,6 +58,10 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			fmt.Fprintf(out, "; did not rejoin in time: %s", tool.Printable(strings.Join(r.Lost, ", ")))
 		}
 		fmt.Fprintln(out)
+	}
+	if w.IsShare {
+		w.printShares(out, now)
+		return
 	}
 	if w.Unwatched {
 		fmt.Fprint(out, "\nIts lag is not tracked: all groups together have more partitions than the node tracks (barnabas_group_lag_dropped).\n")

@@ -79,7 +79,13 @@ type Query struct{ Subject, Name string }
 // stuckQuery names the one page that has no parameter.
 var stuckQuery = Query{Subject: "stuck"}
 
+// shareSubject names the page of a leader about a share group.
+const shareSubject = "share"
+
 func (q Query) url(address string) url.URL {
+	if q.Subject == shareSubject {
+		return url.URL{Scheme: "http", Host: address, Path: "/shares/why", RawQuery: url.Values{"group": {q.Name}}.Encode()}
+	}
 	if q == stuckQuery {
 		return url.URL{Scheme: "http", Host: address, Path: "/groups/stuck"}
 	}

@@ -43,7 +43,17 @@ func (c *Cluster) Group(group string) ([]byte, error) {
 	if _, running := c.hosts[p.Leader]; !running {
 		return nil, fmt.Errorf("group %q has no coordinator now: %s-%d has no leader", group, kafka.ConsumerOffsetsTopic, p.Partition)
 	}
-	return c.ask(p.Leader, Query{Subject: "group", Name: group})
+	return c.askAboutGroup(p.Leader, group)
+}
+
+// askAboutGroup asks the coordinator and, for a share group, the leaders of its partitions. Along
+// with an error it may return the report without some leaders.
+func (c *Cluster) askAboutGroup(coordinator int32, group string) ([]byte, error) {
+	page, err := c.ask(coordinator, Query{Subject: "group", Name: group})
+	if err != nil {
+		return nil, err
+	}
+	return c.withShareLeaders(group, page)
 }
 
 // GroupAt asks a coordinator that the caller knows, and needs no right to __consumer_offsets.
@@ -51,7 +61,7 @@ func (c *Cluster) GroupAt(coordinator int32, group string) ([]byte, error) {
 	if _, err := c.metadata(); err != nil {
 		return nil, err
 	}
-	return c.ask(coordinator, Query{Subject: "group", Name: group})
+	return c.askAboutGroup(coordinator, group)
 }
 
 // topicPage is a page of /topics/why with the fields of each partition left encoded.

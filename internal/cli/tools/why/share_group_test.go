@@ -1,0 +1,79 @@
+package why
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/client"
+	"barnabas/internal/cli/tooltest"
+	"barnabas/kafkatest"
+)
+
+func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
+	cluster := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("jobs", 1), kafkatest.Config("offsets.topic.num.partitions", "1"),
+		kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"), kafkatest.Config("group.share.heartbeat.interval.ms", "50"),
+		kafkatest.Config("group.share.min.heartbeat.interval.ms", "50"), kafkatest.Config("group.share.assignment.interval.ms", "0"))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitReport := func(want ...string) {
+		t.Helper()
+		for {
+			stdout, stderr, _ := tooltest.Call(Groups, "why", "workers", "--bootstrap-server", cluster.Addr())
+			missing := false
+			for _, text := range want {
+				missing = missing || !strings.Contains(stdout, text)
+			}
+			if !missing {
+				return
+			}
+			if ctx.Err() != nil {
+				t.Fatalf("got\n%s%s\nwant %q", stdout, stderr, want)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	consumer, err := client.NewShareConsumer(client.Properties{"bootstrap.servers": cluster.Addr(), "group.id": "workers"})
+	must(err)
+	t.Cleanup(func() { _ = consumer.Close() })
+	must(consumer.Subscribe([]string{"jobs"}))
+	polled := make(chan []*client.ShareRecord)
+	go func() {
+		for ctx.Err() == nil {
+			records, _ := consumer.Poll(ctx)
+			select {
+			case polled <- records:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	awaitReport("Every record is finished.") // the group has its start, which is the end of the log
+
+	produce(t, cluster.Addr(), "jobs")
+	must((<-polled)[0].Release())
+	again := (<-polled)[0]
+	awaitReport("jobs-0 has a lag of 1 record: start offset 0, 1 in flight, 1 locked, 1 redelivered", "Offset 0 came back: 2 of at most 5 deliveries are used.")
+	must(again.Accept())
+	awaitReport("Every record is finished.")
+}
+
+func produce(t *testing.T, bootstrap, topic string) {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,70 @@
+package whyclient
+
+import (
+	"fmt"
+	"time"
+)
+
+// Findings says in sentences what keeps a share partition from moving, and which records come back.
+// It returns none for a partition that is in order. The sentences hold member ids, which clients choose.
+func (p *SharePartition) Findings(now time.Time) []string {
+	var findings []string
+	if obstacle := p.obstacle(now); obstacle != "" {
+		findings = append(findings, obstacle)
+	}
+	if p.State == nil {
+		return findings
+	}
+	for _, r := range p.State.Returning {
+		findings = append(findings, fmt.Sprintf("%s came back: %d of at most %d deliveries are used.", r.offsets(), r.Deliveries, p.State.DeliveryLimit))
+	}
+	if p.State.LockTimeouts > 0 {
+		findings = append(findings, fmt.Sprintf("Expired locks: %d. A consumer hangs, or needs longer than share.record.lock.duration.ms.", p.State.LockTimeouts))
+	}
+	return findings
+}
+
+func (p *SharePartition) obstacle(now time.Time) string {
+	s := p.State
+	switch {
+	case p.Leader < 0:
+		return "The partition has no leader."
+	case !p.Asked:
+		return ""
+	case s != nil && s.StoreError != "":
+		return fmt.Sprintf("The share coordinator fails with %s. Check the leaders and in-sync replicas of __share_group_state.", s.StoreError)
+	case s != nil && s.ReadError != "":
+		return fmt.Sprintf("The leader cannot read the log: %s.", s.ReadError)
+	case s != nil && s.Oldest != nil && s.Oldest.State == "archiving":
+		return s.Oldest.offsets() + " cannot be archived until the dead-letter topic accepts writes." + s.blocked()
+	case (s == nil || s.Sessions == 0) && p.Lag < 0:
+		return "No consumer fetches the partition. If none ever has, the first starts where share.auto.offset.reset says, by default at the end."
+	case (s == nil || s.Sessions == 0) && p.Lag > 0:
+		return "No consumer fetches the partition."
+	case s == nil || s.Sessions == 0:
+		return ""
+	case !s.Loaded:
+		return "The leader is loading the state from the share coordinator."
+	case s.Oldest != nil && s.Oldest.State == "acquired" && s.blocked() != "":
+		left := max(0, s.Oldest.LockedUntil.Sub(now)).Round(time.Second)
+		return fmt.Sprintf("%s must be acknowledged by member %s, whose lock lasts another %s.%s", s.Oldest.offsets(), s.Oldest.Member, left, s.blocked())
+	case s.InFlight == 0 && s.Start >= s.ReadEnd && p.Lag > 0:
+		return fmt.Sprintf("The group reads committed records only, and a transaction is open at offset %d. barnabas topics why names it.", s.ReadEnd)
+	}
+	return ""
+}
+
+// blocked returns a sentence if records wait because too many are in flight.
+func (s *ShareState) blocked() string {
+	if !s.Full || s.End >= s.ReadEnd {
+		return ""
+	}
+	return fmt.Sprintf(" Until then share.partition.max.record.locks holds back the records from offset %d on.", s.End)
+}
+
+func (r *ShareRange) offsets() string {
+	if r.First == r.Last {
+		return fmt.Sprintf("Offset %d", r.First)
+	}
+	return fmt.Sprintf("Offsets %d to %d", r.First, r.Last)
+}

@@ -1,0 +1,36 @@
+package whyclient
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestShareFindingsNameWhatStopsAQueue(t *testing.T) {
+	now := time.Unix(1000, 0)
+	held := &ShareRange{First: 7, Last: 7, State: "acquired", Deliveries: 3, Member: "m", LockedUntil: now.Add(9 * time.Second)}
+	for name, c := range map[string]struct {
+		lag   int64
+		state *ShareState
+		want  string
+	}{
+		"idle":          {},
+		"busy":          {lag: 5, state: &ShareState{Sessions: 1, Loaded: true, InFlight: 5, End: 12, ReadEnd: 12, Full: true, Oldest: held}},
+		"no consumer":   {lag: 5, want: "No consumer fetches the partition."},
+		"never fetched": {lag: -1, want: "share.auto.offset.reset"},
+		"no store":      {lag: -1, state: &ShareState{Sessions: 1, StoreError: "COORDINATOR_NOT_AVAILABLE"}, want: "fails with COORDINATOR_NOT_AVAILABLE"},
+		"no log":        {lag: 5, state: &ShareState{Sessions: 1, ReadError: "KAFKA_STORAGE_ERROR"}, want: "cannot read the log"},
+		"dead letter":   {lag: 5, state: &ShareState{Loaded: true, Oldest: &ShareRange{First: 1, Last: 2, State: "archiving"}}, want: "Offsets 1 to 2 cannot be archived"},
+		"transaction":   {lag: 5, state: &ShareState{Sessions: 1, Loaded: true, Start: 4, End: 4, ReadEnd: 4}, want: "open at offset 4"},
+		"expired locks": {state: &ShareState{LockTimeouts: 2}, want: "Expired locks: 2."},
+		"poison record": {lag: 1, state: &ShareState{Sessions: 1, Loaded: true, InFlight: 1, DeliveryLimit: 5, Returning: []ShareRange{*held}}, want: "Offset 7 came back: 3 of at most 5"},
+		"full": {lag: 500, state: &ShareState{Sessions: 1, Loaded: true, InFlight: 100, End: 107, ReadEnd: 600, Full: true, Oldest: held},
+			want: "Offset 7 must be acknowledged by member m, whose lock lasts another 9s. Until then share.partition.max.record.locks holds back the records from offset 107 on."},
+	} {
+		p := SharePartition{Leader: 1, Asked: true, Lag: c.lag, State: c.state}
+		got := strings.Join(p.Findings(now), "\n")
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package whyclient
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/base/workers"
+)
+
+// SharePartition is one partition of a share group: its lag from the group coordinator, and the
+// rest from its leader.
+type SharePartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Leader    int32  `json:"leader"` // -1: there is none
+	Lag       int64  `json:"lag"`    // -1: unknown
+	// Asked says that the leader responded. Without State, no consumer fetches the partition.
+	Asked bool        `json:"asked"`
+	State *ShareState `json:"state,omitempty"`
+}
+
+// ShareState is a share partition as its leader has it in memory.
+type ShareState struct {
+	Sessions      int          `json:"sessions"`
+	StoreError    string       `json:"storeError,omitempty"`
+	ReadError     string       `json:"readError,omitempty"`
+	Loaded        bool         `json:"loaded"`
+	Start         int64        `json:"start"`
+	End           int64        `json:"end"`
+	ReadEnd       int64        `json:"readEnd"`
+	InFlight      int64        `json:"inFlight"`
+	Acquired      int64        `json:"acquired"`
+	Redeliveries  int64        `json:"redeliveries"`
+	LockTimeouts  int64        `json:"lockTimeouts"`
+	DeliveryLimit int          `json:"deliveryLimit"`
+	Full          bool         `json:"full"`
+	Oldest        *ShareRange  `json:"oldest,omitempty"`
+	Returning     []ShareRange `json:"returning,omitempty"`
+}
+
+// ShareRange describes unfinished offsets with one state. Both ends are inclusive.
+type ShareRange struct {
+	First       int64     `json:"first"`
+	Last        int64     `json:"last"`
+	State       string    `json:"state"` // available, acquired, archiving or finished
+	Deliveries  int       `json:"deliveries"`
+	Member      string    `json:"member,omitempty"`
+	LockedUntil time.Time `json:"lockedUntil,omitzero"`
+}
+
+// withShareLeaders completes the coordinator's page of a share group with what the leaders of its
+// partitions report. Other pages are returned as they are. With an error, the page lacks some leaders.
+func (c *Cluster) withShareLeaders(group string, page []byte) ([]byte, error) {
+	var fields map[string]json.RawMessage
+	var shares []SharePartition
+	if json.Unmarshal(page, &fields) != nil || json.Unmarshal(fields["shares"], &shares) != nil {
+		return page, nil
+	}
+	byLeader := map[int32][]*SharePartition{}
+	for i := range shares {
+		if p := &shares[i]; p.Leader >= 0 {
+			byLeader[p.Leader] = append(byLeader[p.Leader], p)
+		}
+	}
+	leaders := slices.Sorted(maps.Keys(byLeader))
+	failures := make([]error, len(leaders))
+	workers.Each(len(leaders), len(leaders), func(i int) { failures[i] = c.askShareLeader(leaders[i], group, byLeader[leaders[i]]) })
+	slices.SortFunc(shares, func(a, b SharePartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	var err error
+	if fields["shares"], err = json.Marshal(shares); err != nil {
+		return nil, err
+	}
+	if page, err = json.Marshal(fields); err != nil {
+		return nil, err
+	}
+	return append(page, '\n'), errors.Join(failures...)
+}
+
+// askShareLeader fills in the partitions that a node leads.
+func (c *Cluster) askShareLeader(node int32, group string, led []*SharePartition) error {
+	body, err := c.ask(node, Query{Subject: shareSubject, Name: group})
+	if err != nil {
+		return err
+	}
+	type key struct {
+		Topic     string `json:"topic"`
+		Partition int32  `json:"partition"`
+	}
+	var page struct {
+		Partitions []struct {
+			key
+			ShareState
+		} `json:"partitions"`
+	}
+	if err := json.Unmarshal(body, &page); err != nil {
+		return fmt.Errorf("node %d: %w", node, err)
+	}
+	states := map[key]*ShareState{}
+	for i := range page.Partitions {
+		states[page.Partitions[i].key] = &page.Partitions[i].ShareState
+	}
+	for _, p := range led {
+		p.Asked = true
+		p.State = states[key{Topic: p.Topic, Partition: p.Partition}]
+	}
+	return nil
+}

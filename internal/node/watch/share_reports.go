@@ -1,0 +1,139 @@
+package watch
+
+import (
+	"fmt"
+	"time"
+
+	"barnabas/internal/broker/coordinator/group"
+	"barnabas/internal/broker/coordinator/lag"
+	"barnabas/internal/broker/share"
+	"barnabas/internal/broker/share/inflight"
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
+)
+
+// ShareLagReport is what the group coordinator knows of one partition of a share group.
+type ShareLagReport struct {
+	Topic     string         `json:"topic"`
+	Partition int32          `json:"partition"`
+	Leader    kafka.BrokerID `json:"leader"` // -1: there is none
+	Lag       int64          `json:"lag"`    // -1: unknown, as before the first fetch
+}
+
+// ShareReport is what the leader knows of one partition of a share group.
+type ShareReport struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Sessions  int    `json:"sessions"`
+	// StoreError and ReadError are the last failures of the share coordinator and of the log.
+	StoreError string `json:"storeError,omitempty"`
+	ReadError  string `json:"readError,omitempty"`
+
+	// Loaded says whether the fields below are set.
+	Loaded        bool         `json:"loaded"`
+	Start         kafka.Offset `json:"start"`
+	End           kafka.Offset `json:"end"`     // of the records in flight
+	ReadEnd       kafka.Offset `json:"readEnd"` // the high watermark, or the last stable offset
+	InFlight      int64        `json:"inFlight"`
+	Acquired      int64        `json:"acquired"`
+	Redeliveries  int64        `json:"redeliveries"` // since this leader loaded the partition
+	LockTimeouts  int64        `json:"lockTimeouts"` // likewise
+	DeliveryLimit int16        `json:"deliveryLimit"`
+	// Full says that share.partition.max.record.locks keeps back the records from End on.
+	Full      bool          `json:"full"`
+	Oldest    *RangeReport  `json:"oldest,omitempty"`
+	Returning []RangeReport `json:"returning,omitempty"` // the highest delivery count first
+}
+
+// RangeReport describes unfinished offsets with one state. Both ends are inclusive.
+type RangeReport struct {
+	First       kafka.Offset `json:"first"`
+	Last        kafka.Offset `json:"last"`
+	State       string       `json:"state"`
+	Deliveries  int16        `json:"deliveries"`
+	Member      string       `json:"member,omitempty"`
+	LockedUntil time.Time    `json:"lockedUntil,omitzero"`
+}
+
+// shareLags measures the lag of a share group in each of its partitions. coordinator is the group's
+// partition of __consumer_offsets.
+func (w *Watcher) shareLags(coordinator int32, id string) []ShareLagReport {
+	samples, _ := askCoordinator(w, coordinator, func(core *group.Core, _ time.Time) []lag.Sample {
+		return w.samplesOf(core, []lag.Holding{{Group: id}})
+	})
+	if len(samples) == 0 {
+		return nil
+	}
+	finished := map[kafka.TopicPartition]kafka.Offset{}
+	for _, s := range w.withFinished(samples) {
+		finished[s.TopicPartition] = s.Committed
+	}
+	ends := w.highWatermarks(samples)
+	var reports []ShareLagReport
+	for _, s := range samples {
+		leader, _ := w.opts.Cluster.Leader(s.TopicPartition)
+		r := ShareLagReport{Topic: s.Topic, Partition: s.Partition, Leader: leader.ID, Lag: -1}
+		end, hasEnd := ends[s.TopicPartition]
+		if done, ok := finished[s.TopicPartition]; ok && hasEnd {
+			r.Lag = int64(max(0, end-done))
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
+
+// ExplainShares describes the partitions of a share group that this broker leads and has in memory.
+func (w *Watcher) ExplainShares(id string) (any, error) {
+	ctx, cancel := w.reportContext()
+	defer cancel()
+	led, err := w.opts.Shares.Explain(ctx, id)
+	if err != nil {
+		return nil, fmt.Errorf("a share partition does not respond: %w", err)
+	}
+	img := w.opts.Image()
+	reports := []ShareReport{}
+	for i := range led {
+		if topic := img.Topics.ByID(led[i].Topic); topic != nil {
+			reports = append(reports, shareReportOf(topic.Name, &led[i]))
+		}
+	}
+	return map[string]any{"group": id, "partitions": reports}, nil
+}
+
+func shareReportOf(topic string, r *share.Report) ShareReport {
+	report := ShareReport{
+		Topic: topic, Partition: r.Partition, Sessions: r.Sessions, Loaded: r.Loaded,
+		Start: r.Start, End: r.End, ReadEnd: r.ReadEnd, Full: r.Full, DeliveryLimit: r.Config.DeliveryLimit,
+		InFlight: r.Stats.InFlight, Acquired: r.Stats.Acquired, Redeliveries: r.Stats.Redelivered, LockTimeouts: r.Stats.LockTimeouts,
+	}
+	if r.StoreFailure.Code != kafka.ErrNone {
+		report.StoreError = r.StoreFailure.Code.String()
+	}
+	if r.ReadFailure != kafka.ErrNone {
+		report.ReadError = r.ReadFailure.String()
+	}
+	if r.Oldest != nil {
+		report.Oldest = new(rangeReportOf(*r.Oldest))
+	}
+	for _, returning := range r.Redelivered {
+		report.Returning = append(report.Returning, rangeReportOf(returning))
+	}
+	return report
+}
+
+func rangeReportOf(r inflight.Range) RangeReport {
+	report := RangeReport{First: r.First, Last: r.Last, Deliveries: r.Count}
+	switch r.State {
+	case sharestate.Available:
+		report.State = "available"
+	case sharestate.Acquired:
+		report.State = "acquired"
+		report.Member = r.Member
+		report.LockedUntil = r.Until
+	case sharestate.Archiving:
+		report.State = "archiving"
+	default:
+		report.State = "finished" // but not yet stored
+	}
+	return report
+}
