@@ -47,7 +47,7 @@ func recordedStreamsSequences() []sequence {
 		},
 	)
 	for seed := range uint64(8) {
-		list = append(list, sequence{fmt.Sprintf("streamsgroups/random/%d", seed), func(s *Session) { sgRandom(s, seed) }})
+		list = append(list, sequence{name: fmt.Sprintf("streamsgroups/random/%d", seed), run: func(s *Session) { sgRandom(s, seed) }})
 	}
 	return list
 }
@@ -495,7 +495,7 @@ func sgRandom(s *Session, seed uint64) {
 				options = append(options, instance)
 			}
 			if n%2 == 0 {
-				options = append(options, atEndpoint(id))
+				options = append(options, atEndpoint(fmt.Sprintf("host%d", n)))
 			}
 			ids[n] = cmp.Or(id, fmt.Sprintf("m%d-%d", n, step))
 			a.beat(ids[n], 0, options...)
