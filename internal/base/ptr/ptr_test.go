@@ -10,3 +10,12 @@ func TestEmptyTextIsNull(t *testing.T) {
 		t.Errorf("got %q, want rack", got)
 	}
 }
+
+func TestEqualComparesValues(t *testing.T) {
+	if !Equal[int](nil, nil) || !Equal(new(1), new(1)) {
+		t.Error("equal values differ")
+	}
+	if Equal(new(1), new(2)) || Equal(nil, new(0)) || Equal(new(0), nil) {
+		t.Error("different values are equal")
+	}
+}

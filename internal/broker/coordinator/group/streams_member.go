@@ -47,10 +47,12 @@ func (h *streamsOp) admit(client Client, req *kmsg.StreamsGroupHeartbeatRequest)
 	if r := cmp.Or(checkReportSize(req), h.checkCapacity(req)); r != nil {
 		return nil, "", r
 	}
-	if old, r = h.findMember(req); r != nil {
+	old, r = h.findMember(req)
+	if r != nil {
 		return nil, "", r
 	}
-	if why, r = h.updateMetadata(old, client, req); r != nil {
+	why, r = h.updateMetadata(old, client, req)
+	if r != nil {
 		return nil, "", r
 	}
 	if r := h.updateTopology(req); r != nil {

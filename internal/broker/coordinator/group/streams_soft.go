@@ -71,7 +71,8 @@ func (c *Core) replayStreams(id string, key, value grouprec.Message) {
 		}
 		g = streamsgroup.New(id)
 	}
-	if g = g.Apply(key, value); g == nil {
+	g = g.Apply(key, value)
+	if g == nil {
 		c.groups.Delete(id)
 		return
 	}
