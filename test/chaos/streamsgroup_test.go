@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -91,11 +92,13 @@ func TestStreamsGroupMigratesOffline(t *testing.T) {
 // streamsApplication is the instances of Words, their cluster and their input.
 type streamsApplication struct {
 	*shop
-	cluster   *kit.Cluster
-	java      *kit.Apache
-	instances [streamsInstances]streamsInstance
-	started   int
-	protocol  string // of the next start
+	cluster     *kit.Cluster
+	java        *kit.Apache
+	classes     string
+	instances   [streamsInstances]streamsInstance
+	started     int
+	coordinator *kit.Node // as last known, or nil
+	protocol    string    // of the next start
 }
 
 type streamsInstance struct {
@@ -107,6 +110,10 @@ type streamsInstance struct {
 func newStreamsApplication(t *testing.T) *streamsApplication {
 	java, err := kit.InstallApache()
 	check(t, err)
+	classes := t.TempDir() // compiled once, so that instances start quickly
+	if out, err := java.Program("256m", "com.sun.tools.javac.Main", "-proc:none", "-d", classes, "java/Words.java").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 	c := startCluster(t,
 		fmt.Sprint("group.streams.min.session.timeout.ms=", streamsSession.Milliseconds()),
 		fmt.Sprint("group.streams.session.timeout.ms=", streamsSession.Milliseconds()),
@@ -120,7 +127,7 @@ func newStreamsApplication(t *testing.T) *streamsApplication {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...))
 	check(t, err)
 	t.Cleanup(cl.Close)
-	return &streamsApplication{cluster: c, java: java, protocol: "streams", shop: &shop{
+	return &streamsApplication{cluster: c, java: java, classes: classes, protocol: "streams", shop: &shop{
 		T:       t,
 		address: c.Addresses()[0],
 		cl:      cl,
@@ -134,7 +141,7 @@ func newStreamsApplication(t *testing.T) *streamsApplication {
 func (a *streamsApplication) start(i int, dir string) {
 	a.started++
 	name := fmt.Sprint("instance", a.started)
-	p := newProgram(a.T, a.java.Program("256m", "java/Words.java", a.cluster.Bootstrap(), dir,
+	p := newProgram(a.T, a.java.Program("256m", "-cp", a.classes+":"+a.java.ClassPath(), "Words", a.cluster.Bootstrap(), dir,
 		"group.protocol="+a.protocol, "replication.factor=3", "client.id="+name, fmt.Sprint("num.stream.threads=", streamsThreads)))
 	check(a.T, p.start(func([]byte) error { return nil }))
 	a.instances[i] = streamsInstance{name: name, dir: dir, program: p}
@@ -150,15 +157,9 @@ type placement struct {
 
 func (a *streamsApplication) describe(ctx context.Context) (placement, error) {
 	p := placement{members: map[string]int{}, active: map[string]string{}, standbys: map[string][]string{}}
-	node, err := a.cluster.GroupCoordinator("words")
-	check(a.T, err)
-	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{"words"}}).RequestWith(ctx, a.cl.Broker(int(node.ID)))
+	g, err := a.askCoordinator(ctx)
 	if err != nil {
 		return p, err
-	}
-	g := resp.Groups[0]
-	if g.ErrorCode != 0 {
-		return p, fmt.Errorf("error code %d", g.ErrorCode)
 	}
 	p.state = g.State
 	for _, m := range g.Members {
@@ -182,6 +183,24 @@ func (a *streamsApplication) describe(ctx context.Context) (placement, error) {
 	return p, nil
 }
 
+// askCoordinator looks for the coordinator only after a failure, since that opens connections.
+func (a *streamsApplication) askCoordinator(ctx context.Context) (g kmsg.StreamsGroupDescribeResponseGroup, err error) {
+	if a.coordinator == nil || !a.coordinator.Running() {
+		a.coordinator, err = a.cluster.GroupCoordinator("words")
+		check(a.T, err)
+	}
+	req := &kmsg.StreamsGroupDescribeRequest{Groups: []string{"words"}}
+	resp, err := req.RequestWith(ctx, a.cl.Broker(int(a.coordinator.ID)))
+	if err == nil {
+		g = resp.Groups[0]
+		err = kerr.ErrorForCode(g.ErrorCode)
+	}
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		a.coordinator = nil
+	}
+	return g, err
+}
+
 func taskNames(tasks []kmsg.TaskIDs) (names []string) {
 	for _, t := range tasks {
 		for _, partition := range t.Partitions {
@@ -196,7 +215,7 @@ func taskNames(tasks []kmsg.TaskIDs) (names []string) {
 func (a *streamsApplication) await(ctx context.Context, what string, wanted func(placement) bool) (p placement, notYet time.Time) {
 	a.Helper()
 	var err error
-	for deadline := time.Now().Add(2 * stallLimit); time.Now().Before(deadline) && ctx.Err() == nil; workload.Sleep(ctx, 50*time.Millisecond) {
+	for deadline := time.Now().Add(2 * stallLimit); time.Now().Before(deadline) && ctx.Err() == nil; workload.Sleep(ctx, 100*time.Millisecond) {
 		asked := time.Now()
 		p, err = a.describe(ctx)
 		if err == nil {
@@ -205,7 +224,9 @@ func (a *streamsApplication) await(ctx context.Context, what string, wanted func
 			}
 			notYet = asked
 		}
-		a.trade(ctx, 2)
+		if len(p.active) > 0 { // no backlog builds up before the first assignment
+			a.trade(ctx, 1)
+		}
 	}
 	a.Fatalf("no %s: %+v, %v", what, p, errors.Join(err, a.cluster.Crashed()))
 	return p, notYet
