@@ -24,4 +24,5 @@
 //	outcome_test.go      normalizes output; the format of the recording
 //	scripts_test.go      drives Producer, Consumer and Admin
 //	apache_test.go       runs Apache Kafka's side in one JVM (java/Runner.java)
+//	group_tools_test.go  with -apache: both tools of share and streams groups on both servers
 package faults

@@ -41,6 +41,7 @@ var areas = []area{
 	{name: "broker", faults: brokerFaults},
 	{name: "replication", faults: tieredReplicationFaults},
 	{name: "clients", faults: clientsFaults},
+	{name: "grouptools", faults: groupToolsFaults},
 	{name: "shareconsumer", faults: shareConsumerFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},
 	{name: "inflight", trees: []string{inflightDir, deadLetterDir}, faults: inflightFaults},

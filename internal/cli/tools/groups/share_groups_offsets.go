@@ -16,7 +16,8 @@ import (
 // not exist yet.
 func (t *shareTool) resetStartOffsets(group string) error {
 	described, err := groupadmin.DescribeShareGroup(t.o.Context, t.admin.Conn, group)
-	if err = tool.ClientError(err); err != nil && tool.CodeOf(err) != kafka.ErrGroupIDNotFound {
+	err = tool.ClientError(err)
+	if err != nil && tool.CodeOf(err) != kafka.ErrGroupIDNotFound {
 		t.o.PrintError(err)
 		return errReported
 	}
