@@ -153,9 +153,10 @@ func (p *partition) loadFailed(err sharestate.Error) {
 	}
 }
 
-// pause delays the next operation after a failure, and logs the first of a kind.
+// pause delays the next operation after a failure, and logs the first of a kind. Fencing is not
+// logged: it follows every reset, and any client causes it by naming a group that does not exist.
 func (p *partition) pause(err sharestate.Error) {
-	if p.store.failure.Code != err.Code && !p.m.closed.Load() {
+	if p.store.failure.Code != err.Code && !fences(err.Code) && !p.m.closed.Load() {
 		p.m.opts.Log.Warn("cannot read or write the state of a share partition",
 			"group", p.key.Group, "topic_id", p.key.TopicID.String(), "partition", p.key.Partition, "error", err.Code.String(), "message", err.Message)
 	}
