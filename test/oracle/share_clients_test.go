@@ -44,6 +44,11 @@ func (s *Session) queue(partitions int32, changes ...string) *queue {
 		}
 		return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0
 	})
+	// Apache Kafka may need longer for the first load than a fetch of the sequence waits.
+	warm := q.client("warm")
+	for partition := range partitions {
+		warm.Ask(warm.request([]shareOption{adding(partition), fetchWith(func(r *kmsg.ShareFetchRequest) { r.MaxWaitMillis = 100 })}))
+	}
 	return q
 }
 
