@@ -94,7 +94,7 @@ var shareLeaderFaults = []fault{
 		file:      shareLeaderDir + "/session.go",
 		is:        "delete(m.connections[s.conn], s)",
 		becomes:   "if !PLANTED { delete(m.connections[s.conn], s) }",
-		test:      "TestSharePartitions/reconnect",
+		test:      "TestSharePartitions",
 		testDir:   "internal/node",
 	},
 	{
@@ -117,7 +117,7 @@ var shareLeaderFaults = []fault{
 		file:    shareLeaderDir + "/read.go",
 		is:      "t.FirstOffset <= h.BaseOffset && h.BaseOffset <= t.LastOffset",
 		becomes: "t.FirstOffset <= h.BaseOffset && (PLANTED || h.BaseOffset <= t.LastOffset)",
-		test:    "TestSharePartitions/transactions",
+		test:    "TestSharePartitions",
 		testDir: "internal/node",
 	},
 	{
