@@ -21,13 +21,14 @@ func TestShareGroupsMoveBetweenServers(t *testing.T) {
 	}
 	const name = "share-exchange"
 	data := topic{name: name + ".t"}
+	// Apache Kafka writes the members' targets in hash order, which for these ids is alphabetical.
 	b.same(name, func(s *Session) {
 		s.Conn("a").topic("t", 1)
 		c := s.coordinator("a", "g")
 		c.Send(shareHeartbeat("g", "m", 0, data))
 		c.awaitInitialized("g", 1)
-		c.Send(shareHeartbeat("g", "gone", 0, data))
-		c.Send(shareHeartbeat("g", "gone", -1))
+		c.Send(shareHeartbeat("g", "o", 0, data))
+		c.Send(shareHeartbeat("g", "o", -1))
 		c.Send(shareHeartbeat("g", "n", 0, data))
 		c.Send(shareHeartbeat("g", "m", 2))
 		c.Say("the group is full").Send(shareHeartbeat("g", "x", 0, data))
@@ -49,7 +50,9 @@ func TestShareGroupsMoveBetweenServers(t *testing.T) {
 	})
 	b.same(name+"/disabled", func(s *Session) {
 		c := s.Conn("a")
-		c.Send(updateFeatures(1, 2, "share.version", 0))
+		disable := updateFeatures(1, 2, "share.version", 0)
+		disable.ValidateOnly = false
+		c.Send(disable)
 		c.untilDone("share.version 0", func() bool {
 			return c.Ask(describeShareGroups("g")).(*kmsg.ShareGroupDescribeResponse).Groups[0].ErrorCode == 35
 		})

@@ -1,6 +1,8 @@
 package api_test
 
 import (
+	"reflect"
+	"slices"
 	"testing"
 
 	"barnabas/internal/protocol/kafka"
@@ -50,6 +52,26 @@ func TestShareGroupFromResetToDeletion(t *testing.T) {
 	}
 	if got := offsets()[0]; got.ErrorCode != 0 || got.StartOffset != -1 {
 		t.Errorf("after the deletion: %+v", got)
+	}
+}
+
+func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
+	n := start(t, nil)
+	c := n.conn("PLAINTEXT")
+	const safeDowngrade = 2
+	ask[*kmsg.UpdateFeaturesResponse](c, &kmsg.UpdateFeaturesRequest{Version: 1, TimeoutMillis: 30_000,
+		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: kafka.FeatureShare, UpgradeType: safeDowngrade}}})
+	eventually(t, "share.version 0", func() bool { return n.Image().Features.Level(kafka.FeatureShare) == 0 })
+	for _, key := range []kmsg.Key{
+		kmsg.ShareGroupHeartbeat, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
+	} {
+		req := key.Request()
+		req.SetVersion(req.MaxVersion())
+		target{topic: "t"}.fillShare(req)
+		resp, _ := c.exchange(req)
+		if got := codes(reflect.ValueOf(resp).Elem()); !slices.Equal(got, []kafka.ErrorCode{kafka.ErrUnsupportedVersion}) {
+			t.Errorf("%s: %v", key.Name(), got)
+		}
 	}
 }
 
