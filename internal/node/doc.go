@@ -68,8 +68,8 @@
 //	share_coordinator.go    the share coordinator, and the way to those of other brokers
 //	share_groups.go         what the group coordinator needs for share groups
 //	share.go                share sessions and share partitions
-//	streams_groups.go       the configuration of a streams group
 //	share_dead_letters.go   what the sender of dead letters needs
+//	streams_groups.go       the configuration of a streams group
 //	transactions.go         the transaction coordinator and markers
 //	tiering.go              tiered storage: the store, the uploads and the reader
 //	tiering_metrics.go      its metrics

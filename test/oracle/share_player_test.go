@@ -265,6 +265,7 @@ func (p *sharePlayer) fetchRecords(m *playedMember, args []string, recorded stri
 				return scriptError(part.ErrorCode, part.ErrorMessage)
 			}
 			for _, a := range part.AcquiredRecords {
+				check(checkSent(part.Records, a.FirstOffset, a.LastOffset))
 				ranges = append(ranges, fmt.Sprintf("%d-%d/%d", a.FirstOffset, a.LastOffset, a.DeliveryCount))
 			}
 		}
@@ -274,6 +275,24 @@ func (p *sharePlayer) fetchRecords(m *playedMember, args []string, recorded stri
 	}
 	p.delivered = true
 	return strings.Join(ranges, " ")
+}
+
+// checkSent fails unless the batches hold every offset from first to last. The scripts compact nothing.
+func checkSent(batches []byte, first, last int64) error {
+	for len(batches) > 0 {
+		var batch kmsg.RecordBatch
+		if err := batch.ReadFrom(batches); err != nil {
+			return err
+		}
+		batches = batches[12+batch.Length:]
+		if batch.FirstOffset <= first {
+			first = max(first, batch.FirstOffset+int64(batch.LastOffsetDelta)+1)
+		}
+	}
+	if first <= last {
+		return fmt.Errorf("offset %d is acquired, but its batch is not in the response", first)
+	}
+	return nil
 }
 
 func scriptError(code int16, message *string) string {

@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/protocol/sharestate"
 )
 
-var seeds = flag.Int("seeds", 80, "number of seeds of the model test")
+var seeds = flag.Int("seeds", 150, "number of seeds of the model test")
 
 // TestPartitionFollowsTheModel runs random operations on a Partition and on a model with one state
 // for each offset, while writes are delayed and fail, and leaders change (KAFKA-19436, KAFKA-19463,
