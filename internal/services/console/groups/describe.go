@@ -35,6 +35,8 @@ type Group struct {
 	Topics         []string    `json:"topics"`
 	History        Series      `json:"history"`
 	Findings       []Finding   `json:"findings"`
+
+	missingTopics []string // of a streams group's topology
 }
 
 // Member is a member of a group.
@@ -45,11 +47,14 @@ type Member struct {
 	Host       string             `json:"host"`
 	Assignment map[string][]int32 `json:"assignment"`
 	Lag        int64              `json:"lag"`
-	// Revoking counts the partitions that the member still has to give up (consumer protocol).
+	// Revoking counts the partitions that the member still has to give up (consumer and streams groups).
 	Revoking int `json:"revoking"`
+	// Tasks is set in a streams group.
+	Tasks *Tasks `json:"tasks,omitempty"`
 }
 
 // Partition is the position of a group in a partition. An unknown offset is null.
+// In a share group, Committed is the start offset, and no single member owns the partition.
 type Partition struct {
 	Topic      string `json:"topic"`
 	Partition  int32  `json:"partition"`
@@ -60,37 +65,90 @@ type Partition struct {
 	Lag        *int64 `json:"lag"`
 	Member     int    `json:"member"` // an index into Members, or -1
 	Leaderless bool   `json:"leaderless"`
+	// Consumers counts the members of a share group that are assigned the partition.
+	Consumers int `json:"consumers,omitempty"`
+	// Problem says why the coordinator of a share group could not describe the partition.
+	Problem string `json:"problem,omitempty"`
 }
 
-// description also finds the groups that only ListGroups knows: share and streams groups.
-func description(r *backend.Request) (client.GroupDescription, error) {
+// groupDescription describes a group of any type.
+type groupDescription struct {
+	client.GroupDescription
+	// Only a streams group has these.
+	tasks         map[string]*Tasks // by member id
+	missingTopics []string
+}
+
+// isOtherType reports whether a request for one type of group has found none of that type.
+func isOtherType(err error) bool {
+	return errors.Is(err, client.ErrUnknownGroup) || errors.Is(err, client.ErrUnsupportedVersion)
+}
+
+// description tries each type of group. One that only ListGroups knows has no members and no coordinator.
+func description(r *backend.Request, leaders map[client.TopicPartition]int32) (groupDescription, error) {
 	id := r.Query("group")
 	described, err := r.Admin.DescribeConsumerGroups(r.Context(), id)
 	if d := described[id]; !errors.Is(err, client.ErrUnknownGroup) && d.State != "Dead" {
+		return groupDescription{GroupDescription: d}, err
+	}
+	d, err := describeShareGroup(r.Context(), r.Conn, id)
+	if isOtherType(err) {
+		d, err = describeStreamsGroup(r.Context(), r.Conn, id, leaders)
+	}
+	if !isOtherType(err) {
 		return d, err
 	}
 	listed, err := r.Admin.ListGroups(r.Context())
 	if i := slices.IndexFunc(listed, func(g client.GroupListing) bool { return g.GroupID == id }); i >= 0 {
-		return client.GroupDescription{GroupID: id, Type: listed[i].Type, Protocol: listed[i].Protocol, State: listed[i].State, Coordinator: -1}, nil
+		d.GroupDescription = client.GroupDescription{GroupID: id, Type: listed[i].Type, Protocol: listed[i].Protocol, State: listed[i].State, Coordinator: -1}
+		return d, nil
 	}
-	return client.GroupDescription{}, cmp.Or[error](err, httpd.Errorf(404, "There is no group %q. It was deleted, or its offsets have expired.", id))
+	return d, cmp.Or[error](err, httpd.Errorf(404, "There is no group %q. It was deleted, or its offsets have expired.", id))
 }
 
 func describe(r *backend.Request) (any, error) {
-	d, err := description(r)
-	if err != nil {
-		return nil, err
-	}
-	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), d.GroupID)
-	if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
-		return nil, err
-	}
 	leaders, err := leaders(r)
 	if err != nil {
 		return nil, err
 	}
+	d, err := description(r, leaders)
+	if err != nil {
+		return nil, err
+	}
 	g := Group{ID: d.GroupID, Type: d.Type, Protocol: d.Protocol, State: d.State, Assignor: d.Assignor, Epoch: d.Epoch,
-		Coordinator: d.Coordinator, Topics: topicsOf(committed, d.Members), Partitions: []Partition{}}
+		Coordinator: d.Coordinator, Partitions: []Partition{}, missingTopics: d.missingTopics}
+	addOffsets := g.addCommittedOffsets
+	if d.Type == shareType {
+		addOffsets = g.addShareOffsets
+	}
+	p, known, err := addOffsets(r, d, leaders)
+	if err != nil {
+		return nil, err
+	}
+	var stuck time.Duration
+	h := backend.State[history](r.Session)
+	if known {
+		h.reserve(g.ID)
+		stuck = h.record(g.ID, time.Now(), p)
+		g.Lag = &p.lag
+	}
+	g.History = h.series(g.ID)
+	g.Findings = findings(g, stuck)
+	g.PartitionCount = len(g.Partitions)
+	if g.PartitionCount > maxPartitions {
+		slices.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
+		g.Partitions = g.Partitions[:maxPartitions]
+	}
+	return g, nil
+}
+
+// addCommittedOffsets fills in the members and partitions of a group that commits offsets, and returns their sum.
+func (g *Group) addCommittedOffsets(r *backend.Request, d groupDescription, leaders map[client.TopicPartition]int32) (sum progress, known bool, err error) {
+	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), d.GroupID)
+	if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
+		return progress{}, false, err
+	}
+	g.Topics = topicsOf(committed, d.Members)
 	owners := map[client.TopicPartition]int{}
 	for p := range committed {
 		owners[p] = -1
@@ -112,22 +170,9 @@ func describe(r *backend.Request) (any, error) {
 		}
 		g.Partitions = append(g.Partitions, row)
 	}
-	var stuck time.Duration
-	h := backend.State[history](r.Session)
-	if p, known := progressOf(committed, ends, leaders); known {
-		h.reserve(g.ID)
-		p.active = owesProgress(d.Members, committed, ends)
-		stuck = h.record(g.ID, time.Now(), p)
-		g.Lag = &p.lag
-	}
-	g.History = h.series(g.ID)
-	g.Findings = findings(g, stuck)
-	g.PartitionCount = len(g.Partitions)
-	if g.PartitionCount > maxPartitions {
-		slices.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
-		g.Partitions = g.Partitions[:maxPartitions]
-	}
-	return g, nil
+	sum, known = progressOf(committed, ends, leaders)
+	sum.active = owesProgress(d.Members, committed, ends)
+	return sum, known, nil
 }
 
 // logBounds reads the last stable offsets after the ends, so that only an open transaction, and
@@ -142,13 +187,14 @@ func logBounds(r *backend.Request, partitions []client.TopicPartition) (starts, 
 }
 
 // membersOf returns the members, sorted, and enters the index of each partition's owner.
-func membersOf(d client.GroupDescription, owners map[client.TopicPartition]int) []Member {
+func membersOf(d groupDescription, owners map[client.TopicPartition]int) []Member {
 	slices.SortFunc(d.Members, func(a, b client.MemberDescription) int {
 		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.MemberID, b.MemberID))
 	})
 	members := make([]Member, len(d.Members))
 	for i, m := range d.Members {
 		members[i] = Member{ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: strings.TrimPrefix(m.Host, "/"), Assignment: map[string][]int32{}}
+		members[i].Tasks = d.tasks[m.MemberID]
 		keeps := map[client.TopicPartition]bool{}
 		for _, p := range m.TargetAssignment {
 			keeps[p] = true
@@ -156,7 +202,7 @@ func membersOf(d client.GroupDescription, owners map[client.TopicPartition]int) 
 		for _, p := range m.Assignment {
 			owners[p] = i
 			members[i].Assignment[p.Topic] = append(members[i].Assignment[p.Topic], p.Partition)
-			if d.Type == "Consumer" && !keeps[p] {
+			if (d.Type == "Consumer" || d.Type == streamsType) && !keeps[p] {
 				members[i].Revoking++
 			}
 		}

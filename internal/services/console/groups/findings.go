@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,10 @@ func findings(g Group, stuck time.Duration) []Finding {
 	if names := g.partitionsWhere(func(p Partition) bool { return p.Leaderless }); names != "" {
 		add("bad", "Partitions have no leader", "Nobody can read %s. Start the brokers that hold the replicas.", names)
 	}
+	if i := slices.IndexFunc(g.Partitions, func(p Partition) bool { return p.Problem != "" }); i >= 0 {
+		add("bad", "Start offsets cannot be read", "Check the leaders and in-sync replicas of __share_group_state. The coordinator fails for %s: %s",
+			g.partitionsWhere(func(p Partition) bool { return p.Problem != "" }), g.Partitions[i].Problem)
+	}
 	if stuck > 0 {
 		add("bad", "The group is stuck", "It has members and lag, but has committed nothing for at least %s. Check the members that own %s.",
 			stuck.Round(time.Second), g.partitionsWhere(func(p Partition) bool { return ptr.Value(p.Lag) > 0 }))
@@ -41,8 +46,16 @@ func findings(g Group, stuck time.Duration) []Finding {
 		add("warn", "The group is rebalancing", "It waits for all members to join again, for up to max.poll.interval.ms.")
 	case g.State == "CompletingRebalance":
 		add("warn", "The group is rebalancing", "It waits for its leader to send the assignment.")
-	case g.Type != "Classic" && g.Type != "Consumer":
-		add("info", "Members are not shown", "The console describes classic and consumer groups, and this group is of type %s.", g.Type)
+	case g.Coordinator < 0:
+		add("info", "Members are not shown", "The cluster lists this group with the type %s, but does not describe it.", g.Type)
+	case g.State == "NotReady" && len(g.missingTopics) > 0:
+		add("bad", "Topics are missing", "No task is assigned without %s. Create the input topics. The brokers create the internal ones if the application may.", firstFew(g.missingTopics))
+	case g.State == "NotReady":
+		add("warn", "The group is not ready", "No task is assigned until the topics fit the topology, for example in their numbers of partitions. The application logs the reason.")
+	case g.Type == shareType && len(g.Members) > 0 && len(g.Partitions) == 0:
+		add("warn", "The group has no partitions", "Its members get none while their topics do not exist, or while __share_group_state cannot be created or written.")
+	case (g.Type == shareType || g.Type == streamsType) && len(g.Members) == 0 && ptr.Value(g.Lag) > 0:
+		add("info", "No consumer is running", "The group has lag and no members. Start the application.")
 	case len(g.Members) == 0 && ptr.Value(g.Lag) > 0:
 		add("info", "No consumer is running", "The group has unread records and no members. Start a consumer, unless the application assigns partitions itself.")
 	case g.State == "Stable" && g.Protocol == "consumer":

@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -20,7 +23,9 @@ const (
 	maxSurveyed = 5000
 	// maxListedTopics bounds the topic names in a row.
 	maxListedTopics = 3
-	listMaxAge      = time.Second
+	// maxParallel bounds the share groups, and the streams groups, that are read at the same time.
+	maxParallel = 16
+	listMaxAge  = time.Second
 )
 
 // Row is a group in the list.
@@ -63,7 +68,7 @@ func list(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := surveyor{admin: r.Admin, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r)}
+	s := surveyor{admin: r.Admin, conn: r.Conn, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r)}
 	all, err := backend.Cached(r, "groups", listMaxAge, s.snapshot)
 	if err != nil {
 		return nil, err
@@ -124,9 +129,11 @@ func sortRows(rows []Row, key string) {
 	})
 }
 
-// surveyor reads many groups with a constant number of requests to each broker.
+// surveyor reads many groups with a constant number of requests to each broker. Share and streams
+// groups take requests of their own.
 type surveyor struct {
 	admin    *client.Admin
+	conn     *adminconn.Conn
 	leaders  map[client.TopicPartition]int32
 	history  *history
 	reported stuckReport
@@ -151,21 +158,103 @@ func (s surveyor) snapshot(ctx context.Context) (snapshot, error) {
 
 // survey fills in members, topics and lag as far as it can, and returns the first failure.
 func (s surveyor) survey(ctx context.Context, rows []Row) error {
-	var ids, occupied []string
-	for i, row := range rows {
-		ids = append(ids, row.ID)
+	var shares, others []*Row
+	for i := range rows {
+		row := &rows[i]
 		if row.State == "Empty" {
-			rows[i].Members = new(0)
-		} else {
-			occupied = append(occupied, row.ID)
+			row.Members = new(0)
 		}
+		if row.Type == shareType {
+			shares = append(shares, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	limited, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	failures := make([]error, len(shares))
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		workers.Each(len(shares), maxParallel, func(i int) { failures[i] = s.surveyShareGroup(limited, shares[i]) })
+	})
+	err := s.surveyCommitted(ctx, others)
+	reading.Wait()
+	return cmp.Or(err, cmp.Or(failures...))
+}
+
+// unexpected returns the first failure that deserves a warning. A group may just have been deleted.
+func unexpected(failures ...error) error {
+	for _, err := range failures {
+		if err := adminops.ErrorOtherThan(err, client.ErrUnknownGroup, client.ErrGroupAuthorization); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s surveyor) surveyShareGroup(ctx context.Context, row *Row) error {
+	var d groupDescription
+	var describeErr error
+	if row.State != "Empty" {
+		d, describeErr = describeShareGroup(ctx, s.conn, row.ID)
+		if describeErr == nil {
+			row.State = d.State
+			row.Members = new(len(d.Members))
+		}
+	}
+	offsets, err := groupadmin.DescribeShareOffsets(ctx, s.conn, row.ID)
+	row.Topics = topicsOf(startOffsets(offsets), d.Members)
+	row.TopicCount = len(row.Topics)
+	if p, known := shareProgress(offsets); known {
+		s.history.record(row.ID, time.Now(), p)
+		row.Lag = &p.lag
+	}
+	return unexpected(describeErr, err)
+}
+
+// describeOccupied describes those classic, consumer and streams groups that have members.
+func (s surveyor) describeOccupied(ctx context.Context, rows []*Row) (map[string]client.GroupDescription, error) {
+	var consumers, streams []string
+	for _, row := range rows {
+		switch {
+		case row.State == "Empty":
+		case row.Type == streamsType:
+			streams = append(streams, row.ID)
+		default:
+			consumers = append(consumers, row.ID)
+		}
+	}
+	found := make([]groupDescription, len(streams))
+	failures := make([]error, len(streams))
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		workers.Each(len(streams), maxParallel, func(i int) { found[i], failures[i] = describeStreamsGroup(ctx, s.conn, streams[i], s.leaders) })
+	})
+	described, err := s.admin.DescribeConsumerGroups(ctx, consumers...)
+	reading.Wait()
+	if described == nil {
+		described = map[string]client.GroupDescription{}
+	}
+	for i, d := range found {
+		if failures[i] == nil {
+			described[d.GroupID] = d.GroupDescription
+		}
+	}
+	return described, cmp.Or(unexpected(err), unexpected(failures...))
+}
+
+// surveyCommitted is survey for the groups that commit offsets.
+func (s surveyor) surveyCommitted(ctx context.Context, rows []*Row) error {
+	var ids []string
+	for _, row := range rows {
+		ids = append(ids, row.ID)
 	}
 	limited, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var described map[string]client.GroupDescription
 	var describeErr error
 	var describing sync.WaitGroup
-	describing.Go(func() { described, describeErr = s.admin.DescribeConsumerGroups(limited, occupied...) })
+	describing.Go(func() { described, describeErr = s.describeOccupied(limited, rows) })
 	committed, err := s.admin.ListOffsetsOfGroups(limited, ids...)
 	partitions := map[client.TopicPartition]bool{}
 	for _, offsets := range committed {
@@ -176,8 +265,7 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 	ends := availableOffsets(ctx, s.admin, client.LatestOffset, withLeader(adminops.SortedPartitions(partitions), s.leaders))
 	describing.Wait()
 	now := time.Now()
-	for i := range rows {
-		row := &rows[i]
+	for _, row := range rows {
 		d, ok := described[row.ID]
 		if ok {
 			row.State = d.State
@@ -192,9 +280,7 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 		}
 		row.Stuck = row.Stuck || s.reported.confirms(row.ID, d.Members, committed[row.ID])
 	}
-	// Share and streams groups, and groups that were just deleted, are unknown to these requests.
-	expected := []error{client.ErrUnknownGroup, client.ErrGroupAuthorization}
-	return cmp.Or(adminops.ErrorOtherThan(err, expected...), adminops.ErrorOtherThan(describeErr, expected...))
+	return cmp.Or(unexpected(err), describeErr)
 }
 
 func topicsOf(committed client.Offsets, members []client.MemberDescription) []string {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -28,6 +29,47 @@ func leaders(r *backend.Request) (map[client.TopicPartition]int32, error) {
 		}
 	}
 	return all, nil
+}
+
+// offsetStore reads and changes the offsets of one group: the start offsets of a share group, or
+// else its committed offsets.
+type offsetStore struct {
+	r     *backend.Request
+	group string
+	share bool
+}
+
+func offsetStoreOf(r *backend.Request) (offsetStore, error) {
+	share, err := isShareGroup(r)
+	return offsetStore{r: r, group: r.Query("group"), share: share}, err
+}
+
+// list has the offset -1 for a share partition that has no start offset yet.
+func (s offsetStore) list() (client.Offsets, error) {
+	if !s.share {
+		return s.r.Admin.ListConsumerGroupOffsets(s.r.Context(), s.group)
+	}
+	offsets, err := groupadmin.DescribeShareOffsets(s.r.Context(), s.r.Conn, s.group)
+	return startOffsets(offsets), err
+}
+
+func (s offsetStore) alter(offsets offsetMap) error {
+	if s.share {
+		return groupadmin.AlterShareOffsets(s.r.Context(), s.r.Conn, s.group, offsets)
+	}
+	commits := client.Offsets{}
+	for p, offset := range offsets {
+		commits[p] = client.At(offset)
+	}
+	return s.r.Admin.AlterConsumerGroupOffsets(s.r.Context(), s.group, commits)
+}
+
+// remove deletes the offsets of a topic, which are those of the given partitions.
+func (s offsetStore) remove(topic string, partitions []client.TopicPartition) error {
+	if s.share {
+		return groupadmin.DeleteShareOffsets(s.r.Context(), s.r.Conn, s.group, topic)
+	}
+	return s.r.Admin.DeleteConsumerGroupOffsets(s.r.Context(), s.group, partitions...)
 }
 
 // withLeader leaves out the partitions that ListOffsets would wait for.

@@ -38,8 +38,11 @@ type Change struct {
 const maxValue = 1<<53 - 1
 
 func previewReset(r *backend.Request, reset Reset) (any, error) {
-	group := r.Query("group")
-	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), group)
+	store, err := offsetStoreOf(r)
+	if err != nil {
+		return nil, err
+	}
+	committed, err := store.list()
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +62,7 @@ func previewReset(r *backend.Request, reset Reset) (any, error) {
 	for i, n := range offsets {
 		changes[i] = Change{Topic: n.Partition.Topic, Partition: n.Partition.Partition, Offset: &n.Offset, End: ends[n.Partition], Adjusted: n.Adjusted}
 		if c, ok := committed[n.Partition]; ok {
-			changes[i].Committed = &c.Offset
+			changes[i].Committed = unlessNegative(c.Offset)
 		}
 	}
 	return changes, err
@@ -117,7 +120,7 @@ func (reset Reset) compute(list adminops.OffsetLister, partitions []client.Topic
 		return list.Clamped(partitions, func(client.TopicPartition) int64 { return value })
 	}
 	for _, p := range partitions {
-		if _, ok := committed[p]; !ok {
+		if c, ok := committed[p]; !ok || c.Offset < 0 {
 			return nil, httpd.Errorf(400, "The partition %s has no committed offset to shift.", p)
 		}
 	}
@@ -126,19 +129,22 @@ func (reset Reset) compute(list adminops.OffsetLister, partitions []client.Topic
 
 // setOffsets commits the offsets of a preview, so that the user gets exactly what was shown.
 func setOffsets(r *backend.Request, changes []Change) (any, error) {
-	group := r.Query("group")
 	if len(changes) == 0 || len(changes) > maxPartitions {
 		return nil, httpd.Errorf(400, "A reset has 1 to %d partitions.", maxPartitions)
 	}
-	offsets := client.Offsets{}
+	offsets := offsetMap{}
 	for _, c := range changes {
 		if c.Offset == nil || *c.Offset < 0 {
 			return nil, httpd.Errorf(400, "The partition %s-%d needs an offset of 0 or more.", c.Topic, c.Partition)
 		}
-		offsets[client.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = client.At(*c.Offset)
+		offsets[client.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = *c.Offset
 	}
-	err := r.Admin.AlterConsumerGroupOffsets(r.Context(), group, offsets)
-	if errors.Is(err, client.ErrUnknownMember) {
+	store, err := offsetStoreOf(r)
+	if err != nil {
+		return nil, err
+	}
+	err = store.alter(offsets)
+	if errors.Is(err, client.ErrUnknownMember) || errors.Is(err, client.ErrGroupNotEmpty) {
 		return nil, httpd.Errorf(409, "The group has members. Stop its consumers, then reset the offsets.")
 	}
 	return nil, err

@@ -43,8 +43,11 @@ func deleteGroup(r *backend.Request) (any, error) {
 }
 
 func deleteOffsets(r *backend.Request) (any, error) {
-	group := r.Query("group")
-	committed, err := r.Admin.ListConsumerGroupOffsets(r.Context(), group)
+	store, err := offsetStoreOf(r)
+	if err != nil {
+		return nil, err
+	}
+	committed, err := store.list()
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +60,10 @@ func deleteOffsets(r *backend.Request) (any, error) {
 	if len(partitions) == 0 {
 		return nil, httpd.Errorf(404, "The group has no offsets of the topic %q.", r.Query("topic"))
 	}
-	err = r.Admin.DeleteConsumerGroupOffsets(r.Context(), group, partitions...)
+	err = store.remove(r.Query("topic"), partitions)
+	if errors.Is(err, client.ErrGroupNotEmpty) {
+		return nil, httpd.Errorf(409, "The group has members. Stop its consumers, then delete the offsets.")
+	}
 	if errors.Is(err, client.ErrSubscribedToTopic) {
 		return nil, httpd.Errorf(409, "A member of the group subscribes to the topic. Stop it, then delete the offsets.")
 	}

@@ -1,0 +1,108 @@
+package groups
+
+import (
+	"context"
+	"errors"
+
+	"barnabas/client"
+	"barnabas/internal/adminconn"
+	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/services/console/backend"
+)
+
+const shareType = "Share"
+
+func describeShareGroup(ctx context.Context, conn *adminconn.Conn, id string) (groupDescription, error) {
+	g, err := groupadmin.DescribeShareGroup(ctx, conn, id)
+	if err != nil {
+		return groupDescription{}, err
+	}
+	d := client.GroupDescription{GroupID: id, Type: shareType, Protocol: "share", State: g.State, Assignor: g.Assignor, Epoch: g.Epoch, Coordinator: g.Coordinator.ID}
+	for _, m := range g.Members {
+		d.Members = append(d.Members, client.MemberDescription{MemberID: m.ID, ClientID: m.ClientID, Host: m.Host, Assignment: m.Assignment})
+	}
+	return groupDescription{GroupDescription: d}, nil
+}
+
+// isShareGroup reports whether the request's group exists and is a share group.
+func isShareGroup(r *backend.Request) (bool, error) {
+	_, err := groupadmin.DescribeShareGroup(r.Context(), r.Conn, r.Query("group"))
+	switch {
+	case err == nil, errors.Is(err, client.ErrTopicAuthorization): // Its members read a topic that the user may not see.
+		return true, nil
+	case isOtherType(err):
+		return false, nil
+	}
+	return false, err
+}
+
+// addShareOffsets fills in the members and partitions of a share group, and returns their sum.
+func (g *Group) addShareOffsets(r *backend.Request, d groupDescription, leaders map[client.TopicPartition]int32) (sum progress, known bool, err error) {
+	offsets, err := groupadmin.DescribeShareOffsets(r.Context(), r.Conn, g.ID)
+	if err != nil && !errors.Is(err, client.ErrUnsupportedVersion) {
+		return progress{}, false, err
+	}
+	g.Topics = topicsOf(startOffsets(offsets), d.Members)
+	g.Members = membersOf(d, map[client.TopicPartition]int{})
+	rows := map[client.TopicPartition]Partition{}
+	for _, o := range offsets {
+		row := Partition{Committed: unlessNegative(o.StartOffset), Lag: unlessNegative(o.Lag)}
+		if o.Err != nil {
+			row.Problem = o.Err.Error()
+		}
+		rows[o.Partition] = row
+	}
+	for _, m := range d.Members {
+		for _, p := range m.Assignment {
+			row := rows[p]
+			row.Consumers++
+			rows[p] = row
+		}
+	}
+	partitions := adminops.SortedPartitions(rows)
+	ends := availableOffsets(r.Context(), r.Admin, client.LatestOffset, withLeader(partitions, leaders))
+	for _, p := range partitions {
+		row := rows[p]
+		row.Topic = p.Topic
+		row.Partition = p.Partition
+		row.Member = -1
+		row.Leaderless = leaders[p] < 0
+		row.End = backend.Optional(ends, p)
+		g.Partitions = append(g.Partitions, row)
+	}
+	sum, known = shareProgress(offsets)
+	return sum, known, nil
+}
+
+// shareProgress sums the lag of a share group. Like progressOf, it gives no partial sum, and skips
+// the partitions without an offset. The result never counts as stuck, because a share group can
+// finish records while its start offsets stand still.
+func shareProgress(offsets []groupadmin.ShareOffset) (sum progress, known bool) {
+	for _, o := range offsets {
+		switch {
+		case o.Err != nil, o.StartOffset >= 0 && o.Lag < 0:
+			return progress{}, false
+		case o.StartOffset >= 0:
+			sum.lag += o.Lag
+			known = true
+		}
+	}
+	return sum, known
+}
+
+// startOffsets has the offset -1 for a partition whose start offset is unknown.
+func startOffsets(offsets []groupadmin.ShareOffset) client.Offsets {
+	starts := client.Offsets{}
+	for _, o := range offsets {
+		starts[o.Partition] = client.At(o.StartOffset)
+	}
+	return starts
+}
+
+func unlessNegative(n int64) *int64 {
+	if n < 0 {
+		return nil
+	}
+	return &n
+}
