@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -124,6 +125,7 @@ func TestShareConsumer(t *testing.T) {
 		"LeavesWithoutPollAndRejoins": testLeavesWithoutPollAndRejoins,
 		"ChangeOfSubscription":        testChangeOfSubscription,
 		"GroupOfAnotherType":          testGroupOfAnotherType,
+		"LeaveIsRepeated":             testLeaveIsRepeated,
 		"ShareGroupsOff":              testShareGroupsOff,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, node) }) })
@@ -299,6 +301,23 @@ func testLeavesWithoutPollAndRejoins(t *testing.T, node *kafkatest.Node) {
 	noFailure(t, r.Release(), c.Commit(testContext(t)))
 	q.once(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.NotCoordinator.Code }))
 	take(t, c, "0#2")
+}
+
+func testLeaveIsRepeated(t *testing.T, node *kafkatest.Node) {
+	q := newQueue(t, node, 1)
+	c := q.member()
+	take(t, c, "0#1")
+	var leaves atomic.Int32
+	q.handle(kmsg.ShareGroupHeartbeat, func(request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+		if request.(*kmsg.ShareGroupHeartbeatRequest).MemberEpoch == -1 && leaves.Add(1) == 1 {
+			return nil
+		}
+		return forward()
+	})
+	noFailure(t, c.Close())
+	if leaves.Load() != 2 {
+		t.Errorf("%d attempts to leave, want 2", leaves.Load())
+	}
 }
 
 func testChangeOfSubscription(t *testing.T, node *kafkatest.Node) {

@@ -23,8 +23,12 @@ type shareMember struct {
 	due         time.Time
 }
 
-// leaveTimeout limits the attempt to leave. The group also removes a member after its session timeout.
-const leaveTimeout = 5 * time.Second
+// These limit the attempts to leave, which follow a coordinator that has moved but do not wait for
+// a cluster that is down. The group also removes a member after its session timeout.
+const (
+	leaveTimeout  = 5 * time.Second
+	leaveAttempts = 5
+)
 
 // run sends heartbeats while the program polls, until the consumer closes.
 func (m *shareMember) run() {
@@ -132,8 +136,10 @@ func (m *shareMember) leaveLocked() {
 	defer c.mu.Lock()
 	ctx, cancel := context.WithTimeout(c.background, leaveTimeout)
 	defer cancel()
-	moved := func(err error) bool { return errors.Is(err, kerr.NotCoordinator) }
-	err := persist(ctx, c.backoff(1), moved, func() error {
+	attempts := 0
+	mayPass := func(err error) bool { return transient(err) && attempts < leaveAttempts }
+	err := persist(ctx, c.backoff(1), mayPass, func() error {
+		attempts++
 		_, err := m.send(ctx, m.request(-1))
 		return err
 	})
