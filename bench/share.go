@@ -27,7 +27,7 @@ func runShare(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	queue, err := s.fillQueue(c, shareBatch, s.pick(8000, 600))
+	queue, err := s.fillQueue(c, shareBatch, s.pick(5000, 600))
 	if err != nil {
 		return outcome{}, err
 	}
@@ -80,6 +80,7 @@ func (s *side) fillQueue(c *kit.Cluster, batchRecords, batches int) (load.Share,
 
 // runShareGroup calls run with a new group, so that joining and leaving are not measured.
 func runShareGroup(l load.Share, run func(*load.ShareGroup) (load.Result, error)) (load.Result, error) {
+	logf("%d share consumers, %d records a fetch", l.Consumers, l.MaxRecords)
 	g, err := l.Join()
 	if err != nil {
 		return load.Result{}, err
