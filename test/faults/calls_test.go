@@ -37,9 +37,10 @@ type keys = []kmsg.Key
 type fixture int
 
 const (
-	committedOffsets fixture = iota + 1 // the group has offset 1 for each partition
-	openTransaction                     // with one record in partition 0
-	laterRecords                        // two more records, written while the call is held
+	committedOffsets  fixture = iota + 1 // the group has offset 1 for each partition
+	openTransaction                      // with one record in partition 0
+	laterRecords                         // two more records, written while the call is held
+	shareFromEarliest                    // the group has share.auto.offset.reset=earliest
 )
 
 type clientKind int
@@ -109,6 +110,9 @@ func groupTools() []call {
 		{name: "consumer-groups delete-offsets", line: group + "--delete-offsets --topic {id}", at: keys{kmsg.OffsetDelete}, needs: committedOffsets, asSet: true},
 		{name: "streams-application-reset", line: "streams-application-reset {common} --application-id {id} --input-topics {id} --to-offset 2",
 			at: keys{kmsg.OffsetCommit}, needs: committedOffsets},
+		{name: "share-groups reset", line: "share-groups {common} --group {id} --reset-offsets --topic {id} --to-offset 2 --execute",
+			at: keys{kmsg.ShareGroupDescribe}, asSet: true},
+		{name: "streams-groups describe", line: "streams-groups {common} --group {id} --describe", at: keys{kmsg.StreamsGroupDescribe}},
 		// A list covers the groups that each broker coordinates when it responds, so these
 		// rows compare only the heading.
 		{name: "groups list", line: "groups {common} --list", at: keys{kmsg.ListGroups}, keep: "^GROUP"},
@@ -188,6 +192,13 @@ func recordTools() []call {
 			mask: `"timestamp":\d+|"avg_throughput":[^,}]+`},
 		{name: "verifiable-consumer", line: "verifiable-consumer {common} --topic {id} --group-id {id} --max-messages 5 --verbose", at: fetched, skip: 1, needs: laterRecords,
 			keep: "record_data|startup|shutdown_complete", mask: `"timestamp":\d+`},
+		// A recreated topic has no records for the share consumers.
+		{name: "console-share-consumer", line: "console-share-consumer {common} --topic {id} --group {id} --max-messages 3", at: keys{kmsg.ShareFetch},
+			needs: shareFromEarliest, except: "recreate"},
+		{name: "share-consumer-perf-test", line: "share-consumer-perf-test {common} --topic {id} --group {id} --num-records 3 --timeout 80000", at: keys{kmsg.ShareFetch},
+			needs: shareFromEarliest, except: "recreate", mask: `^\d.*?(, [\d.]+){3}, |, \d+$`},
+		{name: "verifiable-share-consumer", line: "verifiable-share-consumer {common} --topic {id} --group-id {id} --max-messages 3 --acknowledgement-mode sync --verbose",
+			at: keys{kmsg.ShareFetch}, needs: shareFromEarliest, except: "recreate", keep: "record_data|startup|shutdown_complete", mask: `"timestamp":\d+`, asSet: true},
 	}
 }
 

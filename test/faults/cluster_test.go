@@ -48,7 +48,8 @@ func startCluster(t *testing.T, s situation, runs []*run) *cluster {
 	c.check(err)
 	options := []kafkatest.Option{kafkatest.Config("auto.create.topics.enable", "false"), kafkatest.Config("auto.leader.rebalance.enable", "false"),
 		kafkatest.Config("broker.heartbeat.interval.ms", "500"), kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "500"),
-		kafkatest.Config("group.consumer.heartbeat.interval.ms", "500"), kafkatest.Config("super.users", "User:ANONYMOUS"),
+		kafkatest.Config("group.consumer.heartbeat.interval.ms", "500"), kafkatest.Config("group.share.min.heartbeat.interval.ms", "500"),
+		kafkatest.Config("group.share.heartbeat.interval.ms", "500"), kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")}
 	for i, port := range ports {
 		p := &proxy{addr: fmt.Sprint("127.0.0.1:", port), traps: c.traps}
@@ -183,7 +184,7 @@ func (c *cluster) prepare() {
 		coordinators = [][]int32{c.others}
 	}
 	c.create(append(c.callTopics(), newTopic("__consumer_offsets", coordinators, "cleanup.policy=compact"),
-		newTopic("__transaction_state", coordinators, "cleanup.policy=compact"))...)
+		newTopic("__transaction_state", coordinators, "cleanup.policy=compact"), newTopic("__share_group_state", coordinators, "retention.ms=-1"))...)
 	var records []*kgo.Record
 	for _, r := range c.runs {
 		for p := range int32(len(c.replicas())) {
@@ -201,12 +202,27 @@ func (c *cluster) prepare() {
 				offsets.AddOffset(r.id, p, 1, -1)
 			}
 			c.await("a commit", func() error { return c.admin.CommitAllOffsets(c.ctx, r.id, offsets) })
+		case shareFromEarliest:
+			c.startAtEarliest(r.id)
 		case openTransaction:
 			cl := c.newClient(kgo.TransactionalID(r.id), kgo.TransactionTimeout(10*time.Minute))
 			c.check(cl.BeginTransaction())
 			c.check(cl.ProduceSync(c.ctx, &kgo.Record{Topic: r.id, Value: []byte("open")}).FirstErr())
 		}
 	}
+}
+
+// startAtEarliest makes a share group read the records that exist.
+func (c *cluster) startAtEarliest(group string) {
+	request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+		ResourceName: group,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+	}}}
+	response, err := request.RequestWith(c.ctx, c.client)
+	c.check(err)
+	c.check(kerr.ErrorForCode(response.Resources[0].ErrorCode))
+	c.create()
 }
 
 // writeLaterRecords appends two records to the last partition of the calls that read.
