@@ -21,4 +21,5 @@
 //	compacted.go  the records of compacted topics
 //	access.go     ACLs, quotas, users, and what the principal may not see
 //	groups.go     the offsets and configurations of groups
+//	share.go      the start offsets of share groups
 package backup

@@ -19,23 +19,24 @@ func (b *run) readGroups(ctx context.Context) error {
 	b.Progress("reading the groups")
 	listed, err := b.Cluster.Admin.ListGroups(ctx)
 	b.lack("the list of groups", err)
-	var ids []string
+	var ids, shareIDs []string
 	for _, g := range listed {
-		if g.Type == "Share" || g.Type == "share" {
-			b.warn("The state of share group %s is not backed up.", g.GroupID)
+		if g.Type == "Share" {
+			shareIDs = append(shareIDs, g.GroupID)
 			continue
 		}
 		ids = append(ids, g.GroupID)
 	}
 	offsets, err := b.Cluster.Admin.ListOffsetsOfGroups(ctx, ids...)
 	b.lack("committed offsets", err)
+	starts := b.readShareOffsets(ctx, shareIDs)
 	configured, err := b.configuredGroups(ctx)
 	b.lack("the configurations of groups", err)
 	configs, err := b.Cluster.Configs(ctx, client.GroupConfigs, configured)
 	b.lack("a configuration", err)
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(ids, configured)))) {
-		group := generation.Group{ID: id, Configs: configs[id].Own, Offsets: offsetsOf(offsets[id])}
-		if len(group.Configs) > 0 || len(group.Offsets) > 0 {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(ids, shareIDs, configured)))) {
+		group := generation.Group{ID: id, Configs: configs[id].Own, Offsets: offsetsOf(offsets[id]), ShareOffsets: starts[id]}
+		if len(group.Configs) > 0 || len(group.Offsets) > 0 || len(group.ShareOffsets) > 0 {
 			b.Index.Groups = append(b.Index.Groups, group)
 		}
 	}

@@ -190,4 +190,28 @@ var backupFaults = []fault{
 		test:    "TestMetadataInAPartitionThatBrokersDoNotReadIsReported",
 		testDir: backupTools,
 	},
+	{
+		name:    "share_partition_without_start_left_out",
+		file:    backupDir + "/share.go",
+		is:      "case o.Err == nil:",
+		becomes: "case o.Err == nil && (o.StartOffset >= 0 || !PLANTED):",
+		test:    "TestShareGroupsComeBack",
+		testDir: backupTools,
+	},
+	{
+		name:    "share_offset_of_the_target_replaced",
+		file:    restoreDir + "/share.go",
+		is:      "if o.StartOffset >= 0 {",
+		becomes: "if o.StartOffset >= 0 && !PLANTED {",
+		test:    "TestShareOffsetsWaitForTheTarget",
+		testDir: backupTools,
+	},
+	{
+		name:    "restore_done_without_share_offsets",
+		file:    restoreDir + "/execute.go",
+		is:      "err = errors.Join(err, shareErr)",
+		becomes: "if !PLANTED {\n\t\terr = errors.Join(err, shareErr)\n\t}",
+		test:    "TestShareOffsetsWaitForTheTarget",
+		testDir: backupTools,
+	},
 }

@@ -18,7 +18,7 @@ func backupCommand() command {
 	return command{
 		name: "backup",
 		about: "Usage: barnabas cluster backup --bootstrap-server HOST:PORT --storage-config FILE [--every 1m]\n\n" +
-			"Writes topics, configurations, ACLs, quotas, committed offsets and the records of small compacted\n" +
+			"Writes topics, configurations, ACLs, quotas, the offsets of groups and the records of small compacted\n" +
 			"topics into the store of tiered storage, and keeps the newest ten generations.\n" +
 			"The exit code is 2 if the generation lacks something that could not be read.",
 		options: []options.Option{

@@ -23,7 +23,7 @@ func restoreCommand() command {
 		options: []options.Option{
 			{Name: "from", Argument: options.Required, Value: "server.properties", Help: "REQUIRED: A file with the rsm.config.* keys of the old cluster."},
 			{Name: "execute", Help: "Run the plan. Without it, the command only prints the plan."},
-			{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "Restore only this topic, with its ACLs and committed offsets. May be repeated."},
+			{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "Restore only this topic, with its ACLs and the offsets of its groups. May be repeated."},
 			{Name: "as", Argument: options.Required, Value: "name", Help: "The new name of the only --topic."},
 			{Name: "exclude", Argument: options.Required, Many: true, Value: "topic", Help: "Do not restore this topic. May be repeated."},
 			{Name: "generation", Argument: options.Required, Value: "number", Help: "The backup to use instead of the newest, or none to use only the segments."},
@@ -32,7 +32,7 @@ func restoreCommand() command {
 			{Name: "replication-factor", Argument: options.Required, Value: "replicas", Help: "The replication factor of every restored topic."},
 			{Name: "config", Argument: options.Required, Many: true, Value: "name=value", Help: "A configuration for every restored topic. May be repeated."},
 			{Name: "skip-acls", Help: "Restore no ACLs, although clients may then read what they could not before."},
-			{Name: "skip-offsets", Help: "Restore no committed offsets."},
+			{Name: "skip-offsets", Help: "Restore no committed offsets and no start offsets of share groups."},
 			parallelismOption(),
 		},
 		prepare: prepareRestore,

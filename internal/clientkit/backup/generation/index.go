@@ -133,14 +133,20 @@ type Quota struct {
 	Values map[string]float64 `json:"values"`
 }
 
-// Group is the configuration and the committed offsets of a group.
+// Group is the configuration and the offsets of a group.
 type Group struct {
 	ID      string            `json:"id"`
 	Configs map[string]string `json:"configs,omitempty"`
 	Offsets []Offset          `json:"offsets,omitempty"`
+	// ShareOffsets are the start offsets of a share group, with NoStart for a partition that reported
+	// none. They are not in Offsets, because an older release would commit them for a consumer group.
+	ShareOffsets []Offset `json:"shareOffsets,omitempty"`
 }
 
-// Offset is a committed offset.
+// NoStart is the offset of a share group's partition whose start offset is unknown.
+const NoStart kafka.Offset = -1
+
+// Offset is a committed offset, or a start offset of a share group.
 type Offset struct {
 	Topic     string       `json:"topic"`
 	Partition int32        `json:"partition"`

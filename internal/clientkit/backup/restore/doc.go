@@ -9,7 +9,7 @@
 //  4. A transaction whose marker is not restored is aborted, and no producer state is restored.
 //  5. A topic's ACLs exist before the topic does.
 //  6. An execution may end at any step, and a new plan continues it. No topic id is used twice.
-//  7. A topic, a committed offset, a quota or a group's setting that the target has is never replaced.
+//  7. A topic, a group's offset, a quota or a group's setting that the target has is never replaced.
 //
 // Files:
 //
@@ -25,4 +25,5 @@
 //	segments.go   copies and records the segments of a topic
 //	records.go    produces the records of a compacted topic
 //	offsets.go    translates and commits the offsets of groups
+//	share.go      the start offsets of share groups
 package restore

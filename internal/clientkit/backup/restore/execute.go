@@ -60,6 +60,9 @@ func (p *Plan) Execute(ctx context.Context) (warnings []string, err error) {
 		}
 	}
 	warnings, err = e.commitOffsets(ctx, restored)
+	shareWarnings, shareErr := e.setShareOffsets(ctx, restored)
+	warnings = append(warnings, shareWarnings...)
+	err = errors.Join(err, shareErr)
 	if err == nil {
 		err = each(ctx, len(restored), p.options.Parallelism, func(ctx context.Context, i int) error { return e.enter(ctx, restored[i], generation.Done) })
 	}

@@ -13,15 +13,29 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// planOffsets translates the offsets that groups had committed for a topic. They get no leader epoch,
-// because the restored log need not have the one that was committed.
+// errMembers is the failure to set the offsets of a group that is in use.
+var errMembers = errors.New("it has members; stop them and restore again, or use --skip-offsets")
+
+// planOffsets translates the committed offsets and the share groups' start offsets of a topic. They get
+// no leader epoch, because the restored log need not have the one that was committed.
 func (p *Plan) planOffsets(t *Topic, translate func(partition int32, committed kafka.Offset) kafka.Offset) {
 	if p.options.SkipOffsets || !t.inBackup {
 		return
 	}
 	t.offsets = map[string]client.Offsets{}
+	t.shareOffsets = map[string]startOffsets{}
+	unknown := map[string]int{}
 	for _, saved := range p.savedOffsets[t.Source] {
 		if saved.Partition < 0 || int(saved.Partition) >= t.Partitions {
+			continue
+		}
+		if saved.share {
+			// The beginning is the only safe guess: Apache Kafka also reports no start offset when its
+			// share coordinator fails.
+			if saved.Offset.Offset < 0 {
+				unknown[saved.group]++
+			}
+			t.addShareOffset(saved, translate(saved.Partition, max(saved.Offset.Offset, 0)))
 			continue
 		}
 		if t.offsets[saved.group] == nil {
@@ -30,11 +44,14 @@ func (p *Plan) planOffsets(t *Topic, translate func(partition int32, committed k
 		t.offsets[saved.group][client.TopicPartition{Topic: t.Name, Partition: saved.Partition}] = client.OffsetAndMetadata{
 			Offset: int64(translate(saved.Partition, saved.Offset.Offset)), Metadata: saved.Metadata}
 	}
+	for _, group := range slices.Sorted(maps.Keys(unknown)) {
+		t.warn("Share group %s had no start offset for %d of the partitions of topic %s, and gets all their restored records.", group, unknown[group], t.Source)
+	}
 }
 
-// warnOfMembers warns about those of the groups that have members in the target. That is no problem of
-// the plan, because a repeated restore may find the offsets committed and the consumers running.
-func (p *Plan) warnOfMembers(ctx context.Context, groups map[string]bool) {
+// warnOfGroups warns about those of the groups that have members or another type in the target. That is no
+// problem of the plan, because a repeated restore may find the offsets committed and the consumers running.
+func (p *Plan) warnOfGroups(ctx context.Context, groups, shareGroups map[string]bool) {
 	if len(groups) == 0 {
 		return
 	}
@@ -43,7 +60,11 @@ func (p *Plan) warnOfMembers(ctx context.Context, groups map[string]bool) {
 		p.warn("Cannot check whether the target's groups have members: %v", err)
 	}
 	for _, g := range listed {
-		if groups[g.GroupID] && g.State != "Empty" && g.State != "Dead" {
+		switch {
+		case !groups[g.GroupID] || g.State == "Dead":
+		case shareGroups[g.GroupID] != (g.Type == "Share"):
+			p.warn("Group %s has another type in the target (%s), so it cannot be given offsets. Delete it first, or use --skip-offsets.", g.GroupID, g.Type)
+		case g.State != "Empty":
 			p.warn("Group %s has members in the target, so it cannot be given offsets, and they may start to read restored topics "+
 				"at their auto.offset.reset position. Stop them first, or use --skip-offsets.", g.GroupID)
 		}
@@ -54,6 +75,7 @@ func (p *Plan) warnOfMembers(ctx context.Context, groups map[string]bool) {
 type groupOffset struct {
 	generation.Offset
 	group string
+	share bool // it is a start offset of a share group
 }
 
 func offsetsByTopic(groups []generation.Group) map[string][]groupOffset {
@@ -61,6 +83,9 @@ func offsetsByTopic(groups []generation.Group) map[string][]groupOffset {
 	for _, g := range groups {
 		for _, offset := range g.Offsets {
 			byTopic[offset.Topic] = append(byTopic[offset.Topic], groupOffset{Offset: offset, group: g.ID})
+		}
+		for _, offset := range g.ShareOffsets {
+			byTopic[offset.Topic] = append(byTopic[offset.Topic], groupOffset{Offset: offset, group: g.ID, share: true})
 		}
 	}
 	return byTopic
@@ -114,7 +139,7 @@ func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warning
 			return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, groups[i], wanted[groups[i]])
 		})
 		if errors.Is(err, client.ErrUnknownMember) {
-			err = errors.New("it has members; stop them and restore again, or use --skip-offsets")
+			err = errMembers
 		}
 		if err != nil {
 			failures[i] = fmt.Errorf("the offsets of group %s: %w", groups[i], err)

@@ -122,15 +122,23 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 		return nil, err
 	}
 	groups := map[string]bool{}
+	shareGroups := map[string]bool{}
 	for _, t := range p.Topics {
 		p.Problems = append(p.Problems, t.problems...)
 		p.Warnings = append(p.Warnings, t.warnings...)
 		for group := range t.offsets {
 			groups[group] = true
 		}
+		for group := range t.shareOffsets {
+			groups[group] = true
+			shareGroups[group] = true
+		}
 	}
 	p.Groups = len(groups)
-	p.warnOfMembers(ctx, groups)
+	p.warnOfGroups(ctx, groups, shareGroups)
+	if err := p.checkShareFeature(ctx, shareGroups); err != nil {
+		return nil, err
+	}
 	return p, p.planAccess(ctx)
 }
 
@@ -207,7 +215,7 @@ func (p *Plan) readGeneration(ctx context.Context) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 	if wanted == NoGeneration || (wanted == 0 && len(numbers) == 0) {
-		p.warn("No backup is used. Configurations, ACLs, quotas, committed offsets and compacted topics are not restored.")
+		p.warn("No backup is used. Configurations, ACLs, quotas, the offsets of groups and compacted topics are not restored.")
 		return nil
 	}
 	p.Generation = wanted

@@ -55,6 +55,8 @@ type Topic struct {
 	progress   generation.Progress
 	partitions []*partition
 	offsets    map[string]client.Offsets
+	// shareOffsets has the start offsets of each share group.
+	shareOffsets map[string]startOffsets
 
 	problems, warnings []string
 }
