@@ -16,6 +16,7 @@
 //	voter_addresses.go  the voters' advertised and stored addresses
 //	partitions.go    brokers, partitions, log directories and balance
 //	recovering.go    leaders that wait for a comparison of logs
+//	share.go         the topic that holds the state of share groups
 //	tiered.go        topics with tiered storage
 //	moves.go         reassignments and throttles
 //	settings.go      protections of records that are not in force

@@ -15,7 +15,7 @@ import (
 	"barnabas/internal/clientkit/balance/plan"
 )
 
-func (e *exam) checkBrokers(context.Context) {
+func (e *exam) checkBrokers(ctx context.Context) {
 	replicas := map[int32]int{}
 	factor := map[int32]int{} // the factor is the largest of a broker's partitions
 	leaderless := map[int32]bool{}
@@ -47,21 +47,29 @@ func (e *exam) checkBrokers(context.Context) {
 	}
 	e.checkInternalTopic(Critical, "__consumer_offsets", offsetsFactorKey, "Consumer groups")
 	e.checkInternalTopic(Note, "__transaction_state", transactionsFactorKey, "Transactions")
+	e.checkShareStateCreation(ctx)
 }
 
 // checkInternalTopic finds a coordinator's topic that is missing and needs more brokers than the
 // cluster has. Clients then only see a coordinator that never becomes available.
 func (e *exam) checkInternalTopic(severity Severity, topic, key, users string) {
+	if factor := e.unmetFactor(topic, key); factor > 0 {
+		e.add(severity, fmt.Sprintf("%s cannot work: %s needs %d brokers to be created, and the cluster has %d.", users, topic, factor, len(e.state.Brokers)),
+			"Start more brokers, or lower "+key+" and restart.")
+	}
+}
+
+// unmetFactor returns the replication factor of a missing topic if it exceeds the number of brokers, or else 0.
+func (e *exam) unmetFactor(topic, key string) int {
 	for _, b := range e.state.Brokers {
 		if e.nodes[b.ID] == nil || e.state.Partition(client.TopicPartition{Topic: topic}) != nil {
 			continue
 		}
 		if factor, err := strconv.Atoi(e.nodes[b.ID].settings[key].Value); err == nil && factor > len(e.state.Brokers) {
-			e.add(severity, fmt.Sprintf("%s cannot work: %s needs %d brokers to be created, and the cluster has %d.", users, topic, factor, len(e.state.Brokers)),
-				"Start more brokers, or lower "+key+" and restart.")
-			return
+			return factor
 		}
 	}
+	return 0
 }
 
 const minISRKey = "min.insync.replicas"
@@ -85,6 +93,7 @@ func (e *exam) checkPartitions(ctx context.Context) {
 	}
 	e.judgePartitions()
 	e.judgeTieredTopics()
+	e.checkShareStateWrites(ctx)
 	e.checkRecoveringLeaders(ctx)
 }
 
