@@ -149,6 +149,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} is stuck in {{ $labels.topic }}-{{ $labels.partition }}"
+      - alert: KafkaDeadLettersDropped
+        expr: increase(barnabas_share_dead_letters_dropped_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has archived records of a share group without their dead letters"
+      - alert: KafkaDeadLettersFailing
+        expr: rate(barnabas_share_dead_letter_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to write dead letters; their share groups can stop"
       - alert: KafkaTransactionHoldsUpConsumers
         expr: barnabas_replica_held_up_partitions{older_than="15m"} > 0
         for: 1m
