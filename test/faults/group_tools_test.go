@@ -27,7 +27,7 @@ func TestShareAndStreamsTools(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, script := range []string{groupscript.Groups} {
+	for _, script := range []string{groupscript.Groups, groupscript.Consumers} {
 		t.Run(script, func(t *testing.T) {
 			if *rewrite {
 				text := groupscript.Record(t, script, startKitNode(t, apache), apacheTools(t, apache))

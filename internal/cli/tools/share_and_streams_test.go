@@ -42,7 +42,7 @@ func groupTool(name string) func([]string, tool.IO) int {
 
 func TestShareAndStreamsToolsPrintWhatApachesPrint(t *testing.T) {
 	t.Parallel()
-	for _, script := range []string{groupscript.Groups} {
+	for _, script := range []string{groupscript.Groups, groupscript.Consumers} {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			groupscript.Play(t, script, startScriptNode(t), func(name string, args []string) groupscript.Output {

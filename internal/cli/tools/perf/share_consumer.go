@@ -87,8 +87,8 @@ func (p *sharePerf) parse() (err error) {
 			return err
 		}
 	}
-	if numbers["reporting-interval"] <= 0 {
-		return tool.Plain("Reporting interval must be greater than 0.")
+	if numbers["reporting-interval"] < 0 {
+		return tool.Plain("--reporting-interval must not be negative.")
 	}
 	if numbers["threads"] < 1 || numbers["threads"] > maxShareThreads {
 		return tool.Plain("--threads must be between 1 and %d.", maxShareThreads)
