@@ -85,3 +85,31 @@ test('offsets are reset after a preview, and a group is deleted after a confirma
   await page.goto(`/groups/${group}`);
   await expect(page.getByRole('alert')).toContainText('There is no group');
 });
+
+test('a share group shows the record that comes back, and its start offset is reset', async ({ page }) => {
+  const topic = unique('jobs');
+  const group = unique('<img src=x>workers');
+  await cli('topics', ['--create', '--topic', topic, '--partitions', '1']);
+  await produce(topic, records(1));
+  await cli('configs', ['--alter', '--entity-type', 'groups', '--entity-name', group, '--add-config', 'share.auto.offset.reset=earliest']);
+  const consumer = ['--topic', topic, '--group', group, '--command-property', 'client.id=<b>worker</b>'];
+  await cli('console-share-consumer', [...consumer, '--release', '--max-messages', '2']);
+
+  await page.goto(`/groups?topic=${topic}`);
+  await expect(page.getByRole('row', { name: group }).getByRole('cell')).toHaveText([group, 'Empty', 'share', topic, '0', '1']);
+  await page.getByRole('link', { name: group }).click();
+  await expect(page.getByRole('table', { name: 'Findings' })).toContainText('Offset 0 came back');
+  await expect(page.getByRole('columnheader', { name: 'Redelivered' })).toBeVisible();
+  await checkScreen(page, 'share-group');
+
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await page.getByLabel('Reset to').selectOption('latest');
+  await expect(page.getByRole('table', { name: 'Preview' }).getByRole('cell')).toHaveText([topic, '0', '0', '1', '0']);
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  expect(await cli('share-groups', ['--describe', '--group', group])).toMatch(new RegExp(`${topic} +0 +1 `));
+
+  startCli('console-share-consumer', consumer);
+  await page.getByRole('link', { name: 'Members' }).click();
+  await expect(page.getByRole('row', { name: '<b>worker</b>' })).toContainText(`${topic}: 0`);
+});

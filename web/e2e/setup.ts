@@ -11,6 +11,7 @@ const SETTINGS = [
   'group.initial.rebalance.delay.ms=0',
   'offsets.topic.num.partitions=3',
   'transaction.state.log.num.partitions=3',
+  'share.coordinator.state.topic.num.partitions=3',
 ];
 
 export default async function setup() {

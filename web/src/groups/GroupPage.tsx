@@ -6,6 +6,7 @@ import {
   Button,
   Card,
   Chart,
+  type Column,
   Confirm,
   Empty,
   formatCount,
@@ -29,15 +30,16 @@ import {
   useParams,
   useSearch,
 } from '../ui';
-import { type Group, type Member, type Partition, protocolOf, stateTone, type Why } from './model';
+import { type Group, isShare, keyOf, type Member, type Partition, protocolOf, stateTone, type Why } from './model';
 import { Rebalances } from './Rebalances';
 import { ResetDialog } from './ResetDialog';
+import { shareColumns, ShareFindings } from './shares';
 
 export function GroupPage() {
   const { id = '', tab = 'partitions' } = useParams();
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const query = useGet<Group>('/api/groups/describe', { group: id }, { every: 2200 });
-  const why = useGet<Why>('/api/groups/why', { group: id }, { every: tab === 'rebalances' ? 2200 : 10_000 });
+  const why = useGet<Why>('/api/groups/why', { group: id }, { every: tab === 'rebalances' || isShare(query.data) ? 2200 : 10_000 });
   const group = query.data;
   const close = () => setDialog(undefined);
   return (
@@ -68,13 +70,14 @@ export function GroupPage() {
               <Stat label="Coordinator" value={g.coordinator < 0 ? UNKNOWN : `Broker ${g.coordinator}`} />
             </Stats>
             <Findings group={g} stuck={why.data?.stuck ?? []} />
+            {isShare(g) && why.data && <ShareFindings why={why.data} />}
             {g.history.times.length > 0 && (
               <Card title="Lag over time" actions={<span className="muted">Sampled while a groups page is open</span>}>
                 <Chart
                   label="Lag over time"
                   height={130}
                   times={g.history.times}
-                  series={[{ label: 'Unread records', values: g.history.lag }]}
+                  series={[{ label: isShare(g) ? 'Unfinished records' : 'Unread records', values: g.history.lag }]}
                 />
               </Card>
             )}
@@ -87,11 +90,11 @@ export function GroupPage() {
               }))}
             />
             {tab === 'members' ? (
-              <Members members={g.members} />
+              <Members group={g} />
             ) : tab === 'rebalances' ? (
               <Loaded query={why}>{(w) => <Rebalances why={w} />}</Loaded>
             ) : (
-              <Partitions group={g} stuck={why.data?.stuck ?? []} />
+              <Partitions group={g} why={why.data} />
             )}
           </>
         )}
@@ -109,7 +112,10 @@ export function GroupPage() {
             navigate('/groups');
           }}
         >
-          The group’s committed offsets are deleted. A consumer that uses this id again starts where its auto.offset.reset says.
+          {isShare(group)
+            ? 'The group’s start offsets, acknowledgements and delivery counts are deleted. A consumer that uses this id again starts where the group’s share.auto.offset.reset says.'
+            : 'The group’s committed offsets are deleted. A consumer that uses this id again starts where its auto.offset.reset says.'}
+          {group?.type === 'Streams' && ' The application’s internal topics and local state remain.'}
         </Confirm>
       )}
     </Page>
@@ -135,14 +141,27 @@ function Findings({ group, stuck }: { group: Group; stuck: Why['stuck'] }) {
   );
 }
 
-function Partitions({ group, stuck }: { group: Group; stuck: Why['stuck'] }) {
+function Partitions({ group, why }: { group: Group; why?: Why }) {
   const [q, setQ] = useSearch('q');
   const [forgetting, setForgetting] = useState<string>();
-  const keyOf = (p: { topic: string; partition: number }) => `${p.topic}/${p.partition}`;
-  const stuckKeys = new Set(stuck.map(keyOf));
+  const stuckKeys = new Set(why?.stuck.map(keyOf));
   const owner = (p: Partition) => group.members[p.member];
   const most = Math.max(0, ...group.partitions.map((p) => p.lag ?? 0));
   const withOffsets = [...new Set(group.partitions.filter((p) => p.committed !== null).map((p) => p.topic))];
+  const ownerColumns: Column<Partition>[] = [
+    {
+      header: 'Member',
+      sort: (p) => p.member,
+      cell: (p) => (
+        <>
+          {owner(p)?.clientId} <span className="muted">{owner(p)?.host ?? 'none'}</span>{' '}
+          {p.leaderless && <Badge tone="bad">No leader</Badge>}
+          {stuckKeys.has(keyOf(p)) && owner(p) && <Badge tone="bad">Stuck</Badge>}
+        </>
+      ),
+    },
+    { header: 'Committed offset', right: true, sort: (p) => p.committed ?? -1, cell: (p) => formatCount(p.committed) },
+  ];
   return (
     <Card
       flush
@@ -167,18 +186,7 @@ function Partitions({ group, stuck }: { group: Group; stuck: Why['stuck'] }) {
         columns={[
           { header: 'Topic', sort: (p) => p.topic, cell: (p) => <Link to={href('topics', p.topic)}>{p.topic}</Link> },
           { header: 'Partition', right: true, width: 100, sort: (p) => p.partition, cell: (p) => p.partition },
-          {
-            header: 'Member',
-            sort: (p) => p.member,
-            cell: (p) => (
-              <>
-                {owner(p)?.clientId} <span className="muted">{owner(p)?.host ?? 'none'}</span>{' '}
-                {p.leaderless && <Badge tone="bad">No leader</Badge>}
-                {stuckKeys.has(keyOf(p)) && owner(p) && <Badge tone="bad">Stuck</Badge>}
-              </>
-            ),
-          },
-          { header: 'Committed offset', right: true, sort: (p) => p.committed ?? -1, cell: (p) => formatCount(p.committed) },
+          ...(isShare(group) ? shareColumns(why) : ownerColumns),
           { header: 'Log end offset', right: true, sort: (p) => p.end ?? -1, cell: (p) => formatCount(p.end) },
           { header: 'Lag', right: true, sort: (p) => p.lag ?? -1, cell: (p) => formatCount(p.lag) },
           {
@@ -210,7 +218,7 @@ function Partitions({ group, stuck }: { group: Group; stuck: Why['stuck'] }) {
             value={forgetting}
             onChange={setForgetting}
             options={withOffsets}
-            hint="The group forgets its position in this topic. No member may subscribe to it."
+            hint={`The group forgets its position in this topic. ${isShare(group) ? 'It must have no members.' : 'No member may subscribe to it.'}`}
           />
         </Confirm>
       )}
@@ -247,10 +255,32 @@ function Assignment({ member }: { member: Member }) {
   );
 }
 
-const Members = ({ members }: { members: Member[] }) => (
+const SHOWN_TASKS = 24;
+
+function Tasks({ member: { tasks } }: { member: Member }) {
+  const roles = Object.entries({ Active: tasks?.active ?? [], Standby: tasks?.standby ?? [], 'Warm-up': tasks?.warmup ?? [] }).filter(
+    ([, names]) => names.length > 0,
+  );
+  return (
+    <>
+      {roles.length === 0 && <span className="muted">none</span>}
+      {roles.map(([role, names]) => (
+        <div key={role}>
+          {role}: {names.slice(0, SHOWN_TASKS).join(', ')}
+          {names.length > SHOWN_TASKS && <span className="muted"> and {formatCount(names.length - SHOWN_TASKS)} more</span>}
+        </div>
+      ))}
+    </>
+  );
+}
+
+const tasksColumn: Column<Member> = { header: 'Tasks', cell: (m) => <Tasks member={m} /> };
+const lagColumn: Column<Member> = { header: 'Lag', right: true, sort: (m) => m.lag, cell: (m) => formatCount(m.lag) };
+
+const Members = ({ group }: { group: Group }) => (
   <Table
     label="Members"
-    rows={members}
+    rows={group.members}
     rowKey={(m) => m.id}
     columns={[
       { header: 'Client id', sort: (m) => m.clientId, cell: (m) => m.clientId },
@@ -261,12 +291,21 @@ const Members = ({ members }: { members: Member[] }) => (
           <>
             <span className="mono">{m.id}</span>
             {m.instanceId && <div className="muted">Static, as {m.instanceId}</div>}
+            {m.tasks && <div className="muted">Process {m.tasks.process}</div>}
           </>
         ),
       },
+      ...(group.type === 'Streams' ? [tasksColumn] : []),
       { header: 'Assigned partitions', cell: (m) => <Assignment member={m} /> },
-      { header: 'Lag', right: true, sort: (m) => m.lag, cell: (m) => formatCount(m.lag) },
+      // The members of a share group read the same partitions, so none has a lag of its own.
+      ...(isShare(group) ? [] : [lagColumn]),
     ]}
-    empty={<Empty title="No members">Start a consumer with this group.id. The group keeps its offsets until they expire.</Empty>}
+    empty={
+      <Empty title="No members">
+        {isShare(group)
+          ? 'Start a share consumer with this group.id.'
+          : 'Start a consumer with this group.id. The group keeps its offsets until they expire.'}
+      </Empty>
+    }
   />
 );

@@ -45,11 +45,12 @@ interface List extends Paged<Row> {
   stuckGap: string;
 }
 
-const STATES = ['Stable', 'Empty', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
+const REBALANCING = ['PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
+const STATES = ['Stable', 'Empty', ...REBALANCING, 'NotReady'];
 
 function Figures({ list: { states, stuck, lag, pageOnly } }: { list: List }) {
   const count = (names: string[]) => names.reduce((sum, name) => sum + (states[name] ?? 0), 0);
-  const rebalancing = count(STATES.slice(2));
+  const rebalancing = count(REBALANCING);
   return (
     <Stats>
       <Stat label="Groups" value={formatCount(count(Object.keys(states)))} />

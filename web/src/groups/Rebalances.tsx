@@ -21,6 +21,10 @@ const CAUSES: Record<string, [string, string?]> = {
   'revocation-expired': ['A member did not give up its partitions in time', 'Poll more often, or raise max.poll.interval.ms.'],
   'rejoin-expired': ['A member did not join again in time', 'Poll more often, or raise max.poll.interval.ms.'],
   'protocol-converted': ['The group changed its protocol'],
+  'partitions-initialized': ['New partitions are ready to be assigned'],
+  'initialization-repeated': ['New partitions were initialized again', 'If this repeats, check the health of __share_group_state.'],
+  'member-changed': ['A member changed its process, rack, endpoint or tags'],
+  'config-changed': ['The number of standby tasks or the rack-aware tags changed'],
 };
 
 function Cause({ rebalance: r }: { rebalance: Rebalance }) {

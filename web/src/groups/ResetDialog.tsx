@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api, Badge, formatCount, formatTime, FormDialog, Loaded, Notice, plural, Row, SelectField, Table, TextField } from '../ui';
-import type { Group } from './model';
+import { type Group, isShare } from './model';
 
 interface Change {
   topic: string;
@@ -67,6 +67,12 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
       {active && (
         <Notice tone="warn" title={`The group has ${plural(group.members.length, 'member')}`}>
           Stop its consumers first. Kafka changes the offsets only of a group without members.
+        </Notice>
+      )}
+      {isShare(group) && (
+        <Notice>
+          A reset drops the acknowledgements and delivery counts of its partitions. Every record from the new start offset on is delivered,
+          also one that was accepted before.
         </Notice>
       )}
       <Row>

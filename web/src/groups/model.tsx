@@ -8,17 +8,22 @@ export interface Member {
   assignment: Record<string, number[]>;
   lag: number;
   revoking: number;
+  /** Only in a streams group. */
+  tasks?: { process: string; active: string[]; standby: string[]; warmup: string[] };
 }
 
 export interface Partition {
   topic: string;
   partition: number;
+  /** In a share group, the start offset. */
   committed: number | null;
   end: number | null;
   lag: number | null;
   /** An index into the members, or -1. */
   member: number;
   leaderless: boolean;
+  /** How many members of a share group are assigned the partition. */
+  consumers?: number;
 }
 
 export interface Group {
@@ -52,11 +57,26 @@ export interface Rebalance {
   outcome: string;
 }
 
+export interface SharePartition {
+  topic: string;
+  partition: number;
+  inFlight: number | null;
+  locked: number | null;
+  redelivered: number | null;
+  findings: string[];
+}
+
 export interface Why {
   rebalances: Rebalance[];
   stuck: { topic: string; partition: number; stillSeconds: number }[];
   unavailable: string;
+  shares: SharePartition[];
+  sharesGap: string;
 }
+
+export const isShare = (group?: { type: string }) => group?.type === 'Share';
+
+export const keyOf = (p: { topic: string; partition: number }) => `${p.topic}/${p.partition}`;
 
 export const stateTone = (state: string): Tone => (state === 'Stable' ? 'ok' : ['Empty', 'Dead', ''].includes(state) ? 'neutral' : 'warn');
 
