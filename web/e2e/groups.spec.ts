@@ -1,4 +1,5 @@
 import { checkScreen, cli, expect, produce, stack, startCli, test, unique } from './harness';
+import { stop } from './processes';
 
 const records = (n: number) => Array.from({ length: n }, (_, i) => `record ${i}`);
 
@@ -90,26 +91,30 @@ test('a share group shows the record that comes back, and its start offset is re
   const topic = unique('jobs');
   const group = unique('<img src=x>workers');
   await cli('topics', ['--create', '--topic', topic, '--partitions', '1']);
-  await produce(topic, records(1));
+  await produce(topic, ['x'.repeat(900_000)]);
   await cli('configs', ['--alter', '--entity-type', 'groups', '--entity-name', group, '--add-config', 'share.auto.offset.reset=earliest']);
   const consumer = ['--topic', topic, '--group', group, '--command-property', 'client.id=<b>worker</b>'];
   await cli('console-share-consumer', [...consumer, '--release', '--max-messages', '2']);
+  // The record does not fit into the pipe, so this consumer holds its lock until its output is read.
+  const holder = startCli('console-share-consumer', consumer);
+  holder.stdout.pause();
 
   await page.goto(`/groups?topic=${topic}`);
-  await expect(page.getByRole('row', { name: group }).getByRole('cell')).toHaveText([group, 'Empty', 'share', topic, '0', '1']);
+  await expect(page.getByRole('row', { name: group }).getByRole('cell')).toHaveText([group, 'Stable', 'share', topic, '1', '1']);
   await page.getByRole('link', { name: group }).click();
   await expect(page.getByRole('table', { name: 'Findings' })).toContainText('Offset 0 came back');
   await expect(page.getByRole('columnheader', { name: 'Redelivered' })).toBeVisible();
   await checkScreen(page, 'share-group');
 
-  await page.getByRole('button', { name: 'Reset offsets' }).click();
-  await page.getByLabel('Reset to').selectOption('latest');
-  await expect(page.getByRole('table', { name: 'Preview' }).getByRole('cell')).toHaveText([topic, '0', '0', '1', '0']);
-  await page.getByRole('button', { name: 'Apply' }).click();
-  await expect(page.getByRole('dialog')).toHaveCount(0);
-  expect(await cli('share-groups', ['--describe', '--group', group])).toMatch(new RegExp(`${topic} +0 +1 `));
-
-  startCli('console-share-consumer', consumer);
   await page.getByRole('link', { name: 'Members' }).click();
   await expect(page.getByRole('row', { name: '<b>worker</b>' })).toContainText(`${topic}: 0`);
+
+  holder.stdout.resume();
+  await expect(page.getByRole('group', { name: 'Lag', exact: true })).toContainText('0');
+  await stop(holder);
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await expect(page.getByRole('dialog')).toContainText('drops the acknowledgements');
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  await expect(page.getByRole('table', { name: 'Findings' })).toContainText('No consumer fetches the partition');
 });
