@@ -194,7 +194,7 @@ var backupFaults = []fault{
 		name:    "share_partition_without_start_left_out",
 		file:    backupDir + "/share.go",
 		is:      "case o.Err == nil:",
-		becomes: "case o.Err == nil && (o.StartOffset >= 0 || !PLANTED):",
+		becomes: "case o.StartOffset < 0 && PLANTED:\n\t\tcase o.Err == nil:",
 		test:    "TestShareGroupsComeBack",
 		testDir: backupTools,
 	},
