@@ -180,7 +180,9 @@ func TestTransactionsAtLowerLevels(t *testing.T) {
 	for level := int16(1); level >= 0; level-- {
 		at := "txn-levels/at-" + string('0'+rune(level))
 		b.same(at+"/update", func(s *Session) {
-			s.Conn("a").Send(updateFeatures(1, 3, "transaction.version", level))
+			lower := updateFeatures(1, 3, "transaction.version", level)
+			lower.ValidateOnly = false
+			s.Conn("a").Send(lower)
 		})
 		b.same(at+"/init", func(s *Session) { txnInit(s, 5) })
 		b.same(at+"/fence", txnFence)
