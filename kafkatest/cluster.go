@@ -77,6 +77,7 @@ func (c *Cluster) prepare(nodes int, o options) error {
 		fmt.Sprint("default.replication.factor=", replicas), fmt.Sprint("min.insync.replicas=", minISR),
 		fmt.Sprint("offsets.topic.replication.factor=", replicas),
 		fmt.Sprint("transaction.state.log.replication.factor=", replicas), fmt.Sprint("transaction.state.log.min.isr=", minISR),
+		fmt.Sprint("share.coordinator.state.topic.replication.factor=", replicas), fmt.Sprint("share.coordinator.state.topic.min.isr=", minISR),
 	}
 	defaults = append(defaults, o.tieringDefaults(replicas, minISR)...)
 	var voters []string

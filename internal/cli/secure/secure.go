@@ -231,6 +231,9 @@ func ReplicationSettings(nodes int) map[string]string {
 		"transaction.state.log.replication.factor": strconv.Itoa(factor),
 		"min.insync.replicas":                      strconv.Itoa(minISR),
 		"transaction.state.log.min.isr":            strconv.Itoa(minISR),
+
+		"share.coordinator.state.topic.replication.factor": strconv.Itoa(factor),
+		"share.coordinator.state.topic.min.isr":            strconv.Itoa(minISR),
 	}
 }
 
