@@ -28,6 +28,8 @@ type ShareReport struct {
 	// StoreError and ReadError are the last failures of the share coordinator and of the log.
 	StoreError string `json:"storeError,omitempty"`
 	ReadError  string `json:"readError,omitempty"`
+	// DeadLetters is set if letters were dropped or cannot be written.
+	DeadLetters *DeadLetterReport `json:"deadLetters,omitempty"`
 
 	// Loaded says whether the fields below are set.
 	Loaded        bool         `json:"loaded"`
@@ -43,6 +45,14 @@ type ShareReport struct {
 	Full      bool          `json:"full"`
 	Oldest    *RangeReport  `json:"oldest,omitempty"`
 	Returning []RangeReport `json:"returning,omitempty"` // the highest delivery count first
+}
+
+// DeadLetterReport is a deadletter.Trouble.
+type DeadLetterReport struct {
+	Topic      string `json:"topic"`
+	Dropped    int64  `json:"dropped"`
+	DropReason string `json:"dropReason,omitempty"`
+	Failure    string `json:"failure,omitempty"`
 }
 
 // RangeReport describes unfinished offsets with one state. Both ends are inclusive.
@@ -92,10 +102,25 @@ func (w *Watcher) ExplainShares(id string) (any, error) {
 	}
 	img := w.opts.Image()
 	reports := []ShareReport{}
-	for i := range led {
-		if topic := img.Topics.ByID(led[i].Topic); topic != nil {
-			reports = append(reports, shareReportOf(topic.Name, &led[i]))
+	troubles := w.opts.DeadLetters.Troubles(id)
+	add := func(r *share.Report) {
+		topic := img.Topics.ByID(r.Topic)
+		if topic == nil {
+			return
 		}
+		report := shareReportOf(topic.Name, r)
+		key := sharestate.Key{Group: id, TopicID: r.Topic, Partition: r.Partition}
+		if trouble, ok := troubles[key]; ok {
+			report.DeadLetters = new(DeadLetterReport(trouble))
+			delete(troubles, key)
+		}
+		reports = append(reports, report)
+	}
+	for i := range led {
+		add(&led[i])
+	}
+	for key := range troubles { // of share partitions that have left memory
+		add(&share.Report{ID: share.ID{Topic: key.TopicID, Partition: key.Partition}})
 	}
 	return map[string]any{"group": id, "partitions": reports}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/broker/coordinator/transactions"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/broker/share"
+	"barnabas/internal/broker/share/deadletter"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
@@ -42,6 +43,7 @@ type Options struct {
 	Transactions *transactions.Coordinator
 	Shares       *share.Manager
 	ShareStates  sharestate.Store
+	DeadLetters  *deadletter.Sender
 	// MaxTransactionTimeout is transaction.max.timeout.ms.
 	MaxTransactionTimeout time.Duration
 

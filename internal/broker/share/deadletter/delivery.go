@@ -108,6 +108,11 @@ func (d *delivery) drop(reason string) {
 		records += int64(l.Last-l.First) + 1
 	}
 	d.dropped.Add(records)
+	d.troubles.update(d.key, func(t *Trouble) {
+		t.Topic = d.route.Topic
+		t.Dropped += records
+		t.DropReason = reason
+	})
 	d.log(slog.LevelError, "records are archived without dead letters", "reason", reason, "firstOffset", d.letters[0].First, "records", records)
 }
 

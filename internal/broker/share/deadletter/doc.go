@@ -22,4 +22,5 @@
 //	delivery.go  one attempt: the topic's checks and creation, and Produce
 //	letter.go    the format of a letter, and batches of letters
 //	source.go    the keys and values of the original records
+//	trouble.go   what went wrong, for reports
 package deadletter

@@ -89,6 +89,8 @@ type Sender struct {
 	slots   chan *slot
 	logged  retry.LogLimiter[logKind]
 
+	troubles troubles
+
 	written, dropped, notCopied, failures atomic.Int64
 
 	mu sync.Mutex
@@ -111,6 +113,7 @@ type job struct {
 // New returns a Sender. It has no goroutine and no connection until there is a letter.
 func New(o Options) *Sender {
 	s := &Sender{opts: o, slots: make(chan *slot, maxAttempts), queues: map[sharestate.Key][]job{}}
+	s.troubles.byKey = map[sharestate.Key]Trouble{}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for range maxAttempts {
 		s.slots <- &slot{}
@@ -188,6 +191,7 @@ func (d *delivery) run(ctx context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
+	defer d.troubles.update(d.key, func(t *Trouble) { t.Failure = "" })
 	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
 		var free *slot
 		select {
@@ -205,6 +209,10 @@ func (d *delivery) run(ctx context.Context) bool {
 		}
 		if !errors.Is(err, errNewTopic) {
 			d.failures.Add(1)
+			d.troubles.update(d.key, func(t *Trouble) {
+				t.Topic = d.route.Topic
+				t.Failure = err.Error()
+			})
 		}
 		// A new topic and a change of leader cause failures that end within this time.
 		if pause >= time.Second {

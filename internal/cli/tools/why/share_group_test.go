@@ -64,6 +64,15 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	awaitReport("jobs-0 has a lag of 1 record: start offset 0, 1 in flight, 1 locked, 1 redelivered", "Offset 0 came back: 2 of at most 5 deliveries are used.")
 	must(again.Accept())
 	awaitReport("Every record is finished.")
+
+	// A misspelled dead-letter topic must not look like a finished queue.
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": cluster.Addr()})
+	must(err)
+	t.Cleanup(func() { _ = admin.Close() })
+	must(admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.SetConfig("errors.deadletterqueue.topic.name", "dlq.typo")))
+	produce(t, cluster.Addr(), "jobs")
+	must((<-polled)[0].Reject())
+	awaitReport("Records archived without a dead letter in dlq.typo: 1.")
 }
 
 func produce(t *testing.T, bootstrap, topic string) {

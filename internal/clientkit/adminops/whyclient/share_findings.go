@@ -15,6 +15,12 @@ func (p *SharePartition) Findings(now time.Time) []string {
 	if p.State == nil {
 		return findings
 	}
+	if t := p.State.DeadLetters; t != nil && t.Failure != "" {
+		findings = append(findings, fmt.Sprintf("Dead letters cannot be written to %s: %s.", t.Topic, t.Failure))
+	}
+	if t := p.State.DeadLetters; t != nil && t.Dropped > 0 {
+		findings = append(findings, fmt.Sprintf("Records archived without a dead letter in %s: %d. Cause: %s.", t.Topic, t.Dropped, t.DropReason))
+	}
 	for _, r := range p.State.Returning {
 		findings = append(findings, fmt.Sprintf("%s came back: %d of at most %d deliveries are used.", r.offsets(), r.Deliveries, p.State.DeliveryLimit))
 	}

@@ -22,6 +22,7 @@ func TestShareFindingsNameWhatStopsAQueue(t *testing.T) {
 		"no log":        {lag: 5, state: &ShareState{Sessions: 1, ReadError: "KAFKA_STORAGE_ERROR"}, want: "cannot read the log"},
 		"dead letter":   {lag: 5, state: &ShareState{Loaded: true, Oldest: &ShareRange{First: 1, Last: 2, State: "archiving"}}, want: "Offsets 1 to 2 cannot be archived"},
 		"transaction":   {lag: 5, state: &ShareState{Sessions: 1, Loaded: true, Start: 4, End: 4, ReadEnd: 4}, want: "open at offset 4"},
+		"letters fail":  {state: &ShareState{DeadLetters: &DeadLetterTrouble{Topic: "dlq.a", Failure: "refused"}}, want: "cannot be written to dlq.a: refused."},
 		"expired locks": {state: &ShareState{LockTimeouts: 2}, want: "Expired locks: 2."},
 		"poison record": {lag: 1, state: &ShareState{Sessions: 1, Loaded: true, InFlight: 1, DeliveryLimit: 5, Returning: []ShareRange{*held}}, want: "Offset 7 came back: 3 of at most 5"},
 		"full": {lag: 500, state: &ShareState{Sessions: 1, Loaded: true, InFlight: 100, End: 107, ReadEnd: 600, Full: true, Oldest: held},

@@ -41,6 +41,16 @@ type ShareState struct {
 	Full          bool         `json:"full"`
 	Oldest        *ShareRange  `json:"oldest,omitempty"`
 	Returning     []ShareRange `json:"returning,omitempty"`
+
+	DeadLetters *DeadLetterTrouble `json:"deadLetters,omitempty"`
+}
+
+// DeadLetterTrouble says that dead letters were dropped since the leader started, or cannot be written.
+type DeadLetterTrouble struct {
+	Topic      string `json:"topic"`
+	Dropped    int64  `json:"dropped"`
+	DropReason string `json:"dropReason,omitempty"`
+	Failure    string `json:"failure,omitempty"`
 }
 
 // ShareRange describes unfinished offsets with one state. Both ends are inclusive.
