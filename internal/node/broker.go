@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/budget"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/coordinator/cluster"
 	"barnabas/internal/broker/coordinator/group"
@@ -60,6 +61,7 @@ type broker struct {
 	shareOffsets     *shareoffsets.Coordinator
 	shares           *share.Manager
 	deadLetters      *deadletter.Sender
+	letterWarnings   retry.LogLimiter[string] // by group
 
 	handler *api.Broker
 	memory  *budget.Budget                 // for requests

@@ -3,6 +3,7 @@ package node
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"barnabas/internal/broker/share"
 	"barnabas/internal/config"
@@ -11,8 +12,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// deadLettersLevel is the level of share.version that enables dead letters (KIP-1191).
-const deadLettersLevel = 2
+// maxWarnedGroups bounds the groups for which a warning is not repeated.
+const maxWarnedGroups = 10_000
 
 // makeShares needs the replicas and the store of share partitions.
 func (n *broker) makeShares() {
@@ -42,7 +43,10 @@ func (n *broker) sharePartitionConfig(group string) config.ShareGroup {
 	img := n.Image()
 	overrides := img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: group})
 	c := n.effective.Load().ShareGroup(maps.Collect(overrides.All()))
-	if img.Features.Level(kafka.FeatureShare) < deadLettersLevel {
+	if c.DeadLetterTopic != "" && img.Features.Level(kafka.FeatureShare) < share.DeadLettersLevel {
+		if n.letterWarnings.Allow(group, n.clock.Now(), time.Minute, maxWarnedGroups) {
+			n.log.Warn("the group's records are archived without dead letters, because those need share.version=2", "group", group, "deadLetterTopic", c.DeadLetterTopic)
+		}
 		c.DeadLetterTopic = ""
 	}
 	return c

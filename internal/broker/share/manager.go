@@ -44,6 +44,9 @@ type Log interface {
 	Close()
 }
 
+// DeadLettersLevel is the level of share.version that enables dead letters.
+const DeadLettersLevel = 2
+
 // DeadLetters writes the dead letters of share partitions (KIP-1191).
 type DeadLetters interface {
 	// Send does not block. It retries until the letters are written and then calls done, on any

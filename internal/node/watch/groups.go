@@ -172,6 +172,8 @@ type GroupReport struct {
 	// IsShare marks a share group, which has Shares instead of Partitions.
 	IsShare bool             `json:"isShareGroup,omitempty"`
 	Shares  []ShareLagReport `json:"shares,omitempty"`
+	// DeadLettersOff says that the group has a dead-letter topic, but share.version is too low for it.
+	DeadLettersOff bool `json:"deadLettersOff,omitempty"`
 }
 
 // RebalanceReport is one rebalance of a group.
@@ -224,6 +226,7 @@ func (w *Watcher) ExplainGroup(id string) (answer any, err error) {
 		return nil, adminhttp.Absent(fmt.Sprintf("there is no group %q", id))
 	case report.IsShare:
 		report.Shares = w.shareLags(partition, id)
+		report.DeadLettersOff = w.deadLettersOff(id)
 		return report, nil
 	}
 	rows, dropped := w.groupRows()

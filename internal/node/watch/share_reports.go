@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/share"
 	"barnabas/internal/broker/share/inflight"
+	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
 )
@@ -90,6 +91,12 @@ func (w *Watcher) shareLags(coordinator int32, id string) []ShareLagReport {
 		reports = append(reports, r)
 	}
 	return reports
+}
+
+func (w *Watcher) deadLettersOff(id string) bool {
+	img := w.opts.Image()
+	topic, _ := img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}).Get("errors.deadletterqueue.topic.name")
+	return topic != "" && img.Features.Level(kafka.FeatureShare) < share.DeadLettersLevel
 }
 
 // ExplainShares describes the partitions of a share group that this broker leads and has in memory.

@@ -29,8 +29,9 @@ type GroupReport struct {
 	} `json:"partitions"`
 	Unwatched bool `json:"unwatched"`
 
-	IsShare bool                       `json:"isShareGroup"`
-	Shares  []whyclient.SharePartition `json:"shares"`
+	IsShare        bool                       `json:"isShareGroup"`
+	Shares         []whyclient.SharePartition `json:"shares"`
+	DeadLettersOff bool                       `json:"deadLettersOff"`
 }
 
 func (*GroupReport) subject() string { return "group" }
@@ -61,6 +62,10 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 	}
 	if w.IsShare {
 		w.printShares(out, now)
+		return
+	}
+	if w.State == "NotReady" {
+		_, _ = fmt.Fprint(out, "\nThe members get no tasks, because a topic of the topology is missing or has the wrong number of partitions. The application logs the cause.\n")
 		return
 	}
 	if w.Unwatched {

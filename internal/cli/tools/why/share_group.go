@@ -11,6 +11,9 @@ import (
 
 // printShares prints the partitions of a share group that have lag or findings.
 func (w *GroupReport) printShares(out io.Writer, now time.Time) {
+	if w.DeadLettersOff {
+		_, _ = fmt.Fprint(out, "\nerrors.deadletterqueue.topic.name has no effect: dead letters need the feature share.version=2.\n")
+	}
 	if len(w.Shares) == 0 {
 		_, _ = fmt.Fprint(out, "\nThe group has no partitions. Its members get none while their topics do not exist, or while __share_group_state cannot be\n"+
 			"created or written. That topic needs as many brokers as share.coordinator.state.topic.replication.factor says.\n")

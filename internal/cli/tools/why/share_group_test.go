@@ -69,10 +69,13 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": cluster.Addr()})
 	must(err)
 	t.Cleanup(func() { _ = admin.Close() })
-	must(admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.SetConfig("errors.deadletterqueue.topic.name", "dlq.typo")))
+	must(admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.Set("errors.deadletterqueue.topic.name", "dlq.typo")))
 	produce(t, cluster.Addr(), "jobs")
 	must((<-polled)[0].Reject())
 	awaitReport("Records archived without a dead letter in dlq.typo: 1.")
+
+	must(admin.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"share.version": 1}))
+	awaitReport("errors.deadletterqueue.topic.name has no effect")
 }
 
 func produce(t *testing.T, bootstrap, topic string) {

@@ -71,6 +71,16 @@ func TestGroupsWhyReportsAnOffsetBelowTheLogStart(t *testing.T) {
 	}
 }
 
+func TestGroupsWhySaysThatAStreamsGroupIsNotReady(t *testing.T) {
+	address := serveAdmin(t, func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, `{"group":"app","state":"NotReady","members":1}`)
+	})
+	stdout, _, exit := tooltest.Call(Groups, "why", "app", "--admin", address)
+	if exit != 0 || !strings.Contains(stdout, "The members get no tasks") || strings.Contains(stdout, "No partition is stuck") {
+		t.Errorf("exit %d, %s", exit, stdout)
+	}
+}
+
 func TestGroupsWhy(t *testing.T) {
 	began := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339Nano)
 	address := serveAdmin(t, func(w http.ResponseWriter, r *http.Request) {
