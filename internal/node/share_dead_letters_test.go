@@ -45,13 +45,14 @@ func (r *rejecter) fetch(rejected ...int64) int {
 	if err != nil || resp.ErrorCode != 0 {
 		r.t.Fatalf("%v, %+v", err, resp)
 	}
-	for _, topic := range resp.Topics {
-		if code := topic.Partitions[0].AcknowledgeErrorCode; code != 0 {
-			r.t.Fatal(kafka.ErrorCode(code))
-		}
-		return len(topic.Partitions[0].AcquiredRecords)
+	if len(resp.Topics) == 0 {
+		return 0
 	}
-	return 0
+	partition := resp.Topics[0].Partitions[0]
+	if partition.AcknowledgeErrorCode != 0 {
+		r.t.Fatal(kafka.ErrorCode(partition.AcknowledgeErrorCode))
+	}
+	return len(partition.AcquiredRecords)
 }
 
 // setDeadLetterConfig sets "key=value" pairs and waits until this broker has them.

@@ -80,7 +80,7 @@ func (t *wakeTask) Run() {
 	p := (*partition)(t)
 	p.do(func() {
 		p.waking.Store(false)
-		p.refresh()
+		_ = p.refresh() // a failure unloads the partition
 		if now := p.m.opts.Now(); !p.due.IsZero() && !now.Before(p.due) {
 			p.due = time.Time{}
 			p.readAgain = time.Time{}

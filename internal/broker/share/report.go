@@ -134,7 +134,7 @@ func (m *Manager) reports(ctx context.Context, partitions []*partition) ([]Repor
 
 // report returns nil if this broker does not lead the partition.
 func (p *partition) report() *Report {
-	p.refresh()
+	_ = p.refresh() // a failure unloads the partition
 	defer p.advance()
 	if p.log == nil {
 		return nil

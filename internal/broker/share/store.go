@@ -71,7 +71,7 @@ func (p *partition) resume(log Log, then func()) {
 		if p.log == log {
 			then()
 		}
-		p.refresh()
+		_ = p.refresh() // a failure unloads the partition
 		if p.waiters.first != nil && p.acquirable() {
 			p.wakeLater()
 		} else {

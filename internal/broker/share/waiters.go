@@ -83,7 +83,7 @@ func (p *partition) visit(rd *read) {
 
 // open makes sure that the share partition has the log of the current leadership.
 func (p *partition) open() kafka.ErrorCode {
-	p.refresh()
+	_ = p.refresh() // a failure unloads the partition
 	if p.log != nil {
 		return kafka.ErrNone
 	}

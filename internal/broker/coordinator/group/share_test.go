@@ -239,7 +239,7 @@ func (r shareRig) randomStep(random *rand.Rand) {
 		r.Refuse = kafka.ErrCoordinatorNotAvailable
 	case 14:
 		r.deleteState()
-		r.deleteGroup()
+		_ = r.deleteGroup() // it may be refused
 	case 15:
 		r.restart()
 	}
@@ -271,7 +271,7 @@ func TestShareGroupAfterRandomHistories(t *testing.T) {
 
 		r.Pass(r.config.SessionTimeout + retryFence)
 		r.deleteState()
-		r.deleteGroup()
+		_ = r.deleteGroup() // what it leaves behind is checked below
 		if left := r.leftover(); left != "" || len(r.softShares) > 0 {
 			t.Fatalf("seed %d: %q and %d groups are left", seed, left, len(r.softShares))
 		}

@@ -45,7 +45,7 @@ func (r *rig) listedAs() string {
 // classic group, and its tombstone may be gone.
 func TestStreamsGroupLoadsAfterMigrationFromClassicAndCompaction(t *testing.T) {
 	r := newStreamsRig(2)
-	r.commitStreams("", -1, 0)
+	expect(t, "the commit", r.commitStreams("", -1, 0), kafka.ErrNone)
 	r.joinClassicAlone()
 	expect(t, "a join beside a classic member", r.streamsBeat(streamsJoin("a", "p")).ErrorCode, int16(kafka.ErrGroupIDNotFound))
 	r.Pass(time.Minute)
@@ -191,8 +191,8 @@ func TestStreamsEndpointsNameOnlyPartitionsThatExist(t *testing.T) {
 // KAFKA-19372: an empty group still counted as subscribed to the topics of its topology.
 func TestEmptyStreamsGroupLosesItsOffsets(t *testing.T) {
 	r := twoStreamsMembers()
-	r.commitStreams("a", 3, 0)
-	r.commitStreams("b", 3, 1)
+	expect(t, "the commit", r.commitStreams("a", 3, 0), kafka.ErrNone)
+	expect(t, "the commit", r.commitStreams("b", 3, 1), kafka.ErrNone)
 	deleteOffset := func() int16 {
 		req := &kmsg.OffsetDeleteRequest{Group: "g", Topics: []kmsg.OffsetDeleteRequestTopic{
 			{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)},
@@ -296,7 +296,7 @@ func TestStreamsMemberThatDoesNotRevokeIsRemoved(t *testing.T) {
 
 func TestStreamsGroupIsWatched(t *testing.T) {
 	r := twoStreamsMembers()
-	r.commitStreams("a", 3, 0)
+	expect(t, "the commit", r.commitStreams("a", 3, 0), kafka.ErrNone)
 	var progress []Progress
 	r.Progress(10, func(p Progress) { progress = append(progress, p) })
 	expect(t, "alive with members", len(progress) == 1 && progress[0].Alive && progress[0].Members, true)

@@ -154,7 +154,9 @@ func (c *Core) Why(now time.Time, id string) ([]Rebalance, bool) {
 	e, ok := c.groups.Get(id)
 	switch {
 	case ok && e.share != nil:
-		h, generation, members = &c.softShare(id).history, e.share.Epoch, e.share.Size()
+		h = &c.softShare(id).history
+		generation = e.share.Epoch
+		members = e.share.Size()
 	case ok && e.classic != nil:
 		h, generation, members = &e.classic.history, e.classic.generation, e.classic.size()
 	case ok && e.consumer != nil:

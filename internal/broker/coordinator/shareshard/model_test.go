@@ -121,7 +121,9 @@ func (h *history) operation() *Operation {
 	op := &Operation{Kind: Write, Key: h.key}
 	op.Key.Partition = int32(n(3))
 	p := h.latest[op.Key]
-	op.StateEpoch = max(0, p.stateEpoch+int32(n(10)/9-n(10)/9))
+	up := n(10) / 9
+	down := n(10) / 9
+	op.StateEpoch = max(0, p.stateEpoch+int32(up-down))
 	op.LeaderEpoch = max(0, p.fence+kafka.LeaderEpoch(n(4)/3-n(10)/9))
 	op.Start = max(0, p.start+kafka.Offset(n(8)-4))
 	switch choice := n(40); {

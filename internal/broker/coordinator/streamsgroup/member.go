@@ -95,7 +95,7 @@ func (m *Metadata) Bytes() int64 {
 }
 
 func (m *Member) bytes() int64 {
-	return int64(len(m.ID)) + m.Metadata.Bytes() + taskBytes*int64(m.Assigned.Len()+m.Revoking.Len())
+	return int64(len(m.ID)) + m.Bytes() + taskBytes*int64(m.Assigned.Len()+m.Revoking.Len())
 }
 
 func (p *Progress) equal(o *Progress) bool {

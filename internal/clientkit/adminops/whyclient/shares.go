@@ -83,11 +83,13 @@ func (c *Cluster) withShareLeaders(group string, page []byte) ([]byte, error) {
 	slices.SortFunc(shares, func(a, b SharePartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	var err error
-	if fields["shares"], err = json.Marshal(shares); err != nil {
+	merged, err := json.Marshal(shares)
+	if err != nil {
 		return nil, err
 	}
-	if page, err = json.Marshal(fields); err != nil {
+	fields["shares"] = merged
+	page, err = json.Marshal(fields)
+	if err != nil {
 		return nil, err
 	}
 	return append(page, '\n'), errors.Join(failures...)
