@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -179,13 +180,14 @@ func (f *shareFetch) decode(response *kmsg.ShareFetchResponse) {
 
 // decodePartition keeps the records that were acquired; a response has whole batches, and so it may
 // have others. An acquired offset without a record is acknowledged as a gap, which archives it, only if
-// intact batches show that it has none. Any other is released.
+// intact batches show that it has none. Any other is released. After compaction an acquired range can
+// end where no batch is left, which is no error: the broker archives such offsets at the next fetch.
 func (f *shareFetch) decodePartition(key sharePartition, partition TopicPartition, p *kmsg.ShareFetchResponseTopicPartition) {
 	slices.SortFunc(p.AcquiredRecords, func(a, b kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
 	records, intactEnd, err := f.decodeBatches(partition, p)
-	if last := p.AcquiredRecords[len(p.AcquiredRecords)-1].LastOffset; last >= intactEnd {
+	if last := p.AcquiredRecords[len(p.AcquiredRecords)-1].LastOffset; last >= intactEnd && (err != nil || !areWholeBatches(p.Records)) {
 		err = fmt.Errorf("%w (at offset %d: %w)", kerr.CorruptMessage, intactEnd, cmp.Or(err, errors.New("the response has no intact record there")))
 		f.damaged = append(f.damaged, refusal("partition "+partition.String(), err, ""))
 	}
@@ -220,6 +222,18 @@ func (f *shareFetch) decodePartition(key sharePartition, partition TopicPartitio
 		addUnseen(next, min(acquired.LastOffset, intactEnd-1), acknowledgeGap)
 		addUnseen(max(next, intactEnd), acquired.LastOffset, acknowledgeRelease)
 	}
+}
+
+// areWholeBatches reports whether batches end where a batch ends.
+func areWholeBatches(batches []byte) bool {
+	for len(batches) >= batchLengthAt+4 {
+		size := batchLengthAt + 4 + int64(binary.BigEndian.Uint32(batches[batchLengthAt:]))
+		if size < minBatchBytes || size > int64(len(batches)) {
+			return false
+		}
+		batches = batches[size:]
+	}
+	return len(batches) == 0
 }
 
 // decodeBatches returns the records from the first acquired offset on, and the offset below which

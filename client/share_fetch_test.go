@@ -56,7 +56,8 @@ func TestOnlyOffsetsWithoutARecordAreAcknowledgedAsGaps(t *testing.T) {
 		{name: "wrong checksum", batches: slices.Concat(head, damaged, shareBatch(4, 4, 4)), last: 4, want: "0 1 release:2-4 error"},
 		{name: "unknown format", batches: slices.Concat(head, unknownFormat), last: 3, want: "0 1 release:2-3 error"},
 		{name: "cut short", batches: slices.Concat(head, damaged[:30]), last: 3, want: "0 1 release:2-3 error"},
-		{name: "no batches", first: 5, last: 6, want: "release:5-6 error"},
+		{name: "no batches", first: 5, last: 6, want: "release:5-6"},
+		{name: "compacted after the last batch", batches: head, last: 30, want: "0 1 release:2-30"},
 	} {
 		f := decodeShare(c.batches, c.first, c.last)
 		var got []string
