@@ -102,6 +102,7 @@ func TestAShareGroupShowsTheRecordThatComesBackAndIsReset(t *testing.T) {
 	r.refuses(409, "Stop its consumers", "DELETE", "/api/groups/offsets"+query+"&topic=t", nil)
 	r.refuses(409, "Stop its consumers", "DELETE", "/api/groups"+query, nil)
 	stop()
+	r.refuses(400, "would skip new records", "PUT", "/api/groups/offsets"+query, []groups.Change{{Topic: "t", Offset: new(int64(999))}})
 	r.Must("PUT", "/api/groups/offsets"+query, changes, nil)
 	g = r.awaitGroup(query, "the reset", func(g groups.Group) bool { return ptr.Value(g.Lag) == 4 })
 	if *g.Partitions[0].Committed != 1 || g.Findings[0].Title != "No consumer is running" {

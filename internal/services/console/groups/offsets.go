@@ -2,11 +2,13 @@ package groups
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -55,13 +57,28 @@ func (s offsetStore) list() (client.Offsets, error) {
 
 func (s offsetStore) alter(offsets offsetMap) error {
 	if s.share {
-		return groupadmin.AlterShareOffsets(s.r.Context(), s.r.Conn, s.group, offsets)
+		return s.alterShare(offsets)
 	}
 	commits := client.Offsets{}
 	for p, offset := range offsets {
 		commits[p] = client.At(offset)
 	}
 	return s.r.Admin.AlterConsumerGroupOffsets(s.r.Context(), s.group, commits)
+}
+
+// alterShare refuses an offset past the end of the log. A consumer would reset such an offset, but a
+// share group skips the records below it.
+func (s offsetStore) alterShare(offsets offsetMap) error {
+	ends, err := s.r.Admin.ListOffsets(s.r.Context(), client.LatestOffset, slices.Collect(maps.Keys(offsets))...)
+	if err != nil {
+		return err
+	}
+	for p, offset := range offsets {
+		if offset > ends[p] {
+			return httpd.Errorf(400, "The partition %s ends at offset %d. The group would skip new records up to offset %d.", p, ends[p], offset)
+		}
+	}
+	return groupadmin.AlterShareOffsets(s.r.Context(), s.r.Conn, s.group, offsets)
 }
 
 // remove deletes the offsets of a topic, which are those of the given partitions.
