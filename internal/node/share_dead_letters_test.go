@@ -48,11 +48,11 @@ func (r *rejecter) fetch(rejected ...int64) int {
 	if len(resp.Topics) == 0 {
 		return 0
 	}
-	partition := resp.Topics[0].Partitions[0]
-	if partition.AcknowledgeErrorCode != 0 {
-		r.t.Fatal(kafka.ErrorCode(partition.AcknowledgeErrorCode))
+	got := resp.Topics[0].Partitions[0]
+	if got.AcknowledgeErrorCode != 0 {
+		r.t.Fatal(kafka.ErrorCode(got.AcknowledgeErrorCode))
 	}
-	return len(partition.AcquiredRecords)
+	return len(got.AcquiredRecords)
 }
 
 // setDeadLetterConfig sets "key=value" pairs and waits until this broker has them.
