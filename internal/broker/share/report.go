@@ -80,6 +80,13 @@ func (m *Manager) Stats() Stats {
 	}
 }
 
+// SessionsFull reports whether group.share.max.share.sessions refuses new sessions.
+func (m *Manager) SessionsFull() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.sessions) >= m.opts.MaxSessions
+}
+
 // Report describes one share partition on its leader.
 type Report struct {
 	ID

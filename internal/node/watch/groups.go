@@ -174,6 +174,10 @@ type GroupReport struct {
 	Shares  []ShareLagReport `json:"shares,omitempty"`
 	// DeadLettersOff says that the group has a dead-letter topic, but share.version is too low for it.
 	DeadLettersOff bool `json:"deadLettersOff,omitempty"`
+	// DisabledFeature is the feature that the group's type needs, if it is at level 0.
+	DisabledFeature string `json:"disabledFeature,omitempty"`
+
+	feature string // that the group's type needs
 }
 
 // RebalanceReport is one rebalance of a group.
@@ -224,7 +228,9 @@ func (w *Watcher) ExplainGroup(id string) (answer any, err error) {
 		return nil, errors.New("the coordinator of the group does not respond: its partition is being loaded or has no leader")
 	case report == nil:
 		return nil, adminhttp.Absent(fmt.Sprintf("there is no group %q", id))
-	case report.IsShare:
+	}
+	report.DisabledFeature = w.disabledFeature(report)
+	if report.IsShare {
 		report.Shares = w.shareLags(partition, id)
 		report.DeadLettersOff = w.deadLettersOff(id)
 		return report, nil
@@ -249,7 +255,8 @@ func reportOfGroup(core *group.Core, now time.Time, id string) *GroupReport {
 	}
 	state, members := core.Membership(id)
 	report := &GroupReport{Group: id, State: state, Members: members, Rebalances: []RebalanceReport{}, Partitions: []PartitionReport{}}
-	report.IsShare = core.IsShareGroup(id)
+	report.feature = core.FeatureOf(id)
+	report.IsShare = report.feature == kafka.FeatureShare
 	for i := len(list) - 1; i >= 0; i-- {
 		report.Rebalances = append(report.Rebalances, reportOf(list[i]))
 	}

@@ -19,6 +19,8 @@ type ShareLagReport struct {
 	Partition int32          `json:"partition"`
 	Leader    kafka.BrokerID `json:"leader"` // -1: there is none
 	Lag       int64          `json:"lag"`    // -1: unknown, as before the first fetch
+	// Ahead is how far the group's position is past the end of the log.
+	Ahead int64 `json:"ahead,omitempty"`
 }
 
 // ShareReport is what the leader knows of one partition of a share group.
@@ -87,10 +89,19 @@ func (w *Watcher) shareLags(coordinator int32, id string) []ShareLagReport {
 		end, hasEnd := ends[s.TopicPartition]
 		if done, ok := finished[s.TopicPartition]; ok && hasEnd {
 			r.Lag = int64(max(0, end-done))
+			r.Ahead = int64(max(0, done-end))
 		}
 		reports = append(reports, r)
 	}
 	return reports
+}
+
+// disabledFeature returns the feature that a group needs, if its level is 0.
+func (w *Watcher) disabledFeature(report *GroupReport) string {
+	if report.feature != "" && w.opts.Image().Features.Level(report.feature) == 0 {
+		return report.feature
+	}
+	return ""
 }
 
 func (w *Watcher) deadLettersOff(id string) bool {
@@ -129,7 +140,7 @@ func (w *Watcher) ExplainShares(id string) (any, error) {
 	for key := range troubles { // of share partitions that have left memory
 		add(&share.Report{ID: share.ID{Topic: key.TopicID, Partition: key.Partition}})
 	}
-	return map[string]any{"group": id, "partitions": reports}, nil
+	return map[string]any{"group": id, "partitions": reports, "sessionsFull": w.opts.Shares.SessionsFull()}, nil
 }
 
 func shareReportOf(topic string, r *share.Report) ShareReport {

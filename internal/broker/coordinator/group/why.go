@@ -3,6 +3,8 @@ package group
 import (
 	"slices"
 	"time"
+
+	"barnabas/internal/protocol/kafka"
 )
 
 // Cause says what a rebalance began with.
@@ -138,10 +140,15 @@ func short(s string) string {
 	return s
 }
 
-// IsShareGroup reports whether id names a share group.
-func (c *Core) IsShareGroup(id string) bool {
-	e, ok := c.groups.Get(id)
-	return ok && e.share != nil
+// FeatureOf returns the feature that a share group or a streams group needs, and "" for any other id.
+func (c *Core) FeatureOf(id string) string {
+	switch e, ok := c.groups.Get(id); {
+	case ok && e.share != nil:
+		return kafka.FeatureShare
+	case ok && e.streams != nil:
+		return kafka.FeatureStreams
+	}
+	return ""
 }
 
 // Why are the last rebalances of a group, oldest first, and whether there is such a

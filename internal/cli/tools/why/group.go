@@ -29,9 +29,10 @@ type GroupReport struct {
 	} `json:"partitions"`
 	Unwatched bool `json:"unwatched"`
 
-	IsShare        bool                       `json:"isShareGroup"`
-	Shares         []whyclient.SharePartition `json:"shares"`
-	DeadLettersOff bool                       `json:"deadLettersOff"`
+	IsShare         bool                       `json:"isShareGroup"`
+	Shares          []whyclient.SharePartition `json:"shares"`
+	DeadLettersOff  bool                       `json:"deadLettersOff"`
+	DisabledFeature string                     `json:"disabledFeature"`
 }
 
 func (*GroupReport) subject() string { return "group" }
@@ -59,6 +60,10 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			fmt.Fprintf(out, "; did not rejoin in time: %s", tool.Printable(strings.Join(r.Lost, ", ")))
 		}
 		fmt.Fprintln(out)
+	}
+	if w.DisabledFeature != "" {
+		_, _ = fmt.Fprintf(out, "\nIts members are refused, because the feature %s is at level 0. Raise it with barnabas features upgrade.\n", tool.Printable(w.DisabledFeature))
+		return
 	}
 	if w.IsShare {
 		w.printShares(out, now)

@@ -76,6 +76,8 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 
 	must(admin.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"share.version": 1}))
 	awaitReport("errors.deadletterqueue.topic.name has no effect")
+	must(admin.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"share.version": 0}))
+	awaitReport("the feature share.version is at level 0")
 }
 
 func produce(t *testing.T, bootstrap, topic string) {

@@ -3,6 +3,8 @@ package whyclient
 import (
 	"fmt"
 	"time"
+
+	"barnabas/internal/protocol/kafka"
 )
 
 // Findings says in sentences what keeps a share partition from moving, and which records come back.
@@ -11,6 +13,9 @@ func (p *SharePartition) Findings(now time.Time) []string {
 	var findings []string
 	if obstacle := p.obstacle(now); obstacle != "" {
 		findings = append(findings, obstacle)
+	}
+	if p.SessionsFull {
+		findings = append(findings, fmt.Sprintf("Node %d refuses further consumers, because it has group.share.max.share.sessions sessions.", p.Leader))
 	}
 	if p.State == nil {
 		return findings
@@ -35,8 +40,12 @@ func (p *SharePartition) obstacle(now time.Time) string {
 	switch {
 	case p.Leader < 0:
 		return "The partition has no leader."
+	case p.Ahead > 0:
+		return fmt.Sprintf("The group is past the end of the log, so it skips the next %d records. Stop its members and reset its offsets.", p.Ahead)
 	case !p.Asked:
 		return ""
+	case s != nil && s.StoreError == kafka.ErrInvalidRequest.String():
+		return "The share coordinator has no state for the partition, as after __share_group_state was deleted. Stop the members and reset the group's offsets."
 	case s != nil && s.StoreError != "":
 		return fmt.Sprintf("The share coordinator fails with %s. Check the leaders and in-sync replicas of __share_group_state.", s.StoreError)
 	case s != nil && s.ReadError != "":

@@ -19,6 +19,7 @@ func TestShareFindingsNameWhatStopsAQueue(t *testing.T) {
 		"no consumer":   {lag: 5, want: "No consumer fetches the partition."},
 		"never fetched": {lag: -1, want: "share.auto.offset.reset"},
 		"no store":      {lag: -1, state: &ShareState{Sessions: 1, StoreError: "COORDINATOR_NOT_AVAILABLE"}, want: "fails with COORDINATOR_NOT_AVAILABLE"},
+		"no state":      {lag: -1, state: &ShareState{Sessions: 1, StoreError: "INVALID_REQUEST"}, want: "has no state for the partition"},
 		"no log":        {lag: 5, state: &ShareState{Sessions: 1, ReadError: "KAFKA_STORAGE_ERROR"}, want: "cannot read the log"},
 		"dead letter":   {lag: 5, state: &ShareState{Loaded: true, Oldest: &ShareRange{First: 1, Last: 2, State: "archiving"}}, want: "Offsets 1 to 2 cannot be archived"},
 		"transaction":   {lag: 5, state: &ShareState{Sessions: 1, Loaded: true, Start: 4, End: 4, ReadEnd: 4}, want: "open at offset 4"},
@@ -33,5 +34,13 @@ func TestShareFindingsNameWhatStopsAQueue(t *testing.T) {
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestShareFindingsNameAPositionPastTheEndAndTheSessionLimit(t *testing.T) {
+	p := SharePartition{Leader: 2, Asked: true, Ahead: 40, SessionsFull: true}
+	got := p.Findings(time.Time{})
+	if len(got) != 2 || !strings.Contains(got[0], "skips the next 40 records") || !strings.Contains(got[1], "Node 2 refuses further consumers") {
+		t.Errorf("got %q", got)
 	}
 }

@@ -19,6 +19,10 @@ type SharePartition struct {
 	Partition int32  `json:"partition"`
 	Leader    int32  `json:"leader"` // -1: there is none
 	Lag       int64  `json:"lag"`    // -1: unknown
+	// Ahead is how far the group's position is past the end of the log.
+	Ahead int64 `json:"ahead,omitempty"`
+	// SessionsFull says that the leader refuses new share sessions.
+	SessionsFull bool `json:"sessionsFull,omitempty"`
 	// Asked says that the leader responded. Without State, no consumer fetches the partition.
 	Asked bool        `json:"asked"`
 	State *ShareState `json:"state,omitempty"`
@@ -110,6 +114,7 @@ func (c *Cluster) askShareLeader(node int32, group string, led []*SharePartition
 			key
 			ShareState
 		} `json:"partitions"`
+		SessionsFull bool `json:"sessionsFull"`
 	}
 	if err := json.Unmarshal(body, &page); err != nil {
 		return fmt.Errorf("node %d: %w", node, err)
@@ -120,6 +125,7 @@ func (c *Cluster) askShareLeader(node int32, group string, led []*SharePartition
 	}
 	for _, p := range led {
 		p.Asked = true
+		p.SessionsFull = page.SessionsFull
 		p.State = states[key{Topic: p.Topic, Partition: p.Partition}]
 	}
 	return nil
