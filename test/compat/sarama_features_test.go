@@ -34,7 +34,10 @@ func TestSaramaRaisesEveryAdvertisedFeature(t *testing.T) {
 	if err != nil || off.ErrorCode != 0 {
 		t.Fatalf("disabling the features: %+v, %v", off, err)
 	}
-	versions, err := kit.Request[*kmsg.ApiVersionsResponse](node.Address(), &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName = "test"
+	request.ClientSoftwareVersion = "1"
+	versions, err := kit.Request[*kmsg.ApiVersionsResponse](node.Address(), request)
 	if err != nil || len(versions.SupportedFeatures) == 0 {
 		t.Fatalf("got %+v, %v", versions, err)
 	}
