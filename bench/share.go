@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
@@ -15,6 +16,9 @@ const (
 	shareBatch = 500
 	// shareWarmBatch is small, so that the warm-up has many requests.
 	shareWarmBatch = 20
+	// shareWarmBatches is small too, and many groups read it. Apache Kafka does not get through one
+	// long partition of small batches in time.
+	shareWarmBatches = 1000
 )
 
 // runShare has share consumers and a plain consumer read the same partition of three replicas.
@@ -23,7 +27,7 @@ func runShare(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	warm, err := s.fillQueue(c, shareWarmBatch, s.pick(60_000, 1000))
+	warm, err := s.fillQueue(c, shareWarmBatch, shareWarmBatches)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -31,7 +35,7 @@ func runShare(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	for _, l := range []load.Share{warm, queue} {
+	for _, l := range append(slices.Repeat([]load.Share{warm}, s.pick(40, 1)), queue) {
 		l.Consumers = 10
 		if _, err := runShareGroup(l, (*load.ShareGroup).Run); err != nil {
 			return outcome{}, err
