@@ -41,6 +41,9 @@ func (b *Broker) describeShareGroupOffsets(c *call) {
 
 func (b *Broker) describeShareOffsetsOf(c *call, g kmsg.DescribeShareGroupOffsetsRequestGroup, reply func(kmsg.DescribeShareGroupOffsetsResponseGroup)) {
 	if code, text := b.shareOffsetsRefusal(c, kmsg.ACLOperationDescribe, g.GroupID); code != 0 {
+		if code == int16(kafka.ErrUnsupportedVersion) {
+			text = nil // Apache Kafka sends the text only in AlterShareGroupOffsets and DeleteShareGroupOffsets.
+		}
 		reply(kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: g.GroupID, ErrorCode: code, ErrorMessage: text})
 		return
 	}

@@ -72,6 +72,9 @@ func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
 		if got := codes(reflect.ValueOf(resp).Elem()); !slices.Equal(got, []kafka.ErrorCode{kafka.ErrUnsupportedVersion}) {
 			t.Errorf("%s: %v", key.Name(), got)
 		}
+		if described, ok := resp.(*kmsg.DescribeShareGroupOffsetsResponse); ok && described.Groups[0].ErrorMessage != nil {
+			t.Errorf("%s: message %q, want null as on Apache Kafka", key.Name(), *described.Groups[0].ErrorMessage)
+		}
 	}
 }
 
