@@ -142,7 +142,8 @@ func TestAnswersEqualApaches(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) { compare(t, s, apache, ours, known) })
 	}
 	for _, k := range known {
-		if !k.used && !partialRun() {
+		// TestTransactionsAtLowerLevels checks the entries of version2AtLevel0.
+		if !k.used && !partialRun() && k.sequence != version2AtLevel0 {
 			t.Errorf("known difference of %s is no longer one", k.sequence)
 		}
 	}

@@ -219,6 +219,10 @@ func (t *Transcript) transactionValue(raw []byte) string {
 	if !slices.Equal(v.AppendTo(nil), raw) {
 		return fmt.Sprintf("value %x, which nobody else would write so", raw)
 	}
+	if t.transactionValuesAsVersion0 {
+		v.Version = 0
+		check(v.ReadFrom(v.AppendTo(nil))) // drops the tagged fields
+	}
 	ids := ""
 	for _, id := range []*int64{&v.ProducerID, &v.PreviousProducerID, &v.NextProducerID} {
 		ids += " " + t.pid(*id)

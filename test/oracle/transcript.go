@@ -21,6 +21,9 @@ type Transcript struct {
 	names map[string]map[string]string // kind -> value -> name
 	ports map[int64]string             // of the server's listeners -> how they are printed
 	texts *strings.Replacer            // of the server's own texts
+
+	// transactionValuesAsVersion0 converts values of __transaction_state to version 0.
+	transactionValuesAsVersion0 bool
 }
 
 func newTranscript() *Transcript {

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,28 @@ func startBoth(t *testing.T, properties ...string) *bothNodes {
 // same compares what both answer to a sequence, once: it may change what it asks for.
 func (b *bothNodes) same(name string, run func(*Session)) {
 	b.t.Helper()
-	for _, d := range unexplained(b.t, name, sequence{name, run}, b.apache, b.ours, nil) {
+	b.sameExcept(name, run, nil)
+}
+
+// differAsKnown is same for a sequence with entries in known_differences.txt. Each must apply.
+func (b *bothNodes) differAsKnown(name string, run func(*Session)) {
+	b.t.Helper()
+	known, err := parseKnown(knownText)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	known = slices.DeleteFunc(known, func(k *knownDifference) bool { return k.sequence != name })
+	b.sameExcept(name, run, known)
+	for _, k := range known {
+		if !k.used {
+			b.t.Errorf("known difference of %s at %q is no longer one", name, k.request)
+		}
+	}
+}
+
+func (b *bothNodes) sameExcept(name string, run func(*Session), known []*knownDifference) {
+	b.t.Helper()
+	for _, d := range unexplained(b.t, name, sequence{name, run}, b.apache, b.ours, known) {
 		b.t.Errorf("%s: step %d %s\n  apache: %s\n  ours:   %s", name, d.Step, d.Request,
 			strings.Join(d.Apache, "\n          "), strings.Join(d.Ours, "\n          "))
 	}
@@ -168,39 +190,109 @@ func TestTransactionalIDsWhoseEpochsAreUsedUp(t *testing.T) {
 	})
 }
 
+// lowerLevelSequences returns the sequences that run at lower levels of transaction.version.
+// Those in version2 have a request of transaction version 2 that changes the state of an id.
+func lowerLevelSequences() (older, version2 []sequence) {
+	clientOf := func(v int16) []sequence {
+		version := "-v" + fmt.Sprint(v)
+		return []sequence{
+			{"produce" + version, func(s *Session) { txnProduceLife(s, v) }},
+			{"produce-not-added" + version, func(s *Session) { txnProduceNotAdded(s, v) }},
+			{"produce-late" + version, func(s *Session) { txnProduceLate(s, v) }},
+			{"produce-fenced" + version, func(s *Session) { txnProduceFenced(s, v) }},
+			{"offsets" + version, func(s *Session) { txnOffsetsLife(s, v-7) }},
+			{"offsets-late" + version, func(s *Session) { txnOffsetsLate(s, v-7) }},
+		}
+	}
+	older = append([]sequence{
+		{"init", func(s *Session) { txnInit(s, 5) }},
+		{"fence-v1", txnFenceV1},
+		{"timeout-v1", txnTimeoutV1},
+		{"end", func(s *Session) { txnEnd(s, 4) }},
+	}, clientOf(11)...)
+	version2 = append([]sequence{
+		{"fence", txnFence},
+		{"fence-by-itself", txnFenceByItself},
+		{"timeout", txnTimeout},
+		{"next", txnNext},
+		{"abort-nothing", txnAbortNothing},
+	}, clientOf(12)...)
+	return older, version2
+}
+
+// setTransactionVersion changes the level and waits until the broker reports it.
+func setTransactionVersion(s *Session, level int16, upgradeType int8) {
+	const feature = "transaction.version"
+	c := s.Conn("a")
+	update := updateFeatures(1, upgradeType, feature, level)
+	update.ValidateOnly = false
+	c.Send(update)
+	versions := At(3, kmsg.NewPtrApiVersionsRequest())
+	versions.ClientSoftwareName = "oracle"
+	versions.ClientSoftwareVersion = "1"
+	c.untilDone(fmt.Sprint(feature, " ", level), func() bool {
+		for _, f := range c.Ask(versions).(*kmsg.ApiVersionsResponse).FinalizedFeatures {
+			if f.Name == feature {
+				return f.MaxVersionLevel == level
+			}
+		}
+		return level == 0
+	})
+}
+
+// version2AtLevel0 names the sequence of txnVersion2AtLevel0 in known_differences.txt.
+const version2AtLevel0 = "txn-levels/at-0/version-2"
+
+// txnVersion2AtLevel0 sends each request of transaction version 2 for an id of its own, and
+// then an older request. Apache Kafka logs "Attempted to write a non-default
+// clientTransactionVersion at version 0" and leaves the id in a pending transition.
+func txnVersion2AtLevel0(s *Session) {
+	group := s.Topic("g")
+	t := s.coordinator("g", group).topic("t", 2)
+	for i, request := range []func(*txnClient){
+		func(p *txnClient) { p.add(5, t.name, 0) },
+		func(p *txnClient) { p.write(12, t, 0, 0, 1) },
+		func(p *txnClient) { p.Send(p.commitIn(5, group, t, 0, 5)) },
+		func(p *txnClient) { p.end(5, false) },
+	} {
+		p := s.transactional("a", fmt.Sprint("t", i))
+		p.begin(5)
+		request(p)
+		p.add(3, t.name, 1)
+	}
+}
+
 // TestTransactionsAtLowerLevels compares what the level of transaction.version changes:
 // what coordinators do by themselves, and the version of their records.
 func TestTransactionsAtLowerLevels(t *testing.T) {
+	const upgrade, unsafeDowngrade = 1, 3
+	older, version2 := lowerLevelSequences()
 	b := startBoth(t)
 	b.same("txn-levels/before", func(s *Session) {
 		p := s.transactional("a", "t")
 		p.begin(5)
 		p.logged()
 	})
-	for level := int16(1); level >= 0; level-- {
-		at := "txn-levels/at-" + string('0'+rune(level))
-		b.same(at+"/update", func(s *Session) {
-			lower := updateFeatures(1, 3, "transaction.version", level)
-			lower.ValidateOnly = false
-			s.Conn("a").Send(lower)
+	b.same("txn-levels/at-1/update", func(s *Session) { setTransactionVersion(s, 1, unsafeDowngrade) })
+	for _, q := range slices.Concat(older, version2) {
+		b.same("txn-levels/at-1/"+q.name, q.run)
+	}
+	b.same("txn-levels/at-0/update", func(s *Session) { setTransactionVersion(s, 0, unsafeDowngrade) })
+	for _, q := range older {
+		b.same("txn-levels/at-0/"+q.name, q.run)
+	}
+	b.differAsKnown(version2AtLevel0, txnVersion2AtLevel0)
+
+	// Apache Kafka cannot run the other sequences at level 0. Barnabas stays there, and must
+	// do what Apache Kafka does at level 1, but write records of version 0.
+	raise := sequence{"txn-levels/raise", func(s *Session) { setTransactionVersion(s, 1, upgrade) }}
+	if _, err := runSequence(b.apache, raise); err != nil {
+		t.Fatal(err)
+	}
+	for _, q := range version2 {
+		b.same("txn-levels/at-0/"+q.name, func(s *Session) {
+			s.out.transactionValuesAsVersion0 = s.address == b.apache.Address()
+			q.run(s)
 		})
-		b.same(at+"/init", func(s *Session) { txnInit(s, 5) })
-		b.same(at+"/fence", txnFence)
-		b.same(at+"/fence-v1", txnFenceV1)
-		b.same(at+"/fence-by-itself", txnFenceByItself)
-		b.same(at+"/timeout", txnTimeout)
-		b.same(at+"/timeout-v1", txnTimeoutV1)
-		b.same(at+"/end", func(s *Session) { txnEnd(s, 4) })
-		b.same(at+"/next", txnNext)
-		b.same(at+"/abort-nothing", txnAbortNothing)
-		for _, v := range []int16{11, 12} {
-			version := "-v" + fmt.Sprint(v)
-			b.same(at+"/produce"+version, func(s *Session) { txnProduceLife(s, v) })
-			b.same(at+"/produce-not-added"+version, func(s *Session) { txnProduceNotAdded(s, v) })
-			b.same(at+"/produce-late"+version, func(s *Session) { txnProduceLate(s, v) })
-			b.same(at+"/produce-fenced"+version, func(s *Session) { txnProduceFenced(s, v) })
-			b.same(at+"/offsets"+version, func(s *Session) { txnOffsetsLife(s, v-7) })
-			b.same(at+"/offsets-late"+version, func(s *Session) { txnOffsetsLate(s, v-7) })
-		}
 	}
 }
