@@ -53,7 +53,7 @@ func (b *bothNodes) differAsKnown(name string, run func(*Session)) {
 
 func (b *bothNodes) sameExcept(name string, run func(*Session), known []*knownDifference) {
 	b.t.Helper()
-	for _, d := range unexplained(b.t, name, sequence{name, run}, b.apache, b.ours, known) {
+	for _, d := range unexplained(b.t, name, sequence{name: name, run: run}, b.apache, b.ours, known) {
 		b.t.Errorf("%s: step %d %s\n  apache: %s\n  ours:   %s", name, d.Step, d.Request,
 			strings.Join(d.Apache, "\n          "), strings.Join(d.Ours, "\n          "))
 	}
@@ -196,26 +196,26 @@ func lowerLevelSequences() (older, version2 []sequence) {
 	clientOf := func(v int16) []sequence {
 		version := "-v" + fmt.Sprint(v)
 		return []sequence{
-			{"produce" + version, func(s *Session) { txnProduceLife(s, v) }},
-			{"produce-not-added" + version, func(s *Session) { txnProduceNotAdded(s, v) }},
-			{"produce-late" + version, func(s *Session) { txnProduceLate(s, v) }},
-			{"produce-fenced" + version, func(s *Session) { txnProduceFenced(s, v) }},
-			{"offsets" + version, func(s *Session) { txnOffsetsLife(s, v-7) }},
-			{"offsets-late" + version, func(s *Session) { txnOffsetsLate(s, v-7) }},
+			{name: "produce" + version, run: func(s *Session) { txnProduceLife(s, v) }},
+			{name: "produce-not-added" + version, run: func(s *Session) { txnProduceNotAdded(s, v) }},
+			{name: "produce-late" + version, run: func(s *Session) { txnProduceLate(s, v) }},
+			{name: "produce-fenced" + version, run: func(s *Session) { txnProduceFenced(s, v) }},
+			{name: "offsets" + version, run: func(s *Session) { txnOffsetsLife(s, v-7) }},
+			{name: "offsets-late" + version, run: func(s *Session) { txnOffsetsLate(s, v-7) }},
 		}
 	}
 	older = append([]sequence{
-		{"init", func(s *Session) { txnInit(s, 5) }},
-		{"fence-v1", txnFenceV1},
-		{"timeout-v1", txnTimeoutV1},
-		{"end", func(s *Session) { txnEnd(s, 4) }},
+		{name: "init", run: func(s *Session) { txnInit(s, 5) }},
+		{name: "fence-v1", run: txnFenceV1},
+		{name: "timeout-v1", run: txnTimeoutV1},
+		{name: "end", run: func(s *Session) { txnEnd(s, 4) }},
 	}, clientOf(11)...)
 	version2 = append([]sequence{
-		{"fence", txnFence},
-		{"fence-by-itself", txnFenceByItself},
-		{"timeout", txnTimeout},
-		{"next", txnNext},
-		{"abort-nothing", txnAbortNothing},
+		{name: "fence", run: txnFence},
+		{name: "fence-by-itself", run: txnFenceByItself},
+		{name: "timeout", run: txnTimeout},
+		{name: "next", run: txnNext},
+		{name: "abort-nothing", run: txnAbortNothing},
 	}, clientOf(12)...)
 	return older, version2
 }
@@ -285,7 +285,7 @@ func TestTransactionsAtLowerLevels(t *testing.T) {
 
 	// Apache Kafka cannot run the other sequences at level 0. Barnabas stays there, and must
 	// do what Apache Kafka does at level 1, but write records of version 0.
-	raise := sequence{"txn-levels/raise", func(s *Session) { setTransactionVersion(s, 1, upgrade) }}
+	raise := sequence{name: "txn-levels/raise", run: func(s *Session) { setTransactionVersion(s, 1, upgrade) }}
 	if _, err := runSequence(b.apache, raise); err != nil {
 		t.Fatal(err)
 	}
