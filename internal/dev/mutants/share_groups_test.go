@@ -113,6 +113,13 @@ var shareGroupFaults = []fault{
 		testDir:   shareOffsetsDir,
 	},
 	{
+		name:    "failed_reset_keeps_the_state_epoch",
+		file:    shareOffsetsDir + "/alter.go",
+		is:      "if len(failed) > 0 {",
+		becomes: "if len(failed) > 0 && !PLANTED {",
+		test:    "TestRepeatedResetFencesTheOneThatFailed",
+	},
+	{
 		name:    "added_partition_starts_at_the_end",
 		file:    shareOffsetsDir + "/initialize.go",
 		is:      "; added {",

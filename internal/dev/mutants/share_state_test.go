@@ -133,6 +133,21 @@ var shareStateFaults = []fault{
 		test:      "TestOmittedPartitionIsNotASuccess",
 	},
 	{
+		name:      "unanswered_initialization_is_repeated",
+		invariant: shareStoreDir + " 4",
+		file:      shareStoreDir + "/router.go",
+		is:        "if c.Kind != shareshard.Initialize {",
+		becomes:   "if c.Kind != shareshard.Initialize || PLANTED {",
+		test:      "TestInitializationWithoutAResponseIsNotRepeated",
+	},
+	{
+		name:    "reset_with_the_stored_epoch_is_ignored",
+		file:    shareShardDir + "/operations.go",
+		is:      "&& op.Start == sharestate.NoStart &&",
+		becomes: "&& (op.Start == sharestate.NoStart || PLANTED) &&",
+		test:    "TestResetThatRepeatsTheStateEpochIsApplied",
+	},
+	{
 		name:    "request_mixes_groups",
 		file:    shareStoreDir + "/requests.go",
 		is:      "|| c.Key.Group != first.Key.Group ||",

@@ -18,7 +18,8 @@ type Error struct {
 // The caller keeps at most one operation that changes a key in flight, and does not change
 // the batches that it passed until the callback runs.
 type Store interface {
-	// Initialize creates the state, or resets it to start.
+	// Initialize creates the state, or resets it to start. After an error it may still take
+	// effect, so the caller repeats it with a higher state epoch.
 	Initialize(key Key, stateEpoch int32, start kafka.Offset, done func(Error))
 	// Read returns the state and fences leaders with a lower epoch. The result has no
 	// LeaderEpoch and no Complete. Its batches are sorted, do not overlap, and must not be changed.

@@ -83,6 +83,21 @@ func (c *Core) BeginShareReset(id string, partitions sharegroup.Set, starts []ka
 	return decideShareStep(d, partitions, done)
 }
 
+// FenceShareReset raises the group epoch after a reset that failed and may still arrive, so that
+// the next reset fences it. If a member has joined meanwhile, the epoch has risen already.
+func (c *Core) FenceShareReset(id string, done func(ShareStep)) machine.Decision {
+	g, r := c.findShare(id)
+	if r != nil {
+		return refuseShareStep(r, done)
+	}
+	d := sharegroup.Begin(g)
+	if g.Size() == 0 {
+		d.BumpEpoch(g.MetadataHash)
+		d.SetTargetEpoch(0)
+	}
+	return decideShareStep(d, nil, done)
+}
+
 // EndShareInitialization marks partitions as initialized, after BeginShareInitialization or
 // BeginShareReset. It skips those that are no longer initializing: another coordinator may have
 // deleted their state in the meantime.

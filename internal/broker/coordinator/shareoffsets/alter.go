@@ -71,9 +71,25 @@ func (c *Coordinator) reset(id string, partitions sharegroup.Set, starts map[sha
 	if begun.Error.Code != kafka.ErrNone {
 		return nil, begun.Error
 	}
-	results := c.each(id, partitions, func(key sharestate.Key, done func(sharestate.State, sharestate.Error)) {
+	// The Store retries a summary until the share coordinator is reachable, but not an initialization.
+	results := c.each(id, partitions, c.o.Store.Summary)
+	var reachable []sharegroup.Topic
+	for key, r := range results {
+		if r.err.Code == kafka.ErrNone {
+			reachable = append(reachable, sharegroup.Topic{ID: key.TopicID, Partitions: []int32{key.Partition}})
+		}
+	}
+	maps.Copy(results, c.each(id, sharegroup.NewSet(reachable...), func(key sharestate.Key, done func(sharestate.State, sharestate.Error)) {
 		c.o.Store.Initialize(key, begun.StateEpoch, starts[key], withoutState(done))
-	})
-	stored, _ := splitTopics(id, partitions, results)
+	}))
+	stored, failed := splitTopics(id, partitions, results)
+	if len(failed) > 0 {
+		fenced := c.step(id, func(core *group.Core, _ time.Time, done func(group.ShareStep)) machine.Decision {
+			return core.FenceShareReset(id, done)
+		})
+		if fenced.Error.Code != kafka.ErrNone {
+			return nil, fenced.Error
+		}
+	}
 	return results, c.endInitialization(id, stored)
 }

@@ -237,6 +237,31 @@ func TestLateInitializationIsFenced(t *testing.T) {
 	})
 }
 
+func TestRepeatedResetFencesTheOneThatFailed(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.alterTo(5, 6)
+		arrive := f.timeOut("initialize", 0)
+		f.alterTo(0)
+		f.intercept = nil
+		f.alterTo(0)
+		f.expectStarts(0, 6)
+		f.advance(0, 7)
+		arrive()
+		f.expectStarts(7, 6)
+	})
+}
+
+func TestResetIsNotSentToAnUnreachableCoordinator(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.alterTo(5, 6)
+		f.timeOut("summary", 0)
+		if got := f.alterTo(1, 2).Topics[0].Partitions; got[0].ErrorCode == 0 || got[1].ErrorCode != 0 {
+			t.Fatalf("%+v", got)
+		}
+		f.expectStarts(5, 2)
+	})
+}
+
 func TestAddedPartitionsStartAtZero(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.recoverAndAssign()

@@ -21,6 +21,11 @@ func TestLateInitializationKeepsTheStartOffsetOfTheLeader(t *testing.T) {
 		"initialize 0 2 -1", "read 0 0 => 2 -1")
 }
 
+// Apache Kafka 4.4 sends each AlterShareGroupOffsets of an unchanged group with the same state epoch.
+func TestResetThatRepeatsTheStateEpochIsApplied(t *testing.T) {
+	newRig(t, 500).run("initialize 0 1 0", "write 0 1 0 5 0", "initialize 0 1 0", "read 0 0 => 1 0")
+}
+
 func TestResultsWaitForTheCommitOfWhatTheyShow(t *testing.T) {
 	r := newRig(t, 500)
 	r.run("initialize 0 1 0")

@@ -17,6 +17,8 @@
 //     for a retry. An attempt that timed out may still be applied later, which is harmless
 //     because writes commute (shareshard, invariant 2).
 //  3. A key that a response omits has not succeeded.
+//  4. An initialization whose request got no response is not sent again. The group
+//     coordinator repeats it with a higher state epoch, which fences the first.
 //
 // Files:
 //

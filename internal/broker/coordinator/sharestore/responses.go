@@ -22,7 +22,7 @@ type result struct {
 func completeCalls(batch []*call, resp kmsg.Response, err error) {
 	if err != nil {
 		for _, c := range batch {
-			c.unavailable("The request to the share coordinator failed: " + err.Error())
+			c.unanswered("The request to the share coordinator failed: " + err.Error())
 		}
 		return
 	}

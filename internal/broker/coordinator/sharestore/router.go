@@ -147,6 +147,16 @@ func (c *call) unavailable(reason string) {
 	c.finish(sharestate.State{}, sharestate.Error{Code: kafka.ErrCoordinatorNotAvailable, Message: reason})
 }
 
+// unanswered ends an attempt whose request may still reach the coordinator. An initialization is
+// not repeated, because the first copy could arrive last and reset state that is in use.
+func (c *call) unanswered(reason string) {
+	if c.Kind != shareshard.Initialize {
+		c.unavailable(reason)
+		return
+	}
+	c.reply(sharestate.State{}, sharestate.Error{Code: kafka.ErrCoordinatorNotAvailable, Message: reason})
+}
+
 // finish ends an attempt.
 func (c *call) finish(state sharestate.State, err sharestate.Error) {
 	if c.retriable(err.Code) {

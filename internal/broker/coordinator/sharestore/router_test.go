@@ -235,6 +235,29 @@ func TestOmittedPartitionIsNotASuccess(t *testing.T) {
 	})
 }
 
+// A second copy has the state epoch of the first, so the first could arrive after it and reset a
+// partition that is in use. Apache Kafka 4.4 also repeats the epoch in AlterShareGroupOffsets, so the
+// share coordinator has to apply both.
+func TestInitializationWithoutAResponseIsNotRepeated(t *testing.T) {
+	inWorld(t, func(w *world) {
+		key := sharestate.Key{Group: "g", TopicID: kafka.UUID{1}}
+		codes := make(chan kafka.ErrorCode, 1)
+		w.Initialize(key, 1, 0, func(err sharestate.Error) { codes <- err.Code })
+		refusal := kmsg.InitializeShareGroupStateResponseTopicPartition{ErrorCode: int16(kafka.ErrNotCoordinator)}
+		w.next().done(&kmsg.InitializeShareGroupStateResponse{Topics: []kmsg.InitializeShareGroupStateResponseTopic{
+			{TopicID: key.TopicID, Partitions: []kmsg.InitializeShareGroupStateResponseTopicPartition{refusal}},
+		}}, nil)
+		w.next().done(nil, errors.New("timed out"))
+		time.Sleep(retryFor)
+		if w.take(func(*exchange) bool { return true }) != nil {
+			t.Fatal("the initialization was sent again")
+		}
+		if code := <-codes; code != kafka.ErrCoordinatorNotAvailable {
+			t.Errorf("the initialization ends with %v", code)
+		}
+	})
+}
+
 func TestRetriesEnd(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead(kafka.NoBroker)
