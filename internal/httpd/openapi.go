@@ -65,6 +65,9 @@ func parameters(route *Route) []object {
 			parameter["in"] = "path"
 			parameter["required"] = true
 		}
+		if p.Required {
+			parameter["required"] = true
+		}
 		if p.Description != "" {
 			parameter["description"] = p.Description
 		}

@@ -64,6 +64,8 @@ type Param struct {
 	// Type is "string", "integer" or "boolean".
 	Type        string
 	Description string
+	// Required marks a query parameter that must be present. A path parameter always is.
+	Required bool
 }
 
 func (r *Route) successStatus() int {

@@ -59,6 +59,8 @@ func (c *console) sessionRoutes() []httpd.Route {
 	}
 	if slices.ContainsFunc(c.clusters, func(cl *cluster) bool { return cl.provider != nil }) {
 		routes = append(routes, httpd.Route{Method: "GET", Path: callbackPath, Summary: "Return from the OpenID Connect provider", Open: true,
+			Params: []httpd.Param{{Name: "state", Type: "string", Required: true}, {Name: "code", Type: "string"}, {Name: "iss", Type: "string"},
+				{Name: "error", Type: "string"}, {Name: "error_description", Type: "string"}},
 			Status: http.StatusSeeOther, Handle: c.inCluster((*cluster).finishSignIn)})
 	}
 	return routes

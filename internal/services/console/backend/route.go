@@ -41,6 +41,11 @@ type Paged[T any] struct {
 	Total int `json:"total"`
 }
 
+// PageParams returns the parameters of a route that calls Page: its own, then offset and limit.
+func PageParams(own ...httpd.Param) []httpd.Param {
+	return append(own, httpd.Param{Name: "offset", Type: "integer"}, httpd.Param{Name: "limit", Type: "integer"})
+}
+
 // Page returns the rows that the query parameters offset and limit select.
 func Page[T any](r *Request, rows []T) (Paged[T], error) {
 	offset, err := r.QueryInt("offset", 0)

@@ -29,17 +29,24 @@ const (
 
 // Routes returns the routes below /api/connectors. The query parameter name names a connector.
 func Routes() []backend.Route {
+	name := httpd.Param{Name: "name", Type: "string", Required: true}
 	return []backend.Route{
-		{Method: "GET", Path: "/api/connectors", Summary: "List connectors", Response: List{}, Handle: list},
+		{Method: "GET", Path: "/api/connectors", Summary: "List connectors", Response: List{}, Handle: list,
+			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "troubled", Type: "boolean"})},
 		{Method: "POST", Path: "/api/connectors", Summary: "Create a connector", Body: Config{}, Handle: create},
-		{Method: "PUT", Path: "/api/connectors", Summary: "Replace a connector's configuration", Body: Config{}, Handle: named(update)},
-		{Method: "DELETE", Path: "/api/connectors", Summary: "Delete a connector", Handle: named(remove)},
-		{Method: "GET", Path: "/api/connectors/describe", Summary: "Describe a connector", Response: Connector{}, Handle: named(describe)},
-		{Method: "POST", Path: "/api/connectors/action", Summary: "Pause, resume, stop or restart a connector", Body: Action{}, Handle: named(act)},
+		{Method: "PUT", Path: "/api/connectors", Summary: "Replace a connector's configuration", Body: Config{}, Handle: named(update),
+			Params: []httpd.Param{name}},
+		{Method: "DELETE", Path: "/api/connectors", Summary: "Delete a connector", Handle: named(remove),
+			Params: []httpd.Param{name}},
+		{Method: "GET", Path: "/api/connectors/describe", Summary: "Describe a connector", Response: Connector{}, Handle: named(describe),
+			Params: []httpd.Param{name}},
+		{Method: "POST", Path: "/api/connectors/action", Summary: "Pause, resume, stop or restart a connector", Body: Action{}, Handle: named(act),
+			Params: []httpd.Param{name}},
 		{Method: "GET", Path: "/api/connectors/plugins", Summary: "List connector classes", Response: []Plugin{}, Handle: listPlugins},
 		// Validation is not Safe: a connector may validate by connecting to the systems that its
 		// configuration names, with the stored secrets.
-		{Method: "POST", Path: "/api/connectors/validate", Summary: "Describe the keys of a configuration, with their errors", Body: Config{}, Response: Form{}, Handle: validate},
+		{Method: "POST", Path: "/api/connectors/validate", Summary: "Describe the keys of a configuration, with their errors", Body: Config{}, Response: Form{}, Handle: validate,
+			Params: []httpd.Param{{Name: "name", Type: "string", Description: "The existing connector that has the configuration."}}},
 	}
 }
 

@@ -10,14 +10,24 @@ import (
 
 // Routes returns the routes below /api/groups. The query parameter group names a group.
 func Routes() []backend.Route {
+	group := httpd.Param{Name: "group", Type: "string", Required: true}
+	filters := []httpd.Param{{Name: "q", Type: "string"}, {Name: "topic", Type: "string"}, {Name: "state", Type: "string"}, {Name: "stuck", Type: "boolean"},
+		{Name: "sort", Type: "string", Description: "state, type, members or lag"}, {Name: "desc", Type: "boolean"}}
 	return []backend.Route{
-		{Method: "GET", Path: "/api/groups", Summary: "List groups with their lag", Response: List{}, Handle: list},
-		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Handle: ofGroup(deleteGroup)},
-		{Method: "GET", Path: "/api/groups/describe", Summary: "Describe a group", Response: Group{}, Handle: ofGroup(describe)},
-		{Method: "GET", Path: "/api/groups/why", Summary: "List a group's recent rebalances", Response: Why{}, Handle: ofGroup(why)},
-		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: ofGroup(backend.WithBody(previewReset))},
-		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets))},
-		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Handle: ofGroup(deleteOffsets)},
+		{Method: "GET", Path: "/api/groups", Summary: "List groups with their lag", Response: List{}, Handle: list,
+			Params: backend.PageParams(filters...)},
+		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Handle: ofGroup(deleteGroup),
+			Params: []httpd.Param{group}},
+		{Method: "GET", Path: "/api/groups/describe", Summary: "Describe a group", Response: Group{}, Handle: ofGroup(describe),
+			Params: []httpd.Param{group}},
+		{Method: "GET", Path: "/api/groups/why", Summary: "List a group's recent rebalances", Response: Why{}, Handle: ofGroup(why),
+			Params: []httpd.Param{group}},
+		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: ofGroup(backend.WithBody(previewReset)),
+			Params: []httpd.Param{group}},
+		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets)),
+			Params: []httpd.Param{group}},
+		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Handle: ofGroup(deleteOffsets),
+			Params: []httpd.Param{group, {Name: "topic", Type: "string", Required: true}}},
 	}
 }
 

@@ -25,7 +25,8 @@ const maxMoves = 1000
 // Routes returns the routes below /api/reassignments.
 func Routes() []backend.Route {
 	return []backend.Route{
-		{Method: "GET", Path: "/api/reassignments", Summary: "List running reassignments and throttles", Response: Status{}, Handle: status},
+		{Method: "GET", Path: "/api/reassignments", Summary: "List running reassignments and throttles", Response: Status{}, Handle: status,
+			Params: backend.PageParams()},
 		{Method: "POST", Path: "/api/reassignments/plan", Summary: "Propose moves", Safe: true, Body: Goal{}, Response: Plan{}, Handle: backend.WithBody(propose)},
 		{Method: "POST", Path: "/api/reassignments", Summary: "Start moves", Body: Start{}, Handle: backend.WithBody(start)},
 		{Method: "POST", Path: "/api/reassignments/cancel", Summary: "Cancel reassignments", Body: Cancel{}, Handle: backend.WithBody(cancel)},

@@ -19,14 +19,23 @@ const parallelRequests = 8
 
 // Routes returns the routes below /api/schemas. The query parameter subject names a subject.
 func Routes() []backend.Route {
+	name := httpd.Param{Name: "subject", Type: "string", Required: true}
+	version := httpd.Param{Name: "version", Type: "integer"}
 	return []backend.Route{
-		{Method: "GET", Path: "/api/schemas", Summary: "List subjects", Response: backend.Paged[Row]{}, Handle: list},
-		{Method: "POST", Path: "/api/schemas", Summary: "Register a schema", Body: Definition{}, Response: Registered{}, Handle: ofSubject(register)},
-		{Method: "DELETE", Path: "/api/schemas", Summary: "Soft-delete a subject, or the version in the parameter version", Handle: ofSubject(softDelete)},
-		{Method: "GET", Path: "/api/schemas/subject", Summary: "Describe a subject and one of its versions", Response: Subject{}, Handle: ofSubject(describe)},
-		{Method: "GET", Path: "/api/schemas/diff", Summary: "Compare the versions in the parameters from and to", Response: Diff{}, Handle: ofSubject(compare)},
-		{Method: "POST", Path: "/api/schemas/check", Summary: "Check the compatibility of a schema", Safe: true, Body: Definition{}, Response: Check{}, Handle: ofSubject(check)},
-		{Method: "PUT", Path: "/api/schemas/compatibility", Summary: "Set a subject's compatibility level", Body: Level{}, Handle: ofSubject(setLevel)},
+		{Method: "GET", Path: "/api/schemas", Summary: "List subjects", Response: backend.Paged[Row]{}, Handle: list,
+			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"})},
+		{Method: "POST", Path: "/api/schemas", Summary: "Register a schema", Body: Definition{}, Response: Registered{}, Handle: ofSubject(register),
+			Params: []httpd.Param{name}},
+		{Method: "DELETE", Path: "/api/schemas", Summary: "Soft-delete a subject, or the version in the parameter version", Handle: ofSubject(softDelete),
+			Params: []httpd.Param{name, version}},
+		{Method: "GET", Path: "/api/schemas/subject", Summary: "Describe a subject and one of its versions", Response: Subject{}, Handle: ofSubject(describe),
+			Params: []httpd.Param{name, version}},
+		{Method: "GET", Path: "/api/schemas/diff", Summary: "Compare the versions in the parameters from and to", Response: Diff{}, Handle: ofSubject(compare),
+			Params: []httpd.Param{name, {Name: "from", Type: "integer"}, {Name: "to", Type: "integer"}}},
+		{Method: "POST", Path: "/api/schemas/check", Summary: "Check the compatibility of a schema", Safe: true, Body: Definition{}, Response: Check{}, Handle: ofSubject(check),
+			Params: []httpd.Param{name}},
+		{Method: "PUT", Path: "/api/schemas/compatibility", Summary: "Set a subject's compatibility level", Body: Level{}, Handle: ofSubject(setLevel),
+			Params: []httpd.Param{name}},
 	}
 }
 

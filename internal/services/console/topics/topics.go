@@ -28,9 +28,8 @@ func Routes() []backend.Route {
 	const one = "/api/topics/{topic}"
 	return []backend.Route{
 		{Method: "GET", Path: "/api/topics", Summary: "A page of the topics", Response: listing{}, Handle: list,
-			Params: []httpd.Param{{Name: "q", Type: "string"}, {Name: "internal", Type: "boolean"}, {Name: "unhealthy", Type: "boolean"},
-				{Name: "sort", Type: "string", Description: "name, partitions, replicas or size"}, {Name: "desc", Type: "boolean"},
-				{Name: "offset", Type: "integer"}, {Name: "limit", Type: "integer"}}},
+			Params: backend.PageParams([]httpd.Param{{Name: "q", Type: "string"}, {Name: "internal", Type: "boolean"}, {Name: "unhealthy", Type: "boolean"},
+				{Name: "sort", Type: "string", Description: "name, partitions, replicas or size"}, {Name: "desc", Type: "boolean"}}...)},
 		{Method: "GET", Path: "/api/topic-stats", Summary: "Sizes and policies of topics", Response: map[string]stats{}, Handle: listStats,
 			Params: []httpd.Param{{Name: "topic", Type: "string", Description: "May be repeated."}}},
 		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Body: newTopic{}, Handle: backend.WithBody(create)},

@@ -27,10 +27,13 @@ const (
 // Routes returns the routes below /api/transactions.
 func Routes() []backend.Route {
 	return []backend.Route{
-		{Method: "GET", Path: "/api/transactions", Summary: "List open transactions, or with all=true all transactional ids", Response: backend.Paged[Transaction]{}, Handle: list},
-		{Method: "GET", Path: "/api/transactions/describe", Summary: "Describe the transactional id in the parameter id", Response: Transaction{}, Handle: describe},
+		{Method: "GET", Path: "/api/transactions", Summary: "List open transactions, or with all=true all transactional ids", Response: backend.Paged[Transaction]{}, Handle: list,
+			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "all", Type: "boolean"})},
+		{Method: "GET", Path: "/api/transactions/describe", Summary: "Describe the transactional id in the parameter id", Response: Transaction{}, Handle: describe,
+			Params: []httpd.Param{{Name: "id", Type: "string", Required: true}}},
 		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Body: Abort{}, Handle: backend.WithBody(abort)},
-		{Method: "GET", Path: "/api/transactions/hanging", Summary: "Search for hanging transactions", Response: Search{}, Handle: findHanging},
+		{Method: "GET", Path: "/api/transactions/hanging", Summary: "Search for hanging transactions", Response: Search{}, Handle: findHanging,
+			Params: []httpd.Param{{Name: "topic", Type: "string"}, {Name: "minutes", Type: "integer", Description: "The least time since the producer's last record."}}},
 		{Method: "POST", Path: "/api/transactions/hanging/abort", Summary: "Abort a hanging transaction", Body: Hanging{}, Handle: backend.WithBody(abortHanging)},
 	}
 }
