@@ -64,11 +64,11 @@ type Consumer struct {
 	nextAutoCommit time.Time
 	autoCommitting bool
 
-	pending   []error       // for the next Poll
-	callbacks []func()      // of CommitAsync, due to run
-	changed   chan struct{} // closed by notifyLocked; nil if nobody waits
-	timer     *time.Timer   // calls advanceLocked
-	timerAt   time.Time     // zero if the timer is not set
+	pending   []error  // for the next Poll
+	callbacks []func() // of CommitAsync, due to run
+	changed   changeSignal
+	timer     *time.Timer // calls advanceLocked
+	timerAt   time.Time   // zero if the timer is not set
 }
 
 // subscription is what the application asked to read.
@@ -390,34 +390,12 @@ func (c *Consumer) runCallbacks() {
 }
 
 // notifyLocked wakes every goroutine in waitLocked.
-func (c *Consumer) notifyLocked() {
-	if c.changed != nil {
-		close(c.changed)
-		c.changed = nil
-	}
-}
+func (c *Consumer) notifyLocked() { c.changed.notify() }
 
 // waitLocked releases mu until notifyLocked is called, until the context or stop ends, or
 // until a time if that is not zero.
 func (c *Consumer) waitLocked(ctx context.Context, stop <-chan struct{}, until time.Time) {
-	if c.changed == nil {
-		c.changed = make(chan struct{})
-	}
-	changed := c.changed
-	c.mu.Unlock()
-	defer c.mu.Lock()
-	var due <-chan time.Time
-	if !until.IsZero() {
-		timer := time.NewTimer(time.Until(until))
-		defer timer.Stop()
-		due = timer.C
-	}
-	select {
-	case <-changed:
-	case <-due:
-	case <-stop:
-	case <-ctx.Done():
-	}
+	c.changed.wait(ctx, &c.mu, stop, until)
 }
 
 // limited returns a context that ends after default.api.timeout.ms.

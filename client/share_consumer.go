@@ -45,7 +45,7 @@ type ShareConsumer struct {
 	lastPoll   time.Time               // when the last one returned
 	pollErrors []error                 // for the next Poll
 	failures   map[TopicPartition]*shareFailure
-	changed    chan struct{} // closed by notifyLocked; nil if nobody waits
+	changed    changeSignal
 }
 
 // sharePartition names a partition as the requests of share groups do.
@@ -223,31 +223,10 @@ func (c *ShareConsumer) reportLocked(err error) {
 }
 
 // notifyLocked wakes every goroutine in waitLocked.
-func (c *ShareConsumer) notifyLocked() {
-	if c.changed != nil {
-		close(c.changed)
-		c.changed = nil
-	}
-}
+func (c *ShareConsumer) notifyLocked() { c.changed.notify() }
 
 // waitLocked releases mu until notifyLocked is called, until ctx ends, or until a time if that
 // is not zero.
 func (c *ShareConsumer) waitLocked(ctx context.Context, until time.Time) {
-	if c.changed == nil {
-		c.changed = make(chan struct{})
-	}
-	changed := c.changed
-	c.mu.Unlock()
-	defer c.mu.Lock()
-	var due <-chan time.Time
-	if !until.IsZero() {
-		timer := time.NewTimer(time.Until(until))
-		defer timer.Stop()
-		due = timer.C
-	}
-	select {
-	case <-changed:
-	case <-due:
-	case <-ctx.Done():
-	}
+	c.changed.wait(ctx, &c.mu, nil, until)
 }
