@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"math"
 	"syscall"
 	"time"
 
@@ -50,29 +49,22 @@ func Consumer(args []string, o tool.IO) int {
 }
 
 type receiver struct {
+	readLimits
 	o        tool.IO
 	consumer *client.Consumer
 	printer  printer
-	limit    int64         // --max-messages
-	timeout  time.Duration // negative: none
 }
 
 func newReceiver(set *options.Set, o tool.IO) (*receiver, error) {
-	r := &receiver{o: o, limit: math.MaxInt64, timeout: -1, printer: printer{o: o, skipErrors: set.Has("skip-message-on-error")}}
+	r := &receiver{o: o, printer: printer{o: o, skipErrors: set.Has("skip-message-on-error")}}
 	var err error
 	r.printer.format, err = formatterOf(set, o)
 	if err != nil {
 		return nil, err
 	}
-	if n, given, err := set.Int("max-messages", 32); err != nil {
+	r.readLimits, err = readLimitsOf(set, 64)
+	if err != nil {
 		return nil, err
-	} else if given && n >= 0 {
-		r.limit = n
-	}
-	if n, given, err := set.Int("timeout-ms", 64); err != nil {
-		return nil, err
-	} else if given && n >= 0 && n <= math.MaxInt64/int64(time.Millisecond) {
-		r.timeout = time.Duration(n) * time.Millisecond
 	}
 	props, err := consumerProperties(set)
 	if err != nil {
@@ -161,10 +153,7 @@ func (r *receiver) run() error {
 }
 
 func (r *receiver) poll() (client.Records, error) {
-	if r.timeout < 0 {
-		return r.consumer.Poll(r.o.Context)
-	}
-	ctx, cancel := context.WithTimeout(r.o.Context, r.timeout)
+	ctx, cancel := r.pollContext(r.o.Context)
 	defer cancel()
 	return r.consumer.Poll(ctx)
 }
@@ -173,7 +162,7 @@ func (r *receiver) reportPollError(err error) {
 	switch {
 	case r.o.Context.Err() != nil:
 	case errors.Is(err, context.DeadlineExceeded) && r.timeout >= 0:
-		r.o.Errorf("No record arrived within %d ms (--timeout-ms).\n", r.timeout.Milliseconds())
+		r.reportTimeout(r.o)
 	default:
 		r.o.PrintError(err)
 	}

@@ -1,12 +1,9 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"math"
 	"syscall"
-	"time"
 
 	"barnabas/client"
 	"barnabas/internal/cli/options"
@@ -46,11 +43,10 @@ func ShareConsumer(args []string, o tool.IO) int {
 type acknowledgement func(*client.ShareRecord) error
 
 type shareReceiver struct {
+	readLimits
 	o            tool.IO
 	consumer     *client.ShareConsumer
 	printer      printer
-	limit        int64         // --max-messages
-	timeout      time.Duration // negative: none
 	ofPrinted    acknowledgement
 	rejectErrors bool
 	buffered     []bufferedRecord // one for each of printer.ends
@@ -63,7 +59,7 @@ type bufferedRecord struct {
 }
 
 func newShareReceiver(set *options.Set, o tool.IO) (*shareReceiver, error) {
-	r := &shareReceiver{o: o, printer: printer{o: o}, limit: math.MaxInt64, timeout: -1,
+	r := &shareReceiver{o: o, printer: printer{o: o},
 		ofPrinted: (*client.ShareRecord).Accept, rejectErrors: set.Has("reject-message-on-error")}
 	switch {
 	case set.Has("release"):
@@ -71,15 +67,10 @@ func newShareReceiver(set *options.Set, o tool.IO) (*shareReceiver, error) {
 	case set.Has("reject"):
 		r.ofPrinted = (*client.ShareRecord).Reject
 	}
-	if n, given, err := set.Int("max-messages", 32); err != nil {
+	var err error
+	r.readLimits, err = readLimitsOf(set, 32)
+	if err != nil {
 		return nil, err
-	} else if given && n >= 0 {
-		r.limit = n
-	}
-	if n, given, err := set.Int("timeout-ms", 32); err != nil {
-		return nil, err
-	} else if given && n >= 0 {
-		r.timeout = time.Duration(n) * time.Millisecond
 	}
 	props, err := shareConsumerProperties(set)
 	if err != nil {
@@ -113,17 +104,13 @@ func (r *shareReceiver) run() error {
 
 // poll reports why it has no records.
 func (r *shareReceiver) poll() (records []*client.ShareRecord, ok bool) {
-	ctx := r.o.Context
-	if r.timeout >= 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.timeout)
-		defer cancel()
-	}
+	ctx, cancel := r.pollContext(r.o.Context)
+	defer cancel()
 	records, err := r.consumer.Poll(ctx)
 	switch {
 	case err == nil, r.o.Context.Err() != nil:
 	case ctx.Err() != nil:
-		r.o.Errorf("No record arrived within %d ms (--timeout-ms).\n", r.timeout.Milliseconds())
+		r.reportTimeout(r.o)
 	default:
 		r.o.PrintError(err)
 	}

@@ -29,6 +29,18 @@ type typedTool struct {
 	groupType
 }
 
+// parse reads the command line into the tool's options and checks them. If done is true, it has
+// printed the help or a mistake, and the tool ends with exit.
+func (t *typedTool) parse(args []string, check func(*options.Set) error) (done bool, exit int) {
+	if done, exit := tool.Parse(t.set, args, t.o, "bootstrap-server"); done {
+		return true, exit
+	}
+	if err := check(t.set); err != nil {
+		return true, tool.UsageExit(t.set, t.o, err)
+	}
+	return false, 0
+}
+
 // typedActions are the options of which exactly one is given.
 var typedActions = []string{"list", "describe", "delete", "reset-offsets", "delete-offsets"}
 

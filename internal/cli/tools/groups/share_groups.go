@@ -49,15 +49,8 @@ type shareTool struct{ typedTool }
 // ShareGroups is kafka-share-groups. Like Apache Kafka's tool it exits with 0 when the cluster
 // refuses an operation, except for a reset of a group that has members. With -o json it exits with 1.
 func ShareGroups(args []string, o tool.IO) int {
-	set := ShareGroupsOptions()
-	if done, exit := tool.Parse(set, args, o, "bootstrap-server"); done {
-		return exit
-	}
-	if err := checkShareGroupsOptions(set); err != nil {
-		return tool.UsageExit(set, o, err)
-	}
 	t := &shareTool{typedTool{
-		groupsTool: groupsTool{set: set, o: o},
+		groupsTool: groupsTool{set: ShareGroupsOptions(), o: o},
 		groupType: groupType{
 			name:   "Share",
 			states: []string{"Stable", "Dead", "Empty"},
@@ -66,6 +59,9 @@ func ShareGroups(args []string, o tool.IO) int {
 			},
 		},
 	}}
+	if done, exit := t.parse(args, checkShareGroupsOptions); done {
+		return exit
+	}
 	return t.exit(t.perform(), 0)
 }
 

@@ -51,15 +51,8 @@ type streamsTool struct{ typedTool }
 // StreamsGroups is kafka-streams-groups. Like Apache Kafka's tool it exits with 1 if the command
 // fails as a whole, and with 0 if it reports single groups or partitions as refused.
 func StreamsGroups(args []string, o tool.IO) int {
-	set := StreamsGroupsOptions()
-	if done, exit := tool.Parse(set, args, o, "bootstrap-server"); done {
-		return exit
-	}
-	if err := checkStreamsGroupsOptions(set); err != nil {
-		return tool.UsageExit(set, o, err)
-	}
 	t := &streamsTool{typedTool{
-		groupsTool: groupsTool{set: set, o: o},
+		groupsTool: groupsTool{set: StreamsGroupsOptions(), o: o},
 		groupType: groupType{
 			name:   "Streams",
 			states: []string{"Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"},
@@ -68,9 +61,12 @@ func StreamsGroups(args []string, o tool.IO) int {
 			},
 		},
 	}}
+	if done, exit := t.parse(args, checkStreamsGroupsOptions); done {
+		return exit
+	}
 	err := t.perform()
 	if _, ok := errors.AsType[*options.Error](err); ok {
-		return tool.UsageExit(set, o, err)
+		return tool.UsageExit(t.set, o, err)
 	}
 	return t.exit(err, 1)
 }
