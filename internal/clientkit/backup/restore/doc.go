@@ -26,4 +26,5 @@
 //	records.go    produces the records of a compacted topic
 //	offsets.go    translates and commits the offsets of groups
 //	share.go      the start offsets of share groups
+//	streams.go    warns that a Streams application has no consistent state
 package restore

@@ -136,6 +136,7 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	}
 	p.Groups = len(groups)
 	p.warnOfGroups(ctx, groups, shareGroups)
+	p.warnOfStreamsApplications()
 	if err := p.checkShareFeature(ctx, shareGroups); err != nil {
 		return nil, err
 	}
