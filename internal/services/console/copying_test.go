@@ -188,6 +188,7 @@ func TestDeadLettersGoBackToThePartitionThatTheirLastFailureNames(t *testing.T) 
 	for _, failure := range [][]string{
 		{"__connect.errors.topic", "orders", "__connect.errors.partition", "2", "__connect.errors.stage", "VALUE_CONVERTER"},
 		{"__streams.errors.topic", "orders", "__streams.errors.partition", "2", "__streams.errors.message", "m"},
+		{"__dlq.errors.topic", "orders", "__dlq.errors.partition", "2", "__dlq.errors.delivery.count", "5"},
 		{"kafka_dlt-original-topic", "earlier", "kafka_dlt-original-partition", "\x00\x00\x00\x00", "kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", two},
 		{"kafka_original-topic", "orders", "kafka_original-partition", two, "retry_topic-attempts", two, "kafka_exception-message", "m"},
 		{"x-original-topic", "orders", "x-original-partition", two, "x-original-timestamp-type", "CreateTime", "x-exception-fqcn", "E"},
@@ -215,6 +216,7 @@ func TestDeadLettersGoBackToThePartitionThatTheirLastFailureNames(t *testing.T) 
 
 	for problem, headers := range map[string][]string{
 		"no header names the topic":     own,
+		"no key and no value":           {"__dlq.errors.topic", "orders", "__dlq.errors.partition", "2"},
 		"is empty":                      {"__streams.errors.topic", ""},
 		"There is no topic":             {"dead-letter-topic", "not/a topic"},
 		"the internal topic":            {"__connect.errors.topic", "_schemas", "__connect.errors.partition", "0"},

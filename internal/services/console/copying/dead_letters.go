@@ -17,6 +17,8 @@ type convention struct {
 	topic, partition string
 	// binary is true if the partition is four big-endian bytes, and false if it is decimal text.
 	binary bool
+	// mayLackRecord is true if a letter can be a mere notice, without the record's key and value.
+	mayLackRecord bool
 	// The other headers that the framework adds begin with a prefix that is its own, or else are listed,
 	// because applications use similar names.
 	prefixes, names []string
@@ -28,6 +30,8 @@ var springPrefixes = []string{"kafka_dlt-", "kafka_original-", "kafka_exception-
 var conventions = []convention{
 	{topic: "__connect.errors.topic", partition: "__connect.errors.partition", prefixes: []string{"__connect.errors."}},
 	{topic: "__streams.errors.topic", partition: "__streams.errors.partition", prefixes: []string{"__streams.errors."}},
+	// Share groups.
+	{topic: "__dlq.errors.topic", partition: "__dlq.errors.partition", mayLackRecord: true, prefixes: []string{"__dlq.errors."}},
 	{topic: "kafka_dlt-original-topic", partition: "kafka_dlt-original-partition", binary: true, prefixes: springPrefixes},
 	{topic: "kafka_original-topic", partition: "kafka_original-partition", binary: true, prefixes: springPrefixes},
 	// Spring Cloud Stream.
@@ -48,6 +52,10 @@ type origin struct {
 
 var errNoOrigin = errors.New("no header names the topic that it came from. A Connect sink adds one with errors.deadletterqueue.context.headers.enable=true. " +
 	"Copy the record to a topic that you name instead")
+
+// errNoRecord keeps an empty letter from taking the place of the record that failed.
+var errNoRecord = errors.New("it has no key and no value. A share group copies them only with errors.deadletterqueue.copy.record.enable=true. " +
+	"Copy the original record instead, whose offset is in the header __dlq.errors.offset")
 
 // originOf returns the origin that the last such header names: each failure appends its own.
 func originOf(headers []client.Header) (origin, error) {

@@ -140,6 +140,9 @@ func (p *plan) copyTo(topic string, step *Step) {
 // sendBack routes a dead letter. It fails only for a reason that is not the record's.
 func (p *plan) sendBack(ctx context.Context, s *backend.Session, step *Step) error {
 	from, err := originOf(step.record.Headers)
+	if err == nil && from.mayLackRecord && step.record.Key == nil && step.record.Value == nil {
+		err = errNoRecord
+	}
 	if err != nil {
 		step.Problem = fmt.Sprintf("It cannot be sent back: %v.", err)
 		return nil
