@@ -329,6 +329,9 @@ func shareObeysTheFetchQuota(q *workQueue) {
 	if first.ThrottleMillis == 0 || second.ThrottleMillis == 0 {
 		q.t.Errorf("throttled for %d and %d ms", first.ThrottleMillis, second.ThrottleMillis)
 	}
+	if 2*first.ThrottleMillis > first.AcquisitionLockTimeoutMillis {
+		q.t.Errorf("a throttle of %d ms leaves no time to acknowledge within %d ms", first.ThrottleMillis, first.AcquisitionLockTimeoutMillis)
+	}
 }
 
 func TestShareGroupReadsATieredTopicAndOutlastsAnOutage(t *testing.T) {
