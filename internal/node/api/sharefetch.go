@@ -109,7 +109,10 @@ func (f *shareFetchCall) Respond(r share.Response) {
 	}
 	resp.NodeEndpoints = f.endpoints
 	if f.meter.Limited() && bytes > 0 {
-		c.delay = max(c.delay, f.meter.Count(f.meter.Record(time.Now(), float64(bytes))))
+		// A throttled client cannot acknowledge. If its locks ran out, the same batch would throttle
+		// it again until the records are archived.
+		delay := min(f.meter.Record(time.Now(), float64(bytes)), r.LockDuration/2)
+		c.delay = max(c.delay, f.meter.Count(delay))
 	}
 	resp.ThrottleMillis = throttle(c.Request, c.delay)
 	f.call = nil // the session keeps its last fetch, but need not keep the decoded request
