@@ -34,6 +34,7 @@ func (r *Request) acknowledge() {
 			p.holds.Add(-1)
 			p.await(p.acknowledge(r.Member, named.Acks, out), r, out)
 			p.advance()
+			p.wakeWaiters() // the freed locks need not wait for the write
 		})
 	}
 }

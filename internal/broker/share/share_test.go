@@ -206,8 +206,12 @@ func TestAFullWindowOpensWhenTheStartMoves(t *testing.T) {
 	a := b.member("a")
 	a.send(from(0)).want("0:0-9#1")
 	fetch := b.member("b").send(from(0), waiting).parked()
-	a.send(ack(0, 9, inflight.Accept), onlyAcks).want("")
+	b.store.hold()
+	pending := a.send(ack(0, 9, inflight.Accept), onlyAcks)
 	fetch.want("0:10-19#1")
+	b.awaitWrite()
+	b.finishWrite(kafka.ErrNone)
+	pending.want("")
 }
 
 func TestMinBytesCountsAllPartitionsAndEndsAtMaxWait(t *testing.T) {

@@ -72,11 +72,7 @@ func (p *partition) resume(log Log, then func()) {
 			then()
 		}
 		_ = p.refresh() // a failure unloads the partition
-		if p.waiters.first != nil && p.acquirable() {
-			p.wakeLater()
-		} else {
-			p.awaitLog()
-		}
+		p.wakeWaiters()
 		p.advance()
 	})
 }

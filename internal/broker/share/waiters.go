@@ -149,6 +149,15 @@ func (p *partition) awaitLog() {
 	}
 }
 
+// wakeWaiters has a worker serve the waiters, now if there are records and otherwise when some arrive.
+func (p *partition) wakeWaiters() {
+	if p.waiters.first != nil && p.acquirable() {
+		p.wakeLater()
+		return
+	}
+	p.awaitLog()
+}
+
 // serveWaiters gives records to parked fetches in the order of the queue. It takes one fetch at a
 // time and stops when nothing is left, so the others are not woken. It also stops at the slot
 // whose fetch is visiting, if there is one.
