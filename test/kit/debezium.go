@@ -10,25 +10,47 @@ import (
 // DebeziumVersion is the release that change data capture is compared with.
 const DebeziumVersion = "3.7.1.Final"
 
-// InstallDebezium fetches one Debezium connector ("postgres", "mysql" or "mariadb") with Maven,
+// The releases that the MongoDB connectors are compared with.
+const (
+	debeziumMongoDBVersion = "3.6.1.Final"
+	mongoKafkaVersion      = "2.0.1"
+)
+
+// InstallDebezium fetches one Debezium connector ("postgres", "mysql", "mariadb" or "mongodb") with Maven,
 // once per user. It returns a directory for a worker's plugin.path; the jars are in its
 // subdirectory that is named after the connector.
 func InstallDebezium(connector string) (string, error) {
-	return installed([]string{"debezium", connector, DebeziumVersion}, func(dir string) error {
-		pom := fmt.Sprintf(`<project xmlns="http://maven.apache.org/POM/4.0.0">
+	version := DebeziumVersion
+	if connector == "mongodb" {
+		version = debeziumMongoDBVersion
+	}
+	return installed([]string{"debezium", connector, version}, func(dir string) error {
+		return copyJars(dir, "plugins/"+connector, "io.debezium", "debezium-connector-"+connector, version)
+	}, "plugins")
+}
+
+// InstallMongoKafka is InstallDebezium for MongoDB's own source and sink. The subdirectory is mongo-kafka.
+func InstallMongoKafka() (string, error) {
+	return installed([]string{"mongo-kafka", mongoKafkaVersion}, func(dir string) error {
+		return copyJars(dir, "plugins/mongo-kafka", "org.mongodb.kafka", "mongo-kafka-connect", mongoKafkaVersion)
+	}, "plugins")
+}
+
+// copyJars puts an artifact and its dependencies into a subdirectory of dir.
+func copyJars(dir, subdirectory, group, artifact, version string) error {
+	pom := fmt.Sprintf(`<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>barnabas.test</groupId><artifactId>debezium</artifactId><version>1</version>
+  <groupId>barnabas.test</groupId><artifactId>plugin</artifactId><version>1</version>
   <dependencies><dependency>
-    <groupId>io.debezium</groupId><artifactId>debezium-connector-%s</artifactId><version>%s</version>
+    <groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version>
   </dependency></dependencies>
 </project>
-`, connector, DebeziumVersion)
-		if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
-			return err
-		}
-		return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy-dependencies",
-			"-DincludeScope=runtime", "-DoutputDirectory=plugins/" + connector})
-	}, "plugins")
+`, group, artifact, version)
+	if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
+		return err
+	}
+	return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy-dependencies",
+		"-DincludeScope=runtime", "-DoutputDirectory=" + subdirectory})
 }
 
 // ProgramWith is Program with the jars of a directory added to the class path.

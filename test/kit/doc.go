@@ -15,13 +15,14 @@
 //	tiered.go   Apache Kafka with Aiven's tiered storage plug-in; the properties for both kinds
 //	barnabas.go our binary: build, start
 //	clients.go  third-party clients in Python and JavaScript: install
-//	debezium.go Debezium's connectors: install
+//	debezium.go Debezium's and MongoDB's connectors: install
 //	service.go  a schema registry or a REST proxy as a process
 //	database.go a database server as a process; postgres.go and mysql.go start one
 //	pgbouncer.go  PgBouncer in front of a PostgreSQL server
 //	connect.go  a Connect worker of either kind as a process
 //	connect_client.go  a client of its REST API
 //	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process
+//	mongodb.go  MongoDB
 //	mosquitto.go  Mosquitto, an MQTT broker
 //	minio.go    MinIO, an S3 server
 //	helm.go     helm
