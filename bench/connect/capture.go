@@ -50,6 +50,7 @@ type capture struct {
 	job
 	worker *kit.Worker
 	out    *topic
+	add    func(*checksum, *client.Record)
 }
 
 func (e engine) newCapture(t *trial, s side, db *kit.Database, name string) (*capture, error) {
@@ -62,7 +63,7 @@ func (e engine) newCapture(t *trial, s side, db *kit.Database, name string) (*ca
 		"key.converter": json, "key.converter.schemas.enable": schemas,
 		"value.converter": json, "value.converter.schemas.enable": schemas}
 	maps.Copy(config, e.config(name, db, t.broker))
-	return &capture{worker: w, out: out, job: job{name: name, records: t.records, delivered: out.size, config: config}}, errors.Join(err1, err2)
+	return &capture{worker: w, out: out, add: (*checksum).addEvent, job: job{name: name, records: t.records, delivered: out.size, config: config}}, errors.Join(err1, err2)
 }
 
 // addEvent adds what two connectors must agree on: the payload of the key, and before, after and
@@ -78,7 +79,7 @@ func (c *checksum) addEvent(r *client.Record) {
 // next must have.
 func (c *capture) verify(want *checksum) error {
 	var got checksum
-	if err := c.out.drain(got.addEvent); err != nil {
+	if err := c.out.drain(func(r *client.Record) { c.add(&got, r) }); err != nil {
 		return err
 	}
 	if want.sum == 0 {
@@ -92,9 +93,13 @@ func (e engine) snapshot(t *trial) error {
 	if err != nil {
 		return err
 	}
+	return t.measureSnapshots(captureGoals, func(s side) (*capture, error) { return e.newCapture(t, s, db, s.name) })
+}
+
+func (t *trial) measureSnapshots(g goals, newCapture func(side) (*capture, error)) error {
 	want := checksum{records: t.records}
-	return t.eachSide(captureGoals, func(s side) (r result, err error) {
-		c, err := e.newCapture(t, s, db, s.name)
+	return t.eachSide(g, func(s side) (r result, err error) {
+		c, err := newCapture(s)
 		if err == nil {
 			r, err = t.measure(c.worker, c.job)
 		}
@@ -125,10 +130,15 @@ func (e engine) log(t *trial) error {
 	if _, err := db.SQL(db.Name, fmt.Sprintf(e.makeChanges, t.records/10)); err != nil {
 		return err
 	}
-	want := checksum{records: t.records + 1}
-	return t.eachSide(captureGoals, func(s side) (result, error) {
+	return t.measureBacklogs(captureGoals, captures, 1)
+}
+
+// measureBacklogs starts the worker of each side again, whose topic has some records already.
+func (t *trial) measureBacklogs(g goals, captures map[string]*capture, before int) error {
+	want := checksum{records: t.records + before}
+	return t.eachSide(g, func(s side) (result, error) {
 		c := captures[s.name]
-		r, err := t.measure(c.worker, c.resumed(1))
+		r, err := t.measure(c.worker, c.resumed(before))
 		if err != nil {
 			return r, err
 		}
@@ -145,6 +155,9 @@ func (c *capture) takeSnapshot() error {
 	}
 	return c.worker.Stop()
 }
+
+// flat is the goal for memory with ten times the input.
+var flat = table.Goal{RatioAtMost: 1.25}
 
 // growth measures the memory of Barnabas for a table, and then for one transaction, at two sizes.
 func (e engine) growth(t *trial) error {
@@ -179,7 +192,6 @@ func (e engine) growth(t *trial) error {
 		snapshots[i] = snapshot.peak
 		transactions[i] = transaction.peak
 	}
-	flat := table.Goal{RatioAtMost: 1.25}
 	t.smaller.Add(table.Row{Workload: t.name, What: "peak RSS, snapshot", Unit: "MiB", Goal: flat}, snapshots[0], snapshots[1], false)
 	t.smaller.Add(table.Row{Workload: t.name, What: "peak RSS, one transaction", Unit: "MiB", Goal: flat}, transactions[0], transactions[1], false)
 	return nil

@@ -11,6 +11,9 @@
 //	capture.go   change capture: snapshots, the log, and memory with ten times the rows
 //	postgres.go  its table and connector for PostgreSQL
 //	mysql.go     the same for MySQL
+//	mongodb.go   a MongoDB server and its documents
+//	mongodb_source.go  the two connectors that read it
+//	mongodb_sink.go    its sink
 //	copy.go      the file source and mirroring
 //	iceberg.go   the Iceberg sink
 //	s3.go        the S3 sink and the bare upload
@@ -63,6 +66,13 @@ var workloads = []workload{
 	{"file", 4_000_000, (*trial).file},
 	{"growth", 1_500_000, postgres.growth},
 	{"mysql-growth", 1_500_000, mysql.growth},
+	{"mongodb-snapshot", 800_000, debeziumMongoDB.snapshot},
+	{"mongodb-stream", 480_000, debeziumMongoDB.stream},
+	{"mongodb-growth", 1_500_000, debeziumMongoDB.growth},
+	{"mongodb-source-copy", 800_000, mongoDBSource.snapshot},
+	{"mongodb-source-stream", 480_000, mongoDBSource.stream},
+	{"mongodb-source-growth", 1_500_000, mongoDBSource.growth},
+	{"mongodb-sink", 1_200_000, (*trial).mongoSink},
 	{"iceberg", 2_400_000, (*trial).iceberg},
 	{"mirror", 4_000_000, (*trial).mirror},
 	{"s3", 6_000_000, (*trial).s3},

@@ -121,6 +121,15 @@ func (j job) run(w *kit.Worker) (r result, err error) {
 	return r, err
 }
 
+// await waits until a running worker has done the job.
+func (j job) await(w *kit.Worker) error {
+	window, err := proc.OpenBeforeStart()
+	if err != nil {
+		return err
+	}
+	return new(result).follow(w, j, window)
+}
+
 // create submits the connector as soon as the worker is healthy.
 func create(w *kit.Worker, j job) error {
 	for start := time.Now(); time.Since(start) < runTimeout; time.Sleep(pauseAfter(time.Since(start))) {
