@@ -112,7 +112,7 @@ func (r *Registry) Find(class string, kinds ...Kind) (Entry, error) {
 		return short[0], nil
 	case 0:
 		slices.Sort(available)
-		return Entry{}, fmt.Errorf("the class %s is not built into this worker, which cannot load Java plugins; it has %s", class, strings.Join(slices.Compact(available), ", "))
+		return Entry{}, fmt.Errorf("the class %s is not built into this worker, which cannot load Java plugins (run Apache Kafka's worker beside it for those); it has %s", class, strings.Join(slices.Compact(available), ", "))
 	}
 	return Entry{}, fmt.Errorf("the name %s fits both %s and %s; use the full class name", class, short[0].Name, short[1].Name)
 }
