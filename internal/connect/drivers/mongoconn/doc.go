@@ -1,0 +1,26 @@
+// Package mongoconn connects the MongoDB connectors to a deployment, reads change streams, and
+// explains the driver's errors. It knows nothing of records or offsets.
+//
+// Connection strings are read as the Java driver reads them. Each option is honored, logged as
+// having no effect, or refused. A server that freezes is noticed by the driver's monitor, which
+// ends the operations in flight, and at the latest by the time limit of Client.Bound.
+//
+// A Client is safe for concurrent use. A Stream belongs to one goroutine.
+//
+// Invariants:
+//
+//  1. A stream that starts after Stream.Token returns exactly the events that Next has not returned.
+//  2. A stream never starts again from the present: not after an invalidate event, and not after an error.
+//  3. No error and no warning contains a password.
+//
+// Files:
+//
+//	config.go   settings, and the keys that MongoDB's own source and sink share
+//	uri.go      connection strings
+//	tls.go      key stores and trust stores
+//	client.go   connecting, and time limits
+//	errors.go   classes of errors
+//	stream.go   change streams
+//	split.go    joining the fragments of large events
+//	token.go    the time in a resume token
+package mongoconn
