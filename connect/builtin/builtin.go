@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/connect/connectors/cdc/postgres"
 	"barnabas/internal/connect/connectors/elasticsearch"
 	"barnabas/internal/connect/connectors/file"
+	"barnabas/internal/connect/connectors/httpsink"
 	"barnabas/internal/connect/connectors/iceberg"
 	"barnabas/internal/connect/connectors/jdbc"
 	"barnabas/internal/connect/connectors/mirror"
@@ -31,5 +32,6 @@ func All() []connect.Plugin {
 	all = append(all, mirror.Plugins()...)
 	all = append(all, mqtt.Plugins()...)
 	all = append(all, elasticsearch.Plugins()...)
+	all = append(all, httpsink.Plugins()...)
 	return all
 }

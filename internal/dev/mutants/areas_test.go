@@ -26,6 +26,7 @@ var areas = []area{
 		"internal/connect/worker/herder", "internal/connect/worker/assign", "internal/connect/worker/store", "internal/connect/worker/rest"}},
 	{name: "sinks", faults: sinksFaults, trees: []string{
 		"internal/connect/connectors/s3", "internal/connect/connectors/elasticsearch", "internal/objectstore"}},
+	{name: "httpsink", trees: []string{httpSinkDir}, faults: httpSinkFaults},
 	{name: "bucket", trees: []string{bucketDir}, faults: bucketFaults},
 	{name: "sources", faults: sourcesFaults, trees: []string{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},

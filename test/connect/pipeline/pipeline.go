@@ -29,6 +29,8 @@ type Pipeline struct {
 	Workers []*kit.Worker
 	// Connectors are the sinks that Put has made.
 	Connectors []string
+	// Bootstrap is the address of the broker.
+	Bootstrap string
 
 	admin     *client.Admin
 	producer  *client.Producer
@@ -60,7 +62,8 @@ func Start(t *testing.T, workers int) *Pipeline {
 	for _, w := range p.Workers {
 		p.Must(w.WaitHealthy())
 	}
-	connection := client.Properties{"bootstrap.servers": cluster.Bootstrap()}
+	p.Bootstrap = cluster.Bootstrap()
+	connection := client.Properties{"bootstrap.servers": p.Bootstrap}
 	p.admin, err = client.NewAdmin(connection)
 	p.Must(err)
 	t.Cleanup(func() { _ = p.admin.Close() })

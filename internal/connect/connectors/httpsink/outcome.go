@@ -1,0 +1,57 @@
+package httpsink
+
+import "net/http"
+
+// outcome says what a response means for the records of its request.
+type outcome int
+
+const (
+	delivered outcome = iota
+	// recordFault means that the server refuses the content of the request.
+	recordFault
+	// serverFault may pass, so the request is repeated without limit.
+	serverFault
+	// setupFault needs an operator: the address, the login or the permissions are wrong.
+	setupFault
+)
+
+// classify interprets the status of the API's response, by RFC 9110. A status is the record's fault
+// only if it is about a part of the request that the record has supplied (invariant 3).
+func (c *connector) classify(method string, status int) outcome {
+	switch status {
+	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return recordFault
+	case http.StatusNotFound, http.StatusGone:
+		if method == http.MethodDelete {
+			return delivered // as when a delete is repeated after a restart
+		}
+		if c.address.variesByRecord() {
+			return recordFault
+		}
+	case http.StatusRequestURITooLong:
+		if c.address.variesByRecord() || method == http.MethodDelete {
+			return recordFault
+		}
+	case http.StatusPreconditionFailed, http.StatusRequestHeaderFieldsTooLarge:
+		if c.headers.variesByRecord() {
+			return recordFault
+		}
+	}
+	return classifyFixed(status)
+}
+
+// classifyFixed interprets a status for which no record can be responsible.
+func classifyFixed(status int) outcome {
+	switch {
+	case status >= 200 && status < 300:
+		return delivered
+	case status >= 500, asksForRepeat(status):
+		return serverFault
+	}
+	return setupFault
+}
+
+// asksForRepeat reports whether a status says that the request was not processed and may be sent again.
+func asksForRepeat(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooEarly || status == http.StatusTooManyRequests
+}
