@@ -39,13 +39,16 @@ func parseAddress(text string) (a address, err error) {
 	if strings.Contains(scheme+authority, "${") {
 		return a, errors.New("the scheme, host and port cannot contain variables")
 	}
-	if a.origin, err = parseURL(scheme + "://" + authority); err != nil {
+	a.origin, err = parseURL(scheme + "://" + authority)
+	if err != nil {
 		return a, err
 	}
-	if a.path, err = parseURLPart("/" + path); err != nil {
+	a.path, err = parseURLPart("/" + path)
+	if err != nil {
 		return a, err
 	}
-	if a.query, err = parseURLPart(query); err != nil {
+	a.query, err = parseURLPart(query)
+	if err != nil {
 		return a, err
 	}
 	for parameter := range strings.SplitSeq(query, "&") {

@@ -2,6 +2,7 @@ package httpsink
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"barnabas/connect"
@@ -74,10 +75,12 @@ func (c *connector) prepare(r *connect.Record, encoder *jsonvalue.Encoder) (to r
 	if r.Value.IsNull() && c.onNull == "fail" {
 		return to, "", errTombstone
 	}
-	if to.target, err = c.address.target(r); err != nil {
-		return to, "", errors.New("http.api.url: " + err.Error())
+	to.target, err = c.address.target(r)
+	if err != nil {
+		return to, "", fmt.Errorf("http.api.url: %w", err)
 	}
-	if to.headers, err = c.headers.lines(r); err != nil {
+	to.headers, err = c.headers.lines(r)
+	if err != nil {
 		return to, "", err
 	}
 	if r.Value.IsNull() {
@@ -85,8 +88,9 @@ func (c *connector) prepare(r *connect.Record, encoder *jsonvalue.Encoder) (to r
 		return to, "", nil
 	}
 	to.method = c.method
-	if to.batchKey, err = c.batchKey.expand(r, nil); err != nil {
-		return to, "", errors.New("batch.key.pattern: " + err.Error())
+	to.batchKey, err = c.batchKey.expand(r, nil)
+	if err != nil {
+		return to, "", fmt.Errorf("batch.key.pattern: %w", err)
 	}
 	text, err = c.body.text(r, encoder)
 	return to, text, err

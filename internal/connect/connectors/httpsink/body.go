@@ -76,7 +76,8 @@ func (b *bodySettings) compile(patterns, texts []string) error {
 		if i < len(texts) {
 			one.text = texts[i]
 		}
-		if one.replacer, err = expression.Replacer(fillReplacement(one.text, &connect.Record{})); err != nil {
+		one.replacer, err = expression.Replacer(fillReplacement(one.text, &connect.Record{}))
+		if err != nil {
 			return invalid("regex.replacements", err)
 		}
 		b.replacements = append(b.replacements, one)
@@ -100,7 +101,8 @@ func fillReplacement(text string, r *connect.Record) string {
 func (p replacement) apply(text string, r *connect.Record) (_ string, err error) {
 	replacer := p.replacer
 	if strings.Contains(p.text, "${key}") || strings.Contains(p.text, "${topic}") {
-		if replacer, err = replacer.Replacer(fillReplacement(p.text, r)); err != nil {
+		replacer, err = replacer.Replacer(fillReplacement(p.text, r))
+		if err != nil {
 			return "", err
 		}
 	}
@@ -119,7 +121,8 @@ func (b *bodySettings) text(r *connect.Record, encoder *jsonvalue.Encoder) (text
 		text = textOf(r.Value)
 	}
 	for _, one := range b.replacements {
-		if text, err = one.apply(text, r); err != nil {
+		text, err = one.apply(text, r)
+		if err != nil {
 			return "", fmt.Errorf("regex.patterns: %w", err)
 		}
 	}

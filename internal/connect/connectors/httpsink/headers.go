@@ -66,7 +66,8 @@ func parseHeaders(text, separator string) (headers []header, err error) {
 		if !found || !isHeaderName(one.name) || !isHeaderValue(value) {
 			return nil, fmt.Errorf("header %d must have the form Name:value, without variables in the name or control characters", i+1)
 		}
-		if one.value, err = parseTemplate(value); err != nil {
+		one.value, err = parseTemplate(value)
+		if err != nil {
 			return nil, fmt.Errorf("header %d: %w", i+1, err)
 		}
 		if controlsTransport(one.name) && len(one.value.variables) > 0 {

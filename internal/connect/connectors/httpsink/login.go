@@ -48,7 +48,8 @@ func (s *loginSettings) define(k *connect.Keys) {
 		if s.kind != "OAUTH2" {
 			return nil
 		}
-		if s.tokenURL, err = parseURL(tokenURL); err != nil {
+		s.tokenURL, err = parseURL(tokenURL)
+		if err != nil {
 			return invalid("oauth2.token.url", err)
 		}
 		s.tokenHeaders, err = parseHeaders(headers, separator)

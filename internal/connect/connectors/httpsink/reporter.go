@@ -49,6 +49,7 @@ func (s *reporterSettings) define(k *connect.Keys) {
 	k.Prefixed(&s.producer, "reporter.producer.", "Properties of the reporter's producer.")
 	k.Prefixed(&s.admin, "reporter.admin.", "Properties of the client that creates the reporter's topics.")
 	monitoring.Skip(k, "reporter.producer.")
+	k.NoEffect("the worker's config providers apply", "reporter.config.providers*", "reporter.producer.config.providers*", "reporter.admin.config.providers*")
 	k.Validate(func() error {
 		if s.servers == "" {
 			return nil
@@ -127,7 +128,8 @@ func (s *reporterSettings) open(ctx context.Context, task connect.Task) (r *repo
 	if err := errors.Join(r.results.create(ctx, admin), r.errors.create(ctx, admin), admin.Close()); err != nil {
 		return nil, err
 	}
-	if r.producer, err = client.NewProducer(s.properties(s.producer), client.Logger(task.Log())); err != nil {
+	r.producer, err = client.NewProducer(s.properties(s.producer), client.Logger(task.Log()))
+	if err != nil {
 		return nil, connect.Fatal(fmt.Errorf("the reporter: %w", err))
 	}
 	return r, nil

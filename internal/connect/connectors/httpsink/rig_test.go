@@ -177,7 +177,8 @@ func (r *rig) put(records ...connect.Record) error {
 // deliver repeats Put each second as the worker does, at most 100 times, and flushes.
 func (r *rig) deliver(records ...connect.Record) (err error) {
 	for range 100 {
-		if err = r.put(records...); !connect.IsRetry(err) {
+		err = r.put(records...)
+		if !connect.IsRetry(err) {
 			break
 		}
 		r.pass(time.Second)

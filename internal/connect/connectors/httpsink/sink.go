@@ -59,13 +59,16 @@ type attempts struct {
 func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (_ connect.Sink, err error) {
 	s := &sink{connector: c, task: task, lastSure: c.now()}
 	s.encoder.NumericDecimals = c.body.decimals == "NUMERIC"
-	if s.api, err = c.connection.open(c.address.origin); err != nil {
+	s.api, err = c.connection.open(c.address.origin)
+	if err != nil {
 		return nil, err
 	}
-	if s.session, err = c.login.open(&c.connection); err != nil {
+	s.session, err = c.login.open(&c.connection)
+	if err != nil {
 		return nil, err
 	}
-	if s.reports, err = c.reporter.open(ctx, task); err != nil {
+	s.reports, err = c.reporter.open(ctx, task)
+	if err != nil {
 		return nil, err
 	}
 	return s, nil
