@@ -25,6 +25,12 @@ func holdsPassword(value string) bool {
 			return true
 		}
 	}
+	// A password of a MongoDB or AMQP URI may have a slash that its user did not escape.
+	if scheme, rest, _ := strings.Cut(strings.ToLower(strings.TrimSpace(value)), "://"); strings.HasPrefix(scheme, "mongodb") || strings.HasPrefix(scheme, "amqp") {
+		if strings.Contains(rest[:max(strings.LastIndex(rest, "@"), 0)], ":") || strings.Contains(rest, "aws_session_token") {
+			return true
+		}
+	}
 	for {
 		var found bool
 		_, value, found = strings.Cut(value, "://")

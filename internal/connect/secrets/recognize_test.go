@@ -17,3 +17,21 @@ func TestURLsWithPasswords(t *testing.T) {
 		}
 	}
 }
+
+func TestMongoDBAndAMQPURIsWithPasswords(t *testing.T) {
+	for value, want := range map[string]bool{
+		"mongodb://u:x@a:1,b:2/?replicaSet=r":                      true,
+		"mongodb+srv://u:x/y@h":                                    true,
+		"mongodb://u@domain:x@h":                                   true,
+		"mongodb://h/?tlsCertificateKeyFilePassword=x":             true,
+		"mongodb://h/?authMechanismProperties=AWS_SESSION_TOKEN:x": true,
+		"amqps://u:x/y@h/vhost":                                    true,
+		"mongodb://a:1,b:2/d?replicaSet=r":                         false,
+		"mongodb://u@h:1/?authMechanism=MONGODB-X509":              false,
+		"amqp://h:5672/vhost":                                      false,
+	} {
+		if holdsPassword(value) != want {
+			t.Errorf("%s: want %v", value, want)
+		}
+	}
+}
