@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/connect/connectors/iceberg"
 	"barnabas/internal/connect/connectors/jdbc"
 	"barnabas/internal/connect/connectors/mirror"
+	mongosource "barnabas/internal/connect/connectors/mongodb/source"
 	"barnabas/internal/connect/connectors/mqtt"
 	"barnabas/internal/connect/connectors/s3"
 	"barnabas/internal/connect/convert"
@@ -30,6 +31,7 @@ func All() []connect.Plugin {
 	all = append(all, iceberg.Plugins()...)
 	all = append(all, s3.Plugins()...)
 	all = append(all, mirror.Plugins()...)
+	all = append(all, mongosource.Plugins()...)
 	all = append(all, mqtt.Plugins()...)
 	all = append(all, elasticsearch.Plugins()...)
 	all = append(all, httpsink.Plugins()...)

@@ -2,13 +2,13 @@ package mongoconn
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/x/mongo/driver"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/secrets"
 )
 
 // Class says what can be done about an error.
@@ -80,10 +80,6 @@ func (c *Client) Explain(err error) error {
 	return connect.Fatal(hide(err, c.secrets))
 }
 
-// minSecret is the length below which a password is not searched for: the driver quotes none, and
-// the gaps that a short one leaves in ordinary words would give it away.
-const minSecret = 8
-
 // hiddenError has the text of its cause without secrets.
 type hiddenError struct {
 	text  string
@@ -93,12 +89,6 @@ type hiddenError struct {
 func (e *hiddenError) Error() string { return e.text }
 func (e *hiddenError) Unwrap() error { return e.cause }
 
-func hide(err error, secrets []string) error {
-	text := err.Error()
-	for _, secret := range slices.SortedFunc(slices.Values(secrets), func(a, b string) int { return len(b) - len(a) }) {
-		if len(secret) >= minSecret {
-			text = strings.ReplaceAll(text, secret, "[hidden]")
-		}
-	}
-	return &hiddenError{text: text, cause: err}
+func hide(err error, passwords []string) error {
+	return &hiddenError{text: secrets.HideIn(err.Error(), passwords), cause: err}
 }

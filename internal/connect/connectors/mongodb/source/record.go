@@ -1,0 +1,142 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
+
+	"barnabas/connect"
+	"barnabas/internal/connect/convert/extjson"
+)
+
+// emitter makes a record of each event. It reuses its buffers.
+type emitter struct {
+	*connector
+	task  connect.Task
+	added int64 // the number of records
+
+	encoder  *encoder
+	record   connect.Record
+	tokenKey []byte
+}
+
+func newEmitter(c *connector, task connect.Task) *emitter {
+	return &emitter{connector: c, task: task, encoder: newEncoder(c.formats.json)}
+}
+
+// eventFields are the fields of an event that decide its record. One that is missing is zero.
+type eventFields struct{ id, ns, documentKey, fullDocument bson.RawValue }
+
+func readEvent(event bson.Raw) (f eventFields) {
+	for name, value := range elements(event) {
+		switch name {
+		case "_id":
+			f.id = value
+		case "ns":
+			f.ns = value
+		case "documentKey":
+			f.documentKey = value
+		case "fullDocument":
+			f.fullDocument = value
+		}
+	}
+	return f
+}
+
+// emit adds the record of an event, unless the configuration skips it.
+func (e *emitter) emit(ctx context.Context, batch connect.Batch, event bson.Raw) error {
+	f := readEvent(event)
+	topic, err := e.topics.topic(documentOf(f.ns))
+	if err != nil {
+		return connect.Fatal(err)
+	}
+	if topic == "" {
+		return e.skipWithoutNamespace(event, f)
+	}
+	value := event // nil for a tombstone
+	if e.fullDocumentOnly {
+		value = documentOf(f.fullDocument)
+		if tombstone := e.tombstones && f.fullDocument.IsZero(); value == nil && !tombstone {
+			return nil
+		}
+	}
+	key := e.keyDocument(event, f)
+	e.record = connect.Record{Topic: topic}
+	if err := e.fill(key, value); err != nil {
+		return e.reject(ctx, batch, key, value, err)
+	}
+	e.added++
+	return batch.Add(&e.record)
+}
+
+// skipWithoutNamespace skips an invalidate event, which has no topic. Any other event lacks its
+// namespace because the pipeline has removed it, and skipping would lose all changes.
+func (e *emitter) skipWithoutNamespace(event bson.Raw, f eventFields) error {
+	operation := string(textOf(field(event, "operationType")))
+	if operation == "invalidate" || (operation == "" && f.documentKey.IsZero() && f.fullDocument.IsZero()) {
+		e.task.Log().Warn("skipping an event without a namespace, as there is after the watched collection or database is dropped or renamed", "operationType", operation)
+		return nil
+	}
+	return connect.Fatal(errors.New("an event has no field ns.db, from which its topic is derived; the key pipeline must keep the field ns"))
+}
+
+func (e *emitter) keyDocument(event bson.Raw, f eventFields) bson.Raw {
+	if e.formats.key.name == formatSchema {
+		return event
+	}
+	if key := documentOf(f.documentKey); key != nil && e.byDocumentKey {
+		return key
+	}
+	start, key := bsoncore.AppendDocumentStart(e.tokenKey[:0])
+	if !f.id.IsZero() {
+		key = appendElement(key, "_id", f.id)
+	}
+	e.tokenKey = endDocument(key, start)
+	return e.tokenKey
+}
+
+func (e *emitter) fill(key, value bson.Raw) (err error) {
+	e.encoder.reset()
+	if e.record.Key, err = e.encoder.encode(e.formats.key, key); err != nil {
+		return fmt.Errorf("the key: %w", err)
+	}
+	if value == nil {
+		return nil
+	}
+	if e.record.Value, err = e.encoder.encode(e.formats.value, value); err != nil {
+		return fmt.Errorf("the value: %w", err)
+	}
+	return nil
+}
+
+// reject handles an event that does not fit the output format (invariant 7).
+func (e *emitter) reject(ctx context.Context, batch connect.Batch, key, value bson.Raw, cause error) error {
+	switch {
+	case e.errors.tolerance == e.errors.workerTolerance:
+		if err := e.task.Reject(ctx, &connect.Record{Topic: e.record.Topic}, cause); err != nil {
+			return err
+		}
+	case e.errors.tolerance != "all":
+		return connect.Fatal(fmt.Errorf("a record for the topic %s: %w (mongo.errors.tolerance=all would skip it)", e.record.Topic, cause))
+	}
+	if e.errors.log || (e.errors.workerTolerance != "all" && e.errors.deadLetterTopic == "") {
+		e.task.Log().Warn("skipping an event that does not fit the output format", "topic", e.record.Topic, "error", cause)
+	}
+	if e.errors.deadLetterTopic == "" {
+		return nil
+	}
+	if value == nil {
+		value = bson.Raw(bsoncore.NewDocumentBuilder().Build())
+	}
+	plain := newEncoder(extjson.Format{Mode: extjson.Relaxed})
+	deadKey, keyErr := plain.encode(format{name: formatJSON}, key)
+	deadValue, valueErr := plain.encode(format{name: formatJSON}, value)
+	if err := errors.Join(keyErr, valueErr); err != nil {
+		return connect.Fatal(fmt.Errorf("writing a dead letter: %w", err))
+	}
+	e.added++
+	return batch.Add(&connect.Record{Topic: e.errors.deadLetterTopic, Key: deadKey, Value: deadValue})
+}

@@ -1,0 +1,227 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"barnabas/connect"
+	"barnabas/internal/connect/drivers/mongoconn"
+)
+
+// source is a running task. It has a copier or a stream, or neither between the two.
+type source struct {
+	*connector
+	task       connect.SourceTask
+	deployment deployment
+	partition  connect.Position
+	emitter    *emitter
+
+	offset  offset // the last that was stored or marked, unless it is fresh
+	fresh   bool   // whether offset is a start that has not been committed
+	copier  *copier
+	changes changeStream
+
+	heartbeatAt    time.Time
+	heartbeatToken bson.Raw
+}
+
+// OpenSource finds the start of a new connector, so that it misses nothing once it is RUNNING.
+func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ connect.Source, err error) {
+	s := &source{connector: c, task: task, emitter: newEmitter(c, task)}
+	if s.partition, err = c.findPartition(task); err != nil {
+		return nil, connect.Fatal(err)
+	}
+	if s.offset, err = parseOffset(task.Committed(s.partition)); err != nil {
+		return nil, connect.Fatal(err)
+	}
+	if s.offset.copying && !c.mayCopy() {
+		task.Log().Warn("the copy of the existing documents stays incomplete, because startup.mode is no longer copy_existing")
+		s.offset.copying = false
+	}
+	if s.offset.token == nil && c.startupMode == modeCopy {
+		s.offset.copying = true
+	}
+	if s.deployment, err = c.dial(ctx, c.connection, task.Log()); err != nil {
+		return nil, err
+	}
+	if s.offset.token == nil {
+		if err := s.handle(s.findStart(ctx)); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+	}
+	return s, nil
+}
+
+func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
+	switch {
+	case s.offset.token == nil:
+		return s.handle(s.findStart(ctx))
+	case s.fresh: // invariant 2
+		s.fresh = false
+		return s.commit(batch, s.offset)
+	case s.offset.copying:
+		return s.handle(s.pollCopy(ctx, batch))
+	}
+	return s.handle(s.pollStream(ctx, batch))
+}
+
+// handle recovers from an error, or adds what the user can do about it.
+func (s *source) handle(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case mongoconn.Classify(err) == mongoconn.HistoryLost:
+		return s.recoverHistory(err)
+	case mongoconn.Code(err) == 10334 && !s.offset.copying: // BSONObjectTooLarge
+		return fmt.Errorf(`%w; an event has more than 16 MiB: end the key pipeline with the stage {"$changeStreamSplitLargeEvent": {}}`, err)
+	}
+	return err
+}
+
+// findStart asks the server for the token of the present, or of the configured time.
+func (s *source) findStart(ctx context.Context) error {
+	o := s.stream
+	if s.startupMode == modeTimestamp && !s.offset.copying {
+		o.At = s.startAt
+	}
+	changes, err := s.deployment.watch(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer changes.Close()
+	s.offset.token = slices.Clone(changes.Token())
+	s.fresh = true
+	return nil
+}
+
+func (s *source) pollCopy(ctx context.Context, batch connect.Batch) (err error) {
+	if s.copier == nil {
+		if s.copier, err = newCopier(ctx, s.connector, s.deployment, s.task.Log()); err != nil {
+			return err
+		}
+	}
+	s.task.Gauge("collections_to_copy", float64(len(s.copier.pending)))
+	if s.copier.done() {
+		s.copier = nil
+		return s.commit(batch, offset{token: s.offset.token}) // at once, so that a restart does not repeat the copy
+	}
+	for range s.maxPoll {
+		event, err := s.copier.next(ctx)
+		if event == nil || err != nil {
+			return err
+		}
+		if err := s.emitter.emit(ctx, batch, event); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *source) pollStream(ctx context.Context, batch connect.Batch) (err error) {
+	if s.changes == nil {
+		o := s.stream
+		o.After = s.offset.token
+		if s.changes, err = s.deployment.watch(ctx, o); err != nil {
+			return err
+		}
+	}
+	before := s.emitter.added
+	for range s.maxPoll {
+		event, err := s.changes.Next(ctx)
+		if err != nil {
+			return err
+		}
+		if event == nil {
+			break
+		}
+		if err := s.emitter.emit(ctx, batch, event); err != nil {
+			return err
+		}
+		if s.changes.Buffered() == 0 {
+			break
+		}
+	}
+	token := s.changes.Token()
+	if at, ok := mongoconn.TokenTime(token); ok {
+		s.task.Gauge("position_timestamp_seconds", float64(at.T))
+	}
+	if s.emitter.added == before && s.heartbeatDue(token) {
+		return s.heartbeat(batch, slices.Clone(token))
+	}
+	if bytes.Equal(token, s.offset.token) {
+		return nil
+	}
+	return s.mark(batch, offset{token: slices.Clone(token)})
+}
+
+func (s *source) mark(batch connect.Batch, o offset) error {
+	position, err := o.position()
+	if err != nil {
+		return err
+	}
+	s.offset = o
+	return batch.Mark(s.partition, position)
+}
+
+func (s *source) commit(batch connect.Batch, o offset) error {
+	if err := s.mark(batch, o); err != nil {
+		return err
+	}
+	return batch.Commit()
+}
+
+func (s *source) heartbeatDue(token bson.Raw) bool {
+	return s.heartbeatInterval > 0 && time.Since(s.heartbeatAt) > s.heartbeatInterval && !bytes.Equal(token, s.heartbeatToken)
+}
+
+// heartbeat writes a record whose key is the token, and marks the token.
+func (s *source) heartbeat(batch connect.Batch, token bson.Raw) error {
+	o := offset{token: token}
+	position, err := o.position()
+	if err != nil {
+		return err
+	}
+	text, _ := position["_id"].(string)
+	key := connect.StringValue(text).As(connect.Primitive(connect.String, false))
+	if err := batch.Add(&connect.Record{Topic: s.heartbeatTopic, Key: key, Value: connect.Null(connect.Primitive(connect.Bytes, true))}); err != nil {
+		return err
+	}
+	s.heartbeatAt = time.Now()
+	s.heartbeatToken = token
+	return s.mark(batch, o)
+}
+
+// recoverHistory fails the task, or makes the next Poll start a copy (invariant 5).
+func (s *source) recoverHistory(cause error) error {
+	if s.onHistoryLost != modeCopy {
+		return connect.Fatal(fmt.Errorf("the oplog no longer has the connector's position, so changes are missing; "+
+			"set change.stream.on.history.lost=copy_existing to copy the documents again, "+
+			"or give offset.partition.name a new value to start by startup.mode: %w", cause))
+	}
+	s.task.Log().Warn("the oplog no longer has the connector's position; the documents are copied again, and deletions since that position are missing", "error", cause)
+	s.closeReaders()
+	s.offset = offset{copying: true}
+	return nil
+}
+
+func (s *source) closeReaders() {
+	if s.changes != nil {
+		s.changes.Close()
+		s.changes = nil
+	}
+	if s.copier != nil {
+		s.copier.close()
+		s.copier = nil
+	}
+}
+
+func (s *source) Close() error {
+	s.closeReaders()
+	return s.deployment.Close()
+}
