@@ -303,14 +303,22 @@ func (s *sink) checkpoint(ctx context.Context) error {
 	if s.now().Sub(s.lastSure) < checkpointInterval {
 		return nil
 	}
-	return s.commit(ctx)
+	if err := s.reports.flush(ctx); err != nil {
+		return err
+	}
+	began := s.now()
+	if err := s.task.Commit(ctx, s.progress()); err != nil {
+		return connect.Retry(err) // The worker's next poll completes a rebalance, or closes the sink.
+	}
+	s.lastSure = began
+	return nil
 }
 
+// commit commits what is done.
 func (s *sink) commit(ctx context.Context) error {
 	if err := s.reports.flush(ctx); err != nil {
 		return err
 	}
-	s.lastSure = s.now()
 	return s.task.Commit(ctx, s.progress())
 }
 

@@ -161,10 +161,16 @@ func TestTaskThatLostItsPartitionsSendsNothing(t *testing.T) {
 	r.must(r.deliver(r.records("a=1")...))
 	r.pass(time.Minute)
 	r.worker.CommitError = errors.New("the member is unknown")
-	if err := r.put(r.records("a=2")...); !errors.Is(err, r.worker.CommitError) {
-		t.Errorf("the error is %v", err)
+	records := r.records("a=2")
+	for range 2 {
+		if err := r.put(records...); !errors.Is(err, r.worker.CommitError) || !connect.IsRetry(err) {
+			t.Errorf("the error is %v", err)
+		}
 	}
 	r.wantCalls("POST /in 1")
+	r.worker.CommitError = nil // as after a rebalance in which the task has kept its partitions
+	r.must(r.deliver(records...))
+	r.wantCalls("POST /in 1", "POST /in 2")
 }
 
 func TestEndlessResponseIsCutOff(t *testing.T) {
