@@ -1,5 +1,6 @@
 // Package jdbc holds the source and sink connectors that stand in for Confluent's JDBC connectors on
-// PostgreSQL, MySQL and MariaDB. docs/connect/jdbc.md describes them for users.
+// PostgreSQL, MySQL and MariaDB, and the sink that stands in for Debezium's. The two sinks share their task and
+// differ in how they make a plan. docs/connect/jdbc.md and jdbc-debezium.md describe them for users.
 //
 // Invariants:
 //
@@ -12,6 +13,8 @@
 //  4. A sink writes records in their order, and Put returns only when they are committed or rejected.
 //  5. With an offsets table, rows and offsets change in one transaction, and only from the offsets
 //     that this task last saw.
+//  6. A truncate event takes effect after all earlier records and before all later ones, in a transaction of its own.
+//  7. Debezium's sink stops, whatever errors.tolerance says, if a schema does not fit the settings or the table.
 //
 // A sink commits a value only if its column stores it unchanged. It checks each value against the column's
 // type, and each transaction confirms those types after its writes.
@@ -49,4 +52,10 @@
 //	sink_errors.go      naming the field that the server has refused
 //	sink_shapes.go      PostgreSQL's geometric types
 //	sink_offsets.go     the offsets table
+//	debezium_config.go  the keys of Debezium's sink
+//	debezium_event.go   what a record asks for, and of which table
+//	debezium_plan.go    its fields and primary key
+//	debezium_truncate.go  emptying a table
+//	debezium_types.go   maps, vectors and the other values that only this sink writes
+//	debezium_ddl.go     its column types and defaults
 package jdbc

@@ -13,13 +13,14 @@ import (
 	"barnabas/internal/connect/drivers/dbconn"
 )
 
-// Plugins returns the source and the sink.
+// Plugins returns the source and the sinks.
 func Plugins() []connect.Plugin {
 	return []connect.Plugin{
 		{Name: "io.confluent.connect.jdbc.JdbcSourceConnector", Aliases: []string{"io.aiven.connect.jdbc.JdbcSourceConnector"},
 			New: func() connect.Configurable { return new(sourceConnector) }},
 		{Name: "io.confluent.connect.jdbc.JdbcSinkConnector", Aliases: []string{"io.aiven.connect.jdbc.JdbcSinkConnector"},
 			New: func() connect.Configurable { return new(sinkConnector) }},
+		{Name: "io.debezium.connector.jdbc.JdbcSinkConnector", New: func() connect.Configurable { return new(debeziumConnector) }},
 	}
 }
 
@@ -30,6 +31,7 @@ type database struct {
 	url, user, password, dialect string
 	properties                   map[string]string
 	zoneName, calendarName       string
+	zoneKey                      string // the key that sets zoneName
 	quoting                      string
 
 	// Set by validation.
@@ -37,18 +39,23 @@ type database struct {
 	calendar calendar
 }
 
-func (d *database) define(k *connect.Keys) {
+func (d *database) defineURL(k *connect.Keys) {
 	k.Group("Database")
 	key := k.String(&d.url, "connection.url", "", "A jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb:// URL. It is treated as a secret if it contains a password.").Required()
 	if text, _ := k.Lookup("connection.url"); strings.Contains(strings.ToLower(text), "password") || strings.Contains(text, "@") {
 		key.Type("PASSWORD")
 	}
+}
+
+func (d *database) define(k *connect.Keys) {
+	d.defineURL(k)
 	k.String(&d.user, "connection.user", "", "The database user.").Importance("HIGH")
 	k.Password(&d.password, "connection.password", "The user's password.").Importance("HIGH")
 	k.Prefixed(&d.properties, "connection.", "Further parameters, as in the URL.").Type("PASSWORD")
 	k.String(&d.dialect, "dialect.name", "", "The SQL dialect, which must be that of the URL.").Importance("LOW").
 		OneOf("", "PostgreSqlDatabaseDialect", "MySqlDatabaseDialect", "GenericDatabaseDialect")
-	k.String(&d.zoneName, "db.timezone", "UTC", "The time zone of timestamp columns that have none. On MySQL it should be the server's.")
+	d.zoneKey = "db.timezone"
+	k.String(&d.zoneName, d.zoneKey, "UTC", "The time zone of timestamp columns that have none. On MySQL it should be the server's.")
 	k.String(&d.calendarName, "date.calendar.system", "LEGACY", "LEGACY reads and writes dates before 15 October 1582 in the Julian calendar, as java.util.Date does.").
 		OneOf("LEGACY", "PROLEPTIC_GREGORIAN").Importance("LOW")
 	k.String(&d.quoting, "quote.sql.identifiers", "always", "With never, names are folded to lower case on PostgreSQL, as unquoted names are. They are still quoted.").
@@ -117,7 +124,7 @@ func (d *database) openForTask(ctx context.Context, log *slog.Logger) (conn, err
 	}
 	c, err := d.open(ctx)
 	if my, ok := c.(*mysqlConn); ok && !my.inZone(d.calendar.zone) {
-		log.Warn("db.timezone differs from the session's time zone, so TIMESTAMP columns are shifted", "db.timezone", d.zoneName, "session.offset", my.zoneOffset)
+		log.Warn(d.zoneKey+" differs from the session's time zone, so TIMESTAMP columns are shifted", d.zoneKey, d.zoneName, "session.offset", my.zoneOffset)
 	}
 	return c, err
 }

@@ -45,6 +45,12 @@ type sink struct {
 	pending []row
 	writer  statementWriter
 
+	// Only Debezium's sink uses these. skip is the plan of the records that are not written, and
+	// variant is the buffer of planKey.variant.
+	skip    plan
+	layouts connect.SchemaCache[*valueLayout]
+	variant []byte
+
 	// warned holds the warnings about tables that have been logged, at most maxPlans.
 	warned map[string]bool
 	// unmatched counts the committed updates that matched no row.
@@ -60,7 +66,7 @@ type row struct {
 func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (connect.Sink, error) {
 	db, err := c.openForTask(ctx, task.Log())
 	if err != nil {
-		return nil, c.db.Explain(err)
+		return nil, c.explain(err)
 	}
 	s := &sink{sinkConnector: c, task: task, conn: db, plans: map[planKey]*plan{}, written: client.Offsets{}}
 	s.writer = statementWriter{sinkConnector: c, conn: db, log: task.Log(), warnOnce: s.warnOnce, encoder: encoder{sinkConnector: c}}
@@ -72,7 +78,7 @@ func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (co
 		s.offsets, err = c.openOffsets(ctx, db, task)
 	}
 	if err != nil {
-		return nil, errors.Join(c.db.Explain(err), db.Close())
+		return nil, errors.Join(c.explain(err), db.Close())
 	}
 	return s, nil
 }
@@ -98,7 +104,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	if _, ok := errors.AsType[verbatim](err); ok {
 		return err
 	}
-	return s.db.Explain(err)
+	return s.explain(err)
 }
 
 func (s *sink) put(ctx context.Context, records []connect.Record) error {
@@ -106,6 +112,12 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
 		record := &records[i]
 		plan, planErr := s.planFor(ctx, record)
+		if planErr == nil && plan.truncate {
+			if err := s.writeTruncate(ctx, row{record: record, plan: plan}); err != nil {
+				return err
+			}
+			continue
+		}
 		if planErr == nil {
 			s.pending = append(s.pending, row{record: record, plan: plan})
 			if len(s.pending) < s.batchSize {
@@ -208,7 +220,7 @@ func (v verbatim) Unwrap() error { return v.error }
 
 func (s *sink) reject(ctx context.Context, record *connect.Record, cause error) error {
 	// The cause is passed as text, since its class must not decide the task's fate.
-	if err := s.task.Reject(ctx, record, errors.New(cause.Error())); err != nil {
+	if err := s.task.Reject(ctx, record, errors.New(s.reword(cause.Error()))); err != nil {
 		return verbatim{err}
 	}
 	return s.commit(ctx, nil, []row{{record: record}})

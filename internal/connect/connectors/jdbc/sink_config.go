@@ -18,6 +18,8 @@ type sinkConnector struct {
 	placeholder, offsetsTableName              string
 
 	offsetsTable tableName // set by validation
+
+	debezium *debeziumMapping // nil in Confluent's sink
 }
 
 func (c *sinkConnector) Define(k *connect.Keys) {
@@ -75,7 +77,7 @@ func (c *sinkConnector) validateSink() (err error) {
 	if c.db != nil && c.db.ReadOnly {
 		return connect.Invalid("connection.url", "a sink cannot write with readOnly=true")
 	}
-	if c.stringColumn == "" {
+	if c.stringColumn == "" && c.debezium == nil {
 		return connect.Invalid("string.output.value.column.name", "it must not be empty")
 	}
 	if _, err := c.parseTable(c.tableFormat, "topic"); err != nil {

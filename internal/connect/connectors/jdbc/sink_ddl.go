@@ -113,7 +113,11 @@ func (s *sink) createTable(p *plan) (string, error) {
 	}
 	var definitions, keys []string
 	for i := range p.fields {
-		definition, err := s.defineColumn(&p.fields[i], i < p.keys)
+		role := roleValue
+		if i < p.keys {
+			role = roleKey
+		}
+		definition, err := s.defineColumn(&p.fields[i], role)
 		if err != nil {
 			return "", err
 		}
@@ -150,7 +154,7 @@ func (s *sink) alterTable(p *plan, columns []column) (string, error) {
 		case !f.schema.Optional() && f.schema.Default().IsNull():
 			return "", badRecordf("table %s has no column %s, and it cannot be added because the field is required and has no default", p.table, f.name)
 		}
-		definition, err := s.defineColumn(f, false)
+		definition, err := s.defineColumn(f, roleAdded)
 		if err != nil {
 			return "", err
 		}
@@ -167,10 +171,14 @@ func (s *sink) alterTable(p *plan, columns []column) (string, error) {
 	return "ALTER TABLE " + p.table.quoted(s.db.Dialect) + " " + strings.Join(additions, ", "), nil
 }
 
-func (s *sink) defineColumn(f *field, key bool) (string, error) {
+func (s *sink) defineColumn(f *field, role columnRole) (string, error) {
 	if err := s.checkName(f.name); err != nil {
 		return "", err
 	}
+	if s.debezium != nil {
+		return s.defineDebeziumColumn(f, role)
+	}
+	key := role == roleKey
 	sqlType := postgresType(f.format, f.schema)
 	if my, ok := s.conn.(*mysqlConn); ok {
 		sqlType = mysqlType(f.format, f.schema)

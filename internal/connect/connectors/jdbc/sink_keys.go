@@ -76,7 +76,7 @@ func (s *sink) warnOnce(p *plan, message, remedy string, details ...any) {
 		s.warned = map[string]bool{}
 	}
 	s.warned[key] = true
-	s.task.Log().With(details...).Warn(message, "table", p.table.String(), "remedy", remedy)
+	s.task.Log().With(details...).Warn(s.reword(message), "table", p.table.String(), "remedy", s.reword(remedy))
 }
 
 const mysqlViewQuery = "SELECT 1 FROM information_schema.TABLES WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA = COALESCE(NULLIF(?, ''), DATABASE()) AND TABLE_NAME = ?"

@@ -16,13 +16,15 @@ type planKey struct {
 	topic      string
 	key, value *connect.Schema
 	delete     bool
+	variant    string // see appendVariant
 }
 
 // plan says how records of one shape are written to one table.
 type plan struct {
-	table  tableName
-	delete bool
-	// fields holds the primary key's fields first.
+	table    tableName
+	delete   bool
+	truncate bool
+	// fields holds the primary key's fields first. Without any, the records are not written.
 	fields     []field
 	keys       int
 	columns    []column // of the fields
@@ -52,13 +54,16 @@ const (
 	fromTopic
 	fromPartition
 	fromOffset
+	fromNestedField
+	fromHeader
 )
 
 type field struct {
 	name   string
 	schema *connect.Schema
 	origin origin
-	index  int // within the key or value
+	index  int   // within the key, the value or the headers
+	path   []int // from the value to the struct with a nested field
 	format format
 	column column // of the table
 }
@@ -73,6 +78,14 @@ func (f *field) of(r *connect.Record) connect.Value {
 		return r.Value
 	case fromKey:
 		return r.Key
+	case fromNestedField:
+		parent := r.Value
+		for _, index := range f.path {
+			parent = parent.Elements()[index]
+		}
+		return parent.Elements()[f.index]
+	case fromHeader:
+		return r.Headers[f.index].Value
 	case fromTopic:
 		return connect.StringValue(r.Topic)
 	case fromPartition:
@@ -90,6 +103,9 @@ func schemaOf(v connect.Value) *connect.Schema {
 }
 
 func (s *sink) planFor(ctx context.Context, r *connect.Record) (*plan, error) {
+	if s.debezium != nil {
+		return s.debeziumPlanFor(ctx, r)
+	}
 	key := planKey{topic: r.Topic, delete: r.Value.IsNull()}
 	if s.pkMode == "record_key" {
 		key.key = schemaOf(r.Key)
@@ -112,6 +128,11 @@ func (s *sink) planFor(ctx context.Context, r *connect.Record) (*plan, error) {
 	if err := s.matchTable(ctx, p); err != nil {
 		return nil, err
 	}
+	s.remember(key, p)
+	return p, nil
+}
+
+func (s *sink) remember(key planKey, p *plan) {
 	// A plan without columns deletes from a table that a later record may create.
 	if len(p.fields) > 0 {
 		if len(s.plans) >= maxPlans {
@@ -119,7 +140,6 @@ func (s *sink) planFor(ctx context.Context, r *connect.Record) (*plan, error) {
 		}
 		s.plans[key] = p
 	}
-	return p, nil
 }
 
 func (s *sink) newPlan(key planKey) (p *plan, err error) {

@@ -89,6 +89,12 @@ func (w *statementWriter) write(ctx context.Context, rows []row) error {
 	w.bytes = 0
 	w.keys = w.keys[:0]
 	for _, r := range rows {
+		if r.plan.truncate { // it is the only row
+			return w.truncate(ctx, r.plan.table)
+		}
+		if len(r.plan.fields) == 0 {
+			continue
+		}
 		if r.plan != w.plan || w.bytes >= maxStatementBytes || len(w.params) >= min(maxStatementParams, maxStatementRows*len(r.plan.fields)) {
 			if err := w.flush(ctx, len(w.params)); err != nil {
 				return err

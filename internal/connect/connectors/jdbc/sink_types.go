@@ -13,6 +13,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/codec"
+	"barnabas/internal/connect/convert/jsonvalue"
 	"barnabas/internal/connect/convert/unavailable"
 )
 
@@ -41,6 +42,14 @@ const (
 	classGeometry
 	classShape // PostgreSQL's other geometric types
 	classArray
+
+	// Only Debezium's sink has these.
+	classUnsigned
+	classZonedTime
+	classMap
+	classHstoreJSON
+	classVector
+	classSparseVector
 )
 
 // format says how the values of a field are written.
@@ -200,6 +209,7 @@ type encoder struct {
 	*sinkConnector
 	scratch []byte
 	numbers decimals
+	json    jsonvalue.Encoder
 }
 
 // keep makes grown the scratch buffer and returns what was appended to it as a parameter.
@@ -217,6 +227,9 @@ func (e *encoder) encode(f format, v connect.Value, target *column) (param, erro
 		return param{}, nil
 	}
 	f.class = f.classFor(v, target)
+	if f.class > classArray {
+		return e.encodeDebezium(f, v, target)
+	}
 	p, err := e.convert(f, v, target)
 	if err != nil {
 		return param{}, err

@@ -107,6 +107,10 @@ func (r *Registry) Find(class string, kinds ...Kind) (Entry, error) {
 		// AvroConverter alone means Confluent's class, as it does in configurations of earlier releases.
 		short = slices.DeleteFunc(short, func(e Entry) bool { return strings.HasPrefix(e.Name, "io.apicurio.") })
 	}
+	if len(short) > 1 {
+		// So does JdbcSinkConnector.
+		short = slices.DeleteFunc(short, func(e Entry) bool { return e.Name == "io.debezium.connector.jdbc.JdbcSinkConnector" })
+	}
 	switch len(short) {
 	case 1:
 		return short[0], nil
