@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // DebeziumVersion is the release that change data capture is compared with.
@@ -36,16 +37,36 @@ func InstallMongoKafka() (string, error) {
 	}, "plugins")
 }
 
+// InstallDebeziumJDBC is InstallDebezium for the JDBC sink. The subdirectory is jdbc.
+func InstallDebeziumJDBC() (string, error) {
+	// Maven Central lacks a part of the Hibernate release that the sink names, so a later one of the same series replaces it.
+	const version, hibernate = "3.6.0.Final", "7.2.19.Final"
+	const exclusion = "<exclusions><exclusion><groupId>org.hibernate</groupId><artifactId>*</artifactId></exclusion></exclusions>"
+	return installed([]string{"debezium", "jdbc", version, hibernate}, func(dir string) error {
+		return copyDependencies(dir, "plugins/jdbc", dependency("io.debezium", "debezium-connector-jdbc", version)+exclusion,
+			dependency("org.hibernate.orm", "hibernate-core", hibernate), dependency("org.hibernate.orm", "hibernate-agroal", hibernate))
+	}, "plugins")
+}
+
 // copyJars puts an artifact and its dependencies into a subdirectory of dir.
 func copyJars(dir, subdirectory, group, artifact, version string) error {
+	return copyDependencies(dir, subdirectory, dependency(group, artifact, version))
+}
+
+func dependency(group, artifact, version string) string {
+	return fmt.Sprintf("<groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version>", group, artifact, version)
+}
+
+// copyDependencies is copyJars for the contents of several dependency elements.
+func copyDependencies(dir, subdirectory string, dependencies ...string) error {
 	pom := fmt.Sprintf(`<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>barnabas.test</groupId><artifactId>plugin</artifactId><version>1</version>
   <dependencies><dependency>
-    <groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version>
+    %s
   </dependency></dependencies>
 </project>
-`, group, artifact, version)
+`, strings.Join(dependencies, "</dependency><dependency>"))
 	if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
 		return err
 	}
