@@ -71,6 +71,11 @@ func driverOptions(config Config, uri *URI, log *slog.Logger) (*options.ClientOp
 		}
 		return nil, connect.Fatal(err)
 	}
+	// The Java driver stays with a single host. Its users rely on that where members call themselves
+	// by names that the worker cannot reach.
+	if uri.Scheme == "mongodb" && len(uri.Hosts) == 1 && o.Direct == nil && o.ReplicaSet == nil && uri.Option("loadBalanced") != "true" {
+		o.SetDirect(true)
+	}
 	if config.User != "" {
 		o.SetAuth(options.Credential{AuthMechanism: uri.Option("authMechanism"), AuthSource: cmp.Or(uri.Option("authSource"), config.AuthSource),
 			Username: config.User, Password: config.Password, PasswordSet: true})
