@@ -26,7 +26,7 @@ public class Tasks {
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             ObjectNode response = JSON.createObjectNode();
             try {
-                handle(JSON.readTree(line), response.putArray("Events"));
+                handle(JSON.readTree(line), response);
             } catch (Throwable e) {
                 var causes = new StringJoiner(": ");
                 for (Throwable cause = e; cause != null; cause = cause.getCause()) {
@@ -40,12 +40,12 @@ public class Tasks {
         Runtime.getRuntime().halt(0);
     }
 
-    static void handle(JsonNode request, ArrayNode events) throws Exception {
+    static void handle(JsonNode request, ObjectNode response) throws Exception {
         int id = request.get("Task").asInt();
         switch (request.get("Action").asText()) {
             case "start" -> start(id, JSON.treeToValue(request.get("Config"), HashMap.class));
             case "stop" -> TASKS.remove(id).stop();
-            default -> poll(TASKS.get(id), events);
+            default -> poll(TASKS.get(id), response);
         }
     }
 
@@ -62,7 +62,8 @@ public class Tasks {
         return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (p, m, a) -> results.get(m.getName())));
     }
 
-    static void poll(SourceTask task, ArrayNode events) throws Exception {
+    static void poll(SourceTask task, ObjectNode response) throws Exception {
+        ArrayNode events = response.putArray("Events");
         for (SourceRecord r : Objects.requireNonNullElse(task.poll(), List.<SourceRecord>of())) {
             ObjectNode event = JSON.createObjectNode().put("Topic", r.topic());
             put(event, "Key", r.keySchema(), r.key());
@@ -73,6 +74,7 @@ public class Tasks {
             }
             event.set("Offset", JSON.valueToTree(r.sourceOffset()));
             events.add(event);
+            response.set("Partition", JSON.valueToTree(r.sourcePartition()));
         }
     }
 

@@ -90,21 +90,34 @@ type Machine struct {
 // last warnings if that has failed.
 func Start(t *testing.T, kind string) *Machine {
 	t.Helper()
+	artifact := map[string]string{"postgresql": "postgres", "mysql": "mysql", "mariadb": "mariadb"}[kind]
+	class := map[string]string{"postgresql": "PostgresConnector", "mysql": "MySqlConnector", "mariadb": "MariaDbConnector"}[kind]
+	plugins, err := kit.InstallDebezium(artifact)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defaults := map[string]string{"connector.class": "io.debezium.connector." + kind + "." + class, "name": "test", "poll.interval.ms": "20"}
+	if kind != "postgresql" {
+		defaults["schema.history.internal"] = "io.debezium.relational.history.MemorySchemaHistory"
+	}
+	return Launch(t, filepath.Join(plugins, artifact), defaults)
+}
+
+// Launch starts a machine for any source connector whose jars are in a directory. The defaults,
+// which name its class, are added to the configuration of each task.
+func Launch(t *testing.T, jars string, defaults map[string]string) *Machine {
+	t.Helper()
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	artifact := map[string]string{"postgresql": "postgres", "mysql": "mysql", "mariadb": "mariadb"}[kind]
-	class := map[string]string{"postgresql": "PostgresConnector", "mysql": "MySqlConnector", "mariadb": "MariaDbConnector"}[kind]
 	apache, err := kit.InstallApache()
-	check(err)
-	plugins, err := kit.InstallDebezium(artifact)
 	check(err)
 	source := filepath.Join(t.TempDir(), "Tasks.java")
 	check(os.WriteFile(source, program, 0o600))
-	cmd := apache.ProgramWith(filepath.Join(plugins, artifact), "768m", "-Duser.timezone=UTC", "-Dfile.encoding=UTF-8", source)
+	cmd := apache.ProgramWith(jars, "768m", "-Duser.timezone=UTC", "-Dfile.encoding=UTF-8", source)
 	var log bytes.Buffer
 	cmd.Stderr = &log
 	stdin, err := cmd.StdinPipe()
@@ -119,12 +132,8 @@ func Start(t *testing.T, kind string) *Machine {
 			t.Logf("log of Debezium:\n%s", log.Bytes()[max(0, log.Len()-4096):])
 		}
 	})
-	m := &Machine{requests: json.NewEncoder(stdin), responses: json.NewDecoder(stdout)}
+	m := &Machine{defaults: defaults, requests: json.NewEncoder(stdin), responses: json.NewDecoder(stdout)}
 	m.responses.UseNumber()
-	m.defaults = map[string]string{"connector.class": "io.debezium.connector." + kind + "." + class, "name": "test", "poll.interval.ms": "20"}
-	if kind != "postgresql" {
-		m.defaults["schema.history.internal"] = "io.debezium.relational.history.MemorySchemaHistory"
-	}
 	return m
 }
 
@@ -132,6 +141,8 @@ func Start(t *testing.T, kind string) *Machine {
 type Task struct {
 	// Events holds all that the task has delivered.
 	Events []Event
+	// Partition is the source partition of the last of them.
+	Partition map[string]any
 
 	machine *Machine
 	id      int
@@ -172,13 +183,17 @@ func (k *Task) request(action string, config map[string]string) error {
 		return fmt.Errorf("sending a request to Debezium: %w", err)
 	}
 	var response struct {
-		Events []Event
-		Error  string
+		Events    []Event
+		Partition map[string]any
+		Error     string
 	}
 	if err := k.machine.responses.Decode(&response); err != nil {
 		return fmt.Errorf("reading the response of Debezium: %w", err)
 	}
 	k.Events = append(k.Events, response.Events...)
+	if response.Partition != nil {
+		k.Partition = response.Partition
+	}
 	if response.Error != "" {
 		return errors.New(response.Error)
 	}
