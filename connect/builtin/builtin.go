@@ -6,6 +6,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc/mysql"
 	"barnabas/internal/connect/connectors/cdc/postgres"
+	"barnabas/internal/connect/connectors/datagen"
 	"barnabas/internal/connect/connectors/elasticsearch"
 	"barnabas/internal/connect/connectors/file"
 	"barnabas/internal/connect/connectors/httpsink"
@@ -35,5 +36,6 @@ func All() []connect.Plugin {
 	all = append(all, mqtt.Plugins()...)
 	all = append(all, elasticsearch.Plugins()...)
 	all = append(all, httpsink.Plugins()...)
+	all = append(all, datagen.Plugins()...)
 	return all
 }

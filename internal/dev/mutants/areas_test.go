@@ -30,6 +30,7 @@ var areas = []area{
 	{name: "bucket", trees: []string{bucketDir}, faults: bucketFaults},
 	{name: "sources", faults: sourcesFaults, trees: []string{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},
+	{name: "datagen", trees: []string{datagenDir}, faults: datagenFaults},
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "sharegroups", trees: []string{shareGroupDir, shareOffsetsDir}, faults: shareGroupFaults},
 	{name: "sharestate", trees: []string{shareShardDir, shareStoreDir}, faults: shareStateFaults},
