@@ -118,10 +118,12 @@ func (p *parser) enter() {
 	}
 }
 
-// document reads the members after an opening brace. As in Java, the commas are optional.
+// document reads the members after an opening brace. As in Java, the commas are optional,
+// and one may stand before the first member or after the last.
 func (p *parser) document() bson.Type {
 	start := p.reserveLength()
 	p.enter()
+	p.skip(',')
 	var names nameFilter
 	suspect := false
 	for !p.failed() && !p.skip('}') {
@@ -192,6 +194,7 @@ func (p *parser) mergeDuplicates(start int) {
 func (p *parser) array() bson.Type {
 	start := p.reserveLength()
 	p.enter()
+	p.skip(',')
 	for i := int64(0); !p.failed() && !p.skip(']'); i++ {
 		element := len(p.out)
 		p.out = append(p.out, 0)
