@@ -26,6 +26,11 @@
 //	outbox.go           EventRouter
 //	outbox_json.go      expansion of an outbox event's JSON payload
 //	logical_router.go   ByLogicalTableRouter, ToLogicalTopicRouter
+//	mongodb_unwrap.go   ExtractNewDocumentState, UnwrapFromMongoDbEnvelope
+//	mongodb_outbox.go   MongoEventRouter
+//	mongodb_members.go  reading and editing the members of a BSON document
+//	mongodb_shape.go    the schema of a BSON document
+//	mongodb_struct.go   a BSON document as a struct
 //	iceberg_debezium.go Apache Iceberg's DebeziumTransform
 //	iceberg_copy_value.go Apache Iceberg's CopyValue
 package transform

@@ -128,7 +128,7 @@ func (t *logicalRouter) rewriteEvent(event connect.Value, route *logicalRoute, t
 // renamed projects all fields of s onto the first of the given ones, under a new name.
 func (t *logicalRouter) renamed(s *connect.Schema, name string, fields []connect.Field) (p projection, err error) {
 	spec := s.Spec()
-	spec.Name = t.adjust(name)
+	spec.Name = adjustName(name, t.adjustment, ".")
 	spec.Fields = fields
 	spec.Default = connect.Value{}
 	for i := range s.Fields() {
@@ -138,17 +138,18 @@ func (t *logicalRouter) renamed(s *connect.Schema, name string, fields []connect
 	return p, err
 }
 
-func (t *logicalRouter) adjust(name string) string {
-	if t.adjustment == "none" {
+// adjustName replaces the characters that Avro forbids. Those in allowed stay, except at the start.
+func adjustName(name, mode, allowed string) string {
+	if mode == "none" {
 		return name
 	}
 	var out strings.Builder
 	for i, c := range utf16.Encode([]rune(name)) {
 		digit := '0' <= c && c <= '9'
 		switch {
-		case 'a' <= c|0x20 && c|0x20 <= 'z', i > 0 && (digit || c == '.'):
+		case 'a' <= c|0x20 && c|0x20 <= 'z', i > 0 && (digit || strings.ContainsRune(allowed, rune(c))):
 			out.WriteByte(byte(c))
-		case t.adjustment == "avro_unicode":
+		case mode == "avro_unicode":
 			fmt.Fprintf(&out, "_u%04x", c)
 		case digit:
 			out.WriteString("_" + string(rune(c)))

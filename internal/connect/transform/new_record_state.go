@@ -34,24 +34,30 @@ func typedField(v connect.Value, name string, t connect.Type) (connect.Value, er
 	return field, err
 }
 
-// newRecordState is ExtractNewRecordState, which replaces a change event with its row.
-type newRecordState struct {
+// unwrapper is what ExtractNewRecordState and ExtractNewDocumentState share: the handling of
+// deletes, and the fields of the event that they add.
+type unwrapper struct {
 	builder
-	// earlierDefaults is set for UnwrapFromEnvelope, its first name, which drops deletes by default.
+	// earlierDefaults is set for a transform's first name, under which it drops deletes by default.
 	earlierDefaults bool
 	// deletes is "drop", "tombstone", "rewrite" or "delete-to-tombstone".
 	deletes                   string
 	keepTombstones            bool
-	routeBy                   string
 	addedFields, addedHeaders []eventReference
-	marker                    insertField // adds __deleted
+	plans                     connect.SchemaCache[*eventPlan]
+}
+
+// newRecordState is ExtractNewRecordState, which replaces a change event with its row.
+type newRecordState struct {
+	unwrapper
+	routeBy string
+	marker  insertField // adds __deleted
 
 	dropHeader                  string
 	dropFromKey, dropIfOptional bool
 	dropKey                     []byte
 	removers                    textCache[*replaceField]
 
-	plans  connect.SchemaCache[*eventPlan]
 	topics textCache[string]
 }
 
@@ -70,8 +76,25 @@ type eventPlan struct {
 }
 
 func (t *newRecordState) Define(k *connect.Keys) {
-	var fields, headers []string
-	var mode, oldMode, fieldPrefix, headerPrefix string
+	defineEarlier := t.defineDeletes(k)
+	k.String(&t.routeBy, "route.by.field", "", "Column whose value replaces the topic name.").Importance("LOW")
+	t.defineAdded(k)
+	k.String(&t.dropHeader, "drop.fields.header.name", "", "Header with an array of the columns to remove.").Importance("LOW")
+	k.Bool(&t.dropFromKey, "drop.fields.from.key", false, "Whether those columns are removed from the key too.").Importance("LOW")
+	k.Bool(&t.dropIfOptional, "drop.fields.keep.schema.compatible", true, "Whether only optional columns are removed.").Importance("LOW")
+	t.marker.defineUseDefaults(k)
+	defineEarlier()
+	k.Refuse("add.source.fields", "use add.fields")
+	k.Refuse("operation.header", "use add.headers=op", "false")
+	k.Validate(func() error {
+		t.marker.add(attributeStatic, "__deleted")
+		return nil
+	})
+}
+
+// defineDeletes defines the present key. Its result starts the group of the earlier keys and defines them.
+func (t *unwrapper) defineDeletes(k *connect.Keys) (defineEarlier func()) {
+	var mode, oldMode string
 	var dropTombstones bool
 	defaultMode := "tombstone"
 	dropDeletes := true
@@ -81,21 +104,7 @@ func (t *newRecordState) Define(k *connect.Keys) {
 	}
 	k.String(&mode, "delete.tombstone.handling.mode", defaultMode, "What becomes of a delete event and its tombstone.").
 		OneOf("drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone")
-	k.String(&t.routeBy, "route.by.field", "", "Column whose value replaces the topic name.").Importance("LOW")
-	k.String(&fieldPrefix, "add.fields.prefix", "__", "Prefix of the added fields.").Importance("LOW")
-	k.List(&fields, "add.fields", "", "Fields of the event to add to the row, such as op, table or source.ts_ms:new_name.").Importance("LOW")
-	k.String(&headerPrefix, "add.headers.prefix", "__", "Prefix of the added headers.").Importance("LOW")
-	k.List(&headers, "add.headers", "", "Fields of the event to add as headers, written as in add.fields.").Importance("LOW")
-	k.String(&t.dropHeader, "drop.fields.header.name", "", "Header with an array of the columns to remove.").Importance("LOW")
-	k.Bool(&t.dropFromKey, "drop.fields.from.key", false, "Whether those columns are removed from the key too.").Importance("LOW")
-	k.Bool(&t.dropIfOptional, "drop.fields.keep.schema.compatible", true, "Whether only optional columns are removed.").Importance("LOW")
-	t.marker.defineUseDefaults(k)
-	k.Group("Earlier versions of Debezium")
-	k.String(&oldMode, "delete.handling.mode", "drop", "What becomes of a delete event. It counts if it or drop.tombstones is set, and delete.tombstone.handling.mode is not.").OneOf("drop", "rewrite", "none").Importance("LOW")
-	k.Bool(&dropTombstones, "drop.tombstones", true, "Whether tombstones are dropped. It counts when delete.handling.mode does.").Importance("LOW")
-	k.Refuse("add.source.fields", "use add.fields")
-	k.Refuse("operation.header", "use add.headers=op", "false")
-	k.Validate(func() (err error) {
+	k.Validate(func() error {
 		isSet := func(name string) bool { _, set := k.Lookup(name); return set }
 		t.deletes, t.keepTombstones = strings.CutSuffix(mode, "-with-tombstone")
 		if !dropDeletes && !isSet("delete.handling.mode") {
@@ -105,7 +114,23 @@ func (t *newRecordState) Define(k *connect.Keys) {
 			t.deletes = strings.Replace(oldMode, "none", "tombstone", 1)
 			t.keepTombstones = !dropTombstones
 		}
-		t.marker.add(attributeStatic, "__deleted")
+		return nil
+	})
+	return func() {
+		k.Group("Earlier versions of Debezium")
+		k.String(&oldMode, "delete.handling.mode", "drop", "What becomes of a delete event. It counts if it or drop.tombstones is set, and delete.tombstone.handling.mode is not.").OneOf("drop", "rewrite", "none").Importance("LOW")
+		k.Bool(&dropTombstones, "drop.tombstones", true, "Whether tombstones are dropped. It counts when delete.handling.mode does.").Importance("LOW")
+	}
+}
+
+func (t *unwrapper) defineAdded(k *connect.Keys) {
+	var fields, headers []string
+	var fieldPrefix, headerPrefix string
+	k.String(&fieldPrefix, "add.fields.prefix", "__", "Prefix of the added fields.").Importance("LOW")
+	k.List(&fields, "add.fields", "", "Fields of the event to add to the row, such as op, table or source.ts_ms:new_name.").Importance("LOW")
+	k.String(&headerPrefix, "add.headers.prefix", "__", "Prefix of the added headers.").Importance("LOW")
+	k.List(&headers, "add.headers", "", "Fields of the event to add as headers, written as in add.fields.").Importance("LOW")
+	k.Validate(func() (err error) {
 		t.addedFields, err = parseReferences("add.fields", fieldPrefix, fields)
 		if err != nil {
 			return err
@@ -182,34 +207,48 @@ func (f eventField) read(envelope connect.Value) connect.Value {
 	return envelope.Elements()[f.index].As(f.Schema)
 }
 
+// addTombstoneHeaders adds the one header that is known without an event.
+func (t *unwrapper) addTombstoneHeaders(r *connect.Record) {
+	for _, ref := range t.addedHeaders {
+		if ref.field == "op" {
+			op := connect.StringValue("d").As(connect.Primitive(connect.String, false))
+			r.Headers = append(t.copyHeaders(r.Headers, 1), connect.Header{Key: ref.as, Value: op})
+		}
+	}
+}
+
+func (t *unwrapper) plan(envelope *connect.Schema) (*eventPlan, error) {
+	return t.plans.Get(envelope, func(s *connect.Schema) (*eventPlan, error) {
+		fields, errFields := resolveReferences(s, t.addedFields)
+		headers, errHeaders := resolveReferences(s, t.addedHeaders)
+		return &eventPlan{fields: fields, headers: headers}, errors.Join(errFields, errHeaders)
+	})
+}
+
+// addHeaders needs a record whose value is still the event.
+func (t *unwrapper) addHeaders(r *connect.Record, plan *eventPlan) {
+	if len(plan.headers) > 0 {
+		r.Headers = t.copyHeaders(r.Headers, len(plan.headers))
+		for _, h := range plan.headers {
+			r.Headers = append(r.Headers, connect.Header{Key: h.Name, Value: h.read(r.Value)})
+		}
+	}
+}
+
 func (t *newRecordState) Apply(ctx context.Context, r *connect.Record) (bool, error) {
 	if r.Value.IsNull() {
-		for _, ref := range t.addedHeaders {
-			if ref.field == "op" {
-				op := connect.StringValue("d").As(connect.Primitive(connect.String, false))
-				r.Headers = append(t.copyHeaders(r.Headers, 1), connect.Header{Key: ref.as, Value: op})
-			}
-		}
+		t.addTombstoneHeaders(r)
 		return t.keepTombstones, nil
 	}
 	if !isEnvelope(r.Value) {
 		return true, nil
 	}
-	plan, err := t.plans.Get(r.Value.Schema(), func(s *connect.Schema) (*eventPlan, error) {
-		fields, errFields := resolveReferences(s, t.addedFields)
-		headers, errHeaders := resolveReferences(s, t.addedHeaders)
-		return &eventPlan{fields: fields, headers: headers}, errors.Join(errFields, errHeaders)
-	})
+	plan, err := t.plan(r.Value.Schema())
 	if err != nil {
 		return false, err
 	}
 	out := *r
-	if len(plan.headers) > 0 {
-		out.Headers = t.copyHeaders(r.Headers, len(plan.headers))
-		for _, h := range plan.headers {
-			out.Headers = append(out.Headers, connect.Header{Key: h.Name, Value: h.read(r.Value)})
-		}
-	}
+	t.addHeaders(&out, plan)
 	keep, err := t.unwrap(&out, plan)
 	keep = keep && err == nil
 	if keep {
@@ -276,7 +315,7 @@ func (t *newRecordState) route(r *connect.Record, row connect.Value) error {
 	return err
 }
 
-func (t *newRecordState) addFields(r *connect.Record, plan *eventPlan, event connect.Value) error {
+func (t *unwrapper) addFields(r *connect.Record, plan *eventPlan, event connect.Value) error {
 	if r.Value.IsNull() {
 		return nil
 	}

@@ -57,18 +57,22 @@ func (t *eventRouter) Define(k *connect.Keys) {
 	k.String(&t.expander.nulls, "table.json.payload.null.behavior", "ignore", "Whether a JSON null is omitted or becomes optional BYTES.").OneOf("ignore", "optional_bytes")
 	k.String(&t.expander.emptyArrays, "table.json.payload.empty.array.behavior", "ignore", "Whether an empty JSON array is omitted or becomes an array of optional strings.").OneOf("ignore", "optional_string")
 	k.Refuse("field.name.adjustment.mode", "the names in a JSON payload are not changed; rename fields with ReplaceField", "none")
+	t.defineRouter(k)
+	k.Validate(func() error {
+		if _, set := k.Lookup("table.field.additional.missing"); !set && !errorOnMissing {
+			t.onMissing = "ignore"
+		}
+		return errors.Join(t.parsePlacements("table.fields.additional.placement", placements), t.topics.compile("route.topic.regex", "route.topic.replacement"))
+	})
+}
+
+func (t *eventRouter) defineRouter(k *connect.Keys) {
 	k.Group("Router")
 	k.String(&t.routeColumn, "route.by.field", "aggregatetype", "Column from which the topic name is made.").Importance("HIGH")
 	k.String(&t.topics.regex, "route.topic.regex", "(?<routedByValue>.*)", "Java regular expression for the value of that column.").Importance("LOW")
 	k.String(&t.topics.replacement, "route.topic.replacement", "outbox.event.${routedByValue}", "Topic name, in which $1 or ${name} stands for a group.").Importance("HIGH")
 	k.Bool(&t.tombstones, "route.tombstone.on.empty.payload", false, "Whether a null or blank payload makes a tombstone.").Importance("HIGH")
 	k.NoEffect("the worker creates no tracing spans", "tracing.")
-	k.Validate(func() error {
-		if _, set := k.Lookup("table.field.additional.missing"); !set && !errorOnMissing {
-			t.onMissing = "ignore"
-		}
-		return errors.Join(t.parsePlacements(placements), t.topics.compile("route.topic.regex", "route.topic.replacement"))
-	})
 }
 
 // SetLog receives the log of the task, before the first record.
@@ -76,7 +80,7 @@ func (t *eventRouter) SetLog(log *slog.Logger) { t.log = log }
 
 func (t *eventRouter) logger() *slog.Logger { return cmp.Or(t.log, slog.Default()) }
 
-func (t *eventRouter) parsePlacements(items []string) error {
+func (t *eventRouter) parsePlacements(key string, items []string) error {
 	for _, item := range items {
 		parts := append(strings.Split(item, ":"), "", "")
 		p := placement{
@@ -85,7 +89,7 @@ func (t *eventRouter) parsePlacements(items []string) error {
 			as:     strings.TrimSpace(parts[2]),
 		}
 		if len(parts) > 5 || !slices.Contains([]string{"header", "envelope", "partition"}, p.in) {
-			return connect.Invalid("table.fields.additional.placement", "%q is not column:placement[:name] with the placement header, envelope or partition", item)
+			return connect.Invalid(key, "%q is not column:placement[:name] with the placement header, envelope or partition", item)
 		}
 		p.as = cmp.Or(p.as, p.column)
 		t.placements = append(t.placements, p)
@@ -94,10 +98,8 @@ func (t *eventRouter) parsePlacements(items []string) error {
 	return nil
 }
 
-func (t *eventRouter) Apply(ctx context.Context, r *connect.Record) (bool, error) {
-	if !isEnvelope(r.Value) {
-		return !r.Value.IsNull(), nil
-	}
+// isInsert reports whether r is an event that adds to the outbox.
+func (t *eventRouter) isInsert(ctx context.Context, r *connect.Record) (bool, error) {
 	op, err := typedField(r.Value, "op", connect.String)
 	switch {
 	case err != nil, op.Text() == "d":
@@ -111,6 +113,16 @@ func (t *eventRouter) Apply(ctx context.Context, r *connect.Record) (bool, error
 		}
 		t.logger().Log(ctx, level, "dropping an update of an outbox table, which expects only inserts and deletes", "topic", r.Topic)
 		return false, nil
+	}
+	return true, nil
+}
+
+func (t *eventRouter) Apply(ctx context.Context, r *connect.Record) (bool, error) {
+	if !isEnvelope(r.Value) {
+		return !r.Value.IsNull(), nil
+	}
+	if inserted, err := t.isInsert(ctx, r); !inserted {
+		return false, err
 	}
 	row, err := typedField(r.Value, "after", connect.Struct)
 	if err == nil && row.IsNull() {

@@ -6,6 +6,7 @@ import "barnabas/connect"
 func Plugins() []connect.Plugin {
 	const apache, debezium = "org.apache.kafka.connect.transforms.", "io.debezium.transforms."
 	const iceberg, tabular = "org.apache.iceberg.connect.transforms.", "io.tabular.iceberg.connect.transforms."
+	const mongodb = "io.debezium.connector.mongodb.transforms."
 	type instance = connect.Configurable
 	all := []connect.Plugin{
 		{Name: apache + "DropHeaders", New: func() instance { return new(dropHeaders) }},
@@ -18,11 +19,14 @@ func Plugins() []connect.Plugin {
 		{Name: apache + "predicates.RecordIsTombstone", New: func() instance { return recordIsTombstone{} }},
 		{Name: apache + "predicates.TopicNameMatches", New: func() instance { return new(topicNameMatches) }},
 		{Name: debezium + "ExtractNewRecordState", New: func() instance { return new(newRecordState) }},
-		{Name: debezium + "UnwrapFromEnvelope", New: func() instance { return &newRecordState{earlierDefaults: true} }},
+		{Name: debezium + "UnwrapFromEnvelope", New: func() instance { return &newRecordState{unwrapper: unwrapper{earlierDefaults: true}} }},
 		{Name: debezium + "TimezoneConverter", New: func() instance { return new(timezoneConverter) }},
 		{Name: debezium + "outbox.EventRouter", New: func() instance { return new(eventRouter) }},
 		{Name: debezium + "ByLogicalTableRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__physicalTableIdentifier"} }},
 		{Name: debezium + "ToLogicalTopicRouter", New: func() instance { return &logicalRouter{keyField: "__dbz__sourceIdentifier"} }},
+		{Name: mongodb + "ExtractNewDocumentState", New: func() instance { return new(newDocumentState) }},
+		{Name: mongodb + "UnwrapFromMongoDbEnvelope", New: func() instance { return &newDocumentState{unwrapper: unwrapper{earlierDefaults: true}} }},
+		{Name: mongodb + "outbox.MongoEventRouter", New: func() instance { return new(mongoEventRouter) }},
 		{Name: iceberg + "CopyValue", Aliases: []string{tabular + "CopyValue"}, New: func() instance { return new(copyValue) }},
 		{Name: iceberg + "DebeziumTransform", Aliases: []string{tabular + "DebeziumTransform"}, New: func() instance { return new(icebergDebezium) }},
 	}

@@ -30,7 +30,7 @@ const recording = "testdata/recorded.jsonl.gz"
 // javaPlugins returns the plugins that the recorded versions have.
 func javaPlugins() []connect.Plugin {
 	return slices.DeleteFunc(Plugins(), func(p connect.Plugin) bool {
-		return p.Name == firstUnwrapClass || strings.HasPrefix(p.Name, "org.apache.iceberg.")
+		return p.Name == firstUnwrapClass || strings.HasPrefix(p.Name, "org.apache.iceberg.") || strings.HasPrefix(p.Name, mongoPackage)
 	})
 }
 
@@ -48,7 +48,7 @@ func canonical(t testing.TB, v any) string {
 	return string(text)
 }
 
-func inputs(t *testing.T, all []scenario) []byte {
+func inputs(t *testing.T, all []scenario, plugins []connect.Plugin) []byte {
 	var out bytes.Buffer
 	for _, s := range all {
 		records := []any{}
@@ -61,13 +61,13 @@ func inputs(t *testing.T, all []scenario) []byte {
 		}
 		fmt.Fprintln(&out, canonical(t, map[string]any{"chain": s.chain, "records": records}))
 	}
-	for _, p := range javaPlugins() {
+	for _, p := range plugins {
 		fmt.Fprintln(&out, canonical(t, map[string]any{"define": p.Name}))
 	}
 	return out.Bytes()
 }
 
-func record(t *testing.T, input []byte, digest string) {
+func record(t *testing.T, file string, input []byte, digest string) {
 	path := filepath.Join(t.TempDir(), "results")
 	java := exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.timezone=UTC", "-Duser.language=en", "-Duser.country=US", "-cp", *classpath, "testdata/Recorder.java", path)
 	java.Stdin = bytes.NewReader(input)
@@ -80,16 +80,15 @@ func record(t *testing.T, input []byte, digest string) {
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	check(t, err)
 	_, err = fmt.Fprintf(w, "%q\n%s", digest, results)
-	check(t, errors.Join(err, w.Close(), os.WriteFile(recording, packed.Bytes(), 0o644)))
+	check(t, errors.Join(err, w.Close(), os.WriteFile(file, packed.Bytes(), 0o644)))
 }
 
-func recorded(t *testing.T, all []scenario) (results []any) {
-	input := inputs(t, all)
+func recorded(t *testing.T, file string, input []byte) (results []any) {
 	digest := fmt.Sprintf("%x", sha256.Sum256(input))
 	if *classpath != "" {
-		record(t, input, digest)
+		record(t, file, input, digest)
 	}
-	packed, err := os.ReadFile(recording)
+	packed, err := os.ReadFile(file)
 	check(t, err)
 	r, err := gzip.NewReader(bytes.NewReader(packed))
 	check(t, err)
@@ -149,7 +148,7 @@ func difference(got, want string) string {
 func TestResultsEqualJavas(t *testing.T) {
 	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelError + 1))
 	all := scenarios()
-	results := recorded(t, all)
+	results := recorded(t, recording, inputs(t, all, javaPlugins()))
 	kinds := map[any]int{}
 	for i, s := range all {
 		var chain []connect.Configurable
