@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/connect/connectors/mirror"
 	mongosource "barnabas/internal/connect/connectors/mongodb/source"
 	"barnabas/internal/connect/connectors/mqtt"
+	"barnabas/internal/connect/connectors/rabbitmq"
 	"barnabas/internal/connect/connectors/s3"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/transform"
@@ -35,6 +36,7 @@ func All() []connect.Plugin {
 	all = append(all, mongosource.Plugins()...)
 	all = append(all, mqtt.Plugins()...)
 	all = append(all, elasticsearch.Plugins()...)
+	all = append(all, rabbitmq.Plugins()...)
 	all = append(all, httpsink.Plugins()...)
 	all = append(all, datagen.Plugins()...)
 	return all

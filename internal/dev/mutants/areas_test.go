@@ -31,6 +31,7 @@ var areas = []area{
 	{name: "sources", faults: sourcesFaults, trees: []string{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},
 	{name: "datagen", trees: []string{datagenDir}, faults: datagenFaults},
+	{name: "rabbitmq", trees: []string{rabbitMQDir}, faults: rabbitMQFaults},
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "sharegroups", trees: []string{shareGroupDir, shareOffsetsDir}, faults: shareGroupFaults},
 	{name: "sharestate", trees: []string{shareShardDir, shareStoreDir}, faults: shareStateFaults},

@@ -1,0 +1,133 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"barnabas/connect"
+)
+
+const (
+	pollWait  = 250 * time.Millisecond
+	consuming = "consuming from"
+)
+
+// source is a task with its session.
+type source struct {
+	*sourceConnector
+	task         connect.SourceTask
+	session      *session
+	inbox        *inbox
+	acknowledger *acknowledger
+	builder      recordBuilder
+	warnedStream bool
+
+	closing                   chan struct{}
+	acknowledging, collecting sync.WaitGroup
+}
+
+// OpenSource implements connect.SourceConnector.
+func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTask) (connect.Source, error) {
+	session, err := c.dial(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{sourceConnector: c, task: task, session: session, inbox: newInbox(),
+		acknowledger: newAcknowledger(session.channel), closing: make(chan struct{})}
+	s.acknowledging.Go(func() { s.acknowledger.run(s.closing) })
+	if err := session.within(ctx, c.connectTimeout, s.subscribe); err != nil {
+		_ = s.Close()
+		return nil, session.failure(consuming, err)
+	}
+	// An earlier pause would have kept the responses to subscribe from being read.
+	session.socket.inbox.Store(s.inbox)
+	return s, nil
+}
+
+func (s *source) subscribe() error {
+	if err := s.session.channel.Qos(s.prefetch, 0, s.prefetchGlobal); err != nil {
+		return err
+	}
+	for i, queue := range s.queues {
+		const autoAck, exclusive, noLocal, noWait = false, false, false, false
+		deliveries, err := s.session.channel.Consume(queue, fmt.Sprint(clientName(s.task), "-", i), autoAck, exclusive, noLocal, noWait, nil)
+		if err != nil {
+			return err
+		}
+		s.collecting.Go(func() { s.inbox.collect(queue, deliveries) })
+	}
+	return nil
+}
+
+// Poll implements connect.Source.
+func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
+	added, err := s.addArrivals(ctx, batch)
+	if err != nil {
+		return err
+	}
+	if added > 0 && s.task.ExactlyOnce() {
+		// The broker sends no more than the prefetch until the transaction has committed.
+		return batch.Commit()
+	}
+	return nil
+}
+
+// addArrivals waits only for the first arrival.
+func (s *source) addArrivals(ctx context.Context, batch connect.Batch) (added int, err error) {
+	timeout := time.NewTimer(pollWait)
+	defer timeout.Stop()
+	for added < s.batchSize && ctx.Err() == nil {
+		// The broker has requeued the messages of a closed channel, so they would be duplicates.
+		if cause := s.session.closeCause(); cause != nil {
+			return added, s.session.failure(consuming, cause)
+		}
+		if next, found := s.inbox.tryPop(); found {
+			if err := s.add(batch, next); err != nil {
+				return added, err
+			}
+			added++
+			continue
+		}
+		if added > 0 {
+			break
+		}
+		select {
+		case <-s.inbox.filled:
+		case <-ctx.Done():
+		case <-timeout.C:
+			return 0, nil
+		}
+	}
+	return added, nil
+}
+
+func (s *source) add(batch connect.Batch, a arrival) error {
+	if a.delivery == nil {
+		cause := s.session.closeCause()
+		if cause == nil {
+			cause = fmt.Errorf("the broker cancelled the consumer of the queue %q, as it does when the queue is deleted or its node fails", a.queue)
+		}
+		return s.session.failure(consuming, cause)
+	}
+	if _, found := a.delivery.Headers["x-stream-offset"]; found && !s.warnedStream {
+		s.warnedStream = true
+		s.task.Log().Warn("the queue seems to be a stream; its messages are missed while the task is not connected", "queue", a.queue)
+	}
+	record := s.builder.build(s.topicOf(a.queue), a.delivery, time.Now())
+	return batch.AddThen(record, s.acknowledger.expect(a.delivery.DeliveryTag))
+}
+
+// Close implements connect.Source. What it cannot acknowledge in time, the broker delivers again.
+func (s *source) Close() error {
+	s.inbox.close()
+	close(s.closing)
+	_ = s.session.within(context.Background(), 2*closeWait, func() error {
+		s.acknowledging.Wait()
+		return nil
+	})
+	s.session.close()
+	s.collecting.Wait()
+	return nil
+}

@@ -1,0 +1,88 @@
+package rabbitmq
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+
+	"barnabas/connect"
+)
+
+const (
+	queueKey        = "rabbitmq.queue"
+	queueTopicsKey  = "rabbitmq.queue.topic.map"
+	defaultPrefetch = 1000
+)
+
+type sourceConnector struct {
+	endpoint
+	queues              []string
+	topic               string
+	topics              map[string]string // by queue
+	consumerMode        string
+	prefetch, batchSize int
+	prefetchGlobal      bool
+}
+
+func (c *sourceConnector) Define(k *connect.Keys) {
+	var topics string
+	k.Group("Messages")
+	k.List(&c.queues, queueKey, "", "The queues to consume. They must exist.").Required()
+	k.String(&c.topic, "kafka.topic", "", "The topic for the queues that "+queueTopicsKey+" does not name.").Importance("HIGH")
+	k.String(&topics, queueTopicsKey, "", "A JSON object that maps queues to topics.")
+	k.String(&c.consumerMode, "rabbitmq.queue.consumer.mode", "dedicated", "With dedicated, each queue has one task, which keeps its order. With shared, every task consumes every queue.").OneOf("dedicated", "shared")
+	k.Int(&c.prefetch, "rabbitmq.prefetch.count", defaultPrefetch, "The most unacknowledged messages of a queue in one task. 0 means the default.").Min(0).Max(math.MaxUint16)
+	k.Bool(&c.prefetchGlobal, "rabbitmq.prefetch.global", false, "Whether that limit is for all queues of a task together. Quorum queues do not support it.")
+	k.Int(&c.batchSize, "batch.size", 1024, "The most messages in one poll, and so in one transaction of an exactly-once worker.").Min(1)
+	k.NoEffect("a poll ends as soon as a message arrives", "backoff.time.ms")
+	k.NoEffect("the queues are divided evenly among tasks.max tasks", "rabbitmq.max.queue.per.task")
+	k.NoEffect("the source consumes queues that exist, and declares no binding", "rabbitmq.exchange", "rabbitmq.routing.key")
+	c.defineEndpoint(k)
+	k.Validate(func() (err error) {
+		c.prefetch = cmp.Or(c.prefetch, defaultPrefetch)
+		c.topics, err = parseNameMap(queueTopicsKey, topics)
+		if err != nil {
+			return err
+		}
+		return c.checkQueues()
+	})
+}
+
+func (c *sourceConnector) checkQueues() error {
+	slices.Sort(c.queues)
+	c.queues = slices.Compact(c.queues)
+	if len(c.queues) == 0 {
+		return connect.Invalid(queueKey, "it names no queue")
+	}
+	for _, queue := range c.queues {
+		if err := checkShortString(queue); err != nil {
+			return connect.Invalid(queueKey, "%v", err)
+		}
+		if c.topicOf(queue) == "" {
+			return connect.Invalid("kafka.topic", "it is required, because %s has no topic for the queue %q", queueTopicsKey, queue)
+		}
+	}
+	return nil
+}
+
+func (c *sourceConnector) topicOf(queue string) string { return cmp.Or(c.topics[queue], c.topic) }
+
+// Plan implements connect.Planner.
+func (c *sourceConnector) Plan(_ context.Context, maxTasks int) (plan connect.Plan, err error) {
+	shares := slices.Repeat([][]string{c.queues}, maxTasks)
+	if c.consumerMode == "dedicated" {
+		shares = make([][]string, min(maxTasks, len(c.queues)))
+		for i, queue := range c.queues {
+			shares[i%len(shares)] = append(shares[i%len(shares)], queue)
+		}
+	}
+	for _, queues := range shares {
+		plan.Tasks = append(plan.Tasks, map[string]string{queueKey: strings.Join(queues, ",")})
+	}
+	return plan, nil
+}
+
+// DefinesTransactions implements connect.TransactionDefiner.
+func (c *sourceConnector) DefinesTransactions() bool { return true }

@@ -1,0 +1,211 @@
+package rabbitmq
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"barnabas/client"
+	"barnabas/connect"
+	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/connect/convert/textvalue"
+)
+
+func newSourceConnector(t *testing.T, settings ...string) *sourceConnector {
+	return connectortest.New[*sourceConnector](t, Plugins(), "RabbitMQSourceConnector", with([]string{"rabbitmq.queue=q", "kafka.topic=t"}, settings...))
+}
+
+type sourceRig struct {
+	connectortest.Source
+	*peer
+	source   *source
+	consumer string
+	close    func()
+}
+
+func openSource(t *testing.T, settings ...string) *sourceRig {
+	broker := new(fakeBroker).start(t)
+	r := new(sourceRig)
+	opened, err := r.Open(t.Context(), newSourceConnector(t, append(settings, "rabbitmq.host="+broker.address)...))
+	must(t, err)
+	r.source = opened.(*source)
+	r.close = sync.OnceFunc(func() { must(t, opened.Close()) })
+	t.Cleanup(r.close)
+	r.peer = <-broker.peers
+	r.consumer = <-r.consumers
+	return r
+}
+
+func (r *sourceRig) read(t *testing.T, count int) error {
+	return r.PollUntil(t.Context(), r.source, func() bool { return len(r.Records) >= count })
+}
+
+func TestMessagesAreAcknowledgedOnlyWhenKafkaHasThem(t *testing.T) {
+	r := openSource(t)
+	r.deliver(r.consumer, 1, "a")
+	r.deliver(r.consumer, 2, "b")
+	must(t, r.read(t, 2))
+	through, _ := r.source.acknowledger.progress()
+	equal(t, "released before Kafka", through, 0)
+	r.Commit()
+	r.close()
+	var last uint64
+	for tag := range r.acks {
+		last = tag
+	}
+	equal(t, "the last acknowledgement", last, 2)
+}
+
+func TestAcknowledgementStopsAtAMessageThatKafkaLacks(t *testing.T) {
+	a := newAcknowledger(nil)
+	done := map[uint64]func(client.RecordMetadata){}
+	for _, tag := range []uint64{2, 1, 3, 5, 4} {
+		done[tag] = a.expect(tag)
+	}
+	for _, step := range []struct{ inKafka, through uint64 }{{3, 0}, {1, 1}, {5, 1}, {2, 3}, {4, 5}} {
+		done[step.inKafka](client.RecordMetadata{})
+		through, _ := a.progress()
+		equal(t, fmt.Sprint("after ", step.inKafka), through, step.through)
+	}
+	equal(t, "tags kept", len(a.beyond), 0)
+}
+
+func TestExactlyOnceWorkerCommitsAfterEachPoll(t *testing.T) {
+	r := openSource(t)
+	r.Transactional = true
+	r.deliver(r.consumer, 1, "a")
+	must(t, r.read(t, 1))
+	through, _ := r.source.acknowledger.progress()
+	equal(t, "released", through, 1)
+}
+
+func TestClosedChannelEndsTheTask(t *testing.T) {
+	r := openSource(t)
+	r.deliver(r.consumer, 1, "a")
+	must(t, r.read(t, 1))
+	r.deliver(r.consumer, 2, "requeued")
+	r.closeChannel(406, "PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out")
+	await(t, "the close", r.source.session.channel.IsClosed)
+	err := r.Poll(t.Context(), r.source)
+	contains(t, err, "timed out")
+	equal(t, "Retry or Fatal", connect.IsRetry(err) || connect.IsFatal(err), false)
+	equal(t, "records", len(r.Records), 1)
+	r.Commit()
+	r.close()
+	equal(t, "acknowledgement", <-r.acks, 0)
+}
+
+func TestCancelledConsumerEndsTheTaskAfterItsMessages(t *testing.T) {
+	r := openSource(t)
+	r.deliver(r.consumer, 1, "the only copy")
+	r.method(basicCancel, r.consumer, true)
+	var err error
+	await(t, "an error", func() bool {
+		err = r.Poll(t.Context(), r.source)
+		return err != nil
+	})
+	contains(t, err, `cancelled the consumer of the queue "q"`)
+	equal(t, "Retry or Fatal", connect.IsRetry(err) || connect.IsFatal(err), false)
+	equal(t, "records", len(r.Records), 1)
+	r.Commit()
+}
+
+func TestPrefetchIsNeverUnlimited(t *testing.T) {
+	r := openSource(t, "rabbitmq.prefetch.count=0")
+	equal(t, "prefetch", <-r.prefetch, defaultPrefetch)
+	equal(t, "the inbox that pauses the socket", r.source.session.socket.inbox.Load(), r.source.inbox)
+}
+
+func TestFullInboxPausesTheSocket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		s := &socket{stream: near, tcp: near, silence: time.Minute}
+		b := newInbox()
+		s.inbox.Store(b)
+		large := &amqp.Delivery{Body: make([]byte, maxInboxBytes/32)}
+		for range 32 {
+			b.push(arrival{delivery: large})
+		}
+		results := make(chan error, 1)
+		go func() {
+			_, err := s.Read(make([]byte, 1))
+			results <- err
+		}()
+		time.Sleep(time.Hour)
+		equal(t, "reads that have ended", len(results), 0)
+		b.tryPop()
+		contains(t, <-results, "no heartbeat for 1m0s")
+		_, err := far.Write([]byte{0})
+		contains(t, err, "closed pipe")
+	})
+}
+
+func describe(r *connect.Record) string {
+	var parts []string
+	for _, h := range r.Headers {
+		parts = append(parts, h.Key+":"+string(textvalue.AppendLiteral(nil, h.Value)))
+	}
+	return strings.Join(parts, ",")
+}
+
+func TestRecordHasConfluentsKeyValueAndHeaders(t *testing.T) {
+	var b recordBuilder
+	r := b.build("t", &amqp.Delivery{ConsumerTag: "c", ContentType: "text/plain", DeliveryMode: 2, Priority: 3, MessageId: "m7",
+		DeliveryTag: 9, RoutingKey: "orders", Body: []byte{0, 255}}, time.Now())
+	equal(t, "key", r.Key.Text(), "m7")
+	equal(t, "value", r.Value.Text(), "\x00\xff")
+	equal(t, "schema", r.Value.Schema(), connect.Primitive(connect.Bytes, false))
+	equal(t, "headers", describe(r), "rabbitmq.consumer.tag:c,rabbitmq.content.type:text/plain,rabbitmq.content.encoding:null,rabbitmq.delivery.mode:2,"+
+		"rabbitmq.priority:3,rabbitmq.correlation.id:null,rabbitmq.reply.to:null,rabbitmq.expiration:null,rabbitmq.message.id:m7,rabbitmq.timestamp:null,"+
+		"rabbitmq.type:null,rabbitmq.user.id:null,rabbitmq.app.id:null,rabbitmq.delivery.tag:9,rabbitmq.redeliver:false,rabbitmq.exchange:,rabbitmq.routing.key:orders")
+	r = b.build("t", &amqp.Delivery{}, time.Now())
+	equal(t, "null key", r.Key.IsNull(), true)
+	equal(t, "tombstone", r.Value.IsNull(), false)
+}
+
+func TestEveryFieldTypeBecomesAHeader(t *testing.T) {
+	var b recordBuilder
+	for want, field := range map[string]any{
+		"true": true, "-1": int8(-1), "255": uint8(255), "-2": int16(-2), "65535": uint16(65535), "-3": int32(-3), "4294967295": uint32(1<<32 - 1),
+		"-4": int64(-4), "1.5": float32(1.5), "2.5": 2.5, "ü": "ü", "AP8=": []byte{0, 255}, "-1.25": amqp.Decimal{Scale: 2, Value: -125}, "null": nil,
+		"2023-11-14T22:13:20.000Z": time.Unix(1_700_000_000, 0), "1700000000000000000": time.Unix(1_700_000_000_000_000_000, 0),
+		`[{"count":1,"keys":["a"]},"x"]`: []any{amqp.Table{"keys": []any{"a"}, "count": int64(1)}, "x"},
+	} {
+		r := b.build("t", &amqp.Delivery{Headers: amqp.Table{"h": field}}, time.Now())
+		equal(t, "header", strings.Contains(describe(r), ",rabbitmq.headers.h:"+want+","), true)
+	}
+}
+
+func TestTimestampThatKafkaWouldRefuseIsNotTheRecords(t *testing.T) {
+	var b recordBuilder
+	now := time.Unix(1_700_000_000, 0)
+	for seconds, used := range map[int64]bool{1_600_000_000: true, -1: false, 1_700_000_000_000: false} {
+		r := b.build("t", &amqp.Delivery{Timestamp: time.Unix(seconds, 0)}, now)
+		equal(t, fmt.Sprint(seconds), r.Timestamp.Unix() == seconds, used)
+		equal(t, "zero", r.Timestamp.IsZero(), !used)
+	}
+}
+
+func TestQueuesAreDividedAmongTasks(t *testing.T) {
+	for _, c := range []struct {
+		mode  string
+		tasks int
+		want  string
+	}{{"dedicated", 2, "a,c b "}, {"dedicated", 5, "a b c "}, {"shared", 2, "a,b,c a,b,c "}} {
+		connector := newSourceConnector(t, "rabbitmq.queue=c,a,b,a", "rabbitmq.queue.consumer.mode="+c.mode, `rabbitmq.queue.topic.map={"b":"own"}`)
+		plan, err := connector.Plan(t.Context(), c.tasks)
+		must(t, err)
+		var got string
+		for _, task := range plan.Tasks {
+			got += task[queueKey] + " "
+		}
+		equal(t, c.mode, got, c.want)
+		equal(t, "topics", connector.topicOf("a")+" "+connector.topicOf("b"), "t own")
+	}
+}
