@@ -24,6 +24,7 @@
 //	mirror.go   Apache Kafka's MirrorMaker: install; a MirrorMaker of either kind as a process
 //	mongodb.go  MongoDB
 //	mosquitto.go  Mosquitto, an MQTT broker
+//	rabbitmq.go RabbitMQ, one node or a cluster
 //	minio.go    MinIO, an S3 server
 //	helm.go     helm
 //	kubernetes.go  etcd and the control plane of Kubernetes

@@ -1,0 +1,2 @@
+// Package rabbitmq tests the RabbitMQ connectors against Debian's RabbitMQ, with real workers.
+package rabbitmq

@@ -1,0 +1,129 @@
+package rabbitmq
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+func (r *rig) testRecord(t *testing.T) {
+	const name = "record"
+	r.declare(t, name, nil)
+	check(t, r.publish(name, amqp.Publishing{Body: []byte{0, 255}, MessageId: "m", ContentType: "a/b", DeliveryMode: 2, Priority: 1, CorrelationId: "c",
+		Timestamp: time.Unix(1_700_000_000, 0), Headers: amqp.Table{"n": int32(5), "table": amqp.Table{"list": []any{"x", true}}}}))
+	r.source(t, name)
+	record := r.read(t, name, 1)[0]
+	var headers []string
+	for _, h := range record.Headers {
+		if h.Value != nil {
+			headers = append(headers, strings.TrimPrefix(h.Key, "rabbitmq.")+"="+string(h.Value))
+		}
+	}
+	equal(t, "key and value", string(record.Key)+string(record.Value), "m\x00\xff")
+	equal(t, "timestamp", record.Timestamp.Unix(), 1_700_000_000)
+	equal(t, "headers", strings.Join(headers, " "), `consumer.tag=connect-record-0-0 content.type=a/b headers.n=5 headers.table={"list":["x",true]} delivery.mode=2 `+
+		`priority=1 correlation.id=c message.id=m timestamp=2023-11-14T22:13:20.000Z delivery.tag=1 redeliver=false exchange= routing.key=record`)
+	r.awaitCount(t, name, 0)
+}
+
+func (r *rig) testTooLargeForKafka(t *testing.T) {
+	const name = "large-for-kafka"
+	r.declare(t, name, nil)
+	check(t, r.publish(name, persistent(strings.Repeat("x", 2<<20), "small")...))
+	r.source(t, name)
+	r.awaitTrace(t, name, "FAILED", "max.request.size")
+	r.awaitCount(t, name, 2)
+	r.source(t, name, "errors.tolerance=all")
+	equal(t, "value", string(r.read(t, name, 1)[0].Value), "small")
+	r.awaitCount(t, name, 0)
+}
+
+func (r *rig) testDeletedQueue(t *testing.T) {
+	const name = "deleted"
+	r.declare(t, name, nil)
+	check(t, r.publish(name, persistent("a")...))
+	r.source(t, name)
+	r.awaitCount(t, name, 0)
+	check(t, r.onChannel(func(c *amqp.Channel) error {
+		_, err := c.QueueDelete(name, false, false, false)
+		return err
+	}))
+	r.awaitTrace(t, name, "RUNNING", "no queue 'deleted'")
+	r.declare(t, name, nil)
+	check(t, r.publish(name, persistent("b")...))
+	equal(t, "value", string(r.read(t, name, 2)[1].Value), "b")
+}
+
+func (r *rig) testConsumerTimeout(t *testing.T) {
+	const name = "timeout"
+	r.eval(t, "application:set_env(rabbit, consumer_timeout, 2000), application:set_env(rabbit, channel_tick_interval, 200).")
+	defer r.eval(t, "application:set_env(rabbit, consumer_timeout, 1800000).")
+	r.declare(t, name, nil)
+	r.source(t, name)
+	check(t, r.publish(name, persistent("a")...))
+	r.awaitCount(t, name, 0)
+	check(t, r.worker().Set(name, "pause"))
+	r.awaitTrace(t, name, "PAUSED", "")
+	r.await(t, func() error { // A message of the poll before the pause is acknowledged in time.
+		check(t, r.publish(name, persistent("b")...))
+		return r.onChannel(func(c *amqp.Channel) error {
+			queue, err := c.QueueDeclarePassive(name, true, false, false, false, nil)
+			if err == nil && queue.Consumers > 0 {
+				return fmt.Errorf("%s still has its consumer", name)
+			}
+			return err
+		})
+	})
+	check(t, r.publish(name, persistent("c")...))
+	check(t, r.worker().Set(name, "resume"))
+	r.awaitCount(t, name, 0)
+	var values string
+	c := r.consumer(t, name)
+	r.await(t, func() error {
+		records, err := c.TryPoll()
+		for record := range records.All() {
+			values += string(record.Value)
+		}
+		if !strings.HasPrefix(values, "ab") || !strings.HasSuffix(values, "bc") {
+			return fmt.Errorf("the topic has %q", values)
+		}
+		return err
+	})
+}
+
+// testLargeBacklog fills the prefetch of a paused task with 400 MB.
+func (r *rig) testLargeBacklog(t *testing.T) {
+	const name = "backlog"
+	r.declare(t, name, nil)
+	r.source(t, name, "producer.override.compression.type=lz4", "producer.override.buffer.memory=4000000")
+	check(t, r.publish(name, persistent("a")...))
+	r.awaitCount(t, name, 0)
+	check(t, r.worker().Set(name, "pause"))
+	r.awaitTrace(t, name, "PAUSED", "")
+	for range 10 {
+		check(t, r.publish(name, slices.Repeat([]amqp.Publishing{{Body: make([]byte, 800_000)}}, 50)...))
+	}
+	peak, err := r.worker().PeakMemory()
+	check(t, err)
+	t.Logf("the worker's peak memory is %d MB", peak>>20)
+	if peak > 300<<20 {
+		t.Fatal("the worker holds the backlog")
+	}
+	check(t, r.worker().Set(name, "resume"))
+	r.awaitCount(t, name, 0)
+}
+
+func (r *rig) testExactlyOnceWorker(t *testing.T) {
+	const name = "transactions"
+	check(t, r.worker().Stop())
+	r.addWorker(t, "exactly.once.source.support=enabled")
+	r.declare(t, name, nil)
+	check(t, r.publish(name, slices.Repeat(persistent("a"), 200)...))
+	r.source(t, name, "rabbitmq.prefetch.count=10", "transaction.boundary=interval", "transaction.boundary.interval.ms=50000")
+	r.awaitCount(t, name, 0)
+	equal(t, "records", len(r.read(t, name, 200)), 200)
+}
