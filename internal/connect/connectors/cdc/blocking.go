@@ -45,7 +45,7 @@ func (n *Incremental) requestBlocking(ctx context.Context, data *signalData) err
 	}
 	request := &Blocking{signals: n, queries: map[TableID]string{}}
 	for _, t := range tables {
-		if t.Filter != "" && !startOfQuery.MatchString(t.Filter) {
+		if t.Filter != "" && !n.emitter.config.documents && !startOfQuery.MatchString(t.Filter) {
 			return connect.Fatal(fmt.Errorf("the filter for %s must be a whole SELECT statement in a blocking snapshot", t.Name))
 		}
 		request.queries[*t.id] = t.Filter

@@ -41,6 +41,9 @@ type Config struct {
 	// BatchSize is the number of changes after which a Poll marks its offset and returns.
 	BatchSize int
 
+	// documents is set by DefineDocuments. Filters in signals are then not SQL.
+	documents bool
+
 	namespaces, tables, columns selection
 	snapshotTables              patterns
 	overridden                  []string
@@ -79,7 +82,10 @@ func (c *Config) Define(k *connect.Keys, d Dialect) {
 	c.defineSelection(k, d)
 	c.defineEvents(k, d)
 	c.defineSignals(k)
+	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of table.include.list", "snapshot.fetch.size", "query.fetch.size",
+		"snapshot.max.threads", "snapshot.max.threads.multiplier", "legacy.snapshot.max.threads", "snapshot.delay.ms", "streaming.delay.ms", "snapshot.tables.order.by.row.count")
 	defineUnsupported(k)
+	k.Refuse("snapshot.mode.configuration.based.", "choose one of the named snapshot modes", "false")
 }
 
 func (c *Config) defineSelection(k *connect.Keys, d Dialect) {
@@ -134,14 +140,17 @@ func (c *Config) defineEvents(k *connect.Keys, d Dialect) {
 	k.String(&c.onBadEvent, "event.processing.failure.handling.mode", "fail", "For a change that cannot be converted: fail, or drop it with (warn) or without (skip) a log line.").OneOf("fail", "warn", "skip", "ignore")
 	defineConverters(k, d)
 	c.definePostProcessors(k)
+	c.defineTopics(k)
+	k.String(&c.HeartbeatQuery, "heartbeat.action.query", "", "A statement to run with each heartbeat.")
+}
 
+func (c *Config) defineTopics(k *connect.Keys) {
 	k.Group("Topics and heartbeats")
 	k.String(&c.delimiter, "topic.delimiter", ".", "Separates the parts of topic names.").Check(checkTopic)
 	k.String(&c.transactionTopic, "topic.transaction", "transaction", "Last part of the name of the topic for transaction metadata.").Check(checkTopic)
 	k.Millis(&c.heartbeatInterval, "heartbeat.interval.ms", 0, "Time between heartbeat records; 0 means none.").Min(0)
 	k.String(&c.heartbeatPrefix, "topic.heartbeat.prefix", "__debezium-heartbeat", "First part of the heartbeat topic's name; topic.prefix follows.").Alias("heartbeat.topics.prefix").Check(checkTopic)
 	k.String(&c.heartbeatTopic, "topic.heartbeat.name", "", "Whole name of the heartbeat topic.").Check(checkTopic)
-	k.String(&c.HeartbeatQuery, "heartbeat.action.query", "", "A statement to run with each heartbeat.")
 }
 
 func (c *Config) defineSignals(k *connect.Keys) {
@@ -178,8 +187,6 @@ func (c *Config) defineSignals(k *connect.Keys) {
 func defineUnsupported(k *connect.Keys) {
 	k.NoEffect("events go to the producer without a queue", "max.queue.size", "max.queue.size.in.bytes",
 		"poll.interval.ms", "poll.dispatch.interval.ms", "queue.provider.type", "topic.cache.size", "executor.shutdown.timeout.ms", "memory.management.")
-	k.NoEffect("a snapshot starts at once and streams one table after another, in the order of table.include.list", "snapshot.fetch.size", "query.fetch.size",
-		"snapshot.max.threads", "snapshot.max.threads.multiplier", "legacy.snapshot.max.threads", "snapshot.delay.ms", "streaming.delay.ms", "snapshot.tables.order.by.row.count")
 	k.NoEffect("the worker restarts a task with back-off", "retriable.restart.connector.wait.ms", "errors.max.retries", "connection.validation.timeout.ms")
 	k.NoEffect("incremental snapshots use log positions as watermarks and follow schema changes", "incremental.snapshot.watermarking.strategy",
 		"incremental.snapshot.allow.schema.changes", "signal.emit.failure.max.retries", "signal.emit.failure.backoff.ms")
@@ -195,7 +202,6 @@ func defineUnsupported(k *connect.Keys) {
 	k.Refuse("transaction.metadata.factory", java, "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory")
 	k.Refuse("topic.naming.strategy", "rename topics with the transform RegexRouter",
 		"io.debezium.schema.SchemaTopicNamingStrategy", "io.debezium.schema.DefaultTopicNamingStrategy")
-	k.Refuse("snapshot.mode.configuration.based.", "choose one of the named snapshot modes", "false")
 	k.Refuse("notification.enabled.channels", "the progress of snapshots is in the log and in the connector's offset", "log")
 }
 

@@ -7,6 +7,7 @@
 // types belong to the task's goroutine.
 //
 //	config.go       the common keys
+//	documents.go    the keys and collections of a document database, whose connector builds its own events
 //	earlier_keys.go Debezium 1's names and defaults, and the keys of JDBC drivers
 //	classes.go      the lists converters and post.processors, and the classes that are refused
 //	patterns.go     lists of regular expressions

@@ -7,11 +7,11 @@ import (
 )
 
 // IsVersion1 reports whether a configuration was written for Debezium 1, in which
-// database.server.name stands for topic.prefix. Only then do that version's names and defaults
-// count: later versions ignore them, so honoring a leftover table.whitelist beside topic.prefix
-// would stop the capture of tables that are captured today.
+// database.server.name or mongodb.name stands for topic.prefix. Only then do that version's names
+// and defaults count: later versions ignore them, so honoring a leftover table.whitelist beside
+// topic.prefix would stop the capture of tables that are captured today.
 func IsVersion1(k *connect.Keys) bool {
-	return isSet(k, "database.server.name") && !isSet(k, "topic.prefix")
+	return (isSet(k, "database.server.name") || isSet(k, "mongodb.name")) && !isSet(k, "topic.prefix")
 }
 
 func isSet(k *connect.Keys, name string) bool {

@@ -22,6 +22,8 @@ const maxWarnings = 1000
 type Connector struct {
 	// Name is the value of source.connector.
 	Name string
+	// Version replaces the constant Version if it is not empty.
+	Version string
 	// SourceSchema is the name of the block's schema, and SourceFields follow the common fields.
 	SourceSchema string
 	SourceFields []connect.Field
@@ -55,6 +57,7 @@ type Emitter struct {
 
 	config       *Config
 	name         string
+	version      string
 	log          *slog.Logger
 	sourceSchema *connect.Schema
 	// headers is room for a key header, followed by the context headers.
@@ -78,7 +81,7 @@ type Emitter struct {
 
 // NewEmitter returns the emitter of a task.
 func NewEmitter(config *Config, connector Connector, log *slog.Logger) *Emitter {
-	e := &Emitter{config: config, name: connector.Name, log: log, warned: map[string]bool{}, topicOwners: map[string]TableID{}, headers: make([]connect.Header, 1)}
+	e := &Emitter{config: config, name: connector.Name, version: cmp.Or(connector.Version, Version), log: log, warned: map[string]bool{}, topicOwners: map[string]TableID{}, headers: make([]connect.Header, 1)}
 	e.Source.Fields = make([]connect.Value, len(connector.SourceFields))
 	marker := Semantic("data.Enum", connect.String, "allowed", "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental")
 	marker.Optional = true
@@ -114,7 +117,7 @@ func (e *Emitter) SourceValue(s *Scratch, marker string) connect.Value {
 
 func (e *Emitter) sourceValue(s *Scratch, from *Source, marker string) connect.Value {
 	v := s.Values(9 + len(from.Fields))
-	v[0] = connect.StringValue(Version)
+	v[0] = connect.StringValue(e.version)
 	v[1] = connect.StringValue(e.name)
 	v[2] = connect.StringValue(e.config.TopicPrefix)
 	v[3] = connect.Int64Value(from.Time.UnixMilli())

@@ -38,7 +38,7 @@ type ChunkQuery struct {
 	Limit    int
 }
 
-// Chunk is the result of a ChunkQuery. One with fewer rows than the limit is the table's last.
+// Chunk is the result of a ChunkQuery. One with fewer rows than the limit is the table's last, unless it is truncated.
 type Chunk struct {
 	Table *Table
 	// Rows stay valid until the next ReadChunk.
@@ -50,6 +50,8 @@ type Chunk struct {
 	KeyOrder string
 	// Dropped counts the rows that were read but are not in Rows.
 	Dropped int
+	// Truncated is set if the reader has stopped before the limit although more rows may follow.
+	Truncated bool
 }
 
 // Incremental takes snapshots of tables while the log is being read, one chunk at a time.
@@ -182,7 +184,7 @@ func (n *Incremental) OpenWindow(ctx context.Context) (opened bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	w := &window{Chunk: chunk, last: len(chunk.Rows)+chunk.Dropped < n.emitter.config.chunkSize, rows: make(map[string]int, len(chunk.Rows))}
+	w := &window{Chunk: chunk, last: !chunk.Truncated && len(chunk.Rows)+chunk.Dropped < n.emitter.config.chunkSize, rows: make(map[string]int, len(chunk.Rows))}
 	if len(chunk.Rows) > 0 {
 		w.identity = chunk.Table.identity(head.SurrogateKey)
 	}
@@ -219,19 +221,24 @@ func convertKey[To, From string | []byte](key []From) (out []To) {
 // CloseWindow emits what is left of the chunk. The connector calls it between transactions, when
 // it has read the log up to where that ended after OpenWindow. It calls setSource first.
 func (n *Incremental) CloseWindow(b connect.Batch, setSource func(*Table)) error {
+	if w := n.window; w != nil && len(w.Rows) > 0 {
+		setSource(w.Table)
+	}
+	return n.CloseWindowWith(func(t *Table, row []connect.Value) error { return n.emitter.read(b, t, row, nil, "incremental") })
+}
+
+// CloseWindowWith is CloseWindow for a connector that builds its own events.
+func (n *Incremental) CloseWindowWith(emit func(t *Table, row []connect.Value) error) error {
 	w := n.window
 	n.window = nil
 	if w == nil {
 		return nil
 	}
-	if len(w.Rows) > 0 {
-		setSource(w.Table)
-	}
 	for _, row := range w.Rows {
 		if row == nil {
 			continue
 		}
-		if err := n.emitter.read(b, w.Table, row, nil, "incremental"); err != nil {
+		if err := emit(w.Table, row); err != nil {
 			return err
 		}
 	}

@@ -43,8 +43,12 @@ func parsePatterns(text string) (patterns, error) {
 }
 
 func (p *patterns) define(k *connect.Keys, name, doc string) *connect.Key {
+	return p.defineWith(k, name, doc, parsePatterns)
+}
+
+func (p *patterns) defineWith(k *connect.Keys, name, doc string, parse func(string) (patterns, error)) *connect.Key {
 	return k.String(new(string), name, "", doc).Type("LIST").Check(func(text string) (err error) {
-		*p, err = parsePatterns(text)
+		*p, err = parse(text)
 		return err
 	})
 }
@@ -65,12 +69,18 @@ type selection struct {
 	include, exclude patterns
 	// key is the name of the include list.
 	key string
+	// literal is set before define if the lists hold exact names.
+	literal bool
 }
 
 func (s *selection) define(k *connect.Keys, prefix, subject string) {
 	s.key = prefix + ".include.list"
-	include := s.include.define(k, s.key, "Regular expressions for "+subject+"; only what matches is captured.")
-	exclude := s.exclude.define(k, prefix+".exclude.list", "Regular expressions for "+subject+"; what matches is not captured.")
+	parse := parsePatterns
+	if s.literal {
+		parse = parseLiterals
+	}
+	include := s.include.defineWith(k, s.key, "Regular expressions for "+subject+"; only what matches is captured.", parse)
+	exclude := s.exclude.defineWith(k, prefix+".exclude.list", "Regular expressions for "+subject+"; what matches is not captured.", parse)
 	formerly(k, include, prefix+".include.list", prefix+".whitelist")
 	formerly(k, exclude, prefix+".exclude.list", prefix+".blacklist")
 	k.Validate(func() error {

@@ -9,8 +9,8 @@ import (
 	"barnabas/connect"
 )
 
-// transaction is the state of provide.transaction.metadata. It is not stored in offsets: a task
-// that resumes within a transaction counts its first part again (Emitter.Replaying).
+// transaction is the state of provide.transaction.metadata. A task that resumes within a transaction
+// counts its first part again (Emitter.Replaying) or, if the log cannot repeat that, calls LoadTransaction.
 type transaction struct {
 	topic                         string
 	block, key, value, collection *connect.Schema
@@ -88,4 +88,40 @@ func (e *Emitter) boundary(b connect.Batch, status string, count, collections co
 	id := connect.StringValue(cmp.Or(e.Source.Transaction, x.id))
 	return e.Add(b, connect.Record{Topic: x.topic, Key: s.Struct(x.key, id),
 		Value: s.Struct(x.value, connect.StringValue(status), id, count, collections, connect.Int64Value(e.Source.Time.UnixMilli()))})
+}
+
+// The keys of a transaction in Debezium's offsets. The name of a collection follows the second.
+const (
+	transactionKey = "transaction_id"
+	countPrefix    = "transaction_data_collection_order_"
+)
+
+// OpenTransaction returns the id given to Begin, or "" after End.
+func (e *Emitter) OpenTransaction() string { return e.transaction.id }
+
+// StoreTransaction adds the open transaction and its counts to an offset.
+func (e *Emitter) StoreTransaction(offset connect.Position) {
+	x := &e.transaction
+	if x.id == "" {
+		return
+	}
+	offset[transactionKey] = x.id
+	for collection, count := range x.counts {
+		offset[countPrefix+collection] = count
+	}
+}
+
+// LoadTransaction continues the transaction that was open at an offset, if transaction metadata is on.
+func (e *Emitter) LoadTransaction(offset connect.Position) {
+	x := &e.transaction
+	if !e.config.transactions {
+		return
+	}
+	x.id, _ = offset[transactionKey].(string)
+	for key, value := range offset {
+		if collection, found := strings.CutPrefix(key, countPrefix); found {
+			x.counts[collection], _ = value.(int64)
+			x.total += x.counts[collection]
+		}
+	}
 }
