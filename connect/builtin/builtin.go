@@ -4,6 +4,7 @@ package builtin
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/connect/connectors/cdc/mongodb"
 	"barnabas/internal/connect/connectors/cdc/mysql"
 	"barnabas/internal/connect/connectors/cdc/postgres"
 	"barnabas/internal/connect/connectors/datagen"
@@ -30,6 +31,7 @@ func All() []connect.Plugin {
 	all = append(all, transform.Plugins()...)
 	all = append(all, postgres.Plugins()...)
 	all = append(all, mysql.Plugins()...)
+	all = append(all, mongodb.Plugins()...)
 	all = append(all, iceberg.Plugins()...)
 	all = append(all, s3.Plugins()...)
 	all = append(all, mirror.Plugins()...)

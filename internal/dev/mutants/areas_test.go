@@ -16,6 +16,7 @@ var areas = []area{
 	{name: "cdc", faults: cdcFaults},
 	{name: "postgres", trees: []string{postgresDir}, faults: postgresFaults},
 	{name: "mysql", trees: []string{mysqlDir}, faults: mysqlFaults},
+	{name: "cdcmongodb", trees: []string{cdcMongoDBDir}, faults: cdcMongoDBFaults},
 	{name: "iceberg", trees: []string{icebergDir}, faults: icebergFaults},
 	{name: "security", trees: []string{"internal/security"}, faults: securityFaults},
 	{name: "services", faults: servicesFaults},

@@ -1,0 +1,90 @@
+package mongodb
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"barnabas/connect"
+)
+
+// lastRecord is a batch that keeps nothing but a reference.
+type lastRecord struct {
+	connect.Batch
+	record *connect.Record
+}
+
+func (b *lastRecord) Add(r *connect.Record) error {
+	b.record = r
+	return nil
+}
+
+const update = `{operationType: "update", ns: {db: "shop", coll: "a"}, documentKey: {_id: 1}, clusterTime: Timestamp(1, 1), lsid: {id: 1}, txnNumber: 1,
+	fullDocumentBeforeChange: {_id: 1, pin: 1}, fullDocument: {_id: 1, pin: 2, card: {cvv: 1, old: 2, n: 3}, list: [{cvv: 1}, [{cvv: 2, old: 3}], 4]},
+	updateDescription: {updatedFields: {pin: 2, "pin.x": 1, pins: 1, "card.old.x": 1, card: {cvv: 1}, "list.0": {cvv: 1, n: 1}, "list.1": {cvv: 2}, "list.2.0.cvv": 3},
+		removedFields: ["pin.x", "card", "card.cvv", "list.3.old.x"], truncatedArrays: [{field: "pin", newSize: 1}, {field: "list", newSize: 2}]}}`
+
+func converter(t testing.TB) func(event []byte) (*connect.Record, error) {
+	v := newEvents(configure(t, "field.exclude.list=shop.a.pin, *.*.card.cvv, s*.A.list.cvv, shop.b.card", "field.renames=shop.a.card.old:new,shop.a.list.old:new",
+		"provide.transaction.metadata=true"), slog.New(slog.DiscardHandler))
+	c, err := v.byID(parseID("shop.a"))
+	must(t, err)
+	var from change
+	b := new(lastRecord)
+	return func(event []byte) (*connect.Record, error) {
+		if err := from.decode(event); err != nil {
+			return nil, err
+		}
+		err := v.change(b, c, &from)
+		return b.record, err
+	}
+}
+
+func TestRulesApplyToEveryPartOfAnEvent(t *testing.T) {
+	r, err := converter(t)(parse(update))
+	must(t, err)
+	envelope := r.Value.Elements()
+	description := envelope[descriptionField].Elements()
+	got := []string{envelope[beforeField].Text(), envelope[afterField].Text(), description[1].Text()}
+	for _, name := range description[0].Elements() {
+		got = append(got, name.Text())
+	}
+	for _, array := range description[2].Elements() {
+		got = append(got, "truncated "+array.Elements()[0].Text())
+	}
+	const want = `{"_id": 1}
+{"_id": 1,"card": {"n": 3,"new": 2},"list": [{},[{"new": 3}],4]}
+{"pins": 1, "card": {}, "list.0": {"n": 1}, "list.1": {}, "card.new.x": 1}
+card
+list.3.new.x
+truncated list`
+	if text := strings.Join(got, "\n"); text != want {
+		t.Errorf("got:\n%s\nwant:\n%s", text, want)
+	}
+}
+
+func TestEventsNeedNoAllocation(t *testing.T) {
+	convert := converter(t)
+	event := parse(update)
+	if count := testing.AllocsPerRun(100, func() {
+		if _, err := convert(event); err != nil {
+			t.Error(err)
+		}
+	}); count > 0 {
+		t.Errorf("an event takes %v allocations", count)
+	}
+}
+
+func FuzzChange(f *testing.F) {
+	f.Add([]byte(parse(update)))
+	convert := converter(f)
+	f.Fuzz(func(t *testing.T, event []byte) {
+		r, err := convert(event)
+		if err != nil {
+			return
+		}
+		if after, _ := r.Value.Get("after"); strings.HasPrefix(after.Text(), `{"pin":`) {
+			t.Errorf("an excluded field is in %s", after.Text())
+		}
+	})
+}
