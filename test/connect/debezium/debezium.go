@@ -86,18 +86,18 @@ type Machine struct {
 	tasks     int
 }
 
-// Start starts a machine for a kind of kit.Database. It ends with the test, and logs Debezium's
+// Start starts a machine for a kind of kit.Database, or for "mongodb". It ends with the test, and logs Debezium's
 // last warnings if that has failed.
 func Start(t *testing.T, kind string) *Machine {
 	t.Helper()
-	artifact := map[string]string{"postgresql": "postgres", "mysql": "mysql", "mariadb": "mariadb"}[kind]
-	class := map[string]string{"postgresql": "PostgresConnector", "mysql": "MySqlConnector", "mariadb": "MariaDbConnector"}[kind]
+	artifact := map[string]string{"postgresql": "postgres", "mysql": "mysql", "mariadb": "mariadb", "mongodb": "mongodb"}[kind]
+	class := map[string]string{"postgresql": "PostgresConnector", "mysql": "MySqlConnector", "mariadb": "MariaDbConnector", "mongodb": "MongoDbConnector"}[kind]
 	plugins, err := kit.InstallDebezium(artifact)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defaults := map[string]string{"connector.class": "io.debezium.connector." + kind + "." + class, "name": "test", "poll.interval.ms": "20"}
-	if kind != "postgresql" {
+	if kind == "mysql" || kind == "mariadb" {
 		defaults["schema.history.internal"] = "io.debezium.relational.history.MemorySchemaHistory"
 	}
 	return Launch(t, filepath.Join(plugins, artifact), defaults)
