@@ -1,6 +1,7 @@
 package mongoconn
 
 import (
+	"strings"
 	"time"
 
 	"barnabas/connect"
@@ -33,7 +34,11 @@ func (c *Config) DefineKeys(k *connect.Keys) {
 	k.Password(&c.TLS.TrustStorePassword, "connection.ssl.truststorePassword", "The password of the trust store.")
 	k.String(&c.TLS.KeyStore, "connection.ssl.keystore", "", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
 	k.Password(&c.TLS.KeyStorePassword, "connection.ssl.keystorePassword", "The password of the key store.")
-	k.String(&c.APIVersion, "server.api.version", "", "The version of the Stable API, which is 1. Without it the Stable API is not used.")
+	if version, _ := k.Lookup("server.api.version"); strings.Contains(version, ".") {
+		k.NoEffect("its value is a release of MongoDB, and the only version of the Stable API is 1", "server.api.version")
+	} else {
+		k.String(&c.APIVersion, "server.api.version", "", "The version of the Stable API, which is 1. Without it the Stable API is not used.")
+	}
 	k.Bool(&c.APIStrict, "server.api.strict", false, "Whether the server rejects commands that are not in the Stable API.").Alias("server.api.strictMode")
 	k.Bool(&c.APIDeprecationErrors, "server.api.deprecation.errors", false, "Whether the server rejects commands that are deprecated in the Stable API.").
 		Alias("server.api.deprecationErrors")

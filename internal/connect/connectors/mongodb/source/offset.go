@@ -64,6 +64,7 @@ func (c *connector) findPartition(task connect.SourceTask) (connect.Position, er
 	if c.stream.Collection != "" {
 		watched += "." + c.stream.Collection
 	}
+	slices.Sort(uri.Hosts) // as the Java driver does
 	partition := connect.Position{"ns": uri.Scheme + "://" + strings.Join(uri.Hosts, ",") + "/" + watched}
 	if task.Committed(partition) != nil {
 		return partition, nil
@@ -76,7 +77,7 @@ func (c *connector) findPartition(task connect.SourceTask) (connect.Position, er
 		if !found || !strings.HasPrefix(scheme, "mongodb") || namespace != watched {
 			continue
 		}
-		if scheme == uri.Scheme && slices.Equal(slices.Sorted(strings.SplitSeq(hosts, ",")), slices.Sorted(slices.Values(uri.Hosts))) {
+		if scheme == uri.Scheme && slices.Equal(slices.Sorted(strings.SplitSeq(hosts, ",")), uri.Hosts) {
 			return stored, nil
 		}
 		others = append(others, name)
