@@ -33,6 +33,7 @@ var areas = []area{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},
 	{name: "datagen", trees: []string{datagenDir}, faults: datagenFaults},
 	{name: "rabbitmq", trees: []string{rabbitMQDir}, faults: rabbitMQFaults},
+	{name: "mongosource", trees: []string{mongoConnDir, mongoSourceDir}, faults: mongoSourceFaults},
 	{name: "streams", trees: []string{"streams"}, faults: streamsFaults},
 	{name: "sharegroups", trees: []string{shareGroupDir, shareOffsetsDir}, faults: shareGroupFaults},
 	{name: "sharestate", trees: []string{shareShardDir, shareStoreDir}, faults: shareStateFaults},
