@@ -9,7 +9,7 @@ type area struct {
 }
 
 var areas = []area{
-	{name: "jdbc", trees: []string{jdbcDir}, faults: jdbcFaults},
+	{name: "jdbc", trees: []string{jdbcDir}, faults: append(jdbcFaults, jdbcDebeziumFaults...)},
 	{name: "catalog", trees: []string{catalogDir}, faults: catalogFaults},
 	{name: "tiering", trees: []string{tieringDir + "/task"}, faults: tieringFaults},
 	{name: "values", faults: valuesFaults},

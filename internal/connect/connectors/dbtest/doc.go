@@ -8,7 +8,7 @@
 //	server.go      connections, sessions and transactions
 //	postgres.go    PostgreSQL's protocol
 //	mysql.go       MySQL's protocol
-//	statement.go   SELECT, INSERT, UPDATE, DELETE, CREATE TABLE and ALTER TABLE
+//	statement.go   SELECT, INSERT, UPDATE, DELETE, TRUNCATE, CREATE TABLE and ALTER TABLE
 //	expression.go  tokens, conditions and the order of values
 //	task.go        a source task that can be resumed at each of its marks
 package dbtest

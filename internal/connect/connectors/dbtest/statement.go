@@ -30,6 +30,9 @@ func execute(tables map[string]Table, sql string, args []any) (r *Result) {
 		p.end()
 		return r
 	}
+	if p.accept("TRUNCATE TABLE") {
+		p.tokens = append([]string{"DELETE"}, p.tokens...)
+	}
 	change := map[string]func(*Table) int{"INSERT": p.insert, "UPDATE": p.update, "DELETE": p.delete, "CREATE": p.create, "ALTER": p.alter}[p.peek()]
 	if change == nil {
 		panic(errSyntax)

@@ -35,6 +35,9 @@ func onBothDialects(t *testing.T, test func(*fakeDatabase)) {
 }
 
 func (d *fakeDatabase) respond(s *dbtest.Session, sql string, args []any) *dbtest.Result {
+	if d.dialect == "mysql" && strings.HasPrefix(sql, "TRUNCATE") { // it commits first, even if it then fails
+		s.Run("COMMIT", nil)
+	}
 	if d.intercept != nil {
 		if r := d.intercept(s, sql, args); r != nil {
 			return r

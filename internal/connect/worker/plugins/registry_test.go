@@ -3,8 +3,22 @@ package plugins
 import (
 	"testing"
 
+	"barnabas/internal/connect/connectors/jdbc"
 	"barnabas/internal/connect/convert"
 )
+
+func TestShortNamesOfTheJDBCSinks(t *testing.T) {
+	const confluent, debezium = "io.confluent.connect.jdbc.JdbcSinkConnector", "io.debezium.connector.jdbc.JdbcSinkConnector"
+	r, err := New(jdbc.Plugins())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"JdbcSink": confluent, "JdbcSinkConnector": confluent, debezium: debezium} {
+		if e, err := r.Find(name); err != nil || e.Name != want {
+			t.Errorf("%s selects %q, %v", name, e.Name, err)
+		}
+	}
+}
 
 func TestShortNamesOfConverters(t *testing.T) {
 	const confluent, apicurio = "io.confluent.connect.avro.", "io.apicurio.registry.utils.converter."

@@ -1,0 +1,209 @@
+package jdbc
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"barnabas/connect"
+	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/connect/connectors/dbtest"
+	"barnabas/internal/connect/convert/jsonvalue"
+	"barnabas/internal/connect/drivers/mysqlconn"
+)
+
+const debeziumSink = "io.debezium.connector.jdbc.JdbcSinkConnector"
+
+var mirrors = []string{"insert.mode=upsert", "primary.key.mode=record_key", "primary.key.fields=id", "delete.enabled=true", "truncate.enabled=true"}
+
+func envelopeFor(row *connect.Schema) *connect.Schema {
+	optional := row.Spec()
+	optional.Optional = true
+	text := connect.Primitive(connect.String, false)
+	source := connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Fields: []connect.Field{{Name: "table", Schema: text}}})
+	return connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: "p.s.t.Envelope", Fields: []connect.Field{
+		{Name: "after", Schema: connect.MustSchema(optional)}, {Name: "source", Schema: source}, {Name: "op", Schema: text}}})
+}
+
+// changeEvents reads steps such as "c:t:1:a": the operation, the source's table, the id and the name. "-" is a tombstone.
+func changeEvents(script string) (records []connect.Record) {
+	envelope := envelopeFor(itemSchema)
+	for offset, step := range strings.Fields(script) {
+		parts := append(strings.Split(step, ":"), "", "")
+		id := connect.Value{}
+		if parts[2] != "" {
+			id = connect.Int64Value(int64(parts[2][0] - '0'))
+		}
+		var after, value connect.Value
+		if parts[3] != "" {
+			after = connect.StructValue(itemSchema, []connect.Value{id, connect.StringValue(parts[3])})
+		}
+		if parts[0] != "-" {
+			source := connect.StructValue(envelope.Fields()[1].Schema, []connect.Value{connect.StringValue(parts[1])})
+			value = connect.StructValue(envelope, []connect.Value{after, source, connect.StringValue(parts[0])})
+		}
+		records = append(records, connectortest.Record("t", 0, int64(offset), id, value))
+	}
+	return records
+}
+
+// deliverEvents runs a task of Debezium's sink that gets the records in one call of Put, from where it starts.
+func (d *fakeDatabase) deliverEvents(group *connectortest.Sink, records []connect.Record, settings ...string) error {
+	task, err := group.Open(d.Context(), connectortest.New[connect.SinkConnector](d, Plugins(), debeziumSink, d.properties(settings)))
+	if err != nil {
+		return err
+	}
+	if err := group.Put(d.Context(), task, records[group.Start(partitions[0]):]...); err != nil {
+		_ = task.Close()
+		return err
+	}
+	return group.Stop(d.Context(), task)
+}
+
+func TestDebeziumSinkAppliesEventsInOrder(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.create("t", []string{"id"}, idColumn, nameColumn)
+		events := changeEvents("r:t:1:a c:t:2:b t:t c:t:3:c c:t:4:d u:t:3:e d:t:4 -:t:4 c:t:5:f -:t:5 c:t:6:g u:t:6:__debezium_unavailable_value")
+		d.must(d.deliverEvents(newGroup(), events, mirrors...))
+		d.expect("t", "3|e", "6|g")
+	})
+}
+
+func TestDebeziumSinkSkipsDeletesAndTruncatesByDefault(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.create("t", nil, idColumn, nameColumn)
+		group := newGroup()
+		d.must(d.deliverEvents(group, changeEvents("c:t:1:a d:t:1 -:t:1 u:t:1:b t:t")))
+		d.expect("t", "1|a", "1|b")
+		if got := group.Offsets[partitions[0]].Offset; got != 5 {
+			d.Errorf("the offset is %d", got)
+		}
+	})
+}
+
+func TestDebeziumSinkTakesEachTableFromItsEvent(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		for _, table := range []string{"x_a", "x_b.c"} {
+			d.create(table, []string{"id"}, idColumn, nameColumn)
+		}
+		events := changeEvents("c:a:1:a c:b.c:1:b c:a:2:c d:a:1 -:a:1")
+		d.must(d.deliverEvents(newGroup(), events, append(mirrors, "table.name.format=x_${source.table}")...))
+		d.expect("x_a", "2|c")
+		d.expect("x_b.c", "1|b")
+	})
+}
+
+func TestDebeziumSinkWritesEachEventOnceAroundATruncate(t *testing.T) {
+	events := changeEvents("c:log:1:a c:t:2:b t:t c:log:3:c c:t:4:d")
+	onBothDialects(t, func(d *fakeDatabase) {
+		for _, setting := range []string{exactlyOnce, "insert.mode=insert"} {
+			for n, reached := 1, true; reached; n++ {
+				d.Do(func() { clear(d.Tables) })
+				d.create("t", nil, idColumn, nameColumn)
+				d.create("log", nil, idColumn, nameColumn)
+				d.failStatement(n, dbtest.Error{State: "40001", Code: 1213}, false)
+				group := newGroup()
+				settings := []string{setting, "truncate.enabled=true", "collection.name.format=${source.table}"}
+				err := d.deliverEvents(group, events, settings...)
+				d.Do(func() {
+					reached = d.intercept == nil
+					d.intercept = nil
+				})
+				if err != nil {
+					d.must(d.deliverEvents(group, events, settings...))
+				}
+				d.expect("t", "4|d")
+				d.expect("log", "1|a", "3|c")
+			}
+		}
+	})
+}
+
+func TestDebeziumSinkRejectsOnlyFaultsOfARecord(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.create("t", []string{"id"}, idColumn, nameColumn)
+		d.create("narrow", []string{"id"}, idColumn)
+		for setting, want := range map[string]string{
+			"collection.name.format=narrow":           "set schema.evolution=basic, or leave the field out with field.exclude.list",
+			"collection.name.format=missing":          "set schema.evolution=basic",
+			"collection.name.format=${source.schema}": "${source.schema}",
+			"primary.key.fields=other":                "no column other",
+		} {
+			group := newGroup()
+			group.Tolerate = true
+			err := d.deliverEvents(group, changeEvents("c:t:1:a"), append(mirrors, setting)...)
+			if !connect.IsFatal(err) || !strings.Contains(err.Error(), want) || len(group.Rejected) > 0 {
+				d.Errorf("%s: got %v and %d rejected records", setting, err, len(group.Rejected))
+			}
+		}
+		group := newGroup()
+		group.Tolerate = true
+		d.must(d.deliverEvents(group, changeEvents("c:t:1:a u:t:1 d:t c:t:2:b"), mirrors...))
+		d.expect("t", "1|a", "2|b")
+		if len(group.Rejected) != 2 {
+			d.Errorf("rejected: %v", group.Rejected)
+		}
+	})
+}
+
+func TestDebeziumSinkNamesItsOwnKeys(t *testing.T) {
+	for settings, key := range map[string]string{
+		"insert.mode=upsert":                         "primary.key.mode",
+		"delete.enabled=true primary.key.mode=kafka": "delete.enabled",
+		"database.time_zone=Mars/Olympus":            "use.time.zone",
+		"connection.username=":                       "connection.username",
+		`table.name.format="a`:                       "collection.name.format",
+		"field.include.list=a field.exclude.list=b":  "field.exclude.list",
+		"column.naming.strategy=com.example.Snake":   "column.naming.strategy",
+		"hibernate.connection.socketFactory=x":       "connection.url",
+		"cloud.events.schema.name.pattern=(":         "cloud.events.schema.name.pattern",
+	} {
+		all := append([]string{"connection.url=jdbc:postgresql://localhost/d", "connection.username=u"}, strings.Fields(settings)...)
+		_, got := connectortest.Configure(t, Plugins(), debeziumSink, dbtest.Properties(all...))
+		if len(got.Errors) != 1 || got.Errors[0].Key != key || strings.Contains(got.Errors[0].Message, "pk.") {
+			t.Errorf("%s: got %v, want one error for %s", settings, got.Err(), key)
+		}
+	}
+}
+
+// The types that need an extension of the server, and parameters that are not what they should be.
+func TestDebeziumSinkDefinesAndBindsColumns(t *testing.T) {
+	const vector = `"type":"array","name":"io.debezium.data.FloatVector","items":{"type":"float"},"parameters":{"` + sourceColumn + `length":"2"}`
+	for _, c := range []struct{ dialect, schema, value, want string }{
+		{dialect: "postgresql", schema: vector, value: `[0.1,-2]`, want: `"c" HALFVEC(2) NOT NULL = [0.1,-2]`},
+		{dialect: "mysql", schema: vector, value: `[1,-2]`, want: "`c` VECTOR(2) NOT NULL = 0x0000803f000000c0"},
+		{dialect: "postgresql", value: `{"dimensions":5,"vector":[[1,0.5],[3,2]]}`, want: `"c" SPARSEVEC NOT NULL = {1:0.5,3:2}/5`,
+			schema: `"type":"struct","name":"io.debezium.data.SparseDoubleVector","fields":[{"field":"dimensions","type":"int16"},` +
+				`{"field":"vector","type":"map","keys":{"type":"int16"},"values":{"type":"double"}}]`},
+		{dialect: "postgresql", value: `{"wkb":"AQ==","srid":4326}`, want: `"c" "public"."geography" NOT NULL = SRID=4326;01`,
+			schema: `"type":"struct","name":"io.debezium.data.geometry.Geography","fields":[{"field":"wkb","type":"bytes"},{"field":"srid","type":"int32"}]`},
+		{dialect: "postgresql", schema: `"type":"map","keys":{"type":"string"},"values":{"type":"string","optional":true}`,
+			value: `{"a\"\\":null,"b":"c"}`, want: `"c" HSTORE NOT NULL = "a\"\\"=>NULL,"b"=>"c"`},
+		{dialect: "postgresql", schema: `"type":"string","parameters":{"` + sourceColumn + `type":"VARCHAR","` + sourceColumn + `length":"1), x int"}`,
+			value: `"a"`, want: `"c" TEXT NOT NULL = a`},
+		{dialect: "mysql", schema: `"type":"string","name":"io.debezium.data.Enum","parameters":{"allowed":"a'),b\\,c,\\'"},"default":"b,c"`,
+			value: `"b,c"`, want: "`c` ENUM('a'')','b,c',X'5c27') DEFAULT 'b,c' NOT NULL = b,c"},
+	} {
+		connector := connectortest.New[*debeziumConnector](t, Plugins(), debeziumSink,
+			dbtest.Properties("connection.url=jdbc:"+c.dialect+"://127.0.0.1:1/d", "connection.username=u"))
+		s := &sink{sinkConnector: &connector.sinkConnector}
+		s.writer.encoder.sinkConnector = s.sinkConnector
+		if c.dialect == "mysql" {
+			s.conn = &mysqlConn{conn: new(mysqlconn.Conn)}
+		}
+		decoder := jsonvalue.Decoder{Envelope: true}
+		value, err := decoder.Decode([]byte(`{"schema":{` + c.schema + `},"payload":` + c.value + `}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := field{name: "c", schema: value.Schema()}
+		f.format, err = s.debeziumFormatOf(f.schema)
+		definition, defineErr := s.defineColumn(&f, roleValue)
+		p, encodeErr := s.writer.encoder.encode(f.format, value, &column{})
+		got := fmt.Sprint(definition, " = ", showParam(p))
+		if failures := []error{err, defineErr, encodeErr}; got != c.want || !slices.Equal(failures, make([]error, 3)) {
+			t.Errorf("got  %s, %v\nwant %s", got, failures, c.want)
+		}
+	}
+}
