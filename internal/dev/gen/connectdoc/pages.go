@@ -33,11 +33,11 @@ func pages(all []connect.Plugin) (map[string]string, error) {
 		if strings.HasPrefix(entry.Name, "io.apicurio.") {
 			title = "Apicurio" + title // Confluent has an AvroConverter too
 		}
-		if strings.HasPrefix(entry.Name, "io.debezium.connector.jdbc.") {
-			title = "Debezium" + title
-		}
 		s := section{title: title, keys: entry.Definitions(), classes: append([]string{entry.Name}, entry.Aliases...), kinds: entry.Kinds}
 		name := family(entry.New())
+		if strings.HasPrefix(entry.Name, "io.debezium.connector.jdbc.") {
+			name += "-debezium" // Confluent has a JdbcSinkConnector too
+		}
 		list := families[name]
 		i := slices.IndexFunc(list, func(other section) bool {
 			return other.title == s.title && keyTables(other.keys) == keyTables(s.keys)
