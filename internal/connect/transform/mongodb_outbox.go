@@ -36,7 +36,7 @@ func (t *mongoEventRouter) Define(k *connect.Keys) {
 	t.converter.adjustment = "none"
 	k.Group("Collection")
 	k.String(&t.id, "collection.field.event.id", "_id", "Field that becomes the header id.").Importance("LOW")
-	k.String(&t.key, "collection.field.event.key", "aggregateid", "Field that becomes the key.").Alias("collection.field.event.payload.id").NoDefault().Importance("LOW")
+	k.String(&t.key, "collection.field.event.key", "aggregateid", "Field that becomes the key. Without one, aggregateid does.").Alias("collection.field.event.payload.id").NoDefault().Importance("LOW")
 	k.NoEffect("Debezium does not read it either; name the field in collection.fields.additional.placement", "collection.field.event.type")
 	k.String(&t.payload, "collection.field.event.payload", "payload", "Field that becomes the value.").Importance("LOW")
 	k.String(&t.timestamp, "collection.field.event.timestamp", "", "Field with a date or with milliseconds in a 64-bit integer, which becomes the record's timestamp. Without one, ts_ms of the event does.")

@@ -13,6 +13,7 @@ var areas = []area{
 	{name: "catalog", trees: []string{catalogDir}, faults: catalogFaults},
 	{name: "tiering", trees: []string{tieringDir + "/task"}, faults: tieringFaults},
 	{name: "values", faults: valuesFaults},
+	{name: "documents", trees: []string{extJSONDir}, faults: documentFaults},
 	{name: "cdc", faults: cdcFaults},
 	{name: "postgres", trees: []string{postgresDir}, faults: postgresFaults},
 	{name: "mysql", trees: []string{mysqlDir}, faults: mysqlFaults},
