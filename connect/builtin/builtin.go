@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/connect/connectors/iceberg"
 	"barnabas/internal/connect/connectors/jdbc"
 	"barnabas/internal/connect/connectors/mirror"
+	mongosink "barnabas/internal/connect/connectors/mongodb/sink"
 	mongosource "barnabas/internal/connect/connectors/mongodb/source"
 	"barnabas/internal/connect/connectors/mqtt"
 	"barnabas/internal/connect/connectors/rabbitmq"
@@ -37,6 +38,7 @@ func All() []connect.Plugin {
 	all = append(all, mirror.Plugins()...)
 	all = append(all, mongosource.Plugins()...)
 	all = append(all, mqtt.Plugins()...)
+	all = append(all, mongosink.Plugins()...)
 	all = append(all, elasticsearch.Plugins()...)
 	all = append(all, rabbitmq.Plugins()...)
 	all = append(all, httpsink.Plugins()...)

@@ -1,0 +1,41 @@
+// Package sink is the sink connector for MongoDB, with the class name and keys of MongoDB's own.
+//
+// A plan, which is compiled from the settings of a topic, turns each record into statements in raw BSON and
+// does no I/O. Put sends consecutive statements of one kind and collection as one command, and returns when all
+// are acknowledged. The sink builds the commands itself, because the driver's bulk writes allocate for each
+// document and reorder unordered writes by kind. The task's goroutine owns all state.
+//
+// Invariants:
+//
+//  1. Put succeeds only when a majority of the replica set has each of its writes, or the record was rejected.
+//  2. Statements are sent in the order of their records. After a failure, the first whose outcome is unknown is
+//     sent again with all that follow it.
+//  3. A record is rejected only for a fault of its own, and once. An insert that finds its own document has none.
+//  4. A filter compares fields for equality, whatever the record contains, and is never empty.
+//  5. A command is sent only within a second of a commit that showed the task to own its partitions.
+//
+// Files:
+//
+//	connector.go     the plugin, and topic overrides
+//	settings.go      the keys that a topic can override
+//	plan.go          compiled settings
+//	document.go      reading, building and checking raw BSON
+//	convert.go       from keys and values to documents
+//	draft.go         the state of one record
+//	id.go            id strategies
+//	processor.go     post processors
+//	projection.go    allow lists and block lists
+//	rename.go        renaming fields
+//	namespace.go     namespace mappers, and valid names
+//	write_model.go   write model strategies
+//	statement.go     inserts, updates, deletes and their filters
+//	cdc_debezium.go  Debezium's events
+//	cdc_stream.go    events of MongoDB's change streams
+//	cdc_qlik.go      Qlik Replicate's events
+//	time_series.go   time series collections
+//	date_format.go   patterns of Java's DateTimeFormatter
+//	sink.go          Put, Flush, and rejected records
+//	queue.go         statements that wait, and their commands
+//	write.go         sending commands, and the outcome of each statement
+//	server.go        the driver
+package sink
