@@ -29,6 +29,7 @@ var areas = []area{
 	{name: "sinks", faults: sinksFaults, trees: []string{
 		"internal/connect/connectors/s3", "internal/connect/connectors/elasticsearch", "internal/objectstore"}},
 	{name: "httpsink", trees: []string{httpSinkDir}, faults: httpSinkFaults},
+	{name: "mongosink", trees: []string{mongoSinkDir}, faults: mongoSinkFaults},
 	{name: "bucket", trees: []string{bucketDir}, faults: bucketFaults},
 	{name: "sources", faults: sourcesFaults, trees: []string{
 		"internal/connect/connectors/file", "internal/connect/connectors/mirror", "internal/connect/connectors/mqtt"}},

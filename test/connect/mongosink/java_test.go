@@ -75,12 +75,26 @@ func contents(t *testing.T, database *mongo.Database) string {
 		cursor, err := database.Collection(c.Name).Find(t.Context(), bson.D{})
 		must(t, err)
 		for cursor.Next(t.Context()) {
-			add(c.Name+" has ", cursor.Current)
+			if c.Type == "timeseries" {
+				add(c.Name+" has ", sortFields(t, cursor.Current))
+			} else {
+				add(c.Name+" has ", cursor.Current)
+			}
 		}
 		must(t, cursor.Err())
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
+}
+
+// sortFields is for measurements, whose fields the server returns in any order.
+func sortFields(t *testing.T, doc bson.Raw) bson.Raw {
+	var fields bson.D
+	must(t, bson.Unmarshal(doc, &fields))
+	slices.SortFunc(fields, func(a, b bson.E) int { return strings.Compare(a.Key, b.Key) })
+	sorted, err := bson.Marshal(fields)
+	must(t, err)
+	return sorted
 }
 
 type outcome struct {

@@ -86,10 +86,13 @@ func (b *builder) appendFilter(name string, filter document) error {
 	}
 	start := b.openField(name)
 	for name, v := range filter.fields() {
+		special := v.kind == bsoncore.TypeRegex || (v.document().operator() != "" && !isReference(v.document()))
 		switch {
 		case strings.HasPrefix(name, "$"):
 			return fmt.Errorf("the key has the field %.64q, which MongoDB would take for a query operator", name)
-		case v.kind == bsoncore.TypeRegex || v.document().operator() != "":
+		case special && name == idField: // no document has such an _id, and MongoDB 8 fails internally on an upsert of one
+			return errors.New("the _id is a regular expression, or has a field that begins with a dollar sign")
+		case special:
 			literal := b.openField(name)
 			b.field("$eq", v)
 			b.close(literal)
@@ -99,4 +102,16 @@ func (b *builder) appendFilter(name string, filter document) error {
 	}
 	b.close(start)
 	return nil
+}
+
+// isReference reports whether d is a DBRef, which MongoDB compares as data.
+func isReference(d document) bool {
+	position := 0
+	for name := range d.fields() {
+		if position > 2 || name != [...]string{"$ref", "$id", "$db"}[position] {
+			return false
+		}
+		position++
+	}
+	return position >= 2
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 
-	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"barnabas/connect"
@@ -67,7 +65,6 @@ func (t *timeSeries) convertTime(d *draft) error {
 }
 
 func (t *timeSeries) millis(v value) (millis int64, ok bool) {
-	var number float64
 	switch v.kind {
 	case bsoncore.TypeInt32, bsoncore.TypeInt64:
 		return v.core().AsInt64OK()
@@ -76,13 +73,10 @@ func (t *timeSeries) millis(v value) (millis int64, ok bool) {
 		at, ok := t.format.parse(text)
 		return at.UnixMilli(), ok
 	case bsoncore.TypeDouble:
-		number = v.core().Double()
-	case bsoncore.TypeDecimal128:
-		number, _ = strconv.ParseFloat(bson.NewDecimal128(v.core().Decimal128()).String(), 64) // out of range gives infinity
-	default:
-		return 0, false
+		number := v.core().Double()
+		return int64(number), math.Abs(number) < math.MaxInt64
 	}
-	return int64(number), math.Abs(number) < math.MaxInt64
+	return 0, false
 }
 
 // ensureSeries creates a time series collection, unless it exists. An insert would create an ordinary one.

@@ -32,6 +32,7 @@ func faultOfRecord(code int) bool {
 		66,                                     // ImmutableField
 		121,                                    // DocumentValidationFailure
 		171, 16746, 16755, 16766, 17261, 17262, // an index cannot hold the document
+		13026, 13027, 13067, 13068, 16804, // nor can a 2d index
 		duplicateKey:
 		return true
 	}

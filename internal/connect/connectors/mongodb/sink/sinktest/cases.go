@@ -198,8 +198,8 @@ func series() []Case {
 	converted := []string{"timeseries.timefield=at", "timeseries.timefield.auto.convert=true"}
 	format := "timeseries.timefield.auto.convert.date.format="
 	return []Case{
-		{Name: "series", Records: times(`{"$date":5}`, "5"),
-			Settings: []string{"timeseries.timefield=at", "timeseries.metafield=sensor", "timeseries.granularity=Minutes", "timeseries.expire.after.seconds=2000000000"}},
+		{Name: "series", Records: times(`{"$date":1700000000000}`, "5"),
+			Settings: []string{"timeseries.timefield=at", "timeseries.metafield=sensor", "timeseries.granularity=Minutes", "timeseries.expire.after.seconds=1000000000"}},
 		{Name: "series_converted", Settings: converted, Records: times("5", "1700000000123", "7.9", `{"$numberDecimal":"12.5"}`, `"2024-02-29"`, `"2024-02-29T12:34:56"`,
 			`"2024-02-29 12:34:56.789"`, `"2024-02-29T12:34:56.789123Z"`, `"2024-02-29T12:34:56+0130"`, `"2024-02-29T12:34:56 -05"`,
 			`"2024-02-29T12:34:56+01:00[Europe/Paris]"`, `"2024-13-01"`, `"yesterday"`, "true")},
