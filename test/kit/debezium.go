@@ -48,6 +48,14 @@ func InstallDebeziumJDBC() (string, error) {
 	}, "plugins")
 }
 
+// InstallAvroRandomGenerator fetches the library behind Confluent's Datagen connector. It returns the directory of the jars.
+func InstallAvroRandomGenerator() (string, error) {
+	const version = "0.4.1"
+	return installed([]string{"avro-random-generator", version}, func(dir string) error {
+		return copyJars(dir, "jars", "io.confluent.avro", "avro-random-generator", version)
+	}, "jars")
+}
+
 // copyJars puts an artifact and its dependencies into a subdirectory of dir.
 func copyJars(dir, subdirectory, group, artifact, version string) error {
 	return copyDependencies(dir, subdirectory, dependency(group, artifact, version))

@@ -1,0 +1,41 @@
+package datagen
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"barnabas/test/kit"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func longForm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it belongs to the long form")
+	}
+	slog.SetDefault(slog.New(slog.DiscardHandler)) // the clients warn about each killed broker
+}
+
+func build(t *testing.T) *kit.Barnabas {
+	barnabas, err := kit.BuildBarnabas(t.TempDir())
+	check(t, err)
+	return barnabas
+}
+
+// await polls until try returns nil.
+func await(t *testing.T, try func() error) {
+	t.Helper()
+	deadline := time.Now().Add(kit.Patience)
+	for err := try(); err != nil; err = try() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
