@@ -63,6 +63,7 @@ type cluster struct {
 	directories []string // the id of each node's metadata directory
 	formatted   bool     // every node has been formatted (invariant 2)
 	tiering     tiering
+	demo        demoMode
 }
 
 func (c *cluster) nodeDir(id int) string    { return filepath.Join(c.dir, fmt.Sprintf("node-%d", id)) }
@@ -152,6 +153,9 @@ func parseCluster(dir string, text []byte) (*cluster, error) {
 	if values["tiered"] == "true" {
 		c.tiering = tieringOn
 	}
+	if values[demoName] == "true" {
+		c.demo = demoResumed
+	}
 	c.formatted, err = strconv.ParseBool(values["formatted"])
 	if err != nil {
 		return nil, fmt.Errorf("formatted must be true or false, not %q", values["formatted"])
@@ -169,6 +173,9 @@ func (c *cluster) save() error {
 	}
 	if c.tiering == tieringOn {
 		values["tiered"] = "true"
+	}
+	if c.demo != demoOff {
+		values[demoName] = "true"
 	}
 	for _, f := range c.fields() {
 		values[f.name] = strconv.Itoa(*f.value)

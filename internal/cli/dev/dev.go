@@ -24,7 +24,7 @@ const (
 	nodePlaceholder = "{node}"
 )
 
-const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secure] [--tiered] [--override key=value]...
+const about = `Usage: barnabas dev [--nodes N] [--dir DIR] [--port PORT] [--secure] [--tiered] [--demo] [--override key=value]...
 
 Runs a cluster on this machine until SIGINT, SIGTERM or SIGHUP. Each node is a separate
 barnabas server process with both roles, and is restarted if it exits. If the directory
@@ -48,6 +48,7 @@ func Options() *options.Set {
 			Help: "The number of log directories of each node of a new cluster, 1 to 9."},
 		options.Option{Name: "secure", Help: "Create the cluster with TLS, SCRAM and ACLs, as barnabas secure does. A node also uses its port + 2."},
 		options.Option{Name: "tiered", Help: "Turn on tiered storage, with the subdirectory remote as the store. It stays on for this cluster."},
+		options.Option{Name: demoName, Help: "Start a demonstration: three topics with registered schemas, connectors that fill them, and a consumer group. It stays on for this cluster."},
 		options.Option{Name: "kafka-only", Help: "Do not run the schema registry, the REST proxy, the Connect worker and the console."},
 		options.Option{Name: "override", Argument: options.Required, Value: "key=value", Many: true,
 			Help: "A setting for all nodes, for this run. " + nodePlaceholder + " in the value is replaced by the node's id."},
@@ -133,7 +134,7 @@ func readArguments(set *options.Set) (a arguments, err error) {
 	if strings.Contains(a.dir, ",") {
 		return a, fmt.Errorf("--dir %s: log.dirs cannot name a path that contains a comma", a.dir)
 	}
-	return a, nil
+	return a, checkDemo(a)
 }
 
 func run(ctx context.Context, a arguments, plugins []connect.Plugin, stdout io.Writer) (err error) {
@@ -170,6 +171,11 @@ func run(ctx context.Context, a arguments, plugins []connect.Plugin, stdout io.W
 	l := launcher{program: program, environ: nodeEnvironment(os.Environ())}
 	if err := c.prepare(l, a.overrides); err != nil {
 		return err
+	}
+	if slices.Contains(a.given, demoName) {
+		if err := c.enableDemo(); err != nil {
+			return err
+		}
 	}
 	s := newSupervisor(c, l.start, stdout)
 	if !slices.Contains(a.given, "kafka-only") {

@@ -11,6 +11,7 @@
 //	node-N/data-M/             the node's log directories
 //	remote/                    with --tiered, the store of tiered topics
 //	security/                  with --secure, the files of package secure
+//	demo.properties            with --demo, how its connectors reach the registry; rewritten at every start
 //	NAME.log                   the log of each service
 //
 // Invariants:

@@ -41,8 +41,8 @@ func (c *cluster) createCredentials() error {
 	return c.security().Create(slices.Repeat([]string{"127.0.0.1"}, c.nodes), c.join(func(id int) string { return address(c.clientPort(id)) }), certificateDays)
 }
 
-// secureService adds TLS and authentication to the properties of a service. The registry and the
-// worker log in to Kafka as admin, and the proxy and the console as their users.
+// secureService adds TLS and authentication to the properties of a service. The registry, the
+// worker and the demonstration log in to Kafka as admin, and the proxy and the console as their users.
 func (c *cluster) secureService(name string, p map[string]string) error {
 	dir := c.security()
 	// copyFile copies the properties of a client, but not its addresses, once for each prefix.
@@ -61,6 +61,8 @@ func (c *cluster) secureService(name string, p map[string]string) error {
 	case "schema-registry":
 		maps.Copy(p, dir.HTTPSettings(1))
 		return copyFile(secure.ClientFile, "kafkastore.")
+	case demoName:
+		return copyFile(secure.ClientFile, "")
 	case "rest-proxy":
 		p["ssl.keystore.location"] = dir.NodeFile(1, secure.KeyStoreFile)
 		p["authentication.method"] = "KAFKA"

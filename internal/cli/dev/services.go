@@ -26,17 +26,17 @@ const (
 	serviceStartTimeout = 30 * time.Second
 )
 
-// service is an HTTP service that runs inside the barnabas dev process.
+// service is an HTTP service, or the demonstration, inside the barnabas dev process.
 type service struct {
 	name string
-	// url is empty if err says why the service did not start.
+	// url is empty if err says why the service did not start. The demonstration has a summary here.
 	url string
 	err error
 	// stop returns when the service has ended.
 	stop func() error
 }
 
-// startServices starts the schema registry, the REST proxy, the Connect worker and the console.
+// startServices starts the schema registry, the REST proxy, the Connect worker, the console and the demonstration.
 // The cluster stays useful without them, so a failure is only reported.
 func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []service {
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
@@ -45,6 +45,7 @@ func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []
 		"kafkastore.topic.replication.factor": fmt.Sprint(min(c.nodes, 3))})
 	proxy := c.startService(ctx, "rest-proxy", restproxy.Run, map[string]string{
 		"listeners": c.serviceListener(restproxy.DefaultPort, 5), "bootstrap.servers": servers, "schema.registry.url": schemas.url})
+	demo := c.prepareDemo(schemas)
 	worker := c.startService(ctx, "connect", func(ctx context.Context, properties map[string]string, env httpd.Environment) error {
 		// The worker joins its group in the background. Requests wait for that.
 		env.Listening = env.Ready
@@ -53,8 +54,15 @@ func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []
 	}, c.workerProperties(servers))
 	web := c.startService(ctx, "console", console.Run, map[string]string{
 		"listeners": c.serviceListener(console.DefaultPort, 7), "bootstrap.servers": servers, "schema.registry.url": schemas.url, "connect.url": worker.url})
-	return []service{schemas, proxy, worker, web}
+	services := []service{schemas, proxy, worker, web}
+	if demo != nil {
+		services = append(services, demo.start(ctx, servers, schemas, worker))
+	}
+	return services
 }
+
+// workerTopic returns the name of the worker's config, offset or status topic.
+func workerTopic(kind string) string { return "_connect-" + kind }
 
 func (c *cluster) workerProperties(servers string) map[string]string {
 	const json = "org.apache.kafka.connect.json.JsonConverter"
@@ -62,7 +70,7 @@ func (c *cluster) workerProperties(servers string) map[string]string {
 		"key.converter": json, "value.converter": json, "config.providers": "env,file", "offset.flush.interval.ms": "1000",
 		"offset.storage.partitions": "1", "status.storage.partitions": "1", "scheduled.rebalance.max.delay.ms": "0"}
 	for _, topic := range []string{"config", "offset", "status"} {
-		p[topic+".storage.topic"] = "_connect-" + topic
+		p[topic+".storage.topic"] = workerTopic(topic)
 		p[topic+".storage.replication.factor"] = fmt.Sprint(min(c.nodes, 3))
 	}
 	return p
