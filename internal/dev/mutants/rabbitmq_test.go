@@ -31,8 +31,8 @@ var rabbitMQFaults = []fault{
 		name:      "task_outlives_its_consumer",
 		invariant: rabbitMQDir + " 2",
 		file:      rabbitMQDir + "/source.go",
-		is:        "if cause == nil {",
-		becomes:   "if PLANTED { return nil }; if cause == nil {",
+		is:        "if a.delivery == nil {",
+		becomes:   "if a.delivery == nil { if PLANTED { return nil }",
 		test:      "TestCancelledConsumerEndsTheTaskAfterItsMessages",
 	},
 	{

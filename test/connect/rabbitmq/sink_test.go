@@ -34,7 +34,7 @@ func (r *rig) testMissingRoute(t *testing.T) {
 	r.declare(t, name, nil)
 	r.produce(t, name, "a", "b", "c")
 	r.sink(t, name, "rabbitmq.exchange=later", "errors.tolerance=all")
-	r.awaitTrace(t, name, "RUNNING", "no exchange 'later'")
+	r.awaitTrace(t, name, "RESTARTING", "no exchange 'later'")
 	check(t, r.onChannel(func(c *amqp.Channel) error {
 		return c.ExchangeDeclare("later", "direct", true, false, false, false, nil)
 	}))

@@ -52,10 +52,21 @@ func (r *rig) testDeletedQueue(t *testing.T) {
 		_, err := c.QueueDelete(name, false, false, false)
 		return err
 	}))
-	r.awaitTrace(t, name, "RUNNING", "no queue 'deleted'")
+	r.awaitTrace(t, name, "RESTARTING", "no queue 'deleted'")
 	r.declare(t, name, nil)
 	check(t, r.publish(name, persistent("b")...))
 	equal(t, "value", string(r.read(t, name, 2)[1].Value), "b")
+}
+
+func (r *rig) testSkippedQueue(t *testing.T) {
+	const name = "skipping"
+	r.declare(t, name, nil)
+	check(t, r.publish(name, persistent("a")...))
+	r.source(t, name, "rabbitmq.queue=late,"+name, `rabbitmq.queue.topic.map={"late":"late-topic"}`)
+	equal(t, "value", string(r.read(t, name, 1)[0].Value), "a")
+	r.declare(t, "late", nil)
+	check(t, r.publish("late", persistent("b")...))
+	equal(t, "value", string(r.read(t, "late-topic", 1)[0].Value), "b")
 }
 
 func (r *rig) testConsumerTimeout(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -22,6 +23,7 @@ const (
 	basicQos, basicConsume, basicCancel    = 60<<16 | 10, 60<<16 | 20, 60<<16 | 30
 	basicPublish, basicReturn              = 60<<16 | 40, 60<<16 | 50
 	basicDeliver, basicAck, basicNack      = 60<<16 | 60, 60<<16 | 80, 60<<16 | 120
+	queueDeclare                           = 50<<16 | 10
 	confirmSelect                          = 85<<16 | 10
 	methodFrame, headerFrame, contentFrame = 1, 2, 3
 	testFrameSize                          = 128 << 10
@@ -36,6 +38,9 @@ type fakeBroker struct {
 	onLogin func(p *peer, request string)
 	// onPublish responds to a message.
 	onPublish func(p *peer, m published)
+
+	// lacksQueue, while it is set, makes the queue "gone" missing.
+	lacksQueue atomic.Bool
 
 	mu     sync.Mutex
 	bodies []string // guarded by mu; of all published messages
@@ -56,6 +61,8 @@ type peer struct {
 	acks chan uint64
 	// closing is set once the broker has closed the channel. It belongs to the serving goroutine.
 	closing bool
+	// channel is that of the last method received, and of all that are sent.
+	channel atomic.Uint32
 }
 
 func (b *fakeBroker) start(t *testing.T) *fakeBroker {
@@ -109,6 +116,7 @@ func (b *fakeBroker) serve(p *peer) {
 		}
 		switch head[0] {
 		case methodFrame:
+			p.channel.Store(uint32(binary.BigEndian.Uint16(head[1:])))
 			b.handle(p, binary.BigEndian.Uint32(payload), payload[4:], &m)
 			continue
 		case headerFrame:
@@ -143,6 +151,12 @@ func (b *fakeBroker) handle(p *peer, method uint32, arguments []byte, m *publish
 		p.method(method+1, uint32(0))
 	case connectionClose, channelClose, confirmSelect:
 		p.method(method + 1)
+	case queueDeclare:
+		if queue, _ := cutShort(arguments[2:]); queue == "gone" && b.lacksQueue.Load() {
+			p.closeChannel(404, "NOT_FOUND - no queue 'gone'")
+		} else {
+			p.method(method+1, queue, uint64(0))
+		}
 	case basicQos:
 		p.prefetch <- binary.BigEndian.Uint16(arguments[4:])
 		p.method(method + 1)
@@ -177,15 +191,15 @@ func frame(kind byte, channel uint16, fields ...any) []byte {
 func (p *peer) method(method uint32, fields ...any) {
 	var channel uint16
 	if method>>16 != connectionStart>>16 {
-		channel = 1
+		channel = uint16(p.channel.Load())
 	}
 	_, _ = p.conn.Write(frame(methodFrame, channel, append([]any{method}, fields...)...))
 }
 
 func (p *peer) content(body string) {
-	out := frame(headerFrame, 1, uint16(60), uint16(0), uint64(len(body)), uint16(0))
+	out := frame(headerFrame, uint16(p.channel.Load()), uint16(60), uint16(0), uint64(len(body)), uint16(0))
 	for part := range slices.Chunk([]byte(body), testFrameSize-8) {
-		out = append(out, frame(contentFrame, 1, part)...)
+		out = append(out, frame(contentFrame, uint16(p.channel.Load()), part)...)
 	}
 	_, _ = p.conn.Write(out)
 }

@@ -18,17 +18,18 @@
 //
 // Files:
 //
-//	plugins.go       the list of connectors
-//	endpoint.go      the keys of the connection and of TLS
-//	session.go       a connection with its channel, time limits, and classes of errors
-//	socket.go        the transport: detection of silence, and pausing of reads
-//	source_keys.go   the keys of the source, and its division into tasks
-//	source.go        consuming
-//	inbox.go         the messages that wait for Poll
-//	acknowledger.go  acknowledgements
-//	record.go        a message as a record
-//	sink_keys.go     the keys of the sink
-//	sink.go          batches and their retries
-//	publisher.go     publishing a batch, with confirmations and returns
-//	message.go       a record as a message
+//	plugins.go         the list of connectors
+//	endpoint.go        the keys of the connection and of TLS
+//	session.go         a connection with its channel, time limits, and classes of errors
+//	socket.go          the transport: detection of silence, and pausing of reads
+//	source_keys.go     the keys of the source, and its division into tasks
+//	source.go          consuming
+//	missing_queues.go  skipping queues until they are available
+//	inbox.go           the messages that wait for Poll
+//	acknowledger.go    acknowledgements
+//	record.go          a message as a record
+//	sink_keys.go       the keys of the sink
+//	sink.go            batches and their retries
+//	publisher.go       publishing a batch, with confirmations and returns
+//	message.go         a record as a message
 package rabbitmq

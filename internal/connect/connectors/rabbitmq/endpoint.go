@@ -54,7 +54,7 @@ func (e *endpoint) defineEndpoint(k *connect.Keys) {
 	k.NoEffect("closing has a fixed time limit", "rabbitmq.shutdown.timeout.ms")
 	k.NoEffect("the worker reconnects with back-off and without a limit",
 		"rabbitmq.automatic.recovery.enabled", "rabbitmq.topology.recovery.enabled", "rabbitmq.network.recovery.interval.ms")
-	k.NoEffect("there is no license to check", "confluent.license", "confluent.topic", "confluent.topic.")
+	k.NoEffect("there is no license to check", "confluent.license", "confluent.license.", "confluent.topic", "confluent.topic.")
 	e.defineTLS(k)
 	k.Validate(func() error {
 		e.connectTimeout = cmp.Or(e.connectTimeout, defaultConnectTimeout)

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"fmt"
 	"sync"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -11,10 +12,11 @@ import (
 // maxInboxBytes bounds the bodies that wait for Poll. The prefetch limits only their number.
 const maxInboxBytes = 32 << 20
 
-// arrival is a message of a queue or, without a delivery, the end of its consumer.
+// arrival is a message of a queue or, without a delivery, a reason to end the task.
 type arrival struct {
 	queue    string
 	delivery *amqp.Delivery
+	end      error
 }
 
 func (a arrival) size() int {
@@ -48,7 +50,7 @@ func (b *inbox) collect(queue string, deliveries <-chan amqp.Delivery) {
 	for delivery := range deliveries {
 		b.push(arrival{queue: queue, delivery: &delivery})
 	}
-	b.push(arrival{queue: queue})
+	b.push(arrival{end: fmt.Errorf("the broker cancelled the consumer of the queue %q, as it does when the queue is deleted or its node fails", queue)})
 }
 
 func (b *inbox) push(a arrival) {

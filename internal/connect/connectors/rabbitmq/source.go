@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -47,10 +48,14 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 }
 
 func (s *source) subscribe() error {
+	queues, err := s.selectQueues()
+	if err != nil {
+		return err
+	}
 	if err := s.session.channel.Qos(s.prefetch, 0, s.prefetchGlobal); err != nil {
 		return err
 	}
-	for i, queue := range s.queues {
+	for i, queue := range queues {
 		const autoAck, exclusive, noLocal, noWait = false, false, false, false
 		deliveries, err := s.session.channel.Consume(queue, fmt.Sprint(clientName(s.task), "-", i), autoAck, exclusive, noLocal, noWait, nil)
 		if err != nil {
@@ -105,11 +110,7 @@ func (s *source) addArrivals(ctx context.Context, batch connect.Batch) (added in
 
 func (s *source) add(batch connect.Batch, a arrival) error {
 	if a.delivery == nil {
-		cause := s.session.closeCause()
-		if cause == nil {
-			cause = fmt.Errorf("the broker cancelled the consumer of the queue %q, as it does when the queue is deleted or its node fails", a.queue)
-		}
-		return s.session.failure(consuming, cause)
+		return s.session.failure(consuming, cmp.Or(s.session.closeCause(), a.end))
 	}
 	if _, found := a.delivery.Headers["x-stream-offset"]; found && !s.warnedStream {
 		s.warnedStream = true

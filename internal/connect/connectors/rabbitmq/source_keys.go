@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/connect"
 )
@@ -21,6 +22,8 @@ type sourceConnector struct {
 	queues              []string
 	topic               string
 	topics              map[string]string // by queue
+	queueTolerance      string
+	queueCheck          time.Duration
 	consumerMode        string
 	prefetch, batchSize int
 	prefetchGlobal      bool
@@ -33,6 +36,7 @@ func (c *sourceConnector) Define(k *connect.Keys) {
 	k.String(&c.topic, "kafka.topic", "", "The topic for the queues that "+queueTopicsKey+" does not name.").Importance("HIGH")
 	k.String(&topics, queueTopicsKey, "", "A JSON object that maps queues to topics.")
 	k.String(&c.consumerMode, "rabbitmq.queue.consumer.mode", "dedicated", "With dedicated, each queue has one task, which keeps its order. With shared, every task consumes every queue.").OneOf("dedicated", "shared")
+	k.String(&c.queueTolerance, "rabbitmq.queue.failure.tolerance", "skip-and-continue", "Whether a task consumes its other queues while one is missing. With fail-fast, it consumes none until all are available.").OneOf("skip-and-continue", "fail-fast")
 	k.Int(&c.prefetch, "rabbitmq.prefetch.count", defaultPrefetch, "The most unacknowledged messages of a queue in one task. 0 means the default.").Min(0).Max(math.MaxUint16)
 	k.Bool(&c.prefetchGlobal, "rabbitmq.prefetch.global", false, "Whether that limit is for all queues of a task together. Quorum queues do not support it.")
 	k.Int(&c.batchSize, "batch.size", 1024, "The most messages in one poll, and so in one transaction of an exactly-once worker.").Min(1)
@@ -42,6 +46,7 @@ func (c *sourceConnector) Define(k *connect.Keys) {
 	c.defineEndpoint(k)
 	k.Validate(func() (err error) {
 		c.prefetch = cmp.Or(c.prefetch, defaultPrefetch)
+		c.queueCheck = missingQueueCheck
 		c.topics, err = parseNameMap(queueTopicsKey, topics)
 		if err != nil {
 			return err

@@ -116,6 +116,24 @@ func TestCancelledConsumerEndsTheTaskAfterItsMessages(t *testing.T) {
 	r.Commit()
 }
 
+func TestMissingQueueIsSkippedUntilItIsAvailable(t *testing.T) {
+	broker := new(fakeBroker).start(t)
+	broker.lacksQueue.Store(true)
+	c := newSourceConnector(t, "rabbitmq.host="+broker.address, "rabbitmq.queue=gone,q")
+	c.queueCheck = 10 * time.Millisecond
+	var worker connectortest.Source
+	opened, err := worker.Open(t.Context(), c)
+	must(t, err)
+	defer func() { must(t, opened.Close()) }()
+	equal(t, "consumers", len((<-broker.peers).consumers), 1)
+	broker.lacksQueue.Store(false)
+	await(t, "an error", func() bool {
+		err = worker.Poll(t.Context(), opened)
+		return err != nil
+	})
+	contains(t, err, "available again")
+}
+
 func TestPrefetchIsNeverUnlimited(t *testing.T) {
 	r := openSource(t, "rabbitmq.prefetch.count=0")
 	equal(t, "prefetch", <-r.prefetch, defaultPrefetch)
