@@ -242,7 +242,7 @@ func takeOver(t *testing.T, config map[string]string, from debezium.Event) *task
 func TestTakeoverFromDebezium(t *testing.T) {
 	d := start(t, 1)
 	d.insert("shop.orders", numbered(4)...)
-	config := d.config("signal.data.collection=ops.signals", "incremental.snapshot.chunk.size=2", "provide.transaction.metadata=true")
+	config := d.config("collection.include.list=shop.orders", "signal.data.collection=ops.signals", "incremental.snapshot.chunk.size=2", "provide.transaction.metadata=true")
 	java, err := debezium.Start(t, "mongodb").StartTask(pipeline.With(config, "heartbeat.interval.ms=100"))
 	must(t, err)
 	next := func(matches func(debezium.Event) bool) (found debezium.Event) {

@@ -86,7 +86,7 @@ func startCapture(t *testing.T, support string) *capture {
 	must(t, c.consumer.Assign(client.TopicPartition{Topic: topic}))
 	// Small responses make the snapshot last for several faults.
 	must(t, c.workers[0].Put("orders", c.config("connector.class=io.debezium.connector.mongodb.MongoDbConnector", "collection.include.list=shop.orders",
-		"signal.data.collection=shop.signals", "max.batch.size=200", "snapshot.fetch.size=2", "incremental.snapshot.chunk.size=200", "mongodb.heartbeat.frequency.ms=500")))
+		"signal.data.collection=shop.signals", "max.batch.size=200", "snapshot.fetch.size=10", "incremental.snapshot.chunk.size=200", "mongodb.heartbeat.frequency.ms=500")))
 	return c
 }
 

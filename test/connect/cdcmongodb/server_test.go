@@ -3,6 +3,8 @@ package cdcmongodb
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -46,7 +48,7 @@ func testResumedSnapshots(d deployment) {
 				config["snapshot.collection.filter.overrides."+name] = filter
 			}
 			k := startTask(t, config)
-			for range documents {
+			for range len(documents) + 1 {
 				must(t, k.open())
 				k.poll()
 			}
@@ -213,6 +215,35 @@ func TestPositionThatHasLeftTheOplog(t *testing.T) {
 	d.insert("shop.a", `{"_id": 3}`)
 	k.await("c3")
 	k.expect("r0 r1 r0 r1 r2 c3")
+}
+
+func TestLoginAndPrivileges(t *testing.T) {
+	keyFile := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(keyFile, []byte("0123456789"), 0o600))
+	d := start(t, 1, "--keyFile", keyFile)
+	d.run("admin", `{"createUser": "root", "pwd": "root", "roles": ["root"]}`)
+	root, err := mongo.Connect(options.Client().ApplyURI(d.URI()).SetAuth(options.Credential{Username: "root", Password: "root"}))
+	must(t, err)
+	t.Cleanup(func() { _ = root.Disconnect(t.Context()) }) // the context has ended
+	d.Client = root
+	d.run("admin", `{"createRole": "narrow", "roles": [], "privileges": [{"resource": {"db": "shop", "collection": "a"}, "actions": ["find", "changeStream"]}]}`)
+	d.insert("shop.a", `{"_id": 0}`)
+	for user, c := range map[string]struct{ role, scope, target string }{
+		"all":    {role: `"readAnyDatabase"`, scope: "deployment"},
+		"shop":   {role: `{"role": "read", "db": "shop"}`, scope: "database", target: "shop"},
+		"narrow": {role: `"narrow"`, scope: "collection", target: "shop.a"},
+	} {
+		d.run("admin", `{"createUser": %q, "pwd": "the password", "roles": [%s]}`, user, c.role)
+		k := startTask(t, d.config("mongodb.user="+user, "mongodb.password=the password", "capture.scope="+c.scope, "capture.target="+c.target))
+		k.await("r0")
+		d.update("shop.a", 0, bson.M{"$set": bson.M{"by": user}})
+		k.await("r0 u0")
+	}
+	for _, settings := range [][]string{{"mongodb.user=shop", "mongodb.password=the password"}, {"mongodb.user=all", "mongodb.password=not the password"}, nil} {
+		if err := newTask(t, d.config(settings...)).open(); !connect.IsFatal(err) || strings.Contains(err.Error(), "the password") {
+			t.Errorf("%v: got %v", settings, err)
+		}
+	}
 }
 
 func (d deployment) direct(member *kit.MongoDB) *mongo.Client {
