@@ -10,6 +10,9 @@ import (
 	"barnabas/internal/connect/connectors/cdc"
 )
 
+// maxChunkBytes is the size of documents at which a chunk ends.
+const maxChunkBytes = 16 << 20
+
 // Tables implements cdc.ChunkReader.
 func (s *source) Tables(ctx context.Context) (ids []cdc.TableID, err error) {
 	captured, err := s.capturedCollections(ctx)
@@ -96,7 +99,7 @@ func (s *source) readRows(ctx context.Context, q query) (cdc.Chunk, error) {
 		row[1] = connect.BytesValue(arena.Copy(document))
 		chunk.Rows = append(chunk.Rows, row)
 		size += len(document)
-		chunk.Truncated = size >= maxReadBytes
+		chunk.Truncated = size >= maxChunkBytes
 	}
 	if max(len(id), len(q.last)) > maxIDBytes {
 		return cdc.Chunk{}, connect.Fatal(errors.New("an _id of more than 64 KiB cannot be stored in the offset; take a blocking snapshot"))

@@ -34,6 +34,8 @@ type query struct {
 type cursor interface {
 	// next returns nil at the end. The document is valid until the next call.
 	next(ctx context.Context) ([]byte, error)
+	// buffered returns the number of documents that next can return without waiting for the server.
+	buffered() int
 	// readTime returns a cluster time after which no change is in the documents so far, or zero.
 	readTime() bson.Timestamp
 	close()
@@ -99,7 +101,7 @@ func (d deployment) find(ctx context.Context, q query) (cursor, error) {
 }
 
 func (c *driverCursor) next(ctx context.Context) ([]byte, error) {
-	if c.cursor.RemainingBatchLength() == 0 {
+	if c.buffered() == 0 {
 		bounded, cancel := c.client.Bound(ctx)
 		defer cancel()
 		ctx = bounded
@@ -112,6 +114,8 @@ func (c *driverCursor) next(ctx context.Context) ([]byte, error) {
 	}
 	return nil, nil
 }
+
+func (c *driverCursor) buffered() int { return c.cursor.RemainingBatchLength() }
 
 func (c *driverCursor) readTime() bson.Timestamp {
 	if t := c.session.OperationTime(); t != nil {

@@ -159,6 +159,7 @@ func (c *fakeCursor) next(context.Context) ([]byte, error) {
 	return document, nil
 }
 
+func (c *fakeCursor) buffered() int            { return len(c.documents) }
 func (c *fakeCursor) readTime() bson.Timestamp { return c.time }
 func (c *fakeCursor) close()                   {}
 

@@ -14,12 +14,8 @@ import (
 	"barnabas/internal/connect/connectors/cdc"
 )
 
-const (
-	// maxIDBytes bounds an _id in an offset, which must fit in a record.
-	maxIDBytes = 64 << 10
-	// maxReadBytes bounds the documents of one Poll of a snapshot, and of one chunk.
-	maxReadBytes = 16 << 20
-)
+// maxIDBytes bounds an _id in an offset, which must fit in a record.
+const maxIDBytes = 64 << 10
 
 // progress is the last document that a snapshot has emitted.
 type progress struct {
@@ -61,10 +57,10 @@ type readError struct{ error }
 
 func (e readError) Unwrap() error { return e.error }
 
-// poll emits the next documents, and reports whether those were the last.
+// poll emits the next documents, and reports whether those were the last. It waits for the server
+// only before the first, so that a slow query keeps no Kafka transaction open.
 func (n *snapshot) poll(ctx context.Context, b connect.Batch) (done bool, err error) {
-	size := 0
-	for count := 0; count < n.config.BatchSize && size < maxReadBytes; count++ {
+	for count := 0; count == 0 || (count < n.config.BatchSize && n.cursor.buffered() > 0); count++ {
 		document, err := n.next(ctx)
 		if err != nil {
 			return false, readError{err}
@@ -77,7 +73,6 @@ func (n *snapshot) poll(ctx context.Context, b connect.Batch) (done bool, err er
 		}
 		n.held = append(reuse(n.held), document...)
 		n.heldIn = n.current
-		size += len(document)
 	}
 	return false, nil
 }

@@ -217,7 +217,7 @@ func TestChunkNeverFollowsANewerChange(t *testing.T) {
 func TestLargeDocumentsShortenAChunk(t *testing.T) {
 	f := newServer()
 	f.insert("shop.a", 1, 2, 3)
-	large, err := bson.Marshal(bson.D{{Key: "_id", Value: 2}, {Key: "pad", Value: make([]byte, maxReadBytes)}})
+	large, err := bson.Marshal(bson.D{{Key: "_id", Value: 2}, {Key: "pad", Value: make([]byte, maxChunkBytes)}})
 	must(t, err)
 	f.oplog[2].document = large
 	k := newTask(t, f, "snapshot.mode=no_data", "field.exclude.list=shop.a.pad")
