@@ -125,7 +125,7 @@ func (d *demo) start(ctx context.Context, servers string, registry, worker servi
 			return errors.New("it needs the schema registry and the Connect worker")
 		}
 		if d.cluster.demo == demoRequested {
-			if err := d.create(ctx, kafka, worker.url); err != nil {
+			if err := d.create(ctx, kafka, worker.url, env.Log); err != nil {
 				return err
 			}
 		}
@@ -135,8 +135,8 @@ func (d *demo) start(ctx context.Context, servers string, registry, worker servi
 }
 
 // create creates the topics that are missing, and creates or resets the connectors.
-func (d *demo) create(ctx context.Context, kafka client.Properties, workerURL string) (err error) {
-	admin, err := client.NewAdmin(kafka)
+func (d *demo) create(ctx context.Context, kafka client.Properties, workerURL string, log *slog.Logger) (err error) {
+	admin, err := client.NewAdmin(kafka, client.Logger(log))
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func consumeDemo(ctx context.Context, kafka client.Properties, log *slog.Logger)
 	// A static member takes the place of one that was killed, without waiting for its session to end.
 	maps.Copy(settings, client.Properties{"group.id": demoGroup, "group.instance.id": demoGroup, "client.id": demoGroup,
 		"auto.offset.reset": "earliest", "allow.auto.create.topics": "false"})
-	consumer, err := client.NewConsumer(settings)
+	consumer, err := client.NewConsumer(settings, client.Logger(log))
 	if err != nil {
 		return err
 	}
