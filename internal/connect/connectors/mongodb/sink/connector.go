@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -148,8 +149,11 @@ func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (connec
 		task.Log().Warn(warning)
 	}
 	client, err := mongoconn.Connect(ctx, c.connection, task.Log())
-	if err != nil {
+	if connect.IsFatal(err) {
 		return nil, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("MongoDB cannot be reached: %w", err)
 	}
 	return newSink(c, task, driver{client: client}), nil
 }
