@@ -133,8 +133,12 @@ func (s *sink) refused(ctx context.Context, e *entry, failure mongo.WriteError, 
 			return err
 		}
 	}
+	cause := fmt.Errorf("%v refuses the write with error %d: %.2000s", e.namespace, failure.Code, failure.Error())
+	if err := s.reject(ctx, e.topic.plan, r, cause); err != nil {
+		return err
+	}
 	s.lastRejected = e.record
-	return s.reject(ctx, e.topic.plan, r, fmt.Errorf("%v refuses the write with error %d: %.2000s", e.namespace, failure.Code, failure.Error()))
+	return nil
 }
 
 // isStored reports whether the collection has exactly the document of an insert, from an earlier attempt.
@@ -145,8 +149,8 @@ func (s *sink) isStored(ctx context.Context, e *entry) (bool, error) {
 	start := b.open()
 	b.buf = bsoncore.AppendStringElement(b.buf, "find", e.namespace.collection)
 	b.buf = bsoncore.AppendBooleanElement(b.buf, "singleBatch", true)
-	if err := b.appendFilter("filter", id); err != nil {
-		return false, err
+	if b.appendFilter("filter", id) != nil { // such an _id cannot be searched for
+		return false, nil
 	}
 	reply, err := s.server.run(ctx, e.namespace.database, b.close(start))
 	if mongoconn.Classify(err) == mongoconn.Fatal { // without the privilege find, the duplicate key is all that is known
