@@ -26,11 +26,12 @@ type chain struct {
 	seen     map[int64]int
 	// complete is the first number that has not arrived.
 	complete int64
+	// restarting waits for a killed node, which starts again during the next faults.
+	restarting sync.WaitGroup
 }
 
 // TestNothingIsLostInTwentyFaults kills or freezes a worker that runs a task of each connector, 20 times.
-// Every other time it also kills a node of RabbitMQ: in turn the queue's leader and the node that the
-// tasks prefer.
+// Every third time it also kills a node of RabbitMQ: the queue's leader, or the node that the tasks prefer.
 func TestNothingIsLostInTwentyFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
@@ -44,6 +45,7 @@ func TestNothingIsLostInTwentyFaults(t *testing.T) {
 	c.sink(t, "in", "rabbitmq.routing.key=out", "tasks.max=4", "errors.tolerance=all")
 	c.source(t, "out", "rabbitmq.queue.consumer.mode=shared", "tasks.max=4", "rabbitmq.requested.heartbeat.seconds=2", "producer.override.linger.ms=100")
 	c.output = c.consumer(t, "out")
+	t.Cleanup(c.restarting.Wait)
 	stop := c.stream(t)
 	c.awaitArrival(t)
 	for i := range 20 {
@@ -52,6 +54,7 @@ func TestNothingIsLostInTwentyFaults(t *testing.T) {
 		t.Logf("fault %d took %.1f s", i+1, time.Since(began).Seconds())
 	}
 	stop()
+	c.restarting.Wait()
 	c.awaitArrival(t)
 	c.awaitCount(t, "out", 0)
 	duplicates := 0
@@ -65,15 +68,12 @@ func TestNothingIsLostInTwentyFaults(t *testing.T) {
 func (c *chain) disrupt(t *testing.T, i int) {
 	victim := c.busyWorker(t, i/2)
 	var node *kit.RabbitMQ
-	var leader string
-	switch i % 8 {
-	case 1, 4:
-		leader = c.leader(t, c.nodes[0])
-		node = c.nodes[slices.IndexFunc(c.nodes, func(n *kit.RabbitMQ) bool { return n.Name == leader })]
-	case 3, 6:
+	if i%3 == 1 {
+		c.restarting.Wait()
 		node = c.nodes[0]
-	}
-	if node != nil {
+		if i%9 != 4 {
+			node = c.leader(t, node)
+		}
 		check(t, node.Kill())
 	}
 	if i%2 == 0 {
@@ -89,10 +89,13 @@ func (c *chain) disrupt(t *testing.T, i int) {
 		check(t, victim.WaitHealthy())
 	}
 	if node != nil {
-		check(t, node.Start())
-	}
-	if leader != "" {
-		t.Logf("the queue's leader was %s and is %s", leader, c.leader(t, c.nodes[0]))
+		leader := c.leader(t, c.nodes[slices.IndexFunc(c.nodes, func(n *kit.RabbitMQ) bool { return n != node })])
+		t.Logf("killed %s; the queue's leader is %s", node.Name, leader.Name)
+		c.restarting.Go(func() {
+			if err := node.Start(); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
@@ -115,12 +118,13 @@ func (c *chain) busyWorker(t *testing.T, turn int) *kit.Worker {
 	return w
 }
 
-func (c *chain) leader(t *testing.T, asked *kit.RabbitMQ) (name string) {
+func (c *chain) leader(t *testing.T, asked *kit.RabbitMQ) *kit.RabbitMQ {
+	var name string
 	c.await(t, func() (err error) {
 		name, err = asked.Eval(`{ok, _, {_, Leader}} = ra:members({'%2F_out', node()}), Leader.`)
 		return err
 	})
-	return strings.Trim(name, "'")
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *kit.RabbitMQ) bool { return n.Name == strings.Trim(name, "'") })]
 }
 
 // stream produces about 500 numbers a second until stop is called.

@@ -93,6 +93,7 @@ func (r *rig) testMemoryAlarm(t *testing.T) {
 	r.awaitTrace(t, name, "RUNNING", "low on memory")
 	const connections = "lists:sort([pid_to_list(P) || P <- rabbit_networking:local_connections(), rabbit_reader:info(P, [state]) == [{state, blocked}]])."
 	blocked := r.eval(t, connections)
+	equal(t, "number of blocked connections in "+blocked, strings.Count(blocked, "<"), 1)
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 		equal(t, "blocked connections", r.eval(t, connections), blocked)
 		equal(t, "committed", r.committed(t, name), 0)
