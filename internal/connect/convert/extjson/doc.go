@@ -21,7 +21,9 @@
 //   - A timestamp part or a binary subtype that is out of range is an error. Java drops the high bits.
 //   - HexData keeps a subtype that has no name. Java replaces it with 0.
 //   - Half of a surrogate pair becomes U+FFFD. Java writes invalid UTF-8.
-//   - The text in new Date("...") must have the zone UTC, GMT or an offset.
+//   - The text in new Date("...") must have the zone UTC, GMT or an offset, and dates before
+//     October 1582 in that constructor are Gregorian. Date without new takes no argument.
+//   - A UUID must have 16 bytes.
 //
 // # Files
 //
