@@ -1,7 +1,9 @@
 package jdbc
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 	"regexp"
 	"strings"
 
@@ -35,8 +37,7 @@ func (c *debeziumConnector) Define(k *connect.Keys) {
 	k.String(&c.user, "connection.username", "", "The database user.").Alias("connection.user").Importance("HIGH")
 	k.Password(&c.password, "connection.password", "The user's password.").Importance("HIGH")
 	k.Prefixed(&c.properties, "hibernate.connection.", "Further parameters, as in the URL.").Type("PASSWORD")
-	c.zoneKey = "use.time.zone"
-	k.String(&c.zoneName, c.zoneKey, "UTC", "The zone in which a ZonedTimestamp or ZonedTime is written to a column without a zone. On MySQL it should be the server's.").
+	k.String(&c.zoneName, "use.time.zone", "UTC", "The zone in which a ZonedTimestamp or ZonedTime is written to a column without a zone.").
 		Alias("database.time_zone")
 	k.Group("Writes")
 	k.String(&c.insertMode, "insert.mode", "insert", "The statement that writes a record. Use upsert for change events.").
@@ -70,7 +71,7 @@ func (c *debeziumConnector) defineMapping(k *connect.Keys) {
 	k.Group("Mapping")
 	k.String(&c.tableFormat, "collection.name.format", "${topic}", "The table, as TABLE or SCHEMA.TABLE. ${topic} stands for the topic with underscores instead of dots, "+
 		"and ${source.NAME} for a field of a change event's source, such as table.").Alias("table.name.format")
-	k.String(&m.naming, "collection.naming.strategy", defaultNaming, "With PassthroughCollectionNamingStrategy, the topic is the table's name, and its dots separate the parts.").
+	k.String(&m.naming, "collection.naming.strategy", defaultNaming, "With PassthroughCollectionNamingStrategy, ${topic} keeps its dots, which separate the parts of the name.").
 		Alias("table.naming.strategy").OneOf(defaultNaming, passthroughNaming, "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy").Importance("LOW")
 	k.Bool(&m.quotes, "quote.identifiers", false, "Keep the case of names. Otherwise columns, and on PostgreSQL tables too, are in lower case. Names are quoted either way.")
 	k.String(&c.pkMode, "primary.key.mode", "none", "Where the primary key comes from: nowhere, the topic, partition and offset, or the record's key, value or headers.").
@@ -88,9 +89,6 @@ func (c *debeziumConnector) validateDebezium() error {
 	c.autoEvolve = c.autoCreate
 	if !m.quotes {
 		c.quoting = "never"
-	}
-	if m.naming == passthroughNaming {
-		c.tableFormat = "${topic}"
 	}
 	if c.pkMode == "kafka" {
 		c.pkFields = nil
@@ -112,6 +110,26 @@ func (c *debeziumConnector) validateDebezium() error {
 		return &connect.ConfigError{Key: c.reword(invalid.Key), Message: c.reword(invalid.Message)}
 	}
 	return err
+}
+
+// openForSink is openForTask, except for Debezium's sink on MySQL. That one writes TIMESTAMP columns in a
+// session in UTC, the only way to give every server every instant.
+func (c *sinkConnector) openForSink(ctx context.Context, log *slog.Logger) (conn, error) {
+	if c.debezium == nil || c.postgres() {
+		return c.openForTask(ctx, log)
+	}
+	c.warnOfIgnoredParameters(log)
+	db, err := c.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if strings.Contains(c.url, "time_zone") {
+		log.Warn("the session's time zone is always UTC, so time_zone in connection.url has no effect; see use.time.zone")
+	}
+	if _, err := db.exec(ctx, "SET time_zone = '+00:00'"); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
 }
 
 // reword gives a message of the shared code the names of the connector's own keys.

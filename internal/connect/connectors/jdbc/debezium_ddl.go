@@ -60,12 +60,21 @@ func (s *sink) defaultClause(f *field, sqlType string, role columnRole) (string,
 	switch {
 	case err != nil:
 		return "", err
+	case s.postgres() && f.format.class.number() && f.format.class != classBool && isNumber(numberText(value)):
+		return " DEFAULT " + numberText(value), nil
 	case large:
 		return " DEFAULT (" + literal(s.db.Dialect, value) + ")", nil
 	case !s.postgres() && value.kind == paramText:
 		return " DEFAULT " + mysqlString(string(value.bytes)), nil
 	}
 	return " DEFAULT " + literal(s.db.Dialect, value), nil
+}
+
+func numberText(p param) string {
+	if p.kind == paramFloat {
+		return string(appendFloat(nil, p.float, 64))
+	}
+	return p.text()
 }
 
 // mysqlString is a literal for the places that take no expression. It means the same with and without NO_BACKSLASH_ESCAPES.
@@ -108,11 +117,11 @@ func withFraction(name string, schema *connect.Schema) string {
 	return sized(name, digits)
 }
 
-// decimalSize returns the precision and scale of a Decimal. Without a precision it has fallback digits.
-func decimalSize(schema *connect.Schema, fallback int) (precision, scale int) {
+// decimalSize returns the precision and scale of a Decimal. Without a precision it has 38 digits.
+func decimalSize(schema *connect.Schema) (precision, scale int) {
 	precision = numberParameter(schema, "connect.decimal.precision")
 	if precision == 0 {
-		precision = fallback
+		precision = 38
 	}
 	if schema.Scale() < 0 {
 		return precision - schema.Scale(), 0
@@ -150,9 +159,8 @@ func (m *debeziumMapping) postgresType(f format, schema *connect.Schema) string 
 		if source == "MONEY" {
 			return source
 		}
-		return "DOUBLE PRECISION"
 	case classDecimal:
-		if precision, scale := decimalSize(schema, 38); precision <= 1000 && scale != unlimitedScale {
+		if precision, scale := decimalSize(schema); precision <= 1000 && scale != unlimitedScale {
 			return fmt.Sprintf("DECIMAL(%d,%d)", precision, scale)
 		}
 	case classBits:
@@ -231,10 +239,8 @@ func (c *mysqlConn) debeziumType(f format, schema *connect.Schema, role columnRo
 		}
 	case classBool:
 		return "BOOLEAN"
-	case classFloat32:
-		return "DOUBLE"
 	case classDecimal:
-		precision, scale := decimalSize(schema, 65)
+		precision, scale := decimalSize(schema)
 		return fmt.Sprintf("DECIMAL(%d,%d)", min(precision, 65), min(scale, 30))
 	case classBytes:
 		return mysqlBytesType(schema, role)

@@ -31,7 +31,6 @@ type database struct {
 	url, user, password, dialect string
 	properties                   map[string]string
 	zoneName, calendarName       string
-	zoneKey                      string // the key that sets zoneName
 	quoting                      string
 
 	// Set by validation.
@@ -54,8 +53,7 @@ func (d *database) define(k *connect.Keys) {
 	k.Prefixed(&d.properties, "connection.", "Further parameters, as in the URL.").Type("PASSWORD")
 	k.String(&d.dialect, "dialect.name", "", "The SQL dialect, which must be that of the URL.").Importance("LOW").
 		OneOf("", "PostgreSqlDatabaseDialect", "MySqlDatabaseDialect", "GenericDatabaseDialect")
-	d.zoneKey = "db.timezone"
-	k.String(&d.zoneName, d.zoneKey, "UTC", "The time zone of timestamp columns that have none. On MySQL it should be the server's.")
+	k.String(&d.zoneName, "db.timezone", "UTC", "The time zone of timestamp columns that have none. On MySQL it should be the server's.")
 	k.String(&d.calendarName, "date.calendar.system", "LEGACY", "LEGACY reads and writes dates before 15 October 1582 in the Julian calendar, as java.util.Date does.").
 		OneOf("LEGACY", "PROLEPTIC_GREGORIAN").Importance("LOW")
 	k.String(&d.quoting, "quote.sql.identifiers", "always", "With never, names are folded to lower case on PostgreSQL, as unquoted names are. They are still quoted.").
@@ -117,14 +115,18 @@ func (d *database) open(ctx context.Context) (conn, error) {
 	return openMySQL(ctx, d.db)
 }
 
-// openForTask is open with warnings about the settings.
-func (d *database) openForTask(ctx context.Context, log *slog.Logger) (conn, error) {
+func (d *database) warnOfIgnoredParameters(log *slog.Logger) {
 	if len(d.db.Ignored) > 0 {
 		log.Warn("these connection parameters are unknown or tune a Java driver, and have no effect", "parameters", strings.Join(d.db.Ignored, ","))
 	}
+}
+
+// openForTask is open with warnings about the settings.
+func (d *database) openForTask(ctx context.Context, log *slog.Logger) (conn, error) {
+	d.warnOfIgnoredParameters(log)
 	c, err := d.open(ctx)
 	if my, ok := c.(*mysqlConn); ok && !my.inZone(d.calendar.zone) {
-		log.Warn(d.zoneKey+" differs from the session's time zone, so TIMESTAMP columns are shifted", d.zoneKey, d.zoneName, "session.offset", my.zoneOffset)
+		log.Warn("db.timezone differs from the session's time zone, so TIMESTAMP columns are shifted", "db.timezone", d.zoneName, "session.offset", my.zoneOffset)
 	}
 	return c, err
 }

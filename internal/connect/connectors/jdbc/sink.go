@@ -64,7 +64,7 @@ type row struct {
 }
 
 func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (connect.Sink, error) {
-	db, err := c.openForTask(ctx, task.Log())
+	db, err := c.openForSink(ctx, task.Log())
 	if err != nil {
 		return nil, c.explain(err)
 	}

@@ -414,6 +414,9 @@ func (e *encoder) encodeTemporal(f format, v connect.Value, target *column) (par
 		return e.keep(paramText, append(e.scratch, infinity...)), nil
 	}
 	t, err := instantOf(f, v)
+	if e.debezium != nil && !e.postgres() && strings.HasPrefix(target.declaration, "timestamp") {
+		f.calendar.zone = time.UTC // see openForSink
+	}
 	switch {
 	case err != nil:
 		return param{}, err
