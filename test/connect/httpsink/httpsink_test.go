@@ -118,6 +118,33 @@ func (s *source) next() (key, value string) {
 	return key, fmt.Sprintf(`{"key":%q,"n":%d}`, key, s.count)
 }
 
+// stream sends about 80 records a second until stop is called. That is fewer than Pipeline.Stream
+// sends, because a sink that makes one request for each record must keep up on a busy machine.
+func stream(p *pipeline.Pipeline, from *source) (stop func()) {
+	var running sync.WaitGroup
+	done := make(chan struct{})
+	ticks := time.Tick(50 * time.Millisecond)
+	running.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticks:
+			}
+			if err := p.Send(4, from.next); err != nil {
+				p.Error(err)
+				return
+			}
+		}
+	})
+	stop = sync.OnceFunc(func() {
+		close(done)
+		running.Wait()
+	})
+	p.Cleanup(stop)
+	return stop
+}
+
 func TestNothingIsLost(t *testing.T) {
 	workers := 3
 	faults := 20
@@ -138,7 +165,7 @@ func TestNothingIsLost(t *testing.T) {
 	p.Put("items", pipeline.With(config, "http.api.url=http://"+target.address+"/items/${key}", "request.method=PUT", "behavior.on.null.values=delete"))
 	p.AwaitCommitted()
 	if faults > 0 {
-		stop := p.Stream(want.next)
+		stop := stream(p, want)
 		p.Disrupt(faults, *seed, target)
 		stop()
 		p.AwaitCommitted()
