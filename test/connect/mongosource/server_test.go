@@ -170,8 +170,10 @@ func TestACopyFromALaggingSecondaryHasEarlierWrites(t *testing.T) {
 	}
 	run(t, set, "d", `{insert: "c", documents: [{_id: 0}], writeConcern: {w: 3}}`)
 	check(t, replicate("alwaysOn"))
+	stopped := bson.D{{Key: "waitForFailPoint", Value: "rsSyncApplyStop"}, {Key: "timesEntered", Value: 1}, {Key: "maxTimeMS", Value: kit.Patience.Milliseconds()}}
+	check(t, direct.Database("admin").RunCommand(t.Context(), stopped).Err())
 	run(t, set, "d", `{insert: "c", documents: [{_id: 1}], writeConcern: {w: "majority"}}`)
-	// A copy reads from either secondary, so each task starts from the primary's token and picks one.
+	// Each task starts from the primary's token, and copies from a random secondary.
 	first := newTask(t, set.URI(), "database=d", "collection=c", documentsOnly, "startup.mode=copy_existing")
 	check(t, first.open())
 	check(t, first.Poll(t.Context(), first.source))
