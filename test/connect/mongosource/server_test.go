@@ -211,7 +211,8 @@ func TestTLSAndLogins(t *testing.T) {
 		check(t, k.pollUntil("found"))
 	}
 	err := newTask(t, "mongodb://reader:wrong-s3cret@"+address).open()
-	if wantFatal(t, err, "Authentication failed"); strings.Contains(fmt.Sprint(err), "s3cret") {
+	wantFatal(t, err, "Authentication failed")
+	if strings.Contains(fmt.Sprint(err), "s3cret") {
 		t.Error(err)
 	}
 	// As with the Java driver, tlsInsecure does not accept an unknown issuer.

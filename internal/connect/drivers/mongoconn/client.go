@@ -46,7 +46,8 @@ func Connect(ctx context.Context, config Config, log *slog.Logger, adjust ...fun
 	for _, change := range adjust {
 		change(o)
 	}
-	if c.Client, err = mongo.Connect(o); err != nil {
+	c.Client, err = mongo.Connect(o)
+	if err != nil {
 		return nil, c.Explain(connect.Fatal(err))
 	}
 	ctx, cancel := c.Bound(ctx)

@@ -102,7 +102,8 @@ func (s *Stream) Next(ctx context.Context) (bson.Raw, error) {
 			return nil, s.client.Explain(fmt.Errorf("reading the change stream: %w", err))
 		}
 		if event != nil && s.options.JoinLargeEvents {
-			if event, err = s.joiner.add(event); err != nil {
+			event, err = s.joiner.add(event)
+			if err != nil {
 				return nil, connect.Fatal(err)
 			}
 			if event == nil {

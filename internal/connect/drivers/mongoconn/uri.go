@@ -47,7 +47,7 @@ func ParseURI(text string) (*URI, error) {
 		return nil, errors.New("the characters : / ? # [ ] @ % in a user name or password must be percent-encoded")
 	}
 	u.login = authority[:at+1]
-	u.database = database
+	u.database, _, _ = strings.Cut(database, ".") // the Java driver allows a collection after it
 	u.Hosts = strings.Split(authority[at+1:], ",")
 	if slices.Contains(u.Hosts, "") {
 		return nil, errors.New("a host name is empty")

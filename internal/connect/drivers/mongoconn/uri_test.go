@@ -47,6 +47,12 @@ func TestJavaSpellingsAreTranslated(t *testing.T) {
 	}
 }
 
+func TestTheDatabaseOfALoginEndsBeforeACollection(t *testing.T) {
+	if got := optionsOf(t, Config{URI: "mongodb://u:p@localhost:1/d.c"}).Auth.AuthSource; got != "d" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestMistakesQuoteNoPassword(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://u:s3cret@localhost":                                      "begins with",

@@ -112,7 +112,8 @@ func (c *connector) defineStream(k *connect.Keys) {
 	k.Int(&c.maxPoll, "poll.max.batch.size", 1000, "The most events between two offsets.").Min(1)
 	k.Millis(&o.Await, "poll.await.time.ms", 5*time.Second, "How long the server waits for an event. More than 1000 counts as 1000. An event is never delayed.").Min(1)
 	k.Validate(func() (err error) {
-		if o.Pipeline, err = parsePipeline("pipeline", pipeline); err != nil {
+		o.Pipeline, err = parsePipeline("pipeline", pipeline)
+		if err != nil {
 			return err
 		}
 		if last := len(o.Pipeline) - 1; last >= 0 && !o.Pipeline[last].Lookup("$changeStreamSplitLargeEvent").IsZero() {
@@ -143,10 +144,12 @@ func (c *connector) defineStartup(k *connect.Keys) {
 		if c.startupMode == "" && copyExisting {
 			c.startupMode = modeCopy
 		}
-		if c.startAt, err = parseTime(startAt); err != nil {
+		c.startAt, err = parseTime(startAt)
+		if err != nil {
 			return err
 		}
-		if c.copy.namespaces, err = compileSearch(namespaces); err != nil {
+		c.copy.namespaces, err = compileSearch(namespaces)
+		if err != nil {
 			return connect.Invalid(prefix+"namespace.regex", "%v", err)
 		}
 		c.copy.pipeline, err = parsePipeline(prefix+"pipeline", pipeline)

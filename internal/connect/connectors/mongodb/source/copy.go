@@ -27,7 +27,8 @@ type copier struct {
 func newCopier(ctx context.Context, c *connector, d deployment, log *slog.Logger) (_ *copier, err error) {
 	all := []namespace{{database: c.stream.Database, collection: c.stream.Collection}}
 	if c.stream.Collection == "" {
-		if all, err = d.collections(ctx, c.stream.Database); err != nil {
+		all, err = d.collections(ctx, c.stream.Database)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -35,7 +36,8 @@ func newCopier(ctx context.Context, c *connector, d deployment, log *slog.Logger
 	for _, n := range all {
 		selected := true
 		if c.copy.namespaces != nil {
-			if selected, err = c.copy.namespaces.Matches(n.String()); err != nil {
+			selected, err = c.copy.namespaces.Matches(n.String())
+			if err != nil {
 				return nil, connect.Fatal(fmt.Errorf("startup.mode.copy.existing.namespace.regex: %w", err))
 			}
 		}
@@ -55,11 +57,13 @@ func (p *copier) next(ctx context.Context) (event bson.Raw, err error) {
 	from := p.pending[0]
 	if p.open == nil {
 		pipeline := slices.Concat(p.connector.copy.pipeline, []bson.Raw{insertStage(from)}, p.connector.stream.Pipeline)
-		if p.open, err = p.deployment.aggregate(ctx, from, pipeline, p.connector.copy); err != nil {
+		p.open, err = p.deployment.aggregate(ctx, from, pipeline, p.connector.copy)
+		if err != nil {
 			return nil, fmt.Errorf("copying %s: %w", from, err)
 		}
 	}
-	if event, err = p.open.next(ctx); err != nil {
+	event, err = p.open.next(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("copying %s: %w", from, err)
 	}
 	if event == nil {

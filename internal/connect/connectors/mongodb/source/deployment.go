@@ -69,7 +69,8 @@ func (s server) collections(ctx context.Context, database string) (all []namespa
 	defer cancel()
 	databases := []string{database}
 	if database == "" {
-		if databases, err = s.ListDatabaseNames(ctx, bson.D{}); err != nil {
+		databases, err = s.ListDatabaseNames(ctx, bson.D{})
+		if err != nil {
 			return nil, s.Explain(fmt.Errorf("listing the databases: %w", err))
 		}
 		databases = slices.DeleteFunc(databases, func(name string) bool { return name == "admin" || name == "config" || name == "local" })
@@ -98,7 +99,8 @@ func (s server) aggregate(ctx context.Context, from namespace, pipeline []bson.R
 	defer cancel()
 	// The primary's response gives the session its time, for which the read then waits on any member.
 	database := s.Database(from.database, options.Database().SetReadConcern(readconcern.Majority()))
-	if err = database.RunCommand(ctx, bson.D{{Key: "ping", Value: 1}}).Err(); err == nil {
+	err = database.RunCommand(ctx, bson.D{{Key: "ping", Value: 1}}).Err()
+	if err == nil {
 		r.cursor, err = database.Collection(from.collection).Aggregate(ctx, pipeline, options.Aggregate().SetAllowDiskUse(settings.allowDiskUse))
 	}
 	if err != nil {

@@ -71,7 +71,8 @@ func (e *encoder) encode(f format, document bson.Raw) (_ connect.Value, err erro
 	}
 	schema := f.schema
 	if schema == nil {
-		if schema, err = e.inferred.schema(document); err != nil {
+		schema, err = e.inferred.schema(document)
+		if err != nil {
 			return connect.Value{}, err
 		}
 	}

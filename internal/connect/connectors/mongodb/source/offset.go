@@ -38,7 +38,8 @@ func parseOffset(position connect.Position) (o offset, err error) {
 	}
 	_, o.copying = position["copy"]
 	text, _ := position["_id"].(string)
-	if o.token, err = extjson.ParseDocument(nil, text); err != nil {
+	o.token, err = extjson.ParseDocument(nil, text)
+	if err != nil {
 		return o, fmt.Errorf("the stored offset has no resume token as JSON text in _id: %w", err)
 	}
 	if !field(o.token, "copyingData").IsZero() { // the id of a copied document

@@ -100,13 +100,15 @@ func (e *emitter) keyDocument(event bson.Raw, f eventFields) bson.Raw {
 
 func (e *emitter) fill(key, value bson.Raw) (err error) {
 	e.encoder.reset()
-	if e.record.Key, err = e.encoder.encode(e.formats.key, key); err != nil {
+	e.record.Key, err = e.encoder.encode(e.formats.key, key)
+	if err != nil {
 		return fmt.Errorf("the key: %w", err)
 	}
 	if value == nil {
 		return nil
 	}
-	if e.record.Value, err = e.encoder.encode(e.formats.value, value); err != nil {
+	e.record.Value, err = e.encoder.encode(e.formats.value, value)
+	if err != nil {
 		return fmt.Errorf("the value: %w", err)
 	}
 	return nil

@@ -24,7 +24,8 @@ func parseSetting(key, text string, want bson.Type) (bson.Raw, error) {
 	value, rest, err := extjson.ParsePrefix(nil, text)
 	if err != nil {
 		var again error
-		if value, rest, again = extjson.ParsePrefix(nil, strings.ReplaceAll(text, `\`, `\\`)); again != nil {
+		value, rest, again = extjson.ParsePrefix(nil, strings.ReplaceAll(text, `\`, `\\`))
+		if again != nil {
 			return nil, connect.Invalid(key, "%v", err)
 		}
 	}

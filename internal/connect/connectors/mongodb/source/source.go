@@ -34,10 +34,12 @@ type source struct {
 // OpenSource finds the start of a new connector, so that it misses nothing once it is RUNNING.
 func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ connect.Source, err error) {
 	s := &source{connector: c, task: task, emitter: newEmitter(c, task)}
-	if s.partition, err = c.findPartition(task); err != nil {
+	s.partition, err = c.findPartition(task)
+	if err != nil {
 		return nil, connect.Fatal(err)
 	}
-	if s.offset, err = parseOffset(task.Committed(s.partition)); err != nil {
+	s.offset, err = parseOffset(task.Committed(s.partition))
+	if err != nil {
 		return nil, connect.Fatal(err)
 	}
 	if s.offset.copying && !c.mayCopy() {
@@ -47,7 +49,8 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 	if s.offset.token == nil && c.startupMode == modeCopy {
 		s.offset.copying = true
 	}
-	if s.deployment, err = c.dial(ctx, c.connection, task.Log()); err != nil {
+	s.deployment, err = c.dial(ctx, c.connection, task.Log())
+	if err != nil {
 		return nil, err
 	}
 	if s.offset.token == nil {
@@ -102,7 +105,8 @@ func (s *source) findStart(ctx context.Context) error {
 
 func (s *source) pollCopy(ctx context.Context, batch connect.Batch) (err error) {
 	if s.copier == nil {
-		if s.copier, err = newCopier(ctx, s.connector, s.deployment, s.task.Log()); err != nil {
+		s.copier, err = newCopier(ctx, s.connector, s.deployment, s.task.Log())
+		if err != nil {
 			return err
 		}
 	}
@@ -127,7 +131,8 @@ func (s *source) pollStream(ctx context.Context, batch connect.Batch) (err error
 	if s.changes == nil {
 		o := s.stream
 		o.After = s.offset.token
-		if s.changes, err = s.deployment.watch(ctx, o); err != nil {
+		s.changes, err = s.deployment.watch(ctx, o)
+		if err != nil {
 			return err
 		}
 	}

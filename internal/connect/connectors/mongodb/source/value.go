@@ -90,7 +90,8 @@ func (e *encoder) text(v bson.RawValue) (_ connect.Value, err error) {
 		return connect.TextValue(text), nil
 	}
 	start := len(e.bytes)
-	if e.bytes, err = e.json.AppendValue(e.bytes, v.Type, v.Value); err != nil {
+	e.bytes, err = e.json.AppendValue(e.bytes, v.Type, v.Value)
+	if err != nil {
 		return connect.Value{}, err
 	}
 	text := e.bytes[start:]
@@ -200,7 +201,8 @@ func (e *encoder) collection(s *connect.Schema, document []byte) (_ connect.Valu
 	at := 0
 	for name, v := range elements(document) {
 		parts[at] = connect.StringValue(name) // in an array the element replaces it
-		if parts[at+width-1], err = e.value(s.Values(), v); err != nil {
+		parts[at+width-1], err = e.value(s.Values(), v)
+		if err != nil {
 			return connect.Value{}, err
 		}
 		at += width
