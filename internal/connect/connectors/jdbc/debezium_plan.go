@@ -43,7 +43,7 @@ func (s *sink) debeziumPlanFor(ctx context.Context, r *connect.Record) (*plan, e
 	}
 	key.variant = string(s.variant)
 	p, err := s.newDebeziumPlan(r, e)
-	if err == nil && e.action == actionHeartbeat {
+	if err == nil && len(p.fields) > 0 && e.action == actionHeartbeat {
 		err = s.skipUnlessTableFits(ctx, p)
 	}
 	if err != nil || len(p.fields) == 0 {

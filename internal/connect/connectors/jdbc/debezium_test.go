@@ -207,3 +207,25 @@ func TestDebeziumSinkDefinesAndBindsColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestDebeziumSinkMakesNoTableForHeartbeatsOrSchemaChanges(t *testing.T) {
+	var records []connect.Record
+	for offset, name := range []string{"io.debezium.connector.common.Heartbeat", "io.debezium.connector.mysql.SchemaChangeValue"} {
+		schema := connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Name: name, Fields: []connect.Field{{Name: "ts_ms", Schema: connect.Primitive(connect.Int64, false)}}})
+		value := connect.StructValue(schema, []connect.Value{connect.Int64Value(5)})
+		records = append(records, connectortest.Record("t", 0, int64(offset), value, value))
+	}
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.Do(func() {
+			d.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+				if strings.HasPrefix(sql, "CREATE") || strings.TrimSpace(strings.Trim(sql, "`")) == "SHOW COLUMNS FROM" {
+					d.Errorf("the sink has run %s", sql)
+				}
+				return nil
+			}
+		})
+		for _, settings := range [][]string{nil, mirrors} {
+			d.must(d.deliverEvents(newGroup(), records, append(settings, "schema.evolution=basic")...))
+		}
+	})
+}
