@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -254,4 +255,24 @@ func FuzzDateFormat(f *testing.F) {
 			t.Errorf("%q is a date by %q", text, pattern)
 		}
 	})
+}
+
+func TestDamagedBSONIsRejectedOrReadable(t *testing.T) {
+	cases := sinktest.Cases()
+	whole := cases[slices.IndexFunc(cases, func(c sinktest.Case) bool { return c.Values == sinktest.BSON })].Bytes(t)[0][1]
+	p := newPlan(t, setChain+"NullFieldValueRemover")
+	var d draft
+	for at := range whole {
+		for _, b := range []byte{0, 1, 3, 5, 15, 0x7f, 0xff, whole[at] + 1, whole[at] - 1} {
+			damaged := slices.Clone(whole)
+			damaged[at] = b
+			r := connectortest.Record("t", 0, 0, connect.Value{}, connect.BytesValue(damaged))
+			if _, err := p.translate(&d, &r); err != nil {
+				continue
+			}
+			if err := bson.Raw(damaged).Validate(); err != nil {
+				t.Errorf("byte %d set to %d is accepted: %v", at, b, err)
+			}
+		}
+	}
 }
