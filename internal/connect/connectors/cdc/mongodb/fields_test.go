@@ -75,6 +75,24 @@ func TestEventsNeedNoAllocation(t *testing.T) {
 	}
 }
 
+func TestDamagedEventsCauseNoPanic(t *testing.T) {
+	convert := converter(t)
+	event := parse(update)
+	failures := 0
+	for i, original := range event {
+		for _, damaged := range []byte{0, 1, 3, 4, 0x7f, 0xff} {
+			event[i] = damaged
+			if _, err := convert(event); err != nil {
+				failures++
+			}
+		}
+		event[i] = original
+	}
+	if failures < len(event) {
+		t.Errorf("only %d damaged events give an error", failures)
+	}
+}
+
 func FuzzChange(f *testing.F) {
 	f.Add([]byte(parse(update)))
 	convert := converter(f)

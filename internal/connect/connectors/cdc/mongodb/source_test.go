@@ -86,7 +86,7 @@ func TestSnapshotWaitsUntilItsPositionIsDurable(t *testing.T) {
 	s := k.running.(*source)
 	worker := &slowCommits{SourceTask: s.task}
 	s.task = worker
-	k.poll(2)
+	k.poll(4)
 	k.expect("")
 	worker.durable = true
 	k.settle()
@@ -101,8 +101,8 @@ func TestSnapshotsOfALaggingMemberHaveAllEarlierChanges(t *testing.T) {
 	k := newTask(t, f)
 	k.settle()
 	for _, kind := range []string{"incremental", "blocking"} {
-		f.put("update", "shop.a", 2, kind, "fullDocument: DOCUMENT")
 		f.signal(kind, "shop.a")
+		f.put("update", "shop.a", 2, kind, "fullDocument: DOCUMENT")
 		k.settle()
 	}
 	k.expect("r1 r2 u2incremental r1 r2incremental u2blocking r1 r2blocking")
