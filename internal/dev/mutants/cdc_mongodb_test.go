@@ -92,6 +92,14 @@ var cdcMongoDBFaults = []fault{
 		test:      "TestReplacedCollectionOrFilterStartsAgain",
 	},
 	{
+		name:      "a snapshot continues with other lists",
+		invariant: cdcMongoDBDir + " 6",
+		file:      cdcMongoDBDir + "/source.go",
+		is:        "offset[selectionKey] != s.config.snapshotSelection",
+		becomes:   "offset[selectionKey] != s.config.snapshotSelection && !PLANTED",
+		test:      "TestCollectionThatJoinsAnUnfinishedSnapshotIsRead",
+	},
+	{
 		name:      "a chunk overwrites a newer document",
 		invariant: cdcMongoDBDir + " 7",
 		file:      cdcMongoDBDir + "/stream.go",

@@ -1,6 +1,7 @@
 package mongodb
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -35,6 +36,8 @@ type connector struct {
 	snapshots snapshotPolicy
 	fetchSize int
 	filters   map[string]string
+	// snapshotSelection is the fingerprint of the keys that choose the documents of the initial snapshot.
+	snapshotSelection string
 
 	exclusions, renames []fieldRule
 }
@@ -166,6 +169,7 @@ func (c *connector) defineSnapshotQueries(k *connect.Keys) {
 	const overrides = "snapshot.collection.filter.overrides"
 	var filtered []string
 	var texts map[string]string
+	included, _ := k.Lookup("snapshot.include.collection.list")
 	k.List(&filtered, overrides, "", "Collections, as database.collection, of which the initial snapshot reads only a part.")
 	k.Prefixed(&texts, overrides+".", "The query document for the collection whose name follows.")
 	k.Int(&c.fetchSize, "snapshot.fetch.size", 0, "Most documents in a response of the server; 0 means max.batch.size.").Min(0)
@@ -182,6 +186,8 @@ func (c *connector) defineSnapshotQueries(k *connect.Keys) {
 			}
 			c.filters[name] = texts[name]
 		}
+		databases, collections := c.Lists()
+		c.snapshotSelection = cdc.Fingerprint(fmt.Sprintf("%q %q %q", databases, collections, c.filters), c.target.String(), included)
 		return nil
 	})
 }

@@ -11,7 +11,7 @@
 //     to the stream's position. They are thus never rolled back, nor older than an emitted change.
 //  4. A position that the oplog lacks is replaced only together with a new snapshot.
 //  5. The offset follows the oplog while no captured collection changes.
-//  6. A position within a collection is used only with the collection and the filter that it belongs to.
+//  6. A position in a snapshot is used only with the collection, the lists and the filters that it belongs to.
 //  7. A document of an incremental snapshot never follows an event that is newer, and is left
 //     out only for an event that shows the whole document or deletes it.
 //  8. An excluded field is in no part of an event's value.

@@ -15,13 +15,14 @@ import (
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
-// The keys of an offset. All but the last are Debezium's.
+// The keys of an offset. All but the last two are Debezium's.
 const (
-	tokenKey    = "resume_token"
-	secondsKey  = "sec"
-	orderKey    = "ord"
-	snapshotKey = "initsync"
-	progressKey = "snapshot_progress"
+	tokenKey     = "resume_token"
+	secondsKey   = "sec"
+	orderKey     = "ord"
+	snapshotKey  = "initsync"
+	progressKey  = "snapshot_progress"
+	selectionKey = "snapshot_selection"
 )
 
 // position is a place in the change stream.

@@ -151,7 +151,8 @@ func isInterruption(code int) bool {
 	return slices.Contains([]int{
 		6, 7, 89, 9001, // HostUnreachable, HostNotFound, NetworkTimeout, SocketException
 		43, 175, 237, 11601, // CursorNotFound, QueryPlanKilled, CursorKilled, Interrupted
-		50, 262, // MaxTimeMSExpired, ExceededTimeLimit
+		24, 50, 202, 262, // LockTimeout, MaxTimeMSExpired, NetworkInterfaceExceededTimeLimit, ExceededTimeLimit
+		90, 211, 239, 246, // CallbackCanceled, KeyNotFound, SnapshotTooOld, SnapshotUnavailable
 		63, 150, 13388, // StaleShardVersion, StaleEpoch, StaleConfig
 		91, 189, 11600, 11602, // ShutdownInProgress, PrimarySteppedDown, InterruptedAtShutdown, InterruptedDueToReplStateChange
 		133, 134, // FailedToSatisfyReadPreference, ReadConcernMajorityNotAvailableYet

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -139,6 +140,7 @@ func (n *snapshot) openNext(ctx context.Context) (opened bool, err error) {
 	}
 	if p := n.progress; p.Collection == n.current.name && p.Identity == n.current.identity && lookup(p.After, "_id").Type != 0 {
 		q.first = bytes.Clone(p.After)
+		q.batchSize = min(q.batchSize, math.MaxInt32-1) + 1 // for the document that is skipped
 		n.skip = lookup(q.first, "_id")
 	}
 	n.log.Info("the snapshot reads a collection", "collection", n.current.name, "resumed", q.first != nil)

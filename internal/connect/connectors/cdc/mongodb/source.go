@@ -84,13 +84,21 @@ func (s *source) load() error {
 	case offset == nil && c.startTime > 0:
 		s.position.time = bson.Timestamp{T: uint32(c.startTime >> 32), I: uint32(c.startTime)}
 	}
-	if text, found := offset[progressKey].(string); found && inSnapshot(offset) && !s.position.isZero() {
-		if json.Unmarshal([]byte(text), &s.initial.progress) != nil {
-			return errors.New(progressKey + " is not valid")
-		}
-	}
 	s.emitter.LoadTransaction(offset)
-	return s.incremental.Load(offset)
+	return errors.Join(s.loadProgress(offset), s.incremental.Load(offset))
+}
+
+// loadProgress continues an unfinished initial snapshot, if it still selects the same documents (invariant 6).
+func (s *source) loadProgress(offset connect.Position) error {
+	text, found := offset[progressKey].(string)
+	switch {
+	case !found || !inSnapshot(offset) || s.position.isZero():
+	case offset[selectionKey] != s.config.snapshotSelection:
+		s.log.Warn("the lists or filters of collections have changed during the snapshot, so it starts again")
+	case json.Unmarshal([]byte(text), &s.initial.progress) != nil:
+		return errors.New(progressKey + " is not valid")
+	}
+	return nil
 }
 
 // start opens the stream. Before a snapshot it only takes a position, or checks that the oplog has the stored one.
@@ -222,6 +230,7 @@ func (s *source) mark(b connect.Batch) (connect.Position, error) {
 		}
 		offset[snapshotKey] = true
 		offset[progressKey] = string(text)
+		offset[selectionKey] = s.config.snapshotSelection
 	}
 	s.emitter.StoreTransaction(offset)
 	s.incremental.Store(offset)

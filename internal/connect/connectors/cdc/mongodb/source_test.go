@@ -182,6 +182,21 @@ func TestReplacedCollectionOrFilterStartsAgain(t *testing.T) {
 	}
 }
 
+func TestCollectionThatJoinsAnUnfinishedSnapshotIsRead(t *testing.T) {
+	for _, key := range []string{"collection.include.list", "snapshot.include.collection.list"} {
+		f := newServer()
+		f.insert("shop.a", 1)
+		f.insert("shop.b", 2, 3, 4)
+		k := newTask(t, f, "max.batch.size=2", key+"=shop.b")
+		k.poll(2)
+		k.Commit()
+		k.settings = append(k.settings, key+"=shop.a,shop.b")
+		must(t, k.open())
+		k.settle()
+		k.expect("r2 r1 r2 r3 r4")
+	}
+}
+
 func TestReplacedCollectionRestartsItsIncrementalSnapshot(t *testing.T) {
 	f := newServer()
 	f.insert("shop.a", 1, 2, 3)
