@@ -48,10 +48,11 @@ func testResumedSnapshots(d deployment) {
 				config["snapshot.collection.filter.overrides."+name] = filter
 			}
 			k := startTask(t, config)
-			for range len(documents) + 1 {
+			for range len(documents) - 1 {
 				must(t, k.open())
 				k.poll()
 			}
+			k.until(func() bool { return strings.Contains(k.log.String(), "the snapshot is complete") })
 			k.expect(whole.summary())
 			d.insert("order.signals", fmt.Sprintf(`{"type": "execute-snapshot", "data": {"data-collections": [%q], "additional-conditions": [{"data-collection": ".*", "filter": %q}]}}`, name, filter))
 			k.until(func() bool { return strings.Contains(k.log.String(), "snapshot of a table") })
