@@ -21,6 +21,7 @@ const (
 
 // unpackRabbitMQ unpacks Debian's packages instead of installing them, so that none of their scripts
 // starts a service. The launcher is replaced because it has the system's path of Erlang built in.
+// One directory links to all modules, because a search of some hundred for each makes a start slow.
 const unpackRabbitMQ = `set -e
 packages="rabbitmq-server erlang-base erlang-asn1 erlang-crypto erlang-eldap erlang-inets erlang-mnesia erlang-os-mon erlang-parsetools
 	erlang-public-key erlang-runtime-tools erlang-ssl erlang-syntax-tools erlang-tools erlang-xmerl"
@@ -28,6 +29,8 @@ apt-get -qq download $packages || { apt-get -qq update && apt-get -qq download $
 for file in *.deb; do dpkg-deb -x "$file" .; rm "$file"; done
 ln -s usr/lib/erlang/erts-*/bin bin
 ln -s usr/lib/rabbitmq/lib/rabbitmq_server-* server
+mkdir modules
+ln -srf usr/lib/erlang/lib/*/ebin/*.beam server/plugins/*/ebin/*.beam modules
 rm -f bin/erl
 printf '#!/bin/sh\nexec "$BINDIR/erlexec" "$@"\n' >bin/erl
 chmod +x bin/erl
@@ -48,7 +51,7 @@ type RabbitMQ struct {
 // StartRabbitMQ starts a cluster in dir, with an epmd of its own. The lines are added to each node's
 // rabbitmq.conf. All processes are killed when the test ends.
 func StartRabbitMQ(t Test, dir string, nodes int, lines ...string) ([]*RabbitMQ, error) {
-	root, err := cached("rabbitmq-debian", func(dir string) error { return commands(dir, []string{"sh", "-c", unpackRabbitMQ}) })
+	root, err := cached("rabbitmq-server", func(dir string) error { return commands(dir, []string{"sh", "-c", unpackRabbitMQ}) })
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +126,7 @@ func (r *RabbitMQ) Start() (err error) {
 		"HOME=" + r.dir, "LANG=C.UTF-8", "ERL_LIBS=" + filepath.Join(server, "plugins"), "ERL_CRASH_DUMP_SECONDS=0",
 		"ERL_EPMD_PORT=" + strconv.Itoa(r.epmdPort),
 		// The short-lived nodes that RabbitMQ starts inherit these flags.
-		"ERL_FLAGS=-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none",
+		"ERL_FLAGS=-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none",
 		"RABBITMQ_HOME=" + server, "RABBITMQ_PLUGINS_DIR=" + filepath.Join(server, "plugins"),
 		"RABBITMQ_NODENAME=" + r.Name, "RABBITMQ_DIST_PORT=" + strconv.Itoa(r.distPort),
 		"RABBITMQ_CONFIG_FILE=" + filepath.Join(r.dir, "rabbitmq.conf"), "RABBITMQ_CONFIG_FILES=" + filepath.Join(r.dir, "conf.d"),
@@ -132,7 +135,7 @@ func (r *RabbitMQ) Start() (err error) {
 		"RABBITMQ_MNESIA_BASE=" + filepath.Join(r.dir, "data"), "RABBITMQ_LOG_BASE=" + r.dir,
 	}
 	r.proc, err = startProcess(filepath.Join(r.dir, "log"), filepath.Join(r.root, "bin/erlexec"), env,
-		"-noinput", "-s", "rabbit", "boot", "-boot", "start_sasl", "-syslog", "logger", "[]", "-syslog", "syslog_error_logger", "false",
+		"-noinput", "-pa", filepath.Join(r.root, "modules"), "-s", "rabbit", "boot", "-boot", "start_sasl", "-syslog", "logger", "[]", "-syslog", "syslog_error_logger", "false",
 		"-kernel", "prevent_overlapping_partitions", "false")
 	if err != nil {
 		return err
