@@ -115,4 +115,12 @@ var rabbitMQFaults = []fault{
 		becomes:   "reason != nil && !PLANTED {",
 		test:      "TestBlockedConnectionIsKeptAndNothingIsRepeated",
 	},
+	{
+		name:      "stream_is_consumed",
+		invariant: rabbitMQDir + " 8",
+		file:      rabbitMQDir + "/source.go",
+		is:        "found && !s.allowStreamHeader",
+		becomes:   "found && !s.allowStreamHeader && !PLANTED",
+		test:      "TestStreamFailsTheTask",
+	},
 }

@@ -22,6 +22,7 @@ func TestWithOneNode(t *testing.T) {
 	t.Run("source/too large for Kafka", r.testTooLargeForKafka)
 	t.Run("source/deleted queue", r.testDeletedQueue)
 	t.Run("source/skipped queue", r.testSkippedQueue)
+	t.Run("source/stream", r.testStream)
 	t.Run("source/consumer timeout", r.testConsumerTimeout)
 	t.Run("source/backlog of large messages", r.testLargeBacklog)
 	t.Run("sink/message", r.testMessage)

@@ -69,6 +69,15 @@ func (r *rig) testSkippedQueue(t *testing.T) {
 	equal(t, "value", string(r.read(t, "late-topic", 1)[0].Value), "b")
 }
 
+func (r *rig) testStream(t *testing.T) {
+	const name = "stream"
+	r.declare(t, name, amqp.Table{"x-queue-type": "stream"})
+	r.source(t, name, "errors.tolerance=all")
+	r.awaitTrace(t, name, "RUNNING", "")
+	check(t, r.publish(name, persistent("a")...))
+	r.awaitTrace(t, name, "FAILED", "seems to be a stream")
+}
+
 func (r *rig) testConsumerTimeout(t *testing.T) {
 	const name = "timeout"
 	r.eval(t, "application:set_env(rabbit, consumer_timeout, 2000), application:set_env(rabbit, channel_tick_interval, 200).")

@@ -15,6 +15,7 @@
 //  5. A message that the broker has returned as unroutable does not count as confirmed.
 //  6. Only a fault of the record itself goes to Task.Reject.
 //  7. While the broker blocks the connection, the sink keeps it and publishes nothing again.
+//  8. A message of a stream queue fails the source, which could not resume without a gap.
 //
 // Files:
 //

@@ -23,7 +23,6 @@ type source struct {
 	inbox        *inbox
 	acknowledger *acknowledger
 	builder      recordBuilder
-	warnedStream bool
 
 	closing                   chan struct{}
 	acknowledging, collecting sync.WaitGroup
@@ -112,9 +111,9 @@ func (s *source) add(batch connect.Batch, a arrival) error {
 	if a.delivery == nil {
 		return s.session.failure(consuming, cmp.Or(s.session.closeCause(), a.end))
 	}
-	if _, found := a.delivery.Headers["x-stream-offset"]; found && !s.warnedStream {
-		s.warnedStream = true
-		s.task.Log().Warn("the queue seems to be a stream; its messages are missed while the task is not connected", "queue", a.queue)
+	if _, found := a.delivery.Headers["x-stream-offset"]; found && !s.allowStreamHeader {
+		return connect.Fatal(fmt.Errorf("the queue %q seems to be a stream, which is not supported: a task would miss what arrives while it is not connected. "+
+			"If it is not one, and its messages only carry the header x-stream-offset, set %s=true", a.queue, streamHeaderKey))
 	}
 	record := s.builder.build(s.topicOf(a.queue), a.delivery, time.Now())
 	return batch.AddThen(record, s.acknowledger.expect(a.delivery.DeliveryTag))

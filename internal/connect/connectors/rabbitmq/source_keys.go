@@ -14,6 +14,7 @@ import (
 const (
 	queueKey        = "rabbitmq.queue"
 	queueTopicsKey  = "rabbitmq.queue.topic.map"
+	streamHeaderKey = "rabbitmq.allow.stream.offset.header"
 	defaultPrefetch = 1000
 )
 
@@ -26,6 +27,7 @@ type sourceConnector struct {
 	queueCheck          time.Duration
 	consumerMode        string
 	prefetch, batchSize int
+	allowStreamHeader   bool
 	prefetchGlobal      bool
 }
 
@@ -40,6 +42,7 @@ func (c *sourceConnector) Define(k *connect.Keys) {
 	k.Int(&c.prefetch, "rabbitmq.prefetch.count", defaultPrefetch, "The most unacknowledged messages of a queue in one task. 0 means the default.").Min(0).Max(math.MaxUint16)
 	k.Bool(&c.prefetchGlobal, "rabbitmq.prefetch.global", false, "Whether that limit is for all queues of a task together. Quorum queues do not support it.")
 	k.Int(&c.batchSize, "batch.size", 1024, "The most messages in one poll, and so in one transaction of an exactly-once worker.").Min(1)
+	k.Bool(&c.allowStreamHeader, streamHeaderKey, false, "Whether to accept messages with the header x-stream-offset. Set it only for a classic or quorum queue that is filled from a stream.")
 	k.NoEffect("a poll ends as soon as a message arrives", "backoff.time.ms")
 	k.NoEffect("the queues are divided evenly among tasks.max tasks", "rabbitmq.max.queue.per.task")
 	k.NoEffect("the source consumes queues that exist, and declares no binding", "rabbitmq.exchange", "rabbitmq.routing.key")

@@ -134,6 +134,16 @@ func TestMissingQueueIsSkippedUntilItIsAvailable(t *testing.T) {
 	contains(t, err, "available again")
 }
 
+func TestStreamFailsTheTask(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		r := openSource(t, fmt.Sprint(streamHeaderKey, "=", allowed))
+		r.source.inbox.push(arrival{queue: "q", delivery: &amqp.Delivery{DeliveryTag: 1, Headers: amqp.Table{"x-stream-offset": int64(0)}}})
+		equal(t, "Fatal", connect.IsFatal(r.Poll(t.Context(), r.source)), !allowed)
+		equal(t, "added", len(r.Records) > 0, allowed)
+		r.Commit()
+	}
+}
+
 func TestPrefetchIsNeverUnlimited(t *testing.T) {
 	r := openSource(t, "rabbitmq.prefetch.count=0")
 	equal(t, "prefetch", <-r.prefetch, defaultPrefetch)
