@@ -195,6 +195,33 @@ func TestACopyFromALaggingSecondaryHasEarlierWrites(t *testing.T) {
 	}
 }
 
+func TestTheDefaultTimeLimitsLeaveAFrozenPrimary(t *testing.T) {
+	set := replicaset.Start(t, 3)
+	k := newTask(t, set.URI(), "database=d", documentsOnly)
+	check(t, k.open())
+	run(t, set, "d", `{insert: "c", documents: [{_id: 1}], writeConcern: {w: 3}}`)
+	check(t, k.pollUntil("1"))
+	frozen := set.Primary()
+	check(t, frozen.Freeze())
+	began := time.Now()
+	application, err := mongo.Connect(options.Client().ApplyURI(set.URI() + "&w=majority"))
+	check(t, err)
+	_, err = application.Database("d").Collection("c").InsertOne(t.Context(), bson.M{"_id": 2})
+	check(t, err)
+	if err := k.pollUntil("2"); err != nil && !connect.IsFatal(err) {
+		check(t, k.open())
+		check(t, k.pollUntil("2"))
+	}
+	took := time.Since(began)
+	check(t, frozen.Thaw())
+	check(t, application.Disconnect(t.Context()))
+	k.want(`{"_id": 1}`, `{"_id": 2}`)
+	if took > time.Minute {
+		t.Errorf("it took %v", took)
+	}
+	t.Log(took)
+}
+
 func TestTLSAndLogins(t *testing.T) {
 	authority := catest.New(t)
 	identity := func(name string) string { return catest.File(t, authority.Loopback(name).KeyStore()) }
