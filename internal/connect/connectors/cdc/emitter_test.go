@@ -39,6 +39,7 @@ func TestSettingsDecideWhatEventsHold(t *testing.T) {
 		"skip.messages.without.change=true": "1:r()(1,old) 1:c()(1,old) 1:u(1,old)(1,new) 1:d(1,new)()",
 		"skipped.operations=c,t":            "1:r()(1,old) 1:u(1,old)(1,new) 1:u(1,new)(1,new) 1:d(1,new)()",
 		"skipped.operations=u,d":            "1:r()(1,old) 1:c()(1,old) :t()()",
+		"skipped.operations=r,u,d":          "1:r()(1,old) 1:c()(1,old) :t()()",
 		"column.exclude.list=s.t.v":         "1:r()(1) 1:c()(1) 1:u(1)(1) 1:u(1)(1) 1:d(1)()",
 		"column.include.list=s.t.id,s.t":    "1:r()(1) 1:c()(1) 1:u(1)(1) 1:u(1)(1) 1:d(1)()",
 		"column.truncate.to.1.chars=S.T.V":  "1:r()(1,o) 1:c()(1,o) 1:u(1,o)(1,n) 1:u(1,n)(1,n) 1:d(1,n)()",
