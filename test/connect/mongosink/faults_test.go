@@ -44,7 +44,7 @@ func (h *history) next() (key, value string) {
 	h.count++
 	id := h.count/10 + h.random.IntN(50)
 	key = fmt.Sprintf(`{"_id":%d}`, id)
-	if h.random.IntN(40) == 0 {
+	if h.random.IntN(400) == 0 {
 		delete(h.latest, id)
 		return key, ""
 	}
@@ -63,10 +63,10 @@ func TestCollectionEqualsTheTopicAfterKillsFreezesAndElections(t *testing.T) {
 	p.Put("mongo", config)
 	h := &history{random: rand.New(rand.NewPCG(1, 2)), latest: map[int]int{}}
 	stop := p.Stream(h.next)
-	for round := range 4 {
+	for round, faults := range []int{3, 3, 3, 1, 10} { // the last round also restarts the whole set
 		p.AwaitCommitted()
 		disruptPrimary(p, set, round)
-		p.Disrupt(5, uint64(round), wholeSet{Set: set})
+		p.Disrupt(faults, uint64(round), wholeSet{Set: set})
 	}
 	stop()
 	p.AwaitCommitted()
@@ -86,7 +86,7 @@ func TestCollectionEqualsTheTopicAfterKillsFreezesAndElections(t *testing.T) {
 func disruptPrimary(p *pipeline.Pipeline, set *replicaset.Set, round int) {
 	primary := set.Primary()
 	switch round {
-	case 0:
+	case 0, 4:
 		set.StepDown()
 	case 1:
 		p.Must(primary.Freeze())
