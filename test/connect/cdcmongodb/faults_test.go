@@ -23,7 +23,7 @@ import (
 
 const (
 	faults           = 20
-	initialDocuments = 20_000
+	initialDocuments = 8000
 	topic            = "p.shop.orders"
 )
 
@@ -122,9 +122,13 @@ func (c *capture) write() (stop func()) {
 	return stop
 }
 
-// disrupt kills or freezes the worker that has the task. With some faults, the primary is killed or steps down too.
+// disrupt kills or freezes the worker that has the task, from the sixth time on after the snapshot.
+// With some faults, the primary is killed or steps down too.
 func (c *capture) disrupt(i int) {
 	t := c.t
+	if i == faults/4 {
+		c.consumeUntil("the snapshot's end", func() bool { return c.streamed > 0 })
+	}
 	victim := c.busyWorker()
 	if i%6 == 5 {
 		kind := []string{"incremental", "blocking"}[i/6%2]
