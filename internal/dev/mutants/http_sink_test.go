@@ -142,8 +142,8 @@ var httpSinkFaults = []fault{
 		name:      "error_quotes_credentials",
 		invariant: httpSinkDir + " 7",
 		file:      httpSinkDir + "/sink.go",
-		is:        "return secrets.HideIn(text, known)",
-		becomes:   "if PLANTED { return text }; return secrets.HideIn(text, known)",
+		is:        "return secrets.HideIn(text, append(",
+		becomes:   "if PLANTED { return text }; return secrets.HideIn(text, append(",
 		test:      "TestErrorsHaveNoCredentials",
 	},
 	{
@@ -153,6 +153,14 @@ var httpSinkFaults = []fault{
 		is:        "(err); ok {",
 		becomes:   "(err); ok && !PLANTED {",
 		test:      "TestServerThatHangsIsNoticed",
+	},
+	{
+		name:      "offset_passes_unconfirmed_refusals",
+		invariant: httpSinkDir + " 8",
+		file:      httpSinkDir + "/sink.go",
+		is:        "maps.Copy(offsets, s.refused.first)",
+		becomes:   "if !PLANTED { maps.Copy(offsets, s.refused.first) }",
+		test:      "TestEndpointThatRefusesEverythingLosesNoRecord",
 	},
 	{
 		name:    "response_is_read_without_limit",

@@ -118,6 +118,14 @@ func (s *source) next() (key, value string) {
 	return key, fmt.Sprintf(`{"key":%q,"n":%d}`, key, s.count)
 }
 
+// nextGood returns a record that the API accepts. The offset of a bad record is committed only after one.
+func (s *source) nextGood() (key, value string) {
+	if (s.count+1)%250 == 0 {
+		s.count++
+	}
+	return s.next()
+}
+
 // stream sends about 80 records a second until stop is called. That is fewer than Pipeline.Stream
 // sends, because a sink that makes one request for each record must keep up on a busy machine.
 func stream(p *pipeline.Pipeline, from *source) (stop func()) {
@@ -158,6 +166,7 @@ func TestNothingIsLost(t *testing.T) {
 	t.Cleanup(func() { p.Must(target.Kill()) })
 	want := &source{random: rand.New(rand.NewPCG(*seed, 2)), events: map[int]string{}, items: map[string]int{}}
 	p.Must(p.Send(2000, want.next))
+	p.Must(p.Send(50, want.nextGood))
 	config := pipeline.With(map[string]string{"connector.class": class}, "request.body.format=json", "retry.backoff.ms=20", "max.retries=1", "errors.tolerance=all")
 	p.Put("events", pipeline.With(config, "http.api.url=http://"+target.address+"/events", "batch.max.size=50", "tasks.max=2", "behavior.on.error=log",
 		"errors.deadletterqueue.topic.name=dead", "errors.deadletterqueue.topic.replication.factor=1",
@@ -168,6 +177,7 @@ func TestNothingIsLost(t *testing.T) {
 		stop := stream(p, want)
 		p.Disrupt(faults, *seed, target)
 		stop()
+		p.Must(p.Send(50, want.nextGood))
 		p.AwaitCommitted()
 	}
 	checkRetryAfter(p)

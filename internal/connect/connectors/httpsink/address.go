@@ -139,10 +139,22 @@ func (a *address) target(r *connect.Record) (string, error) {
 func (a *address) variesByRecord() bool { return a.path.variesByRecord() || a.query.variesByRecord() }
 
 // secrets returns the parts that may be credentials, as the paths of web hooks are.
+// A server may quote a long segment or the value of a parameter alone, and decoded.
 func (a *address) secrets() []string {
+	const shortestToken = 16
 	found := slices.Clone(a.path.literals)
-	for _, literal := range a.query.literals {
-		found = append(found, strings.Split(literal, "&")...)
+	for segment := range strings.SplitSeq(strings.Join(a.path.literals, "/"), "/") {
+		if len(segment) >= shortestToken {
+			found = append(found, segment)
+		}
+	}
+	for parameter := range strings.SplitSeq(strings.Join(a.query.literals, "&"), "&") {
+		_, value, _ := strings.Cut(parameter, "=")
+		found = append(found, parameter, value)
+	}
+	for _, encoded := range slices.Clone(found) {
+		decoded, _ := url.PathUnescape(encoded) // parseURLPart has checked it
+		found = append(found, decoded)
 	}
 	return found
 }

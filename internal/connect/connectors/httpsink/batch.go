@@ -70,7 +70,7 @@ func (c *connector) divide(records []connect.Record, encoder *jsonvalue.Encoder)
 	return batches
 }
 
-// prepare returns a record's route and its part of the body. An error is a fault of the record.
+// prepare returns a record's route and its part of the body. An error is a fault of the record unless it is fatal.
 func (c *connector) prepare(r *connect.Record, encoder *jsonvalue.Encoder) (to route, text string, err error) {
 	if r.Value.IsNull() && c.onNull == "fail" {
 		return to, "", errTombstone

@@ -30,6 +30,7 @@ type connector struct {
 	batchSize       int
 	batchKey        template
 	onNull, onError string
+	maxBadRecords   int
 	// tolerant is errors.tolerance=all.
 	tolerant bool
 	putTime  time.Duration
@@ -54,6 +55,8 @@ func (c *connector) Define(k *connect.Keys) {
 		"What to do with a tombstone: skip it, skip and log it, send a DELETE request, or treat it as a bad record.").OneOf("ignore", "log", "delete", "fail")
 	k.String(&c.onError, "behavior.on.error", "fail",
 		"What to do with a bad record: apply errors.tolerance, skip and log it, or skip it. No record is skipped for a fault of the server or the login.").OneOf("fail", "log", "ignore")
+	k.Int(&c.maxBadRecords, "max.consecutive.bad.records", 100,
+		"The task fails after more bad records in a row, and commits their offsets only after a later success. With 0 it skips any number and commits at once.").Min(0)
 	k.NoEffect("deletes are always sent in order", "deletes.send.in.order")
 
 	k.Group("Bodies and batches")

@@ -16,6 +16,9 @@
 //     neither waits nor starts a request after its time limit.
 //  6. A request starts only if the group has confirmed the task's partitions within checkpointInterval.
 //  7. Errors and error reports contain no credentials, and of the address only its scheme and host.
+//     Result reports contain no credentials of the login or the headers.
+//  8. The offset of a refused record, or of a delete that found nothing, is committed only after a later
+//     2xx response, unless max.consecutive.bad.records is 0.
 //
 // Files:
 //
@@ -27,6 +30,7 @@
 //	batch.go     from records to batches
 //	sink.go      Put and Flush
 //	outcome.go   whose fault a response is
+//	refusals.go  telling bad records from an API that refuses everything
 //	retries.go   status codes to retry on, back-off and Retry-After
 //	endpoint.go  connections, TLS, the proxy, and one exchange
 //	login.go     Basic and OAuth 2

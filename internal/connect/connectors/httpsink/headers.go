@@ -81,8 +81,10 @@ func parseHeaders(text, separator string) (headers []header, err error) {
 	return headers, nil
 }
 
-// secrets returns the words of the value, such as the token after "Bearer".
-func (h header) secrets() []string { return strings.Fields(strings.Join(h.value.literals, " ")) }
+// secrets returns the words of the value, without the names of common schemes.
+func (h header) secrets() []string {
+	return slices.DeleteFunc(strings.Fields(strings.Join(h.value.literals, " ")), func(word string) bool { return word == "Bearer" || word == "Basic" })
+}
 
 func looksSecret(name string) bool {
 	name = strings.ToLower(name)

@@ -161,15 +161,12 @@ type failure struct {
 	payload, content string
 }
 
-// reportResults reports the response for each record of a request.
-func (r *reporter) reportResults(ctx context.Context, records []connect.Record, items []item, content []byte) {
-	if r.results.name == "" {
-		return
-	}
+// reportResults reports the response for each record of a request. The topic for results must be on.
+func (r *reporter) reportResults(ctx context.Context, records []connect.Record, items []item, content string) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	for _, one := range items {
-		r.producer.Send(ctx, r.results.report(&records[one.index], string(content)), nil)
+		r.producer.Send(ctx, r.results.report(&records[one.index], content), nil)
 	}
 }
 

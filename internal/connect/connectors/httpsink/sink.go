@@ -42,6 +42,7 @@ type sink struct {
 	queue   []batch
 	// attempts is about the first batch of the queue.
 	attempts attempts
+	refused  refusals
 }
 
 // attempts is the history of a request.
@@ -58,6 +59,7 @@ type attempts struct {
 // OpenSink implements connect.SinkConnector.
 func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (_ connect.Sink, err error) {
 	s := &sink{connector: c, task: task, lastSure: c.now()}
+	s.refused = refusals{limit: c.maxBadRecords, first: client.Offsets{}}
 	s.encoder.NumericDecimals = c.body.decimals == "NUMERIC"
 	s.api, err = c.connection.open(c.address.origin)
 	if err != nil {
@@ -123,6 +125,9 @@ func (s *sink) await(ctx context.Context, deadline time.Time) error {
 // sendFirst makes one attempt at the first batch.
 func (s *sink) sendFirst(ctx context.Context) error {
 	b := &s.queue[0]
+	if connect.IsFatal(b.fault) {
+		return b.fault
+	}
 	if b.fault != nil {
 		return s.refuse(ctx, failure{cause: b.fault})
 	}
@@ -142,11 +147,23 @@ func (s *sink) sendFirst(ctx context.Context) error {
 	}
 	result := s.classify(b.method, got.status)
 	if result == delivered {
-		s.reports.reportResults(ctx, s.records, b.items, got.body)
-		s.advance()
+		s.accept(ctx, b, got)
 		return nil
 	}
 	return s.handleFailure(ctx, result, out, got)
+}
+
+// accept finishes the first batch, which has been delivered.
+func (s *sink) accept(ctx context.Context, b *batch, got response) {
+	if s.reports.results.name != "" {
+		s.reports.reportResults(ctx, s.records, b.items, secrets.HideIn(string(got.body), s.credentials()))
+	}
+	if classifyFixed(got.status) == delivered {
+		s.refused.reset()
+	} else { // A delete has found nothing, as it would at a wrong address.
+		s.refused.hold(&s.records[b.items[0].index])
+	}
+	s.advance()
 }
 
 func (s *sink) request(b *batch) request {
@@ -249,6 +266,11 @@ type dropCounter interface {
 // the worker always gets it, so that it reaches the dead letter queue.
 func (s *sink) refuse(ctx context.Context, f failure) error {
 	r := &s.records[s.queue[0].items[0].index]
+	if !errors.Is(f.cause, errTombstone) {
+		if err := s.refused.add(r, f.cause); err != nil {
+			return errors.Join(err, s.commit(ctx))
+		}
+	}
 	s.reports.reportError(ctx, r, f)
 	if s.onError == "log" {
 		s.task.Log().Warn("a record was not delivered", "topic", r.Origin.Topic, "partition", r.Origin.Partition, "offset", r.Origin.Offset, "error", f.cause)
@@ -266,22 +288,29 @@ func (s *sink) refuse(ctx context.Context, f failure) error {
 
 // hide removes credentials from a text that the server has supplied (invariant 7).
 func (s *sink) hide(text string) string {
-	known := slices.Concat(s.address.secrets(), s.headers.secrets, []string{s.login.password, s.login.secret, s.session.credentials})
+	return secrets.HideIn(text, append(s.credentials(), s.address.secrets()...))
+}
+
+// credentials returns the secrets of the login, the proxy and the headers.
+func (s *sink) credentials() []string {
+	known := slices.Concat(s.headers.secrets, []string{s.login.password, s.login.secret, s.session.credentials})
 	for _, server := range []*url.URL{s.address.origin, s.connection.proxy} {
 		if server != nil && server.User != nil {
 			password, _ := server.User.Password()
 			known = append(known, password, basicCredentials(server.User.Username(), password))
 		}
 	}
-	return secrets.HideIn(text, known)
+	return known
 }
 
 // progress returns, for the partitions of the unfinished Put, the offset of the first record that is not done.
+// It is never after an offset that s.refused holds.
 func (s *sink) progress() client.Offsets {
 	offsets := client.Offsets{}
 	for _, r := range s.records {
 		offsets[partitionOf(r.Origin)] = client.At(r.Origin.Offset + 1)
 	}
+	maps.Copy(offsets, s.refused.first)
 	for _, b := range s.queue {
 		for _, one := range b.items {
 			origin := s.records[one.index].Origin

@@ -70,6 +70,9 @@ func variable(r *connect.Record, name string) (string, error) {
 	case "key":
 		return textOf(r.Key), nil
 	}
+	if r.Value.IsNull() {
+		return "", connect.Fatal(errors.New("a tombstone has no fields, so behavior.on.null.values=delete allows only ${key} and ${topic}"))
+	}
 	value, found := r.Value.Get(name)
 	if !found {
 		value = r.Value
