@@ -87,3 +87,25 @@ func (m *MongoDB) end(s syscall.Signal) error {
 	m.proc = nil
 	return proc.Signal(s)
 }
+
+// StartRouter runs a mongos for the replica set of config servers of which m is the only member, and
+// returns its address. The process is killed when the test ends.
+func (m *MongoDB) StartRouter(t Test, setName string) (addr string, err error) {
+	ports, err := FreePorts(1)
+	if err != nil {
+		return "", err
+	}
+	addr = fmt.Sprint("127.0.0.1:", ports[0])
+	proc, err := startProcess(filepath.Join(m.dir, "router.log"), filepath.Join(filepath.Dir(m.binary), "mongos"), nil,
+		"--configdb", setName+"/"+m.Addr, "--bind_ip", "127.0.0.1", "--port", strconv.Itoa(ports[0]), "--nounixsocket", "--quiet",
+		"--setParameter", "diagnosticDataCollectionEnabled=false")
+	if err != nil {
+		return "", err
+	}
+	t.Cleanup(func() {
+		if err := proc.Signal(syscall.SIGKILL); err != nil {
+			t.Error(err)
+		}
+	})
+	return addr, proc.waitPort(addr)
+}

@@ -254,3 +254,13 @@ func TestAServerWithoutAReplicaSetFailsTheTask(t *testing.T) {
 	check(t, err)
 	wantFatal(t, newTask(t, "mongodb://"+server.Addr).open(), "replica set")
 }
+
+func TestACopyUsesTheCollationOfThePipeline(t *testing.T) {
+	set := replicaset.Start(t, 1)
+	run(t, set, "d", `{insert: "c", documents: [{_id: "A"}, {_id: "b"}]}`)
+	k := newTask(t, set.URI(), "database=d", "startup.mode=copy_existing", documentsOnly,
+		`pipeline=[{$match: {"fullDocument._id": {$in: ["a", "b"]}}}]`, `collation={locale: "en", strength: 2}`)
+	check(t, k.open())
+	check(t, k.pollUntil("b"))
+	k.want(`{"_id": "A"}`, `{"_id": "b"}`)
+}

@@ -22,5 +22,5 @@
 //	errors.go   classes of errors
 //	stream.go   change streams
 //	split.go    joining the fragments of large events
-//	token.go    the time in a resume token
+//	token.go    the time and the kind of a resume token
 package mongoconn

@@ -36,7 +36,7 @@ func Classify(err error) Class {
 		11, 13, 18, 334, 8000, // UserNotFound, Unauthorized, AuthenticationFailed, MechanismUnavailable, AtlasError
 		47,      // NoMatchingDocument: a required pre-image or post-image is missing
 		79, 100, // UnknownReplWriteConcern, UnsatisfiableWriteConcern
-		115, 166, 168, // CommandNotSupported, CommandNotSupportedOnView, InvalidPipelineOperator
+		115, 166, 167, 168, // CommandNotSupported, CommandNotSupportedOnView, OptionNotSupportedOnView, InvalidPipelineOperator
 		322, 323, 324, // APIVersionError, APIStrictError, APIDeprecationError
 		10334,               // BSONObjectTooLarge
 		40323, 40324, 40415, // a malformed stage, an unknown stage, an unknown field

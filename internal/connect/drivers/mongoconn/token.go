@@ -17,3 +17,27 @@ func TokenTime(token bson.Raw) (bson.Timestamp, bool) {
 	}
 	return bson.Timestamp{T: binary.BigEndian.Uint32(head[1:]), I: binary.BigEndian.Uint32(head[5:])}, true
 }
+
+// FromInvalidate reports whether a resume token is known to be that of an invalidate event. After the
+// time, a token has its version, its type and its index in a transaction, and then this flag.
+func FromInvalidate(token bson.Raw) bool {
+	// The type of a number is zero, or oneByte plus the number of its further bytes.
+	const zero, oneByte, eightBytes, flagSet = 41, 43, 50, 111
+	data, _ := token.Lookup("_data").StringValueOK()
+	rest, err := hex.DecodeString(data)
+	if _, ok := TokenTime(token); !ok || err != nil {
+		return false
+	}
+	rest = rest[9:]
+	for range 3 {
+		switch {
+		case len(rest) > 0 && rest[0] == zero:
+			rest = rest[1:]
+		case len(rest) > 0 && rest[0] >= oneByte && rest[0] <= eightBytes:
+			rest = rest[min(2+int(rest[0]-oneByte), len(rest)):]
+		default:
+			return false
+		}
+	}
+	return len(rest) > 0 && rest[0] == flagSet
+}

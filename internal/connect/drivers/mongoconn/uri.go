@@ -29,6 +29,8 @@ type URI struct {
 	secrets  []string
 }
 
+var errUnescapedLogin = errors.New("the characters : / ? # [ ] @ % in a user name or password must be percent-encoded")
+
 // An option has a name in lower case and a value that is not escaped.
 type option struct{ name, value string }
 
@@ -43,8 +45,8 @@ func ParseURI(text string) (*URI, error) {
 	rest, query, _ := strings.Cut(rest, "?")
 	authority, database, _ := strings.Cut(rest, "/")
 	at := strings.LastIndexByte(authority, '@')
-	if strings.Contains(database, "@") || (at < 0 && strings.Contains(strings.SplitN(query, "=", 2)[0], "@")) {
-		return nil, errors.New("the characters : / ? # [ ] @ % in a user name or password must be percent-encoded")
+	if strings.Contains(database, "@") {
+		return nil, errUnescapedLogin
 	}
 	u.login = authority[:at+1]
 	u.database, _, _ = strings.Cut(database, ".") // the Java driver allows a collection after it
@@ -61,6 +63,9 @@ func ParseURI(text string) (*URI, error) {
 	}
 	for _, pair := range strings.FieldsFunc(query, func(r rune) bool { return r == '&' || r == ';' }) {
 		name, escaped, found := strings.Cut(pair, "=")
+		if strings.Contains(name, "@") {
+			return nil, errUnescapedLogin
+		}
 		value, err := url.QueryUnescape(escaped)
 		if !found || err != nil {
 			return nil, errors.New("an option is NAME=VALUE, and the value is percent-encoded")
@@ -161,6 +166,9 @@ func (u *URI) addOption(name, value string) error {
 	case "maxlifetimems", "waitqueuetimeoutms", "waitqueuemultiple", "streamtype":
 		u.warn(name, "it tunes the connection pool of the Java driver")
 	default:
+		if strings.Contains(value, "@") { // The option is the rest of a password that has a question mark.
+			return errUnescapedLogin
+		}
 		u.warn(name, "it is unknown")
 	}
 	return nil

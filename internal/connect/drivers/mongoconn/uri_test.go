@@ -58,7 +58,7 @@ func TestMistakesQuoteNoPassword(t *testing.T) {
 		"http://u:s3cret@localhost":                                      "begins with",
 		"mongodb://u:s3cret/x@localhost":                                 "percent-encoded",
 		"mongodb://u:s3cret?x@localhost":                                 "percent-encoded",
-		"mongodb://u:s3cret?x=y@localhost":                               "port",
+		"mongodb://u:s3cret?x=y@localhost":                               "percent-encoded",
 		"mongodb://u:s3cret%zz@localhost":                                "percent-encoding",
 		"mongodb://u:s3cret@":                                            "host name is empty",
 		"mongodb+srv://u:s3cret@localhost:1":                             "without a port",
@@ -126,4 +126,16 @@ func FuzzParseURI(f *testing.F) {
 			t.Errorf("%q becomes %q, which is not stable: %v", text, u.driverText(), err)
 		}
 	})
+}
+
+func TestAPasswordIsNotTakenForAHostOrAnOption(t *testing.T) {
+	for _, password := range []string{"hunter?x=y", "123?hunter=y", "p@ss?hunter", "p@hunter?x=y", "123/a?hunter=y"} {
+		_, err := ParseURI("mongodb://ann:" + password + "@localhost/?w=1")
+		if err == nil || !strings.Contains(err.Error(), "must be percent-encoded") {
+			t.Errorf("with the password %s the error is %v", password, err)
+		}
+	}
+	if _, err := ParseURI("mongodb://localhost/?appName=@shop@"); err != nil {
+		t.Error(err)
+	}
 }

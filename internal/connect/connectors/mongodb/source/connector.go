@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
@@ -53,6 +54,7 @@ type copySettings struct {
 	pipeline     []bson.Raw
 	namespaces   *javaregex.Regexp // nil selects all
 	allowDiskUse bool
+	collation    *options.Collation // that of the stream, so that its pipeline selects the same documents
 }
 
 type errorSettings struct {
@@ -100,7 +102,7 @@ func (c *connector) defineStream(k *connect.Keys) {
 	k.String(&o.Database, "database", "", "The database to watch. The default is all databases.").Importance("HIGH")
 	k.String(&o.Collection, "collection", "", "The collection to watch. The default is all collections.").Importance("HIGH")
 	k.String(&pipeline, "pipeline", "[]", "The aggregation stages that filter or change events, as a JSON array. They apply to copied documents too.")
-	k.String(&collation, "collation", "", "The collation of the change stream's pipeline, as a JSON document.")
+	k.String(&collation, "collation", "", "The collation of pipeline, as a JSON document. With a pipeline it also applies to all stages of a copy.")
 	k.String(&o.FullDocument, "change.stream.full.document", "", "Whether an update has the document: the current one (updateLookup) or the stored post-image.").
 		OneOf("", "default", "updateLookup", "whenAvailable", "required")
 	k.String(&o.FullDocumentBeforeChange, "change.stream.full.document.before.change", "", "Whether an event has the stored pre-image.").
@@ -121,6 +123,9 @@ func (c *connector) defineStream(k *connect.Keys) {
 			o.JoinLargeEvents = true
 		}
 		o.Collation, err = parseCollation(collation)
+		if len(o.Pipeline) > 0 {
+			c.copy.collation = o.Collation
+		}
 		return err
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/extjson"
+	"barnabas/internal/connect/drivers/mongoconn"
 )
 
 // emitter makes a record of each event. It reuses its buffers.
@@ -76,7 +77,7 @@ func (e *emitter) emit(ctx context.Context, batch connect.Batch, event bson.Raw)
 // namespace because the pipeline has removed it, and skipping would lose all changes.
 func (e *emitter) skipWithoutNamespace(event bson.Raw, f eventFields) error {
 	operation := string(textOf(field(event, "operationType")))
-	if operation == "invalidate" || (operation == "" && f.documentKey.IsZero() && f.fullDocument.IsZero()) {
+	if operation == "invalidate" || mongoconn.FromInvalidate(documentOf(f.id)) {
 		e.task.Log().Warn("skipping an event without a namespace, as there is after the watched collection or database is dropped or renamed", "operationType", operation)
 		return nil
 	}

@@ -42,6 +42,9 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 	if err != nil {
 		return nil, connect.Fatal(err)
 	}
+	if !c.startAt.IsZero() && c.startupMode != modeTimestamp {
+		task.Log().Warn(startAtKey + " has no effect, because startup.mode is not timestamp")
+	}
 	if s.offset.copying && !c.mayCopy() {
 		task.Log().Warn("the copy of the existing documents stays incomplete, because startup.mode is no longer copy_existing")
 		s.offset.copying = false

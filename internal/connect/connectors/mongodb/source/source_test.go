@@ -1,6 +1,8 @@
 package source
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	"barnabas/connect"
@@ -165,5 +167,25 @@ func TestEventsThatDoNotFitAreSkippedOnlyIfTolerated(t *testing.T) {
 		if got := r.task.Records; c.skipped && (err != nil || len(got) != 1 || got[0].Topic != "dead" || got[0].Value.Text() != `{"_id": 1}`) {
 			t.Errorf("%+v: got %v and %v, want a dead letter", c, err, got)
 		}
+	}
+}
+
+func TestOnlyAnInvalidateEventIsSkippedForLackOfANamespace(t *testing.T) {
+	const tokenStart = "8269A00000000000012B042C010029"
+	r := newRig(t)
+	check(t, r.open())
+	r.oplog = append(r.oplog, parse(`{_id: {_data: "%s6F5A"}}`, tokenStart))
+	check(t, r.drain())
+	r.oplog = append(r.oplog, parse(`{_id: {_data: "%s6E5A"}, name: "projected"}`, tokenStart))
+	wantFatal(t, r.drain(), "must keep the field ns")
+}
+
+func TestATimeWithoutItsModeIsReported(t *testing.T) {
+	var log strings.Builder
+	r := newRig(t, startAtKey+"=30")
+	r.task.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	check(t, r.open())
+	if !strings.Contains(log.String(), startAtKey+" has no effect") {
+		t.Errorf("the log is %q", log.String())
 	}
 }
