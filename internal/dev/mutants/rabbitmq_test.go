@@ -123,4 +123,28 @@ var rabbitMQFaults = []fault{
 		becomes:   "found && !s.allowStreamHeader && !PLANTED",
 		test:      "TestStreamFailsTheTask",
 	},
+	{
+		name:      "skipped_message_is_acknowledged",
+		invariant: rabbitMQDir + " 1",
+		file:      rabbitMQDir + "/acknowledger.go",
+		is:        "a.skipped = append(a.skipped, tag)",
+		becomes:   "if !PLANTED { a.skipped = append(a.skipped, tag) }",
+		test:      "TestSkippedMessagesAreRejectedWithoutRequeueing",
+	},
+	{
+		name:      "repeated_failure_raises_the_prefetch",
+		invariant: rabbitMQDir + " 9",
+		file:      rabbitMQDir + "/consumer.go",
+		is:        "count >= repeatedDeliveries",
+		becomes:   "count >= repeatedDeliveries && !PLANTED",
+		test:      "TestPrefetchIsOneUntilKafkaHasAMessage",
+	},
+	{
+		name:      "queues_are_consumed_before_the_check",
+		invariant: rabbitMQDir + " 9",
+		file:      rabbitMQDir + "/missing_queues.go",
+		is:        "if len(s.queues) == 1 {",
+		becomes:   "if len(s.queues) == 1 || PLANTED {",
+		test:      "TestNoQueueIsConsumedUntilAllAreChecked",
+	},
 }

@@ -32,14 +32,24 @@ func (r *rig) testRecord(t *testing.T) {
 
 func (r *rig) testTooLargeForKafka(t *testing.T) {
 	const name = "large-for-kafka"
-	r.declare(t, name, nil)
+	r.declare(t, name+"-dead", nil)
+	r.declare(t, name, amqp.Table{"x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": name + "-dead", "x-delivery-limit": int32(20)})
 	check(t, r.publish(name, persistent(strings.Repeat("x", 2<<20), "small")...))
 	r.source(t, name)
 	r.awaitTrace(t, name, "FAILED", "max.request.size")
 	r.awaitCount(t, name, 2)
 	r.source(t, name, "errors.tolerance=all")
-	equal(t, "value", string(r.read(t, name, 1)[0].Value), "small")
+	small := r.read(t, name, 1)[0]
+	equal(t, "value", string(small.Value), "small")
+	for _, h := range small.Headers {
+		if h.Key == "rabbitmq.redeliver" {
+			equal(t, "the failed task has held the valid message", string(h.Value), "false")
+		}
+	}
+	equal(t, "size of the dead letter", len(r.take(t, name+"-dead", 1)[0].Body), 2<<20)
+	check(t, r.publish(name, slices.Repeat(persistent("later"), 100)...))
 	r.awaitCount(t, name, 0)
+	equal(t, "records", len(r.read(t, name, 101)), 101)
 }
 
 func (r *rig) testDeletedQueue(t *testing.T) {

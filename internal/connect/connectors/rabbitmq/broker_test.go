@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"bufio"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -23,6 +24,7 @@ const (
 	basicQos, basicConsume, basicCancel    = 60<<16 | 10, 60<<16 | 20, 60<<16 | 30
 	basicPublish, basicReturn              = 60<<16 | 40, 60<<16 | 50
 	basicDeliver, basicAck, basicNack      = 60<<16 | 60, 60<<16 | 80, 60<<16 | 120
+	basicReject                            = 60<<16 | 90
 	queueDeclare                           = 50<<16 | 10
 	confirmSelect                          = 85<<16 | 10
 	methodFrame, headerFrame, contentFrame = 1, 2, 3
@@ -59,6 +61,8 @@ type peer struct {
 	consumers chan string
 	// acks gets the acknowledged tags, and is closed when the connection ends.
 	acks chan uint64
+	// events gets the methods that concern consuming, as text.
+	events chan string
 	// closing is set once the broker has closed the channel. It belongs to the serving goroutine.
 	closing bool
 	// channel is that of the last method received, and of all that are sent.
@@ -77,7 +81,7 @@ func (b *fakeBroker) start(t *testing.T) *fakeBroker {
 			if err != nil {
 				return
 			}
-			p := &peer{conn: conn, prefetch: make(chan uint16, 1), consumers: make(chan string, 10), acks: make(chan uint64, 1000)}
+			p := &peer{conn: conn, events: make(chan string, 1000), prefetch: make(chan uint16, 10), consumers: make(chan string, 10), acks: make(chan uint64, 1000)}
 			b.peers <- p
 			running.Go(func() { b.serve(p) })
 		}
@@ -158,14 +162,25 @@ func (b *fakeBroker) handle(p *peer, method uint32, arguments []byte, m *publish
 			p.method(method+1, queue, uint64(0))
 		}
 	case basicQos:
+		p.events <- fmt.Sprint("qos ", binary.BigEndian.Uint16(arguments[4:]))
 		p.prefetch <- binary.BigEndian.Uint16(arguments[4:])
 		p.method(method + 1)
 	case basicConsume:
-		_, rest := cutShort(arguments[2:])
+		queue, rest := cutShort(arguments[2:])
 		tag, _ := cutShort(rest)
+		if queue == "taken" {
+			p.closeChannel(403, "ACCESS_REFUSED - queue 'taken' in exclusive use")
+			return
+		}
+		p.events <- "consume " + queue
 		p.consumers <- tag
 		p.method(method+1, tag)
+	case basicCancel:
+		p.events <- "cancel"
+	case basicReject:
+		p.events <- fmt.Sprint("reject ", binary.BigEndian.Uint64(arguments), " requeue=", arguments[8])
 	case basicAck:
+		p.events <- fmt.Sprint("ack ", binary.BigEndian.Uint64(arguments))
 		p.acks <- binary.BigEndian.Uint64(arguments)
 	case basicPublish:
 		exchange, rest := cutShort(arguments[2:])

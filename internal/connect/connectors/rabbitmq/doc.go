@@ -5,8 +5,8 @@
 //
 // Invariants:
 //
-//  1. The source acknowledges a message only when Kafka has it, or a transform or
-//     errors.tolerance has skipped it.
+//  1. The source acknowledges a message only when Kafka has it, or a transform has filtered
+//     it out. What errors.tolerance skips is rejected, so that a dead letter exchange gets it.
 //  2. A source task has one channel, and ends with it or with one of its consumers. A delivery
 //     tag therefore never reaches a channel on which it means another message.
 //  3. The source's prefetch is never unlimited, and it stops reading the socket while
@@ -16,6 +16,9 @@
 //  6. Only a fault of the record itself goes to Task.Reject.
 //  7. While the broker blocks the connection, the sink keeps it and publishes nothing again.
 //  8. A message of a stream queue fails the source, which could not resume without a gap.
+//  9. The source checks all its queues before it consumes one, and holds one message of a queue
+//     until Kafka has one that has not failed repeatedly. Restarts therefore do not use up the
+//     delivery limit of the messages after it.
 //
 // Files:
 //
@@ -25,9 +28,10 @@
 //	socket.go          the transport: detection of silence, and pausing of reads
 //	source_keys.go     the keys of the source, and its division into tasks
 //	source.go          consuming
+//	consumer.go        the consumer of a queue, and its prefetch
 //	missing_queues.go  skipping queues until they are available
 //	inbox.go           the messages that wait for Poll
-//	acknowledger.go    acknowledgements
+//	acknowledger.go    acknowledgements and rejections
 //	record.go          a message as a record
 //	sink_keys.go       the keys of the sink
 //	sink.go            batches and their retries

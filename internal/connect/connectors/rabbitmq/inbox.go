@@ -17,6 +17,8 @@ type arrival struct {
 	queue    string
 	delivery *amqp.Delivery
 	end      error
+	// probe is the delivery's consumer if that is probing.
+	probe *consumer
 }
 
 func (a arrival) size() int {
@@ -46,11 +48,18 @@ func newInbox() *inbox {
 
 // collect returns when the consumer has ended. It never blocks the library, whose own buffer has no
 // limit.
-func (b *inbox) collect(queue string, deliveries <-chan amqp.Delivery) {
-	for delivery := range deliveries {
-		b.push(arrival{queue: queue, delivery: &delivery})
+func (b *inbox) collect(c *consumer, deliveries <-chan amqp.Delivery) {
+	var probe *consumer
+	if c.probing {
+		probe = c
 	}
-	b.push(arrival{end: fmt.Errorf("the broker cancelled the consumer of the queue %q, as it does when the queue is deleted or its node fails", queue)})
+	for delivery := range deliveries {
+		b.push(arrival{queue: c.queue, delivery: &delivery, probe: probe})
+	}
+	if c.replaced.Load() {
+		return
+	}
+	b.push(arrival{end: fmt.Errorf("the broker cancelled the consumer of the queue %q, as it does when the queue is deleted or its node fails", c.queue)})
 }
 
 func (b *inbox) push(a arrival) {

@@ -1,12 +1,17 @@
 package rabbitmq
 
 import (
+	"bytes"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
+	"unicode/utf8"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"barnabas/connect"
+	"barnabas/internal/base/java"
 	"barnabas/internal/connect/convert/textvalue"
 )
 
@@ -45,12 +50,12 @@ func (c *sinkConnector) newMessage(r *connect.Record, frameSize int) (m message,
 	switch {
 	case r.Value.IsNull():
 	case isRaw(r.Value):
-		m.publishing.Body = r.Value.Bytes()
+		m.publishing.Body = restoreBytes(r.Value, r.Origin.Value).Bytes()
 	default:
 		return m, connect.Fatal(fmt.Errorf("a value of the topic %s has the type %v, and a message holds only bytes or text; use ByteArrayConverter as value.converter", r.Topic, r.Value.Type()))
 	}
 	if c.forwardKey {
-		m.publishing.CorrelationId = keyText(r.Key)
+		m.publishing.CorrelationId = keyText(restoreBytes(r.Key, r.Origin.Key))
 		if err := checkShortString(m.publishing.CorrelationId); err != nil {
 			return m, fmt.Errorf("the key cannot be a correlation id: %w", err)
 		}
@@ -61,6 +66,34 @@ func (c *sinkConnector) newMessage(r *connect.Record, frameSize int) (m message,
 
 func isRaw(v connect.Value) bool {
 	return (v.Type() == connect.Bytes || v.Type() == connect.String) && v.Logical() == connect.NoLogical
+}
+
+// restoreBytes returns the original bytes if v is only their text with U+FFFD for what is not UTF-8.
+// It keeps any other value, so that it never undoes a transform.
+func restoreBytes(v connect.Value, original []byte) connect.Value {
+	if v.IsNull() || v.Type() != connect.String || utf8.Valid(original) || !bytes.Equal(v.Bytes(), java.AppendUTF8(nil, original)) {
+		return v
+	}
+	return connect.BytesValue(original)
+}
+
+// headerValue also restores a header that the default converter has parsed as an array or a map.
+func headerValue(r *connect.Record, h connect.Header) connect.Value {
+	for _, original := range slices.Backward(r.Origin.Headers) {
+		if original.Key != h.Key {
+			continue
+		}
+		if utf8.Valid(original.Value) || h.Value.IsNull() {
+			break
+		}
+		literal := string(textvalue.AppendLiteral(nil, h.Value))
+		parsed := textvalue.Parse(string(java.AppendUTF8(nil, original.Value)))
+		if strings.ContainsRune(literal, utf8.RuneError) && literal == string(textvalue.AppendLiteral(nil, parsed)) {
+			return connect.BytesValue(original.Value)
+		}
+		return restoreBytes(h.Value, original.Value)
+	}
+	return h.Value
 }
 
 func keyText(key connect.Value) string {
@@ -80,7 +113,7 @@ func (c *sinkConnector) headersOf(r *connect.Record) amqp.Table {
 	table := amqp.Table{}
 	if c.forwardHeaders {
 		for _, h := range r.Headers {
-			table[h.Key] = fieldOf(h.Value)
+			table[h.Key] = fieldOf(headerValue(r, h))
 		}
 	}
 	if c.forwardMetadata {

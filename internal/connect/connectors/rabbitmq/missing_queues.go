@@ -34,15 +34,18 @@ func (s *session) findMissing(queues []string) (missing []string, err error) {
 	return missing, nil
 }
 
-// selectQueues returns the queues to consume, and starts to watch the others. A task that could
-// consume none skips none, so that it reports the broker's error.
+// selectQueues returns the queues to consume, and starts to watch the others. It checks all first,
+// because a failed attempt counts against the delivery limit of the messages that it has received.
 func (s *source) selectQueues() ([]string, error) {
-	if s.queueTolerance == "fail-fast" || len(s.queues) == 1 {
+	if len(s.queues) == 1 {
 		return s.queues, nil
 	}
 	missing, err := s.session.findMissing(s.queues)
-	if err != nil || len(missing) == 0 || len(missing) == len(s.queues) {
+	if err != nil || len(missing) == 0 {
 		return s.queues, err
+	}
+	if s.queueTolerance == "fail-fast" || len(missing) == len(s.queues) {
+		return nil, fmt.Errorf("these queues do not exist, or their node is down: %s", strings.Join(missing, ", "))
 	}
 	notice := "these queues are skipped until they are available: " + strings.Join(missing, ", ")
 	s.task.Log().Warn(notice)

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -50,7 +51,7 @@ func (b *recordBuilder) build(topic string, d *amqp.Delivery, now time.Time) *co
 	b.add("rabbitmq.delivery.tag", required(connect.Int64Value(int64(d.DeliveryTag))))
 	b.add("rabbitmq.redeliver", required(connect.BoolValue(d.Redelivered)))
 	b.add("rabbitmq.exchange", required(connect.StringValue(d.Exchange)))
-	b.add("rabbitmq.routing.key", required(connect.StringValue(d.RoutingKey)))
+	b.add("rabbitmq.routing.key", required(textOrBytes(d.RoutingKey)))
 	return &b.record
 }
 
@@ -60,13 +61,21 @@ func (b *recordBuilder) add(key string, v connect.Value) {
 
 func required(v connect.Value) connect.Value { return v.As(connect.Primitive(v.Type(), false)) }
 
+// textOrBytes returns bytes for a string of AMQP that is not UTF-8, which a converter would change.
+func textOrBytes(text string) connect.Value {
+	if utf8.ValidString(text) {
+		return connect.StringValue(text)
+	}
+	return connect.BytesValue([]byte(text))
+}
+
 // optionalText returns null for "", because the library does not tell it from a missing property.
 func optionalText(text string) connect.Value {
-	schema := connect.Primitive(connect.String, true)
 	if text == "" {
-		return connect.Null(schema)
+		return connect.Null(connect.Primitive(connect.String, true))
 	}
-	return connect.StringValue(text).As(schema)
+	v := textOrBytes(text)
+	return v.As(connect.Primitive(v.Type(), true))
 }
 
 // optionalOctet returns null for 0, for the same reason.
@@ -130,7 +139,7 @@ func (b *recordBuilder) field(value any) connect.Value {
 	case float64:
 		return required(connect.Float64Value(v))
 	case string:
-		return required(connect.StringValue(v))
+		return required(textOrBytes(v))
 	case []byte:
 		return required(connect.BytesValue(v))
 	case amqp.Decimal:
@@ -146,7 +155,7 @@ func (b *recordBuilder) field(value any) connect.Value {
 	case amqp.Table:
 		pairs := make([]connect.Value, 0, 2*len(v))
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			pairs = append(pairs, connect.StringValue(name), b.field(v[name]))
+			pairs = append(pairs, textOrBytes(name), b.field(v[name]))
 		}
 		return connect.MapValue(nil, pairs)
 	case nil:

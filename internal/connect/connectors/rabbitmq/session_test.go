@@ -44,6 +44,7 @@ func TestMistakesNameTheirKey(t *testing.T) {
 	sink := []string{"rabbitmq.exchange=x"}
 	for class, settings := range map[string][]string{
 		"RabbitMQSourceConnector": {"rabbitmq.host=amqp://user:secret@host", "rabbitmq.host=user:secret", "rabbitmq.queue=,", "kafka.topic=",
+			"kafka.topic=bad topic", `rabbitmq.queue.topic.map={"q":"a/b"}`,
 			"rabbitmq.queue.topic.map=q:t", "rabbitmq.prefetch.count=65536", "rabbitmq.ssl=true"},
 		"RabbitMQSinkConnector": {"rabbitmq.exchange=", "rabbitmq.routing.key=" + strings.Repeat("k", 256), `rabbitmq.topic.queue.map={"t":""}`, "rabbitmq.delivery.mode=3"},
 	} {

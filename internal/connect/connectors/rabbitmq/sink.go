@@ -33,6 +33,10 @@ func (c *sinkConnector) OpenSink(ctx context.Context, task connect.SinkTask) (co
 	if c.deliveryMode == "TRANSIENT" {
 		task.Log().Warn("with rabbitmq.delivery.mode=TRANSIENT, a restart of RabbitMQ loses confirmed messages in classic queues")
 	}
+	if c.forwardHeaders && c.mayInferHeaders {
+		task.Log().Warn("the default header converter changes forwarded text that looks like a number, a date or JSON, such as 007 to 7; " +
+			"to keep the text, set header.converter=org.apache.kafka.connect.storage.StringConverter in the connector")
+	}
 	publisher, err := c.openPublisher(ctx, task)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"strings"
 	"time"
 
 	"barnabas/connect"
@@ -22,6 +23,8 @@ type sinkConnector struct {
 	forwardKey, forwardMetadata, forwardHeaders bool
 	batchSize                                   int
 	confirmTimeout                              time.Duration
+	// mayInferHeaders is set unless the connector names a header converter other than the default.
+	mayInferHeaders bool
 }
 
 func (c *sinkConnector) Define(k *connect.Keys) {
@@ -42,6 +45,8 @@ func (c *sinkConnector) Define(k *connect.Keys) {
 	k.NoEffect("the sink publishes to an exchange, and declares no queue", queueKey)
 	c.defineEndpoint(k)
 	k.Validate(func() (err error) {
+		converter, _ := k.Lookup("header.converter")
+		c.mayInferHeaders = strings.TrimSpace(converter) == "" || strings.Contains(converter, "SimpleHeader")
 		c.batchSize = min(c.batchSize, maxBatchMessages)
 		c.queues, err = parseNameMap(topicQueuesKey, queues)
 		if err == nil && c.exchange == "" && c.routingKey == "" && len(c.queues) == 0 {

@@ -10,8 +10,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/connect/convert/textvalue"
 )
 
 func newSinkConnector(t *testing.T, settings ...string) *sinkConnector {
@@ -196,4 +198,30 @@ func TestRecordsThatAMQPCannotCarryAreRejected(t *testing.T) {
 	must(t, r.sink.Put(t.Context(), records))
 	equal(t, "published", r.received(), "good")
 	equal(t, "rejected", len(r.Rejected), 4)
+}
+
+func TestBytesThatAConverterHasReplacedAreRestored(t *testing.T) {
+	r := connectortest.Record("t", 0, 0, connect.StringValue("\uFFFD\x01"), connect.StringValue("a\uFFFD"))
+	r.Origin.Key = []byte("\xff\x01")
+	r.Origin.Value = []byte("a\xfe")
+	r.Origin.Headers = []client.Header{{Key: "bin", Value: []byte("\xff\xfe\x01")}, {Key: "list", Value: []byte("[\"\xff\"]")},
+		{Key: "masked", Value: []byte("\xff")}, {Key: "real", Value: []byte("\uFFFD")}}
+	for key, text := range map[string]string{"bin": "\uFFFD\uFFFD\x01", "list": "[\"\uFFFD\"]", "masked": "x", "real": "\uFFFD"} {
+		r.Headers = append(r.Headers, connect.Header{Key: key, Value: textvalue.Parse(text)})
+	}
+	m, err := newSinkConnector(t, "rabbitmq.forward.kafka.key=true", "rabbitmq.forward.kafka.headers=true").newMessage(&r, 0)
+	must(t, err)
+	want := amqp.Publishing{DeliveryMode: 2, CorrelationId: "\xff\x01", Body: []byte("a\xfe"),
+		Headers: amqp.Table{"bin": []byte("\xff\xfe\x01"), "list": []byte("[\"\xff\"]"), "masked": "x", "real": "\uFFFD"}}
+	if !reflect.DeepEqual(m.publishing, want) {
+		t.Fatalf("got %+v, want %+v", m.publishing, want)
+	}
+}
+
+func TestDefaultHeaderConverterIsNoticed(t *testing.T) {
+	for class, want := range map[string]bool{"": true, "org.apache.kafka.connect.storage.SimpleHeaderConverter": true, "StringConverter": false} {
+		var c sinkConnector
+		must(t, connect.Configure(&c, with(nil, "rabbitmq.exchange=x", "header.converter="+class)).Err())
+		equal(t, class, c.mayInferHeaders, want)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/client"
 	"barnabas/connect"
 )
 
@@ -36,7 +37,7 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	}
 	s := &source{sourceConnector: c, task: task, session: session, inbox: newInbox(),
 		acknowledger: newAcknowledger(session.channel), closing: make(chan struct{})}
-	s.acknowledging.Go(func() { s.acknowledger.run(s.closing) })
+	s.acknowledging.Go(func() { s.acknowledger.run(s.closing, s.raisePrefetch) })
 	if err := session.within(ctx, c.connectTimeout, s.subscribe); err != nil {
 		_ = s.Close()
 		return nil, session.failure(consuming, err)
@@ -44,25 +45,6 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	// An earlier pause would have kept the responses to subscribe from being read.
 	session.socket.inbox.Store(s.inbox)
 	return s, nil
-}
-
-func (s *source) subscribe() error {
-	queues, err := s.selectQueues()
-	if err != nil {
-		return err
-	}
-	if err := s.session.channel.Qos(s.prefetch, 0, s.prefetchGlobal); err != nil {
-		return err
-	}
-	for i, queue := range queues {
-		const autoAck, exclusive, noLocal, noWait = false, false, false, false
-		deliveries, err := s.session.channel.Consume(queue, fmt.Sprint(clientName(s.task), "-", i), autoAck, exclusive, noLocal, noWait, nil)
-		if err != nil {
-			return err
-		}
-		s.collecting.Go(func() { s.inbox.collect(queue, deliveries) })
-	}
-	return nil
 }
 
 // Poll implements connect.Source.
@@ -116,7 +98,27 @@ func (s *source) add(batch connect.Batch, a arrival) error {
 			"If it is not one, and its messages only carry the header x-stream-offset, set %s=true", a.queue, streamHeaderKey))
 	}
 	record := s.builder.build(s.topicOf(a.queue), a.delivery, time.Now())
-	return batch.AddThen(record, s.acknowledger.expect(a.delivery.DeliveryTag))
+	tag := a.delivery.DeliveryTag
+	done := s.acknowledger.expect(tag)
+	if a.probe != nil && !failedRepeatedly(a.delivery) {
+		release := done
+		done = func(where client.RecordMetadata) {
+			if where.Topic != "" { // no transform has dropped it
+				s.acknowledger.prove(a.probe)
+			}
+			release(where)
+		}
+	}
+	if batch, ok := batch.(skippingBatch); ok {
+		return batch.AddOrSkip(record, done, func(client.RecordMetadata) { s.acknowledger.skip(tag) })
+	}
+	return batch.AddThen(record, done)
+}
+
+// skippingBatch is the worker's Batch. The offset -1 of AddThen does not identify a skipped record,
+// because filtered records and those written with acks=0 have it too.
+type skippingBatch interface {
+	AddOrSkip(record *connect.Record, done, skipped func(client.RecordMetadata)) error
 }
 
 // Close implements connect.Source. What it cannot acknowledge in time, the broker delivers again.

@@ -3,12 +3,14 @@ package rabbitmq
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/protocol/kafka"
 )
 
 const (
@@ -54,8 +56,20 @@ func (c *sourceConnector) Define(k *connect.Keys) {
 		if err != nil {
 			return err
 		}
-		return c.checkQueues()
+		return cmp.Or(c.checkQueues(), c.checkTopics())
 	})
+}
+
+func (c *sourceConnector) checkTopics() error {
+	if err := kafka.CheckTopicName(c.topic); err != nil && c.topic != "" {
+		return connect.Invalid("kafka.topic", "%v", err)
+	}
+	for _, queue := range slices.Sorted(maps.Keys(c.topics)) {
+		if err := kafka.CheckTopicName(c.topics[queue]); err != nil {
+			return connect.Invalid(queueTopicsKey, "%v", err)
+		}
+	}
+	return nil
 }
 
 func (c *sourceConnector) checkQueues() error {

@@ -146,7 +146,8 @@ func TestStreamFailsTheTask(t *testing.T) {
 
 func TestPrefetchIsNeverUnlimited(t *testing.T) {
 	r := openSource(t, "rabbitmq.prefetch.count=0")
-	equal(t, "prefetch", <-r.prefetch, defaultPrefetch)
+	equal(t, "first prefetch", <-r.prefetch, 1)
+	equal(t, "later prefetch", r.source.prefetch, defaultPrefetch)
 	equal(t, "the inbox that pauses the socket", r.source.session.socket.inbox.Load(), r.source.inbox)
 }
 
@@ -236,4 +237,105 @@ func TestQueuesAreDividedAmongTasks(t *testing.T) {
 		equal(t, c.mode, got, c.want)
 		equal(t, "topics", connector.topicOf("a")+" "+connector.topicOf("b"), "t own")
 	}
+}
+
+// expectEvents waits for as many methods as it expects.
+func (p *peer) expectEvents(t *testing.T, want ...string) {
+	t.Helper()
+	await(t, strings.Join(want, ", "), func() bool { return len(p.events) >= len(want) })
+	for _, event := range want {
+		equal(t, "method", <-p.events, event)
+	}
+}
+
+// heldBatch lets a test decide the outcome of each record.
+type heldBatch struct {
+	connect.Batch
+	done, skipped []func(client.RecordMetadata)
+}
+
+func (b *heldBatch) AddOrSkip(_ *connect.Record, done, skipped func(client.RecordMetadata)) error {
+	b.done = append(b.done, done)
+	b.skipped = append(b.skipped, skipped)
+	return nil
+}
+
+func inKafka(offset int64) client.RecordMetadata {
+	return client.RecordMetadata{TopicPartition: client.TopicPartition{Topic: "t"}, Offset: offset}
+}
+
+func TestSkippedMessagesAreRejectedWithoutRequeueing(t *testing.T) {
+	r := openSource(t, "rabbitmq.prefetch.global=true")
+	r.expectEvents(t, "qos 1000", "consume q")
+	var b heldBatch
+	for tag := range uint64(6) {
+		must(t, r.source.add(&b, arrival{queue: "q", delivery: &amqp.Delivery{DeliveryTag: tag + 1}}))
+	}
+	b.skipped[3](inKafka(-1))
+	b.skipped[1](inKafka(-1))
+	b.done[2](inKafka(-1)) // as with acks=0
+	b.done[0](inKafka(0))
+	r.expectEvents(t, "reject 2 requeue=0", "reject 4 requeue=0", "ack 3")
+	b.skipped[4](inKafka(-1))
+	r.expectEvents(t, "reject 5 requeue=0")
+	b.done[5](client.RecordMetadata{Offset: -1}) // filtered out
+	r.expectEvents(t, "ack 6")
+}
+
+func TestPrefetchIsOneUntilKafkaHasAMessage(t *testing.T) {
+	r := openSource(t)
+	r.expectEvents(t, "qos 1", "consume q")
+	var b heldBatch
+	receive := func(consumer string, tag uint64) {
+		r.deliver(consumer, tag, "a")
+		await(t, "the message", func() bool {
+			must(t, r.source.Poll(t.Context(), &b))
+			return len(b.done) == int(tag)
+		})
+	}
+	receive(r.consumer, 1)
+	b.skipped[0](inKafka(-1))
+	r.expectEvents(t, "reject 1 requeue=0")
+	receive(r.consumer, 2)
+	b.done[1](client.RecordMetadata{Offset: -1})
+	r.expectEvents(t, "ack 2")
+	failed := &amqp.Delivery{DeliveryTag: 3, Redelivered: true, Headers: amqp.Table{"x-delivery-count": int64(2)}}
+	must(t, r.source.add(&b, arrival{queue: "q", delivery: failed, probe: &consumer{queue: "q"}}))
+	b.done[2](inKafka(0))
+	r.expectEvents(t, "ack 3")
+	receive(r.consumer, 4)
+	b.done[3](inKafka(1))
+	r.expectEvents(t, "qos 1000", "consume q", "cancel", "ack 4")
+	receive(<-r.consumers, 5)
+	b.done[4](inKafka(2))
+	r.expectEvents(t, "ack 5")
+}
+
+func TestNoQueueIsConsumedUntilAllAreChecked(t *testing.T) {
+	broker := new(fakeBroker).start(t)
+	broker.lacksQueue.Store(true)
+	c := newSourceConnector(t, "rabbitmq.host="+broker.address, "rabbitmq.queue=ff2,gone", "rabbitmq.queue.failure.tolerance=fail-fast")
+	opened, err := new(connectortest.Source).Open(t.Context(), c)
+	if err == nil {
+		must(t, opened.Close())
+	}
+	contains(t, err, "node is down: gone")
+	equal(t, "Fatal", connect.IsFatal(err), false)
+	equal(t, "consumers", len((<-broker.peers).consumers), 0)
+}
+
+func TestExclusiveConsumerIsNotRetriedAtTheCostOfOtherQueues(t *testing.T) {
+	broker := new(fakeBroker).start(t)
+	for queues, fatal := range map[string]bool{"taken": false, "q,taken": true} {
+		_, err := new(connectortest.Source).Open(t.Context(), newSourceConnector(t, "rabbitmq.host="+broker.address, "rabbitmq.queue="+queues))
+		contains(t, err, "exclusive use")
+		equal(t, queues+" is Fatal", connect.IsFatal(err), fatal)
+	}
+}
+
+func TestStringsThatAreNotUTF8BecomeBytes(t *testing.T) {
+	var b recordBuilder
+	r := b.build("t", &amqp.Delivery{MessageId: "\xff", CorrelationId: "\xff", RoutingKey: "\xff", Headers: amqp.Table{"h": []any{"\xff"}}}, time.Now())
+	equal(t, "key", r.Key.Type(), connect.Bytes)
+	equal(t, "headers in Base64", strings.Count(describe(r), "/w=="), 4)
 }

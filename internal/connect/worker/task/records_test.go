@@ -220,6 +220,20 @@ func TestSinkThatFailsBeforeABadRecordIsNotFlushed(t *testing.T) {
 	}
 }
 
+func TestSourceCanTellSkippedRecordsFromFilteredOnes(t *testing.T) {
+	w := newWorld(t, false, onDemand)
+	_, s := w.enterPoll("errors.tolerance=all", "transforms=d", "transforms.d.type=Drop", "transforms.d.predicate=p", "predicates=p", "predicates.p.type=Odd")
+	var got string
+	done := func(client.RecordMetadata) { got += "done " }
+	skipped := func(client.RecordMetadata) { got += "skipped " }
+	for _, value := range []string{"1", "poison"} {
+		must(t, s.AddOrSkip(&connect.Record{Topic: "data", Value: connect.StringValue(value)}, done, skipped))
+	}
+	if got != "done skipped " {
+		t.Errorf("the calls are %q", got)
+	}
+}
+
 func TestSourceIsNotifiedOfRecordsThatAreSkipped(t *testing.T) {
 	w := newWorld(t, false, onDemand)
 	_, s := w.enterPoll("errors.tolerance=all", "transforms=d", "transforms.d.type=Drop", "transforms.d.predicate=p", "predicates=p", "predicates.p.type=Odd")

@@ -68,6 +68,12 @@ func (s *source) Add(record *connect.Record) error { return s.AddThen(record, ni
 
 // AddThen implements connect.Batch.
 func (s *source) AddThen(record *connect.Record, done func(client.RecordMetadata)) error {
+	return s.AddOrSkip(record, done, done)
+}
+
+// AddOrSkip is AddThen for a built-in source that can keep what errors.tolerance skips. For such a record it
+// calls skipped instead of done. The topic that done gets is empty if a transform has dropped the record.
+func (s *source) AddOrSkip(record *connect.Record, done, skipped func(client.RecordMetadata)) error {
 	if s.check() != nil {
 		return s.broken
 	}
@@ -87,8 +93,9 @@ func (s *source) AddThen(record *connect.Record, done func(client.RecordMetadata
 	switch {
 	case err != nil:
 		s.broken = s.tolerate(s.ctx, topic, nil, err)
+		done = skipped
 	case keep:
-		s.broken = s.send(record, done)
+		s.broken = s.send(record, done, skipped)
 		return s.broken
 	}
 	if s.broken == nil && done != nil {
@@ -179,7 +186,7 @@ func (s *source) encodePart(record *connect.Record, part int) (err error) {
 }
 
 // send hands the encoded record to the producer.
-func (s *source) send(record *connect.Record, done func(client.RecordMetadata)) error {
+func (s *source) send(record *connect.Record, done, skipped func(client.RecordMetadata)) error {
 	topic := s.lastTopic
 	if !topic.exists {
 		if err := s.createTopic(topic.name); err != nil {
@@ -213,7 +220,7 @@ func (s *source) send(record *connect.Record, done func(client.RecordMetadata)) 
 	slab.users.Add(1)
 	delivered := slab.delivered
 	if done != nil {
-		delivered = s.notifier(slab, done)
+		delivered = s.notifier(slab, done, skipped)
 	}
 	s.producer.Send(s.ctx, out, delivered)
 	return s.sendError()
@@ -304,11 +311,13 @@ func (s *source) settle(slab *slab, where client.RecordMetadata, err error) bool
 	return err == nil
 }
 
-func (s *source) notifier(slab *slab, done func(client.RecordMetadata)) func(client.RecordMetadata, error) {
+func (s *source) notifier(slab *slab, done, skipped func(client.RecordMetadata)) func(client.RecordMetadata, error) {
 	return func(where client.RecordMetadata, err error) {
 		settled := s.settle(slab, where, err)
 		switch {
 		case !settled:
+		case err != nil:
+			skipped(where)
 		case s.transactional:
 			s.acknowledgedMu.Lock()
 			defer s.acknowledgedMu.Unlock()
