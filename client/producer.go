@@ -23,6 +23,7 @@ type Producer struct {
 	maxRequestSize  int64
 	rack            string // client.rack, if partitioner.rack.aware is set
 	unacknowledged  bool   // acks=0
+	isolatesInvalid bool   // see clientopt.Settings
 	resendsExactly  bool   // idempotent and not transactional
 	retries         int64  // the limit that the producer applies itself, or 0
 	partitioning    partitioning
@@ -85,6 +86,7 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 		batchSize:       v.number("batch.size", 16<<10),
 		maxRequestSize:  min(v.number("max.request.size", 1<<20), maxMessage),
 		partitioning:    v.partitioning(s),
+		isolatesInvalid: s.IsolateInvalid,
 		countsHeap:      s.CountHeap,
 		room:            newRoom(max(v.number("buffer.memory", 32<<20), 1)),
 		closing:         make(chan struct{}),

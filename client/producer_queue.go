@@ -96,7 +96,7 @@ func (t *producerTopic) hasSpaceLocked(q *partitionQueue, s *sending) bool {
 
 func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
 	if q.suspects > 0 {
-		return min(t.window, t.producer.batchSize)
+		return min(t.window, t.producer.suspectBytes())
 	}
 	return t.window
 }
@@ -231,7 +231,7 @@ func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []
 	case records == 0:
 	case records > 1 && isTooLarge(q.returned[0].err):
 		t.shrinkLocked(bytes)
-	case records > 1 && bytes > t.producer.batchSize:
+	case records > 1 && bytes > t.producer.suspectBytes():
 		q.suspects += len(q.returned)
 	default:
 		finished = append(finished, q.returned[:records]...)
@@ -256,7 +256,15 @@ var errAfterRejection = errors.New("an earlier batch of the partition was reject
 // recoversFrom reports whether smaller batches can avoid a broker's error for most records.
 func (p *Producer) recoversFrom(err error) bool {
 	invalid := errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
-	return !p.enginePlaces && (isTooLarge(err) || (p.resendsExactly && invalid))
+	return !p.enginePlaces && (isTooLarge(err) || ((p.resendsExactly || p.isolatesInvalid) && invalid))
+}
+
+// suspectBytes is the size up to which records fail together with an invalid one.
+func (p *Producer) suspectBytes() int64 {
+	if p.isolatesInvalid {
+		return 0
+	}
+	return p.batchSize
 }
 
 func isTooLarge(err error) bool {

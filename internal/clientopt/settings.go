@@ -40,6 +40,9 @@ type Settings struct {
 	// CountHeap makes a producer's buffer.memory count all memory that a record takes until it
 	// is delivered, and not only what the Java client would count.
 	CountHeap bool
+	// IsolateInvalid makes a producer without transactions send the records of a batch that the broker found
+	// invalid again one by one, so that only those at fault fail. Without idempotence that can repeat records.
+	IsolateInvalid bool
 	// LeaveUnlisted makes an Admin leave an address that hangs after about a second, and not after
 	// request.timeout.ms, if it is not that of a live broker.
 	LeaveUnlisted bool

@@ -130,8 +130,11 @@ func (s *source) openProducer() (err error) {
 		properties["enable.idempotence"] = "true"
 		s.setTransactionTimeout(properties)
 	}
-	s.producer, err = client.NewProducer(properties, client.Logger(s.owner.log),
-		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.CountHeap = true })))
+	settings := clientopt.With(func(o *clientopt.Settings) {
+		o.CountHeap = true
+		o.IsolateInvalid = !s.transactional && s.Errors.Tolerance == "all" // a skipped record must not take others along
+	})
+	s.producer, err = client.NewProducer(properties, client.Logger(s.owner.log), client.EngineOption(settings))
 	return connect.Fatal(err)
 }
 
