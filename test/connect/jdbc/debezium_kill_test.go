@@ -52,6 +52,7 @@ func TestDebeziumSinkMirrorsATableThroughKillsAndFreezes(t *testing.T) {
 	}
 	d := db{T: t, server: server, name: server.Name}
 	p := pipeline.Start(t, 2)
+	p.Outage = "the connection to PostgreSQL"
 	common := map[string]string{"connector.class": debeziumSink, "tasks.max": "2", "connection.url": server.URL(d.name), "connection.username": server.User,
 		"connection.password": server.Password, "schema.evolution": "basic", "insert.mode": "upsert",
 		"key.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter": "org.apache.kafka.connect.json.JsonConverter"}

@@ -3,6 +3,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -29,6 +30,8 @@ type Pipeline struct {
 	Workers []*kit.Worker
 	// Connectors are the sinks that Put has made.
 	Connectors []string
+	// Outage is the text in a task's status while the target is down. The default is "cannot be reached".
+	Outage string
 	// Bootstrap is the address of the broker.
 	Bootstrap string
 
@@ -232,7 +235,7 @@ func (p *Pipeline) Disrupt(faults int, seed uint64, target Target) {
 		victim := p.busyWorker(random)
 		if i%7 == 3 {
 			p.Must(target.Kill())
-			p.AwaitTrace(p.Connectors[0], "cannot be reached")
+			p.AwaitTrace(p.Connectors[0], cmp.Or(p.Outage, "cannot be reached"))
 		}
 		if i%2 == 0 {
 			p.Must(victim.Kill())
