@@ -20,6 +20,7 @@ func TestWithOneNode(t *testing.T) {
 	r.addWorker(t)
 	t.Run("source/record", r.testRecord)
 	t.Run("source/too large for Kafka", r.testTooLargeForKafka)
+	t.Run("source/every message refused", r.testEveryMessageRefused)
 	t.Run("source/deleted queue", r.testDeletedQueue)
 	t.Run("source/skipped queue", r.testSkippedQueue)
 	t.Run("source/stream", r.testStream)

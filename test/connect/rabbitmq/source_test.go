@@ -157,3 +157,12 @@ func (r *rig) testExactlyOnceWorker(t *testing.T) {
 	r.awaitCount(t, name, 0)
 	equal(t, "records", len(r.read(t, name, 200)), 200)
 }
+
+func (r *rig) testEveryMessageRefused(t *testing.T) {
+	const name = "all-refused"
+	r.declare(t, name, amqp.Table{"x-queue-type": "quorum"})
+	check(t, r.publish(name, slices.Repeat(persistent("a"), 20)...))
+	r.source(t, name, "errors.tolerance=all", "value.converter=org.apache.kafka.connect.converters.LongConverter")
+	r.awaitTrace(t, name, "FAILED", "the last 10 messages")
+	equal(t, "messages", len(r.take(t, name, 20)), 20)
+}

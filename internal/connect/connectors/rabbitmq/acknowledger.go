@@ -16,6 +16,8 @@ import (
 type acknowledger struct {
 	channel *amqp.Channel
 	wake    chan struct{}
+	// maxSkips is the value of maxSkipsKey.
+	maxSkips int
 
 	mu sync.Mutex
 	// Kafka has the messages up to the tag through, and those in beyond. The prefetch bounds beyond.
@@ -23,15 +25,32 @@ type acknowledger struct {
 	beyond  map[uint64]struct{} // guarded by mu
 	// outstanding counts the messages that are on their way to Kafka.
 	outstanding int // guarded by mu
-	// skipped holds the released tags that are to be rejected. They keep their place in the prefetch
-	// until then, which bounds beyond.
-	skipped []uint64 // guarded by mu
-	// proven holds the consumers whose prefetch is to be raised before the next acknowledgement.
-	proven []*consumer // guarded by mu
+	// skipped holds the released messages that are not rejected yet. They keep their place in the
+	// prefetch, which bounds them and beyond.
+	skipped []skippedMessage // guarded by mu
+	// written holds the highest tag of each queue that Kafka has.
+	written map[string]uint64 // guarded by mu
+	// replacements are made before the next acknowledgement.
+	replacements []replacement // guarded by mu
+}
+
+type skippedMessage struct {
+	queue string
+	tag   uint64
+}
+
+// settlement is what to send for the messages up to a tag.
+type settlement struct {
+	replacements []replacement
+	rejected     []uint64
+	// held counts, by queue, the skipped messages that wait for Kafka to take a later one.
+	held map[string]int
+	// skipped has the tags of both.
+	skipped map[uint64]bool
 }
 
 func newAcknowledger(channel *amqp.Channel) *acknowledger {
-	return &acknowledger{channel: channel, wake: make(chan struct{}, 1), beyond: map[uint64]struct{}{}}
+	return &acknowledger{channel: channel, wake: make(chan struct{}, 1), beyond: map[uint64]struct{}{}, written: map[string]uint64{}}
 }
 
 // expect notes a message, and returns the function that releases its acknowledgement.
@@ -58,51 +77,73 @@ func (a *acknowledger) release(tag uint64) {
 }
 
 // skip releases a message that errors.tolerance has skipped.
-func (a *acknowledger) skip(tag uint64) {
+func (a *acknowledger) skip(m skippedMessage) {
 	a.mu.Lock()
-	a.skipped = append(a.skipped, tag)
+	a.skipped = append(a.skipped, m)
 	a.mu.Unlock()
-	a.release(tag)
+	a.release(m.tag)
 }
 
-// prove must precede the release of the consumer's message.
-func (a *acknowledger) prove(c *consumer) {
+// noteWritten must precede the release of the message.
+func (a *acknowledger) noteWritten(queue string, tag uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.proven = append(a.proven, c)
+	a.written[queue] = max(a.written[queue], tag)
 }
 
-// take removes the skipped tags up to through, in order, and the proven consumers.
-func (a *acknowledger) take(through uint64) (skipped []uint64, proven []*consumer) {
+// replace must precede the release of the consumer's message.
+func (a *acknowledger) replace(r replacement) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	slices.Sort(a.skipped)
-	count, _ := slices.BinarySearch(a.skipped, through+1)
-	skipped = a.skipped[:count]
-	a.skipped = a.skipped[count:]
-	proven = a.proven
-	a.proven = nil
-	return skipped, proven
+	a.replacements = append(a.replacements, r)
 }
 
-// settle rejects the skipped messages, and acknowledges the others after sent up to through.
-func (a *acknowledger) settle(sent, through uint64, skipped []uint64) error {
-	const requeue, multiple = false, true
-	for _, tag := range skipped {
+func (a *acknowledger) take(through uint64) (s settlement) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s.replacements = a.replacements
+	a.replacements = nil
+	if len(a.skipped) == 0 {
+		return s
+	}
+	s.held = map[string]int{}
+	s.skipped = map[uint64]bool{}
+	a.skipped = slices.DeleteFunc(a.skipped, func(m skippedMessage) bool {
+		if m.tag > through {
+			return false
+		}
+		s.skipped[m.tag] = true
+		if a.maxSkips == 0 || a.written[m.queue] > m.tag {
+			s.rejected = append(s.rejected, m.tag)
+			return true
+		}
+		s.held[m.queue]++
+		return false
+	})
+	slices.Sort(s.rejected)
+	return s
+}
+
+// settle rejects messages, and acknowledges those after sent up to through that are not skipped.
+func (a *acknowledger) settle(sent, through uint64, s settlement) error {
+	const requeue, multiple, single = false, true, false
+	if len(s.skipped) == 0 && through > sent {
+		return a.channel.Ack(through, multiple)
+	}
+	for _, tag := range s.rejected {
 		if err := a.channel.Reject(tag, requeue); err != nil {
 			return err
 		}
 	}
-	// The broker closes the channel if an acknowledgement names a rejected tag.
-	for _, tag := range slices.Backward(skipped) {
-		if tag == through {
-			through--
+	for tag := sent + 1; tag <= through; tag++ {
+		if s.skipped[tag] {
+			continue
+		}
+		if err := a.channel.Ack(tag, single); err != nil {
+			return err
 		}
 	}
-	if through == sent {
-		return nil
-	}
-	return a.channel.Ack(through, multiple)
+	return nil
 }
 
 func (a *acknowledger) progress() (through uint64, outstanding int) {
@@ -111,9 +152,9 @@ func (a *acknowledger) progress() (through uint64, outstanding int) {
 	return a.through, a.outstanding
 }
 
-// run sends acknowledgements, also while the task is paused. After closing is closed, it waits up to
+// run sends acknowledgements, each after a call of prepare, also while the task is paused. After closing is closed, it waits up to
 // closeWait for the outstanding messages. A failed write closes the channel, which Poll reports.
-func (a *acknowledger) run(closing <-chan struct{}, raisePrefetch func(*consumer)) {
+func (a *acknowledger) run(closing <-chan struct{}, prepare func(settlement)) {
 	var sent uint64
 	var expired <-chan time.Time
 	for {
@@ -126,11 +167,9 @@ func (a *acknowledger) run(closing <-chan struct{}, raisePrefetch func(*consumer
 			return
 		}
 		through, outstanding := a.progress()
-		skipped, proven := a.take(through)
-		for _, c := range proven {
-			raisePrefetch(c)
-		}
-		if a.settle(sent, through, skipped) != nil {
+		next := a.take(through)
+		prepare(next)
+		if a.settle(sent, through, next) != nil {
 			return
 		}
 		sent = through

@@ -6,7 +6,8 @@
 // Invariants:
 //
 //  1. The source acknowledges a message only when Kafka has it, or a transform has filtered
-//     it out. What errors.tolerance skips is rejected, so that a dead letter exchange gets it.
+//     it out. What errors.tolerance skips is rejected, so that a dead letter exchange gets it,
+//     and by default only when Kafka has a later message of its queue.
 //  2. A source task has one channel, and ends with it or with one of its consumers. A delivery
 //     tag therefore never reaches a channel on which it means another message.
 //  3. The source's prefetch is never unlimited, and it stops reading the socket while

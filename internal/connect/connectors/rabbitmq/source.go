@@ -24,6 +24,9 @@ type source struct {
 	inbox        *inbox
 	acknowledger *acknowledger
 	builder      recordBuilder
+	// After subscribe, consumers and gaveUp belong to the acknowledger's goroutine.
+	consumers int // the number of consumers so far
+	gaveUp    bool
 
 	closing                   chan struct{}
 	acknowledging, collecting sync.WaitGroup
@@ -37,7 +40,8 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	}
 	s := &source{sourceConnector: c, task: task, session: session, inbox: newInbox(),
 		acknowledger: newAcknowledger(session.channel), closing: make(chan struct{})}
-	s.acknowledging.Go(func() { s.acknowledger.run(s.closing, s.raisePrefetch) })
+	s.acknowledger.maxSkips = c.maxSkips
+	s.acknowledging.Go(func() { s.acknowledger.run(s.closing, s.prepare) })
 	if err := session.within(ctx, c.connectTimeout, s.subscribe); err != nil {
 		_ = s.Close()
 		return nil, session.failure(consuming, err)
@@ -99,18 +103,26 @@ func (s *source) add(batch connect.Batch, a arrival) error {
 	}
 	record := s.builder.build(s.topicOf(a.queue), a.delivery, time.Now())
 	tag := a.delivery.DeliveryTag
-	done := s.acknowledger.expect(tag)
-	if a.probe != nil && !failedRepeatedly(a.delivery) {
-		release := done
-		done = func(where client.RecordMetadata) {
-			if where.Topic != "" { // no transform has dropped it
-				s.acknowledger.prove(a.probe)
+	release := s.acknowledger.expect(tag)
+	queue := a.queue // the callbacks must not keep the body
+	probe := a.probe
+	proves := probe != nil && !failedRepeatedly(a.delivery)
+	done := func(where client.RecordMetadata) {
+		if where.Topic != "" { // no transform has dropped it
+			s.acknowledger.noteWritten(queue, tag)
+			if proves {
+				s.acknowledger.replace(replacement{old: probe, prefetch: s.prefetch})
 			}
-			release(where)
 		}
+		release(where)
 	}
 	if batch, ok := batch.(skippingBatch); ok {
-		return batch.AddOrSkip(record, done, func(client.RecordMetadata) { s.acknowledger.skip(tag) })
+		return batch.AddOrSkip(record, done, func(client.RecordMetadata) {
+			if probe != nil && s.maxSkips > 0 {
+				s.acknowledger.replace(replacement{old: probe, prefetch: 1})
+			}
+			s.acknowledger.skip(skippedMessage{queue: queue, tag: tag})
+		})
 	}
 	return batch.AddThen(record, done)
 }

@@ -265,7 +265,7 @@ func inKafka(offset int64) client.RecordMetadata {
 }
 
 func TestSkippedMessagesAreRejectedWithoutRequeueing(t *testing.T) {
-	r := openSource(t, "rabbitmq.prefetch.global=true")
+	r := openSource(t, "rabbitmq.prefetch.global=true", maxSkipsKey+"=0")
 	r.expectEvents(t, "qos 1000", "consume q")
 	var b heldBatch
 	for tag := range uint64(6) {
@@ -275,7 +275,7 @@ func TestSkippedMessagesAreRejectedWithoutRequeueing(t *testing.T) {
 	b.skipped[1](inKafka(-1))
 	b.done[2](inKafka(-1)) // as with acks=0
 	b.done[0](inKafka(0))
-	r.expectEvents(t, "reject 2 requeue=0", "reject 4 requeue=0", "ack 3")
+	r.expectEvents(t, "reject 2 requeue=0", "reject 4 requeue=0", "ack 1", "ack 3")
 	b.skipped[4](inKafka(-1))
 	r.expectEvents(t, "reject 5 requeue=0")
 	b.done[5](client.RecordMetadata{Offset: -1}) // filtered out
@@ -295,14 +295,15 @@ func TestPrefetchIsOneUntilKafkaHasAMessage(t *testing.T) {
 	}
 	receive(r.consumer, 1)
 	b.skipped[0](inKafka(-1))
-	r.expectEvents(t, "reject 1 requeue=0")
+	r.expectEvents(t, "qos 1", "consume q", "cancel")
+	r.consumer = <-r.consumers
 	receive(r.consumer, 2)
 	b.done[1](client.RecordMetadata{Offset: -1})
 	r.expectEvents(t, "ack 2")
 	failed := &amqp.Delivery{DeliveryTag: 3, Redelivered: true, Headers: amqp.Table{"x-delivery-count": int64(2)}}
 	must(t, r.source.add(&b, arrival{queue: "q", delivery: failed, probe: &consumer{queue: "q"}}))
 	b.done[2](inKafka(0))
-	r.expectEvents(t, "ack 3")
+	r.expectEvents(t, "reject 1 requeue=0", "ack 3")
 	receive(r.consumer, 4)
 	b.done[3](inKafka(1))
 	r.expectEvents(t, "qos 1000", "consume q", "cancel", "ack 4")
@@ -338,4 +339,23 @@ func TestStringsThatAreNotUTF8BecomeBytes(t *testing.T) {
 	r := b.build("t", &amqp.Delivery{MessageId: "\xff", CorrelationId: "\xff", RoutingKey: "\xff", Headers: amqp.Table{"h": []any{"\xff"}}}, time.Now())
 	equal(t, "key", r.Key.Type(), connect.Bytes)
 	equal(t, "headers in Base64", strings.Count(describe(r), "/w=="), 4)
+}
+
+func TestSkippedMessagesDoNotEmptyAQueue(t *testing.T) {
+	r := openSource(t)
+	r.expectEvents(t, "qos 1", "consume q")
+	var b heldBatch
+	for i := range 20 {
+		must(t, r.source.add(&b, arrival{queue: []string{"refused", "healthy"}[i%2], delivery: &amqp.Delivery{DeliveryTag: uint64(i + 1)}}))
+	}
+	for i := 0; i < 20; i += 2 {
+		b.skipped[i](inKafka(-1))
+		b.done[i+1](inKafka(0))
+		r.expectEvents(t, fmt.Sprint("ack ", i+2))
+	}
+	err := r.source.Poll(t.Context(), &b)
+	contains(t, err, `the last 10 messages of the queue "refused"`)
+	equal(t, "Fatal", connect.IsFatal(err), true)
+	r.close()
+	equal(t, "further methods", len(r.events), 0)
 }

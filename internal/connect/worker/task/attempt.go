@@ -39,6 +39,8 @@ type attempt struct {
 	lastTopic   *topic
 	now         time.Time    // as of the last poll or mark
 	deadLetters *deadLetters // nil if there is no queue
+	// waitsOutOutages is set for a source that pays for each restart; see restartAverse.
+	waitsOutOutages bool
 }
 
 // sealed supplies the unexported methods of the SDK's interfaces, which are never called.
@@ -120,7 +122,7 @@ func (a *attempt) repeat(stage, class string, err error, again func() error) err
 	var pause backoff
 	limits := &a.Errors
 	begun := time.Now()
-	for connect.IsRetry(err) && (limits.RetryTimeout < 0 || time.Since(begun) < limits.RetryTimeout) {
+	for connect.IsRetry(err) && (limits.RetryTimeout < 0 || time.Since(begun) < limits.RetryTimeout) || a.waitsOutOutages && isOutage(err) {
 		a.owner.metrics.retries.Add(1)
 		a.owner.watch.retryRecord(stage+" failed in "+class, a.secrets.hide(err.Error()))
 		if !retry.Sleep(a.owner.stopping, pause.next(limits.RetryMaxDelay)) {
@@ -134,6 +136,9 @@ func (a *attempt) repeat(stage, class string, err error, again func() error) err
 	return nil
 }
 
+// isOutage reports whether an error of a transform or converter would restart the task.
+func isOutage(err error) bool { return errors.Is(err, serde.ErrUnavailable) && !connect.IsFatal(err) }
+
 // transform applies the chain to a record.
 func (a *attempt) transform(ctx context.Context, record *connect.Record) (keep bool, err error) {
 	for i := range a.Steps {
@@ -141,7 +146,7 @@ func (a *attempt) transform(ctx context.Context, record *connect.Record) (keep b
 		if step.Predicate != nil && step.Predicate.Test(record) == step.Negate {
 			continue
 		}
-		if a.Errors.RetryTimeout != 0 {
+		if a.Errors.RetryTimeout != 0 || a.waitsOutOutages {
 			a.before = *record
 		}
 		keep, err = step.Instance.Apply(ctx, record)

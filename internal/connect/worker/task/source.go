@@ -63,6 +63,7 @@ func runSource(a *attempt, first bool) (err error) {
 	if s.transactional && a.TransactionBoundary == "interval" && a.TransactionInterval >= 0 {
 		s.interval = a.TransactionInterval
 	}
+	_, a.waitsOutOutages = a.Instance.(restartAverse)
 	a.site.Context = s.ctx
 	s.logChanges(s.recordPlace)
 	s.headerAdders = headerAddersOf(a.Key.Instance, a.Value.Instance)
@@ -121,6 +122,20 @@ func runSource(a *attempt, first bool) (err error) {
 	return s.explainTimeout(err, started)
 }
 
+// restartAverse is a built-in source whose system discards a message after some redeliveries. Its
+// task waits for a registry or for Kafka, where another would restart.
+type restartAverse interface{ AvoidRestarts() }
+
+func (s *source) removeTimeouts(properties client.Properties) {
+	const longest = "2147483647"
+	for _, key := range []string{"max.block.ms", "delivery.timeout.ms"} {
+		if value := properties[key]; value != "" && value != longest {
+			s.owner.log.Warn("the producer's " + key + " has no effect: this connector waits for Kafka, because restarts can lose its messages")
+		}
+		properties[key] = longest
+	}
+}
+
 func (s *source) openProducer() (err error) {
 	r := s.owner.runner
 	properties := r.producerProperties(&s.Settings, s.clientID("producer"))
@@ -129,6 +144,8 @@ func (s *source) openProducer() (err error) {
 		properties["transactional.id"] = r.transactionalID(s.Name, s.owner.spec.ID)
 		properties["enable.idempotence"] = "true"
 		s.setTransactionTimeout(properties)
+	} else if s.waitsOutOutages {
+		s.removeTimeouts(properties)
 	}
 	settings := clientopt.With(func(o *clientopt.Settings) {
 		o.CountHeap = true

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/serde"
 )
 
 func bothModes(t *testing.T, test func(*testing.T, *world)) {
@@ -251,5 +252,27 @@ func TestValidationNamesTheKey(t *testing.T) {
 	report, err := w.runner.Validate(sourceConfig("nmber=1", "value.converter.schemas.enable=false"))
 	if got := strings.Join(report.Warnings, "\n"); err != nil || !strings.Contains(got, "nmber is unknown") || !strings.Contains(got, "unless value.converter is set") {
 		t.Errorf("warnings: %s; %v", got, err)
+	}
+}
+
+func TestRestartAverseSourceWaitsOutAnOutage(t *testing.T) {
+	w := newWorld(t, false, onDemand)
+	_, s := w.enterPoll("errors.retry.delay.max.ms=1")
+	s.waitsOutOutages = true
+	calls := 0
+	must(t, s.repeat(stageValue, "c", serde.ErrUnavailable, func() error {
+		calls++
+		if calls < 3 {
+			return serde.ErrUnavailable
+		}
+		return nil
+	}))
+	if s.repeat(stageValue, "c", errors.New("a bad record"), func() error { return nil }) == nil {
+		t.Error("a fault of the record is retried")
+	}
+	properties := client.Properties{"delivery.timeout.ms": "2000"}
+	s.removeTimeouts(properties)
+	if properties["delivery.timeout.ms"] != "2147483647" || properties["max.block.ms"] != "2147483647" {
+		t.Errorf("the producer's properties are %v", properties)
 	}
 }
