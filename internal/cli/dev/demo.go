@@ -124,12 +124,14 @@ func (d *demo) start(ctx context.Context, servers string, registry, worker servi
 		if registry.url == "" || worker.url == "" {
 			return errors.New("it needs the schema registry and the Connect worker")
 		}
+		made := "topics " // An earlier start has created the connectors, which may have been deleted since.
 		if d.cluster.demo == demoRequested {
+			made = "topics and connectors "
 			if err := d.create(ctx, kafka, worker.url, env.Log); err != nil {
 				return err
 			}
 		}
-		env.Ready([]string{"topics and connectors " + strings.Join(demoTopics(), ", ") + "; group " + demoGroup})
+		env.Ready([]string{made + strings.Join(demoTopics(), ", ") + "; group " + demoGroup})
 		return consumeDemo(ctx, kafka, env.Log)
 	}, map[string]string{"bootstrap.servers": servers})
 }
