@@ -141,9 +141,9 @@ var httpSinkFaults = []fault{
 	{
 		name:      "error_quotes_credentials",
 		invariant: httpSinkDir + " 7",
-		file:      httpSinkDir + "/sink.go",
-		is:        "return secrets.HideIn(text, append(",
-		becomes:   "if PLANTED { return text }; return secrets.HideIn(text, append(",
+		file:      httpSinkDir + "/masking.go",
+		is:        "return s.masker.hide(text, append(",
+		becomes:   "if PLANTED { return text }; return s.masker.hide(text, append(",
 		test:      "TestErrorsHaveNoCredentials",
 	},
 	{

@@ -139,22 +139,36 @@ func (a *address) target(r *connect.Record) (string, error) {
 func (a *address) variesByRecord() bool { return a.path.variesByRecord() || a.query.variesByRecord() }
 
 // secrets returns the parts that may be credentials, as the paths of web hooks are.
-// A server may quote a long segment or the value of a parameter alone, and decoded.
 func (a *address) secrets() []string {
-	const shortestToken = 16
 	found := slices.Clone(a.path.literals)
+	for parameter := range strings.SplitSeq(strings.Join(a.query.literals, "&"), "&") {
+		_, value, _ := strings.Cut(parameter, "=")
+		found = append(found, parameter, value)
+	}
+	return withDecoded(found)
+}
+
+// tokens returns the parts that are probably credentials: long ones, and parameters with such a name.
+func (a *address) tokens() (found []string) {
+	const shortestToken = 16
 	for segment := range strings.SplitSeq(strings.Join(a.path.literals, "/"), "/") {
 		if len(segment) >= shortestToken {
 			found = append(found, segment)
 		}
 	}
 	for parameter := range strings.SplitSeq(strings.Join(a.query.literals, "&"), "&") {
-		_, value, _ := strings.Cut(parameter, "=")
-		found = append(found, parameter, value)
+		if name, value, _ := strings.Cut(parameter, "="); len(value) >= shortestToken || looksSecret(name) {
+			found = append(found, value)
+		}
 	}
-	for _, encoded := range slices.Clone(found) {
-		decoded, _ := url.PathUnescape(encoded) // parseURLPart has checked it
-		found = append(found, decoded)
+	return withDecoded(found)
+}
+
+func withDecoded(parts []string) []string {
+	for _, encoded := range parts {
+		if decoded, err := url.PathUnescape(encoded); err == nil && decoded != encoded {
+			parts = append(parts, decoded)
+		}
 	}
-	return found
+	return parts
 }

@@ -16,7 +16,7 @@
 //     neither waits nor starts a request after its time limit.
 //  6. A request starts only if the group has confirmed the task's partitions within checkpointInterval.
 //  7. Errors and error reports contain no credentials, and of the address only its scheme and host.
-//     Result reports contain no credentials of the login or the headers.
+//     Result reports contain no credentials either.
 //  8. The offset of a refused record, or of a delete that found nothing, is committed only after a later
 //     2xx response, unless max.consecutive.bad.records is 0.
 //
@@ -34,5 +34,6 @@
 //	retries.go   status codes to retry on, back-off and Retry-After
 //	endpoint.go  connections, TLS, the proxy, and one exchange
 //	login.go     Basic and OAuth 2
+//	masking.go   removing secrets from responses
 //	reporter.go  the topics for results and errors
 package httpsink

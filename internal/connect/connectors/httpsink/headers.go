@@ -81,9 +81,19 @@ func parseHeaders(text, separator string) (headers []header, err error) {
 	return headers, nil
 }
 
-// secrets returns the words of the value, without the names of common schemes.
-func (h header) secrets() []string {
-	return slices.DeleteFunc(strings.Fields(strings.Join(h.value.literals, " ")), func(word string) bool { return word == "Bearer" || word == "Basic" })
+// secrets returns the words of the value but the names of common schemes, and the values of pairs such as cookies.
+func (h header) secrets() (found []string) {
+	for word := range strings.FieldsSeq(strings.Join(h.value.literals, " ")) {
+		if word == "Bearer" || word == "Basic" {
+			continue
+		}
+		found = append(found, word)
+		for pair := range strings.FieldsFuncSeq(word, func(r rune) bool { return r == ';' || r == ',' }) {
+			_, value, _ := strings.Cut(pair, "=")
+			found = append(found, strings.Trim(value, `"`))
+		}
+	}
+	return found
 }
 
 func looksSecret(name string) bool {

@@ -1,6 +1,7 @@
 package httpsink
 
 import (
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/secrets"
 )
 
 func TestEndpointThatRefusesEverythingLosesNoRecord(t *testing.T) {
@@ -70,5 +72,31 @@ func TestErrorsHaveNoTokenOfTheAddress(t *testing.T) {
 	r.open("http.api.url=SERVER/orders/hunter2hunter2hunter2?token=hunter%2B3%3D", "max.retries=0")
 	if err := r.deliver(r.records("a=1")...); err == nil || strings.Contains(err.Error(), "hunter") || !strings.Contains(err.Error(), "orders") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestErrorsHaveNoEscapedCredentials(t *testing.T) {
+	for echo, setting := range map[string]string{
+		`hunter\/a\u002Bb`:    "sensitive.headers=X-S:hunter/a+b",
+		`hunter%2fa%2Bb`:      "headers=Authorization:Bearer hunter/a+b",
+		`hunter&#x2F;a&amp;b`: "connection.password=hunter/a&b",
+		`hunter a/b`:          "http.api.url=SERVER/?code=hunter+a/b",
+		`hunter2`:             "sensitive.headers=Cookie:sid=hunter2; a=b",
+	} {
+		r := newRig(t, func(w http.ResponseWriter, _ call) { reply(w, http.StatusForbidden, "not "+echo+"!") }).open("max.retries=0", setting)
+		if err := r.deliver(r.records("a=1")...); err == nil || !strings.HasSuffix(err.Error(), `"not `+secrets.Hidden+`!"`) {
+			t.Errorf("%s: the error is %v", setting, err)
+		}
+	}
+}
+
+func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	r := newRig(t, script(404, 404))
+	r.worker.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	r.open("behavior.on.null.values=delete", "headers=Content-Type:application/json")
+	r.must(r.deliver(append(r.records("a", "b"), r.json("c", `{"a":1}`), r.json("d", `{"a":2}`))...))
+	if text := log.String(); strings.Count(text, "found nothing") != 1 || strings.Count(text, "request.body.format=json") != 1 {
+		t.Errorf("the log is %s", text)
 	}
 }

@@ -72,9 +72,9 @@ func TestOffsetWaitsForTheReport(t *testing.T) {
 func TestResultReportsHaveNoCredentials(t *testing.T) {
 	servers := kafkatest.Start(t).Addr()
 	r := newRig(t, func(w http.ResponseWriter, c call) { reply(w, http.StatusOK, c.uri+" "+c.header.Get("Authorization")) })
-	r.open("reporter.bootstrap.servers="+servers, "reporter.error.topic.name=", "http.api.url=SERVER/orders", "auth.type=BASIC", "connection.user=ann", "connection.password=hunter2")
+	r.open("reporter.bootstrap.servers="+servers, "reporter.error.topic.name=", "http.api.url=SERVER/orders?token=hunter3", "auth.type=BASIC", "connection.user=ann", "connection.password=hunter2")
 	r.must(r.deliver(r.records("a=1")...))
-	if got := r.reports(servers, "test-success", 1)[0]; strings.Contains(got, basicCredentials("ann", "hunter2")) || !strings.Contains(got, "/orders Basic ") {
+	if got := r.reports(servers, "test-success", 1)[0]; strings.Contains(got, basicCredentials("ann", "hunter2")) || !strings.Contains(got, "/orders?token=") || strings.Contains(got, "hunter") {
 		t.Errorf("the report is %s", got)
 	}
 }

@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/jsonvalue"
-	"barnabas/internal/connect/secrets"
 )
 
 const (
@@ -43,6 +42,10 @@ type sink struct {
 	// attempts is about the first batch of the queue.
 	attempts attempts
 	refused  refusals
+
+	masker masker
+	// warned holds the warnings that are logged only once.
+	warned map[string]bool
 }
 
 // attempts is the history of a request.
@@ -58,7 +61,7 @@ type attempts struct {
 
 // OpenSink implements connect.SinkConnector.
 func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (_ connect.Sink, err error) {
-	s := &sink{connector: c, task: task, lastSure: c.now()}
+	s := &sink{connector: c, task: task, lastSure: c.now(), warned: map[string]bool{}}
 	s.refused = refusals{limit: c.maxBadRecords, first: client.Offsets{}}
 	s.encoder.NumericDecimals = c.body.decimals == "NUMERIC"
 	s.api, err = c.connection.open(c.address.origin)
@@ -156,20 +159,37 @@ func (s *sink) sendFirst(ctx context.Context) error {
 // accept finishes the first batch, which has been delivered.
 func (s *sink) accept(ctx context.Context, b *batch, got response) {
 	if s.reports.results.name != "" {
-		s.reports.reportResults(ctx, s.records, b.items, secrets.HideIn(string(got.body), s.credentials()))
+		s.reports.reportResults(ctx, s.records, b.items, s.masker.hide(string(got.body), s.credentials()))
 	}
 	if classifyFixed(got.status) == delivered {
 		s.refused.reset()
 	} else { // A delete has found nothing, as it would at a wrong address.
+		s.warnOnce("a DELETE request has found nothing, which counts as delivered; if the resource exists, check http.api.url")
 		s.refused.hold(&s.records[b.items[0].index])
 	}
 	s.advance()
+}
+
+func (s *sink) warnOnce(message string) {
+	if !s.warned[message] {
+		s.warned[message] = true
+		s.task.Log().Warn(message)
+	}
+}
+
+// checkFormat warns if Java's text of a struct or a map is declared to be JSON.
+func (s *sink) checkFormat(b *batch, contentType string) {
+	kind := s.records[b.items[0].index].Value.Type()
+	if (kind == connect.Struct || kind == connect.Map) && s.body.format == "string" && len(s.body.replacements) == 0 && strings.Contains(contentType, "json") {
+		s.warnOnce("the Content-Type is JSON, but a struct or a map is sent as text such as {a=1}; set request.body.format=json")
+	}
 }
 
 func (s *sink) request(b *batch) request {
 	out := request{method: b.method, target: b.target, header: headerOf(b.headers)}
 	if b.method != http.MethodDelete {
 		out.body = s.body.join(b.items)
+		s.checkFormat(b, out.header.Get("Content-Type"))
 		if out.header["Content-Type"] == nil {
 			out.header.Set("Content-Type", s.body.contentType())
 		}
@@ -284,23 +304,6 @@ func (s *sink) refuse(ctx context.Context, f failure) error {
 	}
 	s.advance()
 	return nil
-}
-
-// hide removes credentials from a text that the server has supplied (invariant 7).
-func (s *sink) hide(text string) string {
-	return secrets.HideIn(text, append(s.credentials(), s.address.secrets()...))
-}
-
-// credentials returns the secrets of the login, the proxy and the headers.
-func (s *sink) credentials() []string {
-	known := slices.Concat(s.headers.secrets, []string{s.login.password, s.login.secret, s.session.credentials})
-	for _, server := range []*url.URL{s.address.origin, s.connection.proxy} {
-		if server != nil && server.User != nil {
-			password, _ := server.User.Password()
-			known = append(known, password, basicCredentials(server.User.Username(), password))
-		}
-	}
-	return known
 }
 
 // progress returns, for the partitions of the unfinished Put, the offset of the first record that is not done.

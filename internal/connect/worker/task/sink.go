@@ -221,6 +221,9 @@ func (s *sink) NoteDropped(record *connect.Record, cause error) {
 	s.countSkipped(record.Topic, record.Origin, &recordError{stage: stagePut, class: s.Report.Class}, s.secrets.hide(cause.Error()))
 }
 
+// Secrets returns the texts that a built-in sink must keep out of the records that it writes itself.
+func (s *sink) Secrets() []string { return s.secrets }
+
 // noteRound notes a step without an error in the task's progress.
 func (s *sink) noteRound() {
 	if s.uncommitted {
