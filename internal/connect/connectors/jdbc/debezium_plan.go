@@ -39,6 +39,7 @@ func (s *sink) debeziumPlanFor(ctx context.Context, r *connect.Record) (*plan, e
 	s.variant = s.appendVariant(s.variant[:0], r, e)
 	key.variant = connect.TextValue(s.variant).Text()
 	if p := s.plans[key]; p != nil {
+		s.checkShadowed(p, r)
 		return p, nil
 	}
 	key.variant = string(s.variant)
@@ -56,6 +57,7 @@ func (s *sink) debeziumPlanFor(ctx context.Context, r *connect.Record) (*plan, e
 		return nil, err
 	}
 	s.remember(key, p)
+	s.checkShadowed(p, r)
 	return p, nil
 }
 
@@ -127,22 +129,66 @@ func (s *sink) newDebeziumPlan(r *connect.Record, e event) (p *plan, err error) 
 	}
 	p.keys = len(p.fields)
 	for _, f := range values {
-		if s.debezium.writes(r.Topic, f.name) && !slices.ContainsFunc(p.fields[:p.keys], func(k field) bool { return k.name == f.name }) {
+		switch key := slices.IndexFunc(p.fields[:p.keys], func(k field) bool { return k.name == f.name }); {
+		case !s.debezium.writes(r.Topic, f.name):
+		case key < 0:
 			p.fields = append(p.fields, f)
+		case s.pkMode != "record_value":
+			p.shadowed = append(p.shadowed, shadowedField{field: f, key: key})
 		}
 	}
 	if len(p.fields) == 0 && e.action != actionHeartbeat {
 		return nil, fatalf("the records of topic %s have no field to write; check field.include.list", r.Topic)
 	}
+	return p, s.mapFields(p, r.Topic)
+}
+
+// mapFields gives each field its format and the name of its column.
+func (s *sink) mapFields(p *plan, topic string) (err error) {
+	fieldOf := map[string]string{}
 	for i := range p.fields {
 		f := &p.fields[i]
 		f.format, err = s.debeziumFormatOf(f.schema)
 		if err != nil {
-			return nil, fatalf("field %s of topic %s: %v", f.name, r.Topic, err)
+			return fatalf("field %s of topic %s: %v", f.name, topic, err)
 		}
-		f.name = s.debezium.columnName(f)
+		name := s.debezium.columnName(f)
+		compared := name
+		if !s.postgres() {
+			compared = strings.ToLower(name)
+		}
+		if other, taken := fieldOf[compared]; taken {
+			return fatalf("the fields %s and %s of topic %s are the same column; rename one with the ReplaceField transform, "+
+				"leave one out with field.exclude.list, or on PostgreSQL set quote.identifiers=true", other, f.name, topic)
+		}
+		fieldOf[compared] = f.name
+		f.name = name
 	}
-	return p, nil
+	return nil
+}
+
+// shadowedField is a field of the value, and the index of the key's field that takes its column.
+type shadowedField struct {
+	field
+	key int
+}
+
+// checkShadowed warns of the plan's first record that loses a value to its key. That may be intended, as when
+// a transform has replaced the key.
+func (s *sink) checkShadowed(p *plan, r *connect.Record) {
+	for i := range p.shadowed {
+		f := &p.shadowed[i]
+		value := f.of(r)
+		key := p.fields[f.key].of(r)
+		integers := !key.IsNull() && value.Type() <= connect.Int64 && key.Type() <= connect.Int64
+		if value.IsNull() || value.Equal(key) || (integers && value.Int() == key.Int()) {
+			continue
+		}
+		s.warnOnce(p, "the key and the value have different values for the field "+f.name+", and only that of the key is written",
+			"rename one of them with the ReplaceField transform", "topic", r.Origin.Topic, "partition", r.Origin.Partition, "offset", r.Origin.Offset)
+		p.shadowed = nil
+		return
+	}
 }
 
 // columnName prefers the name of the source's column, which differs if the source has adjusted it for Avro.

@@ -2,6 +2,7 @@ package jdbc
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -226,6 +227,27 @@ func TestDebeziumSinkMakesNoTableForHeartbeatsOrSchemaChanges(t *testing.T) {
 		})
 		for _, settings := range [][]string{nil, mirrors} {
 			d.must(d.deliverEvents(newGroup(), records, append(settings, "schema.evolution=basic")...))
+		}
+	})
+}
+
+func TestDebeziumSinkReportsFieldsThatShareAColumn(t *testing.T) {
+	onBothDialects(t, func(d *fakeDatabase) {
+		d.create("t", []string{"id"}, idColumn, nameColumn)
+		events := changeEvents("c:t:1:a c:t:2:b c:t:3:c")
+		for warnings, key := range []int64{2, 7} {
+			var log strings.Builder
+			group := newGroup()
+			group.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			events[1].Key = connect.Int64Value(key)
+			d.must(d.deliverEvents(group, events, mirrors...))
+			if strings.Count(log.String(), "different values for the field id") != warnings {
+				d.Errorf("with the key %d, the log is: %s", key, &log)
+			}
+		}
+		err := d.deliverEvents(newGroup(), []connect.Record{item(schemaWith("Name", "name"), 0, 1, "a", "b")}, mirrors...)
+		if !connect.IsFatal(err) || !strings.Contains(err.Error(), "fields Name and name") {
+			d.Errorf("got %v", err)
 		}
 	})
 }

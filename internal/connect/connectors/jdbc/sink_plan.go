@@ -30,6 +30,9 @@ type plan struct {
 	columns    []column // of the fields
 	computed   []string // the table's other columns, which the server fills
 	statements map[statementKey]string
+	// shadowed holds the value's fields that are not written because the key has one of the same name.
+	// Only Debezium's sink fills it, and empties it after its warning.
+	shadowed []shadowedField
 	// anyKey lets an upsert on MySQL change whichever row it collides with.
 	anyKey bool
 	// incomplete is set once the server has refused an upsert because the fields lack a NOT NULL column.
