@@ -147,7 +147,7 @@ func TestDocumentsEqualThoseOfTheJavaConnector(t *testing.T) {
 			if got := rejectedOffsets(task); !slices.Equal(got, rejected) {
 				t.Errorf("rejected %v, and Java %v: %v", got, rejected, task.Rejected)
 			}
-			if got, want := contents(t, set.Client.Database("go_"+c.Name)), contents(t, set.Client.Database("java_"+c.Name)); got != want {
+			if got, want := contents(t, set.Client.Database("go_"+c.Name)), c.Expected(contents(t, set.Client.Database("java_"+c.Name))); got != want {
 				t.Errorf("Barnabas wrote\n%s\nand Java\n%s", got, want)
 			}
 		})

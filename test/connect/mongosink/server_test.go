@@ -25,6 +25,7 @@ func TestAgainstTheServer(t *testing.T) {
 	set := replicaset.Start(t, 1)
 	for name, test := range map[string]func(*testing.T, *replicaset.Set, *mongo.Collection){
 		"refusals": testRefusals, "limits": testLimits, "operators": testOperators, "write_concern": testWriteConcernError, "truncation": testTruncation,
+		"placeholders": testPlaceholders,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, set, set.Client.Database(name).Collection(sinktest.Topic)) })
 	}
@@ -136,5 +137,23 @@ func testTruncation(t *testing.T, set *replicaset.Set, to *mongo.Collection) {
 	write(t, set, to, c, 1)
 	if got, want := contents(t, to.Database()), contents(t, source.Database()); got != want {
 		t.Errorf("the copy is\n%s\nand the source\n%s", got, want)
+	}
+}
+
+func testPlaceholders(t *testing.T, set *replicaset.Set, to *mongo.Collection) {
+	const placeholder = "__debezium_unavailable_value"
+	write(t, set, to, sinktest.Case{Settings: []string{setID + "FullKeyStrategy"}, Records: []string{
+		`{id:1} | {v:"large",old:1}`, `{id:1} | {v:"` + placeholder + `",n:"$v"}`, `{id:2} | {v:"` + placeholder + `"}`,
+	}}, 2)
+	write(t, set, to, sinktest.Case{Settings: []string{"change.data.capture.handler=~cdc.debezium.rdbms.RdbmsHandler"}, Records: []string{
+		`{id:1} | {op:"u",after:{"a.b":"c",v:"` + placeholder + `"}}`,
+	}}, 2)
+	for id, want := range map[int]string{1: "map[a.b:c n:$v v:large]", 2: "map[v:" + placeholder + "]"} {
+		var got map[string]any
+		must(t, to.FindOne(t.Context(), bson.M{"_id.id": id}).Decode(&got))
+		delete(got, "_id")
+		if fmt.Sprint(got) != want {
+			t.Errorf("document %d is %v, want %s", id, got, want)
+		}
 	}
 }

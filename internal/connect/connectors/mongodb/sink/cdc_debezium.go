@@ -9,9 +9,6 @@ import (
 	"barnabas/internal/connect/convert/extjson"
 )
 
-// unavailable is Debezium's default for a column whose value the database has not logged, because it did not change.
-const unavailable = "__debezium_unavailable_value"
-
 // debeziumOperation returns "c", "r", "u" or "d", or "" for a tombstone or a schema change.
 func debeziumOperation(event document) (string, error) {
 	field := event.get("op")
@@ -58,7 +55,7 @@ func applyRowEvent(d *draft) error {
 	partial := false
 	start := d.open()
 	for name, v := range after.fields() {
-		if op == "u" && isUnavailable(v) {
+		if op == "u" && d.isPlaceholder(v) {
 			partial = true
 		} else if key.get(name).missing() {
 			d.field(name, v)
@@ -66,9 +63,9 @@ func applyRowEvent(d *draft) error {
 	}
 	row := d.close(start)
 	if partial {
-		return d.update(filter, d.single("$set", row.value()), upsert)
+		return d.setColumns(filter, row)
 	}
-	return d.replace(filter, d.withIDOf(filter, row), upsert)
+	return d.replaceRow(filter, d.withIDOf(filter, row))
 }
 
 // withIDOf gives a row the _id of its filter, unless it has its own.
@@ -81,17 +78,6 @@ func (d *draft) withIDOf(filter, row document) document {
 	d.field(idField, id)
 	d.buf = append(d.buf, row[4:len(row)-1]...)
 	return d.close(start)
-}
-
-func isUnavailable(v value) bool {
-	if array := v.array(); array != nil && array.get("1").missing() {
-		v = array.get("0")
-	}
-	if _, data, ok := v.core().BinaryOK(); ok {
-		return string(data) == unavailable
-	}
-	text, _ := v.text()
-	return text == unavailable
 }
 
 // applyDocumentEvent handles Debezium's event for a MongoDB document, in which documents are JSON text.

@@ -88,5 +88,5 @@ func (d *draft) applyQlikUpdate(filter document, e qlikEvent) error {
 	if changed.empty() {
 		return nil
 	}
-	return d.update(filter, d.single("$set", changed.value()), upsert)
+	return d.setColumns(filter, changed)
 }

@@ -53,6 +53,9 @@ func (d *draft) applyDescription(key, description, updated document) error {
 	if err := checkDescription(description); err != nil {
 		return err
 	}
+	if description.get("disambiguatedPaths").missing() {
+		d.ambiguousPath = firstDottedPath(description, updated)
+	}
 	// One update cannot both shorten an array and set its elements.
 	for _, truncation := range description.get("truncatedArrays").array().fields() {
 		if err := d.truncate(key, truncation.document()); err != nil {
@@ -73,6 +76,26 @@ func (d *draft) applyDescription(key, description, updated document) error {
 		change = d.with(change, "$unset", d.close(start).value())
 	}
 	return d.update(key, change, skip)
+}
+
+// firstDottedPath returns "" if an update names only fields of the top level.
+func firstDottedPath(description, updated document) string {
+	for path := range updated.fields() {
+		if strings.Contains(path, ".") {
+			return path
+		}
+	}
+	for _, list := range [...]string{"removedFields", "truncatedArrays"} {
+		for _, item := range description.get(list).array().fields() {
+			if item.document() != nil {
+				item = item.document().get("field")
+			}
+			if path, _ := item.text(); strings.Contains(path, ".") {
+				return path
+			}
+		}
+	}
+	return ""
 }
 
 // checkDescription refuses a description that would be applied wrongly or in part.

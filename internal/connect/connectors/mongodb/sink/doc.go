@@ -29,6 +29,7 @@
 //	namespace.go     namespace mappers, and valid names
 //	write_model.go   write model strategies
 //	statement.go     inserts, updates, deletes and their filters
+//	placeholder.go   writes that keep stored values, as for unchanged TOAST columns
 //	cdc_debezium.go  Debezium's events
 //	cdc_stream.go    events of MongoDB's change streams
 //	cdc_qlik.go      Qlik Replicate's events

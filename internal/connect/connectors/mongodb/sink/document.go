@@ -208,9 +208,19 @@ func (b *builder) without(d document, name string) document {
 	return b.close(start)
 }
 
+// reach says where a rule for fields applies.
+type reach uint8
+
+const (
+	// asJava skips arrays within arrays. Ids use it, because they must match those that the Java connector has written.
+	asJava reach = iota
+	// everywhere is for rules that hide fields.
+	everywhere
+)
+
 // descend appends a field. Rewrite appends the replacement of v if that is a document, and of each
 // document in v if it is an array.
-func (b *builder) descend(name string, v value, rewrite func(document)) {
+func (b *builder) descend(name string, v value, r reach, rewrite func(document)) {
 	switch v.kind {
 	case bsoncore.TypeEmbeddedDocument:
 		b.name(v.kind, name)
@@ -218,9 +228,8 @@ func (b *builder) descend(name string, v value, rewrite func(document)) {
 	case bsoncore.TypeArray:
 		start := b.openArray(name)
 		for index, element := range v.array().fields() {
-			if inner := element.document(); inner != nil {
-				b.name(element.kind, index)
-				rewrite(inner)
+			if element.document() != nil || r == everywhere {
+				b.descend(index, element, r, rewrite)
 			} else {
 				b.field(index, element)
 			}

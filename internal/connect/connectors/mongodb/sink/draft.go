@@ -25,6 +25,10 @@ type draft struct {
 	// path is the dotted path of the field that a post processor is looking at.
 	path       []byte
 	statements []statement
+	// items is the buffer of isPlaceholder.
+	items [len(placeholder) + 2]connect.Value
+	// ambiguousPath is a path in the record's update that may also be the name of one field, or "".
+	ambiguousPath string
 }
 
 func (d *draft) reset(r *connect.Record) (err error) {
@@ -32,6 +36,7 @@ func (d *draft) reset(r *connect.Record) (err error) {
 	d.record = r
 	d.keyConverted = false
 	d.idSource = ""
+	d.ambiguousPath = ""
 	d.statements = d.statements[:0]
 	d.value, err = d.convert(r.Value)
 	if err != nil {

@@ -71,10 +71,13 @@ func (p *plan) idFrom(d *draft, source document) (value, error) {
 	switch p.idStrategy {
 	case fullKeyID, partialKeyID, partialValueID:
 		if p.idProjection != nil {
-			source = p.idProjection.apply(d, source)
+			source = p.idProjection.apply(d, source, asJava)
 		}
 		if source.empty() {
 			return value{}, errEmptyID
+		}
+		if d.hasPlaceholder(source) {
+			return value{}, errors.New("a field of the _id has Debezium's placeholder for an unchanged value, so the record does not identify its document")
 		}
 		return source.value(), nil
 	}

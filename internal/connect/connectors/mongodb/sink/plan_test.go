@@ -81,6 +81,9 @@ func TestStatementsEqualThoseOfTheJavaConnector(t *testing.T) {
 	for _, c := range sinktest.Cases() {
 		p := newPlan(t, c.Settings...)
 		for i, r := range c.Converted(t) {
+			if len(got) < len(want) {
+				want[len(got)] = c.Expected(want[len(got)])
+			}
 			got = append(got, fmt.Sprintf("%s %d: %s", c.Name, i, translated(t, p, extjson.Extended, r)))
 		}
 	}

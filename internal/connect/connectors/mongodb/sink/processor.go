@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"slices"
 	"strings"
 
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
@@ -46,12 +47,25 @@ func (p *plan) newProcessor(class string) (processor, error) {
 	}
 	name := strings.TrimPrefix(class, processorPackage)
 	if kind, found := strings.CutSuffix(name, "ValueProjector"); found {
-		return rewriteValue(newProjection(kind, p.valueProjection.paths).apply), nil
+		values := p.newProjector(kind, "value.projection.list", p.valueProjection.paths)
+		return rewriteValue(func(d *draft, source document) document { return values.apply(d, source, everywhere) }), nil
 	}
-	keys := newProjection(strings.TrimSuffix(name, "KeyProjector"), p.keyProjection.paths)
+	keys := p.newProjector(strings.TrimSuffix(name, "KeyProjector"), "key.projection.list", p.keyProjection.paths)
 	return func(d *draft) error {
-		return d.rewriteKey(func(key document) (document, error) { return keys.apply(d, key), nil })
+		return d.rewriteKey(func(key document) (document, error) { return keys.apply(d, key, everywhere), nil })
 	}, nil
+}
+
+// newProjector is newProjection for a post processor. It warns of paths that hide less than they seem to.
+func (p *plan) newProjector(kind, key string, paths []string) projection {
+	result := newProjection(kind, paths)
+	list, _ := result.(blockList)
+	for i, parts := range list {
+		if slices.ContainsFunc(parts, func(part string) bool { return part != "**" && strings.Contains(strings.TrimSuffix(part, "*"), "*") }) {
+			p.warnings = append(p.warnings, paths[i]+" in "+key+" has a * that matches only itself: a wildcard must end a name")
+		}
+	}
+	return result
 }
 
 // invalid attributes an error, which may be nil, to a key.
@@ -86,7 +100,7 @@ func withoutNulls(d *draft, source document) document {
 	start := d.open()
 	for name, v := range source.fields() {
 		if !v.null() {
-			d.descend(name, v, func(nested document) { withoutNulls(d, nested) })
+			d.descend(name, v, asJava, func(nested document) { withoutNulls(d, nested) })
 		}
 	}
 	return d.close(start)

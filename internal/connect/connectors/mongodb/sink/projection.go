@@ -3,11 +3,13 @@ package sink
 import (
 	"slices"
 	"strings"
+
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 )
 
 // projection keeps or removes fields by a list of dotted paths.
 type projection interface {
-	apply(d *draft, source document) document
+	apply(d *draft, source document, r reach) document
 }
 
 // blockList holds the parts of each path.
@@ -20,30 +22,54 @@ func newBlockList(paths []string) (list blockList) {
 	return list
 }
 
-func (l blockList) apply(d *draft, source document) document {
+func (l blockList) apply(d *draft, source document, r reach) document {
 	start := d.open()
 	for name, v := range source.fields() {
-		inner, blocked := l.match(name, v)
+		inner, blocked := l.matchPath(name, v, r)
 		switch {
 		case blocked:
 		case inner == nil:
 			d.field(name, v)
 		default:
-			d.descend(name, v, func(nested document) { inner.apply(d, nested) })
+			d.descend(name, v, r, func(nested document) { inner.apply(d, nested, r) })
 		}
 	}
 	return d.close(start)
 }
 
+// matchPath is match for a name that may be in dot notation, as in an unwrapped partial update.
+func (l blockList) matchPath(name string, v value, r reach) (inner blockList, blocked bool) {
+	for nested := false; r == everywhere; nested = true {
+		part, rest, more := strings.Cut(name, ".")
+		if !more && !nested {
+			break
+		}
+		of := v
+		if more {
+			of = value{kind: bsoncore.TypeEmbeddedDocument}
+		}
+		inner, blocked = l.match(part, of, r)
+		if nested && part != "" && strings.Trim(part, "0123456789") == "" { // the index of an array
+			inner = append(inner, l...)
+		}
+		if blocked || !more {
+			return inner, blocked
+		}
+		l = inner
+		name = rest
+	}
+	return l.match(name, v, r)
+}
+
 // match reports whether a field is removed, or else returns the paths that apply within it.
-func (l blockList) match(name string, v value) (inner blockList, blocked bool) {
+func (l blockList) match(name string, v value, r reach) (inner blockList, blocked bool) {
 	for _, parts := range l {
 		first := parts[0]
 		prefix, wildcard := strings.CutSuffix(first, "*")
 		switch {
-		case first == "**", first == "*" && v.document() == nil:
+		case first == "**", first == "*" && v.kind != bsoncore.TypeEmbeddedDocument:
 			return nil, true
-		case len(parts) > 1 && (first == name || first == "*"):
+		case len(parts) > 1 && (first == name || first == "*" || (r == everywhere && wildcard && strings.HasPrefix(name, prefix))):
 			inner = append(inner, parts[1:])
 		case len(parts) > 1 || first == "*":
 		case first == name, wildcard && strings.HasPrefix(name, prefix):
@@ -84,16 +110,16 @@ func newAllowList(paths []string) *allowList {
 	return l
 }
 
-func (l *allowList) apply(d *draft, source document) document {
+func (l *allowList) apply(d *draft, source document, r reach) document {
 	if l.paths["**"] {
 		return source
 	}
 	d.path = d.path[:0]
-	return l.filter(d, source)
+	return l.filter(d, source, r)
 }
 
 // filter appends what is allowed of the document at d.path.
-func (l *allowList) filter(d *draft, source document) document {
+func (l *allowList) filter(d *draft, source document, r reach) document {
 	start := d.open()
 	parent := len(d.path)
 	for name, v := range source.fields() {
@@ -106,7 +132,7 @@ func (l *allowList) filter(d *draft, source document) document {
 		case l.subtrees[path]:
 			d.field(name, v)
 		default:
-			d.descend(name, v, func(nested document) { l.filter(d, nested) })
+			d.descend(name, v, r, func(nested document) { l.filter(d, nested, r) })
 		}
 		d.path = d.path[:parent]
 	}

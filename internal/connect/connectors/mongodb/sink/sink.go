@@ -45,6 +45,8 @@ type topic struct {
 	*plan
 	// batches counts towards the next pause.
 	batches int
+	// warnedOfPath is set once an ambiguous path has been logged.
+	warnedOfPath bool
 }
 
 func newSink(c *connector, task connect.SinkTask, to server) *sink {
@@ -82,6 +84,12 @@ func (s *sink) take(ctx context.Context, records []connect.Record) error {
 	}
 	n, fault := t.translate(&s.draft, r)
 	if fault == nil {
+		if path := s.draft.ambiguousPath; path != "" && !t.warnedOfPath {
+			t.warnedOfPath = true
+			s.task.Log().Warn("an update without the full document is applied to a nested field, which is wrong if the source has a field with a dot in its name; "+
+				"in that case set change.stream.full.document=updateLookup or capture.mode=change_streams_update_full on the source",
+				"topic", r.Origin.Topic, "partition", r.Origin.Partition, "offset", r.Origin.Offset, "path", fmt.Sprintf("%.200s", path))
+		}
 		for _, one := range s.draft.statements {
 			s.queue.add(one, t, n, s.taken)
 		}

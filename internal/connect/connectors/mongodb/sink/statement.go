@@ -59,11 +59,16 @@ func (d *draft) replace(filter, doc document, absent ifAbsent) error {
 
 // update applies operators that the caller has chosen.
 func (d *draft) update(filter, change document, absent ifAbsent) error {
+	return d.updateWith(filter, change.value(), absent)
+}
+
+// updateWith is update for a change that may also be a pipeline.
+func (d *draft) updateWith(filter document, change value, absent ifAbsent) error {
 	start := d.open()
 	if err := d.appendFilter("q", filter); err != nil {
 		return err
 	}
-	d.field("u", change.value())
+	d.field("u", change)
 	if absent == upsert {
 		d.buf = bsoncore.AppendBooleanElement(d.buf, "upsert", true)
 	}

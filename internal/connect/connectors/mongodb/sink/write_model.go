@@ -71,9 +71,9 @@ func (p *plan) write(d *draft, model string) error {
 	}
 	switch model {
 	case defaultModel, replaceModel:
-		return d.replace(d.single(idField, id), d.value, upsert)
+		return d.replaceRow(d.single(idField, id), d.value)
 	case updateModel:
-		return d.update(d.single(idField, id), d.single("$set", d.without(d.value, idField).value()), upsert)
+		return d.update(d.single(idField, id), d.single("$set", d.withoutPlaceholders(d.without(d.value, idField)).value()), upsert)
 	case timestampsModel:
 		return d.update(d.single(idField, id), d.setWithTimestamps(d.value), upsert)
 	}
@@ -90,7 +90,7 @@ func (p *plan) writeByBusinessKey(d *draft, model string, key document) error {
 	}
 	switch model {
 	case replaceByKeyModel:
-		return d.replace(key, d.without(d.value, idField), upsert)
+		return d.replaceRow(key, d.without(d.value, idField))
 	case timestampsByKeyModel:
 		return d.update(key, d.setWithTimestamps(d.without(d.value, idField)), upsert)
 	}
@@ -110,7 +110,7 @@ func deleteByRecordKey(d *draft) error {
 
 func (d *draft) setWithTimestamps(fields document) document {
 	now := d.long(bsoncore.TypeDateTime, d.now.UnixMilli())
-	set := d.single("$set", d.with(fields, "_modifiedTS", now).value())
+	set := d.single("$set", d.with(d.withoutPlaceholders(fields), "_modifiedTS", now).value())
 	return d.with(set, "$setOnInsert", d.single("_insertedTS", now).value())
 }
 

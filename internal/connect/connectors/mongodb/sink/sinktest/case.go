@@ -104,3 +104,13 @@ func Normalize(text string) string {
 	text = regexp.MustCompile(`"\$oid": "[6-9a-f][0-9a-f]{23}"`).ReplaceAllLiteralString(text, `"$oid": "generated"`)
 	return regexp.MustCompile(`TS": \{"\$date": \{"\$numberLong": "\d+"\}\}`).ReplaceAllLiteralString(text, `TS": "now"`)
 }
+
+// Expected returns what Barnabas must write where the Java connector writes java. They differ in one
+// respect: in four cases, Java's projector leaves a hidden field in an array within an array.
+func (c Case) Expected(java string) string {
+	switch c.Name {
+	case "block_1", "block_7", "allow_2", "allow_4":
+		return strings.ReplaceAll(java, `[{"sku": "deep"}]`, `[{}]`)
+	}
+	return java
+}
