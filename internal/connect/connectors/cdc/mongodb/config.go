@@ -67,7 +67,7 @@ func (c *connector) Define(k *connect.Keys) {
 
 func (c *connector) defineFields(k *connect.Keys) {
 	k.Group("Fields")
-	exclude := k.String(new(string), "field.exclude.list", "", "Fields to leave out of values, as database.collection.field.nestedField. The first two parts may contain *.").
+	exclude := k.String(new(string), "field.exclude.list", "", "Fields to leave out of values, as database.collection.field.nestedField. Each part may contain *.").
 		Type("LIST").Check(func(text string) (err error) {
 		c.exclusions, err = parseRules(text, parseExclusion)
 		return err

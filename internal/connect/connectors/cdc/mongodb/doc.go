@@ -32,6 +32,7 @@
 //	events.go      builds records
 //	collection.go  the topic, schemas and field rules of a collection
 //	fields.go      excluded and renamed fields
+//	wildcard.go    excluded fields with wildcards
 //	elements.go    iterates over a BSON document
 //	text.go        Debezium's forms of JSON
 package mongodb

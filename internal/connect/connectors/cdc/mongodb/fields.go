@@ -20,6 +20,8 @@ type fieldRule struct {
 	path []string
 	// newName is empty if the field is excluded.
 	newName string
+	// pattern is the path of an exclusion that has wildcards, or nil.
+	pattern pattern
 }
 
 func parseRules(text string, parse func(entry string) (fieldRule, error)) (rules []fieldRule, err error) {
@@ -38,6 +40,22 @@ func parseRules(text string, parse func(entry string) (fieldRule, error)) (rules
 }
 
 func parseExclusion(entry string) (fieldRule, error) {
+	rule, err := parseField(entry)
+	if err != nil || !rule.hasWildcard() {
+		return rule, err
+	}
+	if len(rule.path) > maxPatternParts {
+		return rule, fmt.Errorf("a field with * has at most %d levels", maxPatternParts)
+	}
+	rule.pattern = rule.path
+	return rule, nil
+}
+
+func (r *fieldRule) hasWildcard() bool {
+	return slices.ContainsFunc(r.path, func(part string) bool { return strings.Contains(part, "*") })
+}
+
+func parseField(entry string) (fieldRule, error) {
 	parts := strings.Split(entry, ".")
 	if len(parts) < 3 || slices.Contains(parts, "") {
 		return fieldRule{}, errors.New("a field has the form database.collection.field")
@@ -52,7 +70,7 @@ func parseRename(entry string) (fieldRule, error) {
 	if newName == "" || strings.ContainsAny(newName, ":.\x00") {
 		return fieldRule{}, errors.New("a field is followed by a colon and its new name, which has no dot")
 	}
-	rule, err := parseExclusion(strings.TrimSpace(field))
+	rule, err := parseField(strings.TrimSpace(field))
 	rule.newName = newName
 	return rule, err
 }
@@ -60,6 +78,9 @@ func parseRename(entry string) (fieldRule, error) {
 // appendDocument appends a document in which the rule has been applied to the field at path.
 // A renamed field moves to the end, as in Debezium.
 func (r *fieldRule) appendDocument(dst, document []byte, path []string) (_ []byte, err error) {
+	if r.pattern != nil {
+		return r.pattern.appendKept(dst, document, firstPart, pattern.step)
+	}
 	start, dst := bsoncore.AppendDocumentStart(dst)
 	var moved bsoncore.Value
 	taken := false
@@ -102,6 +123,9 @@ func (r *fieldRule) appendElement(dst []byte, e *elements, path []string) (_ []b
 
 // appendUpdates is appendDocument for the updated fields of a change, whose names are in dot notation.
 func (r *fieldRule) appendUpdates(dst, updates []byte) (_ []byte, err error) {
+	if r.pattern != nil {
+		return r.pattern.appendKept(dst, updates, firstPart, pattern.stepPath)
+	}
 	start, dst := bsoncore.AppendDocumentStart(dst)
 	e := elementsOf(updates)
 	for err == nil && e.next() {
@@ -198,6 +222,9 @@ func (d *editor) name(rules []fieldRule, name []byte) (_ []byte, kept bool) {
 	next := 0
 	for i := range rules {
 		r := &rules[i]
+		if r.pattern != nil && r.pattern.excludes(r.pattern.stepPath(firstPart, name)) {
+			return nil, false
+		}
 		m := r.match(name)
 		if m.depth < len(r.path) {
 			continue

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.mongodb.org/mongo-driver/v2/bson"
+
 	"barnabas/connect"
 )
 
@@ -105,4 +107,56 @@ func FuzzChange(f *testing.F) {
 			t.Errorf("an excluded field is in %s", after.Text())
 		}
 	})
+}
+
+func TestExclusionsWithWildcards(t *testing.T) {
+	for _, c := range []struct{ field, document, want string }{
+		{field: "m.*.pin", document: `{m: {a: {pin: 1, n: 1}, b: [[{pin: 1}]], pin: 2}, pin: 3}`, want: `{m: {a: {n: 1}, b: [[{}]], pin: 2}, pin: 3}`},
+		{field: "m.*.pin", document: `{m: [{pin: 1, a: {pin: 1}}]}`, want: `{m: [{a: {}}]}`},
+		{field: "*p*n", document: `{pin: 1, spoon: 1, pins: 1, n: 1}`, want: `{pins: 1, n: 1}`},
+		{field: "**.pin", document: `{pin: 1, a: {b: [{pin: 1, n: 1}]}}`, want: `{a: {b: [{n: 1}]}}`},
+	} {
+		rules, err := parseRules("s.x."+c.field, parseExclusion)
+		must(t, err)
+		for _, apply := range []func([]fieldRule, []byte) ([]byte, error){new(editor).document, new(editor).updates} {
+			got, err := apply(rules, parse("%s", c.document))
+			must(t, err)
+			if want := parse("%s", c.want); string(got) != string(want) {
+				t.Errorf("%s: got %s, want %s", c.field, bson.Raw(got), want)
+			}
+		}
+	}
+	rules, err := parseRules("s.x.m.*.pin", parseExclusion)
+	must(t, err)
+	got, err := new(editor).updates(rules, parse(`{"m.a.pin": 1, "m.a.0.pin.x": 1, "m.b": {pin: 1}, "m.b.n": 1}`))
+	must(t, err)
+	if string(got) != string(parse(`{"m.b": {}, "m.b.n": 1}`)) {
+		t.Errorf("updated fields: %s", bson.Raw(got))
+	}
+	for name, want := range map[string]bool{"m.a.pin": false, "m.a.1.pin": false, "m.a": true, "m.pin": true} {
+		if _, kept := new(editor).name(rules, []byte(name)); kept != want {
+			t.Errorf("%s: kept %v", name, kept)
+		}
+	}
+}
+
+func TestSettingsThatDoNotApplyAreLoggedOnce(t *testing.T) {
+	for setting, want := range map[string]string{
+		"capture.mode.full.update.type=post_image":   "collection=shop.a field=after",
+		"capture.mode=change_streams_with_pre_image": "collection=shop.a field=before",
+		"field.renames=shop.a.*.x:y":                 "field=*.x",
+		"capture.mode.full.update.type=lookup":       "",
+	} {
+		f := newServer()
+		k := newTask(t, f, setting)
+		k.settle()
+		f.insert("shop.a", 1)
+		for range 2 {
+			f.put("update", "shop.a", 1, "", "updateDescription: {updatedFields: {n: 2}}")
+		}
+		k.settle()
+		if log := k.log.String(); strings.Count(log, " field=") != min(len(want), 1) || !strings.Contains(log, want) {
+			t.Errorf("%s: the log is\n%s", setting, log)
+		}
+	}
 }

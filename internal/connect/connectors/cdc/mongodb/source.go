@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -62,6 +63,11 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 		return nil, errors.Join(err, s.Close())
 	}
 	s.warnOfUnmatched(ctx)
+	for _, rule := range c.renames {
+		if rule.hasWildcard() {
+			s.log.Warn("in field.renames, a * in the name of a field matches only itself", "field", strings.Join(rule.path, "."))
+		}
+	}
 	return s, nil
 }
 

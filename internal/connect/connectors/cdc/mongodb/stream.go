@@ -3,6 +3,7 @@ package mongodb
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
@@ -133,12 +134,31 @@ func (s *source) handle(b connect.Batch, event []byte) error {
 	if s.config.Skips(op) {
 		return nil
 	}
+	s.warnOfMissingImage(c, from)
 	if s.incremental.WindowOpen() {
 		if err := s.reconcileWindow(b, c, from); err != nil {
 			return err
 		}
 	}
 	return s.events.change(b, c, from)
+}
+
+// warnOfMissingImage logs the first event of a collection that lacks a stored image which the configuration asks for.
+func (s *source) warnOfMissingImage(c *collection, from *change) {
+	var field string
+	switch mode := s.config.captureMode; {
+	case c.warnedOfImages || from.op() == "c":
+		return
+	case from.after == nil && from.op() == "u" && s.config.updateType == "post_image" && strings.Contains(mode, "update_full"):
+		field = "after"
+	case from.before == nil && strings.HasSuffix(mode, "with_pre_image"):
+		field = "before"
+	default:
+		return
+	}
+	c.warnedOfImages = true
+	s.log.Warn("the server has no stored image for a change, so a field of its event is null; enable changeStreamPreAndPostImages on the collection, and check that images do not expire too early",
+		"collection", c.name, "field", field)
 }
 
 // noteCollectionEvent warns of documents that appear or disappear without events.
