@@ -163,6 +163,24 @@ func TestRemovalInPartialUpdateIsLoggedOnce(t *testing.T) {
 	}
 }
 
+func TestUpdatesThatASinkCanMisreadAreLoggedOnce(t *testing.T) {
+	for want, c := range map[string]mongoChange{"only the changed fields": {updated: `{"n": 2}`}, "field=s": {after: `{"o": null}`, removed: "s"}} {
+		var output bytes.Buffer
+		unwrap := configured(t, newStep(documentClass))
+		unwrap.(*newDocumentState).SetLog(slog.New(slog.NewTextHandler(&output, nil)))
+		c.op = "u"
+		c.id = "1"
+		for range 2 {
+			r := newMongoEvents().record(c)
+			_, err := unwrap.Apply(t.Context(), &r)
+			check(t, err)
+		}
+		if log := output.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, want) {
+			t.Errorf("want one warning with %q, got\n%s", want, log)
+		}
+	}
+}
+
 func TestMongoOutboxTakesDateAsTimestamp(t *testing.T) {
 	r := newMongoEvents().inserts(`{"_id": 1,"aggregatetype": "a","aggregateid": 1,"payload": "p","at": {"$date": 1700000000001}}`)[0]
 	_, err := configured(t, newStep(mongoOutboxClass, "collection.field.event.timestamp", "at")).Apply(t.Context(), &r)

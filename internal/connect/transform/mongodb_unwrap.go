@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/extjson"
+	"barnabas/internal/connect/convert/textvalue"
 )
 
 // newDocumentState is ExtractNewDocumentState, which replaces a change event of MongoDB with its
@@ -22,8 +24,9 @@ type newDocumentState struct {
 	flattener     flatten
 	rewriteWithID bool
 	// log is nil outside of a task.
-	log            *slog.Logger
-	warnedRemovals bool
+	log *slog.Logger
+	// Each warning is logged once.
+	warnedRemovals, warnedPartial, warnedAbsent bool
 
 	names connect.SchemaCache[string] // of the documents, by the schema of their events
 
@@ -160,11 +163,14 @@ func (t *newDocumentState) readDocument(ctx context.Context, r *connect.Record) 
 	if err := cmp.Or(errAfter, errOp); err != nil {
 		return false, err
 	}
+	update, _ := r.Value.Get("updateDescription")
 	if !after.IsNull() {
+		t.warnOfAbsentField(ctx, r.Topic, update)
 		t.doc, err = parseMembers(t.doc, "after", after)
 		return false, err
 	}
-	if update, _ := r.Value.Get("updateDescription"); !update.IsNull() {
+	if !update.IsNull() {
+		t.warnOfPartialUpdate(ctx, r.Topic)
 		t.warnOfRemovals(ctx, r.Topic, update)
 		return false, t.readUpdate(update)
 	}
@@ -201,13 +207,35 @@ func (t *newDocumentState) readUpdate(update connect.Value) error {
 	return nil
 }
 
+// warnOfPartialUpdate logs the first update whose result looks like a whole document and is not.
+func (t *newDocumentState) warnOfPartialUpdate(ctx context.Context, topic string) {
+	if t.warnedPartial {
+		return
+	}
+	t.warnedPartial = true
+	cmp.Or(t.log, slog.Default()).WarnContext(ctx, "an update lacks the full document, so its record has only the changed fields, and a sink that replaces documents erases the others; "+
+		"unless the document has been deleted since, the source needs capture.mode=change_streams_update_full and, with post_image, changeStreamPreAndPostImages on the collection", "topic", topic)
+}
+
+// warnOfAbsentField logs the first full document from which an update has removed a field.
+func (t *newDocumentState) warnOfAbsentField(ctx context.Context, topic string, update connect.Value) {
+	if t.warnedAbsent || update.IsNull() {
+		return
+	}
+	if list, _ := update.Get("removedFields"); !list.IsNull() && list.Type() == connect.Array && list.Len() > 0 {
+		t.warnedAbsent = true
+		cmp.Or(t.log, slog.Default()).WarnContext(ctx, "an update removed a field, which its record omits; a sink that writes only the record's fields, such as a JDBC sink, keeps the old value",
+			"topic", topic, "field", fmt.Sprintf("%.200s", textvalue.Append(nil, list.Elements()[0])))
+	}
+}
+
 // warnOfRemovals logs the first update that removes something, because its result does not show that.
 func (t *newDocumentState) warnOfRemovals(ctx context.Context, topic string, update connect.Value) {
 	for _, name := range [...]string{"removedFields", "truncatedArrays"} {
 		if list, _ := update.Get(name); !t.warnedRemovals && !list.IsNull() && list.Type() == connect.Array && list.Len() > 0 {
 			t.warnedRemovals = true
 			cmp.Or(t.log, slog.Default()).WarnContext(ctx, "an update without the full document removed fields or array elements, which the unwrapped record does not show; "+
-				"set capture.mode=change_streams_update_full, or add updateDescription."+name+" to add.fields", "topic", topic)
+				"capture full documents, or add updateDescription."+name+" to add.fields", "topic", topic)
 		}
 	}
 }
