@@ -78,7 +78,8 @@ func (e *emitter) emit(ctx context.Context, batch connect.Batch, event bson.Raw)
 func (e *emitter) skipWithoutNamespace(event bson.Raw, f eventFields) error {
 	operation := string(textOf(field(event, "operationType")))
 	if operation == "invalidate" || mongoconn.FromInvalidate(documentOf(f.id)) {
-		e.task.Log().Warn("skipping an event without a namespace, as there is after the watched collection or database is dropped or renamed", "operationType", operation)
+		e.task.Log().Warn("the watched collection or database has been dropped, renamed or replaced; its former documents get no tombstones, " +
+			"and those of a collection that was renamed to its name are not written")
 		return nil
 	}
 	return connect.Fatal(errors.New("an event has no field ns.db, from which its topic is derived; the key pipeline must keep the field ns"))
