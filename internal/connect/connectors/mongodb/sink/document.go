@@ -271,7 +271,7 @@ func checkValue(kind bsoncore.Type, b []byte, depth int) (size int, err error) {
 	if len(b) >= 4 && int64(binary.LittleEndian.Uint32(b)) <= int64(len(b)) {
 		length = int(binary.LittleEndian.Uint32(b))
 	}
-	ok := true
+	var ok bool
 	switch kind {
 	case bsoncore.TypeEmbeddedDocument, bsoncore.TypeArray:
 		return length, checkBSON(b[:max(length, 0)], depth+1)
