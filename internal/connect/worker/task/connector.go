@@ -17,6 +17,8 @@ import (
 type connector struct {
 	*plugins.Connector
 	secrets secrets
+	// provided holds the secrets that are values of config providers.
+	provided []string
 }
 
 // build resolves references and configures the plugins. Mistakes are in the result's Report.
@@ -32,6 +34,7 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 				unresolved[key] = err
 			} else {
 				expanded[key] = text
+				c.provided = append(c.provided, r.providedValues(value)...)
 			}
 		}
 		if r.forbidsTokenURL(key, expanded[key]) {
@@ -46,6 +49,7 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 			}
 		}
 	}
+	c.secrets = append(c.secrets, c.provided...)
 	c.Connector, err = r.Plugins.Build(expanded, r.converters)
 	if err != nil {
 		return c, c.secrets.hideIn(err)
@@ -68,6 +72,20 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 	}
 	hideAliases(&c.Report, config, expanded)
 	return c, nil
+}
+
+// providedValues resolves each reference in a value by itself, because a message may quote it without the text around it.
+func (r *Runner) providedValues(value string) (found []string) {
+	for part := range strings.SplitAfterSeq(value, "}") {
+		start := strings.Index(part, "${")
+		if start < 0 {
+			continue
+		}
+		if text, err := r.Expand(part[start:]); err == nil && text != part[start:] {
+			found = append(found, strings.TrimSpace(text))
+		}
+	}
+	return found
 }
 
 // hideAliases removes the aliases that came from a config provider from the names of keys.

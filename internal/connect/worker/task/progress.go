@@ -16,10 +16,18 @@ const (
 	// blockedAfter is how long a task may wait for one call or for Kafka. It is twice the default of
 	// max.poll.interval.ms, so that a call that is only slow is not reported.
 	blockedAfter = 10 * time.Minute
+	// waitAfter is how long a task waits for Kafka, a transform or a converter before it reports that.
+	waitAfter = 10 * time.Second
 	// minFailures and minSkipped are the lengths from which a series is no longer an accident.
 	minFailures, minSkipped = 3, 10
 	// maxSkipping bounds the topics whose skipped records are counted.
 	maxSkipping = 1000
+)
+
+// The steps in which a source waits only for Kafka.
+const (
+	stepOpenClients = "the offsets or the producer"
+	stepCommit      = "Kafka to accept records and offsets"
 )
 
 // failureKind is what follows from a failure.
@@ -83,6 +91,8 @@ type progress struct {
 
 	// unacknowledgedSince is set while a source has records on their way and Kafka acknowledges none.
 	unacknowledgedSince time.Time
+	// retryingSince is set while a transform or converter is called again for one record.
+	retryingSince time.Time
 
 	skipping  map[flow]series // since the last record that passed
 	unflushed map[string]unflushed
@@ -109,6 +119,7 @@ func (p *progress) fail(now time.Time, kind failureKind, cause string) {
 // commit notes that something new is durable.
 func (p *progress) commit() {
 	p.failures = [failureKinds]series{}
+	p.retryingSince = time.Time{}
 	p.longestGap = 0
 }
 
@@ -207,6 +218,20 @@ func (p *progress) assign(topics []string) {
 func (p *progress) stall(now time.Time) string {
 	reasons := []string{p.blocked(now), p.failing(), p.skippingAll(now)}
 	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "\n")
+}
+
+// wait returns what the task has been waiting for since waitAfter, or "". The message is only for the log.
+func (p *progress) wait(now time.Time) (reason, message string) {
+	lasts := func(since time.Time) bool { return !since.IsZero() && now.Sub(since) >= waitAfter }
+	switch {
+	case lasts(p.retryingSince):
+		return p.failures[retried].cause + "; the worker's log has the error", p.failures[retried].message
+	case lasts(p.unacknowledgedSince):
+		return "waiting for Kafka to acknowledge records", ""
+	case (p.step == stepOpenClients || p.step == stepCommit) && lasts(p.active):
+		return "waiting for " + p.step, ""
+	}
+	return "", ""
 }
 
 func (p *progress) blocked(now time.Time) (reason string) {

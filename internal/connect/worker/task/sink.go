@@ -224,6 +224,9 @@ func (s *sink) NoteDropped(record *connect.Record, cause error) {
 // Secrets returns the texts that a built-in sink must keep out of the records that it writes itself.
 func (s *sink) Secrets() []string { return s.secrets }
 
+// ProvidedValues returns the values of config providers, for a built-in sink that sends parts of them.
+func (s *sink) ProvidedValues() []string { return s.provided }
+
 // noteRound notes a step without an error in the task's progress.
 func (s *sink) noteRound() {
 	if s.uncommitted {

@@ -70,7 +70,8 @@ func runSource(a *attempt, first bool) (err error) {
 	if !t.awaitResume() {
 		return nil
 	}
-	t.watch.enter("the offsets or the producer")
+	t.watch.enter(stepOpenClients)
+	defer t.watch.slab.Store(nil)
 	s.store, err = t.runner.openSourceOffsets(t.stopping, a.connector)
 	if err != nil {
 		return err
@@ -125,6 +126,10 @@ func runSource(a *attempt, first bool) (err error) {
 // restartAverse is a built-in source whose system discards a message after some redeliveries. Its
 // task waits for a registry or for Kafka, where another would restart.
 type restartAverse interface{ AvoidRestarts() }
+
+// Abandoned is closed when the time for an orderly stop is over. A built-in source must then close
+// without waiting for its records, or its successor would start beside it.
+func (s *source) Abandoned() <-chan struct{} { return s.ctx.Done() }
 
 func (s *source) removeTimeouts(properties client.Properties) {
 	const longest = "2147483647"
@@ -232,7 +237,7 @@ func (s *source) noteMarks() {
 // noteRound notes a poll without an error in the task's progress.
 func (s *source) noteRound() {
 	w := &s.owner.watch
-	sending := s.slab != nil && s.slab.users.Load() > 1+s.slab.failed.Load()
+	sending := s.slab.sending()
 	uncommitted := w.keepsOffsets.Load() && s.added != s.covered
 	if !w.keepsOffsets.Load() && !sending && s.added != s.covered && s.sendError() == nil {
 		s.covered = s.added
@@ -317,7 +322,7 @@ func (s *source) Commit() error {
 // commit makes the marks durable. A failure breaks the attempt.
 func (s *source) commit() (err error) {
 	w := &s.owner.watch
-	previous := w.enter("Kafka to accept records and offsets")
+	previous := w.enter(stepCommit)
 	defer w.enter(previous)
 	s.noteMarks()
 	defer func() {

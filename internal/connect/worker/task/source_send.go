@@ -56,6 +56,9 @@ type slab struct {
 	delivered func(client.RecordMetadata, error)
 }
 
+// sending reports whether the slab that is being filled, which may be nil, has records on their way.
+func (b *slab) sending() bool { return b != nil && b.users.Load() > 1+b.failed.Load() }
+
 func (s *sender) sendError() error {
 	if err := s.failure.Load(); err != nil {
 		return *err
@@ -275,6 +278,7 @@ func (s *source) slabFor(bytes, headers int) *slab {
 	next.headers = next.headers[:0]
 	s.slab = next
 	next.users.Store(1)
+	s.owner.watch.slab.Store(next)
 	return next
 }
 

@@ -84,6 +84,7 @@ type Task struct {
 	status       Status // as the task's goroutine has reported it
 	notice       notice
 	stall        string // why the task makes no progress, if so
+	wait         string // what it has been waiting for, if anything
 	published    Status
 	runningSince time.Time // in the current attempt
 }
@@ -204,6 +205,7 @@ func (t *Task) report(state, trace string) {
 	if state == Paused || state == Failed {
 		t.watch.reset()
 		t.stall = ""
+		t.wait = ""
 	}
 	t.publishLocked()
 }
@@ -211,6 +213,10 @@ func (t *Task) report(state, trace string) {
 // publishLocked reports the status, with the stall before its trace, if that is a change.
 func (t *Task) publishLocked() {
 	status := t.status
+	if t.wait != "" && t.stall == "" && status.Trace == "" && status.State != Paused {
+		status.State = cmp.Or(status.State, Restarting) // the source is still opening
+		status.Trace = retryingPrefix + t.wait
+	}
 	if text := t.notice.shown(); text != "" && status.State != Paused {
 		status.State = cmp.Or(status.State, Restarting) // the source is still opening
 		status.Trace = strings.TrimSpace(status.Trace + "\n" + text)

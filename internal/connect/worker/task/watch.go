@@ -27,6 +27,8 @@ type watch struct {
 	// keepsOffsets is set once a source is known to have offsets. Without them, an acknowledged record
 	// is progress. With them it is not, since a restart sends it again.
 	keepsOffsets atomic.Bool
+	// slab is the one that a source is filling. It shows records on their way while the source is blocked.
+	slab atomic.Pointer[slab]
 
 	mu       sync.Mutex
 	progress progress // guarded by mu
@@ -68,6 +70,24 @@ func (w *watch) retryRecord(cause, message string) {
 	w.update(func(p *progress, now time.Time) {
 		p.fail(now, retried, cause)
 		p.failures[retried].message = shorten(message, maxCause)
+		if p.retryingSince.IsZero() {
+			p.retryingSince = now
+		}
+	})
+}
+
+func (w *watch) endRetries() {
+	w.update(func(p *progress, _ time.Time) { p.retryingSince = time.Time{} })
+}
+
+// checkSending notes whether a source has records on their way, also if its poll does not return.
+func (w *watch) checkSending() {
+	w.update(func(p *progress, now time.Time) {
+		if current := w.slab.Load(); current.sending() {
+			p.awaitKafka(now)
+		} else if current != nil {
+			p.unacknowledgedSince = time.Time{}
+		}
 	})
 }
 
@@ -128,11 +148,14 @@ func (t *Task) checkProgress(shown *stallText) {
 		return
 	}
 	shown.text = t.stall // a pause clears it
-	var recordError string
+	t.watch.checkSending()
+	var recordError, wait, waitError string
 	t.watch.update(func(p *progress, now time.Time) {
 		shown.offer(now, p.stall(now))
 		recordError = p.recordError(now)
+		wait, waitError = p.wait(now)
 	})
+	t.setWaitLocked(wait, waitError)
 	switch {
 	case t.stall != shown.text && shown.text != "" && recordError != "":
 		t.log.Warn("the task makes no progress", "reason", shown.text, "error", recordError)
@@ -147,6 +170,20 @@ func (t *Task) checkProgress(shown *stallText) {
 		t.status.State = Running // also if it is blocked before it could report that
 	}
 	t.publishLocked()
+}
+
+// setWaitLocked logs the start and the end of a wait.
+func (t *Task) setWaitLocked(reason, message string) {
+	switch {
+	case reason == t.wait:
+	case reason == "":
+		t.log.Info("the task is no longer waiting")
+	case message == "":
+		t.log.Warn("the task is waiting", "reason", reason)
+	default:
+		t.log.Warn("the task is waiting", "reason", reason, "error", message)
+	}
+	t.wait = reason
 }
 
 // stallText is the published text of a stall. It appears and disappears at once, and otherwise changes
