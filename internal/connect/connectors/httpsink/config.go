@@ -82,7 +82,7 @@ func (c *connector) Define(k *connect.Keys) {
 		var addressErr, keyErr error
 		c.address, addressErr = parseAddress(rawURL)
 		c.batchKey, keyErr = parseTemplate(batchKey)
-		return errors.Join(invalid("http.api.url", addressErr), invalid("batch.key.pattern", keyErr))
+		return errors.Join(invalid("http.api.url", addressErr), invalid("batch.key.pattern", keyErr), c.checkTLS())
 	})
 }
 

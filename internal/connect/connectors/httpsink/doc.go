@@ -32,6 +32,7 @@
 //	outcome.go   whose fault a response is
 //	refusals.go  telling bad records from an API that refuses everything
 //	retries.go   status codes to retry on, back-off and Retry-After
+//	tls.go       checks of the TLS settings
 //	endpoint.go  connections, TLS, the proxy, and one exchange
 //	login.go     Basic and OAuth 2
 //	masking.go   removing secrets from responses

@@ -44,6 +44,8 @@ type sink struct {
 	refused  refusals
 
 	masker masker
+	// provided holds the parts of the address and the headers that come from config providers.
+	provided []string
 	// warned holds the warnings that are logged only once.
 	warned map[string]bool
 }
@@ -64,6 +66,8 @@ func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (_ conn
 	s := &sink{connector: c, task: task, lastSure: c.now(), warned: map[string]bool{}}
 	s.refused = refusals{limit: c.maxBadRecords, first: client.Offsets{}}
 	s.encoder.NumericDecimals = c.body.decimals == "NUMERIC"
+	s.provided = s.providedParts()
+	c.warnAboutTLS(task.Log())
 	s.api, err = c.connection.open(c.address.origin)
 	if err != nil {
 		return nil, err
@@ -135,6 +139,7 @@ func (s *sink) sendFirst(ctx context.Context) error {
 		return s.refuse(ctx, failure{cause: b.fault})
 	}
 	if got, err := s.session.renew(ctx, s.now()); err != nil {
+		err = errors.New(s.hide(err.Error())) // it may quote a malformed response
 		if got.status == 0 || classifyFixed(got.status) == serverFault {
 			return s.repeat(serverFault, got, err)
 		}
@@ -159,7 +164,7 @@ func (s *sink) sendFirst(ctx context.Context) error {
 // accept finishes the first batch, which has been delivered.
 func (s *sink) accept(ctx context.Context, b *batch, got response) {
 	if s.reports.results.name != "" {
-		s.reports.reportResults(ctx, s.records, b.items, s.masker.hide(string(got.body), s.credentials()))
+		s.reports.reportResults(ctx, s.records, b.items, s.hideInBody(got.body, nil))
 	}
 	if classifyFixed(got.status) == delivered {
 		s.refused.reset()
@@ -202,7 +207,7 @@ func (s *sink) request(b *batch) request {
 
 // handleFailure decides what follows a response that is no success.
 func (s *sink) handleFailure(ctx context.Context, result outcome, out request, got response) error {
-	content := s.hide(string(got.body))
+	content := s.hideInBody(got.body, s.address.secrets())
 	cause := s.api.describe(got.status)
 	if content != "" {
 		cause = fmt.Errorf("%w: %q", cause, content[:min(len(content), maxQuoteBytes)])
@@ -223,7 +228,8 @@ func (s *sink) handleFailure(ctx context.Context, result outcome, out request, g
 	if result != recordFault {
 		return connect.Fatal(cause)
 	}
-	payload := string(out.body[:min(len(out.body), maxResponseBytes)])
+	payload := s.masker.hide(string(out.body), s.credentials()) // batch.prefix may have a token
+	payload = payload[:min(len(payload), maxResponseBytes)]
 	err := s.refuse(ctx, failure{cause: cause, status: got.status, server: s.api.name, payload: payload, content: content})
 	s.postpone(got, 0, cause)
 	return err

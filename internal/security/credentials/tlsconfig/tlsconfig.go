@@ -43,6 +43,21 @@ func Load(v props.Map) (*Config, error) {
 	return c, nil
 }
 
+// CheckProtocols returns the error that Load would return for the properties that name no store, and
+// the first property with which it occurs. It reads no file.
+func CheckProtocols(v props.Map) (key string, err error) {
+	checked := props.Map{}
+	for _, key := range []string{"ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites", "ssl.endpoint.identification.algorithm", "ssl.engine.factory.class"} {
+		if value, found := v[key]; found {
+			checked[key] = value
+			if _, err := Load(checked); err != nil {
+				return key, err
+			}
+		}
+	}
+	return "", nil
+}
+
 // Client returns the configuration for connections to a host.
 func (c *Config) Client(host string) *tls.Config {
 	config := c.base.Clone()
