@@ -18,6 +18,8 @@ type acknowledger struct {
 	wake    chan struct{}
 	// maxSkips is the value of maxSkipsKey.
 	maxSkips int
+	// abandoned is closed when the worker has given up the outstanding messages. It may be nil.
+	abandoned <-chan struct{}
 
 	mu sync.Mutex
 	// Kafka has the messages up to the tag through, and those in beyond. The prefetch bounds beyond.
@@ -165,6 +167,8 @@ func (a *acknowledger) run(closing <-chan struct{}, prepare func(settlement)) {
 			expired = time.After(closeWait)
 		case <-expired:
 			return
+		case <-a.abandoned:
+			closing = nil
 		}
 		through, outstanding := a.progress()
 		next := a.take(through)
@@ -173,7 +177,7 @@ func (a *acknowledger) run(closing <-chan struct{}, prepare func(settlement)) {
 			return
 		}
 		sent = through
-		if closing == nil && (outstanding == 0 || a.channel.IsClosed()) {
+		if closing == nil && (outstanding == 0 || chans.IsClosed(a.abandoned) || a.channel.IsClosed()) {
 			return
 		}
 	}

@@ -20,6 +20,8 @@
 //  9. The source checks all its queues before it consumes one, and holds one message of a queue
 //     until Kafka has one that has not failed repeatedly. Restarts therefore do not use up the
 //     delivery limit of the messages after it.
+//  10. A source that is stopped closes its channel before the worker stops waiting for it, so its
+//     successor cannot overtake the messages that it holds.
 //
 // Files:
 //

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -24,6 +25,7 @@ const (
 	defaultConnectTimeout   = time.Minute
 	defaultHandshakeTimeout = 10 * time.Second
 	defaultHeartbeatSeconds = 60
+	defaultTLSVersion       = "TLSv1.3"
 )
 
 // endpoint holds the keys that the source and the sink share.
@@ -60,7 +62,7 @@ func (e *endpoint) defineEndpoint(k *connect.Keys) {
 		e.connectTimeout = cmp.Or(e.connectTimeout, defaultConnectTimeout)
 		e.handshakeTimeout = cmp.Or(e.handshakeTimeout, defaultHandshakeTimeout)
 		e.heartbeatSeconds = cmp.Or(e.heartbeatSeconds, defaultHeartbeatSeconds)
-		return e.parseHosts(hosts, strconv.Itoa(port))
+		return errors.Join(e.parseHosts(hosts, strconv.Itoa(port)), e.checkTLS())
 	})
 }
 
@@ -82,7 +84,7 @@ func (e *endpoint) defineTLS(k *connect.Keys) {
 	define("ssl.keystore.key", "", "The client's key as PEM text, instead of a file.").Type("PASSWORD")
 	define("ssl.keystore.certificate.chain", "", "The certificates of that key as PEM text.").Type("PASSWORD")
 	define("ssl.key.password", "", "The password of the key.").Type("PASSWORD")
-	define("ssl.protocol", "TLSv1.3", "The highest version of TLS.")
+	define("ssl.protocol", defaultTLSVersion, "The highest version of TLS.")
 	define("ssl.enabled.protocols", "", "The allowed versions, of TLSv1.2 and TLSv1.3. The default is both.").Type("LIST")
 	define("ssl.cipher.suites", "", "The allowed cipher suites. The default is all that are secure.").Type("LIST")
 	define("ssl.endpoint.identification.algorithm", "https", "An empty value turns off the check of the broker's host name.")
@@ -113,15 +115,33 @@ func (e *endpoint) parseHosts(hosts []string, defaultPort string) error {
 	return nil
 }
 
-// loadTLS reads the stores. It returns nil if the connection does not use TLS.
-func (e *endpoint) loadTLS(log *slog.Logger) (*tlsconfig.Config, error) {
+// checkTLS checks the TLS settings that need no store.
+func (e *endpoint) checkTLS() error {
+	if e.protocol != "SSL" {
+		return nil
+	}
+	if key, err := tlsconfig.CheckProtocols(e.tlsValues()); err != nil {
+		return connect.Invalid(tlsPrefix+key, "%v", err)
+	}
+	return nil
+}
+
+func (e *endpoint) tlsValues() props.Map {
 	values := props.Map{}
 	for name, value := range e.tlsKeys {
 		values[name] = *value
 	}
+	return values
+}
+
+// loadTLS reads the stores. It returns nil if the connection does not use TLS.
+func (e *endpoint) loadTLS(log *slog.Logger) (*tlsconfig.Config, error) {
+	values := e.tlsValues()
 	if e.protocol != "SSL" {
 		if values["ssl.truststore.location"]+values["ssl.truststore.certificates"]+values["ssl.keystore.location"]+values["ssl.keystore.key"] != "" {
 			log.Warn("the connection is not encrypted: the stores have no effect without rabbitmq.security.protocol=SSL")
+		} else if values["ssl.enabled.protocols"]+values["ssl.cipher.suites"] != "" || values["ssl.protocol"] != defaultTLSVersion {
+			log.Warn("the connection is not encrypted: the TLS versions and cipher suites have no effect without rabbitmq.security.protocol=SSL")
 		}
 		return nil, nil
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	pollWait  = 250 * time.Millisecond
 	consuming = "consuming from"
+	// abandonedWait is the time for closing after the worker's timeout. The worker waits one second more.
+	abandonedWait = 500 * time.Millisecond
 )
 
 // source is a task with its session.
@@ -41,6 +43,9 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	s := &source{sourceConnector: c, task: task, session: session, inbox: newInbox(),
 		acknowledger: newAcknowledger(session.channel), closing: make(chan struct{})}
 	s.acknowledger.maxSkips = c.maxSkips
+	if task, ok := task.(abandonable); ok {
+		s.acknowledger.abandoned = task.Abandoned()
+	}
 	s.acknowledging.Go(func() { s.acknowledger.run(s.closing, s.prepare) })
 	if err := session.within(ctx, c.connectTimeout, s.subscribe); err != nil {
 		_ = s.Close()
@@ -133,8 +138,28 @@ type skippingBatch interface {
 	AddOrSkip(record *connect.Record, done, skipped func(client.RecordMetadata)) error
 }
 
+// abandonable is the worker's private hook for the end of task.shutdown.graceful.timeout.ms.
+type abandonable interface{ Abandoned() <-chan struct{} }
+
+// limitClose closes the socket before the worker starts the task's successor (invariant 10).
+func (s *source) limitClose(closed <-chan struct{}) {
+	select {
+	case <-s.acknowledger.abandoned:
+	case <-closed:
+		return
+	}
+	select {
+	case <-time.After(abandonedWait):
+		_ = s.session.socket.Close()
+	case <-closed:
+	}
+}
+
 // Close implements connect.Source. What it cannot acknowledge in time, the broker delivers again.
 func (s *source) Close() error {
+	closed := make(chan struct{})
+	defer close(closed)
+	go s.limitClose(closed)
 	s.inbox.close()
 	close(s.closing)
 	_ = s.session.within(context.Background(), 2*closeWait, func() error {
