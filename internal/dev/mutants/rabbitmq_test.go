@@ -155,4 +155,12 @@ var rabbitMQFaults = []fault{
 		becomes:   "if len(s.queues) == 1 || PLANTED {",
 		test:      "TestNoQueueIsConsumedUntilAllAreChecked",
 	},
+	{
+		name:      "abandoned_source_waits_for_Kafka",
+		invariant: rabbitMQDir + " 10",
+		file:      rabbitMQDir + "/source.go",
+		is:        "task.(abandonable); ok {",
+		becomes:   "task.(abandonable); ok && !PLANTED {",
+		test:      "TestAbandonedSourceClosesWithoutWaitingForKafka",
+	},
 }

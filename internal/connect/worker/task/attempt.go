@@ -123,7 +123,7 @@ func (a *attempt) repeat(stage, class string, err error, again func() error) err
 	limits := &a.Errors
 	begun := time.Now()
 	defer a.owner.watch.endRetries()
-	for connect.IsRetry(err) && (limits.RetryTimeout < 0 || time.Since(begun) < limits.RetryTimeout) || a.waitsOutOutages && isOutage(err) {
+	for (connect.IsRetry(err) && (limits.RetryTimeout < 0 || time.Since(begun) < limits.RetryTimeout)) || (a.waitsOutOutages && isOutage(err)) {
 		a.owner.metrics.retries.Add(1)
 		a.owner.watch.retryRecord(stage+" failed in "+class, a.secrets.hide(err.Error()))
 		if !retry.Sleep(a.owner.stopping, pause.next(limits.RetryMaxDelay)) {
