@@ -182,6 +182,7 @@
 //	security.go              security.protocol
 //	security_tls.go          the TLS dialer
 //	silent_bootstrap.go      leaving a bootstrap server that does not respond
+//	guarded_connections.go   connections that ask before each write
 //	silent_brokers.go        detecting and avoiding brokers that do not respond
 //	unlisted_brokers.go      leaving a broker that hangs sooner if the cluster has fenced it
 //	closed_connections.go    retrying when a proxy closes new connections

@@ -54,7 +54,7 @@ func translated(kind Kind, properties Properties, options []Option) (settings, [
 	if properties["bootstrap.servers"] == "" {
 		return s, nil, fmt.Errorf("Missing required configuration %q which has no default value.", "bootstrap.servers")
 	}
-	engine, s.Engine, err = watchSilence(engine, s.Engine, s.LeaveUnlisted)
+	engine, s.Engine, err = watchSilence(engine, s.Engine, s.LeaveUnlisted, s.BeforeWrite)
 	if err != nil {
 		return s, nil, err
 	}

@@ -36,6 +36,7 @@ const (
 // It is the dialer and a hook of all franz-go clients of one Producer, Consumer or Admin.
 type silenceWatch struct {
 	dialOptions   []kgo.Opt
+	beforeWrite   func() error // see clientopt.Settings
 	leaveUnlisted bool
 	contact       firstContact
 
@@ -77,9 +78,10 @@ type watchedBroker struct {
 
 // watchSilence puts a silenceWatch in place of the dialer that the options describe. It returns
 // both lists without their dial options, and the first with the options of the watch.
-func watchSilence(ofProperties, ofApplication []kgo.Opt, leaveUnlisted bool) (properties, application []kgo.Opt, err error) {
+func watchSilence(ofProperties, ofApplication []kgo.Opt, leaveUnlisted bool, beforeWrite func() error) (properties, application []kgo.Opt, err error) {
 	w := newSilenceWatch()
 	w.leaveUnlisted = leaveUnlisted
+	w.beforeWrite = beforeWrite
 	first, properties := splitDialOptions(ofProperties)
 	last, application := splitDialOptions(ofApplication)
 	w.dialOptions = slices.Concat(first, last)
@@ -122,7 +124,7 @@ func (w *silenceWatch) OnNewClient(engine *kgo.Client) {
 	if w.dial == nil {
 		w.probeAfter = engine.OptValue(kgo.RequestTimeoutOverhead).(time.Duration) / 2
 		w.bootstrap = bootstrapServersOf(engine)
-		w.dial = w.contact.wrap(dialerFor(engine, w.dialOptions))
+		w.dial = w.contact.wrap(guardWrites(dialerFor(engine, w.dialOptions), w.beforeWrite))
 	}
 	if len(w.engines) == 0 {
 		w.ctx, w.cancel = context.WithCancel(context.Background())

@@ -43,6 +43,8 @@ type Settings struct {
 	// IsolateInvalid makes a producer without transactions send the records of a batch that the broker found
 	// invalid again one by one, so that only those at fault fail. Without idempotence that can repeat records.
 	IsolateInvalid bool
+	// BeforeWrite is called, from any goroutine, before each write to a broker. An error fails the write.
+	BeforeWrite func() error
 	// LeaveUnlisted makes an Admin leave an address that hangs after about a second, and not after
 	// request.timeout.ms, if it is not that of a live broker.
 	LeaveUnlisted bool

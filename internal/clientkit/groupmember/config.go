@@ -33,6 +33,8 @@ type Config struct {
 	// RebalanceTimeout is how long the group waits for this member to join. Zero means
 	// max.poll.interval.ms.
 	RebalanceTimeout time.Duration
+	// Session, if set, follows the membership.
+	Session *Session
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Engine holds options for franz-go. They override the properties.

@@ -35,6 +35,7 @@
 //	events.go       events, protocols and the leader's input
 //	member.go       Member: the calls of the owner
 //	loop.go         the goroutine that owns the membership
+//	session.go      whether the membership lasts, by the clock
 //	requests.go     JoinGroup, SyncGroup, Heartbeat and LeaveGroup
 //	commit.go       offset commits
 //	coordinator.go  finding the coordinator, and which errors are retried

@@ -151,7 +151,7 @@ func (l *loop) joined(response *kmsg.JoinGroupResponse, err error) {
 		}
 		l.state.memberID = response.MemberID
 		l.state.generation = response.Generation
-		l.expiry.Reset(l.session)
+		l.renew(l.session)
 		l.restartHeartbeats()
 		l.spawn(l.round, func(ctx context.Context) func() {
 			assigned, err := l.sync(ctx, response)
@@ -209,7 +209,7 @@ func (l *loop) scheduleHeartbeat(ctx context.Context, delay time.Duration) {
 func (l *loop) heartbeatDone(ctx context.Context, sent time.Time, err error) {
 	switch {
 	case err == nil, errors.Is(err, kerr.RebalanceInProgress):
-		l.expiry.Reset(l.session - time.Since(sent))
+		l.renew(l.session - time.Since(sent))
 		if err != nil && !l.state.joining && l.replies == nil {
 			l.announceRebalance("the group is rebalancing")
 		}
@@ -226,12 +226,19 @@ func (l *loop) heartbeatDone(ctx context.Context, sent time.Time, err error) {
 	}
 }
 
+// renew notes how long the coordinator keeps the member without another request.
+func (l *loop) renew(duration time.Duration) {
+	l.expiry.Reset(duration)
+	l.leases.renew(duration)
+}
+
 // lose gives up the generation. The member id is kept unless the coordinator has forgotten
 // it; under a new id the group would wait for the old one until its session expires.
 func (l *loop) lose(cause error) {
 	l.stopHeartbeat()
 	l.endRound()
 	l.expiry.Stop()
+	l.leases.end()
 	l.state.generation = noGeneration
 	l.state.joining = false
 	if errors.Is(cause, kerr.UnknownMemberID) {

@@ -25,6 +25,7 @@ type Member struct {
 	assign      func(context.Context, Group) (map[string][]byte, error)
 	log         *slog.Logger
 	coordinator *coordinator
+	leases      *Session
 
 	events    chan Event
 	rejoins   chan string
@@ -60,7 +61,7 @@ func Start(config Config) (*Member, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Member{
-		settings: s, assign: config.Assign, log: log,
+		settings: s, assign: config.Assign, log: log, leases: cmp.Or(config.Session, new(Session)),
 		build: classicgroup.Requests{Group: s.group, ProtocolType: config.ProtocolType, InstanceID: s.instanceID,
 			SessionTimeout: s.session, RebalanceTimeout: s.rebalance},
 		coordinator: &coordinator{engine: engine, group: s.group, log: log, backoff: s.backoff, timeout: s.session / 3},

@@ -2,6 +2,14 @@ package mutants
 
 var workerFaults = []fault{
 	{
+		name:      "write_after_the_session",
+		invariant: "internal/connect/worker/task 5",
+		file:      "internal/connect/worker/task/source_lease.go",
+		is:        "if held() {",
+		becomes:   "if held() || PLANTED {",
+		test:      "TestSourceWritesNothingAfterItsLeaseHasEnded",
+	},
+	{
 		name:      "offset_written_without_a_flush",
 		invariant: "internal/connect/worker/task 1",
 		file:      "internal/connect/worker/task/source.go",

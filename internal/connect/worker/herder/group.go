@@ -56,7 +56,7 @@ func (l *loop) startMember() (err error) {
 	properties["session.timeout.ms"] = strconv.FormatInt(l.Group.SessionTimeout.Milliseconds(), 10)
 	properties["heartbeat.interval.ms"] = strconv.FormatInt(l.Group.HeartbeatInterval.Milliseconds(), 10)
 	l.member, err = groupmember.Start(groupmember.Config{
-		Properties: properties, ProtocolType: "connect", RebalanceTimeout: l.Group.RebalanceTimeout, Log: l.Log,
+		Properties: properties, ProtocolType: "connect", RebalanceTimeout: l.Group.RebalanceTimeout, Log: l.Log, Session: &l.groupSession,
 		Assign: func(ctx context.Context, group groupmember.Group) (map[string][]byte, error) {
 			return l.assignor.assign(ctx, l.worker, group), nil
 		},

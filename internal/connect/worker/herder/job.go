@@ -127,6 +127,9 @@ func (j *job) taskSpec(c *store.Connector) TaskSpec {
 			}
 		},
 	}
+	if j.w.groupSession.Lease() != nil {
+		spec.Lease = func() func() bool { return j.w.groupSession.Lease().Held }
+	}
 	if j.w.exactlyOnce() {
 		spec.Fence = j.awaitFencing
 		spec.Current = j.checkCurrent

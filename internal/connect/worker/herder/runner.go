@@ -47,4 +47,6 @@ type TaskSpec struct {
 	// Fence returns when the producers of earlier generations of tasks are fenced. Current fails
 	// if a later generation exists. Both are nil without exactly-once support.
 	Fence, Current func(context.Context) error
+	// Lease returns a function that holds while the worker's present session lasts. It is nil without a group.
+	Lease func() (held func() bool)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/assign"
 	"barnabas/internal/connect/worker/store"
 	"barnabas/internal/httpd"
@@ -42,6 +43,8 @@ type worker struct {
 	view    view                     // guarded by mu
 	changed chan struct{}            // closed and replaced when view changes; guarded by mu
 	busy    map[string]chan struct{} // see lockConnector; guarded by mu
+
+	groupSession groupmember.Session
 }
 
 // view is what requests and jobs know about the worker and its group.

@@ -13,6 +13,8 @@
 //     to Commit. A dead letter is acknowledged before the sink sees any later record.
 //  3. After a call of a Batch fails, all later ones fail, even if the source ignores the error.
 //  4. A status, a log line or a validation result never holds a secret of the configuration.
+//  5. A source that can read its records again begins no write after the worker's session has
+//     expired. With exactly-once, the successor fences it instead.
 //
 // Files:
 //
@@ -29,6 +31,7 @@
 //	attempt.go         what source and sink attempts share: transforms and error tolerance
 //	source.go          a source attempt: polls, marks and commits
 //	source_send.go     from a source's record to the producer
+//	source_lease.go    stopping a source whose worker has lost its session
 //	source_notice.go   what built-in sources add to the status and the metrics
 //	source_offsets.go  where a source's offsets are stored
 //	transaction_timeout.go  transactions that outlast their timeout

@@ -25,6 +25,8 @@ type source struct {
 	// exact is whether the source promises to resume at its marks. If not, a transaction may
 	// end after any poll.
 	exact bool
+	// checkLease fails once another worker may have the task. It is nil if the attempt has no lease.
+	checkLease func() error
 
 	// marks holds the latest mark of each partition since the last commit, by encoded partition. Every
 	// record that a mark covers has been handed to the producer, but may not be acknowledged.
@@ -70,6 +72,9 @@ func runSource(a *attempt, first bool) (err error) {
 	if !t.awaitResume() {
 		return nil
 	}
+	release := s.takeLease()
+	defer release()
+	defer func() { err = s.explainLease(err) }()
 	t.watch.enter(stepOpenClients)
 	defer t.watch.slab.Store(nil)
 	s.store, err = t.runner.openSourceOffsets(t.stopping, a.connector)
@@ -154,6 +159,7 @@ func (s *source) openProducer() (err error) {
 	}
 	settings := clientopt.With(func(o *clientopt.Settings) {
 		o.CountHeap = true
+		o.BeforeWrite = s.checkLease
 		o.IsolateInvalid = !s.transactional && s.Errors.Tolerance == "all" // a skipped record must not take others along
 	})
 	s.producer, err = client.NewProducer(properties, client.Logger(s.owner.log), client.EngineOption(settings))

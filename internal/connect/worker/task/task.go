@@ -55,6 +55,8 @@ type Spec struct {
 	// Fence returns when the producers of earlier generations of tasks are fenced, and Current
 	// fails if a later generation exists. Only exactly-once sources call them; they may be nil.
 	Fence, Current func(context.Context) error
+	// Lease returns a function that holds while the worker's present session lasts. It may be nil.
+	Lease func() (held func() bool)
 }
 
 // Task is a running source or sink task.

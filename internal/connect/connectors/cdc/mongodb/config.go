@@ -53,6 +53,9 @@ type snapshotPolicy struct {
 // ExactlyOnce implements connect.ExactlyOnceConnector.
 func (c *connector) ExactlyOnce() bool { return !c.snapshots.atEachStart }
 
+// RereadsAfterRestart lets the worker drop unsent records when its session has expired.
+func (*connector) RereadsAfterRestart() {}
+
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {
 	c.defineConnection(k)

@@ -44,6 +44,9 @@ type connector struct {
 // ExactlyOnce implements connect.ExactlyOnceConnector.
 func (c *connector) ExactlyOnce() bool { return c.snapshotMode != "always" }
 
+// RereadsAfterRestart lets the worker drop unsent records when its session has expired.
+func (*connector) RereadsAfterRestart() {}
+
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {
 	c.Config.Define(k, cdc.Dialect{Port: 5432, Namespace: "schema", TimeMode: "adaptive"})

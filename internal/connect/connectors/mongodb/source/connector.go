@@ -67,6 +67,9 @@ type errorSettings struct {
 // ExactlyOnce is false if there may be a copy, because an interrupted one starts again.
 func (c *connector) ExactlyOnce() bool { return !c.mayCopy() }
 
+// RereadsAfterRestart lets the worker drop unsent records when its session has expired.
+func (*connector) RereadsAfterRestart() {}
+
 func (c *connector) mayCopy() bool { return c.startupMode == modeCopy || c.onHistoryLost == modeCopy }
 
 func (c *connector) Define(k *connect.Keys) {
