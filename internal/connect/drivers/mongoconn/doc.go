@@ -12,6 +12,8 @@
 //  1. A stream that starts after Stream.Token returns exactly the events that Next has not returned.
 //  2. A stream never starts again from the present: not after an invalidate event, and not after an error.
 //  3. No error and no warning contains a password.
+//  4. After a gap of more than maxGap, no event and no token is used until the server has confirmed
+//     that the oplog has Stream.Token. A stream whose responses are all slow still advances.
 //
 // Files:
 //
@@ -21,6 +23,7 @@
 //	client.go   connecting, and time limits
 //	errors.go   classes of errors
 //	stream.go   change streams
+//	gap.go      checking the position after a long time between requests
 //	split.go    joining the fragments of large events
 //	token.go    the time and the kind of a resume token
 package mongoconn

@@ -1,6 +1,7 @@
 package mongoconn
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +62,11 @@ type Stream struct {
 	cursor cursor
 	token  bson.Raw
 	joiner joiner
+
+	// asked is when the request for the last trusted response began.
+	asked time.Time
+	// reopened is set if a gap has replaced the cursor, and the token has not moved since.
+	reopened bool
 }
 
 // Watch opens a change stream. A position that the oplog lacks is an error of the class HistoryLost,
@@ -79,6 +85,7 @@ func (s *Stream) start(ctx context.Context) error {
 	defer cancel()
 	o := s.options
 	o.After = slices.Clone(s.token)
+	s.asked = time.Now()
 	opened, err := s.open(ctx, o)
 	if err != nil {
 		return err
@@ -119,9 +126,7 @@ func (s *Stream) read(ctx context.Context) (bson.Raw, error) {
 	if s.cursor.RemainingBatchLength() > 0 {
 		return s.cursor.next(ctx)
 	}
-	bounded, cancel := s.client.Bound(ctx)
-	defer cancel()
-	event, err := s.cursor.next(bounded)
+	event, err := s.request(ctx)
 	if event != nil || err != nil || s.cursor.ID() != 0 {
 		return event, err
 	}
@@ -134,6 +139,7 @@ func (s *Stream) read(ctx context.Context) (bson.Raw, error) {
 // advance takes the cursor's position, unless that is within a large event (invariant 1).
 func (s *Stream) advance() {
 	if token := s.cursor.ResumeToken(); len(token) > 0 && !s.joiner.incomplete() {
+		s.reopened = s.reopened && bytes.Equal(token, s.token)
 		s.token = append(s.token[:0], token...)
 	}
 }
@@ -146,10 +152,12 @@ func (s *Stream) Token() bson.Raw { return s.token }
 func (s *Stream) Buffered() int { return s.cursor.RemainingBatchLength() }
 
 // Close releases the server's cursor. One that cannot be reached expires.
-func (s *Stream) Close() {
+func (s *Stream) Close() { closeCursor(s.cursor) }
+
+func closeCursor(c cursor) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = s.cursor.Close(ctx) // it also repeats the last error of the stream
+	_ = c.Close(ctx) // it also repeats the last error of the stream
 }
 
 type driverCursor struct{ *mongo.ChangeStream }
