@@ -180,6 +180,7 @@ func (n *Incremental) selectTables(ctx context.Context, data *signalData) (selec
 	if err != nil {
 		return nil, err
 	}
+	matched := make([]bool, len(data.Conditions))
 	for _, id := range tables {
 		if matches, err := matchTable(id.String(), data.Tables...); err != nil {
 			return nil, err
@@ -187,17 +188,23 @@ func (n *Incremental) selectTables(ctx context.Context, data *signalData) (selec
 			continue
 		}
 		entry := queuedTable{Name: id.String(), SurrogateKey: strings.Trim(data.SurrogateKey, `"`), id: &id}
-		for _, c := range data.Conditions {
+		for i, c := range data.Conditions {
 			if matches, err := matchTable(entry.Name, c.Table); err != nil {
 				return nil, err
-			} else if matches && entry.Filter == "" {
-				entry.Filter = c.Filter
+			} else if matches {
+				matched[i] = true
+				entry.Filter = cmp.Or(entry.Filter, c.Filter)
 			}
 		}
 		selected = append(selected, entry)
 	}
 	if selected == nil {
 		return nil, connect.Fatal(errors.New("data-collections matches no captured table"))
+	}
+	for i, c := range data.Conditions {
+		if !matched[i] {
+			n.emitter.log.Warn("an entry of additional-conditions matches nothing that the signal selects, so its filter is not used", "data-collection", c.Table)
+		}
 	}
 	return selected, nil
 }
