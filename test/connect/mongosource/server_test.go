@@ -264,3 +264,11 @@ func TestACopyUsesTheCollationOfThePipeline(t *testing.T) {
 	check(t, k.pollUntil("b"))
 	k.want(`{"_id": "A"}`, `{"_id": "b"}`)
 }
+
+func TestAWrongReplicaSetIsNamed(t *testing.T) {
+	set := replicaset.Start(t, 1)
+	err := newTask(t, set.URI()+"x&serverSelectionTimeoutMS=2000").open()
+	if !strings.Contains(fmt.Sprint(err), `no server is a member of the replica set "rs0x"`) {
+		t.Errorf("got %v", err)
+	}
+}

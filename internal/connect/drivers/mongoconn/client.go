@@ -3,7 +3,9 @@ package mongoconn
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -54,6 +56,10 @@ func Connect(ctx context.Context, config Config, log *slog.Logger, adjust ...fun
 	defer cancel()
 	if err := c.Ping(ctx, nil); err != nil {
 		_ = c.Close() // the first error says more
+		// The driver silently drops the members of another set.
+		if o.ReplicaSet != nil && strings.Contains(err.Error(), "Servers: []") {
+			err = fmt.Errorf("no server is a member of the replica set %q; compare replicaSet in the connection string with rs.status().set: %w", *o.ReplicaSet, err)
+		}
 		return nil, c.Explain(err)
 	}
 	return c, nil
