@@ -51,7 +51,7 @@ func startFilled(t *trial, name string, documents int) (*mongoServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := server.fill(-documents, documents); err != nil {
+	if err := server.fill(0, documents); err != nil {
 		return nil, err
 	}
 	return server, server.settle()
@@ -85,7 +85,7 @@ func (m mongoSource) stream(t *trial) error {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	if err := server.fill(0, 1); err != nil {
+	if err := server.fill(t.records, 1); err != nil {
 		return err
 	}
 	for name, c := range captures {
