@@ -153,10 +153,12 @@ func TestTasksWithoutProgressSaySoUntilTheyRecover(t *testing.T) {
 		}
 	}
 	for _, c := range cases {
-		if c.stall == "" {
+		if c.stall == "" && c.name != "unacknowledged" {
 			r.awaitNoStall(c.name)
 		}
 	}
+	r.await(r.url, "/connectors/unacknowledged/status", `"trace":"retrying: waiting for Kafka to acknowledge records"`)
+	r.awaitMetric("stalled", "unacknowledged", func(n int) bool { return n == 0 })
 
 	r.elapsed.Store(int64(10 * time.Minute))
 	r.awaitStall("put-blocks", "waiting for the connector's Put"+since)
