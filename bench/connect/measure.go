@@ -81,6 +81,9 @@ func (t *trial) newWorker(s side, group string, plugin func() (string, error)) (
 			return nil, err
 		}
 		o.PluginPath = []string{path}
+		if strings.Contains(path, "mongo-kafka") { // its jar has no service manifest
+			o.Properties = append(o.Properties, "plugin.discovery=hybrid_warn")
+		}
 	}
 	return kit.NewWorker(t, s.server, t.dir, o)
 }
