@@ -1,3 +1,6 @@
+// Java accepts certificates with a negative serial number, and old trust stores have some.
+//go:debug x509negativeserial=1
+
 // Command barnabas is the whole of Barnabas: server and tools. See internal/cli.
 package main
 

@@ -6,7 +6,14 @@ import (
 )
 
 // LooksSecret reports whether the name of a key or its value looks like a secret.
-func LooksSecret(key, value string) bool { return secretName(key) || holdsPassword(value) }
+func LooksSecret(key, value string) bool {
+	return secretName(key) || holdsPassword(value) || holdsKey(key, value)
+}
+
+// holdsKey reports whether a value is a private key or a key store, which users also paste in place of a path.
+func holdsKey(key, value string) bool {
+	return strings.Contains(value, "PRIVATE KEY-----") || (strings.Contains(strings.ToLower(key), "key") && strings.Contains(value, ";base64,"))
+}
 
 func secretName(key string) bool {
 	key = "." + strings.NewReplacer("-", ".", "_", ".").Replace(strings.ToLower(key))

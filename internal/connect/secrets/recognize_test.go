@@ -35,3 +35,19 @@ func TestMongoDBAndAMQPURIsWithPasswords(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysInPlaceOfAPathAreSecrets(t *testing.T) {
+	for _, c := range []struct {
+		key, value string
+		want       bool
+	}{
+		{key: "https.ssl.keystore.location", value: "data:text/plain;base64,/u3+7Q", want: true},
+		{key: "database.sslkey", value: "-----BEGIN EC PRIVATE KEY-----AAAA", want: true},
+		{key: "https.ssl.keystore.location", value: "/etc/client.jks"},
+		{key: "transforms.logo.static.value", value: "data:image/png;base64,AAAA"},
+	} {
+		if LooksSecret(c.key, c.value) != c.want {
+			t.Errorf("%s=%s: want %v", c.key, c.value, c.want)
+		}
+	}
+}

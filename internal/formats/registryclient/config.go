@@ -85,14 +85,12 @@ func readTLS(property func(string) string) (*tls.Config, error) {
 	}
 	if path := property("keystore.location"); path != "" {
 		data, err := keystore.ReadFile(path)
-		var identity tls.Certificate
 		if err == nil {
-			identity, err = keystore.Identity(data, property("keystore.password"), property("key.password"))
+			c.Certificates, err = keystore.Identities(data, property("keystore.password"), property("key.password"))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("schema.registry.ssl.keystore.location: %w", err)
 		}
-		c.Certificates = []tls.Certificate{identity}
 	}
 	return c, nil
 }

@@ -84,10 +84,9 @@ func (t *tlsSettings) load() (*tls.Config, error) {
 		}
 	}
 	if t.keyFile+t.keyPEM != "" {
-		c.Certificates = make([]tls.Certificate, 1)
 		data, err := readStore(t.keyFile, t.keyPEM+"\n"+t.chainPEM)
 		if err == nil {
-			c.Certificates[0], err = keystore.Identity(data, t.storePassword, t.keyPassword)
+			c.Certificates, err = keystore.Identities(data, t.storePassword, t.keyPassword)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%skeystore: %w", sslPrefix, err)

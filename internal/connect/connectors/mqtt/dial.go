@@ -33,14 +33,12 @@ func (c *connector) tlsConfig() (*tls.Config, error) {
 	}
 	if c.keyStore != "" {
 		data, err := keystore.ReadFile(c.keyStore)
-		var identity tls.Certificate
 		if err == nil {
-			identity, err = keystore.Identity(data, c.keyStorePassword, c.keyPassword)
+			config.Certificates, err = keystore.Identities(data, c.keyStorePassword, c.keyPassword)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("mqtt.ssl.key.store.path: %w", err)
 		}
-		config.Certificates = []tls.Certificate{identity}
 	}
 	return config, nil
 }

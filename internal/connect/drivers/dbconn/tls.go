@@ -102,11 +102,11 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		}
 	}
 	if t.KeyFile != "" || t.CertFile != "" {
-		identity, err := t.identity()
+		identities, err := t.identities()
 		if err != nil {
 			return nil, fmt.Errorf("client certificate and key: %w", err)
 		}
-		config.Certificates = []tls.Certificate{identity}
+		config.Certificates = identities
 	}
 	return config, nil
 }
@@ -135,18 +135,18 @@ func explainHandshake(err error) error {
 	return err
 }
 
-func (t *TLS) identity() (tls.Certificate, error) {
+func (t *TLS) identities() ([]tls.Certificate, error) {
 	if t.KeyFile == "" {
-		return tls.Certificate{}, errors.New("a certificate is set without its key")
+		return nil, errors.New("a certificate is set without its key")
 	}
 	data, err := keystore.ReadFile(t.KeyFile)
 	if err != nil {
-		return tls.Certificate{}, err
+		return nil, err
 	}
 	if t.CertFile != "" {
 		certificate, err := keystore.ReadFile(t.CertFile)
 		if err != nil {
-			return tls.Certificate{}, err
+			return nil, err
 		}
 		if block, _ := pem.Decode(data); block == nil { // PostgreSQL's Java driver takes keys as DER
 			block = &pem.Block{Type: "PRIVATE KEY", Bytes: data}
@@ -157,5 +157,5 @@ func (t *TLS) identity() (tls.Certificate, error) {
 		}
 		data = slices.Concat(data, []byte("\n"), certificate)
 	}
-	return keystore.Identity(data, t.KeyPassword, "")
+	return keystore.Identities(data, t.KeyPassword, "")
 }

@@ -55,11 +55,10 @@ func (t TLS) load() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("key store: %w", err)
 		}
-		identity, err := keystore.Identity(data, t.KeyStorePassword, "")
+		config.Certificates, err = keystore.Identities(data, t.KeyStorePassword, "")
 		if err != nil {
 			return nil, fmt.Errorf("key store %s: %w", t.KeyStore, err)
 		}
-		config.Certificates = []tls.Certificate{identity}
 	}
 	if t.AnyHostname {
 		config.InsecureSkipVerify = true

@@ -22,14 +22,12 @@ func NewClient(ssl map[string]string) (*http.Client, error) {
 	text := func(name string) string { return strings.TrimSpace(ssl[name]) }
 	if path := text("ssl.keystore.location"); path != "" {
 		data, err := keystore.ReadFile(path)
-		var identity tls.Certificate
 		if err == nil {
-			identity, err = keystore.Identity(data, text("ssl.keystore.password"), text("ssl.key.password"))
+			c.Certificates, err = keystore.Identities(data, text("ssl.keystore.password"), text("ssl.key.password"))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("ssl.keystore.location: %w", err)
 		}
-		c.Certificates = []tls.Certificate{identity}
 	}
 	if path := text("ssl.truststore.location"); path != "" {
 		data, err := keystore.ReadFile(path)

@@ -3,6 +3,7 @@ package keystore
 import (
 	"bytes"
 	"crypto/sha1"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"slices"
@@ -84,30 +85,47 @@ func jksEntriesEnd(data []byte) (end int, ok bool) {
 	return len(data) - len(rest), ok && len(rest) >= sha1.Size
 }
 
-func jksIdentity(data []byte, storePassword, keyPassword string) (key any, chain []*x509.Certificate, err error) {
+// jksIdentities fails if the first key is unusable. It leaves out further keys that are, such as those with another password.
+func jksIdentities(data []byte, storePassword, keyPassword string) (all []tls.Certificate, err error) {
 	store, err := loadJKS(data, storePassword)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	aliases := store.Aliases()
-	i := slices.IndexFunc(aliases, store.IsPrivateKeyEntry)
-	if i < 0 {
-		return nil, nil, errNoKey
+	for _, alias := range store.Aliases() {
+		if !store.IsPrivateKeyEntry(alias) {
+			continue
+		}
+		identity, err := jksIdentity(store, alias, keyPassword)
+		if err == nil {
+			all = append(all, identity)
+		} else if all == nil {
+			return nil, err
+		}
 	}
+	if all == nil {
+		return nil, errNoKey
+	}
+	return all, nil
+}
+
+func jksIdentity(store jks.KeyStore, alias, keyPassword string) (identity tls.Certificate, err error) {
 	latin1, err := jksPassword(keyPassword)
 	if err != nil {
-		return nil, nil, err
+		return identity, err
 	}
-	entry, err := store.GetPrivateKeyEntry(aliases[i], latin1)
+	entry, err := store.GetPrivateKeyEntry(alias, latin1)
 	if err != nil {
-		return nil, nil, errors.New("the key's password is wrong")
+		return identity, errors.New("the key's password is wrong")
 	}
-	key, err = parseKey("PRIVATE KEY", entry.PrivateKey, "")
+	key, err := parseKey("PRIVATE KEY", entry.PrivateKey, "")
 	if err != nil {
-		return nil, nil, err
+		return identity, err
 	}
-	chain, err = parseCertificates(entry.CertificateChain)
-	return key, chain, err
+	chain, err := parseCertificates(entry.CertificateChain)
+	if err != nil {
+		return identity, err
+	}
+	return chainFor(key, chain)
 }
 
 // jksTrusted returns the trusted entries and, as Java does, each key's own certificate.

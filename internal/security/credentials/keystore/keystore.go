@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"software.sslmate.com/src/go-pkcs12"
 )
@@ -21,10 +22,20 @@ var (
 	errPassword = errors.New("the password is wrong or the store is damaged")
 	errFormat   = errors.New("the content is not PEM, PKCS#12 or JKS")
 	errNoKey    = errors.New("the store has no private key")
+	errInline   = errors.New("the value must be the path of a file, and not its content")
 )
+
+// Inline reports whether a text that should be a path is the content of a store: PEM, or a data URL as
+// Confluent Cloud takes it. No message may quote such a text.
+func Inline(path string) bool {
+	return strings.Contains(path, "-----BEGIN") || strings.Contains(path, ";base64,")
+}
 
 // ReadFile reads a store of at most 16 MiB.
 func ReadFile(path string) ([]byte, error) {
+	if Inline(path) {
+		return nil, errInline
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -36,9 +47,19 @@ func ReadFile(path string) ([]byte, error) {
 	return data, errors.Join(err, f.Close())
 }
 
-// Identity returns a store's private key with its certificate chain. An empty keyPassword
-// means storePassword. Of several keys in a JKS store, it takes the first by alias.
-func Identity(data []byte, storePassword, keyPassword string) (identity tls.Certificate, err error) {
+// Identity returns the first of a store's Identities, which is the one that a server presents.
+func Identity(data []byte, storePassword, keyPassword string) (tls.Certificate, error) {
+	all, err := Identities(data, storePassword, keyPassword)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return all[0], nil
+}
+
+// Identities returns a store's private keys with their certificate chains, at least one. An empty
+// keyPassword means storePassword. Only a JKS store can have several, which are ordered by alias.
+// A client offers the first whose issuer the server accepts, as in Java.
+func Identities(data []byte, storePassword, keyPassword string) (all []tls.Certificate, err error) {
 	defer recoverDamaged(&err)
 	if keyPassword == "" {
 		keyPassword = storePassword
@@ -47,7 +68,7 @@ func Identity(data []byte, storePassword, keyPassword string) (identity tls.Cert
 	var certificates []*x509.Certificate
 	switch {
 	case isJKS(data):
-		key, certificates, err = jksIdentity(data, storePassword, keyPassword)
+		return jksIdentities(data, storePassword, keyPassword)
 	case isPKCS12(data):
 		key, certificates, err = pkcs12Identity(data, storePassword)
 	case isPEM(data):
@@ -56,9 +77,10 @@ func Identity(data []byte, storePassword, keyPassword string) (identity tls.Cert
 		err = errFormat
 	}
 	if err != nil {
-		return identity, err
+		return nil, err
 	}
-	return chainFor(key, certificates)
+	identity, err := chainFor(key, certificates)
+	return []tls.Certificate{identity}, err
 }
 
 // Trusted returns the certificates of a trust store. As in Java, a JKS store can be read
@@ -96,8 +118,14 @@ func recoverDamaged(err *error) {
 	}
 }
 
-// isPKCS12 recognizes an ASN.1 sequence with a long or indefinite length.
-func isPKCS12(data []byte) bool { return len(data) > 1 && data[0] == 0x30 && data[1] >= 0x80 }
+// isPKCS12 recognizes an ASN.1 sequence with a long or indefinite length, other than a DER certificate.
+func isPKCS12(data []byte) bool {
+	if len(data) < 2 || data[0] != 0x30 || data[1] < 0x80 {
+		return false
+	}
+	_, err := x509.ParseCertificate(data)
+	return err != nil
+}
 
 func pkcs12Identity(data []byte, password string) (any, []*x509.Certificate, error) {
 	key, first, others, err := pkcs12.DecodeChain(data, password)
@@ -110,6 +138,9 @@ func pkcs12Identity(data []byte, password string) (any, []*x509.Certificate, err
 func pkcs12Error(err error) error {
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return errPassword
+	}
+	if strings.Contains(err.Error(), "exactly one key bag") { // the library has no variable for this error
+		return errors.New("a PKCS#12 store must hold only one key; copy the right one with keytool -importkeystore -srcalias")
 	}
 	return err
 }

@@ -5,9 +5,11 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -67,6 +69,40 @@ func TestFormats(t *testing.T) {
 		}
 		if _, err := Identity(data[:len(data)-40], "hunter2", ""); err == nil {
 			t.Errorf("%s: a truncated store is accepted", name)
+		}
+	}
+}
+
+func TestClientChoosesTheKeyWhoseIssuerTheServerAccepts(t *testing.T) {
+	store := jks.New()
+	certificates := map[string]*x509.Certificate{}
+	for alias, password := range map[string]string{"aaa": "hunter2", "bbb": "another", "cli": "hunter2"} {
+		key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+		template := &x509.Certificate{Subject: pkix.Name{CommonName: alias}}
+		certificates[alias] = must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))))
+		must(0, store.SetPrivateKeyEntry(alias, jks.PrivateKeyEntry{PrivateKey: must(x509.MarshalPKCS8PrivateKey(key)),
+			CertificateChain: []jks.Certificate{{Type: "X.509", Content: certificates[alias].Raw}}}, []byte(password)))
+	}
+	data := new(bytes.Buffer)
+	must(0, store.Store(data, []byte("hunter2")))
+	request := tls.CertificateRequestInfo{AcceptableCAs: [][]byte{certificates["cli"].RawSubject}, Version: tls.VersionTLS13,
+		SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256}}
+	all := must(Identities(data.Bytes(), "hunter2", ""))
+	if len(all) != 2 || request.SupportsCertificate(&all[0]) == nil || request.SupportsCertificate(&all[1]) != nil {
+		t.Errorf("%d keys, of which the second must be the accepted one", len(all))
+	}
+	if first := must(Identity(data.Bytes(), "hunter2", "")); !first.Leaf.Equal(certificates["aaa"]) {
+		t.Errorf("a server would present %v", first.Leaf.Subject)
+	}
+	if _, err := Trusted(certificates["cli"].Raw, ""); !errors.Is(err, errFormat) {
+		t.Errorf("a DER certificate as a trust store: %v", err)
+	}
+}
+
+func TestContentInPlaceOfAPathIsNotQuoted(t *testing.T) {
+	for _, path := range []string{"data:text/plain;base64,/u3+7Q", "-----BEGIN PRIVATE KEY-----/u3+7Q"} {
+		if _, err := ReadFile(path); err == nil || strings.Contains(err.Error(), "u3+7Q") {
+			t.Errorf("the error is %v", err)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package tlsconfig
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -29,6 +28,8 @@ func store(v props.Map, prefix, inlineName, inline string) (data []byte, name st
 		return nil, "", nil
 	case strings.Contains(path, "-----BEGIN"):
 		return nil, "", props.InvalidSecret(prefix+".location", errors.New("must be a path; PEM text belongs in "+inlineName))
+	case keystore.Inline(path):
+		return nil, "", props.InvalidSecret(prefix+".location", errors.New("must be a path; decode the data URL into a file"))
 	}
 	data, err = keystore.ReadFile(path)
 	if err != nil {
@@ -64,12 +65,12 @@ func (c *Config) readKeyStore(v props.Map) error {
 	if name == "" {
 		return err
 	}
-	identity, err := keystore.Identity(data, v.Text("ssl.keystore.password", ""), v.Text("ssl.key.password", ""))
+	c.identities, err = keystore.Identities(data, v.Text("ssl.keystore.password", ""), v.Text("ssl.key.password", ""))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	c.base.Certificates = []tls.Certificate{identity}
-	for _, der := range identity.Certificate {
+	c.base.Certificates = c.identities[:1]
+	for _, der := range c.identities[0].Certificate {
 		certificate, err := x509.ParseCertificate(der)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

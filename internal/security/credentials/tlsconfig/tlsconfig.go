@@ -24,6 +24,8 @@ type Config struct {
 	roots     *x509.CertPool
 	suites    []uint16 // empty allows all
 	checkHost bool
+	// identities are all keys of the key store. A server presents only the first.
+	identities []tls.Certificate
 }
 
 // Load reads the ssl.* properties and the files that they name.
@@ -61,6 +63,7 @@ func CheckProtocols(v props.Map) (key string, err error) {
 // Client returns the configuration for connections to a host.
 func (c *Config) Client(host string) *tls.Config {
 	config := c.base.Clone()
+	config.Certificates = c.identities
 	// VerifyConnection replaces the standard check, which cannot verify a chain without
 	// the host name and does not accept a name in the subject.
 	config.ServerName = host
