@@ -5,6 +5,7 @@ package httpclient
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -40,7 +41,7 @@ func New(o Options) *http.Client {
 		TLSHandshakeTimeout: o.HandshakeTimeout, ResponseHeaderTimeout: o.HeaderTimeout,
 		DisableKeepAlives: o.IdleConnections == 0, MaxIdleConnsPerHost: o.IdleConnections, IdleConnTimeout: o.IdleTimeout,
 		Proxy: o.Proxy, TLSClientConfig: o.TLS, MaxResponseHeaderBytes: o.MaxHeaderBytes,
-		ForceAttemptHTTP2: o.HTTP2, DisableCompression: o.NoCompression,
+		ForceAttemptHTTP2: o.HTTP2, DisableCompression: o.NoCompression, OnProxyConnectResponse: refusedByProxy,
 	}
 	if o.Wrap != nil {
 		dial := transport.DialContext
@@ -58,4 +59,12 @@ func New(o Options) *http.Client {
 	}
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &http.Client{Transport: transport, Timeout: o.Timeout, CheckRedirect: noRedirect}
+}
+
+// refusedByProxy names the proxy and its status. net/http would report only the proxy's reason phrase.
+func refusedByProxy(_ context.Context, proxy *url.URL, _ *http.Request, response *http.Response) error {
+	if response.StatusCode == http.StatusOK {
+		return nil
+	}
+	return fmt.Errorf("the proxy %s responded with %d %s", proxy.Host, response.StatusCode, http.StatusText(response.StatusCode))
 }

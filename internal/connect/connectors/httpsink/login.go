@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -116,7 +117,7 @@ func (l *login) renew(ctx context.Context, now time.Time) (response, error) {
 	}
 	got, err := l.issuer.exchange(ctx, l.tokenRequest())
 	if err == nil && classifyFixed(got.status) != delivered {
-		err = l.issuer.describe(got.status)
+		err = fmt.Errorf("%w%s", l.issuer.describe(got.status), oauthCode(got.body))
 	}
 	var lifetime time.Duration
 	if err == nil {
@@ -140,8 +141,24 @@ func (l *login) discardToken() bool {
 	return l.issuer != nil
 }
 
+// oauthCode returns ": " and the error code of RFC 6749, section 5.2, if a body has one. Other text may repeat the request.
+func oauthCode(body []byte) string {
+	var failure struct{ Error string }
+	codes := []string{"invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type", "invalid_scope"}
+	if json.Unmarshal(body, &failure) != nil || !slices.Contains(codes, failure.Error) {
+		return ""
+	}
+	return ": " + failure.Error
+}
+
+// errNotJSON may pass: a proxy in front of the token endpoint can show a maintenance page.
+var errNotJSON = errors.New("the response is not JSON")
+
 // parseToken reads a token endpoint's response. The lifetime is zero if it is not stated.
 func parseToken(body []byte, property string) (token string, lifetime time.Duration, err error) {
+	if !json.Valid(body) {
+		return "", 0, errNotJSON
+	}
 	var members map[string]json.RawMessage
 	if json.Unmarshal(body, &members) != nil || json.Unmarshal(members[property], &token) != nil || token == "" || !isHeaderValue(token) {
 		return "", 0, fmt.Errorf("the response has no token in the member %q (oauth2.token.property)", property)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/security/credentials/props"
 )
 
 // newIssuer returns a token endpoint whose tokens are numbered.
@@ -76,6 +78,46 @@ func TestFaultOfTheTokenEndpointSkipsNoRecord(t *testing.T) {
 		}
 		r.wantRejected()
 		r.wantCalls()
+	}
+}
+
+func TestA403RenewsTheTokenOnce(t *testing.T) {
+	r := newRig(t, script(403, 200, 403, 403)).open(oauth(newIssuer(t, `{"access_token":"t%d"}`), "max.retries=0")...)
+	if err := r.deliver(r.records("a=1", "b=2")...); !connect.IsFatal(err) {
+		t.Fatalf("the error is %v", err)
+	}
+	r.wantHeader("Authorization", "Bearer t1", "Bearer t2", "Bearer t2", "Bearer t3")
+}
+
+func TestTokenErrorsNameTheirCause(t *testing.T) {
+	failing := func(status int, body string) error {
+		issuer := newRig(t, func(w http.ResponseWriter, _ call) { reply(w, status, body) })
+		r := newRig(t, nil).open(oauth(issuer, "max.retries=0")...)
+		return r.put(r.records("a=1")...)
+	}
+	if err := failing(400, `{"error":"invalid_scope"}`); !connect.IsFatal(err) || !strings.Contains(err.Error(), "400 Bad Request: invalid_scope") {
+		t.Errorf("a refused scope: %v", err)
+	}
+	if err := failing(200, "<html>Back soon</html>"); !connect.IsRetry(err) {
+		t.Errorf("a maintenance page: %v", err)
+	}
+}
+
+func TestARefusalOfTheProxyNamesIt(t *testing.T) {
+	proxy := newRig(t, script(407))
+	address := strings.TrimPrefix(proxy.server.URL, "http://")
+	host, port, _ := strings.Cut(address, ":")
+	r := newRig(t, nil)
+	r.open("http.api.url="+strings.Replace(r.server.URL, "http:", "https:", 1), "http.proxy.host="+host, "http.proxy.port="+port, "max.retries=0")
+	if err := r.put(r.records("a=1")...); !connect.IsRetry(err) || !strings.Contains(err.Error(), "the proxy "+address+" responded with 407") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestAKeyStoreAsADataURLIsNotQuoted(t *testing.T) {
+	settings := connectionSettings{tls: props.Map{"ssl.keystore.location": "data:text/plain;base64,/u3+7Q"}}
+	if _, err := settings.open(&url.URL{Scheme: "https", Host: "localhost"}); err == nil || strings.Contains(err.Error(), "u3+7Q") {
+		t.Errorf("the error is %v", err)
 	}
 }
 

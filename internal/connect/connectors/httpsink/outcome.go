@@ -55,3 +55,8 @@ func classifyFixed(status int) outcome {
 func asksForRepeat(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooEarly || status == http.StatusTooManyRequests
 }
+
+// refusesLogin reports whether a new token may help. Some APIs respond to an expired one with 403.
+func refusesLogin(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}

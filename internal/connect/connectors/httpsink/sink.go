@@ -56,7 +56,7 @@ type attempts struct {
 	failures int
 	last     outcome
 	cause    error
-	// renewed is set once a 401 has led to a new token.
+	// renewed is set once a 401 or 403 has led to a new token.
 	renewed   bool
 	notBefore time.Time
 }
@@ -139,8 +139,9 @@ func (s *sink) sendFirst(ctx context.Context) error {
 		return s.refuse(ctx, failure{cause: b.fault})
 	}
 	if got, err := s.session.renew(ctx, s.now()); err != nil {
+		mayPass := got.status == 0 || classifyFixed(got.status) == serverFault || errors.Is(err, errNotJSON)
 		err = errors.New(s.hide(err.Error())) // it may quote a malformed response
-		if got.status == 0 || classifyFixed(got.status) == serverFault {
+		if mayPass {
 			return s.repeat(serverFault, got, err)
 		}
 		return connect.Fatal(err)
@@ -212,7 +213,7 @@ func (s *sink) handleFailure(ctx context.Context, result outcome, out request, g
 	if content != "" {
 		cause = fmt.Errorf("%w: %q", cause, content[:min(len(content), maxQuoteBytes)])
 	}
-	if got.status == http.StatusUnauthorized && s.session.discardToken() && !s.attempts.renewed {
+	if refusesLogin(got.status) && s.session.discardToken() && !s.attempts.renewed {
 		s.attempts.renewed = true
 		s.postpone(got, 0, cause)
 		return nil
