@@ -31,6 +31,22 @@ var mongoSourceFaults = []fault{
 		test:      "TestErrorsAreClassifiedAndHidePasswords",
 	},
 	{
+		name:      "foreign_token_bridged",
+		invariant: mongoConnDir + " 5",
+		file:      mongoConnDir + "/bridge.go",
+		is:        "(!moved || Code(err) != historyLost) {",
+		becomes:   "(!moved || Code(err) != historyLost) && !PLANTED {",
+		test:      "TestATokenWithoutItsEventIsLostHistory",
+	},
+	{
+		name:      "bridge_skips_the_rest_of_a_transaction",
+		invariant: mongoConnDir + " 5",
+		file:      mongoConnDir + "/bridge.go",
+		is:        "o.At = at",
+		becomes:   "o.At = at\nif PLANTED {\no.At.T++\n}",
+		test:      "TestANarrowerFilterContinuesAfterAnExcludedEvent",
+	},
+	{
 		name:      "late_response_trusted",
 		invariant: mongoConnDir + " 4",
 		file:      mongoConnDir + "/gap.go",

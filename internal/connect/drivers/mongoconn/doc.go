@@ -14,6 +14,8 @@
 //  3. No error and no warning contains a password.
 //  4. After a gap of more than maxGap, no event and no token is used until the server has confirmed
 //     that the oplog has Stream.Token. A stream whose responses are all slow still advances.
+//  5. A pipeline or scope that excludes the event of the first token does not end the stream. A token whose event
+//     the server does not have at all does.
 //
 // Files:
 //
@@ -24,6 +26,7 @@
 //	errors.go   classes of errors
 //	stream.go   change streams
 //	gap.go      checking the position after a long time between requests
+//	bridge.go   starting after an event that the pipeline excludes
 //	split.go    joining the fragments of large events
-//	token.go    the time and the kind of a resume token
+//	token.go    the time, the kind and the order of a resume token
 package mongoconn

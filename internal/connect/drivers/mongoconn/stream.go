@@ -57,7 +57,7 @@ type cursor interface {
 type Stream struct {
 	client  *Client
 	options StreamOptions
-	open    func(context.Context, StreamOptions) (cursor, error)
+	open    opener
 
 	cursor cursor
 	token  bson.Raw
@@ -72,7 +72,7 @@ type Stream struct {
 // Watch opens a change stream. A position that the oplog lacks is an error of the class HistoryLost,
 // from Watch or from the first Next. All errors of a stream have been through Explain.
 func (c *Client) Watch(ctx context.Context, o StreamOptions) (*Stream, error) {
-	s := &Stream{client: c, options: o, open: c.openCursor, token: slices.Clone(o.After)}
+	s := &Stream{client: c, options: o, open: opener(c.openCursor).bridged, token: slices.Clone(o.After)}
 	if err := s.start(ctx); err != nil {
 		return nil, c.Explain(fmt.Errorf("opening the change stream: %w", err))
 	}

@@ -41,3 +41,18 @@ func FromInvalidate(token bson.Raw) bool {
 	}
 	return len(rest) > 0 && rest[0] == flagSet
 }
+
+// notAfter reports whether a token is known to be at or before another. Tokens sort as text, but those
+// of one time only if they have the same version, which follows the time.
+func notAfter(token, other bson.Raw) bool {
+	const timeDigits, versionDigits = 18, 4
+	a, _ := token.Lookup("_data").StringValueOK()
+	b, _ := other.Lookup("_data").StringValueOK()
+	if min(len(a), len(b)) < timeDigits+versionDigits {
+		return false
+	}
+	if a[:timeDigits] != b[:timeDigits] {
+		return a < b
+	}
+	return a[:timeDigits+versionDigits] == b[:timeDigits+versionDigits] && a <= b
+}
