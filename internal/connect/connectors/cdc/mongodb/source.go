@@ -89,6 +89,8 @@ func (s *source) load() error {
 		s.initial = &snapshot{source: s, scope: c}
 	case offset == nil && c.startTime > 0:
 		s.position.time = bson.Timestamp{T: uint32(c.startTime >> 32), I: uint32(c.startTime)}
+	case offset == nil:
+		s.log.Info("there is no stored offset, so the connector starts at the present")
 	}
 	s.emitter.LoadTransaction(offset)
 	return errors.Join(s.loadProgress(offset), s.incremental.Load(offset))

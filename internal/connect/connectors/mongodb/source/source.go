@@ -49,6 +49,7 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 		task.Log().Warn("the copy of the existing documents stays incomplete, because startup.mode is no longer copy_existing")
 		s.offset.copying = false
 	}
+	s.explainStart()
 	if s.offset.token == nil && c.startupMode == modeCopy {
 		s.offset.copying = true
 	}
@@ -62,6 +63,18 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 		}
 	}
 	return s, nil
+}
+
+// explainStart logs what a task without a position in the stream will not deliver.
+func (s *source) explainStart() {
+	switch {
+	case s.offset.token != nil:
+	case s.offset.copying:
+		s.task.Log().Warn("the Java connector has not finished its copy and has stored no position in the stream; " +
+			"the copy starts again, and documents that it copied and that were deleted since get no delete event")
+	case s.startupMode != modeCopy && s.startupMode != modeTimestamp:
+		s.task.Log().Info("there is no stored offset, so the connector starts at the present")
+	}
 }
 
 func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
