@@ -50,7 +50,12 @@ type connector struct {
 	errors            errorSettings
 }
 
+// defaultBatchSize keeps a response of small documents far below the server's 16 MiB. The driver allocates
+// each response anew, so responses of that size take several times as much memory.
+const defaultBatchSize = 4096
+
 type copySettings struct {
+	batchSize    int
 	pipeline     []bson.Raw
 	namespaces   *javaregex.Regexp // nil selects all
 	allowDiskUse bool
@@ -113,10 +118,12 @@ func (c *connector) defineStream(k *connect.Keys) {
 	k.Bool(&o.ShowExpandedEvents, "change.stream.show.expanded.events", false, "Whether there are events for changes of collections and indexes.")
 	k.String(&c.onHistoryLost, "change.stream.on.history.lost", modeFail,
 		"What happens if the oplog no longer has the position: the task fails, or it copies the existing documents again.").OneOf(modeFail, modeCopy)
-	k.Int(&o.BatchSize, "batch.size", 0, "The most events in a response of the server. With 0 only its size of 16 MiB limits it.").Min(0)
+	k.Int(&o.BatchSize, "batch.size", 0, "The most events or copied documents in a response of the server; 0 means 4096.").Min(0)
 	k.Int(&c.maxPoll, "poll.max.batch.size", 1000, "The most events between two offsets.").Min(1)
 	k.Millis(&o.Await, "poll.await.time.ms", 5*time.Second, "How long the server waits for an event. More than 1000 counts as 1000. An event is never delayed.").Min(1)
 	k.Validate(func() (err error) {
+		o.BatchSize = cmp.Or(o.BatchSize, defaultBatchSize)
+		c.copy.batchSize = o.BatchSize
 		o.Pipeline, err = parsePipeline("pipeline", pipeline)
 		if err != nil {
 			return err

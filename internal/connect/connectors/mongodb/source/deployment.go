@@ -101,7 +101,8 @@ func (s server) aggregate(ctx context.Context, from namespace, pipeline []bson.R
 	database := s.Database(from.database, options.Database().SetReadConcern(readconcern.Majority()))
 	err = database.RunCommand(ctx, bson.D{{Key: "ping", Value: 1}}).Err()
 	if err == nil {
-		r.cursor, err = database.Collection(from.collection).Aggregate(ctx, pipeline, options.Aggregate().SetAllowDiskUse(settings.allowDiskUse).SetCollation(settings.collation))
+		o := options.Aggregate().SetAllowDiskUse(settings.allowDiskUse).SetCollation(settings.collation).SetBatchSize(int32(settings.batchSize))
+		r.cursor, err = database.Collection(from.collection).Aggregate(ctx, pipeline, o)
 	}
 	if err != nil {
 		r.close()
