@@ -3,8 +3,11 @@ package main
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
@@ -22,15 +25,15 @@ const (
 )
 
 // formatCluster makes three combined nodes the server of this life. None is started.
-func (s *side) formatCluster() (*kit.Cluster, error) {
+func (s *side) formatCluster(settings ...string) (*kit.Cluster, error) {
 	s.nodes++
-	c, err := kit.NewCluster(s.server, filepath.Join(s.root, strconv.Itoa(s.nodes)), kit.ClusterOptions{Combined: clusterNodes, Properties: s.settings})
+	c, err := kit.NewCluster(s.server, filepath.Join(s.root, strconv.Itoa(s.nodes)), kit.ClusterOptions{Combined: clusterNodes, Properties: slices.Concat(s.settings, settings)})
 	s.cluster = c
 	return c, err
 }
 
-func (s *side) startCluster() (*kit.Cluster, error) {
-	c, err := s.formatCluster()
+func (s *side) startCluster(settings ...string) (*kit.Cluster, error) {
+	c, err := s.formatCluster(settings...)
 	if err != nil {
 		return nil, err
 	}
@@ -68,8 +71,8 @@ func runClusterStart(s *side) (outcome, error) {
 	}
 	return outcome{readings: []reading{
 		{"first record acknowledged", "ms", table.Goal{RatioAtMost: 0.1}, milliseconds(acknowledged)},
-		{"idle RssAnon of the largest node", "MB", table.Goal{RatioAtMost: 0.1}, megabytes(largestAnon)},
-		{"idle RSS of the largest node", "MB", table.Goal{OursAtMost: 30}, megabytes(largest)},
+		{"idle RssAnon of the largest node", "MB", idleMemory, megabytes(largestAnon)},
+		{"idle RSS of the largest node", "MB", table.Goal{}, megabytes(largest)},
 	}}, nil
 }
 
@@ -93,40 +96,53 @@ func (s *side) firstReplicatedRecord(c *kit.Cluster) error {
 
 // runClusterProduce measures CPU over all nodes in a closed loop, then latency at a fixed rate.
 func runClusterProduce(s *side) (outcome, error) {
-	c, err := s.startCluster()
+	c, err := s.warmCluster()
 	if err != nil {
 		return outcome{}, err
 	}
-	var topics [3]load.Topic // warm-up, closed loop, fixed rate
-	for i := range topics {
-		topics[i], err = load.CreateReplicatedTopic(c.Addresses(), s.topicName(), clusterPartitions)
-		if err != nil {
-			return outcome{}, err
-		}
-	}
-	closed := load.Produce{Topic: topics[0], Connections: clusterPartitions, InFlight: inFlight, Requests: s.warmRequests(clusterBatch),
+	closed := load.Produce{Connections: clusterPartitions, InFlight: inFlight, Requests: s.warmRequests(clusterBatch),
 		BatchBytes: clusterBatch, RecordBytes: recordBytes, Acks: -1}
-	if _, err := closed.Run(); err != nil {
-		return outcome{}, err
-	}
-	closed.Topic = topics[1]
-	closed.Requests = s.pick(1e9, 2e8) / clusterBatch
-	result, cost, err := measure(s, c.Nodes[0], closed.Run)
+	err = s.warmUp(c.Nodes[0], func() error {
+		return s.onTopic(clusterPartitions, func(_ string, topic load.Topic) error {
+			closed.Topic = topic
+			_, err := closed.Run()
+			return err
+		})
+	})
 	if err != nil {
 		return outcome{}, err
 	}
-	fixed := load.Paced{Topic: topics[2], Connections: clusterPartitions, Rate: clusterRate, BatchBytes: clusterBatch, RecordBytes: recordBytes, Acks: -1,
+	result, cost, bare, err := s.measureInTurns(c.Nodes[0], replicatingFloor, func(t target) (_ func() (load.Result, error), err error) {
+		l := closed
+		l.Topic, err = t.newTopic()
+		if err != nil {
+			return nil, err
+		}
+		l.Requests = s.pick(1e9, 2e8) / clusterBatch / turns
+		_, err = l.Run()
+		return l.Run, err
+	})
+	if err != nil {
+		return outcome{}, err
+	}
+	topic, err := load.CreateReplicatedTopic(c.Addresses(), s.topicName(), clusterPartitions)
+	if err != nil {
+		return outcome{}, err
+	}
+	unix.Sync()
+	fixed := load.Paced{Topic: topic, Connections: clusterPartitions, Rate: clusterRate, BatchBytes: clusterBatch, RecordBytes: recordBytes, Acks: -1,
 		Duration: time.Duration(s.pick(20, 4)) * time.Second}
 	paced, _, err := measure(s, c.Nodes[0], func() (load.Result, error) {
 		r, err := fixed.Run()
 		s.noisy = s.noisy || r.Achieved < 0.995
 		return r.Result, err
 	})
-	return outcome{readings: []reading{
-		{"CPU of all nodes", "CPU-s/GB", table.Goal{RatioAtMost: 0.2}, perGB(cost.Server, result.Bytes)},
+	return outcome{bare: bare, floor: replicatingFloor, readings: []reading{
+		{"CPU of all nodes", "CPU-s/GB", table.Goal{RatioAtMost: 0.125}, perGB(cost.Server, result.Bytes)},
 		{"context switches", "per request", table.Goal{}, float64(cost.Switches) / float64(result.Requests)},
 		{"rate", "MB/s", table.Goal{}, megabytes(result.Bytes) / result.Wall.Seconds()},
 		{"p50 at 1,000 a second", "ms", table.Goal{}, milliseconds(paced.Latencies.Percentile(0.5))},
 		{"p99 at 1,000 a second", "ms", third, milliseconds(paced.Latencies.Percentile(0.99))},
+		compilers(cost),
 	}}, errors.Join(err, c.Crashed())
 }

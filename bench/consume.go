@@ -44,7 +44,7 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{bare: bare, readings: []reading{
+	return outcome{bare: bare, floor: c.floor, readings: []reading{
 		{"broker CPU", "CPU-s/GB", c.goal, perGB(cost.Server, result.Bytes)},
 		{"broker CPU", "us/fetch", table.Goal{}, perRequest(cost.Server, result.Requests)},
 		{"client CPU", "CPU-s/GB", table.Goal{}, perGB(cost.Client, result.Bytes)},

@@ -15,7 +15,9 @@
 //	produce.go    CPU of producing, commits with flush.messages=1
 //	consume.go    CPU of consuming
 //	floor.go      the bare server beside Barnabas in those two
-//	secure.go     a node with TLS, SCRAM and ACLs for those two
+//	bare_process.go   the processes of the bare server
+//	real_client.go    CPU of producing with franz-go
+//	secure.go     a node with TLS, SCRAM and ACLs for producing and consuming
 //	latency.go    produce latency at a fixed rate
 //	calls.go      system calls
 //	memory.go     idle, after load, of partitions and connections
@@ -29,5 +31,11 @@
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere
 //	cluster.go    three nodes: start, memory, CPU, latency
 //	failover.go   three nodes: pauses when nodes are killed or restarted
+//	warm.go       warming a JVM until its compilers are quiet; the cluster that the next workloads share
+//	apache_tools.go   three nodes: Apache Kafka's performance tools
+//	librdkafka.go three nodes: kcat
+//	program.go    a client in a process of its own
+//	curve.go      three nodes: latency over the offered rate
+//	catchup.go    three nodes: a consumer that reads from disk
 //	share.go      three nodes: share consumers beside a plain consumer
 package main

@@ -15,7 +15,7 @@ import (
 // steadyTime lets every broker send a heartbeat, at Kafka's default interval, before a fault.
 const steadyTime = 3 * time.Second
 
-// runClusterFailover measures the longest produce pause of any partition under three faults.
+// runClusterFailover measures the longest produce pause of any partition under four faults.
 // Each node leads one partition before each fault.
 func runClusterFailover(s *side) (outcome, error) {
 	c, err := s.startCluster()
@@ -35,6 +35,7 @@ func runClusterFailover(s *side) (outcome, error) {
 		fault func(controller *kit.Node) error
 	}{
 		{"pause after kill -9 of a leader", 0.02, func(controller *kit.Node) error { return c.Node(controller.ID%clusterNodes + 1).Kill() }},
+		{"pause after a leader goes silent", 0, func(controller *kit.Node) error { return c.Node(controller.ID%clusterNodes + 1).Freeze() }},
 		{"pause after kill -9 of the controller", 0.2, (*kit.Node).Kill},
 		{"pause in a rolling restart", third.RatioAtMost, func(*kit.Node) error { return restartEach(c) }},
 	} {
@@ -69,8 +70,13 @@ func restartEach(c *kit.Cluster) error {
 	return nil
 }
 
-// restore starts the nodes that are down and gives each partition its preferred leader back.
+// restore resumes the nodes that are down or silent, and gives each partition its preferred leader back.
 func restore(c *kit.Cluster) error {
+	for _, n := range c.Nodes {
+		if err := n.Thaw(); err != nil {
+			return err
+		}
+	}
 	if err := errors.Join(c.Start(), c.WaitFullISR()); err != nil {
 		return err
 	}

@@ -1,25 +1,13 @@
 package main
 
 import (
-	"bufio"
-	"crypto/rand"
 	"errors"
-	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"strings"
-	"syscall"
 
-	"barnabas/bench/bare"
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
 	"barnabas/bench/table"
 	"barnabas/test/kit"
 )
-
-// bareVariable makes this program the bare server, with its files in the directory that it names.
-const bareVariable = "BENCH_BARE_SERVER"
 
 // turns is the number of parts of a measurement. Barnabas and the bare server alternate, because
 // the machine's speed drifts by more than they differ.
@@ -32,57 +20,13 @@ const (
 	noFloor       floor = ""
 	leastFloor    floor = "least"
 	completeFloor floor = "complete"
+	// replicatingFloor is three servers that copy each batch to each other.
+	replicatingFloor floor = "replicating"
 )
 
-var nearBare = table.Goal{RatioAtMost: 1.3}
-
-func serveBare(dir string) error {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	fmt.Println(l.Addr())
-	return bare.Serve(l, dir, floor(os.Args[1]) == completeFloor)
-}
-
-// bareServer is a process of package bare.
-type bareServer struct {
-	address, dir string
-	process      *exec.Cmd
-}
-
-func (s *side) startBare(kind floor) (*bareServer, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	b := &bareServer{process: exec.Command(self, string(kind))}
-	b.dir, err = os.MkdirTemp(s.root, "bare-")
-	if err != nil {
-		return nil, err
-	}
-	b.process.Env = append(os.Environ(), bareVariable+"="+b.dir)
-	b.process.Stderr = os.Stderr
-	b.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out, err := b.process.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := b.process.Start(); err != nil {
-		return nil, err
-	}
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		return nil, errors.Join(err, b.stop())
-	}
-	b.address = strings.TrimSpace(line)
-	return b, nil
-}
-
-func (b *bareServer) stop() error {
-	err := b.process.Process.Kill()
-	_ = b.process.Wait() // reports the kill
-	return errors.Join(err, os.RemoveAll(b.dir))
+// goal is the most that Barnabas may cost over the bare server.
+func (f floor) goal() table.Goal {
+	return table.Goal{RatioAtMost: map[floor]float64{leastFloor: 1.3, completeFloor: 1.25, replicatingFloor: 1.5}[f]}
 }
 
 // target is a server that a load can be prepared for.
@@ -98,6 +42,9 @@ type preparer func(target) (turn func() (load.Result, error), err error)
 // runs the same load in between, and bareCost is its CPU seconds per GB.
 func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total load.Result, cost proc.Cost, bareCost float64, err error) {
 	turn, err := prepare(target{address: n.Address(), newTopic: func() (load.Topic, error) {
+		if s.cluster != nil {
+			return load.CreateReplicatedTopic(s.cluster.Addresses(), s.topicName(), clusterPartitions)
+		}
 		return load.CreateTopic(n.Address(), s.topicName(), connections, nil)
 	}})
 	if err != nil {
@@ -117,11 +64,7 @@ func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total 
 		return total, cost, 0, err
 	}
 	defer func() { err = errors.Join(err, b.stop()) }()
-	bareTurn, err := prepare(target{address: b.address, newTopic: func() (load.Topic, error) {
-		t := load.Topic{Partitions: connections}
-		_, err := rand.Read(t.ID[:])
-		return t, err
-	}})
+	bareTurn, err := prepare(target{address: b.addresses[0], newTopic: b.newTopic})
 	err = errors.Join(err, s.waitQuiet())
 	if err != nil {
 		return total, cost, 0, err
@@ -129,7 +72,7 @@ func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total 
 	var bareTotal load.Result
 	var least proc.Cost
 	for range turns {
-		if err := errors.Join(addCost(&total, &cost, n.PID(), turn), addCost(&bareTotal, &least, b.process.Process.Pid, bareTurn)); err != nil {
+		if err := errors.Join(addCost(&total, &cost, s.measured(n), turn), addCost(&bareTotal, &least, b.pids(), bareTurn)); err != nil {
 			return total, cost, 0, err
 		}
 	}
@@ -145,9 +88,9 @@ func addTurn(sum *load.Result, turn func() (load.Result, error)) error {
 	return err
 }
 
-// addCost runs a turn in a window over a process.
-func addCost(sum *load.Result, total *proc.Cost, pid int, turn func() (load.Result, error)) error {
-	window, err := proc.Open(pid)
+// addCost runs a turn in a window over processes.
+func addCost(sum *load.Result, total *proc.Cost, pids []int, turn func() (load.Result, error)) error {
+	window, err := proc.Open(pids...)
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func runGroups(s *side) (outcome, error) {
 		{"same, broker CPU", "us", table.Goal{}, perRequest(joinCost.Server, joined.Requests)},
 		{"commits", "per second", table.Goal{}, float64(committed.Requests) / committed.Wall.Seconds()},
 		{"same, broker CPU", "us/commit", table.Goal{}, perRequest(commitCost.Server, committed.Requests)},
-		{"commits, p99", "ms", table.Goal{}, milliseconds(committed.Latencies.Percentile(0.99))},
+		{"commits, p99", "ms", half, milliseconds(committed.Latencies.Percentile(0.99))},
 	}}, nil
 }
 

@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"barnabas/bench/chart"
 	"barnabas/bench/table"
 )
 
@@ -22,6 +24,7 @@ type flags struct {
 	dir     string
 	settle  time.Duration
 	profile string
+	chart   string
 	binary  string
 	against string
 	tuned   bool
@@ -37,10 +40,11 @@ func main() {
 	var f flags
 	flag.BoolVar(&f.quick, "quick", false, "a smoke test of a few minutes: one pair, short runs, one life of each server for most workloads; Apache isn't warm")
 	flag.StringVar(&f.only, "only", "", "workloads whose name begins with one of these, separated by commas")
-	flag.IntVar(&f.pairs, "pairs", 0, "pairs of runs (default 7, with -quick 1)")
+	flag.IntVar(&f.pairs, "pairs", 0, "pairs of runs (default 5, with -quick 1)")
 	flag.StringVar(&f.dir, "dir", os.TempDir(), "where the servers' folders are made")
 	flag.DurationVar(&f.settle, "settle", 0, "how long to wait before each measurement for others to leave the machine alone")
 	flag.StringVar(&f.profile, "profile", "", "folder for CPU profiles of Barnabas under each load, taken after the measurement")
+	flag.StringVar(&f.chart, "chart", "", "SVG file for the curves of the workloads curve-*")
 	flag.StringVar(&f.binary, "binary", "", "the Barnabas to run (default: built from the tree)")
 	flag.StringVar(&f.against, "against", "", "another build of Barnabas to run in Apache Kafka's place")
 	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice and as many threads as there are processors here")
@@ -59,7 +63,7 @@ func run(ctx context.Context, f flags) (err error) {
 	chosen := choose(f.only)
 	if f.list || len(chosen) == 0 {
 		for _, w := range workloads() {
-			fmt.Printf("%-16s %s\n", w.name, w.about)
+			fmt.Printf("%-20s %s\n", w.name, w.about)
 		}
 		if f.list {
 			return nil
@@ -67,7 +71,7 @@ func run(ctx context.Context, f flags) (err error) {
 		return fmt.Errorf("no workload begins with %q", f.only)
 	}
 	if f.pairs == 0 {
-		f.pairs = 7
+		f.pairs = 5
 		if f.quick {
 			f.pairs = 1
 		}
@@ -89,18 +93,22 @@ func run(ctx context.Context, f flags) (err error) {
 		}
 	})()
 	results := table.Table{Theirs: both[0].name, Ours: both[1].name, NoGoals: f.against != "", Alone: f.alone}
+	curves := chart.Chart{Theirs: both[0].name, Ours: both[1].name}
 	began := time.Now()
-	runErr := runPairs(ctx, f, both, chosen, &results)
+	runErr := runPairs(ctx, f, both, chosen, &results, &curves)
 	if ctx.Err() != nil {
 		runErr = errors.Join(errors.New("interrupted"), runErr)
 	}
 	fmt.Printf("%s\ncommand: go run . %s\nseconds: %.0f\n\n", machine(), strings.Join(os.Args[1:], " "), time.Since(began).Seconds())
-	return errors.Join(runErr, results.Print(os.Stdout))
+	if f.chart != "" && !curves.Empty() {
+		runErr = errors.Join(runErr, os.WriteFile(f.chart, curves.SVG(), 0o644))
+	}
+	return errors.Join(runErr, results.Print(os.Stdout), curves.Print(os.Stdout))
 }
 
 // runPairs goes through all workloads once per pair, so that the pairs of a
 // workload are spread over the whole time.
-func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, results *table.Table) error {
+func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, results *table.Table, curves *chart.Chart) error {
 	for pair := range f.pairs {
 		for _, group := range groups(chosen, f.quick) {
 			var outcomes [2][]outcome
@@ -118,6 +126,9 @@ func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, re
 			}
 			for i, w := range group {
 				w.addTo(results, outcomes[0][i], outcomes[1][i])
+				if outcomes[1][i].curve != nil {
+					curves.Add(w.about, outcomes[0][i].curve, outcomes[1][i].curve)
+				}
 			}
 		}
 	}
@@ -127,16 +138,15 @@ func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, re
 // groups says which workloads share one life of a server.
 func groups(chosen []workload, quick bool) [][]workload {
 	var all [][]workload
-	shared := -1 // index of their group
 	for _, w := range chosen {
-		if quick && w.shares && shared >= 0 {
-			all[shared] = append(all[shared], w)
-			continue
+		at := slices.IndexFunc(all, func(group []workload) bool {
+			return (w.warm && group[0].warm) || (quick && w.shares && group[0].shares)
+		})
+		if at < 0 {
+			at = len(all)
+			all = append(all, nil)
 		}
-		if quick && w.shares {
-			shared = len(all)
-		}
-		all = append(all, []workload{w})
+		all[at] = append(all[at], w)
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/bench/chart"
 	"barnabas/bench/table"
 )
 
@@ -63,7 +64,7 @@ func TestEachPairGoesToTheTable(t *testing.T) {
 	both := [2]*side{{name: "A"}, {name: "B"}}
 	ws := []workload{fake("one", map[string]float64{"A": 4, "B": 2}), fake("two", map[string]float64{"A": 1, "B": 3})}
 	results := table.Table{Theirs: "A", Ours: "B"}
-	if err := runPairs(context.Background(), flags{pairs: 2}, both, ws, &results); err != nil {
+	if err := runPairs(context.Background(), flags{pairs: 2}, both, ws, &results, &chart.Chart{}); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"one A", "one B", "two A", "two B", "one A", "one B", "two A", "two B"}
@@ -78,5 +79,12 @@ func TestEachPairGoesToTheTable(t *testing.T) {
 		if !strings.Contains(out.String(), cells) {
 			t.Errorf("no %q in\n%s", cells, out.String())
 		}
+	}
+}
+
+func TestWarmWorkloadsShareOneCluster(t *testing.T) {
+	got := groups([]workload{{name: "a", warm: true}, {name: "b"}, {name: "c", warm: true}}, false)
+	if len(got) != 2 || len(got[0]) != 2 || got[0][1].name != "c" {
+		t.Errorf("%v", got)
 	}
 }

@@ -11,6 +11,9 @@ import (
 
 const idleTime = 10 * time.Second
 
+// idleMemory is the goal for RssAnon. RSS has none, since most of it is the executable's pages in the page cache.
+var idleMemory = table.Goal{OursAtMost: 15}
+
 // runIdle starts a server and leaves it alone.
 func runIdle(s *side) (outcome, error) {
 	n, err := s.running()
@@ -20,8 +23,8 @@ func runIdle(s *side) (outcome, error) {
 	time.Sleep(idleTime)
 	m, err := proc.ReadMemory(n.PID())
 	return outcome{readings: []reading{
-		{"RssAnon", "MB", table.Goal{RatioAtMost: 0.1}, megabytes(m.Anon)},
-		{"RSS", "MB", table.Goal{OursAtMost: 30}, megabytes(m.RSS)},
+		{"RssAnon", "MB", idleMemory, megabytes(m.Anon)},
+		{"RSS", "MB", table.Goal{}, megabytes(m.RSS)},
 	}}, err
 }
 

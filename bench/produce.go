@@ -23,6 +23,7 @@ type produceLoad struct {
 	batch  int
 	acks   int16
 	goal   table.Goal // for CPU per GB
+	rate   table.Goal
 	secure bool
 	floor  floor
 }
@@ -52,12 +53,12 @@ func (p produceLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{bare: bare, readings: []reading{
+	return outcome{bare: bare, floor: p.floor, readings: []reading{
 		{"broker CPU", "CPU-s/GB", p.goal, perGB(cost.Server, result.Bytes)},
 		{"broker CPU", "us/request", table.Goal{}, perRequest(cost.Server, result.Requests)},
 		{"context switches", "per request", table.Goal{}, float64(cost.Switches) / float64(result.Requests)},
 		{"client CPU", "us/request", table.Goal{}, perRequest(cost.Client, result.Requests)},
-		{"rate", "MB/s", table.Goal{}, megabytes(result.Bytes) / result.Wall.Seconds()},
+		{"rate", "MB/s", p.rate, megabytes(result.Bytes) / result.Wall.Seconds()},
 	}}, nil
 }
 

@@ -89,9 +89,9 @@ func rival(root string, f flags) (*side, error) {
 		return nil, err
 	}
 	apache.Heap, apache.JVM = "1g", startScript
-	s.name, s.server = "Apache", apache
+	s.name, s.server = "Apache Kafka", apache
 	if f.tuned {
-		s.name, s.settings = "Apache, tuned", tuned()
+		s.name, s.settings = "Apache Kafka, tuned", tuned()
 	}
 	return s, nil
 }

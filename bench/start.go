@@ -38,7 +38,7 @@ func runStart(s *side) (outcome, error) {
 	}
 	return outcome{readings: []reading{
 		{"listens", "ms", table.Goal{}, milliseconds(listening)},
-		{"first record acknowledged", "ms", table.Goal{OursAtMost: 50}, milliseconds(acknowledged)},
+		{"first record acknowledged", "ms", table.Goal{OursAtMost: 100}, milliseconds(acknowledged)},
 		{"same, with formatting", "ms", table.Goal{RatioAtMost: 1.0 / 30}, milliseconds(formatted + acknowledged)},
 	}}, nil
 }

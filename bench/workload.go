@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/bench/chart"
 	"barnabas/bench/table"
 )
 
@@ -11,6 +14,7 @@ type workload struct {
 	name   string
 	about  string
 	shares bool // may run in one life of the server with others (-quick)
+	warm   bool // runs on the warm cluster, which such workloads share
 	run    func(s *side) (outcome, error)
 }
 
@@ -26,8 +30,10 @@ type reading struct {
 type outcome struct {
 	readings []reading
 	bare     float64 // the first reading on the bare server, or 0
-	noisy    bool    // others disturbed it, or the load could not be kept up
-	skipped  string  // why there is nothing
+	floor    floor   // which bare server that was
+	curve    []chart.Point
+	noisy    bool   // others disturbed it, or the load could not be kept up
+	skipped  string // why there is nothing
 	// unfinished says that the server failed or exceeded a time limit, so later readings are missing.
 	unfinished bool
 }
@@ -53,7 +59,7 @@ func (w workload) addTo(t *table.Table, theirs, ours outcome) {
 		}
 		t.Add(row, theirs.readings[i].value, r.value, noisy)
 		if i == 0 && ours.bare > 0 {
-			t.AddBare(row, ours.bare, r.value, nearBare)
+			t.AddBare(row, ours.bare, r.value, ours.floor.goal())
 		}
 	}
 }
@@ -64,9 +70,12 @@ func workloads() []workload {
 		{name: "start", about: "from the start of the process to the first acknowledged record", run: runStart},
 		{name: "idle", about: "memory ten seconds after the start", shares: true, run: runIdle},
 		{name: "produce-16k-acks1", about: "16 KiB batches, acks=1", shares: true, run: produceLoad{batch: 16 << 10, acks: 1, goal: third}.run},
-		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, run: produceLoad{batch: 16 << 10, acks: -1, goal: third, floor: leastFloor}.run},
+		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, run: produceLoad{batch: 16 << 10, acks: -1, goal: third, floor: completeFloor}.run},
 		{name: "produce-1k", about: "1 KiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 10, acks: -1, goal: third}.run},
-		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}, floor: leastFloor}.run},
+		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}, rate: table.Goal{RatioAtLeast: 1.2}, floor: completeFloor}.run},
+		{name: "franz-16k", about: "franz-go produces in batches of 16 KiB", run: realClientLoad{batch: 16 << 10, codec: kgo.NoCompression(), goal: 0.167}.run},
+		{name: "franz-1m", about: "franz-go produces in batches of 1 MB", run: realClientLoad{batch: 1e6, codec: kgo.NoCompression(), goal: 0.45}.run},
+		{name: "franz-zstd", about: "franz-go produces in batches of 16 KiB, with zstd", run: realClientLoad{batch: 16 << 10, codec: kgo.ZstdCompression(), goal: 0.125}.run},
 		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}, floor: leastFloor}.run},
 		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
 		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: leastFloor}.run},
@@ -100,8 +109,18 @@ func workloads() []workload {
 	}
 	return append(all,
 		workload{name: "cluster-start", about: "three nodes: start to the first record acknowledged by all, then idle memory", run: runClusterStart},
-		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", run: runClusterProduce},
-		workload{name: "cluster-failover", about: "three nodes: produce pause after kill -9 and during a rolling restart", run: runClusterFailover},
+		workload{name: "perf-produce", about: "three nodes: Apache Kafka's producer-perf-test", warm: true, run: runProducerPerfTest},
+		workload{name: "perf-consume", about: "three nodes: Apache Kafka's consumer-perf-test", warm: true, run: runConsumerPerfTest},
+		workload{name: "perf-e2e", about: "three nodes: Apache Kafka's e2e-latency", warm: true, run: runEndToEndLatency},
+		workload{name: "librdkafka-produce", about: "three nodes: kcat produces", warm: true, run: needingKcat(runLibrdkafkaProduce)},
+		workload{name: "librdkafka-consume", about: "three nodes: kcat consumes", warm: true, run: needingKcat(runLibrdkafkaConsume)},
+		workload{name: "curve-1p", about: "1 partition, 1 group", warm: true, run: curveLoad{partitions: 1, groups: 1}.run},
+		workload{name: "curve-16p", about: "16 partitions, 1 group", warm: true, run: curveLoad{partitions: 16, groups: 1}.run},
+		workload{name: "curve-100p", about: "100 partitions, 1 group", warm: true, run: curveLoad{partitions: 100, groups: 1}.run},
+		workload{name: "curve-fanout", about: "16 partitions, 3 groups", warm: true, run: curveLoad{partitions: 16, groups: 3}.run},
+		workload{name: "catch-up", about: "three nodes: a consumer reads from disk beside a producer and a tail reader", warm: true, run: runCatchUp},
+		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", warm: true, run: runClusterProduce},
+		workload{name: "cluster-failover", about: "three nodes: produce pause after kill -9, a silent leader and a rolling restart", run: runClusterFailover},
 		workload{name: "share", about: "three nodes, one partition: 1, 10 and 100 share consumers, and a plain one", run: runShare},
 	)
 }

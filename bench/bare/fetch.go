@@ -39,7 +39,7 @@ func (s *server) fetch(c *net.TCPConn, first *kmsg.FetchRequest, request []byte)
 		out.position = int64(binary.BigEndian.Uint64(request[offsetAt:])) / p.batchCount * p.batch
 		out.left = min(most, p.size-out.position)
 		header = binary.AppendUvarint(header[:fixed], uint64(out.left+1))
-		if s.complete {
+		if s.Complete {
 			whole = append(whole[:0], header...)[:len(header)+int(out.left)+trailer]
 			err = p.sendWhole(c, whole, len(header), out.position)
 		} else {

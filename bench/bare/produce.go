@@ -21,12 +21,21 @@ const (
 )
 
 // produce serves requests of size bytes each. arrived is what has been read.
-func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte, size int) error {
+func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte, size int) (err error) {
 	topic := first.Topics[0]
 	p, err := s.partition(topic.TopicID, topic.Partitions[0].Partition)
 	if err != nil {
 		return err
 	}
+	var peers []string
+	if first.Acks == -1 {
+		peers = s.Peers
+	}
+	followers, err := dialFollowers(peers, arrived)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, followers.close()) }()
 	records := topic.Partitions[0].Records
 	p.batch = int64(len(records))
 	p.batchCount = int64(binary.BigEndian.Uint32(records[57:]))
@@ -49,10 +58,11 @@ func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte,
 			batches = append(batches, batch)
 		}
 		if len(batches) > 0 {
-			if err := p.write(batches); err != nil {
+			answered := responses[:len(batches)*len(one)]
+			if err := errors.Join(followers.send(buffer[:len(batches)*size], size), p.write(batches), followers.await(answered)); err != nil {
 				return err
 			}
-			if _, err := c.Write(responses[:len(batches)*len(one)]); err != nil {
+			if _, err := c.Write(answered); err != nil {
 				return err
 			}
 			have = copy(buffer, buffer[len(batches)*size:have])

@@ -29,7 +29,7 @@ type Consume struct {
 func (l Consume) Run() (Result, error) {
 	consumers := make([]*consumer, l.Connections)
 	for i := range consumers {
-		c, err := l.Secure.dial(l.Address)
+		c, err := l.Secure.dial(l.Topic.leader(i, l.Address))
 		if err != nil {
 			return Result{}, err
 		}

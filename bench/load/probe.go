@@ -16,11 +16,14 @@ const (
 	probeInterval = 5 * time.Millisecond
 	// metadataTimeout keeps a broker that is starting or stopping from holding a probe up.
 	metadataTimeout = 250 * time.Millisecond
+	// silence is how long a request may be without a response before the probe looks for another leader.
+	silence = 250 * time.Millisecond
 )
 
 // Probe measures how long partitions accept no writes. For each partition it keeps one
 // acks=all request in flight, and looks for a new leader 5 ms after any failure, so the
-// pauses are the cluster's and not those of a client's backoff.
+// pauses are the cluster's and not those of a client's backoff. It also looks for one while
+// a request has no response, so they are not those of a client's timeout either.
 type Probe struct {
 	brokers []string
 	topic   Topic
@@ -60,7 +63,7 @@ func (p *Probe) write(address string, partition int32) {
 	defer func() { _ = c.Close() }()
 	batch, _ := encodeBatch(1<<10, 100)
 	one := newProducer(c, produceFrame(p.topic, partition, -1, batch), 1)
-	for !p.stop.Load() && one.run(1) == nil {
+	for !p.stop.Load() && p.writeOne(one, address, partition) == nil {
 		now := time.Now()
 		p.mu.Lock()
 		if last := p.last[partition]; !last.IsZero() {
@@ -70,6 +73,27 @@ func (p *Probe) write(address string, partition int32) {
 		p.mu.Unlock()
 		time.Sleep(probeInterval)
 	}
+}
+
+// writeOne fails a request that has no response as soon as another broker names a new leader.
+func (p *Probe) writeOne(one *producer, address string, partition int32) error {
+	var answered atomic.Bool
+	defer answered.Store(true)
+	watch := time.AfterFunc(silence, func() {
+		for asked := 0; !answered.Load(); asked++ {
+			other := p.brokers[asked%len(p.brokers)]
+			if other == address {
+				continue
+			}
+			if leader, ok := p.findLeader(other, partition); ok && leader != address {
+				_ = one.c.Close() // the request fails
+				return
+			}
+			time.Sleep(10 * probeInterval)
+		}
+	})
+	defer watch.Stop()
+	return one.run(1)
 }
 
 func (p *Probe) findLeader(broker string, partition int32) (string, bool) {

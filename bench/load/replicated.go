@@ -52,3 +52,25 @@ func askOnce(address string, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := c.ask(req)
 	return resp, errors.Join(err, c.Close())
 }
+
+// Holds returns an error unless a replicated topic has exactly so many records.
+func (t Topic) Holds(name string, records int64) error {
+	var sum int64
+	for p, leader := range t.Leaders {
+		req := endOffsets(name, t.Partitions)
+		req.Topics[0].Partitions = req.Topics[0].Partitions[p : p+1]
+		resp, err := askOnce(leader, req)
+		if err != nil {
+			return err
+		}
+		end := resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+		if end.ErrorCode != 0 {
+			return fmt.Errorf("end of %s-%d: error code %d", name, p, end.ErrorCode)
+		}
+		sum += end.Offset
+	}
+	if sum != records {
+		return fmt.Errorf("%s has %d records instead of %d", name, sum, records)
+	}
+	return nil
+}

@@ -56,6 +56,18 @@ func CreateTopic(address, name string, partitions int32, configs map[string]stri
 	return Topic{ID: created[0].TopicID, Partitions: partitions}, c.waitServing(name, partitions)
 }
 
+// DeleteTopic deletes a topic.
+func DeleteTopic(address, name string) error {
+	resp, err := askOnce(address, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: int32(patience.Milliseconds()), TopicNames: []string{name}})
+	if err != nil {
+		return err
+	}
+	if deleted := resp.(*kmsg.DeleteTopicsResponse).Topics; len(deleted) != 1 || deleted[0].ErrorCode != 0 {
+		return fmt.Errorf("delete topic %s: %+v", name, deleted)
+	}
+	return nil
+}
+
 // waitServing asks for the end offset of each partition until all answer: a
 // broker tells clients of a leader a moment before that one is ready.
 func (c *Conn) waitServing(name string, partitions int32) error {

@@ -50,6 +50,7 @@ func machineBusy() (time.Duration, error) {
 type moment struct {
 	wall                   time.Time
 	server, client, system time.Duration
+	compiler               time.Duration
 	switches               int64
 }
 
@@ -65,7 +66,12 @@ func now(pids []int) (moment, error) {
 		if err != nil {
 			return m, err
 		}
+		compiler, err := compilerTime(pid)
+		if err != nil {
+			return m, err
+		}
 		m.server, m.switches = m.server+cpu, m.switches+switches
+		m.compiler += compiler
 	}
 	var err error
 	if m.client, err = cpuTime(os.Getpid()); err != nil {
@@ -89,6 +95,16 @@ type Cost struct {
 	Client   time.Duration // CPU time of the caller's process
 	Foreign  float64       // CPUs that everything else kept busy
 	Switches int64         // context switches of threads that still live
+	Compiler time.Duration // the part of Server that a JVM's compilers took
+}
+
+// CompilerShare is the part of the server's CPU time that a JVM's compilers took.
+func (c Cost) CompilerShare() float64 { return c.Compiler.Seconds() / c.Server.Seconds() }
+
+// AddClient counts the CPU time of another process as the client's, and not as foreign.
+func (c *Cost) AddClient(cpu time.Duration) {
+	c.Client += cpu
+	c.Foreign = max(0, c.Foreign-cpu.Seconds()/c.Wall.Seconds())
 }
 
 // Open begins a window.
@@ -118,6 +134,7 @@ func (w *Window) Close() (Cost, error) {
 		Server:   end.server - w.begin.server,
 		Client:   end.client - w.begin.client,
 		Switches: end.switches - w.begin.switches,
+		Compiler: max(0, end.compiler-w.begin.compiler),
 	}
 	foreign := end.system - w.begin.system - c.Server - c.Client
 	c.Foreign = max(0, foreign.Seconds()/c.Wall.Seconds())

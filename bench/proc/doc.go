@@ -14,6 +14,7 @@
 // Files:
 //
 //	cpu.go     clocks, a window of time over a process
+//	compiler.go  the CPU time of a JVM's compilers
 //	memory.go  resident memory, context switches
 //	strace.go  system calls of a process, counted
 package proc

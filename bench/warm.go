@@ -1,0 +1,115 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"barnabas/bench/load"
+	"barnabas/bench/proc"
+	"barnabas/bench/traffic"
+	"barnabas/test/kit"
+)
+
+const (
+	// warmShare is the part of a JVM's CPU time that its compilers may take when it counts as warm.
+	warmShare = 0.05
+	// warmRounds bounds a warm-up.
+	warmRounds = 15
+	// promptDeletion keeps the topics of earlier workloads from filling the disk.
+	promptDeletion = "log.segment.delete.delay.ms=100"
+)
+
+// warmUp repeats a round of load until the server's compilers are quiet in one. Barnabas has none,
+// and so gets one round.
+func (s *side) warmUp(n *kit.Node, round func() error) error {
+	for i := range s.pick(warmRounds, 1) {
+		window, err := proc.Open(s.measured(n)...)
+		if err != nil {
+			return err
+		}
+		if err := round(); err != nil {
+			return err
+		}
+		cost, err := window.Close()
+		if err != nil || cost.CompilerShare() <= warmShare {
+			return err
+		}
+		logf("%s: compilers took %.0f%% of the CPU time in round %d of the warm-up", s.name, 100*cost.CompilerShare(), i+1)
+	}
+	return nil
+}
+
+// compilers is the evidence of how warm a JVM was in a measurement.
+func compilers(cost proc.Cost) reading {
+	return reading{what: "share of the JVM's compilers", unit: "% of CPU", value: 100 * cost.CompilerShare()}
+}
+
+// warmCluster returns the three nodes of this life. The first call starts them and warms them up.
+func (s *side) warmCluster() (*kit.Cluster, error) {
+	if s.cluster != nil {
+		return s.cluster, nil
+	}
+	c, err := s.startCluster(promptDeletion)
+	if err != nil {
+		return nil, err
+	}
+	return c, s.onTopic(16, func(name string, _ load.Topic) error {
+		flow, err := traffic.Start(c.Addresses(), name, 1)
+		if err != nil {
+			return err
+		}
+		defer flow.Close()
+		return s.warmUp(c.Nodes[0], func() error {
+			_, err := flow.OfferFor(5000, time.Duration(s.pick(20, 3))*time.Second)
+			return err
+		})
+	})
+}
+
+// onTopic gives work a new topic with three replicas, and deletes it afterwards.
+func (s *side) onTopic(partitions int32, work func(name string, topic load.Topic) error) error {
+	name := s.topicName()
+	topic, err := load.CreateReplicatedTopic(s.cluster.Addresses(), name, partitions)
+	if err != nil {
+		return err
+	}
+	if err := work(name, topic); err != nil {
+		return errors.Join(err, s.cluster.Crashed())
+	}
+	return s.deleteTopic(s.cluster.Nodes[0], name)
+}
+
+// deleteTopic waits until the files are gone, so that the next measurement does not pay for that.
+func (s *side) deleteTopic(n *kit.Node, name string) error {
+	if err := load.DeleteTopic(n.Address(), name); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(kit.Patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		left, err := s.logFiles(name)
+		if err != nil || len(left) == 0 {
+			unix.Sync()
+			return err
+		}
+	}
+	return fmt.Errorf("the files of the deleted topic %s are still there", name)
+}
+
+// logFiles returns the segments of a topic on all nodes of this life.
+func (s *side) logFiles(topic string) (files []string, err error) {
+	nodes := []*kit.Node{s.node}
+	if s.cluster != nil {
+		nodes = s.cluster.Nodes
+	}
+	for _, n := range nodes {
+		found, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-*", "*.log"))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, found...)
+	}
+	return files, nil
+}
