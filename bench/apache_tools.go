@@ -39,7 +39,7 @@ func (s *side) runTool(name, summary string, args ...string) ([]float64, proc.Co
 
 // warmThenMeasure repeats a run on the warm cluster until the JVMs have compiled what it needs, and
 // then once more for the result. Each has a new topic.
-func (s *side) warmThenMeasure(partitions int32, run func(name string, topic load.Topic) ([]reading, error)) (o outcome, err error) {
+func (s *side) warmThenMeasure(partitions int32, records int, run func(name string, topic load.Topic) ([]reading, error)) (o outcome, err error) {
 	c, err := s.warmCluster()
 	if err != nil {
 		return o, err
@@ -55,6 +55,9 @@ func (s *side) warmThenMeasure(partitions int32, run func(name string, topic loa
 		if err := s.warmUp(c.Nodes[0], once); err != nil {
 			return o, err
 		}
+	}
+	if err := s.willWrite(clusterNodes * records * toolRecordBytes); err != nil {
+		return o, err
 	}
 	err = once()
 	return o, err
@@ -74,7 +77,7 @@ func transferReadings(perSecond float64, records int, cost proc.Cost) []reading 
 func runProducerPerfTest(s *side) (outcome, error) {
 	records := s.pick(1_000_000, 100_000)
 	warm := records / 2 // for the tool's own JVM
-	return s.warmThenMeasure(clusterPartitions, func(name string, topic load.Topic) ([]reading, error) {
+	return s.warmThenMeasure(clusterPartitions, records, func(name string, topic load.Topic) ([]reading, error) {
 		got, cost, err := s.runTool("producer-perf-test", producerSummary, "--topic", name, "--throughput", "-1",
 			"--record-size", fmt.Sprint(toolRecordBytes), "--num-records", fmt.Sprint(records), "--warmup-records", fmt.Sprint(warm))
 		if err != nil {
@@ -124,6 +127,9 @@ func (s *side) readRepeatedly(read func(name string, records int) ([]reading, er
 		if err := s.warmUp(c.Nodes[0], once); err != nil {
 			return err
 		}
+		if err := s.willWrite(0); err != nil {
+			return err
+		}
 		return once()
 	})
 	return o, err
@@ -131,7 +137,7 @@ func (s *side) readRepeatedly(read func(name string, records int) ([]reading, er
 
 func runEndToEndLatency(s *side) (outcome, error) {
 	records := s.pick(10_000, 1_000)
-	return s.warmThenMeasure(1, func(name string, _ load.Topic) ([]reading, error) {
+	return s.warmThenMeasure(1, records, func(name string, _ load.Topic) ([]reading, error) {
 		got, cost, err := s.runTool("e2e-latency", latencySummary, "--topic", name, "--producer-acks", "all",
 			"--record-size", fmt.Sprint(toolRecordBytes), "--num-records", fmt.Sprint(records))
 		if err != nil {

@@ -30,7 +30,7 @@ func runCatchUp(s *side) (o outcome, err error) {
 	defer relaxCollector()()
 	err = s.onTopic(clusterPartitions, func(name string, topic load.Topic) error {
 		const batch = 128 << 10
-		filled, err := load.Produce{Topic: topic, Connections: clusterPartitions, InFlight: inFlight, Requests: s.pick(2e9, 3e8) / batch,
+		filled, err := load.Produce{Topic: topic, Connections: clusterPartitions, InFlight: inFlight, Requests: s.backlogBytes() / batch,
 			BatchBytes: batch, RecordBytes: traffic.RecordBytes, Acks: -1}.Run()
 		if err != nil {
 			return err
@@ -50,6 +50,8 @@ func runCatchUp(s *side) (o outcome, err error) {
 	return o, err
 }
 
+func (s *side) backlogBytes() int { return s.pick(2e9, 3e8) }
+
 func (s *side) catchUp(topic string, flow *traffic.Flow, backlog load.Consume) (outcome, error) {
 	n := s.cluster.Nodes[0]
 	var live traffic.Latency
@@ -67,7 +69,9 @@ func (s *side) catchUp(topic string, flow *traffic.Flow, backlog load.Consume) (
 	if err != nil {
 		return outcome{}, err
 	}
-	unix.Sync()
+	if err := s.willWrite(0); err != nil {
+		return outcome{}, err
+	}
 	calm, err := flow.OfferFor(liveRate, s.stepTime())
 	if err != nil {
 		return outcome{}, err
@@ -95,11 +99,7 @@ func (s *side) catchUp(topic string, flow *traffic.Flow, backlog load.Consume) (
 
 // fromDisk drops a topic from the page cache, and fails unless the disk supplies what read reads.
 func (s *side) fromDisk(topic string, read func() (load.Result, error)) (load.Result, error) {
-	files, err := s.logFiles(topic)
-	for _, file := range files {
-		err = errors.Join(err, evict(file))
-	}
-	if err != nil {
+	if err := errors.Join(s.evictTopic(topic), s.willWrite(s.backlogBytes())); err != nil {
 		return load.Result{}, err
 	}
 	before, err := s.diskReads()
@@ -126,6 +126,15 @@ func (s *side) diskReads() (sum int64, err error) {
 		sum += bytes
 	}
 	return sum, nil
+}
+
+// evictTopic drops a topic's segments from the page cache.
+func (s *side) evictTopic(topic string) error {
+	files, err := s.logFiles(topic)
+	for _, file := range files {
+		err = errors.Join(err, evict(file))
+	}
+	return err
 }
 
 func evict(file string) error {

@@ -3,11 +3,8 @@ package main
 import (
 	"errors"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
@@ -25,15 +22,15 @@ const (
 )
 
 // formatCluster makes three combined nodes the server of this life. None is started.
-func (s *side) formatCluster(settings ...string) (*kit.Cluster, error) {
+func (s *side) formatCluster() (*kit.Cluster, error) {
 	s.nodes++
-	c, err := kit.NewCluster(s.server, filepath.Join(s.root, strconv.Itoa(s.nodes)), kit.ClusterOptions{Combined: clusterNodes, Properties: slices.Concat(s.settings, settings)})
+	c, err := kit.NewCluster(s.server, filepath.Join(s.root, strconv.Itoa(s.nodes)), kit.ClusterOptions{Combined: clusterNodes, Properties: s.settings})
 	s.cluster = c
 	return c, err
 }
 
-func (s *side) startCluster(settings ...string) (*kit.Cluster, error) {
-	c, err := s.formatCluster(settings...)
+func (s *side) startCluster() (*kit.Cluster, error) {
+	c, err := s.formatCluster()
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +109,7 @@ func runClusterProduce(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	result, cost, bare, err := s.measureInTurns(c.Nodes[0], replicatingFloor, func(t target) (_ func() (load.Result, error), err error) {
+	result, cost, bare, err := s.measureInTurns(c.Nodes[0], replicatingFloor, clusterNodes*s.pick(1e9, 2e8), func(t target) (_ func() (load.Result, error), err error) {
 		l := closed
 		l.Topic, err = t.newTopic()
 		if err != nil {
@@ -129,7 +126,9 @@ func runClusterProduce(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	unix.Sync()
+	if err := s.willWrite(clusterNodes * s.pick(20, 4) * clusterRate * clusterBatch); err != nil {
+		return outcome{}, err
+	}
 	fixed := load.Paced{Topic: topic, Connections: clusterPartitions, Rate: clusterRate, BatchBytes: clusterBatch, RecordBytes: recordBytes, Acks: -1,
 		Duration: time.Duration(s.pick(20, 4)) * time.Second}
 	paced, _, err := measure(s, c.Nodes[0], func() (load.Result, error) {

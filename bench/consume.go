@@ -19,7 +19,7 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	result, cost, bare, err := s.measureInTurns(n, c.floor, func(t target) (func() (load.Result, error), error) {
+	result, cost, bare, err := s.measureInTurns(n, c.floor, 0, func(t target) (func() (load.Result, error), error) {
 		topic, err := t.newTopic()
 		if err != nil {
 			return nil, err
@@ -30,8 +30,8 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 			return nil, err
 		}
 		l := load.Consume{Address: t.address, Secure: login, Topic: topic, Connections: connections, FetchBytes: c.fetch, End: filled.Records / connections}
-		l.Bytes = int64(s.warmRequests(c.fetch)) * int64(c.fetch)
-		if _, err := l.Run(); err != nil {
+		l.Bytes = int64(min(s.pick(1e10, 2e8), s.pick(60_000, 10_000)*c.fetch))
+		if err := s.warmUpWith(n, l.Run); err != nil {
 			return nil, err
 		}
 		l.Bytes = int64(min(s.pick(4e9, 1e9), s.pick(30_000, 8_000)*c.fetch)) / turns
@@ -49,5 +49,6 @@ func (c consumeLoad) run(s *side) (outcome, error) {
 		{"broker CPU", "us/fetch", table.Goal{}, perRequest(cost.Server, result.Requests)},
 		{"client CPU", "CPU-s/GB", table.Goal{}, perGB(cost.Client, result.Bytes)},
 		{"rate", "MB/s", table.Goal{}, megabytes(result.Bytes) / result.Wall.Seconds()},
+		compilers(cost),
 	}}, nil
 }

@@ -61,6 +61,7 @@ func (l membersLoad) run(s *side) (outcome, error) {
 		{"heartbeats, broker CPU", "us/heartbeat", third, perRequest(beatCost.Server, beats.Requests)},
 		{"commits", "per second", table.Goal{}, float64(commits.Requests) / commits.Wall.Seconds()},
 		{"same, broker CPU", "us/commit", third, perRequest(commitCost.Server, commits.Requests)},
+		compilers(commitCost),
 	}}, nil
 }
 

@@ -1,10 +1,9 @@
 package main
 
 import (
+	"errors"
 	"runtime/debug"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"barnabas/bench/chart"
 	"barnabas/bench/load"
@@ -49,7 +48,7 @@ func (l curveLoad) run(s *side) (o outcome, err error) {
 			return err
 		}
 		defer flow.Close()
-		o, err = s.climb(flow)
+		o, err = s.climb(name, flow)
 		return err
 	})
 	return o, err
@@ -61,7 +60,7 @@ func relaxCollector() (restore func()) {
 	return func() { debug.SetGCPercent(before) }
 }
 
-func (s *side) climb(flow *traffic.Flow) (o outcome, err error) {
+func (s *side) climb(topic string, flow *traffic.Flow) (o outcome, err error) {
 	err = s.warmUp(s.cluster.Nodes[0], func() error {
 		_, err := flow.OfferFor(commonRate, s.stepTime())
 		return err
@@ -72,7 +71,7 @@ func (s *side) climb(flow *traffic.Flow) (o outcome, err error) {
 	var common step
 	highest := 0
 	for _, rate := range curveRates {
-		st, err := s.offer(flow, rate)
+		st, err := s.offer(topic, flow, rate)
 		if err != nil {
 			return o, err
 		}
@@ -103,9 +102,12 @@ func (s *side) climb(flow *traffic.Flow) (o outcome, err error) {
 
 func (s *side) stepTime() time.Duration { return time.Duration(s.pick(5, 1)) * time.Second }
 
-// offer measures one rate. No step pays for writing back the pages of the one before.
-func (s *side) offer(flow *traffic.Flow, rate int) (st step, err error) {
-	unix.Sync()
+// offer measures one rate. The records of the steps before leave the page cache, which bounds the memory of a curve.
+func (s *side) offer(topic string, flow *traffic.Flow, rate int) (st step, err error) {
+	seconds := int(s.stepTime().Seconds()) + 1
+	if err := errors.Join(s.evictTopic(topic), s.willWrite(clusterNodes*seconds*rate*traffic.RecordBytes)); err != nil {
+		return st, err
+	}
 	n := s.cluster.Nodes[0]
 	_, st.cost, err = s.window(n, func() (_ load.Result, err error) {
 		st.Latency, err = flow.OfferFor(rate, s.stepTime())

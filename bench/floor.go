@@ -39,8 +39,8 @@ type target struct {
 type preparer func(target) (turn func() (load.Result, error), err error)
 
 // measureInTurns measures a load on n. If there is a floor and n is Barnabas, the bare server
-// runs the same load in between, and bareCost is its CPU seconds per GB.
-func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total load.Result, cost proc.Cost, bareCost float64, err error) {
+// runs the same load in between, and bareCost is its CPU seconds per GB. Each server stores written bytes in all turns together.
+func (s *side) measureInTurns(n *kit.Node, kind floor, written int, prepare preparer) (total load.Result, cost proc.Cost, bareCost float64, err error) {
 	turn, err := prepare(target{address: n.Address(), newTopic: func() (load.Topic, error) {
 		if s.cluster != nil {
 			return load.CreateReplicatedTopic(s.cluster.Addresses(), s.topicName(), clusterPartitions)
@@ -51,6 +51,9 @@ func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total 
 		return total, cost, 0, err
 	}
 	if kind == noFloor || !s.ours {
+		if err := s.willWrite(written); err != nil {
+			return total, cost, 0, err
+		}
 		total, cost, err = measure(s, n, func() (sum load.Result, err error) {
 			for i := 0; i < turns && err == nil; i++ {
 				err = addTurn(&sum, turn)
@@ -65,7 +68,7 @@ func (s *side) measureInTurns(n *kit.Node, kind floor, prepare preparer) (total 
 	}
 	defer func() { err = errors.Join(err, b.stop()) }()
 	bareTurn, err := prepare(target{address: b.addresses[0], newTopic: b.newTopic})
-	err = errors.Join(err, s.waitQuiet())
+	err = errors.Join(err, s.willWrite(2*written), s.waitQuiet())
 	if err != nil {
 		return total, cost, 0, err
 	}

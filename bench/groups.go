@@ -54,13 +54,14 @@ func runGroups(s *side) (outcome, error) {
 		{"commits", "per second", table.Goal{}, float64(committed.Requests) / committed.Wall.Seconds()},
 		{"same, broker CPU", "us/commit", table.Goal{}, perRequest(commitCost.Server, committed.Requests)},
 		{"commits, p99", "ms", half, milliseconds(committed.Latencies.Percentile(0.99))},
+		compilers(commitCost),
 	}}, nil
 }
 
 // groupRounds warms the server up with rounds, then measures more of them.
 func (s *side) groupRounds(n *kit.Node, warm, measured int, round func(c *load.Conn, i int) error) (load.Result, proc.Cost, error) {
 	l := load.Calls{Address: n.Address(), Connections: groupMembers, Rounds: warm, Round: round}
-	if _, err := l.Run(); err != nil {
+	if err := s.warmUpWith(n, l.Run); err != nil {
 		return load.Result{}, proc.Cost{}, err
 	}
 	l.Rounds = measured

@@ -19,7 +19,10 @@ func (p pacedLoad) run(s *side) (outcome, error) {
 		return outcome{}, err
 	}
 	closed := load.Produce{Address: n.Address(), Connections: connections, InFlight: inFlight, BatchBytes: p.batch, RecordBytes: recordBytes, Acks: -1}
-	most, err := s.produceTo(closed, s.warmRequests(p.batch), nil)
+	if err := s.warmUpProducing(n, closed); err != nil {
+		return outcome{}, err
+	}
+	most, err := s.produceTo(closed, s.warmRequests(p.batch)/turns, nil)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -33,7 +36,10 @@ func (p pacedLoad) run(s *side) (outcome, error) {
 	l := load.Paced{Address: n.Address(), Topic: topic, Connections: connections, Rate: p.rate, BatchBytes: p.batch, RecordBytes: recordBytes, Acks: -1,
 		Duration: time.Duration(s.pick(20_000, 4_000)) * time.Millisecond}
 	var paced load.PacedResult
-	result, _, err := measure(s, n, func() (load.Result, error) {
+	if err := s.willWrite(int(l.Duration.Seconds()) * l.Rate * l.BatchBytes); err != nil {
+		return outcome{}, err
+	}
+	result, cost, err := measure(s, n, func() (load.Result, error) {
 		paced, err = l.Run()
 		return paced.Result, err
 	})
@@ -51,5 +57,6 @@ func (p pacedLoad) run(s *side) (outcome, error) {
 		{"p99.9", "ms", table.Goal{}, milliseconds(latencies.Percentile(0.999))},
 		{"longest", "ms", table.Goal{}, milliseconds(latencies.Percentile(1))},
 		{"client late, p99", "ms", table.Goal{}, milliseconds(paced.Late.Percentile(0.99))},
+		compilers(cost),
 	}}, nil
 }

@@ -32,7 +32,7 @@ func runLibrdkafkaProduce(s *side) (outcome, error) {
 	if err := os.WriteFile(file, bytes.Repeat(line, records), 0o600); err != nil {
 		return outcome{}, err
 	}
-	o, err := s.warmThenMeasure(clusterPartitions, func(name string, topic load.Topic) ([]reading, error) {
+	o, err := s.warmThenMeasure(clusterPartitions, records, func(name string, topic load.Topic) ([]reading, error) {
 		_, cost, err := s.runProgram(s.kcat(name, "-P", "-l", file))
 		if err != nil {
 			return nil, err

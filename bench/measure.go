@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
 	"barnabas/test/kit"
@@ -51,6 +53,26 @@ func (s *side) window(n *kit.Node, work func() (load.Result, error)) (load.Resul
 	cost, err := window.Close()
 	s.noisy = s.noisy || cost.Foreign > noisyAbove
 	return result, cost, err
+}
+
+// willWrite prepares the machine for a load that adds so many bytes to the page cache: without dirty
+// pages of earlier loads, and with a reserve of memory. That lasts until the next call or the workload's end.
+func (s *side) willWrite(bytes int) (err error) {
+	unix.Sync()
+	if err := s.releaseReserve(); err != nil {
+		return err
+	}
+	s.reserve, err = proc.NewReserve(bytes)
+	return err
+}
+
+func (s *side) releaseReserve() error {
+	r := s.reserve
+	s.reserve = nil
+	if r == nil {
+		return nil
+	}
+	return r.Close()
 }
 
 // startInWindow starts n in a window that begins with its process.

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+
 	"barnabas/bench/load"
 	"barnabas/bench/table"
 )
@@ -11,8 +13,7 @@ const (
 	recordBytes = 100
 )
 
-// warmBytes and warmRequests end a warm-up, whichever comes first: what Apache's
-// virtual machine needs to compile its hot paths. Ours gets the same.
+// warmRequests is the length of a round of a warm-up: 1 GB or 60,000 requests, whichever comes first.
 func (s *side) warmRequests(batch int) int {
 	bytes, requests := s.pick(1e9, 2e8), s.pick(60_000, 10_000)
 	return min(bytes/batch, requests)
@@ -34,20 +35,24 @@ func (p produceLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	result, cost, bare, err := s.measureInTurns(n, p.floor, func(t target) (_ func() (load.Result, error), err error) {
-		l := load.Produce{Address: t.address, Secure: login, Connections: connections, InFlight: inFlight,
-			Requests: s.warmRequests(p.batch), BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
-		if l.Topic, err = t.newTopic(); err != nil {
-			return nil, err
-		}
-		if _, err := l.Run(); err != nil {
-			return nil, err
-		}
-		l.Requests = min(s.pick(1e9, 2e8)/p.batch, s.pick(100_000, 15_000)) / turns
-		if p.batch >= 1<<20 {
-			l.Requests = s.pick(1e9, 5e8) / p.batch / turns
-		}
+	shape := load.Produce{Address: n.Address(), Secure: login, Connections: connections, InFlight: inFlight,
+		BatchBytes: p.batch, RecordBytes: recordBytes, Acks: p.acks}
+	if err := s.warmUpProducing(n, shape); err != nil {
+		return outcome{}, err
+	}
+	requests := min(s.pick(1e9, 2e8)/p.batch, s.pick(100_000, 15_000))
+	if p.batch >= 1<<20 {
+		requests = s.pick(1e9, 5e8) / p.batch
+	}
+	result, cost, bare, err := s.measureInTurns(n, p.floor, requests*p.batch, func(t target) (_ func() (load.Result, error), err error) {
+		l := shape
+		l.Address = t.address
+		l.Requests = requests / turns
 		l.Topic, err = t.newTopic()
+		if err != nil {
+			return nil, err
+		}
+		_, err = l.Run()
 		return l.Run, err
 	})
 	if err != nil {
@@ -59,6 +64,7 @@ func (p produceLoad) run(s *side) (outcome, error) {
 		{"context switches", "per request", table.Goal{}, float64(cost.Switches) / float64(result.Requests)},
 		{"client CPU", "us/request", table.Goal{}, perRequest(cost.Client, result.Requests)},
 		{"rate", "MB/s", p.rate, megabytes(result.Bytes) / result.Wall.Seconds()},
+		compilers(cost),
 	}}, nil
 }
 
@@ -84,10 +90,13 @@ func runFlush(s *side) (outcome, error) {
 	}
 	l := load.Produce{Address: n.Address(), Topic: topic, Connections: 16, InFlight: 1, BatchBytes: 16 << 10, RecordBytes: recordBytes, Acks: -1}
 	l.Requests = s.pick(2_000, 800)
-	if _, err := l.Run(); err != nil {
+	if err := errors.Join(s.warmUpProducing(n, l), s.warmUpWith(n, l.Run)); err != nil {
 		return outcome{}, err
 	}
 	l.Requests = s.pick(10_000, 3_000)
+	if err := s.willWrite(l.Requests * l.BatchBytes); err != nil {
+		return outcome{}, err
+	}
 	result, cost, err := measure(s, n, l.Run)
 	if err != nil {
 		return outcome{}, err
@@ -97,5 +106,6 @@ func runFlush(s *side) (outcome, error) {
 		{"p50", "ms", table.Goal{}, milliseconds(result.Latencies.Percentile(0.5))},
 		{"p99", "ms", table.Goal{RatioAtMost: 0.5}, milliseconds(result.Latencies.Percentile(0.99))},
 		{"broker CPU", "us/request", table.Goal{}, perRequest(cost.Server, result.Requests)},
+		compilers(cost),
 	}}, nil
 }

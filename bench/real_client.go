@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/bench/load"
@@ -16,7 +18,7 @@ type realClientLoad struct {
 }
 
 func (r realClientLoad) run(s *side) (outcome, error) {
-	n, err := s.runningWith(promptDeletion)
+	n, err := s.running()
 	if err != nil {
 		return outcome{}, err
 	}
@@ -25,6 +27,10 @@ func (r realClientLoad) run(s *side) (outcome, error) {
 		flood.Topic = s.topicName()
 		_, err := load.CreateTopic(n.Address(), flood.Topic, connections, nil)
 		return err
+	}
+	err = s.warmUpProducing(n, load.Produce{Address: n.Address(), Connections: connections, InFlight: inFlight, BatchBytes: 16 << 10, RecordBytes: recordBytes, Acks: -1})
+	if err != nil {
+		return outcome{}, err
 	}
 	err = s.warmUp(n, func() error {
 		if err := onNewTopic(); err != nil {
@@ -38,7 +44,7 @@ func (r realClientLoad) run(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	if err := onNewTopic(); err != nil {
+	if err := errors.Join(onNewTopic(), s.willWrite(flood.Records*traffic.RecordBytes)); err != nil {
 		return outcome{}, err
 	}
 	result, cost, err := measure(s, n, flood.Run)

@@ -35,9 +35,8 @@ func runShare(s *side) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	for _, l := range append(slices.Repeat([]load.Share{warm}, s.pick(40, 1)), queue) {
-		l.Consumers = 10
-		if _, err := runShareGroup(l, (*load.ShareGroup).Run); err != nil {
+	for _, round := range [][]load.Share{slices.Repeat([]load.Share{warm}, s.pick(10, 1)), {queue}} {
+		if err := s.warmUp(c.Nodes[0], func() error { return readByTenEach(round) }); err != nil {
 			return outcome{}, err
 		}
 	}
@@ -65,9 +64,21 @@ func runShare(s *side) (outcome, error) {
 			reading{what: name + "CPU of all nodes", unit: "ns/record", goal: third, value: 1000 * perRequest(cost.Server, result.Records)},
 			reading{what: name + "client CPU", unit: "ns/record", value: 1000 * perRequest(cost.Client, result.Records)},
 			reading{what: name + "time against the plain consumer", unit: "times", goal: table.Goal{OursAtMost: 2}, value: plain / rate},
-			reading{what: name + "time against the committing consumer", unit: "times", value: committing / rate})
+			reading{what: name + "time against the committing consumer", unit: "times", value: committing / rate},
+			reading{what: name + compilers(cost).what, unit: compilers(cost).unit, value: compilers(cost).value})
 	}
 	return outcome{readings: readings}, c.Crashed()
+}
+
+// readByTenEach has a new group of ten consumers read each queue.
+func readByTenEach(queues []load.Share) error {
+	for _, l := range queues {
+		l.Consumers = 10
+		if _, err := runShareGroup(l, (*load.ShareGroup).Run); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fillQueue writes batches to a new topic with one partition.
@@ -94,7 +105,7 @@ func runShareGroup(l load.Share, run func(*load.ShareGroup) (load.Result, error)
 }
 
 // measurePlain returns the rates of a consumer that fetches one batch at a time: without commits,
-// and with one after each fetch. Each load runs twice, and the second run counts.
+// and with one after each fetch.
 func (s *side) measurePlain(c *kit.Cluster, queue load.Share) (plain, committing float64, readings []reading, err error) {
 	size := load.BatchBytes(shareBatch, recordBytes)
 	l := load.Consume{Address: queue.Topic.Leaders[0], Topic: queue.Topic, Connections: 1, FetchBytes: size, End: queue.End, Bytes: queue.End / shareBatch * int64(size)}
@@ -106,7 +117,7 @@ func (s *side) measurePlain(c *kit.Cluster, queue load.Share) (plain, committing
 		{name: "plain consumer: ", run: l.Run},
 		{name: "committing consumer: ", run: func() (load.Result, error) { return l.RunCommitting("committing", queue.Name) }},
 	} {
-		if _, err := consumer.run(); err != nil {
+		if err := s.warmUpWith(c.Nodes[0], consumer.run); err != nil {
 			return 0, 0, nil, err
 		}
 		result, cost, err := s.window(c.Nodes[0], consumer.run)

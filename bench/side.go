@@ -12,6 +12,7 @@ import (
 	"sync"
 	"syscall"
 
+	"barnabas/bench/proc"
 	"barnabas/test/kit"
 )
 
@@ -44,6 +45,7 @@ type side struct {
 	profiles int          // that were taken of it
 	node     *kit.Node    // the one that lives
 	cluster  *kit.Cluster // or the cluster
+	reserve  *proc.Reserve
 
 	mu   sync.Mutex
 	pid  int  // guarded by mu; of the node that runs
@@ -52,7 +54,7 @@ type side struct {
 
 // newSides installs, builds and formats; what ours is compared with comes first.
 func newSides(root string, f flags) (both [2]*side, err error) {
-	ours := &side{flags: f, name: "Barnabas", server: &kit.Barnabas{Binary: f.binary}, root: filepath.Join(root, "ours"), ours: true}
+	ours := &side{flags: f, name: "Barnabas", server: &kit.Barnabas{Binary: f.binary}, root: filepath.Join(root, "ours"), ours: true, settings: []string{promptDeletion}}
 	if f.binary == "" {
 		logf("building Barnabas")
 		if ours.server, err = kit.BuildBarnabas(root); err != nil {
@@ -77,7 +79,7 @@ func newSides(root string, f flags) (both [2]*side, err error) {
 
 // rival is Apache Kafka, or another build of ours if that was asked for.
 func rival(root string, f flags) (*side, error) {
-	s := &side{flags: f, root: filepath.Join(root, "theirs")}
+	s := &side{flags: f, root: filepath.Join(root, "theirs"), settings: []string{promptDeletion}}
 	s.profile = "" // of ours only
 	if f.against != "" {
 		s.name, s.server, s.ours = "other build", &kit.Barnabas{Binary: f.against}, true
@@ -91,7 +93,7 @@ func rival(root string, f flags) (*side, error) {
 	apache.Heap, apache.JVM = "1g", startScript
 	s.name, s.server = "Apache Kafka", apache
 	if f.tuned {
-		s.name, s.settings = "Apache Kafka, tuned", tuned()
+		s.name, s.settings = "Apache Kafka, tuned", append(s.settings, tuned()...)
 	}
 	return s, nil
 }
@@ -106,6 +108,7 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) ([]outc
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
 		s.workload, s.noisy, s.profiles = w.name, false, 0
 		o, err := w.run(s)
+		err = errors.Join(err, s.releaseReserve())
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())
 		}

@@ -17,7 +17,7 @@ func runSmall(s *side) (outcome, error) {
 	}
 	l := load.Calls{Address: n.Address(), Connections: connections, Rounds: s.pick(60_000, 10_000),
 		Round: func(c *load.Conn, _ int) error { return c.EndOffset(name) }}
-	if _, err := l.Run(); err != nil {
+	if err := s.warmUpWith(n, l.Run); err != nil {
 		return outcome{}, err
 	}
 	l.Rounds = s.pick(200_000, 20_000)
@@ -30,5 +30,6 @@ func runSmall(s *side) (outcome, error) {
 		{"client CPU", "us/request", table.Goal{}, perRequest(cost.Client, result.Requests)},
 		{"rate", "per second", table.Goal{}, float64(result.Requests) / result.Wall.Seconds()},
 		{"p99", "ms", table.Goal{}, milliseconds(result.Latencies.Percentile(0.99))},
+		compilers(cost),
 	}}, nil
 }

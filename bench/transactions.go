@@ -60,7 +60,7 @@ func (t transactionLoad) run(s *side) (outcome, error) {
 		return err
 	}
 	l.Rounds, l.AtMost = s.pick(20_000, 800), 8*time.Second
-	if _, err := l.Run(); err != nil {
+	if err := s.warmUpWith(n, l.Run); err != nil {
 		return outcome{}, err
 	}
 	l.Rounds = s.pick(50_000, 1_600)
@@ -74,5 +74,6 @@ func (t transactionLoad) run(s *side) (outcome, error) {
 		{"same, client CPU", "us", table.Goal{}, perRequest(cost.Client, result.Requests)},
 		{"same, p50", "ms", table.Goal{}, milliseconds(result.Latencies.Percentile(0.5))},
 		{"same, p99", "ms", table.Goal{}, milliseconds(result.Latencies.Percentile(0.99))},
+		compilers(cost),
 	}}, nil
 }

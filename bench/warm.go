@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,7 +20,7 @@ const (
 	warmShare = 0.05
 	// warmRounds bounds a warm-up.
 	warmRounds = 15
-	// promptDeletion keeps the topics of earlier workloads from filling the disk.
+	// promptDeletion keeps the topics of warm-ups and earlier workloads from filling the disk.
 	promptDeletion = "log.segment.delete.delay.ms=100"
 )
 
@@ -43,6 +44,38 @@ func (s *side) warmUp(n *kit.Node, round func() error) error {
 	return nil
 }
 
+// warmUpWith is warmUp for a load that can run again as it is.
+func (s *side) warmUpWith(n *kit.Node, round func() (load.Result, error)) error {
+	return s.warmUp(n, func() error {
+		_, err := round()
+		return err
+	})
+}
+
+// warmUpProducing is warmUp with a new topic for each round. A JVM compiles a method after thousands of
+// calls, so large batches come only after small ones.
+func (s *side) warmUpProducing(n *kit.Node, l load.Produce) error {
+	for _, batch := range slices.Compact([]int{min(l.BatchBytes, 16<<10), l.BatchBytes}) {
+		l.BatchBytes = batch
+		l.Requests = s.warmRequests(batch)
+		err := s.warmUp(n, func() (err error) {
+			name := s.topicName()
+			l.Topic, err = load.CreateTopic(n.Address(), name, connections, nil)
+			if err != nil {
+				return err
+			}
+			if _, err := l.Run(); err != nil {
+				return err
+			}
+			return s.deleteTopic(n, name)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // compilers is the evidence of how warm a JVM was in a measurement.
 func compilers(cost proc.Cost) reading {
 	return reading{what: "share of the JVM's compilers", unit: "% of CPU", value: 100 * cost.CompilerShare()}
@@ -53,7 +86,7 @@ func (s *side) warmCluster() (*kit.Cluster, error) {
 	if s.cluster != nil {
 		return s.cluster, nil
 	}
-	c, err := s.startCluster(promptDeletion)
+	c, err := s.startCluster()
 	if err != nil {
 		return nil, err
 	}

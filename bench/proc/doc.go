@@ -15,6 +15,7 @@
 //
 //	cpu.go     clocks, a window of time over a process
 //	compiler.go  the CPU time of a JVM's compilers
+//	reserve.go memory for the page cache that the host has not taken back
 //	memory.go  resident memory, context switches
 //	strace.go  system calls of a process, counted
 package proc
