@@ -13,6 +13,7 @@ const (
 	smallFetchTopics     = 3
 	smallFetchPartitions = 8
 	smallFetchRack       = 64 // bytes
+	smallFetchClusterID  = 64 // bytes
 )
 
 // The Fetch versions that moved the replica id into a tagged field, and that added the
@@ -27,6 +28,7 @@ type SmallFetch struct {
 	Request    kmsg.FetchRequest
 	topics     [smallFetchTopics]kmsg.FetchRequestTopic
 	partitions [smallFetchPartitions]kmsg.FetchRequestTopicPartition
+	clusterID  string
 }
 
 // Decode does the work of Measure and Decode in one pass and without allocating. It takes a
@@ -109,12 +111,27 @@ func (f *SmallFetch) decodeEnd(b []byte) bool {
 		q.Rack = string(rack)
 	}
 	b = b[1+b[1]:]
-	if q.Version >= fetchReplicaState && len(b) >= 16 && string(b[:3]) == "\x01\x01\x0d" && b[15] == 0 { // one field, tag 1, 13 bytes
-		q.ReplicaState.ID = int32At(b[3:])
-		q.ReplicaState.Epoch = int64At(b[7:])
-		return true
+	return f.decodeTags(b[0], b[1:])
+}
+
+// decodeTags reads the cluster id and the replica state of a follower, if the request has them.
+func (f *SmallFetch) decodeTags(count byte, b []byte) bool {
+	q := &f.Request
+	// Tag 0, the size of the field, and the length of the string plus one, which is the same number.
+	if count > 0 && len(b) >= 3 && b[0] == 0 && b[1] == b[2] && b[1] >= 1 && b[1] <= smallFetchClusterID+1 && len(b) >= 2+int(b[1]) {
+		if id := b[3 : 2+b[1]]; string(id) != f.clusterID {
+			f.clusterID = string(id)
+		}
+		q.ClusterID = &f.clusterID
+		b = b[2+b[1]:]
+		count--
 	}
-	return b[0] == 0
+	if count > 0 && q.Version >= fetchReplicaState && len(b) >= 15 && string(b[:2]) == "\x01\x0d" && b[14] == 0 { // tag 1, 13 bytes
+		q.ReplicaState.ID = int32At(b[2:])
+		q.ReplicaState.Epoch = int64At(b[6:])
+		count--
+	}
+	return count == 0
 }
 
 func int32At(b []byte) int32 { return int32(binary.BigEndian.Uint32(b)) }

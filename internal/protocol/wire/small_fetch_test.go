@@ -23,6 +23,7 @@ func usualFetch(r *rand.Rand, version int16) *kmsg.FetchRequest {
 	follower := r.IntN(2) == 0
 	if follower {
 		q.ReplicaID = r.Int32()
+		q.ClusterID = random(r, nil, new(""), new("kitkitkitkitkitkitkitA"), new(strings.Repeat("c", smallFetchClusterID)))
 		if version >= fetchReplicaState {
 			q.ReplicaState.ID = r.Int32()
 			q.ReplicaState.Epoch = r.Int64()
@@ -97,7 +98,7 @@ func TestSmallFetchLeavesOtherRequestsToTheCodec(t *testing.T) {
 		"many topics": func(q *kmsg.FetchRequest) { q.Topics = []kmsg.FetchRequestTopic{one(1), one(1), one(1), one(1)} },
 		"partitions":  func(q *kmsg.FetchRequest) { q.Topics = []kmsg.FetchRequestTopic{one(5), one(4)} },
 		"forgotten":   func(q *kmsg.FetchRequest) { q.ForgottenTopics = make([]kmsg.FetchRequestForgottenTopic, 1) },
-		"cluster id":  func(q *kmsg.FetchRequest) { q.ClusterID = new("id") },
+		"long id":     func(q *kmsg.FetchRequest) { q.ClusterID = new(strings.Repeat("c", smallFetchClusterID+1)) },
 		"unknown tag": func(q *kmsg.FetchRequest) { q.UnknownTags.Set(7, nil) },
 	} {
 		q := kmsg.NewPtrFetchRequest()
