@@ -236,6 +236,7 @@ func (c *Conn) await() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	relaxed := false
+	watched := false
 	for !c.closed {
 		pause := time.Duration(0)
 		if !c.pause.IsZero() {
@@ -256,11 +257,26 @@ func (c *Conn) await() bool {
 			c.mu.Unlock()
 			c.in.idle()
 			c.mu.Lock()
+		case !watched && c.unordered > 0 && !c.stopping && len(c.in.pending()) == 0:
+			watched = true
+			c.mu.Unlock()
+			c.awaitBytes()
+			c.mu.Lock()
 		default:
 			c.waitLocked(pause)
 		}
 	}
 	return false
+}
+
+// awaitBytes waits for the client instead of for the response to its last request. Most clients send
+// nothing before they have that, so whoever responds need not wake the goroutine only for it to find
+// the socket empty. Nothing is read, and no memory is taken.
+func (c *Conn) awaitBytes() {
+	if plain, ok := c.transport.(*tcp); ok && c.park() {
+		plain.awaitReadable()
+		c.unpark()
+	}
 }
 
 // waitLocked waits for a signal, or for a time.

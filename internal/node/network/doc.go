@@ -19,6 +19,9 @@
 // by; only when that one sits in a read does a goroutine of its own take over,
 // one per connection, until the queue is written.
 //
+// While a request blocks a plain connection, its goroutine waits for the client's next bytes
+// without reading them, so the response wakes nobody.
+//
 // A connection that has been quiet for a second lets its goroutine go; a sentinel
 // watches the sockets of such connections and starts a new one. In a crowd of
 // connections, new ones do so at once.

@@ -13,6 +13,12 @@ import (
 
 func readSocket(fd int, b []byte) (int, error) { return socketCall(unix.SYS_RECVFROM, fd, b, 0) }
 
+func peekSocket(fd int) error {
+	var b [1]byte
+	_, err := socketCall(unix.SYS_RECVFROM, fd, b[:], unix.MSG_PEEK)
+	return err
+}
+
 func writeSocket(fd int, b []byte, flags int) (int, error) {
 	return socketCall(unix.SYS_SENDTO, fd, b, flags)
 }

@@ -23,6 +23,8 @@ type tcp struct {
 
 	// owned by the reader
 	reader  func(fd uintptr) bool
+	peeker  func(fd uintptr) bool
+	peeked  bool
 	lender  lender
 	readN   int
 	readErr error
@@ -52,7 +54,23 @@ func newTCP(conn *net.TCPConn) (*tcp, error) {
 	}
 	t := &tcp{conn: conn, raw: raw}
 	t.reader, t.writer = t.tryRead, t.tryWrite
+	t.peeker = t.peek
 	return t, nil
+}
+
+// awaitReadable returns when a read would not wait. It leaves an error or an interruption to that read.
+func (t *tcp) awaitReadable() {
+	t.peeked = false
+	_ = t.raw.Read(t.peeker) // the next read has the same error
+}
+
+// peek looks only once: the poller reports what arrives after that.
+func (t *tcp) peek(fd uintptr) bool {
+	if t.peeked {
+		return true
+	}
+	t.peeked = true
+	return peekSocket(int(fd)) != unix.EAGAIN
 }
 
 func (t *tcp) read(l lender) (int, error) {
