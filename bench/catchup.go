@@ -35,7 +35,7 @@ func runCatchUp(s *side) (o outcome, err error) {
 		if err != nil {
 			return err
 		}
-		flow, err := traffic.Start(c.Addresses(), name, 1)
+		flow, err := traffic.Start(c.Addresses(), name, filled.Records/clusterPartitions, 1)
 		if err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ func (l curveLoad) run(s *side) (o outcome, err error) {
 	}
 	defer relaxCollector()()
 	err = s.onTopic(l.partitions, func(name string, _ load.Topic) error {
-		flow, err := traffic.Start(c.Addresses(), name, l.groups)
+		flow, err := traffic.Start(c.Addresses(), name, 0, l.groups)
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,7 @@
 // prints one table. See README.md for how to run it and what each row means.
 //
 // A pair is one run of a workload on Apache Kafka and one on Barnabas right after
-// it, never both at once, each on a fresh folder, with the same client (this
+// it, never both at once, with the same client (this
 // process), the same requests and the same warm-up. The table shows medians over
 // pairs, and ratios that were taken inside pairs.
 //
@@ -11,7 +11,8 @@
 //	main.go       flags, the order of runs
 //	workload.go   the list of workloads, readings
 //	side.go       one of the two servers: folders, start, stop
-//	measure.go    warm-up, quiet, windows
+//	measure.go    quiet, windows, profiles
+//	topics.go     topics that are deleted after use
 //	produce.go    CPU of producing, commits with flush.messages=1
 //	consume.go    CPU of consuming
 //	floor.go      the bare server beside Barnabas in those two

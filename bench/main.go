@@ -140,7 +140,7 @@ func groups(chosen []workload, quick bool) [][]workload {
 	var all [][]workload
 	for _, w := range chosen {
 		at := slices.IndexFunc(all, func(group []workload) bool {
-			return (w.warm && group[0].warm) || (quick && w.shares && group[0].shares)
+			return (w.life != ownLife && w.life == group[0].life) || (quick && w.shares && group[0].shares)
 		})
 		if at < 0 {
 			at = len(all)

@@ -82,8 +82,8 @@ func TestEachPairGoesToTheTable(t *testing.T) {
 	}
 }
 
-func TestWarmWorkloadsShareOneCluster(t *testing.T) {
-	got := groups([]workload{{name: "a", warm: true}, {name: "b"}, {name: "c", warm: true}}, false)
+func TestWorkloadsOfOneLifeShareTheirServers(t *testing.T) {
+	got := groups([]workload{{name: "a", life: sharedCluster}, {name: "b", life: sharedNode}, {name: "c", life: sharedCluster}}, false)
 	if len(got) != 2 || len(got[0]) != 2 || got[0][1].name != "c" {
 		t.Errorf("%v", got)
 	}

@@ -39,7 +39,7 @@ func (r realClientLoad) run(s *side) (outcome, error) {
 		if _, err := flood.Run(); err != nil {
 			return err
 		}
-		return s.deleteTopic(n, flood.Topic)
+		return s.deleteTopic(flood.Topic)
 	})
 	if err != nil {
 		return outcome{}, err

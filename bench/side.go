@@ -107,12 +107,19 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) ([]outc
 		}
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
 		s.workload, s.noisy, s.profiles = w.name, false, 0
+		before := s.topics
 		o, err := w.run(s)
 		err = errors.Join(err, s.releaseReserve())
+		if err == nil && w.life != ownLife {
+			err = s.deleteTopics(before)
+		}
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())
 		}
 		o.noisy = s.noisy
+		for _, r := range o.readings { // the table comes hours later
+			logf("  %s: %.4g %s", r.what, r.value, r.unit)
+		}
 		outcomes = append(outcomes, o)
 	}
 	return outcomes, s.end()
@@ -209,8 +216,10 @@ func (s *side) interrupt() {
 // topicName is a name that this life's node has not seen.
 func (s *side) topicName() string {
 	s.topics++
-	return fmt.Sprintf("bench-%d", s.topics)
+	return nameOfTopic(s.topics)
 }
+
+func nameOfTopic(number int) string { return fmt.Sprintf("bench-%d", number) }
 
 // pick chooses an amount.
 func (s *side) pick(full, quick int) int {

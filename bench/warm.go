@@ -1,13 +1,8 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"barnabas/bench/load"
 	"barnabas/bench/proc"
@@ -20,8 +15,6 @@ const (
 	warmShare = 0.05
 	// warmRounds bounds a warm-up.
 	warmRounds = 15
-	// promptDeletion keeps the topics of warm-ups and earlier workloads from filling the disk.
-	promptDeletion = "log.segment.delete.delay.ms=100"
 )
 
 // warmUp repeats a round of load until the server's compilers are quiet in one. Barnabas has none,
@@ -67,7 +60,7 @@ func (s *side) warmUpProducing(n *kit.Node, l load.Produce) error {
 			if _, err := l.Run(); err != nil {
 				return err
 			}
-			return s.deleteTopic(n, name)
+			return s.deleteTopic(name)
 		})
 		if err != nil {
 			return err
@@ -91,7 +84,7 @@ func (s *side) warmCluster() (*kit.Cluster, error) {
 		return nil, err
 	}
 	return c, s.onTopic(16, func(name string, _ load.Topic) error {
-		flow, err := traffic.Start(c.Addresses(), name, 1)
+		flow, err := traffic.Start(c.Addresses(), name, 0, 1)
 		if err != nil {
 			return err
 		}
@@ -101,48 +94,4 @@ func (s *side) warmCluster() (*kit.Cluster, error) {
 			return err
 		})
 	})
-}
-
-// onTopic gives work a new topic with three replicas, and deletes it afterwards.
-func (s *side) onTopic(partitions int32, work func(name string, topic load.Topic) error) error {
-	name := s.topicName()
-	topic, err := load.CreateReplicatedTopic(s.cluster.Addresses(), name, partitions)
-	if err != nil {
-		return err
-	}
-	if err := work(name, topic); err != nil {
-		return errors.Join(err, s.cluster.Crashed())
-	}
-	return s.deleteTopic(s.cluster.Nodes[0], name)
-}
-
-// deleteTopic waits until the files are gone, so that the next measurement does not pay for that.
-func (s *side) deleteTopic(n *kit.Node, name string) error {
-	if err := load.DeleteTopic(n.Address(), name); err != nil {
-		return err
-	}
-	for deadline := time.Now().Add(kit.Patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		left, err := s.logFiles(name)
-		if err != nil || len(left) == 0 {
-			unix.Sync()
-			return err
-		}
-	}
-	return fmt.Errorf("the files of the deleted topic %s are still there", name)
-}
-
-// logFiles returns the segments of a topic on all nodes of this life.
-func (s *side) logFiles(topic string) (files []string, err error) {
-	nodes := []*kit.Node{s.node}
-	if s.cluster != nil {
-		nodes = s.cluster.Nodes
-	}
-	for _, n := range nodes {
-		found, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-*", "*.log"))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, found...)
-	}
-	return files, nil
 }

@@ -14,9 +14,18 @@ type workload struct {
 	name   string
 	about  string
 	shares bool // may run in one life of the server with others (-quick)
-	warm   bool // runs on the warm cluster, which such workloads share
+	life   life
 	run    func(s *side) (outcome, error)
 }
+
+// life names the servers that a workload shares with others, so that a JVM is warmed only once in each pair.
+type life int
+
+const (
+	ownLife life = iota
+	sharedNode
+	sharedCluster
+)
 
 // reading is one value of one run.
 type reading struct {
@@ -69,25 +78,25 @@ func workloads() []workload {
 	all := []workload{
 		{name: "start", about: "from the start of the process to the first acknowledged record", run: runStart},
 		{name: "idle", about: "memory ten seconds after the start", shares: true, run: runIdle},
-		{name: "produce-16k-acks1", about: "16 KiB batches, acks=1", shares: true, run: produceLoad{batch: 16 << 10, acks: 1, goal: third}.run},
-		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, run: produceLoad{batch: 16 << 10, acks: -1, goal: third, floor: completeFloor}.run},
-		{name: "produce-1k", about: "1 KiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 10, acks: -1, goal: third}.run},
-		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}, rate: table.Goal{RatioAtLeast: 1.2}, floor: completeFloor}.run},
-		{name: "franz-16k", about: "franz-go produces in batches of 16 KiB", run: realClientLoad{batch: 16 << 10, codec: kgo.NoCompression(), goal: 0.167}.run},
-		{name: "franz-1m", about: "franz-go produces in batches of 1 MB", run: realClientLoad{batch: 1e6, codec: kgo.NoCompression(), goal: 0.45}.run},
-		{name: "franz-zstd", about: "franz-go produces in batches of 16 KiB, with zstd", run: realClientLoad{batch: 16 << 10, codec: kgo.ZstdCompression(), goal: 0.125}.run},
-		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}, floor: leastFloor}.run},
-		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
-		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: leastFloor}.run},
-		{name: "consume-16k-complete", about: "the same, and the bare server's responses are complete", shares: true, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: completeFloor}.run},
+		{name: "produce-16k-acks1", about: "16 KiB batches, acks=1", shares: true, life: sharedNode, run: produceLoad{batch: 16 << 10, acks: 1, goal: third}.run},
+		{name: "produce-16k-all", about: "16 KiB batches, acks=all", shares: true, life: sharedNode, run: produceLoad{batch: 16 << 10, acks: -1, goal: third, floor: completeFloor}.run},
+		{name: "produce-1k", about: "1 KiB batches, acks=all", shares: true, life: sharedNode, run: produceLoad{batch: 1 << 10, acks: -1, goal: third}.run},
+		{name: "produce-1m", about: "1 MiB batches, acks=all", shares: true, life: sharedNode, run: produceLoad{batch: 1 << 20, acks: -1, goal: table.Goal{RatioAtMost: 0.6}, rate: table.Goal{RatioAtLeast: 1.2}, floor: completeFloor}.run},
+		{name: "franz-16k", about: "franz-go produces in batches of 16 KiB", shares: true, life: sharedNode, run: realClientLoad{batch: 16 << 10, codec: kgo.NoCompression(), goal: 0.167}.run},
+		{name: "franz-1m", about: "franz-go produces in batches of 1 MB", shares: true, life: sharedNode, run: realClientLoad{batch: 1e6, codec: kgo.NoCompression(), goal: 0.45}.run},
+		{name: "franz-zstd", about: "franz-go produces in batches of 16 KiB, with zstd", shares: true, life: sharedNode, run: realClientLoad{batch: 16 << 10, codec: kgo.ZstdCompression(), goal: 0.125}.run},
+		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, life: sharedNode, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}, floor: leastFloor}.run},
+		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, life: sharedNode, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
+		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, life: sharedNode, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: leastFloor}.run},
+		{name: "consume-16k-complete", about: "the same, and the bare server's responses are complete", shares: true, life: sharedNode, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: completeFloor}.run},
 		{name: "secure-produce-16k", about: "TLS, SCRAM and 10,000 ACLs: 16 KiB batches, acks=all", run: produceLoad{batch: 16 << 10, acks: -1, goal: half, secure: true}.run},
 		{name: "secure-consume-1m", about: "TLS, SCRAM and 10,000 ACLs: fetches of 1 MiB", run: consumeLoad{batch: 16 << 10, fetch: 1 << 20, goal: half, secure: true}.run},
-		{name: "syscalls-16k", about: "system calls, 16 KiB batches, acks=1", shares: true, run: runCalls},
+		{name: "syscalls-16k", about: "system calls, 16 KiB batches, acks=1", shares: true, life: sharedNode, run: runCalls},
 		{name: "memory-load", about: "memory after 16 connections have produced and consumed", shares: true, run: runMemoryAfterLoad},
 		{name: "memory-partitions", about: "memory that partitions take", run: runMemoryOfPartitions},
 		{name: "memory-connections", about: "memory that idle connections take", run: runMemoryOfConnections},
 		{name: "memory-arrivals", about: "memory two seconds after 5,000 connections have arrived", run: runMemoryOfArrivals},
-		{name: "small", about: "CPU of small requests (ListOffsets)", shares: true, run: runSmall},
+		{name: "small", about: "CPU of small requests (ListOffsets)", shares: true, life: sharedNode, run: runSmall},
 		{name: "groups", about: "members that join and leave, commits", run: runGroups},
 		{name: "members-1000", about: "1,000 members of one group of the consumer protocol", run: membersLoad{groups: 1, members: 1000}.run},
 		{name: "members-2000-groups", about: "2,000 groups of the consumer protocol, of one member each", run: membersLoad{groups: 2000, members: 1}.run},
@@ -97,10 +106,10 @@ func workloads() []workload {
 		{name: "partitions", about: "2,000 partitions: creation, memory, restarts with a record in each", run: runPartitions},
 		{name: "scale-cluster", about: "three nodes, 10,000 partitions: idle cost, failover, refill of a wiped node", run: runClusterPartitions},
 		{name: "scale-growth", about: "Barnabas alone: the costs of 100,000 partitions against those of 10,000", run: runGrowth},
-		{name: "flush", about: "16 producers, one partition, flush.messages=1", shares: true, run: runFlush},
+		{name: "flush", about: "16 producers, one partition, flush.messages=1", shares: true, life: sharedNode, run: runFlush},
 	}
 	for _, l := range []pacedLoad{{batch: 16 << 10, rate: 2000}, {batch: 1 << 10, rate: 2000}} {
-		all = append(all, workload{name: fmt.Sprintf("latency-%dk", l.batch>>10), shares: true, run: l.run,
+		all = append(all, workload{name: fmt.Sprintf("latency-%dk", l.batch>>10), shares: true, life: sharedNode, run: l.run,
 			about: fmt.Sprintf("%d KiB batches, acks=all, %d a second from 4 connections", l.batch>>10, l.rate)})
 	}
 	for _, variant := range []string{"clean", "killed"} {
@@ -109,17 +118,17 @@ func workloads() []workload {
 	}
 	return append(all,
 		workload{name: "cluster-start", about: "three nodes: start to the first record acknowledged by all, then idle memory", run: runClusterStart},
-		workload{name: "perf-produce", about: "three nodes: Apache Kafka's producer-perf-test", warm: true, run: runProducerPerfTest},
-		workload{name: "perf-consume", about: "three nodes: Apache Kafka's consumer-perf-test", warm: true, run: runConsumerPerfTest},
-		workload{name: "perf-e2e", about: "three nodes: Apache Kafka's e2e-latency", warm: true, run: runEndToEndLatency},
-		workload{name: "librdkafka-produce", about: "three nodes: kcat produces", warm: true, run: needingKcat(runLibrdkafkaProduce)},
-		workload{name: "librdkafka-consume", about: "three nodes: kcat consumes", warm: true, run: needingKcat(runLibrdkafkaConsume)},
-		workload{name: "curve-1p", about: "1 partition, 1 group", warm: true, run: curveLoad{partitions: 1, groups: 1}.run},
-		workload{name: "curve-16p", about: "16 partitions, 1 group", warm: true, run: curveLoad{partitions: 16, groups: 1}.run},
-		workload{name: "curve-100p", about: "100 partitions, 1 group", warm: true, run: curveLoad{partitions: 100, groups: 1}.run},
-		workload{name: "curve-fanout", about: "16 partitions, 3 groups", warm: true, run: curveLoad{partitions: 16, groups: 3}.run},
-		workload{name: "catch-up", about: "three nodes: a consumer reads from disk beside a producer and a tail reader", warm: true, run: runCatchUp},
-		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", warm: true, run: runClusterProduce},
+		workload{name: "perf-produce", about: "three nodes: Apache Kafka's producer-perf-test", life: sharedCluster, run: runProducerPerfTest},
+		workload{name: "perf-consume", about: "three nodes: Apache Kafka's consumer-perf-test", life: sharedCluster, run: runConsumerPerfTest},
+		workload{name: "perf-e2e", about: "three nodes: Apache Kafka's e2e-latency", life: sharedCluster, run: runEndToEndLatency},
+		workload{name: "librdkafka-produce", about: "three nodes: kcat produces", life: sharedCluster, run: needingKcat(runLibrdkafkaProduce)},
+		workload{name: "librdkafka-consume", about: "three nodes: kcat consumes", life: sharedCluster, run: needingKcat(runLibrdkafkaConsume)},
+		workload{name: "curve-1p", about: "1 partition, 1 group", life: sharedCluster, run: curveLoad{partitions: 1, groups: 1}.run},
+		workload{name: "curve-16p", about: "16 partitions, 1 group", life: sharedCluster, run: curveLoad{partitions: 16, groups: 1}.run},
+		workload{name: "curve-100p", about: "100 partitions, 1 group", life: sharedCluster, run: curveLoad{partitions: 100, groups: 1}.run},
+		workload{name: "curve-fanout", about: "16 partitions, 3 groups", life: sharedCluster, run: curveLoad{partitions: 16, groups: 3}.run},
+		workload{name: "catch-up", about: "three nodes: a consumer reads from disk beside a producer and a tail reader", life: sharedCluster, run: runCatchUp},
+		workload{name: "cluster-produce", about: "three nodes, three replicas, acks=all, 16 KiB batches: CPU, then latency", life: sharedCluster, run: runClusterProduce},
 		workload{name: "cluster-failover", about: "three nodes: produce pause after kill -9, a silent leader and a rolling restart", run: runClusterFailover},
 		workload{name: "share", about: "three nodes, one partition: 1, 10 and 100 share consumers, and a plain one", run: runShare},
 	)

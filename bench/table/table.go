@@ -76,12 +76,18 @@ func (t *Table) Print(w io.Writer) error {
 		if t.NoGoals || t.Alone && goal.OursAtMost == 0 {
 			goal = Goal{}
 		}
+		if len(l.ratios) == 0 && goal.OursAtMost == 0 {
+			goal = Goal{} // the other side has only zeros
+		}
 		if i > 0 && t.lines[i-1].Workload == workload {
 			workload = ""
 		}
 		theirs, ours, ratio := summarize(l.theirs), summarize(l.ours), summarize(l.ratios)
 		cells = append(cells, []string{workload, l.What, number(theirs.median), number(ours.median), number(ratio.median),
 			number(ratio.low) + "-" + number(ratio.high), l.Unit, goal.judge(ratio, ours), fmt.Sprint(len(l.ours)), fmt.Sprint(l.noisy)})
+		if len(l.ratios) == 0 {
+			copy(cells[i+1][4:], []string{"none", ""})
+		}
 		if withBare {
 			cells[i+1] = append(cells[i+1], l.bareCells()...)
 		}

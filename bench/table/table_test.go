@@ -50,3 +50,12 @@ func TestMedianOfAnEvenNumberIsBetween(t *testing.T) {
 		t.Error(s)
 	}
 }
+
+func TestARowWithoutARatioHasNoVerdict(t *testing.T) {
+	var table Table
+	table.Add(Row{Workload: "w", Goal: Goal{RatioAtLeast: 3}}, 0, 5, false)
+	var out strings.Builder
+	if err := table.Print(&out); err != nil || strings.Contains(out.String(), "MISSED") || !strings.Contains(out.String(), "| none ") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}

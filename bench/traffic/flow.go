@@ -77,10 +77,10 @@ func (t *tally) add(value []byte, now time.Duration) {
 	}
 }
 
-// Start connects, and returns once every group has received a record. The groups ignore what the
-// topic holds already. The producer has the settings of the OpenMessaging benchmark: idempotence,
+// Start connects, and returns once every group has received a record. The groups begin at the
+// offset end, at which every partition must end. The producer has the settings of the OpenMessaging benchmark: idempotence,
 // acks=all, a linger of 1 ms and batches of 128 KiB. The consumers commit every 5 s.
-func Start(brokers []string, topic string, groups int) (*Flow, error) {
+func Start(brokers []string, topic string, end int64, groups int) (*Flow, error) {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerLinger(time.Millisecond), kgo.ProducerBatchMaxBytes(128<<10), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.MaxBufferedRecords(bufferBytes/RecordBytes), kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())
@@ -89,7 +89,7 @@ func Start(brokers []string, topic string, groups int) (*Flow, error) {
 	}
 	f := &Flow{producer: producer, epoch: time.Now()}
 	for group := range groups {
-		r, err := startReader(brokers, topic, fmt.Sprint(topic, "-", group), f.epoch)
+		r, err := startReader(brokers, topic, fmt.Sprint(topic, "-", group), end, f.epoch)
 		if err != nil {
 			f.Close()
 			return nil, err

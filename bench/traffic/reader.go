@@ -19,10 +19,10 @@ type reader struct {
 	got tally // guarded by mu
 }
 
-// startReader reads the records that are written after epoch.
-func startReader(brokers []string, topic, group string, epoch time.Time) (*reader, error) {
+// startReader reads each partition from an offset on.
+func startReader(brokers []string, topic, group string, from int64, epoch time.Time) (*reader, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(epoch.UnixMilli())), kgo.FetchMaxWait(500*time.Millisecond), kgo.DisableClientMetrics())
+		kgo.ConsumeResetOffset(kgo.NewOffset().At(from)), kgo.FetchMaxWait(500*time.Millisecond), kgo.DisableClientMetrics())
 	if err != nil {
 		return nil, err
 	}
@@ -56,9 +56,12 @@ func (r *reader) take(fetches kgo.Fetches, now time.Duration) {
 
 // await returns the tally once it has so many records or an error, and starts a new one.
 func (r *reader) await(records int) tally {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
 		r.mu.Lock()
 		got := r.got
+		if time.Now().After(deadline) {
+			got.err = errors.New("gave up waiting for the server")
+		}
 		done := got.count >= records || got.err != nil
 		if done {
 			r.got = tally{}
@@ -68,7 +71,6 @@ func (r *reader) await(records int) tally {
 			return got
 		}
 	}
-	return tally{err: errors.New("gave up waiting for the server")}
 }
 
 func (r *reader) close() {

@@ -12,7 +12,7 @@ import (
 
 func TestEachGroupGetsEachRecordOnce(t *testing.T) {
 	node := kafkatest.Start(t, kafkatest.Topic("t", 3))
-	flow, err := Start([]string{node.Addr()}, "t", 2)
+	flow, err := Start([]string{node.Addr()}, "t", 0, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
