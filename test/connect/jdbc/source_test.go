@@ -45,6 +45,7 @@ func TestEachModeResumesAtEveryMarkWithEachRowOnce(t *testing.T) {
 					d.must(source.Close())
 					worker.Crash(marks)
 				}
+				offset := maps.Clone(offset)
 				if mode == "incrementing" { // history_test.go covers these keys
 					for key, value := range worker.Committed(partition) {
 						if key == "server" || key == "database" || key == "timeline" || key == "lsn" {
