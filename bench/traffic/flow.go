@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,6 +125,7 @@ func (f *Flow) OfferFor(rate int, span time.Duration) (Latency, error) {
 func (f *Flow) Offer(rate int, during func() error) (Latency, error) {
 	start := time.Since(f.epoch)
 	var end atomic.Int64
+	end.Store(math.MaxInt64) // until during returns
 	ended := make(chan error, 1)
 	go func() {
 		time.Sleep(lead)
@@ -132,16 +134,14 @@ func (f *Flow) Offer(rate int, during func() error) (Latency, error) {
 		ended <- err
 	}()
 	sent := 0
-	for now := start; ; sent++ {
-		due := start + time.Duration(sent)*time.Second/time.Duration(rate)
-		if last := time.Duration(end.Load()); last > 0 && due > last {
-			break
-		}
+	now := start
+	for due := start; due <= time.Duration(end.Load()); due = start + time.Duration(sent)*time.Second/time.Duration(rate) {
 		if due > now {
 			time.Sleep(due - time.Since(f.epoch))
 			now = time.Since(f.epoch)
 		}
 		f.send(header{due: due, measured: due >= start+lead})
+		sent++
 	}
 	latency, err := f.collect(sent)
 	return latency, errors.Join(<-ended, err)
