@@ -10,6 +10,7 @@
 //
 //	main.go       flags, the order of runs
 //	workload.go   the list of workloads, readings
+//	journal.go    the finished pairs, and the file that keeps them
 //	side.go       one of the two servers: folders, start, stop
 //	measure.go    quiet, windows, profiles
 //	topics.go     topics that are deleted after use

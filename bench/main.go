@@ -25,6 +25,7 @@ type flags struct {
 	settle  time.Duration
 	profile string
 	chart   string
+	results string
 	binary  string
 	against string
 	tuned   bool
@@ -45,6 +46,7 @@ func main() {
 	flag.DurationVar(&f.settle, "settle", 0, "how long to wait before each measurement for others to leave the machine alone")
 	flag.StringVar(&f.profile, "profile", "", "folder for CPU profiles of Barnabas under each load, taken after the measurement")
 	flag.StringVar(&f.chart, "chart", "", "SVG file for the curves of the workloads curve-*")
+	flag.StringVar(&f.results, "results", "", "file that keeps each finished pair; a later run of the same build adds the pairs that are missing, and prints all")
 	flag.StringVar(&f.binary, "binary", "", "the Barnabas to run (default: built from the tree)")
 	flag.StringVar(&f.against, "against", "", "another build of Barnabas to run in Apache Kafka's place")
 	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice and as many threads as there are processors here")
@@ -92,10 +94,19 @@ func run(ctx context.Context, f flags) (err error) {
 			s.interrupt()
 		}
 	})()
+	setup, err := setupOf(both)
+	if err != nil {
+		return err
+	}
+	done, err := openJournal(f.results, setup)
+	if err != nil {
+		return err
+	}
 	results := table.Table{Theirs: both[0].name, Ours: both[1].name, NoGoals: f.against != "", Alone: f.alone}
 	curves := chart.Chart{Theirs: both[0].name, Ours: both[1].name}
 	began := time.Now()
-	runErr := runPairs(ctx, f, both, chosen, &results, &curves)
+	runErr := runPairs(ctx, f, both, chosen, done)
+	done.report(chosen, &results, &curves)
 	if ctx.Err() != nil {
 		runErr = errors.Join(errors.New("interrupted"), runErr)
 	}
@@ -108,31 +119,32 @@ func run(ctx context.Context, f flags) (err error) {
 
 // runPairs goes through all workloads once per pair, so that the pairs of a
 // workload are spread over the whole time.
-func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, results *table.Table, curves *chart.Chart) error {
+// A workload that fails does not stop the others.
+func runPairs(ctx context.Context, f flags, both [2]*side, chosen []workload, done *journal) (err error) {
 	for pair := range f.pairs {
-		for _, group := range groups(chosen, f.quick) {
-			var outcomes [2][]outcome
-			for i, s := range both {
-				if f.alone && i == 0 {
-					continue
-				}
-				var err error
-				if outcomes[i], err = s.runGroup(ctx, group, pair); err != nil {
-					return err
-				}
+		for _, group := range groups(done.lacking(chosen, pair+1), f.quick) {
+			if ctx.Err() != nil {
+				return err
 			}
-			if f.alone {
-				outcomes[0] = outcomes[1]
-			}
-			for i, w := range group {
-				w.addTo(results, outcomes[0][i], outcomes[1][i])
-				if outcomes[1][i].curve != nil {
-					curves.Add(w.about, outcomes[0][i].curve, outcomes[1][i].curve)
-				}
-			}
+			err = errors.Join(err, runPair(ctx, both, group, pair, done))
 		}
 	}
-	return nil
+	return err
+}
+
+// runPair runs a group on one side, and what it has finished on the other.
+func runPair(ctx context.Context, both [2]*side, group []workload, pair int, done *journal) error {
+	group, theirs, err := both[0].runGroup(ctx, group, pair)
+	ours := theirs
+	if both[1] != both[0] {
+		var ourErr error
+		group, ours, ourErr = both[1].runGroup(ctx, group, pair)
+		err = errors.Join(err, ourErr)
+	}
+	for _, w := range group {
+		err = errors.Join(err, done.add(w.name, theirs[w.name], ours[w.name]))
+	}
+	return err
 }
 
 // groups says which workloads share one life of a server.
@@ -151,8 +163,7 @@ func groups(chosen []workload, quick bool) [][]workload {
 	return all
 }
 
-// machine says what the figures were measured on.
-func machine() string {
+func processors() string {
 	model := "unknown processor"
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		if _, rest, ok := strings.Cut(string(b), "model name\t: "); ok {
@@ -160,6 +171,11 @@ func machine() string {
 		}
 		model = fmt.Sprintf("%d x %s", strings.Count(string(b), "processor\t:"), model)
 	}
+	return model
+}
+
+// machine says what the figures were measured on.
+func machine() string {
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		kernel = []byte("unknown")
@@ -169,7 +185,7 @@ func machine() string {
 		congestion = []byte("unknown")
 	}
 	return fmt.Sprintf("machine: %s, Linux %s, loopback TCP with %s, %s",
-		model, strings.TrimSpace(string(kernel)), strings.TrimSpace(string(congestion)), time.Now().Format(time.DateOnly))
+		processors(), strings.TrimSpace(string(kernel)), strings.TrimSpace(string(congestion)), time.Now().Format(time.DateOnly))
 }
 
 // choose returns the workloads whose names begin with one of a list.

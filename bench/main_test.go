@@ -64,9 +64,11 @@ func TestEachPairGoesToTheTable(t *testing.T) {
 	both := [2]*side{{name: "A"}, {name: "B"}}
 	ws := []workload{fake("one", map[string]float64{"A": 4, "B": 2}), fake("two", map[string]float64{"A": 1, "B": 3})}
 	results := table.Table{Theirs: "A", Ours: "B"}
-	if err := runPairs(context.Background(), flags{pairs: 2}, both, ws, &results, &chart.Chart{}); err != nil {
+	var done journal
+	if err := runPairs(context.Background(), flags{pairs: 2}, both, ws, &done); err != nil {
 		t.Fatal(err)
 	}
+	done.report(ws, &results, &chart.Chart{})
 	want := []string{"one A", "one B", "two A", "two B", "one A", "one B", "two A", "two B"}
 	if !slices.Equal(order, want) {
 		t.Error(order)

@@ -98,31 +98,40 @@ func rival(root string, f flags) (*side, error) {
 	return s, nil
 }
 
-// runGroup runs workloads in one life of the server.
-func (s *side) runGroup(ctx context.Context, group []workload, pair int) ([]outcome, error) {
-	var outcomes []outcome
+// runGroup runs workloads in one life of the server, and returns those that it has finished.
+// After a failure the next workload begins a new life.
+func (s *side) runGroup(ctx context.Context, group []workload, pair int) (finished []workload, outcomes map[string]outcome, failures error) {
+	outcomes = map[string]outcome{}
 	for _, w := range group {
-		if err := ctx.Err(); err != nil {
-			return nil, err
+		if ctx.Err() != nil {
+			break
 		}
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
-		s.workload, s.noisy, s.profiles = w.name, false, 0
-		before := s.topics
-		o, err := w.run(s)
-		err = errors.Join(err, s.releaseReserve())
-		if err == nil && w.life != ownLife {
-			err = s.deleteTopics(before)
-		}
+		o, err := s.runWorkload(w)
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())
+			logf("  failed: %v", err)
+			failures = errors.Join(failures, fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())
+			continue
 		}
-		o.noisy = s.noisy
 		for _, r := range o.readings { // the table comes hours later
 			logf("  %s: %.4g %s", r.what, r.value, r.unit)
 		}
-		outcomes = append(outcomes, o)
+		finished = append(finished, w)
+		outcomes[w.name] = o
 	}
-	return outcomes, s.end()
+	return finished, outcomes, errors.Join(failures, s.end())
+}
+
+func (s *side) runWorkload(w workload) (outcome, error) {
+	s.workload, s.noisy, s.profiles = w.name, false, 0
+	before := s.topics
+	o, err := w.run(s)
+	err = errors.Join(err, s.releaseReserve())
+	if err == nil && w.life != ownLife {
+		err = s.deleteTopics(before)
+	}
+	o.noisy = s.noisy
+	return o, err
 }
 
 // prepare is a stopped node with a fresh folder that isn't formatted.
