@@ -282,5 +282,8 @@ func TestTakeoverFromDebezium(t *testing.T) {
 
 	d.insert("ops.signals", `{"type": "execute-snapshot", "data": {"data-collections": ["shop.orders"], "additional-conditions": [{"data-collection": "shop.orders", "filter": "{_id: {$ne: 3}}"}]}}`)
 	k = takeOver(t, config, next(hasKey("2")))
-	k.await("r1 r2 r4 r5")
+	k.await("r5")
+	// Debezium's watermarks are changes of the signal collection, and may arrive between two chunks.
+	k.Records = slices.DeleteFunc(k.Records, func(r connect.Record) bool { return r.Topic == "p.ops.signals" })
+	k.expect("r1 r2 r4 r5")
 }
