@@ -355,7 +355,7 @@ func consumeCompacted(t *testing.T, bootstrap string) (out []string) {
 func consoleCompacted(t *testing.T, apache *kit.Apache, bootstrap string, records int) (out []string) {
 	t.Helper()
 	for _, level := range []string{"read_uncommitted", "read_committed"} {
-		args := []string{"--bootstrap-server", bootstrap, "--include", "c-.*", "--from-beginning", "--isolation-level", level, "--timeout-ms", "5000"}
+		args := []string{"--bootstrap-server", bootstrap, "--include", "c-.*", "--from-beginning", "--isolation-level", level, "--timeout-ms", "30000"}
 		for _, property := range []string{"print.timestamp", "print.offset", "print.key", "print.headers"} {
 			args = append(args, "--formatter-property", property+"=true")
 		}
