@@ -114,6 +114,7 @@ func exchangeBegin(s *Session) {
 	c.Send(beat(1, "mixed", "n", 0, topicsOf(t)))
 	classic := joinClassic("mixed", "classic", nil, t)
 	classic.SessionTimeoutMillis = 600_000
+	classic.RebalanceTimeoutMillis = 600_000 // it never syncs
 	c.Send(classic)
 	for _, g := range exchangedGroups {
 		c.Send(describeConsumers(1, g))
