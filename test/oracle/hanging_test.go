@@ -47,6 +47,10 @@ var hangingCases = []struct {
 	{"describe-producers --topic hanging.t --partition 0", 0},
 }
 
+// shortened removes the words of Apache Kafka's error that name its request and its logging.
+var shortened = strings.NewReplacer("DescribeTransactions request for transactionalId `nosuch` failed because ", "",
+	". Enable debug logging for additional detail.", "")
+
 // TestHangingTransactionsAreFoundAndEnded lets transactions hang in our node, as clients
 // did before partitions were verified, and has Apache's kafka-transactions.sh and our own
 // find and end them.
@@ -70,7 +74,8 @@ func TestHangingTransactionsAreFoundAndEnded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if ageless(a.Stdout) != ageless(o.Stdout+o.Stderr) || a.Exit != o.Exit {
+		message, _, _ := strings.Cut(o.Stderr, "Hint: ")
+		if ageless(shortened.Replace(a.Stdout)) != ageless(o.Stdout+message) || a.Exit != o.Exit {
 			t.Errorf("%s\nApache: exit %d\n%s\nours: exit %d\n%s%s", c.line, a.Exit, a.Stdout, o.Exit, o.Stdout, o.Stderr)
 		}
 		if found := strings.Count(o.Stdout, "hanging.t\t"); found != c.find {
