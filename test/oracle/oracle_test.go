@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -99,7 +100,7 @@ func runSequence(n *kit.Node, s sequence) (tr *Transcript, err error) {
 		if r := recover(); r != nil {
 			f, ok := r.(failure)
 			if !ok {
-				panic(r)
+				f.err = fmt.Errorf("panic: %v\n%s", r, debug.Stack()) // fails this test, and not all later ones
 			}
 			err = f.err
 		}
