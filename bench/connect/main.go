@@ -1,7 +1,7 @@
 // Command connect compares the Connect worker with Apache Kafka's on one Barnabas broker.
 //
 // Both workers get the same connector configuration, and their output is verified.
-// docs/reference/benchmarks.md describes each row.
+// README.md describes each row.
 //
 // Files:
 //

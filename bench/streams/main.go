@@ -1,7 +1,7 @@
 // Command streams compares package streams with Kafka Streams on one Barnabas broker.
 //
 // Each application runs in a process of its own, under exactly-once, on the same input topics.
-// Its output is compared with a model. docs/reference/benchmarks.md describes each row.
+// Its output is compared with a model. README.md describes each row.
 //
 // Files:
 //
