@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -53,6 +54,9 @@ func StartWorker(t Test, s Server, dir string, o WorkerOptions) (*Worker, error)
 	return w, w.Start()
 }
 
+// polling matches the log lines of GET requests. A test that waits makes thousands, which would hide the cause of its failure.
+var polling = regexp.MustCompile(`(?m)^.* msg=request .* method=GET .*\n`)
+
 // NewWorker prepares a worker on a free port, with its files in dir. The process is killed when the
 // test ends, and a failed test shows the end of its log.
 func NewWorker(t Test, s Server, dir string, o WorkerOptions) (*Worker, error) {
@@ -67,6 +71,7 @@ func NewWorker(t Test, s Server, dir string, o WorkerOptions) (*Worker, error) {
 			t.Error(err)
 		}
 		if b, err := os.ReadFile(w.LogFile()); t.Failed() && err == nil {
+			b = polling.ReplaceAll(b, nil)
 			t.Logf("log of the worker at %s:\n%s", w.URL, b[max(0, len(b)-shownOfLog):])
 		}
 	})
