@@ -19,7 +19,7 @@ import (
 
 var (
 	scale    = flag.Float64("scale", 1, "multiplies bytes, segments, readers and durations; do not quote results below 1")
-	rounds   = flag.Int("rounds", 3, "pairs of the figures that vary most")
+	rounds   = flag.Int("rounds", 3, "pairs of each figure")
 	only     = flag.String("only", "off,latency,upload,cold,read,apache,readers,catalog,replica,restore", "the workloads; apache is a part of read")
 	program  = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
 	baseline = flag.String("baseline", "", "a Barnabas without tiered storage; the workload off is skipped without it")
@@ -28,6 +28,8 @@ var (
 type workload struct {
 	name string
 	run  func(*trial) error
+	// onePair says that a run gives one pair, and not one for each round.
+	onePair bool
 }
 
 func workloads() []workload {
@@ -37,10 +39,10 @@ func workloads() []workload {
 		{name: "upload", run: (*trial).upload},
 		{name: "cold", run: (*trial).cold},
 		{name: "read", run: (*trial).read},
-		{name: "readers", run: (*trial).readers},
-		{name: "catalog", run: (*trial).catalog},
-		{name: "replica", run: (*trial).replica},
-		{name: "restore", run: (*trial).restore},
+		{name: "readers", run: (*trial).readers, onePair: true},
+		{name: "catalog", run: (*trial).catalog, onePair: true},
+		{name: "replica", run: (*trial).replica, onePair: true},
+		{name: "restore", run: (*trial).restore, onePair: true},
 	}
 }
 
@@ -93,7 +95,14 @@ func run() (err error) {
 	}
 	results := &table.Table{Theirs: "bound", Ours: "Barnabas"}
 	for _, w := range workloads() {
-		if selected(w.name) {
+		if !selected(w.name) {
+			continue
+		}
+		runs := 1
+		if w.onePair {
+			runs = *rounds
+		}
+		for range runs {
 			t := &trial{name: w.name, dir: filepath.Join(dir, w.name), server: server, results: results}
 			err = errors.Join(err, t.run(w))
 		}
