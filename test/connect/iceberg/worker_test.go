@@ -30,7 +30,9 @@ type platform struct {
 
 func startPlatform(t *testing.T, workers int) *platform {
 	long(t)
-	p := &platform{t: t, broker: kafkatest.Start(t, kafkatest.Topic("in", partitions), kafkatest.Config("group.min.session.timeout.ms", "1000"))}
+	// The sink's consumer would create a deleted topic again, before the test does.
+	p := &platform{t: t, broker: kafkatest.Start(t, kafkatest.Topic("in", partitions), kafkatest.Config("group.min.session.timeout.ms", "1000"),
+		kafkatest.Config("auto.create.topics.enable", "false"))}
 	binary, err := kit.BuildBarnabas(t.TempDir())
 	check(t, err)
 	for range workers {
