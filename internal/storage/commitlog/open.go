@@ -372,7 +372,8 @@ func (ld *loader) loadEpochs() error {
 	next, cutStart := next.truncateStart(ld.start)
 	// The next Open must not take segments that retention has removed for lost (recordedStart).
 	startIsOld := ld.o.Replicated && cutStart && ld.epochs[0].Start < ld.segments[0].base
-	if ld.epochsDirty || startIsOld {
+	startIsUnrecorded := ld.o.Replicated && !ld.names[epochFileName] && ld.segments[0].base > 0
+	if ld.epochsDirty || startIsOld || startIsUnrecorded {
 		return ld.setEpochs(next)
 	}
 	// What the file has too much is dropped again by the next opening, should it be
