@@ -154,9 +154,9 @@ func (k *takeover) killActiveController() (killed, successor *kit.Node) {
 	return nil, nil
 }
 
-// apacheFault matches what Apache Kafka logs when it cannot read a record or gets a response that
-// it does not expect. It survives some of these.
-var apacheFault = regexp.MustCompile(`Encountered .*fault|Error loading (offsets|transactions)|Unknown message key|Unexpected error code|IllegalStateException`)
+// apacheFault matches what Apache Kafka logs when it cannot read a record, gets a response that it does
+// not expect, or follows a leader that lacks committed records. It survives some of these.
+var apacheFault = regexp.MustCompile(`Encountered .*fault|Error loading (offsets|transactions)|Unknown message key|Unexpected error code|IllegalStateException|Truncating .* below high watermark`)
 
 func (k *takeover) finish() {
 	k.load.finish()
@@ -167,11 +167,9 @@ func (k *takeover) finish() {
 	for _, n := range k.c.Nodes {
 		log, err := os.ReadFile(n.LogFile())
 		check(k.t, err)
-		for line := range strings.Lines(string(log)) {
-			if apacheFault.MatchString(line) {
-				k.t.Errorf("node %d: %s", n.ID, line)
-				break
-			}
+		lines := strings.Split(string(log), "\n")
+		if at := slices.IndexFunc(lines, apacheFault.MatchString); at >= 0 {
+			k.t.Errorf("node %d: %s\nafter:\n%s", n.ID, lines[at], strings.Join(lines[max(0, at-200):at], "\n"))
 		}
 	}
 }
