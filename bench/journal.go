@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 
 	"barnabas/bench/chart"
 	"barnabas/bench/table"
@@ -72,7 +73,11 @@ func setupOf(both [2]*side) (string, error) {
 		if !ok {
 			continue
 		}
-		binary, err := os.ReadFile(build.Binary)
+		path, err := exec.LookPath(build.Binary)
+		if err != nil {
+			return "", err
+		}
+		binary, err := os.ReadFile(path)
 		if err != nil {
 			return "", err
 		}
