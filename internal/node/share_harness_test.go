@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -66,10 +67,18 @@ func (q *workQueue) request(req kmsg.Request) kmsg.Response {
 func (q *workQueue) initialize() {
 	q.t.Helper()
 	beat := &kmsg.ShareGroupHeartbeatRequest{GroupID: q.group, MemberID: "first", SubscribedTopicNames: []string{q.topic}}
+	refused := ""
 	eventually(q.t, "an assignment", func() bool {
 		resp, err := beat.RequestWith(q.context(), q.admin)
-		if err != nil || resp.ErrorCode != 0 {
-			return false // the coordinator is not ready
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		if err != nil { // the coordinator is not ready
+			if err.Error() != refused {
+				refused = err.Error()
+				q.t.Logf("a heartbeat of epoch %d failed: %v", beat.MemberEpoch, err)
+			}
+			return false
 		}
 		beat.MemberEpoch = resp.MemberEpoch
 		return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0

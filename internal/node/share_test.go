@@ -401,3 +401,26 @@ func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// A coordinator can be loaded before the request handlers have the image with its topic. A share
+// group that joined in between waited a whole retry interval for its partitions.
+func TestShareGroupJoinsWhileTheOffsetsTopicIsPublished(t *testing.T) {
+	f := start(t, t.TempDir(), smallShareTopics("metadata.max.idle.interval.ms=0", "group.share.initialize.retry.interval.ms=3600000")...)
+	f.create("t", 1, nil)
+	before := f.broker.Image()
+	c, _ := f.client()
+	f.findGroup(c, "g")
+	eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(0) == kafka.ErrNone })
+
+	current := f.broker.image.Swap(before)
+	join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "early", SubscribedTopicNames: []string{"t"}}
+	resp := must(join.RequestWith(f.context(), c.SeedBrokers()[0]))
+	f.broker.image.Store(current)
+	if code := kafka.ErrorCode(resp.ErrorCode); code != kafka.ErrNotCoordinator {
+		t.Fatalf("a heartbeat before the image has the offsets topic: %v", code)
+	}
+
+	q := f.workQueue("t", "g")
+	q.fill(0, 3)
+	q.worker("a").want("0-2#1")
+}

@@ -9,7 +9,14 @@ import (
 // withGroup runs an operation with the core in which a group lives, or calls refuse
 // with the reason why not.
 func (b *Broker) withGroup(id string, op runtime.Operation[*group.Core], refuse func(kafka.ErrorCode)) {
-	b.Groups.Do(b.groupPartition(id), op, refuse)
+	// A coordinator may be loaded before the image has its topic. Until then the number of
+	// partitions is unknown, and the coordinator's own background work cannot find the group.
+	topic := b.Image().Topics.ByName(kafka.ConsumerOffsetsTopic)
+	if topic == nil {
+		refuse(kafka.ErrNotCoordinator)
+		return
+	}
+	b.Groups.Do(kafka.CoordinatorPartition(id, int32(topic.Len())), op, refuse)
 }
 
 // groupPartition is the partition of __consumer_offsets in which a group lives.
