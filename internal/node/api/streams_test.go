@@ -71,6 +71,8 @@ func TestStreamsTopicsAreCreatedWithTheTopologysConfigs(t *testing.T) {
 	c := startStreams(t, &gate{}, 3, "auto.create.topics.enable=false")
 	store := kmsg.TopicInfo{Topic: "store", Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}
 	c.beatUntil(streamsJoin("app", "in", store), noStatus)
+	// The coordinator sees a new topic a moment before Metadata responses have it.
+	eventually(t, "the changelog is listed", func() bool { return c.partitionsOf("store") > 0 })
 	if n := c.partitionsOf("store"); n != 3 {
 		t.Errorf("the changelog has %d partitions, want 3", n)
 	}
