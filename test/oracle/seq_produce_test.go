@@ -191,15 +191,18 @@ var produceSequences = []sequence{
 	}},
 	{"produce/internal-topic", func(s *Session) {
 		c := s.Conn("a")
-		c.Ask(createTopics(7, newTopic("__share_group_state", 1, 1)))
-		c.awaitLeader("__share_group_state", 1)
+		// The server creates the topic. With another number of partitions than it has configured,
+		// Apache Kafka would have no share coordinator for the later sequences.
+		const partitions = 50
+		c.Ask(finder(6, 2, "g:AAAAAAAAAAAAAAAAAAAAAQ:0"))
+		c.awaitLeader("__share_group_state", partitions)
 		c.Say("as oracle").Send(produceTo(9, 1, topic{name: "__share_group_state"}, 0, good.Bytes()))
 		admin := s.Conn("admin")
 		admin.clientID = "__admin_client"
 		admin.Say("bad CRC").Send(produceTo(9, 1, topic{name: "__share_group_state"}, 0, badCRC.Bytes()))
 		c.Say("bad CRC").Send(produceTo(9, 1, topic{name: "__share_group_state"}, 0, badCRC.Bytes()))
 		c.Say("no batch").Send(produceTo(9, 1, topic{name: "__share_group_state"}, 0, []byte{}))
-		c.Say("unknown partition").Send(produceTo(9, 1, topic{name: "__share_group_state"}, 4, good.Bytes()))
+		c.Say("unknown partition").Send(produceTo(9, 1, topic{name: "__share_group_state"}, partitions, good.Bytes()))
 	}},
 	{"produce/transactional-ids", func(s *Session) {
 		c := s.Conn("a")

@@ -68,11 +68,8 @@ func (c *Conn) setShareConfig(g, key, value string) {
 func (c *Conn) awaitInitialized(g string, n int) {
 	c.untilDone(fmt.Sprintf("%d initialized partitions of %s", n, g), func() bool {
 		found := 0
-		// Apache Kafka sometimes responds without the group meanwhile.
-		for _, group := range c.Ask(describeShareOffsets(0, g)).(*kmsg.DescribeShareGroupOffsetsResponse).Groups {
-			for _, t := range group.Topics {
-				found += len(t.Partitions)
-			}
+		for _, t := range c.Ask(describeShareOffsets(0, g)).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics {
+			found += len(t.Partitions)
 		}
 		return found == n
 	})

@@ -85,7 +85,8 @@ func writeLoad(t *testing.T, bootstrap string) {
 	defer cancel()
 	createEach(ctx, t, bootstrap, 3, loadTopics)
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
-		options := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ProducerBatchCompression(codec)}
+		// Apache Kafka acknowledges a new topic before its broker knows it.
+		options := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ProducerBatchCompression(codec), kgo.UnknownTopicRetries(-1)}
 		if i%2 == 1 {
 			options = append(options, kgo.DisableIdempotentWrite())
 		}
