@@ -33,8 +33,11 @@
 - {name: KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, value: "{{ $copies }}"}
 - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "{{ max 1 (sub $copies 1) }}"}
 - {name: KAFKA_TRANSACTION_STATE_LOG_MIN_ISR, value: "{{ max 1 (sub $copies 1) }}"}
+{{- /* Without the updater, a variable that the earlier chart lacks would restart several nodes at once. */}}
+{{- if ne (include "barnabas.updates" $root) "earlier" }}
 - {name: KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, value: "{{ $copies }}"}
 - {name: KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, value: "{{ max 1 (sub $copies 1) }}"}
+{{- end }}
 - {name: BARNABAS_ADMIN_LISTENER, value: ":9095"}
 {{- end -}}
 
