@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -27,11 +28,33 @@ func (p *fakeProcess) end(e exit) {
 
 // fakeCluster runs a supervisor of three fake nodes on synctest's clock.
 type fakeCluster struct {
-	t         *testing.T
+	t      *testing.T
+	cancel func()
+	result chan error
+
+	// A timer wakes the supervisor, so nothing else orders its writes after the test's reads.
+	mu        sync.Mutex
 	processes map[int][]*fakeProcess // per node, in the order of their starts
 	out       strings.Builder
-	cancel    func()
-	result    chan error
+}
+
+func (f *fakeCluster) Write(text []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.out.Write(text)
+}
+
+func (f *fakeCluster) output() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.out.String()
+}
+
+// starts returns the processes that a node has had.
+func (f *fakeCluster) starts(id int) []*fakeProcess {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.processes[id]
 }
 
 func superviseFakes(t *testing.T) *fakeCluster {
@@ -39,6 +62,8 @@ func superviseFakes(t *testing.T) *fakeCluster {
 	f := &fakeCluster{t: t, processes: map[int][]*fakeProcess{}, cancel: cancel, result: make(chan error, 1)}
 	launch := func(_ *cluster, id int, ready func(), exited func(exit)) (process, error) {
 		p := &fakeProcess{ready: ready, exited: exited}
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		f.processes[id] = append(f.processes[id], p)
 		return process{pid: 100*id + len(f.processes[id]), signal: func(s syscall.Signal) {
 			if s == syscall.SIGKILL {
@@ -49,12 +74,15 @@ func superviseFakes(t *testing.T) *fakeCluster {
 		}}, nil
 	}
 	c := &cluster{shape: shape{nodes: 3, port: 9092}, dir: "/d", id: "ID"}
-	go func() { f.result <- newSupervisor(c, launch, &f.out).run(ctx) }()
+	go func() { f.result <- newSupervisor(c, launch, f).run(ctx) }()
 	synctest.Wait()
 	return f
 }
 
-func (f *fakeCluster) node(id int) *fakeProcess { return f.processes[id][len(f.processes[id])-1] }
+func (f *fakeCluster) node(id int) *fakeProcess {
+	starts := f.starts(id)
+	return starts[len(starts)-1]
+}
 
 func (f *fakeCluster) ready(ids ...int) {
 	for _, id := range ids {
@@ -77,8 +105,8 @@ func (f *fakeCluster) restartDelay(id int, e exit) time.Duration {
 func (f *fakeCluster) expect(texts ...string) {
 	f.t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(f.out.String(), text) {
-			f.t.Errorf("the output lacks %q:\n%s", text, &f.out)
+		if !strings.Contains(f.output(), text) {
+			f.t.Errorf("the output lacks %q:\n%s", text, f.output())
 		}
 	}
 }
@@ -99,8 +127,8 @@ func TestAddressesArePrintedWhenAllNodesAreReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := superviseFakes(t)
 		f.ready(1, 3)
-		if f.out.Len() > 0 {
-			t.Errorf("printed before node 2 is ready:\n%s", &f.out)
+		if f.output() != "" {
+			t.Errorf("printed before node 2 is ready:\n%s", f.output())
 		}
 		time.Sleep(slowStart)
 		synctest.Wait()
@@ -135,13 +163,13 @@ func TestNodeThatCannotRestartIsGivenUp(t *testing.T) {
 		f.ready(1, 2, 3)
 		for id := 1; id <= 3; id++ {
 			if len(f.result) > 0 || f.node(id).ended {
-				t.Fatalf("the cluster ended with node %d:\n%s", id-1, &f.out)
+				t.Fatalf("the cluster ended with node %d:\n%s", id-1, f.output())
 			}
 			f.restartDelay(id, exit{})
 			for range maxFailedStarts {
 				f.restartDelay(id, exit{code: 1, reason: "address already in use"})
 			}
-			if starts := len(f.processes[id]); starts != 1+maxFailedStarts {
+			if starts := len(f.starts(id)); starts != 1+maxFailedStarts {
 				t.Errorf("node %d was started %d times", id, starts)
 			}
 		}
@@ -174,8 +202,8 @@ func TestStopIsBounded(t *testing.T) {
 			}
 			start := time.Now()
 			f.cancel()
-			if err := f.wait(); err != nil || time.Since(start) != want || strings.Count(f.out.String(), "did not stop in time") != hanging {
-				t.Errorf("%d nodes hang: %v after %v, want %v\n%s", hanging, err, time.Since(start), want, &f.out)
+			if err := f.wait(); err != nil || time.Since(start) != want || strings.Count(f.output(), "did not stop in time") != hanging {
+				t.Errorf("%d nodes hang: %v after %v, want %v\n%s", hanging, err, time.Since(start), want, f.output())
 			}
 		})
 	}
@@ -189,8 +217,8 @@ func TestStopCancelsAPendingRestart(t *testing.T) {
 		synctest.Wait()
 		f.cancel()
 		time.Sleep(time.Minute)
-		if err := f.wait(); err != nil || len(f.processes[1]) != 1 {
-			t.Errorf("%v, %d starts", err, len(f.processes[1]))
+		if err := f.wait(); err != nil || len(f.starts(1)) != 1 {
+			t.Errorf("%v, %d starts", err, len(f.starts(1)))
 		}
 	})
 }
