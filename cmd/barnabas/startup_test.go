@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/race"
 )
 
 const (
@@ -18,6 +20,9 @@ const (
 )
 
 func TestPackagesAllocateLittleAtStart(t *testing.T) {
+	if race.Enabled {
+		t.Skip("allocations are counted without the race detector")
+	}
 	cmd := exec.Command(os.Args[0], "-test.run=^$")
 	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
 	out, err := cmd.CombinedOutput()

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"barnabas/internal/base/race"
 	"barnabas/internal/formats/schemas"
 )
 
@@ -23,7 +24,7 @@ func bounded(t *testing.T, name string, f func(t *testing.T)) {
 		runtime.ReadMemStats(&before)
 		f(t)
 		runtime.ReadMemStats(&after)
-		if allocated := (after.TotalAlloc - before.TotalAlloc) >> 20; allocated > 400 {
+		if allocated := (after.TotalAlloc - before.TotalAlloc) >> 20; allocated > 400 && !race.Enabled {
 			t.Errorf("allocated %d MiB", allocated)
 		}
 	})

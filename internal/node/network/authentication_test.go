@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/race"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 )
@@ -263,7 +264,7 @@ func TestUnauthenticatedConnectionsHoldLittle(t *testing.T) {
 		c.send(message[:len(message)-1])
 	}
 	eventually(t, "all bytes", func() bool { return s.Stats().Listeners[0].BytesIn.Load() >= count*int64(len(message)) })
-	if each := (heapInUse() - before) / count; each > 64<<10 && !raceEnabled {
+	if each := (heapInUse() - before) / count; each > 64<<10 && !race.Enabled {
 		t.Errorf("%d bytes for each connection", each)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/race"
 )
 
 // smallFetch carries a number in its session id and in its partition.
@@ -58,7 +60,7 @@ func TestPipelinedFetchesKeepTheirOwnResponses(t *testing.T) {
 }
 
 func TestSmallFetchAllocatesNothing(t *testing.T) {
-	if raceEnabled {
+	if race.Enabled {
 		t.Skip("the race detector makes pools drop their buffers")
 	}
 	resp := &kmsg.FetchResponse{Version: 17}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/race"
 	"barnabas/internal/base/vfs"
 
 	"golang.org/x/sys/unix"
@@ -69,7 +70,7 @@ func rawClient(t *testing.T, s *testServer, request []byte) int {
 // TestIdleConnectionsAreSmall: each has served a request; the bound is that of
 // the whole product.
 func TestIdleConnectionsAreSmall(t *testing.T) {
-	if raceEnabled {
+	if race.Enabled {
 		t.Skip("the race detector needs memory of its own")
 	}
 	const connections = 2000

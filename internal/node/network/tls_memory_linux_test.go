@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/race"
 )
 
 // cutConn passes on some writes whole, then one without its last byte, and then fails.
@@ -179,7 +181,7 @@ func liveBytes() int64 {
 }
 
 func TestStalledTLSClientsHoldAtMost64KiB(t *testing.T) {
-	if raceEnabled {
+	if race.Enabled {
 		t.Skip("the race detector changes the sizes")
 	}
 	const count = 32

@@ -12,6 +12,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"barnabas/connect"
+	"barnabas/internal/base/race"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/convert/extjson"
@@ -133,6 +134,9 @@ func TestInferredSchemasAreSharedAndBounded(t *testing.T) {
 }
 
 func TestEncodingAllocatesNothing(t *testing.T) {
+	if race.Enabled {
+		t.Skip("allocations are counted without the race detector")
+	}
 	event := parse(`{_id: {_data: "1"}, ns: {db: "d", coll: "c"}, fullDocument: {_id: ObjectId("65f000000000000000000001"), list: [1, 2], at: new Date(1)}}`)
 	for _, f := range []format{{name: formatJSON}, {name: formatBSON}, {name: formatSchema}, {name: formatSchema, schema: defaultValueSchema()}} {
 		e := newEncoder(extjson.Format{})
