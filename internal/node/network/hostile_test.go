@@ -75,7 +75,8 @@ func TestFrameThatCostsFarMoreThanItsSizeIsRefused(t *testing.T) {
 	}
 	s := start(t, echoAll, func(o *Options) { o.Budget = NewBudget(defaultBudget) }) // whatever GOMEMLIMIT is
 	before := heapInUse()
-	c, bytes := s.dial(t), hostile(400)
+	bytes := hostile(400) // before the connection's deadline begins
+	c := s.dial(t)
 	go func() { _, _ = c.Write(bytes) }()
 	c.closed()
 	eventually(t, "a line", func() bool { return strings.Contains(s.log.String(), "bytes of memory") })
