@@ -87,6 +87,21 @@ func (s *loginSettings) tokenRequest() request {
 	return request{method: http.MethodPost, target: s.tokenURL.RequestURI(), header: headers, body: []byte(form.Encode())}
 }
 
+// tokenSecrets returns the parts of the token request that no error may contain, apart from the client's secret.
+func (s *loginSettings) tokenSecrets() []string {
+	if s.tokenURL == nil {
+		return nil
+	}
+	found := []string{basicCredentials(s.clientID, s.secret), s.tokenURL.Path}
+	for _, values := range s.tokenURL.Query() {
+		found = append(found, values...)
+	}
+	for _, one := range s.tokenHeaders {
+		found = append(found, one.secrets()...)
+	}
+	return found
+}
+
 // login holds a task's credentials for the API.
 type login struct {
 	*loginSettings

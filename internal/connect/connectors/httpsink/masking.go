@@ -160,7 +160,7 @@ func (s *sink) hideInBody(body []byte, more []string) string {
 
 // hide removes credentials and all of the address from the text of an error (invariant 7).
 func (s *sink) hide(text string) string {
-	return s.masker.hide(text, append(s.credentials(), s.address.secrets()...))
+	return s.masker.hide(text, slices.Concat(s.credentials(), s.address.secrets(), s.login.tokenSecrets()))
 }
 
 // credentials returns the secrets that no report may contain.

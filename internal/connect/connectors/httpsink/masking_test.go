@@ -1,6 +1,8 @@
 package httpsink
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -64,5 +66,46 @@ func TestShortAndCutSecretsAreHidden(t *testing.T) {
 	}
 	if got := s.hideInBody([]byte(strings.Repeat(" ", maxResponseBytes-9)+"hunter2hu"), nil); strings.TrimSpace(got) != "" {
 		t.Error(strings.TrimSpace(got))
+	}
+}
+
+// echoMalformed repeats parts of the request in a header line without a colon, which net/http quotes in its error.
+func echoMalformed(t *testing.T) responder {
+	return func(w http.ResponseWriter, c call) {
+		conn, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		_, err = fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\necho %s %s %s\r\n\r\n", c.uri, c.header.Get("Authorization"), c.header.Get("X-Api-Key"))
+		if err = errors.Join(err, conn.Close()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestMalformedResponsesAreQuotedWithoutCredentials(t *testing.T) {
+	server := newRig(t, echoMalformed(t))
+	for name, c := range map[string]struct{ settings, secrets []string }{
+		"API": {
+			settings: []string{"http.api.url=" + server.server.URL + "/hooks/s3cret1?code=s3cret2", "headers=X-Api-Key:s3cret3",
+				"auth.type=BASIC", "connection.user=ann", "connection.password=s3cret5"},
+			secrets: []string{"s3cret", "YW5uOnMzY3JldDU="},
+		},
+		"token server": {
+			settings: oauth(server, "oauth2.token.url="+server.server.URL+"/token?code=s3cret1", "oauth2.client.headers=X-Api-Key:s3cret2"),
+			secrets:  []string{"s3cret", "YXBwOnMmY3JldA=="},
+		},
+	} {
+		r := newRig(t, nil).open(c.settings...)
+		err := r.deliver(r.records("a=1")...)
+		if err == nil || !strings.Contains(err.Error(), "echo ") || !strings.Contains(err.Error(), "[hidden]") {
+			t.Fatalf("%s: the error is %v", name, err)
+		}
+		for _, secret := range c.secrets {
+			if strings.Contains(err.Error(), secret) {
+				t.Errorf("%s: the error is %v", name, err)
+			}
+		}
 	}
 }
