@@ -77,53 +77,6 @@ func startDatabase(t Test, d *Database, key string, initialize func(dir string) 
 	return d, nil
 }
 
-// cached returns a directory of the user's cache that fill has filled. Other processes wait meanwhile.
-func cached(name string, fill func(dir string) error) (dir string, err error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir = filepath.Join(cache, "barnabas-test", name)
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return "", err
-	}
-	lock, err := os.Create(dir + ".lock")
-	if err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", err
-	}
-	mark := filepath.Join(dir, "complete")
-	if _, err := os.Stat(mark); err == nil {
-		return dir, nil
-	}
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
-		return "", err
-	}
-	if err := fill(dir); err != nil {
-		return "", fmt.Errorf("prepare %s: %w", name, err)
-	}
-	return dir, os.WriteFile(mark, nil, 0o644)
-}
-
-// installDebian installs packages unless all files exist. It starts no service.
-func installDebian(files []string, packages ...string) error {
-	for _, file := range files {
-		if _, err := os.Stat(file); err == nil {
-			continue
-		}
-		if os.Geteuid() != 0 {
-			return fmt.Errorf("%s is missing: install the Debian packages %s", file, strings.Join(packages, " "))
-		}
-		apt := []string{"env", "DEBIAN_FRONTEND=noninteractive", "RUNLEVEL=1", "apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300"}
-		return commands("/", append(apt[:len(apt):len(apt)], "update"),
-			append(append(apt, "install", "-y", "--no-install-recommends"), packages...))
-	}
-	return nil
-}
-
 // Addr is the server's host and port.
 func (d *Database) Addr() string { return fmt.Sprint(d.Host, ":", d.Port) }
 

@@ -51,7 +51,9 @@ type RabbitMQ struct {
 // StartRabbitMQ starts a cluster in dir, with an epmd of its own. The lines are added to each node's
 // rabbitmq.conf. All processes are killed when the test ends.
 func StartRabbitMQ(t Test, dir string, nodes int, lines ...string) ([]*RabbitMQ, error) {
-	root, err := cached("rabbitmq-server", func(dir string) error { return commands(dir, []string{"sh", "-c", unpackRabbitMQ}) })
+	root, err := cached("rabbitmq-server", func(dir string) error {
+		return withApt(func() error { return commands(dir, []string{"sh", "-c", unpackRabbitMQ}) })
+	})
 	if err != nil {
 		return nil, err
 	}
