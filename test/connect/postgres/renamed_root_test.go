@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -68,7 +69,11 @@ func TestChangesUnderARootsFormerNameAreReported(t *testing.T) {
 	})
 	t.Run("new name arrives after the loss", func(t *testing.T) {
 		k, _ := start(t)
-		k.sql(swap + "insert into t values (2);" + announce + "insert into t values (3)")
+		k.sql(swap + "insert into t values (2)")
+		// A server that decodes the insert only after the announcement sends it under the new name.
+		k.await(fmt.Sprintf("sent_lsn >= '%s' from pg_stat_replication join pg_replication_slots on pid = active_pid where database = current_database()",
+			k.sql("select pg_current_wal_lsn()")))
+		k.sql(announce + "insert into t values (3)")
 		k.expect("marker c 1; t c 3")
 		k.expectLog(warning)
 	})
