@@ -78,7 +78,7 @@ func echoMalformed(t *testing.T) responder {
 			return
 		}
 		_, err = fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\necho %s %s %s\r\n\r\n", c.uri, c.header.Get("Authorization"), c.header.Get("X-Api-Key"))
-		if err = errors.Join(err, conn.Close()); err != nil {
+		if err := errors.Join(err, conn.Close()); err != nil {
 			t.Error(err)
 		}
 	}
