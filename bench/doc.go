@@ -12,6 +12,7 @@
 //	workload.go   the list of workloads, readings
 //	journal.go    the finished pairs, and the file that keeps them
 //	side.go       one of the two servers: folders, start, stop
+//	failure.go    the servers' logs after a workload has failed
 //	measure.go    quiet, windows, profiles
 //	topics.go     topics that are deleted after use
 //	produce.go    CPU of producing, commits with flush.messages=1

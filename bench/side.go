@@ -110,7 +110,7 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) (finish
 		o, err := s.runWorkload(w)
 		if err != nil {
 			logf("  failed: %v", err)
-			failures = errors.Join(failures, fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.end())
+			failures = errors.Join(failures, fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.keepLogs(), s.end())
 			continue
 		}
 		for _, r := range o.readings { // the table comes hours later
