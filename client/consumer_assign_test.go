@@ -188,6 +188,37 @@ func TestAParkedFetchDoesNotDelaySeekOrAssign(t *testing.T) {
 	same(t, poll(t, c, 1), "1")
 }
 
+// An interrupted fetch closes its connection, and the next fetch can fail with it.
+func TestPartitionsOfAFailedFetchAreRetriedTogether(t *testing.T) {
+	const partitions = 32
+	node := kafkatest.Start(t, kafkatest.Topic("a", partitions))
+	writeTo(t, with(node), a0, "0")
+	proxy := newTap(t, node)
+	c := openConsumer(t, with(node, "fetch.max.wait.ms", "600000", "retry.backoff.ms", "250"), proxy.options()...)
+	var all []client.TopicPartition
+	for p := range int32(partitions) {
+		all = append(all, client.TopicPartition{Topic: "a", Partition: p})
+	}
+	noFailure(t, c.Assign(all...))
+	same(t, poll(t, c, 1), "0")
+	for _, tp := range all {
+		pollUntil(t, "the lag is 0", hasLag(c, tp, 0), c)
+	}
+	var closed atomic.Bool
+	proxy.handle(kmsg.Fetch, func(request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+		full := request.(*kmsg.FetchRequest).SessionEpoch == 0
+		if full && closed.CompareAndSwap(false, true) {
+			return nil
+		}
+		return forward()
+	})
+	noFailure(t, c.Seek(a0, 0))
+	same(t, poll(t, c, 1), "0")
+	if !closed.Load() {
+		t.Error("no fetch failed")
+	}
+}
+
 func TestLagAndProgressWithoutRecords(t *testing.T) {
 	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 	c := openConsumer(t, with(node, "isolation.level", "read_committed", "fetch.max.wait.ms", "600000", "max.poll.records", "1"), client.ReportProgress())

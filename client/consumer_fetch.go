@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -201,10 +202,26 @@ func (c *Consumer) fetchFailedLocked(ctx context.Context, f *fetcher, err error)
 	if code, _ := Code(err); ctx.Err() != nil || (code != 0 && incremental) {
 		return // a full request follows at once
 	}
+	var failed []*partitionState
 	for _, r := range f.session {
 		if r.current() {
 			c.retryOrFailLocked(r.state, err)
+			failed = append(failed, r.state)
 		}
+	}
+	retryTogether(failed)
+}
+
+// retryTogether gives partitions the earliest of their retry times, which differ by jitter.
+// Otherwise the first would park a fetch, and the rest would wait for fetch.max.wait.ms,
+// because a partition that has failed does not interrupt a fetch.
+func retryTogether(partitions []*partitionState) {
+	if len(partitions) == 0 {
+		return
+	}
+	first := slices.MinFunc(partitions, func(a, b *partitionState) int { return a.retryAt.Compare(b.retryAt) })
+	for _, p := range partitions {
+		p.retryAt = first.retryAt
 	}
 }
 
