@@ -9,6 +9,7 @@
 // Files:
 //
 //	main.go       flags, the order of runs
+//	interrupt.go  ending a run at a signal
 //	workload.go   the list of workloads, readings
 //	journal.go    the finished pairs, and the file that keeps them
 //	side.go       one of the two servers: folders, start, stop

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"sync"
 
 	"barnabas/bench/chart"
 	"barnabas/bench/table"
@@ -19,6 +20,8 @@ import (
 type journal struct {
 	file  string // one pair in each line; "" for none
 	setup string
+
+	mu    sync.Mutex // an interrupted run is reported while its workload goes on
 	pairs []storedPair
 }
 
@@ -111,6 +114,8 @@ func openJournal(file, setup string) (*journal, error) {
 
 func (j *journal) add(workload string, theirs, ours outcome) error {
 	p := storedPair{Setup: j.setup, Workload: workload, Theirs: store(theirs), Ours: store(ours)}
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	j.pairs = append(j.pairs, p)
 	if j.file == "" {
 		return nil
@@ -128,6 +133,8 @@ func (j *journal) add(workload string, theirs, ours outcome) error {
 }
 
 func (j *journal) pairsOf(w workload) (pairs []storedPair) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	for _, p := range j.pairs {
 		if p.Workload == w.name {
 			pairs = append(pairs, p)

@@ -87,13 +87,6 @@ func run(ctx context.Context, f flags) (err error) {
 	if err != nil {
 		return err
 	}
-	// A signal kills the servers, so that the run under way fails; what was
-	// measured until then is printed.
-	defer context.AfterFunc(ctx, func() {
-		for _, s := range both {
-			s.interrupt()
-		}
-	})()
 	setup, err := setupOf(both)
 	if err != nil {
 		return err
@@ -105,11 +98,8 @@ func run(ctx context.Context, f flags) (err error) {
 	results := table.Table{Theirs: both[0].name, Ours: both[1].name, NoGoals: f.against != "", Alone: f.alone}
 	curves := chart.Chart{Theirs: both[0].name, Ours: both[1].name}
 	began := time.Now()
-	runErr := runPairs(ctx, f, both, chosen, done)
+	runErr := untilInterrupted(ctx, func() error { return runPairs(ctx, f, both, chosen, done) })
 	done.report(chosen, &results, &curves)
-	if ctx.Err() != nil {
-		runErr = errors.Join(errors.New("interrupted"), runErr)
-	}
 	fmt.Printf("%s\ncommand: go run . %s\nseconds: %.0f\n\n", machine(), strings.Join(os.Args[1:], " "), time.Since(began).Seconds())
 	if f.chart != "" && !curves.Empty() {
 		runErr = errors.Join(runErr, os.WriteFile(f.chart, curves.SVG(), 0o644))

@@ -9,8 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"sync"
-	"syscall"
 
 	"barnabas/bench/proc"
 	"barnabas/test/kit"
@@ -46,10 +44,6 @@ type side struct {
 	node     *kit.Node    // the one that lives
 	cluster  *kit.Cluster // or the cluster
 	reserve  *proc.Reserve
-
-	mu   sync.Mutex
-	pid  int  // guarded by mu; of the node that runs
-	gone bool // guarded by mu; interrupted
 }
 
 // newSides installs, builds and formats; what ours is compared with comes first.
@@ -109,6 +103,9 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) (finish
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
 		o, err := s.runWorkload(w)
 		if err != nil {
+		if ctx.Err() != nil {
+			break // the servers may have been killed during the measurement
+		}
 			logf("  failed: %v", err)
 			failures = errors.Join(failures, fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.keepLogs(), s.end())
 			continue
@@ -180,23 +177,11 @@ func (s *side) runningWith(settings ...string) (*kit.Node, error) {
 // start starts n and makes it the node of this life.
 func (s *side) start(n *kit.Node) error {
 	s.node = n
-	if err := n.Start(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.pid = n.PID()
-	if s.gone {
-		return errors.New("interrupted")
-	}
-	return nil
+	return n.Start()
 }
 
 // end stops the node of this life, if there is one, and removes its folder.
 func (s *side) end() error {
-	s.mu.Lock()
-	s.pid = 0
-	s.mu.Unlock()
 	if c := s.cluster; c != nil {
 		s.cluster = nil
 		return errors.Join(c.Kill(), os.RemoveAll(filepath.Dir(c.Nodes[0].Dir)))
@@ -207,19 +192,6 @@ func (s *side) end() error {
 		return nil
 	}
 	return errors.Join(n.Stop(), os.RemoveAll(n.Dir))
-}
-
-// interrupt kills the node of this life, which makes the workload fail; none is
-// started any more.
-func (s *side) interrupt() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.gone = true
-	if s.pid != 0 {
-		if err := syscall.Kill(s.pid, syscall.SIGKILL); err != nil {
-			logf("%v", err)
-		}
-	}
 }
 
 // topicName is a name that this life's node has not seen.

@@ -18,4 +18,5 @@
 //	reserve.go memory for the page cache that the host has not taken back
 //	memory.go  resident memory, context switches
 //	strace.go  system calls of a process, counted
+//	descendants.go  killing what a process has started
 package proc
