@@ -78,6 +78,9 @@ func run(ctx context.Context, f flags) (err error) {
 			f.pairs = 1
 		}
 	}
+	if err := f.prepareOutputs(); err != nil {
+		return err
+	}
 	root, err := os.MkdirTemp(f.dir, "barnabas-bench-")
 	if err != nil {
 		return err
@@ -105,6 +108,23 @@ func run(ctx context.Context, f flags) (err error) {
 		runErr = errors.Join(runErr, os.WriteFile(f.chart, curves.SVG(), 0o644))
 	}
 	return errors.Join(runErr, results.Print(os.Stdout), curves.Print(os.Stdout))
+}
+
+// prepareOutputs makes the directories of the files that a run writes, so that a mistake in a path
+// does not cost a measurement.
+func (f flags) prepareOutputs() error {
+	for _, file := range []string{f.results, f.chart} {
+		if file == "" {
+			continue
+		}
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			return err
+		}
+	}
+	if f.profile == "" {
+		return nil
+	}
+	return os.MkdirAll(f.profile, 0o755)
 }
 
 // runPairs goes through all workloads once per pair, so that the pairs of a

@@ -3,8 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"barnabas/bench/chart"
@@ -88,5 +92,33 @@ func TestWorkloadsOfOneLifeShareTheirServers(t *testing.T) {
 	got := groups([]workload{{name: "a", life: sharedCluster}, {name: "b", life: sharedNode}, {name: "c", life: sharedCluster}}, false)
 	if len(got) != 2 || len(got[0]) != 2 || got[0][1].name != "c" {
 		t.Errorf("%v", got)
+	}
+}
+
+func TestAnOutputThatCannotBeWrittenFailsBeforeAnyServerStarts(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	below := filepath.Join(file, "below")
+	for _, f := range []flags{{results: below}, {chart: below}, {profile: below}} {
+		f.dir = t.TempDir()
+		f.alone = true
+		f.binary = "no-such-server"
+		if err := run(t.Context(), f); !errors.Is(err, syscall.ENOTDIR) {
+			t.Errorf("%+v: %v", f, err)
+		}
+	}
+}
+
+func TestTheDirectoriesOfOutputsAreMade(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := (flags{results: "a/b/pairs", chart: "c/curves.svg", profile: "d/e"}).prepareOutputs(); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{"a/b/pairs", "c/curves.svg", "d/e/profile"} {
+		if err := os.WriteFile(file, nil, 0o600); err != nil {
+			t.Error(err)
+		}
 	}
 }

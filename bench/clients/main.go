@@ -55,6 +55,11 @@ func main() {
 }
 
 func compare() (err error) {
+	if *profile != "" {
+		if err := os.MkdirAll(*profile, 0o755); err != nil {
+			return err
+		}
+	}
 	root, err := os.MkdirTemp("", "barnabas-clients-")
 	if err != nil {
 		return err

@@ -103,6 +103,11 @@ type comparison struct {
 }
 
 func compare() (err error) {
+	if *profile != "" {
+		if err := os.MkdirAll(*profile, 0o755); err != nil {
+			return err
+		}
+	}
 	if err := checkFlags(); err != nil {
 		return err
 	}
