@@ -107,7 +107,7 @@ func run(ctx context.Context, f flags) (err error) {
 	if f.chart != "" && !curves.Empty() {
 		runErr = errors.Join(runErr, os.WriteFile(f.chart, curves.SVG(), 0o644))
 	}
-	return errors.Join(runErr, results.Print(os.Stdout), curves.Print(os.Stdout))
+	return errors.Join(runErr, results.Print(os.Stdout), curves.Print(os.Stdout, milliseconds(tolerable)))
 }
 
 // prepareOutputs makes the directories of the files that a run writes, so that a mistake in a path

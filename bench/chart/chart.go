@@ -64,17 +64,29 @@ func median(runs [][]Point) (curve []Point) {
 
 func byMillis(a, b Point) int { return cmp.Compare(a.Millis, b.Millis) }
 
-// Print writes the medians, one line for each curve.
-func (c *Chart) Print(w io.Writer) error {
+// sustained returns the last rate before a curve first reaches a limit in ms, or 0.
+func sustained(curve []Point, limit float64) (rate float64) {
+	for _, point := range curve {
+		if point.Millis >= limit {
+			break
+		}
+		rate = point.Rate
+	}
+	return rate
+}
+
+// Print writes the medians of each curve, and up to which rate all of them are under a limit in ms.
+func (c *Chart) Print(w io.Writer, limit float64) error {
 	var out strings.Builder
 	for _, p := range c.panels {
 		fmt.Fprintf(&out, "\n%s; p99 in ms at each 1,000 records/s\n", p.title)
 		for side, name := range []string{c.Theirs, c.Ours} {
 			out.WriteString("  " + name)
-			for _, point := range median(p.runs[side]) {
+			curve := median(p.runs[side])
+			for _, point := range curve {
 				fmt.Fprintf(&out, "  %g: %.1f", point.Rate/1000, point.Millis)
 			}
-			out.WriteString("\n")
+			fmt.Fprintf(&out, "\n    under %g ms at every rate up to %g\n", limit, sustained(curve, limit)/1000)
 		}
 	}
 	_, err := io.WriteString(w, out.String())

@@ -21,6 +21,20 @@ func TestARunThatHasEndedCountsAsTheSlowest(t *testing.T) {
 	}
 }
 
+func TestARateAfterASlowOneIsNotSustained(t *testing.T) {
+	c := Chart{Theirs: "A", Ours: "B"}
+	c.Add("one", curve(63, 25), curve(4, 26, 264, 10))
+	var text strings.Builder
+	if err := c.Print(&text, 50); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"25.0\n    under 50 ms at every rate up to 0\n", "10.0\n    under 50 ms at every rate up to 20\n"} {
+		if !strings.Contains(text.String(), want) {
+			t.Errorf("no %q in %s", want, &text)
+		}
+	}
+}
+
 func TestDrawing(t *testing.T) {
 	c := Chart{Theirs: "A & B", Ours: "C"}
 	c.Add("<one>", curve(10, 5000), curve(0.5, 1, 100, 1000))
@@ -41,7 +55,7 @@ func TestDrawing(t *testing.T) {
 		}
 	}
 	var text strings.Builder
-	if err := c.Print(&text); err != nil || len(drawn.Panel.Lines) != 2 || !strings.Contains(text.String(), "A & B  10: 10.0  20: 5000.0\n") {
+	if err := c.Print(&text, 50); err != nil || len(drawn.Panel.Lines) != 2 || !strings.Contains(text.String(), "A & B  10: 10.0  20: 5000.0\n") {
 		t.Errorf("%d lines and %v; printed %s", len(drawn.Panel.Lines), err, &text)
 	}
 }
