@@ -49,7 +49,7 @@ func main() {
 	flag.StringVar(&f.results, "results", "", "file that keeps each finished pair; a later run of the same build adds the pairs that are missing, and prints all")
 	flag.StringVar(&f.binary, "binary", "", "the Barnabas to run (default: built from the tree)")
 	flag.StringVar(&f.against, "against", "", "another build of Barnabas to run in Apache Kafka's place")
-	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice and as many threads as there are processors here")
+	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice, as many threads as there are processors here, and a short backoff in transactions")
 	flag.BoolVar(&f.list, "list", false, "list the workloads")
 	flag.BoolVar(&f.alone, "alone", false, "run Barnabas without Apache Kafka")
 	flag.Parse()

@@ -20,10 +20,11 @@ var startScript = []string{"-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
 	"-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent"}
 
 // tuned is what fits a small machine better than Apache's defaults: buffers that
-// the kernel sizes, and no more threads than can run.
+// the kernel sizes, no more threads than can run, and a prompt retry while a producer's last
+// transaction is being completed.
 func tuned() []string {
 	n := runtime.NumCPU()
-	return []string{"socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1",
+	return []string{"socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1", "add.partitions.to.txn.retry.backoff.ms=1",
 		fmt.Sprintf("num.network.threads=%d", n), fmt.Sprintf("num.io.threads=%d", n)}
 }
 
@@ -102,10 +103,10 @@ func (s *side) runGroup(ctx context.Context, group []workload, pair int) (finish
 		}
 		logf("pair %d/%d: %s on %s", pair+1, s.pairs, w.name, s.name)
 		o, err := s.runWorkload(w)
-		if err != nil {
 		if ctx.Err() != nil {
 			break // the servers may have been killed during the measurement
 		}
+		if err != nil {
 			logf("  failed: %v", err)
 			failures = errors.Join(failures, fmt.Errorf("%s on %s: %w", w.name, s.name, err), s.keepLogs(), s.end())
 			continue
