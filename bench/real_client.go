@@ -15,6 +15,8 @@ type realClientLoad struct {
 	batch int32
 	codec kgo.CompressionCodec
 	goal  float64 // for CPU per GB
+	// configs are those of the topic.
+	configs map[string]string
 }
 
 func (r realClientLoad) run(s *side) (outcome, error) {
@@ -25,7 +27,7 @@ func (r realClientLoad) run(s *side) (outcome, error) {
 	flood := traffic.Flood{Address: n.Address(), BatchBytes: r.batch, Codec: r.codec, Records: s.pick(1e9, 1e8) / traffic.RecordBytes}
 	onNewTopic := func() error {
 		flood.Topic = s.topicName()
-		_, err := load.CreateTopic(n.Address(), flood.Topic, connections, nil)
+		_, err := load.CreateTopic(n.Address(), flood.Topic, connections, r.configs)
 		return err
 	}
 	err = s.warmUpProducing(n, load.Produce{Address: n.Address(), Connections: connections, InFlight: inFlight, BatchBytes: 16 << 10, RecordBytes: recordBytes, Acks: -1})

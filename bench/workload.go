@@ -85,6 +85,7 @@ func workloads() []workload {
 		{name: "franz-16k", about: "franz-go produces in batches of 16 KiB", shares: true, life: sharedNode, run: realClientLoad{batch: 16 << 10, codec: kgo.NoCompression(), goal: 0.167}.run},
 		{name: "franz-1m", about: "franz-go produces in batches of 1 MB", shares: true, life: sharedNode, run: realClientLoad{batch: 1e6, codec: kgo.NoCompression(), goal: 0.45}.run},
 		{name: "franz-zstd", about: "franz-go produces in batches of 16 KiB, with zstd", shares: true, life: sharedNode, run: realClientLoad{batch: 16 << 10, codec: kgo.ZstdCompression(), goal: 0.125}.run},
+		{name: "franz-topic-zstd", about: "franz-go produces in batches of 256 KiB, and the broker compresses them with zstd", shares: true, life: sharedNode, run: realClientLoad{batch: 256 << 10, codec: kgo.NoCompression(), configs: map[string]string{"compression.type": "zstd"}}.run},
 		{name: "consume-1m", about: "fetches of 1 MiB", shares: true, life: sharedNode, run: consumeLoad{batch: 1 << 20, fetch: 1 << 20, goal: table.Goal{RatioAtMost: 0.85}, floor: leastFloor}.run},
 		{name: "consume-64k", about: "fetches of 64 KiB", shares: true, life: sharedNode, run: consumeLoad{batch: 16 << 10, fetch: 64 << 10}.run},
 		{name: "consume-16k", about: "fetches of 16 KiB", shares: true, life: sharedNode, run: consumeLoad{batch: 16 << 10, fetch: 16 << 10, goal: third, floor: leastFloor}.run},
