@@ -8,7 +8,8 @@
 //
 // Files:
 //
-//	main.go       flags, the order of runs
+//	main.go       the order of runs
+//	flags.go      the flags and their checks
 //	interrupt.go  ending a run at a signal
 //	workload.go   the list of workloads, readings
 //	journal.go    the finished pairs, and the file that keeps them

@@ -3,57 +3,24 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"barnabas/bench/chart"
 	"barnabas/bench/table"
 )
 
-type flags struct {
-	quick   bool
-	only    string
-	pairs   int
-	dir     string
-	settle  time.Duration
-	profile string
-	chart   string
-	results string
-	binary  string
-	against string
-	tuned   bool
-	list    bool
-	alone   bool
-}
-
 func main() {
 	if dir := os.Getenv(bareVariable); dir != "" {
 		fmt.Fprintln(os.Stderr, "bare server:", serveBare(dir))
 		os.Exit(1)
 	}
-	var f flags
-	flag.BoolVar(&f.quick, "quick", false, "a smoke test of a few minutes: one pair, short runs, one life of each server for most workloads; Apache isn't warm")
-	flag.StringVar(&f.only, "only", "", "workloads whose name begins with one of these, separated by commas")
-	flag.IntVar(&f.pairs, "pairs", 0, "pairs of runs (default 5, with -quick 1)")
-	flag.StringVar(&f.dir, "dir", os.TempDir(), "where the servers' folders are made")
-	flag.DurationVar(&f.settle, "settle", 0, "how long to wait before each measurement for others to leave the machine alone")
-	flag.StringVar(&f.profile, "profile", "", "folder for CPU profiles of Barnabas under each load, taken after the measurement")
-	flag.StringVar(&f.chart, "chart", "", "SVG file for the curves of the workloads curve-*")
-	flag.StringVar(&f.results, "results", "", "file that keeps each finished pair; a later run of the same build adds the pairs that are missing, and prints all")
-	flag.StringVar(&f.binary, "binary", "", "the Barnabas to run (default: built from the tree)")
-	flag.StringVar(&f.against, "against", "", "another build of Barnabas to run in Apache Kafka's place")
-	flag.BoolVar(&f.tuned, "tuned", false, "give Apache Kafka socket buffers of the kernel's choice, as many threads as there are processors here, and a short backoff in transactions")
-	flag.BoolVar(&f.list, "list", false, "list the workloads")
-	flag.BoolVar(&f.alone, "alone", false, "run Barnabas without Apache Kafka")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	f := parseFlags()
+	ctx, stop := notifyInterrupts()
 	defer stop()
 	if err := run(ctx, f); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -62,16 +29,16 @@ func main() {
 }
 
 func run(ctx context.Context, f flags) (err error) {
-	chosen := choose(f.only)
-	if f.list || len(chosen) == 0 {
+	if f.list {
 		for _, w := range workloads() {
 			fmt.Printf("%-20s %s\n", w.name, w.about)
 		}
-		if f.list {
-			return nil
-		}
-		return fmt.Errorf("no workload begins with %q", f.only)
+		return nil
 	}
+	if err := f.check(); err != nil {
+		return err
+	}
+	chosen := choose(f.only)
 	if f.pairs == 0 {
 		f.pairs = 5
 		if f.quick {
@@ -108,23 +75,6 @@ func run(ctx context.Context, f flags) (err error) {
 		runErr = errors.Join(runErr, os.WriteFile(f.chart, curves.SVG(), 0o644))
 	}
 	return errors.Join(runErr, results.Print(os.Stdout), curves.Print(os.Stdout, milliseconds(tolerable)))
-}
-
-// prepareOutputs makes the directories of the files that a run writes, so that a mistake in a path
-// does not cost a measurement.
-func (f flags) prepareOutputs() error {
-	for _, file := range []string{f.results, f.chart} {
-		if file == "" {
-			continue
-		}
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			return err
-		}
-	}
-	if f.profile == "" {
-		return nil
-	}
-	return os.MkdirAll(f.profile, 0o755)
 }
 
 // runPairs goes through all workloads once per pair, so that the pairs of a
@@ -196,20 +146,6 @@ func machine() string {
 	}
 	return fmt.Sprintf("machine: %s, Linux %s, loopback TCP with %s, %s",
 		processors(), strings.TrimSpace(string(kernel)), strings.TrimSpace(string(congestion)), time.Now().Format(time.DateOnly))
-}
-
-// choose returns the workloads whose names begin with one of a list.
-func choose(only string) []workload {
-	var chosen []workload
-	for _, w := range workloads() {
-		for prefix := range strings.SplitSeq(only, ",") {
-			if strings.HasPrefix(w.name, prefix) {
-				chosen = append(chosen, w)
-				break
-			}
-		}
-	}
-	return chosen
 }
 
 func logf(format string, args ...any) {

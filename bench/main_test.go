@@ -113,12 +113,28 @@ func TestAnOutputThatCannotBeWrittenFailsBeforeAnyServerStarts(t *testing.T) {
 
 func TestTheDirectoriesOfOutputsAreMade(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := (flags{results: "a/b/pairs", chart: "c/curves.svg", profile: "d/e"}).prepareOutputs(); err != nil {
+	if err := (flags{results: "a/b/pairs", chart: "c/curves.svg", profile: "d/e", dir: "f"}).prepareOutputs(); err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{"a/b/pairs", "c/curves.svg", "d/e/profile"} {
+	for _, file := range []string{"a/b/pairs", "c/curves.svg", "d/e/profile", "f/node"} {
 		if err := os.WriteFile(file, nil, 0o600); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestFlagsThatWouldBeIgnoredAreRefused(t *testing.T) {
+	for want, f := range map[string]flags{
+		`"nosuch"`:   {only: "start,nosuch"},
+		"empty name": {only: "start,"},
+		"-pairs -1":  {pairs: -1},
+		`"produce"`:  {arguments: []string{"produce"}},
+		"-chart":     {only: "start", chart: "curves.svg"},
+	} {
+		f.alone = true
+		f.binary = "no-such-server"
+		if err := run(t.Context(), f); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %s", err, want)
 		}
 	}
 }

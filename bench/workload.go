@@ -115,7 +115,7 @@ func workloads() []workload {
 	}
 	for _, variant := range []string{"clean", "killed"} {
 		all = append(all, workload{name: "swap-" + variant, run: swap(variant).run,
-			about: "start on a folder of Apache Kafka's (" + variant + ") until each partition has a leader"})
+			about: "start on a directory of Apache Kafka's (" + variant + ") until each partition has a leader"})
 	}
 	return append(all,
 		workload{name: "cluster-start", about: "three nodes: start to the first record acknowledged by all, then idle memory", run: runClusterStart},
