@@ -12,6 +12,9 @@ const (
 	refusedAsTiered
 	// observed says that Remote.Observer knows the replica. It is written under mu.
 	observed
+	// inheritedEpoch says that the log's latest epoch was assigned before the broker had registered, so
+	// it may be one that an earlier process has led.
+	inheritedEpoch
 )
 
 // flags holds a partition's flags in one word, because a broker has many partitions.

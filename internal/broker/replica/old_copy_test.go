@@ -78,6 +78,26 @@ func TestInheritedLeadershipCommitsNothing(t *testing.T) {
 	})
 }
 
+// The metadata still names the broker as the leader of an epoch of which its copy has no record.
+// If it reported that epoch, the recovering leaders would hand the partition back and forth.
+func TestOldCopyDoesNotClaimAnInheritedEpoch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, oneDisk())
+		n.createReplicated("a", 1)
+		n.start()
+		n.produce(AcksLeader, put{topic: "a", partition: 0, records: batch(3, nil)}).must(t, 0)
+		n.close()
+		next := n.again()
+		next.lead("a", 0, self)
+		next.unregistered.Store(true)
+		next.start()
+		defer next.close()
+		expect(t, "the inherited epoch", next.snapshot().LatestEpoch(), 1)
+		next.lead("a", 0, kafka.NoBroker)
+		expect(t, "the latest epoch afterwards", next.snapshot().LatestEpoch(), 0)
+	})
+}
+
 // A clean shutdown leaves every log at its recovery point, so a longer one is another log too.
 func TestOldCopyThatIsLongerMakesTheShutdownUnclean(t *testing.T) {
 	inRunningCluster(t, 2, nil, func(c *cluster) {

@@ -86,6 +86,7 @@ func (p *Partition) assumeLocked(old, next *role) error {
 	if next.leaderID != p.env.self || next.recovering || next.restoring {
 		p.leader = nil
 		p.flags.set(belowMinISR, false)
+		p.withdrawInheritedEpochLocked(next.log)
 		return nil
 	}
 	next.code = kafka.ErrNone
@@ -100,10 +101,21 @@ func (p *Partition) assumeLocked(old, next *role) error {
 		if err := next.log.AssignEpoch(next.leaderEpoch); err != nil {
 			return err
 		}
+		p.flags.set(inheritedEpoch, !p.env.registered.Load())
 	}
 	next.epochStart = next.log.LogEnd()
 	p.beginLeadingLocked(next)
 	return nil
+}
+
+// withdrawInheritedEpochLocked follows the end of a leadership. An old copy of the log would otherwise
+// claim that an epoch which it never had ends at its end, and so seem to be ahead of the replicas
+// that have that epoch's records.
+func (p *Partition) withdrawInheritedEpochLocked(log *commitlog.Log) {
+	if p.flags.has(inheritedEpoch) {
+		p.flags.set(inheritedEpoch, false)
+		log.WithdrawEpoch()
+	}
 }
 
 // settleNow is settle for those who have nothing more urgent to do.

@@ -225,6 +225,14 @@ func (l *Log) AssignEpoch(epoch kafka.LeaderEpoch) error {
 	return nil
 }
 
+// WithdrawEpoch undoes AssignEpoch unless a batch has been appended since.
+func (l *Log) WithdrawEpoch() {
+	if next, changed := l.epochs.truncateEnd(l.end); changed {
+		l.deferEpochs(next)
+		l.publish()
+	}
+}
+
 // LatestEpoch is the newest epoch in the log, or NoLeaderEpoch.
 func (l *Log) LatestEpoch() kafka.LeaderEpoch { return l.epochs.latest() }
 

@@ -63,6 +63,11 @@ var replicaMutants = []mutant{
 		"if !PLANTED && report.MayBeOldCopy {",
 	},
 	{
+		"an old copy claims an inherited epoch", 0, "broker/replica/partition_role.go",
+		"if p.flags.has(inheritedEpoch) {",
+		"if !PLANTED && p.flags.has(inheritedEpoch) {",
+	},
+	{
 		"an old copy keeps its leader epochs", 0, "storage/commitlog/open.go",
 		"!= nil || ld.report.MayBeOldCopy {",
 		"!= nil || !PLANTED && ld.report.MayBeOldCopy {",
