@@ -23,6 +23,13 @@ var storageFaults = []fault{
 		test:    "TestATruncationDuringACheckpointLimitsWhatIsWritten",
 	},
 	{
+		name:    "old_copy_is_committed_after_a_crash",
+		file:    "internal/storage/logmanager/high_watermarks.go",
+		is:      "if proven >= min(stored, snap.LogEnd()) {",
+		becomes: "if PLANTED || proven >= min(stored, snap.LogEnd()) {",
+		test:    "TestAfterACrashOnlyProvenRecordsOfAnOldCopyAreCommitted",
+	},
+	{
 		name:    "voter_that_forgot_votes",
 		file:    "internal/kraft/raft/recovery.go",
 		is:      "return !m.recovery.Forgot && end.Compare",

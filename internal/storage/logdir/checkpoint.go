@@ -24,7 +24,11 @@ const (
 	CleanerOffsets  Checkpoint = "cleaner-offset-checkpoint" // the first offset that is not cleaned
 )
 
-// Checkpoints lists all of them.
+// CommittedEpochs has, in place of an offset, the leader epoch of the record below each high
+// watermark. It is an addition of Barnabas, and exists only where logs are replicated.
+const CommittedEpochs Checkpoint = "committed-epoch-checkpoint"
+
+// Checkpoints lists those of Apache Kafka.
 func Checkpoints() []Checkpoint {
 	return []Checkpoint{RecoveryPoints, LogStartOffsets, HighWatermarks, CleanerOffsets}
 }

@@ -114,10 +114,15 @@ func (d *Dir) checkpointRecovery() error {
 // checkpoint updates a file with the offsets of the replicas that have changed. offsetOf returns
 // kafka.NoOffset for a replica that needs no entry, and false for one without a log. The caller
 // holds checkpointMu.
+func (d *Dir) checkpoint(c logdir.Checkpoint, job Job, offsetOf func(Replica) (kafka.Offset, bool, error)) error {
+	return d.collect(c, job, offsetOf, func(collected logdir.Entries, s scope) error { return d.files.writeCollected(c, collected, s) })
+}
+
+// collect gathers the offsets of a checkpoint and passes them to write.
 //
 // After a replica has left, it visits all of them to drop the other entries. It waits with that
 // until all logs of the start are open, because a crash must find their entries again.
-func (d *Dir) checkpoint(c logdir.Checkpoint, job Job, offsetOf func(Replica) (kafka.Offset, bool, error)) (err error) {
+func (d *Dir) collect(c logdir.Checkpoint, job Job, offsetOf func(Replica) (kafka.Offset, bool, error), write func(logdir.Entries, scope) error) (err error) {
 	s := keepOthers
 	d.mu.Lock()
 	if d.unopened == 0 && !d.swept[c] {
@@ -148,7 +153,7 @@ func (d *Dir) checkpoint(c logdir.Checkpoint, job Job, offsetOf func(Replica) (k
 			collected = append(collected, logdir.Entry{Partition: p.TopicPartition(), Offset: offset})
 		}
 	}
-	return d.files.writeCollected(c, collected, s)
+	return write(collected, s)
 }
 
 // CheckpointSynced makes sure that the recovery point checkpoint of a replica covers the
@@ -191,19 +196,6 @@ func (d *Dir) checkpointLogStarts() error {
 func CheckpointedStart(snap *commitlog.Snapshot) (kafka.Offset, bool) {
 	start := snap.LogStart()
 	return start, snap.Tiered() || (start > 0 && snap.SegmentBase(start-1) != kafka.NoOffset)
-}
-
-// checkpointHighWatermarks writes the high watermarks if one has moved.
-func (d *Dir) checkpointHighWatermarks() error {
-	d.checkpointMu.Lock()
-	defer d.checkpointMu.Unlock()
-	return d.checkpoint(logdir.HighWatermarks, jobHighWatermarks, func(p Replica) (kafka.Offset, bool, error) {
-		log, _ := p.Log()
-		if log == nil {
-			return 0, false, nil
-		}
-		return log.Snapshot().HighWatermark(), true, nil
-	})
 }
 
 // flushDue starts the syncs that flush.ms asks for. Its visits are scheduled by the time since

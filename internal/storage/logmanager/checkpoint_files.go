@@ -19,7 +19,7 @@ type offsetMap = map[kafka.TopicPartition]kafka.Offset
 // limits are the highest offsets that checkpoints may have for one partition.
 type limits map[logdir.Checkpoint]kafka.Offset
 
-// checkpointFiles writes the four checkpoints of a directory and remembers their content.
+// checkpointFiles writes the checkpoints of a directory and remembers their content.
 // Its lock is held across a write and no other lock is taken under it, so a replica may
 // lower its entries under its append lock.
 type checkpointFiles struct {
@@ -148,7 +148,8 @@ func (f *checkpointFiles) writeCollected(c logdir.Checkpoint, collected logdir.E
 		next, _ = next.With(logdir.SortedEntries(adopted))
 		changed = !slices.Equal(next, f.written[c])
 	}
-	if changed || !f.inPlaceLocked(c) {
+	optional := c == logdir.CommittedEpochs && len(next) == 0
+	if changed || (!optional && !f.inPlaceLocked(c)) {
 		if err := f.writeLocked(c, next); err != nil {
 			return err
 		}

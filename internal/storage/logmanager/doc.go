@@ -44,6 +44,7 @@
 //	batched_sync.go        syncing the volume instead of many logs; deferred partition.metadata
 //	background.go          periodic chores and checkpoints
 //	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
+//	high_watermarks.go     their checkpoint, and how much of it holds for a log after a crash
 //	checkpoint_scrub.go    comparing those files with memory
 //	cleaner_checkpoint.go  how far each partition was compacted
 //	future.go              the copy of a replica that moves to this directory

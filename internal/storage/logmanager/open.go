@@ -96,7 +96,8 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 		// An old copy of the replica can end in records that were never committed.
 		to[logdir.HighWatermarks] = log.LogStart()
 	} else {
-		log.SetHighWatermark(d.files.offset(logdir.HighWatermarks, tp))
+		to[logdir.HighWatermarks] = d.provenHighWatermark(o, log.Snapshot())
+		log.SetHighWatermark(to[logdir.HighWatermarks])
 	}
 	if d.files.exceeds(tp, to) {
 		if err := d.lower(tp, to); err != nil {

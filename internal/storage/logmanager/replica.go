@@ -18,6 +18,8 @@ type Replica interface {
 	// Log returns the open log, or nil while there is none, and the topic's configuration.
 	// It takes no lock.
 	Log() (*commitlog.Log, *config.Topic)
+	// Replicated says that the partition has other replicas. It takes no lock.
+	Replicated() bool
 	// Locked runs do under the append lock. If log is no longer the replica's open log, it
 	// does not, and returns false.
 	Locked(log *commitlog.Log, do func()) bool
