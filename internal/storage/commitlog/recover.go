@@ -62,6 +62,8 @@ func (ld *loader) repairIndexes(i int) error {
 // recoverFrom scans segments from i on and ends the log at the first bad bytes
 // that no good ones follow.
 func (ld *loader) recoverFrom(i int) error {
+	// repairIndexes may have kept damage in these segments that this scan cuts off or finds again.
+	ld.report.Damages = slices.DeleteFunc(ld.report.Damages, func(d scrub.Damage) bool { return d.Segment >= ld.segments[i].base })
 	for j := i; j < len(ld.segments); j++ {
 		ld.progress.Segments++
 		ld.progress.Bytes += ld.segments[j].size
