@@ -396,12 +396,12 @@ func (ld *loader) oweEpochsFrom(o kafka.Offset) {
 // collectEpochs reads the epochs from the headers of all batches.
 func (ld *loader) collectEpochs() error {
 	ld.epochs, ld.epochsDirty = nil, true
-	return ld.scanHeaders(0, func(h *record.Header) bool {
-		if h.LeaderEpoch > ld.epochs.latest() {
-			ld.epochs, _ = ld.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+	for i := range ld.segments {
+		if err := ld.collectSegmentEpochs(i); err != nil {
+			return err
 		}
-		return true
-	})
+	}
+	return nil
 }
 
 // restoreEarlyEpochs reads the epochs between the log start and the first entry of the file.

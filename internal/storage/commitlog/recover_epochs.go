@@ -1,6 +1,9 @@
 package commitlog
 
-import "barnabas/internal/protocol/kafka"
+import (
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/record"
+)
 
 // epochLearning is what recovery remembers of the last two batches, to keep a damaged leader
 // epoch out of the history. A leader with such a history makes its followers truncate good records.
@@ -43,6 +46,38 @@ func (ld *loader) learnEpoch(epoch kafka.LeaderEpoch, base kafka.Offset) {
 	ld.learning.before = ld.epochs
 	ld.learning.began = epoch > ld.epochs.latest()
 	ld.epochs = next
+}
+
+// collectSegmentEpochs adds the epochs of the i-th segment to the history. It reads only the headers,
+// unless they do not lead to the end of the file: the batches after damage have epochs too.
+func (ld *loader) collectSegmentEpochs(i int) error {
+	v := ld.viewOf(i)
+	f, err := v.hold(logSuffix)
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	collect := func(_ int64, h *record.Header, _ *record.EndTxnMarker) {
+		if h.LeaderEpoch > ld.epochs.latest() {
+			ld.epochs, _ = ld.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+		}
+	}
+	sc := scanner{f: f, size: v.size, env: ld.env}
+	defer sc.close()
+	inOrder := true
+	for next := v.segment.base; inOrder && sc.next(); next = sc.header.NextOffset() {
+		inOrder = sc.header.Magic < record.MagicV2 || sc.header.BaseOffset >= next
+		if inOrder {
+			collect(sc.at, &sc.header, nil)
+		}
+	}
+	if (sc.err != nil && !isBadEntry(sc.err)) || (inOrder && sc.pos == v.size) {
+		return sc.err
+	}
+	check := newVerifier(f, v.segment.base, v.size)
+	check.limit = v.end()
+	_, err = check.checkAll(collect)
+	return err
 }
 
 // LatestEpochIsOneBatch reports whether the latest epoch has only the log's last batch, so that

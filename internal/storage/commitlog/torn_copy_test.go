@@ -1,0 +1,35 @@
+package commitlog
+
+import (
+	"slices"
+	"testing"
+
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/record"
+)
+
+// tornCopy opens a copy of a log with one batch for each epoch, in which one batch is zeros. The copy
+// has no epoch file and no producer snapshot, as after a power cut. The log is the second result.
+func tornCopy(t *testing.T, epochs []kafka.LeaderEpoch, torn int) (fx, good *fixture) {
+	good = newFixture(t)
+	for _, epoch := range epochs {
+		must(t, good.log.AppendLeader(epoch, good.now, []record.Batch{batch(1, good.now)}, make([]Appended, 1)))
+	}
+	must(t, good.log.Roll(good.now))
+	good.restart()
+	good.log.SetHighWatermark(good.log.LogEnd())
+	size := len(batch(1, good.now))
+	return good.clone(func(fx *fixture) {
+		fx.overwrite(fileName(0, logSuffix), int64(torn*size), make([]byte, size))
+		for _, name := range append(fx.names(snapshotSuffix), epochFileName) {
+			must(t, fx.mem.Remove(joinPath(testDir, name)))
+		}
+	}), good
+}
+
+func TestTheHistoryOfAnOldCopyHasTheEpochsAfterATornBatch(t *testing.T) {
+	fx, good := tornCopy(t, []kafka.LeaderEpoch{0, 0, 0, 1, 1, 2}, 1)
+	if !fx.report.MayBeOldCopy || !slices.Equal(fx.log.epochs, good.log.epochs) {
+		t.Errorf("old copy: %v; epochs %v, want %v", fx.report.MayBeOldCopy, fx.log.epochs, good.log.epochs)
+	}
+}
