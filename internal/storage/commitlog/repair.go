@@ -102,6 +102,9 @@ func (s *Snapshot) copySegment(r *Replacement, v *view, patches []Patch, pace fu
 			transactional := false
 			got, err := scrub.CopyRange(s, &p.Damage, p.Source, func(entry []byte, h *record.Header) error {
 				transactional = transactional || h.Attributes.IsTransactional()
+				if !p.EpochOnly {
+					r.noteEpoch(s, h)
+				}
 				return r.Append(entry)
 			})
 			if err != nil {
@@ -138,6 +141,31 @@ func (s *Snapshot) copySegment(r *Replacement, v *view, patches []Patch, pace fu
 			return err
 		}
 	}
+}
+
+// noteEpoch remembers the epoch of a repaired batch if the history has an older one there. A history
+// that was read from the batches lacks the beginnings of epochs in damaged ranges.
+func (r *Replacement) noteEpoch(s *Snapshot, h *record.Header) {
+	if h.Magic >= record.MagicV2 && h.LeaderEpoch > max(r.repairedEpochs.latest(), s.ExpectedEpoch(h.BaseOffset, h.LastOffset(), h.LeaderEpoch)) {
+		r.repairedEpochs = append(r.repairedEpochs, epochEntry{Epoch: h.LeaderEpoch, Start: h.BaseOffset})
+	}
+}
+
+// insertEpochs durably adds epochs that begin below the log end to the history. An epoch that the
+// history has with a later start begins earlier then.
+func (l *Log) insertEpochs(found epochs) error {
+	if len(found) == 0 {
+		return nil
+	}
+	next := l.epochs
+	for _, e := range found {
+		i := next.after(e.Start)
+		later := slices.DeleteFunc(slices.Clone(next[i:]), func(x epochEntry) bool { return x.Epoch <= e.Epoch })
+		earlier, _ := next[:i].assign(e.Epoch, e.Start)
+		next = slices.Concat(earlier, later)
+	}
+	next, _ = next.truncateStart(l.start)
+	return l.setEpochs(next)
 }
 
 // RewriteSealed writes all sealed segments again with the batches of one source. It repairs a

@@ -34,6 +34,8 @@ type Replacement struct {
 	outputs []*output
 	// repairedTxns are the damaged ranges that it fills with transactional batches.
 	repairedTxns []scrub.Damage
+	// repairedEpochs are the epochs that begin in repaired ranges without the history knowing it.
+	repairedEpochs epochs
 }
 
 // output is one of the new segments.

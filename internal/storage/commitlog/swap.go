@@ -31,6 +31,10 @@ func (l *Log) BeginSwap(r *Replacement) error {
 	if l.swap != nil || l.indexOfRun(r.old) < 0 || l.dir != r.dir {
 		return ErrStale
 	}
+	// The history comes first, so that no crash leaves the repaired batches without their epochs.
+	if err := l.insertEpochs(r.repairedEpochs); err != nil {
+		return err
+	}
 	l.swap = r
 	err := r.eachFile(func(o *output, suffix string) error {
 		path := filePath(r.dir, o.segment.base, suffix)

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/scrub"
 )
 
 // tornCopy opens a copy of a log with one batch for each epoch, in which one batch is zeros. The copy
@@ -31,5 +32,23 @@ func TestTheHistoryOfAnOldCopyHasTheEpochsAfterATornBatch(t *testing.T) {
 	fx, good := tornCopy(t, []kafka.LeaderEpoch{0, 0, 0, 1, 1, 2}, 1)
 	if !fx.report.MayBeOldCopy || !slices.Equal(fx.log.epochs, good.log.epochs) {
 		t.Errorf("old copy: %v; epochs %v, want %v", fx.report.MayBeOldCopy, fx.log.epochs, good.log.epochs)
+	}
+}
+
+func TestARepairAddsTheEpochThatBeginsInATornBatch(t *testing.T) {
+	for _, torn := range []int{0, 2, 4} {
+		fx, good := tornCopy(t, []kafka.LeaderEpoch{0, 0, 1, 1, 2, 3, 3}, torn)
+		_, err := new(Checker).Check(fx.log, checkOptions(sampleEpoch))
+		must(t, err)
+		s := fx.log.Snapshot()
+		patch := Patch{Damage: s.Damage()[0], Source: logSource{good.log}}
+		patch.Copy, err = scrub.TryCopy(s, &patch.Damage, patch.Source)
+		must(t, err)
+		fx.swapIn(s.RewriteDamaged([]Patch{patch}, noPace))
+		stored, err := readEpochs(fx.mem.Crash(), testDir)
+		must(t, err)
+		if got := fx.log.Snapshot().epochs; !slices.Equal(got, good.log.epochs) || !slices.Equal(stored, got) {
+			t.Errorf("batch %d: epochs %v, in the file %v, want %v", torn, got, stored, good.log.epochs)
+		}
 	}
 }
