@@ -62,6 +62,8 @@ type Options struct {
 	Peers Peers
 	// Scheduler, if set, replaces the Manager's other goroutines, for simulations.
 	Scheduler Scheduler
+	// Repairs, if set, replaces the clock and the connections of the scrub and of repairs, for simulations.
+	Repairs repair.Simulation
 }
 
 // DirOptions say where a log directory is. The caller holds its lock, and it is

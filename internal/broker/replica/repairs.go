@@ -15,18 +15,24 @@ func (m *Manager) openRepairs() {
 		Cleaners: m.cleaners, SpareBytes: truncationSpace,
 		Image: m.image.Load, Registered: m.env.registered.Load,
 		Address: (*clusterView)(m).Address, Peer: m.opts.Peer, BrokerEpoch: m.opts.BrokerEpoch,
+		Simulation: m.opts.Repairs,
 	})
 }
 
 // startScrub starts the goroutine that repairs, and one for each directory that checks its logs.
 func (m *Manager) startScrub() {
-	if m.env.scheduler != nil {
-		return
+	if m.env.scheduler == nil {
+		m.SpawnScrub(m.loops.Go)
 	}
-	m.loops.Go(m.repairs.Run)
+}
+
+// SpawnScrub passes the loops of the repairs and of the scrub to spawn, which must not block. Only
+// the owner of a Manager with a Scheduler calls it: at most once, after Recovered is closed.
+func (m *Manager) SpawnScrub(spawn func(loop func())) {
+	spawn(m.repairs.Run)
 	if m.config().Logs.ScrubEnable {
 		for _, d := range m.dirs {
-			m.loops.Go(func() { m.repairs.Scrub(d.Dir, m.recovered) })
+			spawn(func() { m.repairs.Scrub(d.Dir, m.recovered) })
 		}
 	}
 }

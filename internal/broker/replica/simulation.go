@@ -9,7 +9,8 @@ import (
 
 // Scheduler runs a Manager's background work on the goroutine of a simulation. Such a
 // Manager starts no goroutine: its owner advances the wheel and calls Dir.RunChores after the
-// first Apply. It does not compact logs, and must not be asked to move one.
+// first Apply, and SpawnScrub if it wants repairs. It does not compact logs, and must not be
+// asked to move one.
 type Scheduler interface {
 	// Go runs task later.
 	Go(task func())

@@ -54,7 +54,7 @@ func (s *Service) newRepair(j *job, role Role) *repair {
 
 // runRepair makes one attempt and schedules the next.
 func (s *Service) runRepair(j *job) {
-	begun := time.Now()
+	begun := s.clock.Now()
 	role := j.p.Role()
 	r := s.newRepair(j, role)
 	var err error
@@ -66,7 +66,7 @@ func (s *Service) runRepair(j *job) {
 	default:
 		r.setDamage(nil)
 	}
-	now := time.Now()
+	now := s.clock.Now()
 	switch {
 	case err == nil:
 		j.work = work{}
@@ -209,7 +209,7 @@ func (r *repair) setDamage(damage []scrub.Damage) {
 	r.service.queue.noteDamage(r.p, damage)
 	switch was := !r.damagedSince.IsZero(); {
 	case len(damage) > 0 && !was:
-		r.damagedSince = time.Now()
+		r.damagedSince = r.service.clock.Now()
 		d := &damage[0]
 		r.service.opts.Log.Error("found damaged records; they are not served until they are repaired", "partition", r.p.ID().TopicPartition().String(),
 			"dir", r.dir.Path(), "segment", d.Segment, "position", d.From, "first_offset", d.FirstLost, "last_offset", d.LastLost,
@@ -284,7 +284,7 @@ func onlyEpochs(damage []scrub.Damage) bool {
 func (r *repair) handOver() (waiting bool) {
 	s := r.service
 	p := r.p
-	now := time.Now()
+	now := s.clock.Now()
 	can := !r.handedOver && p.CanHandOver()
 	if can && r.handoverEnd.IsZero() {
 		r.handoverEnd = now.Add(handoverWait)

@@ -27,5 +27,6 @@
 //	segment.go  replacing a segment
 //	gaps.go     gaps that the start has found and no replica can fill
 //	fetch.go    fetching a range from another replica
+//	clock.go    waiting, which a simulation can replace
 //	stats.go    numbers
 package repair

@@ -99,23 +99,7 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 	if r.asFollower && from >= role.Log.Snapshot().HighWatermark() {
 		return nil, errors.New("the records are not committed yet") // the fetch would acknowledge others
 	}
-	if r.client == nil {
-		address, ok := s.opts.Address(r.id)
-		if !ok {
-			return nil, peer.ErrNoAddress
-		}
-		r.client = peer.NewClient(address, s.opts.Peer)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), repairFetchTimeout)
-	defer cancel()
-	go func() {
-		select {
-		case <-s.opts.Stop:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	response, err := r.client.DoInto(ctx, r.request(role, from), &r.buffer)
+	response, err := r.exchange(r.request(role, from))
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +118,31 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 		return nil, errNoCommittedRecords
 	}
 	return in.RecordBatches, nil
+}
+
+// exchange sends a request to the replica's broker and waits for the response.
+func (r *peerReplica) exchange(request *kmsg.FetchRequest) (kmsg.Response, error) {
+	s := r.service
+	if s.opts.Simulation != nil {
+		return s.opts.Simulation.Exchange(r.id, request)
+	}
+	if r.client == nil {
+		address, ok := s.opts.Address(r.id)
+		if !ok {
+			return nil, peer.ErrNoAddress
+		}
+		r.client = peer.NewClient(address, s.opts.Peer)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), repairFetchTimeout)
+	defer cancel()
+	go func() {
+		select {
+		case <-s.opts.Stop:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return r.client.DoInto(ctx, request, &r.buffer)
 }
 
 func (r *peerReplica) request(role Role, from kafka.Offset) *kmsg.FetchRequest {

@@ -21,6 +21,7 @@ type queue struct {
 
 	mu      sync.Mutex
 	jobs    map[Partition]*job         // guarded by mu
+	created uint64                     // jobs so far; guarded by mu
 	damaged map[Partition]kafka.Offset // the last damaged offsets; guarded by mu
 }
 
@@ -54,8 +55,9 @@ const maxSuspects = 4
 // on the lock.
 type job struct {
 	p         Partition
-	asked     work // guarded by queue.mu
-	requested bool // guarded by queue.mu
+	number    uint64 // in the order of creation
+	asked     work   // guarded by queue.mu
+	requested bool   // guarded by queue.mu
 
 	work    work
 	due     time.Time
@@ -76,7 +78,8 @@ func (q *queue) request(p Partition, add func(*work)) {
 	q.mu.Lock()
 	j := q.jobs[p]
 	if j == nil {
-		j = &job{p: p}
+		q.created++
+		j = &job{p: p, number: q.created}
 		q.jobs[p] = j
 	}
 	add(&j.asked)
@@ -96,6 +99,11 @@ func (w *work) suspect(near kafka.Offset) {
 	}
 }
 
+// precedes orders jobs by when they are due, and then by age, so that the order of a map decides nothing.
+func (j *job) precedes(other *job) bool {
+	return j.due.Before(other.due) || (j.due.Equal(other.due) && j.number < other.number)
+}
+
 // next returns the job that has been due for longest, or how long to wait for one. It forgets
 // finished jobs whose pause is over.
 func (q *queue) next(now time.Time) (first *job, wait time.Duration) {
@@ -104,7 +112,7 @@ func (q *queue) next(now time.Time) (first *job, wait time.Duration) {
 	for p, j := range q.jobs {
 		if !j.requested && !j.due.After(now) {
 			delete(q.jobs, p)
-		} else if first == nil || j.due.Before(first.due) {
+		} else if first == nil || j.precedes(first) {
 			first = j
 		}
 	}
@@ -134,19 +142,12 @@ func (q *queue) next(now time.Time) (first *job, wait time.Duration) {
 
 // Run runs the jobs one at a time, until the broker stops.
 func (s *Service) Run() {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for !s.stopping() {
-		j, wait := s.queue.next(time.Now())
+		j, wait := s.queue.next(s.clock.Now())
 		if j != nil {
 			s.runRepair(j)
 			continue
 		}
-		timer.Reset(wait)
-		select {
-		case <-s.opts.Stop:
-		case <-s.queue.wake:
-		case <-timer.C:
-		}
+		s.clock.Sleep(wait, s.queue.wake)
 	}
 }

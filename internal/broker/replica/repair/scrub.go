@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logmanager"
@@ -33,12 +32,12 @@ func (s *Service) Scrub(d *logmanager.Dir, recovered <-chan struct{}) {
 	case <-s.opts.Stop:
 		return
 	}
-	for wait := min(scrubDelay, interval); chans.Sleep(s.opts.Stop, wait) && d.Online(); {
-		begun := time.Now()
+	for wait := min(scrubDelay, interval); s.clock.Sleep(wait, nil) && d.Online(); {
+		begun := s.clock.Now()
 		if s.scrubPass(d) {
 			s.queue.passes.Add(1)
 		}
-		wait = max(interval-time.Since(begun), min(interval, time.Second))
+		wait = max(interval-s.clock.Now().Sub(begun), min(interval, time.Second))
 	}
 }
 
@@ -50,7 +49,7 @@ func (s *Service) scrubPass(d *logmanager.Dir) (complete bool) {
 	pace := s.newPacer(1)
 	first := int(s.opts.Random(int64(len(all))))
 	for n := range all {
-		if s.stopping() || (n >= scrubBurst && n%scrubLogsPerSecond == 0 && !chans.Sleep(s.opts.Stop, time.Second)) {
+		if s.stopping() || (n >= scrubBurst && n%scrubLogsPerSecond == 0 && !s.clock.Sleep(time.Second, nil)) {
 			return false
 		}
 		replica, ok := all[(first+n)%len(all)].(Replica)
@@ -139,12 +138,12 @@ func (s *Service) newPacer(factor float64) func(bytes int) error {
 	rate := factor * float64(s.opts.Config().Logs.ScrubBytesPerSecond)
 	var paid time.Time
 	return func(bytes int) error {
-		now := time.Now()
+		now := s.clock.Now()
 		if paid.Before(now) {
 			paid = now
 		}
 		wait := paid.Sub(now)
-		if s.stopping() || (wait >= shortestSleep && !chans.Sleep(s.opts.Stop, wait)) {
+		if s.stopping() || (wait >= shortestSleep && !s.clock.Sleep(wait, nil)) {
 			return errStopping
 		}
 		paid = paid.Add(time.Duration(float64(bytes) / rate * float64(time.Second)))

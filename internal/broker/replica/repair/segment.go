@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"barnabas/internal/base/chans"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/scrub"
@@ -225,7 +224,7 @@ func (r *repair) seal(segment kafka.Offset) (snap *commitlog.Snapshot, err error
 		if log, _ := r.replica.Log(); log != r.log || log.Snapshot().LogEnd() < sealed {
 			return nil, commitlog.ErrStale
 		}
-		if !chans.Sleep(r.service.opts.Stop, 5*time.Millisecond) {
+		if !r.service.clock.Sleep(5*time.Millisecond, nil) {
 			return nil, errStopping
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/internal/base/chans"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -15,7 +17,7 @@ import (
 	"barnabas/internal/storage/scrub"
 )
 
-// Options are what a Service needs of its broker. All are needed.
+// Options are what a Service needs of its broker. All but Simulation are needed.
 type Options struct {
 	Self   kafka.BrokerID
 	Config func() *config.Broker
@@ -36,6 +38,16 @@ type Options struct {
 	Address     func(kafka.BrokerID) (address string, ok bool)
 	Peer        peer.Options
 	BrokerEpoch func() kafka.BrokerEpoch
+
+	// Simulation, if set, replaces the system's clock and the connections to other brokers.
+	Simulation Simulation
+}
+
+// Simulation is all that Run and Scrub block on, provided that Scrub starts after the recovery.
+type Simulation interface {
+	Clock
+	// Exchange sends a request to a broker and blocks until it has a response or an error.
+	Exchange(to kafka.BrokerID, request kmsg.Request) (kmsg.Response, error)
 }
 
 // Cleaners is the compaction of the broker's logs.
@@ -86,12 +98,17 @@ type Replica interface {
 // Service checks and repairs the logs of one broker. Its methods are safe for concurrent use.
 type Service struct {
 	opts  Options
+	clock Clock
 	queue queue
 }
 
 // New starts no goroutine: the caller runs Run, and Scrub for each log directory.
 func New(o Options) *Service {
-	return &Service{opts: o, queue: queue{wake: make(chan struct{}, 1), jobs: map[Partition]*job{}}}
+	var clock Clock = systemClock{stop: o.Stop}
+	if o.Simulation != nil {
+		clock = o.Simulation
+	}
+	return &Service{opts: o, clock: clock, queue: queue{wake: make(chan struct{}, 1), jobs: map[Partition]*job{}}}
 }
 
 // Suspect asks for a check near an offset, or of the whole log (-1). It does not block, and may be
