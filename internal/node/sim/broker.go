@@ -26,6 +26,7 @@ type broker struct {
 	member                              *membership.Member // nil before the first image
 	assignments                         *membership.Assignments
 	tiering                             *tiering // nil without tiered storage
+	repairs                             repairs
 	heartbeats, partitions, directories channel
 
 	image    *image.Image   // as far as it is applied; nil before the first
@@ -45,6 +46,7 @@ func (p *process) openBroker() error {
 		p: p, wheel: wheel.New(time.Millisecond, w.now()), fetching: map[*fetcher.Fetcher]bool{}, bound: p.soleVoter(),
 		heartbeats: channel{p: p, timeout: p.config.Lifecycle.SessionTimeout / 2}, partitions: channel{p: p, timeout: pick(w.random, 300*time.Millisecond, 3*time.Second)},
 	}
+	b.repairs.b = b
 	b.directories = channel{p: p, timeout: time.Second}
 	b.assignments = membership.NewAssignments(membership.AssignmentOptions{
 		ID: p.id, Epoch: b.epoch, Controller: b, Clock: p, Log: p.log,
@@ -54,7 +56,7 @@ func (p *process) openBroker() error {
 		ID: p.id, Dirs: []replica.DirOptions{{Path: dataDir, ID: p.directory, FS: p.disk, Metadata: true}}, Config: p.config,
 		Files: vfs.NewCache(8, nil), Wheel: b.wheel, Now: w.now, Random: w.entropy, Log: p.log, Fatal: p.fatal,
 		Controller: b, BrokerEpoch: b.epoch, Membership: b, InterBrokerListener: brokerListener, ClusterID: clusterID,
-		ManualFetchers: true, Scheduler: b, Peers: b,
+		ManualFetchers: true, Scheduler: b, Peers: b, Repairs: &b.repairs,
 	}
 	if p.soleVoter() {
 		o.MetadataCuts = p.quorum.Cuts()
@@ -201,6 +203,7 @@ func (b *broker) startMembership(at membership.Metadata) {
 func (b *broker) settle() {
 	b.join()
 	b.driveFetchers()
+	b.repairs.settle()
 	if at, ok := b.wheel.Next(); ok {
 		b.timers.set(b.p, at.Sub(b.p.Now()), func() { b.wheel.Advance(b.p.Now()) })
 	}

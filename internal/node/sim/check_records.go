@@ -51,7 +51,7 @@ func (c *recordChecker) refresh(p *process) {
 		if reopened {
 			startBefore = 0
 		}
-		lost, firstNew, err := m.refresh(r, v.Log)
+		lost, firstNew, err := p.refreshReplica(number, r, v.Log)
 		if err != nil {
 			c.w.fail(LogMatching, "%s: broker %d: %v", h.name, p.id, err)
 		}
@@ -131,7 +131,11 @@ func (c *recordChecker) check(p *process) {
 		return
 	}
 	for number, h := range c.partitions {
-		if r, v := p.view(number); r != nil && v.IsLeader {
+		r, v := p.view(number)
+		if r != nil && p.broker.repairs.started {
+			c.checkMarks(p, number, v.Log)
+		}
+		if r != nil && v.IsLeader {
 			if h.leads(p.id, v.LeaderEpoch) {
 				c.w.counts["partition leader"]++
 			}

@@ -44,11 +44,17 @@ func (c *coroutine) resume() {
 
 // sleep lets the running coroutine wait.
 func (w *world) sleep(d time.Duration) {
+	w.suspend(func(resume func()) { w.after(d, w.running.p, resume) })
+}
+
+// suspend lets the running coroutine wait until a later event of its process calls the function
+// that arrange is given.
+func (w *world) suspend(arrange func(resume func())) {
 	c := w.running
 	if c == nil {
 		panic(unwind{})
 	}
-	w.after(d, c.p, c.resume)
+	arrange(c.resume)
 	if !c.yield(struct{}{}) {
 		panic(unwind{})
 	}

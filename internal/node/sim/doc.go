@@ -1,8 +1,8 @@
 // Package sim runs a whole cluster in one goroutine, from one seed, under faults.
 //
 // The quorum, the metadata loader, the controller, membership, the replicas with their
-// fetchers, and the logs are the real code. Time, randomness, disks, the network, the order
-// of background work and the producers are simulated. The invariants of history.go are
+// fetchers and repairs, and the logs are the real code. Time, randomness, disks, the network, the
+// order of background work and the producers are simulated. The invariants of history.go are
 // checked after every event, and liveness once the faults have ended.
 // docs/design/simulation.md says what is modelled and how to replay a failure.
 //
@@ -22,6 +22,7 @@
 //	producer.go        the load
 //	consumer.go        the readers of a tiered topic, and DeleteRecords
 //	coroutine.go       blocking code as a series of events
+//	repairs.go         a broker's scrub and repairs
 //	tiering.go         a broker's uploads, deletions and remote reads
 //	remote_storage.go  the store and the topic __remote_log_metadata, and their faults
 //	remote_topic.go    a broker's client of that topic
@@ -30,10 +31,12 @@
 //	lost_disk.go       emptied disks, removed directories, restored backups; their budget
 //	refusal.go         live brokers that refuse connections
 //	mirror.go          the checkers' copy of one log
+//	tears.go           the intact batches and the torn parts of segment files
 //	history.go         the invariants, and the checks common to all logs
 //	check_metadata.go  the checks of the quorum
 //	check_records.go   the checks of the partitions
 //	check_elections.go unclean elections and the sessions of leaders
+//	check_tears.go     the damage that a restored copy may have
 //	check_tiered.go    remote segments and log starts
 //	durability.go      what a power cut would leave
 //	recovery.go        liveness

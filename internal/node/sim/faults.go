@@ -21,7 +21,9 @@ func (w *world) injectFaults() {
 	// A run without some kinds of faults gets deeper into the states that the others cause.
 	faults = slices.DeleteFunc(faults, func(func()) bool { return w.random.IntN(4) == 0 })
 	faults = append(faults, w.crash)
-	if w.LostDisks {
+	if w.TornCopies {
+		faults = append(faults, w.restart, w.restart, w.stopReplicas)
+	} else if w.LostDisks {
 		faults = append(faults, w.backUp, w.stopReplicas, w.stopReplicas)
 	}
 	if w.FalseRefusals {
@@ -135,7 +137,7 @@ func (w *world) cutPower(n *node) {
 	}
 	w.note("power cut", n.id)
 	n.poweredOff = w.random.IntN(2) == 0
-	if w.random.IntN(2) == 0 {
+	if !w.TornCopies && w.random.IntN(2) == 0 {
 		n.disk = n.disk.Crash()
 	} else {
 		n.disk = n.disk.CrashTorn(w.random.Uint64())
@@ -147,7 +149,11 @@ func (w *world) startLater(n *node) {
 		if w.MetadataDamage && w.faulty {
 			w.damageMetadata(n)
 		}
-		if w.LostDisks && w.faulty && n.isBroker {
+		switch {
+		case !w.faulty || !n.isBroker:
+		case w.TornCopies:
+			w.restoreTornCopy(n)
+		case w.LostDisks:
 			w.tamperWithDisk(n)
 		}
 		w.note("start", n.id)

@@ -87,6 +87,10 @@ func (h *history) match(id kafka.BrokerID, log entries, from int) {
 		}
 		at := position{epoch: now.batch.epoch, offset: now.batch.base}
 		first, known := h.written[at]
+		if i > 0 && now.previous.next < now.batch.base {
+			h.matchAcrossTear(id, now.previous, first)
+			now.previous = first.previous
+		}
 		switch {
 		case !known:
 			h.noteWritten(at, now)
@@ -95,6 +99,17 @@ func (h *history) match(id kafka.BrokerID, log entries, from int) {
 		case i > 0 && first.previous != entry{} && first.previous != now.previous:
 			h.w.fail(LogMatching, "%s: node %d has %v after %v, another log had it after %v", h.name, id, now.batch, now.previous, first.previous)
 		}
+	}
+}
+
+// matchAcrossTear checks that the predecessors of the batch after a tear lead to the one before it.
+func (h *history) matchAcrossTear(id kafka.BrokerID, before entry, after writtenBatch) {
+	e := after.previous
+	for e.base >= before.next {
+		e = h.written[position{epoch: e.epoch, offset: e.base}].previous
+	}
+	if e != (entry{}) && e != before {
+		h.w.fail(LogMatching, "%s: node %d has %v before a tear and %v after it, which in another log followed %v", h.name, id, before, after.batch, e)
 	}
 }
 

@@ -19,6 +19,8 @@ const maxBackups = 3
 type backup struct {
 	directory kafka.UUID
 	files     []savedFile // a directory comes before its files
+	// restoredTears has mirror.restoredTears of each partition.
+	restoredTears [][]tear
 }
 
 type savedFile struct {
@@ -37,7 +39,11 @@ func (w *world) backUp() { w.nodes[w.random.IntN(w.Brokers)].backUp() }
 
 func (n *node) backUp() {
 	n.w.note("backup", n.id)
-	n.backups = append(n.backups, backup{directory: n.directory, files: n.readFiles(dataDir)})
+	b := backup{directory: n.directory, files: n.readFiles(dataDir)}
+	for i := range n.replicas {
+		b.restoredTears = append(b.restoredTears, n.replicas[i].restoredTears)
+	}
+	n.backups = append(n.backups, b)
 	n.backups = n.backups[max(0, len(n.backups)-maxBackups):]
 }
 
@@ -83,6 +89,30 @@ func (n *node) replaceFiles(selected func(path string) bool, from backup) {
 	w.must(n.disk.SyncDir(dataDir))
 }
 
+// replaceLogDir replaces all files of the broker. The backup has its own recovery points, so
+// recovery must remove its tears, except for those that the broker was already keeping.
+func (n *node) replaceLogDir(from backup) {
+	n.replaceFiles(func(string) bool { return true }, from)
+	for i := range n.replicas {
+		n.replicas[i].restoredTears = from.restoredTears[i]
+	}
+}
+
+// replacePartitionDir replaces the files of one partition and leaves the checkpoints as they are.
+func (n *node) replacePartitionDir(number int, from backup) {
+	dir := partitionDir(number)
+	n.replaceFiles(func(path string) bool { return path == dir || filepath.Dir(path) == dir }, from)
+	n.replicas[number].restoredTears = from.tears(number)
+}
+
+func (b backup) tears(number int) []tear {
+	return scanLog(b.files, partitionDir(number), unknownEnd).tears
+}
+
+func partitionDir(number int) string {
+	return filepath.Join(dataDir, fmt.Sprintf("%s-%d", topicName, number))
+}
+
 // stopReplicas stops the brokers of a partition one after the other, so that its ISR runs empty.
 func (w *world) stopReplicas() {
 	replicas := w.metadata.partition(w.random.IntN(w.Partitions)).Replicas
@@ -97,29 +127,43 @@ func (w *world) stopReplicas() {
 func (w *world) tamperWithDisk(n *node) {
 	n.disk.Inject(nil)
 	number := w.random.IntN(w.Partitions)
-	dir := filepath.Join(dataDir, fmt.Sprintf("%s-%d", topicName, number))
-	inDir := func(path string) bool { return path == dir || filepath.Dir(path) == dir }
-	everything := func(string) bool { return true }
 	switch kind := w.random.IntN(6); {
 	case kind == 0 && n.loseReplicas(w.allPartitions()...):
 		w.note("disk emptied", n.id)
-		n.replaceFiles(everything, backup{})
+		n.replaceLogDir(backup{restoredTears: make([][]tear, w.Partitions)})
 		var err error
 		n.directory, err = kafka.RandomUUID(w.entropy)
 		w.must(err)
 	case kind == 1 && n.loseReplicas(number):
 		w.note("partition directory removed", n.id, number)
-		n.replaceFiles(inDir, backup{})
+		n.replacePartitionDir(number, backup{})
 	case kind == 2 && len(n.backups) > 0 && n.loseReplicas(w.allPartitions()...):
 		w.note("log directory restored", n.id)
 		b := pick(w.random, n.backups...)
-		n.replaceFiles(everything, b)
+		n.replaceLogDir(b)
 		n.directory = b.directory
 	case kind == 3 && len(n.backups) > 0 && n.loseReplicas(number):
 		w.note("partition directory restored", n.id, number)
-		n.replaceFiles(inDir, pick(w.random, n.backups...))
+		n.replacePartitionDir(number, pick(w.random, n.backups...))
 	default:
 		n.backUp()
+	}
+}
+
+// restoreTornCopy is an operator who copies the files of a broker whenever intact batches follow a
+// tear, and puts one partition back before later starts.
+func (w *world) restoreTornCopy(n *node) {
+	n.disk.Inject(nil)
+	number := w.random.IntN(w.Partitions)
+	isTorn := func(b backup) bool {
+		return slices.ContainsFunc(b.tears(number), func(t tear) bool { return t.next != unknownEnd })
+	}
+	switch i := slices.IndexFunc(n.backups, isTorn); {
+	case isTorn(backup{files: n.readFiles(dataDir)}):
+		n.backUp()
+	case i >= 0 && n.loseReplicas(number):
+		w.note("partition directory restored", n.id, number)
+		n.replacePartitionDir(number, n.backups[i])
 	}
 }
 
@@ -159,6 +203,6 @@ func (n *node) mayHaveLastCopy(number int) bool {
 	}
 	return !slices.ContainsFunc(replicas, func(id kafka.BrokerID) bool {
 		m := &w.nodes[id-1].replicas[number]
-		return id != n.id && !m.doubtful && m.holds(committed[len(committed)-1])
+		return id != n.id && !m.doubtful && !m.isDamaged() && m.holds(committed[len(committed)-1])
 	})
 }

@@ -43,7 +43,7 @@ func (e entry) String() string {
 	return fmt.Sprintf("batch %d..%d of epoch %d (%08x)", e.base, e.next-1, e.epoch, e.content)
 }
 
-// entries are consecutive batches.
+// entries are batches in order. Only a tear leaves a gap between them.
 type entries []entry
 
 // search returns the index of the first batch that ends above the offset.
@@ -74,14 +74,20 @@ type mirror struct {
 	// doubtful says that the disk may have less than the entries. The next opening ends that.
 	doubtful bool
 
+	// restoredTears are the tears of a restored copy that the log may have, and damage those that
+	// it has. The entries leave out the batches in them.
+	restoredTears, damage []tear
+
 	owner    any // the object that had the log open
 	seen     *commitlog.Snapshot
 	promises int          // of durability, since the log was last opened or truncated
 	checked  kafka.Offset // the entries below it were compared with the committed ones
 }
 
-// holds reports whether the log has the batch, or has deleted it as old.
-func (m *mirror) holds(e entry) bool { return e.next <= m.start || m.entries.contains(e) }
+// holds reports whether the log has the batch, or has deleted it as old, or keeps its place for a repair.
+func (m *mirror) holds(e entry) bool {
+	return e.next <= m.start || m.entries.contains(e) || m.hasTorn(e)
+}
 
 // hasEpochOf reports whether a batch that ends above the log start belongs to the log, by its epochs.
 func (m *mirror) hasEpochOf(e entry) bool {
@@ -114,6 +120,13 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 	if keep == 0 {
 		read, err = readEntries(log, log.LocalStart())
 	}
+	return m.update(owner, log, keep, read), keep, err
+}
+
+// update replaces all but the first keep entries from the local log start on. It returns the
+// batches that the log has lost or replaced.
+func (m *mirror) update(owner any, log *commitlog.Snapshot, keep int, read entries) (lost entries) {
+	old := m.entries[m.entries.search(log.LocalStart()):]
 	for _, e := range old[keep:] {
 		if !read.contains(e) {
 			lost = append(lost, e)
@@ -133,7 +146,7 @@ func (m *mirror) refresh(owner any, log *commitlog.Snapshot) (lost entries, firs
 	m.start = log.LocalStart()
 	m.logStart = log.LogStart()
 	m.highWatermark = log.HighWatermark()
-	return lost, keep, err
+	return lost
 }
 
 func readEntries(log *commitlog.Snapshot, from kafka.Offset) (read entries, err error) {
@@ -159,14 +172,22 @@ func readEntries(log *commitlog.Snapshot, from kafka.Offset) (read entries, err 
 			if b.BaseOffset() > from || b.NextOffset() <= from {
 				return nil, fmt.Errorf("%v where offset %d is expected", entryOf(b), from)
 			}
-			if epoch := log.EpochOf(b.LastOffset()); epoch != b.LeaderEpoch() {
-				return nil, fmt.Errorf("%v is in epoch %d by the log's epoch history", entryOf(b), epoch)
+			e := entryOf(b)
+			if err := checkEpoch(log, e); err != nil {
+				return nil, err
 			}
-			read = append(read, entryOf(b))
+			read = append(read, e)
 			from = b.NextOffset()
 		}
 	}
 	return read, nil
+}
+
+func checkEpoch(log *commitlog.Snapshot, e entry) error {
+	if epoch := log.EpochOf(e.next - 1); epoch != e.epoch {
+		return fmt.Errorf("%v is in epoch %d by the log's epoch history", e, epoch)
+	}
+	return nil
 }
 
 func readSlice(s commitlog.Slice) ([]byte, error) {

@@ -128,7 +128,7 @@ func (n *node) configure() {
 		"replica.lag.time.max.ms=1000", "replica.fetch.wait.max.ms=250", "replica.socket.timeout.ms=1000", "replica.fetch.backoff.ms=300",
 		fmt.Sprint("replica.fetch.max.bytes=", w.FetchBytes), "replica.high.watermark.checkpoint.interval.ms=1500",
 		"log.flush.offset.checkpoint.interval.ms=2000", "log.flush.start.offset.checkpoint.interval.ms=2500",
-		"log.initial.task.delay.ms=500", "log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000",
+		"log.initial.task.delay.ms=500", "log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000", "barnabas.scrub.interval.ms=2000",
 		"leader.imbalance.check.interval.seconds=5", fmt.Sprint("auto.leader.rebalance.enable=", w.Rebalance),
 	}, w.tieringKeys()...)})
 	w.must(err)

@@ -49,13 +49,14 @@ func (w *world) awaitRecovery() {
 		p.stopped = true
 	}
 	w.await("the replicas do not converge", w.missingReplica)
-	// Read every log once more from its first byte.
+	// Read every log once more from its first byte, and allow no damage.
 	for _, n := range w.nodes {
 		n.metadataLog.owner = nil
 		n.metadataLog.seen = nil
 		for i := range n.replicas {
 			n.replicas[i].owner = nil
 			n.replicas[i].seen = nil
+			n.replicas[i].restoredTears = nil
 		}
 		n.process.settle()
 	}
@@ -105,7 +106,7 @@ func (w *world) missingNode() string {
 	return ""
 }
 
-// missingReplica names a replica that is out of sync, or has not committed its whole log.
+// missingReplica names a replica that is out of sync or damaged, or has not committed its whole log.
 func (w *world) missingReplica() string {
 	for number, h := range w.records.partitions {
 		p := w.metadata.partition(number)
@@ -118,6 +119,9 @@ func (w *world) missingReplica() string {
 		}
 		for _, id := range p.Replicas {
 			m := &w.nodes[id-1].replicas[number]
+			if m.isDamaged() {
+				return fmt.Sprintf("%s is damaged on broker %d at %v", h.name, id, m.damage)
+			}
 			if h.forked && !m.agrees(&w.nodes[p.Replicas[0]-1].replicas[number]) {
 				return fmt.Sprintf("%s differs on brokers %d and %d", h.name, id, p.Replicas[0])
 			}

@@ -46,6 +46,9 @@ type Scenario struct {
 	// LostDisks lets stopped brokers lose replicas, and widens the fault budget to all that
 	// leaves one copy of the committed records. It excludes reassignments, which delete copies.
 	LostDisks bool
+	// TornCopies makes every power cut tear sectors, and every loss the restoration of a partition
+	// directory that was copied after one. It needs LostDisks.
+	TornCopies bool
 	// FalseRefusals makes the addresses of live brokers refuse connections for a while.
 	FalseRefusals    bool
 	UncleanElections bool // unclean.leader.election.enable
@@ -98,6 +101,22 @@ func NewLostDiskScenario(seed uint64) Scenario {
 	s.Reassignments = false
 	s.WithoutELR = r.IntN(3) == 0
 	s.FalseRefusals = r.IntN(3) == 0
+	return s
+}
+
+// NewTornCopyScenario draws a scenario in which brokers get back copies with torn batches, which few
+// runs of NewLostDiskScenario do.
+func NewTornCopyScenario(seed uint64) Scenario {
+	s := NewLostDiskScenario(seed)
+	s.TornCopies = true
+	s.FlushEach = false // synced batches do not tear
+	s.Partitions = 1
+	// A small quorum and fewer faults leave time for logs to grow past their copies.
+	s.Brokers = 3
+	s.Voters = 1
+	s.Spares = 0
+	s.DynamicVoters = false
+	s.FaultInterval = max(s.FaultInterval, 700*time.Millisecond)
 	return s
 }
 

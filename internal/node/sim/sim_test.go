@@ -26,6 +26,9 @@ const smallGateSeeds = 15
 // tieredGateSeeds take about two seconds of CPU.
 const tieredGateSeeds = 6
 
+// tornGateSeeds have about eight repairs, so some remain however a change shifts the runs.
+const tornGateSeeds = 30
+
 // check runs one scenario and reports a violation with the command that replays it.
 func check(t *testing.T, s Scenario, trace io.Writer) Result {
 	t.Helper()
@@ -50,6 +53,16 @@ func TestLostDisks(t *testing.T) {
 		"acks=all batch acknowledged", "disk emptied", "partition directory removed", "log directory restored",
 		"partition directory restored", "power cut", "unclean election", "recovering leader replaced",
 	)
+	if *firstSeed == 0 && *seedCount == 0 {
+		// These seeds restore a copy with torn batches, unless a change has shifted them. TestTornCopies does not depend on that.
+		check(t, NewLostDiskScenario(931235), nil)
+		check(t, NewLostDiskScenario(1798599650161), nil)
+	}
+}
+
+// A broker repairs the torn batches of a restored copy, and no other replica takes them over.
+func TestTornCopies(t *testing.T) {
+	runSeeds(t, NewTornCopyScenario, tornGateSeeds, "replica opened with tears", "segment repaired")
 }
 
 func TestFalseRefusals(t *testing.T) {

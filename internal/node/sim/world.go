@@ -63,11 +63,12 @@ type world struct {
 	records   *recordChecker
 	elections *electionChecker
 
-	// The following fields are used only with tiering.
-	remote     *remoteStorage
-	consumers  []*consumer
 	coroutines map[*coroutine]bool // that have begun and not ended
 	running    *coroutine
+
+	// The following fields are used only with tiering.
+	remote    *remoteStorage
+	consumers []*consumer
 }
 
 // Run simulates a scenario: it forms the cluster, injects faults under load, ends them, and
@@ -106,14 +107,13 @@ func newWorld(s Scenario, trace io.Writer) *world {
 	binary.BigEndian.PutUint64(key[:], s.Seed)
 	w := &world{
 		Scenario: s, random: rand.New(rand.NewPCG(s.Seed, 1)), entropy: rand.NewChaCha8(key), trace: trace,
-		start: time.UnixMilli(1_800_000_000_000), counts: map[string]int{}, cuts: map[link]int{},
+		start: time.UnixMilli(1_800_000_000_000), counts: map[string]int{}, cuts: map[link]int{}, coroutines: map[*coroutine]bool{},
 	}
 	w.metadata = newMetadataChecker(w)
 	w.records = newRecordChecker(w)
 	w.elections = newElectionChecker(w)
 	if s.Tiering.Enabled {
 		w.remote = newRemoteStorage(w)
-		w.coroutines = map[*coroutine]bool{}
 	}
 	return w
 }

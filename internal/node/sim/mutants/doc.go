@@ -10,6 +10,7 @@
 //
 //	faults_test.go           the faults that TestSeeds finds
 //	election_faults_test.go  those that need lost disks or false refusals
+//	repair_faults_test.go    those that need a restored copy with torn batches
 //	tiered_faults_test.go    those that need a tiered topic
 //	replica_faults_test.go   those that tests of package replica find instead
 //	mutants_test.go          planting them

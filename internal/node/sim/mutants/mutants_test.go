@@ -41,6 +41,7 @@ type suite struct {
 var suites = []suite{
 	{pkg: "node/sim", test: "TestSeeds", mutants: mutants},
 	{pkg: "node/sim", test: "TestLostDisks", mutants: lostDiskMutants},
+	{pkg: "node/sim", test: "TestTornCopies", mutants: repairMutants},
 	{pkg: "node/sim", test: "TestFalseRefusals", mutants: refusalMutants},
 	{pkg: "node/sim", test: "TestTiered", mutants: tieredMutants},
 	{pkg: "broker/replica", test: "Test(Deletion|Inherited|OldCopy|CopyOfAnother|RepairOf|InvalidRetention|.*Tiered).*", mutants: replicaMutants},

@@ -1,0 +1,19 @@
+package mutants
+
+var repairMutants = []mutant{
+	{
+		"no repair runs", 2, "broker/replica/repair/queue.go",
+		"if j != nil {\n\t\t\ts.runRepair(j)",
+		"if j != nil && !PLANTED {\n\t\t\ts.runRepair(j)",
+	},
+	{
+		"the history of an old copy ends at a torn batch", 8, "storage/commitlog/recover_epochs.go",
+		"_, err = check.checkAll(collect)",
+		"if !PLANTED {\n_, err = check.checkAll(collect)\n}",
+	},
+	{
+		"a repair leaves out the epochs that begin in it", 56, "storage/commitlog/repair.go",
+		"if !p.EpochOnly {",
+		"if !p.EpochOnly && !PLANTED {",
+	},
+}
