@@ -162,6 +162,21 @@ func TestATieredSeedGivesTheSameRunEveryTime(t *testing.T) {
 	}
 }
 
+func TestASeedWithARepairGivesTheSameRunEveryTime(t *testing.T) {
+	for seed := uint64(1); seed <= tornGateSeeds; seed++ {
+		var first, second bytes.Buffer
+		if Run(NewTornCopyScenario(seed), &first).Counts["segment repaired"] == 0 {
+			continue
+		}
+		Run(NewTornCopyScenario(seed), &second)
+		if !bytes.Equal(first.Bytes(), second.Bytes()) {
+			t.Fatalf("seed %d: the traces differ:\n%s", seed, firstDifference(first.Bytes(), second.Bytes()))
+		}
+		return
+	}
+	t.Error("no seed has a repair")
+}
+
 func firstDifference(a, b []byte) string {
 	left := bytes.Split(a, []byte("\n"))
 	right := bytes.Split(b, []byte("\n"))
