@@ -20,12 +20,13 @@ func (m *mirror) hasTorn(e entry) bool {
 // refreshReplica is mirror.refresh for a partition.
 func (p *process) refreshReplica(number int, owner any, log *commitlog.Snapshot) (lost entries, firstNew int, err error) {
 	m := &p.replicas[number]
-	if len(m.restoredTears) == 0 {
+	if len(m.restoredTears) == 0 && m.restoredStart == 0 {
 		m.damage = nil
 		return m.refresh(owner, log)
 	}
 	dir := partitionDir(number)
 	scan := scanLog(p.readFiles(dir), dir, log.LogEnd())
+	m.takeLostStart(scan.tears)
 	if err := m.takeTears(scan.tears, log); err != nil {
 		return nil, 0, err
 	}
@@ -34,6 +35,15 @@ func (p *process) refreshReplica(number int, owner any, log *commitlog.Snapshot)
 	}
 	read, err := m.readIntact(scan, log)
 	return m.update(owner, log, 0, read), 0, err
+}
+
+// takeLostStart follows the opening of a restored copy. Checkpoints that are not its own may have an
+// earlier log start, and the broker then keeps a place for the offsets below its first segment.
+func (m *mirror) takeLostStart(found []tear) {
+	if len(found) > 0 && len(found[0].content) == 0 && found[0].next == m.restoredStart {
+		m.restoredTears = append(slices.Clone(m.restoredTears), found[0])
+	}
+	m.restoredStart = 0
 }
 
 // takeTears records the tears that the log has now. Each must be one of the restored copy. One that was

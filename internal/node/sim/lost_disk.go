@@ -95,6 +95,7 @@ func (n *node) replaceLogDir(from backup) {
 	n.replaceFiles(func(string) bool { return true }, from)
 	for i := range n.replicas {
 		n.replicas[i].restoredTears = from.restoredTears[i]
+		n.replicas[i].restoredStart = 0
 	}
 }
 
@@ -102,7 +103,9 @@ func (n *node) replaceLogDir(from backup) {
 func (n *node) replacePartitionDir(number int, from backup) {
 	dir := partitionDir(number)
 	n.replaceFiles(func(path string) bool { return path == dir || filepath.Dir(path) == dir }, from)
-	n.replicas[number].restoredTears = from.tears(number)
+	scan := scanLog(from.files, dir, unknownEnd)
+	n.replicas[number].restoredTears = scan.tears
+	n.replicas[number].restoredStart = scan.start
 }
 
 func (b backup) tears(number int) []tear {

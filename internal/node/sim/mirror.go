@@ -77,6 +77,8 @@ type mirror struct {
 	// restoredTears are the tears of a restored copy that the log may have, and damage those that
 	// it has. The entries leave out the batches in them.
 	restoredTears, damage []tear
+	// restoredStart is the base offset of a restored copy's first segment, until the copy has been opened.
+	restoredStart kafka.Offset
 
 	owner    any // the object that had the log open
 	seen     *commitlog.Snapshot

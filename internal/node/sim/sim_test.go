@@ -57,6 +57,8 @@ func TestLostDisks(t *testing.T) {
 		// These seeds restore a copy with torn batches, unless a change has shifted them. TestTornCopies does not depend on that.
 		check(t, NewLostDiskScenario(931235), nil)
 		check(t, NewLostDiskScenario(1798599650161), nil)
+		check(t, NewLostDiskScenario(1798672819379), nil) // the copy starts above the checkpointed log start
+		check(t, NewLostDiskScenario(1798572161164), nil) // the copy has uncommitted records, and an inherited epoch
 	}
 }
 

@@ -41,6 +41,7 @@ const unknownEnd kafka.Offset = math.MaxInt64
 type logScan struct {
 	batches entries
 	tears   []tear
+	start   kafka.Offset // of the first segment
 }
 
 // scanLog reads the segments of a directory among files, which are sorted by name.
@@ -53,6 +54,9 @@ func scanLog(files []savedFile, dir string, end kafka.Offset) (s logScan) {
 			bases = append(bases, kafka.Offset(base))
 			contents = append(contents, f.content)
 		}
+	}
+	if len(bases) > 0 {
+		s.start = bases[0]
 	}
 	bases = append(bases, end)
 	for i, content := range contents {
