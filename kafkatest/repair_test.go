@@ -150,6 +150,11 @@ func writeTransactions(t *testing.T, c *Cluster, topics []string) (committed []s
 		must(t, cl.EndTransaction(ctx, i%2 == 1))
 	}
 	expectCommitted(t, c, topics, committed) // the markers are written
+	// Until then, a coordinator that takes over writes the last markers again.
+	awaitTrue(t, "the last transaction is complete", func() bool {
+		described, err := kadm.NewClient(cl).DescribeTransactions(ctx, "writer")
+		return err == nil && described["writer"].State == "CompleteCommit"
+	})
 	return committed
 }
 
