@@ -13,7 +13,7 @@ const (
 	// observed says that Remote.Observer knows the replica. It is written under mu.
 	observed
 	// inheritedEpoch says that the log's latest epoch was assigned before the broker had registered, so
-	// it may be one that an earlier process has led.
+	// it may be one that an earlier process has led. It is written under mu.
 	inheritedEpoch
 )
 
