@@ -50,6 +50,10 @@ func (l *Log) open() error {
 	if err := MakeDir(o.FS, l.dir); err != nil {
 		return err
 	}
+	// A killed process may have renamed quorum-state or a snapshot without syncing the name.
+	if err := o.FS.SyncDir(l.dir); err != nil {
+		return err
+	}
 	snapshots, err := scanSnapshots(o.FS, l.dir)
 	if err != nil {
 		return err
