@@ -31,6 +31,7 @@
 //	                                    package commitlog
 //	<end offset>-<epoch>.checkpoint     snapshots; 0-0 is what formatting writes
 //	….checkpoint.part, .deleted         left-overs, removed by Open
+//	…-install.checkpoint.part           only while a fetched snapshot replaces the log; not Apache Kafka's
 //	quorum-state                        the election state, JSON, version 0 or 1
 //	recovery-state                      only while the node recovers from a loss; not Apache Kafka's
 //	committed-batch                     offset and CRC of a committed batch; not Apache Kafka's
@@ -57,6 +58,7 @@
 //	snapshotread.go    reading one
 //	snapshotwrite.go   writing one
 //	snapshot_fetch.go  storing, verifying and installing a fetched one; reading one for another node
+//	install_mark.go    telling an interrupted installation from a log that has lost its end
 //	snapshots.go       the set of them
 //	snapshotapi.go     snapshots as the rest of the node asks for them
 //	retention.go       removing old snapshots and the log below them

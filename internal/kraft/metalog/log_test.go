@@ -158,12 +158,13 @@ func TestAnInstalledSnapshotIsDurableBeforeTheLogGoesAndBringsItsVoters(t *testi
 	l := newLog(t)
 	l.appendTopics(1)
 	must(t, l.StoreChunk(raft.StoreSnapshot{ID: id.position(), Bytes: data, Last: true}))
-	synced := false
+	var named, synced bool
 	l.disk.Inject(func(op vfs.Op) vfs.Fault {
 		if op.Kind == vfs.OpRename && !synced && op.Path == l.dir+"/00000000000000000000.log" {
 			t.Error("the log is removed before the name of the snapshot is durable")
 		}
-		synced = synced || op.Kind == vfs.OpSyncDir
+		named = named || (op.Kind == vfs.OpRename && strings.HasSuffix(op.Path, partSnapshotSuffix))
+		synced = synced || (named && op.Kind == vfs.OpSyncDir)
 		return vfs.Fault{}
 	})
 	must(t, l.InstallDownload(id))

@@ -166,6 +166,9 @@ func (l *Log) matchSnapshots() error {
 			return err
 		}
 	}
+	if err := l.snapshots.clearInstallMarks(); err != nil {
+		return err
+	}
 	return l.snapshots.remove(l.snapshots.dropBelow(l.segments.LogStart()))
 }
 

@@ -45,6 +45,9 @@ func (l *Log) salvage(election storedElection) error {
 	if err := errors.Join(s.listSegments(), s.findBase()); err != nil {
 		return err
 	}
+	if s.installInterrupted() {
+		return nil // matchSnapshots completes it
+	}
 	s.scan = logScan{fsys: l.opts.FS, dir: l.dir, visit: func(_ place, b record.Batch) {
 		_ = s.voters.learnBatch(b) // learn reports the error
 	}}

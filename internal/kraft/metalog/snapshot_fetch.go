@@ -77,10 +77,13 @@ func verifySnapshot(fsys vfs.FS, path string, id SnapshotID, h *history) (err er
 	})
 }
 
-// InstallDownload replaces the log with the verified download. The snapshot gets its name
-// first, so that Open completes the installation after a crash.
+// InstallDownload replaces the log with the verified download. The snapshot gets its mark and
+// its name first, so that Open completes the installation after a crash.
 func (l *Log) InstallDownload(id SnapshotID) error {
 	h := l.download.voters
+	if err := l.snapshots.markInstall(id); err != nil {
+		return err
+	}
 	if err := l.opts.FS.Rename(l.download.path, l.snapshots.path(id)); err != nil {
 		return err
 	}
@@ -97,7 +100,7 @@ func (l *Log) InstallDownload(id SnapshotID) error {
 		*current = h
 		return nil
 	})
-	return errors.Join(err, l.discard(garbage), l.forget(id.EndOffset))
+	return errors.Join(err, l.discard(garbage), l.snapshots.clearInstallMarks(), l.forget(id.EndOffset))
 }
 
 // DiscardDownload removes an incomplete or rejected download. Open removes what stays.

@@ -19,10 +19,12 @@ type snapshotSet struct {
 	fsys vfs.FS
 	dir  string
 	ids  []SnapshotID
+
+	installMarks []string // file names; see install_mark.go
 }
 
 // scanSnapshots lists the snapshots in dir and removes what interrupted writes
-// and removals left.
+// and removals left, except the marks of installations.
 func scanSnapshots(fsys vfs.FS, dir string) (*snapshotSet, error) {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -30,7 +32,9 @@ func scanSnapshots(fsys vfs.FS, dir string) (*snapshotSet, error) {
 	}
 	s := &snapshotSet{fsys: fsys, dir: dir}
 	for _, e := range entries {
-		if leftOver(e.Name) {
+		if isInstallMark(e.Name) {
+			s.installMarks = append(s.installMarks, e.Name)
+		} else if leftOver(e.Name) {
 			if err := fsys.Remove(filepath.Join(dir, e.Name)); err != nil {
 				return nil, err
 			}
