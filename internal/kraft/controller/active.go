@@ -59,6 +59,7 @@ func newActive(c *Controller, l Leadership, now time.Time) *active {
 	}
 	for id, b := range a.image.Cluster.Brokers.All() {
 		a.brokers.Register(id, b.Fenced)
+		a.brokers.Unfence(id, l.Next-1)
 		a.registered[id] = l.Next - 1
 	}
 	for t := range a.image.Topics.All() {
@@ -76,7 +77,10 @@ func (a *active) took(img *image.Image, records []metarec.Message, last kafka.Of
 	for i, m := range records {
 		switch m := m.(type) {
 		case *metarec.RegisterBrokerRecord:
-			a.brokers.Remove(m.BrokerID)
+			// A registration that is only amended keeps what its heartbeats have established.
+			if old := before.Cluster.Broker(m.BrokerID); old == nil || old.Epoch != m.BrokerEpoch {
+				a.brokers.Remove(m.BrokerID)
+			}
 			a.brokers.Register(m.BrokerID, m.Fenced)
 			a.registered[m.BrokerID] = first + kafka.Offset(i)
 		case *metarec.BrokerRegistrationChangeRecord:

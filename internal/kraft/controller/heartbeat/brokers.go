@@ -39,7 +39,7 @@ type broker struct {
 	// shutdownOffset is the offset that active brokers must reach before this
 	// one may go; noOffset outside controlled shutdown.
 	shutdownOffset kafka.Offset
-	// unfencedOffset ends the records by which this controller last unfenced the broker.
+	// unfencedOffset is at or after the last record that has unfenced the broker.
 	unfencedOffset kafka.Offset
 }
 
@@ -70,7 +70,8 @@ func (b *Brokers) Touch(id kafka.BrokerID, fenced bool, metadataOffset kafka.Off
 	}
 }
 
-// Unfence takes note of the offset of the last record that has unfenced a broker.
+// Unfence takes note of the offset of the last record that has unfenced a broker. A controller
+// that has just become active does not know it, and gives the end of the log.
 func (b *Brokers) Unfence(id kafka.BrokerID, offset kafka.Offset) { b.byID[id].unfencedOffset = offset }
 
 // BeginShutdown marks an unfenced broker as in controlled shutdown until the
