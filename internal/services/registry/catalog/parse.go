@@ -25,14 +25,22 @@ const (
 	// maxParsing bounds the operations that hold parsed schemas at a time. A parsed schema can take
 	// a hundred times the memory of its text.
 	maxParsing = 2
+	// largeSchemaBytes is the size of text, with its references, from which schemas are parsed one
+	// at a time. The parser's own memory exceeds that of its result.
+	largeSchemaBytes = 128 << 10
 )
 
 // parseCache keeps parsed schemas by a hash of all their text.
 type parseCache struct {
-	turns chan struct{} // has maxParsing slots
+	turns     chan struct{} // has maxParsing slots
+	largeTurn chan struct{} // has one slot
 
 	mu      sync.Mutex
 	entries bounded.Map[string, schemas.Schema] // guarded by mu
+}
+
+func newParseCache() *parseCache {
+	return &parseCache{turns: make(chan struct{}, maxParsing), largeTurn: make(chan struct{}, 1)}
 }
 
 // enter waits until fewer than maxParsing operations are running. Calls must not be nested.
@@ -54,6 +62,10 @@ func (c *parseCache) parse(t schemas.Type, text string, sources []schemas.Source
 	c.mu.Unlock()
 	if found {
 		return schema, nil
+	}
+	if bytes >= largeSchemaBytes {
+		c.largeTurn <- struct{}{}
+		defer func() { <-c.largeTurn }()
 	}
 	parse := schemas.Parse
 	if stored {

@@ -35,7 +35,7 @@ type Defaults struct {
 
 // NewState returns the state of an empty topic.
 func NewState(defaults Defaults) *State {
-	return &State{current: Snapshot{defaults: defaults, parsed: &parseCache{turns: make(chan struct{}, maxParsing)}}}
+	return &State{current: Snapshot{defaults: defaults, parsed: newParseCache()}}
 }
 
 // Snapshot returns the current state, which any goroutine may read. It costs a few allocations.
