@@ -65,7 +65,7 @@ func (c *recordChecker) refresh(p *process) {
 			c.w.note("replica reopened with less", h.name, p.id, lost[0].base)
 		case len(lost) > 0:
 			c.w.counts["replica truncated"]++
-			h.checkLost(p.id, lost)
+			h.checkTruncated(p.id, v.LeaderEpoch, lost)
 		}
 		if m.highWatermark > v.Log.LogEnd() || (!reopened && !h.forked && m.highWatermark < before) {
 			c.w.fail(OneHistory, "%s: the high watermark of broker %d goes from %d to %d; the log ends at %d", h.name, p.id, before, m.highWatermark, v.Log.LogEnd())

@@ -164,6 +164,20 @@ func (h *history) checkLost(id kafka.BrokerID, lost entries) {
 	}
 }
 
+// checkTruncated is checkLost for a follower. One that still follows a replaced leader cannot know
+// that a later leader has committed a batch that this leader lacks. checkInSync requires that
+// such a follower cannot be elected.
+func (h *history) checkTruncated(id kafka.BrokerID, epoch kafka.LeaderEpoch, lost entries) {
+	for i, e := range lost {
+		if e.epoch < epoch && h.committed.contains(e) && epoch < h.committedIn[h.committed.search(e.base)] {
+			h.w.counts["follower of a replaced leader truncated"]++
+			lost = lost[:i]
+			break
+		}
+	}
+	h.checkLost(id, lost)
+}
+
 // checkStart checks that only committed records are deleted as old.
 func (h *history) checkStart(id kafka.BrokerID, log *mirror) {
 	if !h.forked && log.start > h.committed.end() {

@@ -72,6 +72,9 @@ func TestFalseRefusals(t *testing.T) {
 		"acks=all batch acknowledged", "false refusal", "unclean election",
 		"stopped leader replaced within its session", "live leader replaced while it refuses",
 	)
+	if *firstSeed == 0 && *seedCount == 0 {
+		check(t, NewRefusalScenario(1798678060413), nil) // a follower truncates for a leader that has been replaced
+	}
 }
 
 func TestTiered(t *testing.T) {
