@@ -16,6 +16,9 @@ import (
 // keepReplaced shortens remotelog.Policy.KeepReplaced to the scale of a run.
 const keepReplaced = 200 * time.Millisecond
 
+// quietPeriod shortens task.Options.QuietPeriod likewise. It outlasts several freezes of an uploader.
+const quietPeriod = 12 * time.Second
+
 // tiering stands in for tiering.Service. It runs the real rounds as coroutines, and wakes them on
 // the same occasions.
 type tiering struct {
@@ -44,7 +47,8 @@ func newTiering(p *process) *tiering {
 	t.worker = task.New(task.Options{
 		Broker: p.id, ClusterID: clusterID, Catalogs: &t.catalogs, Topic: &t.topic, Bucket: w.remote.bucket,
 		Now: w.now, Random: w.entropy, Lifetime: context.Background(), CheckInterval: 2 * time.Second,
-		Appended: func() { t.progress.wakeIn(2 * time.Second) },
+		QuietPeriod: quietPeriod,
+		Appended:    func() { t.progress.wakeIn(2 * time.Second) },
 	})
 	t.progress = &job{p: p, name: "progress", round: func(ctx context.Context) (time.Time, error) {
 		return time.Time{}, t.worker.RecordProgress(ctx)
