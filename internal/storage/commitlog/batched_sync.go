@@ -91,12 +91,15 @@ func (l *Log) closeStep(step int) error {
 		if err := l.act.finish(l.env, l.dir, l.active()); err != nil {
 			return err
 		}
-		if err := l.takeSnapshot(unsynced); err != nil || !epochsChanged {
-			return err
+		if !epochsChanged {
+			return l.takeSnapshot(unsynced)
 		}
 		return writeFile(l.env.FS, epochFile+".tmp", l.epochs.encode(), unsynced)
 	case step == 1 && epochsChanged:
-		return l.env.FS.Rename(epochFile+".tmp", epochFile)
+		if err := l.env.FS.Rename(epochFile+".tmp", epochFile); err != nil {
+			return err
+		}
+		return l.takeSnapshot(unsynced) // after the epochs, as in takeEndSnapshot
 	case step == SyncSteps-1:
 		// The records are on the disk, but only a sync of their own files reports a
 		// write-back that failed before the volume was opened.

@@ -36,7 +36,8 @@
 //     before the cut is made, so that an opening which is interrupted is repeated.
 //  9. The epoch file may lack epochs that begin at or above the checkpointed recovery
 //     point, which recovery finds in the batches. It never has an epoch that is newer
-//     than a batch at or above that epoch's start offset.
+//     than a batch at or above that epoch's start offset. It lacks none below a producer
+//     snapshot inside the active segment.
 //  10. partition.metadata is durable before the log first changes (Options.TopicID).
 //  11. A read returns no byte of a range that is marked as damaged. A mark ends only with its
 //     segment, or with a check that finds the bytes good.

@@ -32,7 +32,7 @@ func (l *Log) rebuildProducers(now kafka.TimestampMs) (bad []string, err error) 
 	}
 	ps.MapEnd = l.end
 	ps.ForgetEnded(l.highWatermark) // the replay does not know what is committed
-	return bad, l.takeSnapshot(synced)
+	return bad, l.takeEndSnapshot()
 }
 
 // replayProducers brings the state from where it is to an offset. On its way it

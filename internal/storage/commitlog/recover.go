@@ -99,15 +99,13 @@ func (ld *loader) recoverFrom(i int) error {
 			ld.endState = ps.EncodeSnapshot()
 			return nil
 		}
+		if cut != nil || i == len(ld.segments)-1 {
+			return ld.takeEndSnapshot()
+		}
 		if err := ld.takeSnapshot(synced); err != nil {
 			return err
 		}
-		if cut != nil {
-			return nil
-		}
-		if i < len(ld.segments)-1 {
-			ld.sealedBytes += ld.segments[i].size
-		}
+		ld.sealedBytes += ld.segments[i].size
 	}
 	return nil
 }

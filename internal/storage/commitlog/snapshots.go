@@ -56,6 +56,18 @@ func (l *Log) takeSnapshot(mode syncMode) error {
 	return nil
 }
 
+// takeEndSnapshot is takeSnapshot for the log end. With that snapshot a copy of the directory passes
+// for a closed log, whose epoch file Open trusts, so the file first gets the epochs that it lacks.
+func (l *Log) takeEndSnapshot() error {
+	ps := &l.producers
+	if ps.MapEnd > ps.SnapshotEnd && l.newEpochs && l.newEpochsFrom < ps.MapEnd {
+		if err := l.writeEpochs(); err != nil {
+			return err
+		}
+	}
+	return l.takeSnapshot(synced)
+}
+
 func writeFile(fsys vfs.FS, path string, data []byte, mode syncMode) error {
 	if mode == synced {
 		return vfs.WriteFile(fsys, path, data)

@@ -1,0 +1,56 @@
+package commitlog
+
+import (
+	"slices"
+	"testing"
+
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/record"
+)
+
+// owingAnEpoch returns a log with offset 0 in epoch 1, and offsets 1 to 3 in an epoch that its file lacks.
+func owingAnEpoch(t *testing.T) *fixture {
+	fx := newFixture(t)
+	appendIn := func(epoch kafka.LeaderEpoch) {
+		must(t, fx.log.AppendLeader(epoch, fx.now, []record.Batch{batch(1, fx.now)}, make([]Appended, 1)))
+	}
+	appendIn(1)
+	fx.restart()
+	must(t, fx.log.AssignEpoch(3))
+	for range 3 {
+		appendIn(3)
+	}
+	if stored, err := readEpochs(fx.mem, testDir); err != nil || stored.latest() != 1 {
+		t.Fatalf("the file has %v, %v", stored, err)
+	}
+	return fx
+}
+
+// An operator copies the directory, and puts it back after a clean stop with the same log end.
+func TestACopyThatPassesForClosedHasAllItsEpochs(t *testing.T) {
+	for name, change := range map[string]func(*fixture){
+		"a recovery that cuts a torn write": func(fx *fixture) {
+			name := fileName(0, logSuffix)
+			fx.overwrite(name, int64(len(fx.file(name))), batch(1, fx.now)[:20])
+			fx.kill(1)
+		},
+		"a truncation": func(fx *fixture) {
+			_, err := fx.log.TruncateTo(3, fx.now)
+			must(t, err)
+		},
+		"the first step of a close": func(fx *fixture) { must(t, fx.log.StepClose(0)) },
+		"the second step of a close": func(fx *fixture) {
+			must(t, fx.log.StepClose(0))
+			must(t, fx.log.StepClose(1))
+		},
+	} {
+		fx := owingAnEpoch(t)
+		change(fx)
+		end := fx.log.LogEnd()
+		fx.log.Abandon()
+		fx.open(Options{Clean: true, Replicated: true, RecoveryPoint: end})
+		if want := (epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 1}}); !slices.Equal(fx.log.epochs, want) {
+			t.Errorf("after %s: epochs %v, want %v", name, fx.log.epochs, want)
+		}
+	}
+}
