@@ -131,13 +131,18 @@ func (n *Node) Crashed() error {
 	}
 }
 
-// Freeze suspends the process (SIGSTOP). Its connections stay open and silent.
+// Freeze suspends the process (SIGSTOP), and returns once it has stopped. Its connections stay open and silent.
 func (n *Node) Freeze() error {
 	if n.proc == nil {
 		return fmt.Errorf("node %d is not running", n.ID)
 	}
 	n.frozen = true
-	return n.proc.cmd.Process.Signal(syscall.SIGSTOP)
+	if err := n.proc.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	// The other threads run on until the one that got the signal is scheduled.
+	waitForState(n.proc.PID(), "TtZ")
+	return nil
 }
 
 // Thaw resumes a frozen process (SIGCONT).
