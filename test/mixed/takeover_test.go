@@ -158,6 +158,21 @@ func (k *takeover) killActiveController() (killed, successor *kit.Node) {
 // not expect, or follows a leader that lacks committed records. It survives some of these.
 var apacheFault = regexp.MustCompile(`Encountered .*fault|Error loading (offsets|transactions)|Unknown message key|Unexpected error code|IllegalStateException|Truncating .* below high watermark`)
 
+// deposedCoordinator begins the report of a bug in the releases that are taken over (KAFKA-20634). A
+// replaced coordinator still gets the high watermark of its partition, which a new leader may lower.
+const deposedCoordinator = "Execution of HighWatermarkUpdate failed due to New committed offset"
+
+// firstFault returns the index of the first line that reports a fault, or -1.
+func firstFault(lines []string) int {
+	for i, line := range lines {
+		known := i > 0 && strings.Contains(lines[i-1], deposedCoordinator) && strings.Contains(line, "must be greater than or equal to")
+		if apacheFault.MatchString(line) && !known {
+			return i
+		}
+	}
+	return -1
+}
+
 func (k *takeover) finish() {
 	k.load.finish()
 	compared, err := k.c.WaitEqualReplicas()
@@ -168,7 +183,7 @@ func (k *takeover) finish() {
 		log, err := os.ReadFile(n.LogFile())
 		check(k.t, err)
 		lines := strings.Split(string(log), "\n")
-		if at := slices.IndexFunc(lines, apacheFault.MatchString); at >= 0 {
+		if at := firstFault(lines); at >= 0 {
 			k.t.Errorf("node %d: %s\nafter:\n%s", n.ID, lines[at], strings.Join(lines[max(0, at-200):at], "\n"))
 		}
 	}
