@@ -54,3 +54,31 @@ func TestACopyThatPassesForClosedHasAllItsEpochs(t *testing.T) {
 		}
 	}
 }
+
+// tornBeforeARoll returns a copy from after a power cut: its last sealed segment ends inside the batch at
+// offset 3, and an empty segment follows.
+func tornBeforeARoll(t *testing.T) *fixture {
+	fx := owingAnEpoch(t)
+	must(t, fx.log.Roll(fx.now))
+	fx.log.Abandon()
+	name := fileName(0, logSuffix)
+	fx.shorten(name, len(fx.file(name))-5)
+	return fx
+}
+
+// No other replica may have the torn batch, and then a leader that kept it could never be followed.
+func TestACopyThatRolledAfterTheCleanStopsEndIsRecoveredFromThere(t *testing.T) {
+	fx := tornBeforeARoll(t)
+	fx.open(Options{Clean: true, Replicated: true, RecoveryPoint: 3})
+	if end := fx.log.LogEnd(); end != 3 || !fx.report.MayBeOldCopy {
+		t.Errorf("the log ends at %d; old copy: %v", end, fx.report.MayBeOldCopy)
+	}
+}
+
+func TestATornSealedSegmentDoesNotHideAnEpochThatTheFileLacks(t *testing.T) {
+	fx := tornBeforeARoll(t)
+	fx.open(Options{Replicated: true, RecoveryPoint: 4})
+	if epoch := fx.log.Snapshot().EpochOf(2); epoch != 3 || !fx.report.MayBeOldCopy {
+		t.Errorf("offset 2 is in epoch %d; old copy: %v", epoch, fx.report.MayBeOldCopy)
+	}
+}

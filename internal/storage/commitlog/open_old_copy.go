@@ -1,11 +1,14 @@
 package commitlog
 
-import "barnabas/internal/protocol/kafka"
+import (
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/record"
+)
 
 // mayBeOldCopy reports whether the files are not those that the checkpoints describe. stored is
 // the content of the leader epoch file.
 func (ld *loader) mayBeOldCopy(stored epochs) (bool, error) {
-	if ld.missesRecoveryPoint() || ld.missesClosingSnapshot() || ld.wasClosedElsewhere() {
+	if ld.rolledAfterClose || ld.missesRecoveryPoint() || ld.missesClosingSnapshot() || ld.wasClosedElsewhere() {
 		return true, nil
 	}
 	return ld.missesSealedEpoch(stored)
@@ -45,10 +48,24 @@ func (ld *loader) missesSealedEpoch(stored epochs) (bool, error) {
 	}
 	v := ld.viewOf(i)
 	at, found, err := v.seek(last)
-	if isBadEntry(err) {
-		return false, nil // a check reports the damage
+	if isBadEntry(err) || (err == nil && !found) {
+		return ld.missesEpochBeforeTear(i, stored) // a check reports the damage
 	}
-	return found && !at.legacy && at.epoch > stored.at(last), err
+	return !at.legacy && at.epoch > stored.at(last), err
+}
+
+// missesEpochBeforeTear is missesSealedEpoch for the last batch of a segment that its headers lead to.
+func (ld *loader) missesEpochBeforeTear(i int, stored epochs) (missing bool, err error) {
+	next := ld.segments[i+1].base
+	err = ld.scanHeaders(i, func(h *record.Header) bool {
+		if h.BaseOffset >= next {
+			return false
+		}
+		known := stored.at(h.BaseOffset)
+		missing = h.Magic >= record.MagicV2 && known >= 0 && h.LeaderEpoch > known
+		return true
+	})
+	return missing, err
 }
 
 // wasNotClosed reports whether a replicated log has bytes after its newest producer snapshot, although
@@ -63,6 +80,14 @@ func (ld *loader) wasNotClosed(end kafka.Offset, whole bool) bool {
 		return newest < end && end > max(ld.o.LogStart, ld.segments[0].base)
 	}
 	return newest <= end || newest < ld.o.RecoveryPoint
+}
+
+// hasRolledAfterClose reports whether a replicated log has a segment that begins above the end at which
+// it was closed. The bytes in between are not known to have been synced. A compacted log is exempt,
+// because its recovery could take the cleaner's gaps for lost records.
+func (ld *loader) hasRolledAfterClose() bool {
+	point := ld.o.RecoveryPoint
+	return ld.o.Replicated && ld.o.Clean && !ld.o.Config.Compacted && point > 0 && ld.active().base > point
 }
 
 // recoverUnclosed recovers such a log as after a crash, because it may be a copy with a torn end.
