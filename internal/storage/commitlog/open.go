@@ -50,8 +50,8 @@ type loader struct {
 	progress Progress
 	learning epochLearning
 	signs    scrub.CompactionSigns // of the segments that were scanned
-	// rolledAfterClose is the result of hasRolledAfterClose before recovery changed the log.
-	rolledAfterClose bool
+	// tornAfterClose is the result of endsInTearAfterClose before recovery changed the log.
+	tornAfterClose bool
 	// endState is the producer snapshot at the log end that recovery has not written.
 	endState    []byte
 	placeholder *segment       // for lost first segments, or nil
@@ -238,8 +238,11 @@ func (ld *loader) openLast() error {
 		return err
 	}
 	whole = whole && err == nil
-	ld.rolledAfterClose = ld.hasRolledAfterClose()
-	if ld.rolledAfterClose || ld.wasNotClosed(end, whole) {
+	ld.tornAfterClose = ld.endsInTearAfterClose()
+	if ld.tornAfterClose {
+		return ld.recoverUnclosed()
+	}
+	if ld.wasNotClosed(end, whole) {
 		return ld.recoverUnclosed()
 	}
 	if whole {

@@ -8,7 +8,7 @@ import (
 // mayBeOldCopy reports whether the files are not those that the checkpoints describe. stored is
 // the content of the leader epoch file.
 func (ld *loader) mayBeOldCopy(stored epochs) (bool, error) {
-	if ld.rolledAfterClose || ld.missesRecoveryPoint() || ld.missesClosingSnapshot() || ld.wasClosedElsewhere() {
+	if ld.tornAfterClose || ld.missesRecoveryPoint() || ld.missesClosingSnapshot() || ld.wasClosedElsewhere() {
 		return true, nil
 	}
 	return ld.missesSealedEpoch(stored)
@@ -82,12 +82,21 @@ func (ld *loader) wasNotClosed(end kafka.Offset, whole bool) bool {
 	return newest <= end || newest < ld.o.RecoveryPoint
 }
 
-// hasRolledAfterClose reports whether a replicated log has a segment that begins above the end at which
-// it was closed. The bytes in between are not known to have been synced. A compacted log is exempt,
-// because its recovery could take the cleaner's gaps for lost records.
-func (ld *loader) hasRolledAfterClose() bool {
+// endsInTearAfterClose reports whether a replicated log ends with a torn sealed segment and an empty one,
+// and was closed inside the former. The tear then need not have been synced or replicated. Where
+// later segments have batches, the checkpoints may be the old files, and a repair fills the tear.
+func (ld *loader) endsInTearAfterClose() bool {
+	sealed := len(ld.segments) - 2
+	if !ld.o.Replicated || sealed < 0 || ld.active().size > 0 || !ld.o.Clean {
+		return false
+	}
 	point := ld.o.RecoveryPoint
-	return ld.o.Replicated && ld.o.Clean && !ld.o.Config.Compacted && point > 0 && ld.active().base > point
+	if point == 0 || point < ld.segments[sealed].base || point >= ld.active().base {
+		return false
+	}
+	v := ld.viewOf(sealed)
+	_, whole := v.endOfBatches()
+	return !whole
 }
 
 // recoverUnclosed recovers such a log as after a crash, because it may be a copy with a torn end.
