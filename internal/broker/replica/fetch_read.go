@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/broker/replica/fetchsession"
+	"barnabas/internal/broker/replica/leaderrecovery"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
@@ -215,6 +216,10 @@ func (m *Manager) readLog(f *Fetch, e *readEntry, r *role, limit int) (done bool
 			r = now // moved to another directory
 			continue
 		}
+		if f.replica == debugReplica && e.compareEmptied(r, snap) {
+			f.read.final = true
+			return false
+		}
 		if code := e.checkOffset(snap); code != kafka.ErrNone {
 			f.read.final = true
 			e.refuse(code)
@@ -270,6 +275,22 @@ func (e *readEntry) checkOffset(snap *commitlog.Snapshot) kafka.ErrorCode {
 	}
 	e.setOffsets(snap)
 	return kafka.ErrNone
+}
+
+// compareEmptied responds to a recovering leader for a log that has no epoch left because its records
+// are all deleted. It reports whether the log is known to have reached the leader's last epoch.
+func (e *readEntry) compareEmptied(r *role, snap *commitlog.Snapshot) bool {
+	last := e.slot.LastFetchedEpoch
+	if e.slot.FetchOffset != leaderrecovery.BeyondEnd || last < 0 || snap.LatestEpoch() != kafka.NoLeaderEpoch {
+		return false
+	}
+	if r.dir.CommittedEpoch(e.slot.Value.partition.id.TopicPartition(), snap) < last {
+		return false
+	}
+	e.out.DivergingEpoch.Epoch = int32(last)
+	e.out.DivergingEpoch.EndOffset = int64(snap.LogEnd())
+	e.setOffsets(snap)
+	return true
 }
 
 func (e *readEntry) setOffsets(snap *commitlog.Snapshot) {

@@ -21,7 +21,7 @@ func (d *Dir) checkpointHighWatermarks() error {
 		snap := log.Snapshot()
 		epoch := kafka.NoOffset
 		if p.Replicated() {
-			epoch = kafka.Offset(committedEpoch(snap))
+			epoch = kafka.Offset(d.CommittedEpoch(p.TopicPartition(), snap))
 		}
 		epochs = append(epochs, logdir.Entry{Partition: p.TopicPartition(), Offset: epoch})
 		return snap.HighWatermark(), true, nil
@@ -34,10 +34,16 @@ func (d *Dir) checkpointHighWatermarks() error {
 	})
 }
 
-// committedEpoch is the leader epoch of the last committed record, or that at the log start if the
-// record has been deleted.
-func committedEpoch(snap *commitlog.Snapshot) kafka.LeaderEpoch {
-	return snap.EpochOf(max(snap.HighWatermark()-1, snap.LogStart()))
+// CommittedEpoch is the leader epoch of a log's last committed record, or that at the log start if
+// the record has been deleted. A log whose records are all gone may have no epoch left, and then
+// keeps the one that was last checkpointed. That may be too early, but never too late.
+func (d *Dir) CommittedEpoch(tp kafka.TopicPartition, snap *commitlog.Snapshot) kafka.LeaderEpoch {
+	epoch := snap.EpochOf(max(snap.HighWatermark()-1, snap.LogStart()))
+	emptied := snap.LogStart() > 0 && snap.LogStart() == snap.LogEnd()
+	if epoch == kafka.NoLeaderEpoch && emptied && d.files.lists(logdir.CommittedEpochs, tp) {
+		return kafka.LeaderEpoch(d.files.offset(logdir.CommittedEpochs, tp))
+	}
+	return epoch
 }
 
 // provenHighWatermark is as much of the checkpointed high watermark as is known to describe a log

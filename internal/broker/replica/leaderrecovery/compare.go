@@ -2,6 +2,7 @@ package leaderrecovery
 
 import (
 	"cmp"
+	"slices"
 
 	"barnabas/internal/protocol/kafka"
 )
@@ -69,10 +70,16 @@ func (l Log) behind(r Report) bool {
 func (l Log) Successor(reports []Report) (best Report, ok bool) {
 	for _, r := range reports {
 		better := cmp.Or(cmp.Compare(r.HighWatermark, best.HighWatermark), cmp.Compare(r.End, best.End)) > 0
-		if l.behind(r) && (!ok || better) {
+		if l.behind(r) && !wouldHandOn(r, reports) && (!ok || better) {
 			best = r
 			ok = true
 		}
 	}
 	return best, ok
+}
+
+// wouldHandOn reports whether a replica has no records, and so would hand over to a longer log of any
+// epoch. That one could hand back to the leader (invariant 1).
+func wouldHandOn(r Report, reports []Report) bool {
+	return r.Start == r.End && slices.ContainsFunc(reports, func(other Report) bool { return other.End > r.End })
 }

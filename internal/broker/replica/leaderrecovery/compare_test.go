@@ -167,3 +167,16 @@ func TestOnlyAFetchWithoutRecordsCountsAsAQuery(t *testing.T) {
 		t.Error("a request for records counts as a query")
 	}
 }
+
+// It would hand over to the longer log, which would hand back to this one.
+func TestEmptiedReplicaIsNoSuccessorBesideALongerLog(t *testing.T) {
+	log := replica{epochs: "011", highWatermark: 3}.asLeader(false)
+	emptied := Report{Replica: 1, Start: 5, End: 5, HighWatermark: 5, Epoch: 1, EpochEnd: 5}
+	deposed := Report{Replica: 2, End: 9, HighWatermark: 1, Epoch: kafka.NoLeaderEpoch}
+	if next, ok := log.Successor([]Report{emptied}); !ok || next.Replica != 1 {
+		t.Errorf("alone: %+v, %v", next, ok)
+	}
+	if next, ok := log.Successor([]Report{emptied, deposed}); ok {
+		t.Errorf("beside a longer log: %+v", next)
+	}
+}

@@ -16,8 +16,8 @@
 //
 // Invariants:
 //
-//  1. A successor has a later last epoch than the leader, or the same and more records. So
-//     handovers end.
+//  1. A successor has a later last epoch than the leader, or the same and more records. One
+//     without records ends after every other log. So handovers end.
 //  2. A partition that a response lacks, or has with an error, has no result. Silence never
 //     counts as a shorter log.
 package leaderrecovery

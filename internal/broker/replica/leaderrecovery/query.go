@@ -12,8 +12,8 @@ import (
 const (
 	// toolReplica is the replica id with which followers serve a request.
 	toolReplica = -2
-	// beyondEnd is a fetch offset that no log reaches.
-	beyondEnd = math.MaxInt64
+	// BeyondEnd is a fetch offset that no log reaches.
+	BeyondEnd = math.MaxInt64
 	// The versions are those of Apache Kafka 3.1, so every broker of a KRaft cluster has them.
 	listOffsetsVersion = 7
 	fetchVersion       = 13
@@ -88,7 +88,7 @@ func (q Query) fetch(epoch func(subject int) kafka.LeaderEpoch) *kmsg.FetchReque
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition = s.Partition.Partition
 		p.CurrentLeaderEpoch = int32(s.LeaderEpoch)
-		p.FetchOffset = beyondEnd
+		p.FetchOffset = BeyondEnd
 		p.LastFetchedEpoch = int32(epoch(i))
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
@@ -106,7 +106,7 @@ func IsFetch(req *kmsg.FetchRequest) bool {
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if p.FetchOffset != beyondEnd {
+			if p.FetchOffset != BeyondEnd {
 				return false
 			}
 		}
