@@ -48,6 +48,7 @@ func (c *recordChecker) refresh(p *process) {
 		reopened := m.owner != any(r)
 		before := m.highWatermark
 		startBefore := m.logStart
+		tearsBefore := m.damage
 		if reopened {
 			startBefore = 0
 		}
@@ -66,6 +67,10 @@ func (c *recordChecker) refresh(p *process) {
 		case len(lost) > 0:
 			c.w.counts["replica truncated"]++
 			h.checkTruncated(p.id, v.LeaderEpoch, lost)
+		}
+		// A truncation inside a tear removes all of it.
+		if slices.ContainsFunc(tearsBefore, func(t tear) bool { return t.first == v.Log.LogEnd() && before <= t.next }) {
+			before = min(before, v.Log.LogEnd())
 		}
 		if m.highWatermark > v.Log.LogEnd() || (!reopened && !h.forked && m.highWatermark < before) {
 			c.w.fail(OneHistory, "%s: the high watermark of broker %d goes from %d to %d; the log ends at %d", h.name, p.id, before, m.highWatermark, v.Log.LogEnd())

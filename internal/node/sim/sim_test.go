@@ -65,6 +65,10 @@ func TestLostDisks(t *testing.T) {
 // A broker repairs the torn batches of a restored copy, and no other replica takes them over.
 func TestTornCopies(t *testing.T) {
 	runSeeds(t, NewTornCopyScenario, tornGateSeeds, "replica opened with tears", "segment repaired")
+	if *firstSeed == 0 && *seedCount == 0 {
+		check(t, NewTornCopyScenario(7000178), nil) // a follower truncates inside a tear below its high watermark
+		check(t, NewTornCopyScenario(7000759), nil) // a power cut clears one bit of a base offset
+	}
 }
 
 func TestFalseRefusals(t *testing.T) {
