@@ -22,7 +22,7 @@ type startCheck struct {
 	pending    map[*Partition]bool // replicated logs that are not open yet; guarded by mu
 	applied    bool                // guarded by mu
 	incomplete int                 // guarded by mu
-	doubted    map[*Partition]bool // the incomplete replicas; guarded by mu
+	doubted    map[*Partition]bool // the incomplete replicas and the old copies; guarded by mu
 	restored   map[*Dir]bool       // directories that are older than the last shutdown; guarded by mu
 }
 
@@ -80,6 +80,19 @@ func (m *Manager) findRestored(img *image.Image) {
 		outdated := d.CleanShutdown().Clean && marked != kafka.NoBrokerEpoch && last != nil && marked < last.Epoch
 		c.restored[d] = outdated || m.opts.Dirs[i].Altered
 	}
+}
+
+func (c *startCheck) isRestored(d *Dir) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.restored[d]
+}
+
+// doubt notes an old copy that an earlier start may have found. That does not make the last shutdown unclean.
+func (c *startCheck) doubt(p *Partition) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.doubted[p] = true
 }
 
 // doubts reports whether there is a sign that a replica's files are not those that the last process left.

@@ -285,49 +285,59 @@ func TestRestoredLastLeaderYieldsToALaterEpoch(t *testing.T) {
 			c.member(1).altered = true
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inRunningCluster(t, 2, nil, func(c *cluster) {
-				disk := c.member(1).disk
-				c.produce(1, AcksAll, batch(2, nil))
-				c.stop(2)
-				c.produce(1, AcksLeader, batch(1, nil))
-				c.stop(1)
-				old := filesOf(t, disk, "/data/a-0")
-				saved := map[string][]byte{}
-				for _, name := range []string{logdir.CleanShutdownFile, string(logdir.RecoveryPoints), string(logdir.HighWatermarks)} {
-					content, err := vfs.ReadFile(disk, "/data/"+name)
-					c.must(err)
-					saved[name] = content
-				}
-
-				c.change(2, 2)
-				c.start(2)
-				c.start(1)
-				c.publish()
-				c.produce(2, AcksAll, batch(3, nil))
-				c.run(time.Second)
-				c.expectReplicas("start=0 0:0..1 1:2..4 hw=5")
-				c.kill(2)
-				c.change(1, 1)
-				c.publish()
-				c.stop(1)
-
-				c.putBack(disk, old)
-				for name, content := range saved {
-					c.must(vfs.WriteFile(disk, "/data/"+name, content))
-				}
-				restoreMark(c, saved[logdir.CleanShutdownFile])
-				c.change(kafka.NoBroker, 1)
-				c.start(1)
-				c.start(2)
-				c.publish()
-				if stored := c.snapshot(2).HighWatermark(); stored > 2 {
-					t.Fatalf("broker 2 has stored the high watermark %d", stored)
-				}
-				c.setRecovery(1, kafka.Recovering)
-				c.publish()
-				c.expectProposal(time.Second, 2, kafka.Recovering)
-			})
-		})
+		t.Run(name, func(t *testing.T) { restoreLastLeader(t, restoreMark, nil) })
+		t.Run(name+", and a crash", func(t *testing.T) { restoreLastLeader(t, restoreMark, (*cluster).kill) })
 	}
+}
+
+// restoreLastLeader runs that test. interrupt, if not nil, ends the first process after the restore.
+func restoreLastLeader(t *testing.T, restoreMark func(*cluster, []byte), interrupt func(*cluster, kafka.BrokerID)) {
+	inRunningCluster(t, 2, nil, func(c *cluster) {
+		disk := c.member(1).disk
+		c.produce(1, AcksAll, batch(2, nil))
+		c.stop(2)
+		c.produce(1, AcksLeader, batch(1, nil))
+		c.stop(1)
+		old := filesOf(t, disk, "/data/a-0")
+		saved := map[string][]byte{}
+		for _, name := range []string{logdir.CleanShutdownFile, string(logdir.RecoveryPoints), string(logdir.HighWatermarks)} {
+			content, err := vfs.ReadFile(disk, "/data/"+name)
+			c.must(err)
+			saved[name] = content
+		}
+
+		c.change(2, 2)
+		c.start(2)
+		c.start(1)
+		c.publish()
+		c.produce(2, AcksAll, batch(3, nil))
+		c.run(time.Second)
+		c.expectReplicas("start=0 0:0..1 1:2..4 hw=5")
+		c.kill(2)
+		c.change(1, 1)
+		c.publish()
+		c.stop(1)
+
+		c.putBack(disk, old)
+		for name, content := range saved {
+			c.must(vfs.WriteFile(disk, "/data/"+name, content))
+		}
+		restoreMark(c, saved[logdir.CleanShutdownFile])
+		c.change(kafka.NoBroker, 1)
+		c.start(1)
+		if interrupt != nil {
+			c.run(10 * time.Second)
+			interrupt(c, 1)
+			c.member(1).altered = false
+			c.start(1)
+		}
+		c.start(2)
+		c.publish()
+		if stored := c.snapshot(2).HighWatermark(); stored > 2 {
+			t.Fatalf("broker 2 has stored the high watermark %d", stored)
+		}
+		c.setRecovery(1, kafka.Recovering)
+		c.publish()
+		c.expectProposal(time.Second, 2, kafka.Recovering)
+	})
 }

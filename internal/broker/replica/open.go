@@ -297,7 +297,13 @@ func (d *Dir) open(p *Partition, how func(logmanager.LogOptions) (*commitlog.Log
 	}
 	o.WasTiered = p.role.Load().settings.topic.RemoteLogDeleteOnDisable || p.role.Load().settings.topic.RemoteStorageEnable
 	o.Incomplete = func(reason string) { d.m.replicaIncomplete(p, reason) }
-	o.Opened = func(log *commitlog.Log, r *commitlog.OpenReport) { d.m.logOpened(p, log, r) }
+	o.Restored = d.m.startCheck.isRestored(d)
+	o.Opened = func(log *commitlog.Log, r *commitlog.OpenReport) {
+		if d.MayBeOldCopy(p.id.TopicPartition(), log.Snapshot()) {
+			d.m.startCheck.doubt(p)
+		}
+		d.m.logOpened(p, log, r)
+	}
 	o.Progress = func(now commitlog.Progress) {
 		c := &d.m.progress
 		c.segments.Add(int64(now.Segments - last.Segments))

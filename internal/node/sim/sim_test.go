@@ -59,6 +59,7 @@ func TestLostDisks(t *testing.T) {
 		check(t, NewLostDiskScenario(1798599650161), nil)
 		check(t, NewLostDiskScenario(1798672819379), nil) // the copy starts above the checkpointed log start
 		check(t, NewLostDiskScenario(1798572161164), nil) // the copy has uncommitted records, and an inherited epoch
+		check(t, NewLostDiskScenario(8000037), nil)       // the restored last leader starts twice
 	}
 }
 

@@ -28,6 +28,10 @@ const (
 // watermark. It is an addition of Barnabas, and exists only where logs are replicated.
 const CommittedEpochs Checkpoint = "committed-epoch-checkpoint"
 
+// OldCopies has the end of each log that may be an old copy with records that were never committed.
+// It is an addition of Barnabas, and exists only once a start has found such a log.
+const OldCopies Checkpoint = "old-copy-checkpoint"
+
 // Checkpoints lists those of Apache Kafka.
 func Checkpoints() []Checkpoint {
 	return []Checkpoint{RecoveryPoints, LogStartOffsets, HighWatermarks, CleanerOffsets}

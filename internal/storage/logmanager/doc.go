@@ -45,6 +45,7 @@
 //	background.go          periodic chores and checkpoints
 //	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
 //	high_watermarks.go     their checkpoint, and how much of it holds for a log after a crash
+//	old_copies.go          the logs that may be old copies, remembered across restarts
 //	checkpoint_scrub.go    comparing those files with memory
 //	cleaner_checkpoint.go  how far each partition was compacted
 //	future.go              the copy of a replica that moves to this directory

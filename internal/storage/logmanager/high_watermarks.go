@@ -8,11 +8,12 @@ import (
 
 // checkpointHighWatermarks writes the high watermarks if one has moved, and before them their
 // leader epochs if one has changed. A crash between the two files leaves an epoch that is ahead,
-// which still vouches for the older high watermark.
+// which still vouches for the older high watermark. The old copies come last, because a stored
+// high watermark is what makes an entry unnecessary.
 func (d *Dir) checkpointHighWatermarks() error {
 	d.checkpointMu.Lock()
 	defer d.checkpointMu.Unlock()
-	var epochs logdir.Entries
+	var epochs, oldCopies logdir.Entries
 	offsetOf := func(p Replica) (kafka.Offset, bool, error) {
 		log, _ := p.Log()
 		if log == nil {
@@ -24,13 +25,17 @@ func (d *Dir) checkpointHighWatermarks() error {
 			epoch = kafka.Offset(d.CommittedEpoch(p.TopicPartition(), snap))
 		}
 		epochs = append(epochs, logdir.Entry{Partition: p.TopicPartition(), Offset: epoch})
+		oldCopies = d.appendOldCopy(oldCopies, p.TopicPartition(), snap)
 		return snap.HighWatermark(), true, nil
 	}
 	return d.collect(logdir.HighWatermarks, jobHighWatermarks, offsetOf, func(offsets logdir.Entries, s scope) error {
 		if err := d.files.writeCollected(logdir.CommittedEpochs, epochs, s); err != nil {
 			return err
 		}
-		return d.files.writeCollected(logdir.HighWatermarks, offsets, s)
+		if err := d.files.writeCollected(logdir.HighWatermarks, offsets, s); err != nil {
+			return err
+		}
+		return d.files.writeCollected(logdir.OldCopies, oldCopies, s)
 	})
 }
 

@@ -22,6 +22,8 @@ type LogOptions struct {
 	Replicated, Compacted bool
 	// WasTiered says that the topic may have had remote storage, although Config has none.
 	WasTiered bool
+	// Restored says that the whole directory may be from a backup.
+	Restored bool
 	// Incomplete, if not nil, is called by Reopen when the log lacks records that had been synced.
 	Incomplete func(reason string)
 	// Opened, if not nil, is called by Reopen with what it found, before the log is used.
@@ -87,7 +89,8 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reason := d.incomplete(log, report, synced); reason != "" && o.Incomplete != nil {
+	reason := d.incomplete(log, report, synced)
+	if reason != "" && o.Incomplete != nil {
 		o.Incomplete(reason)
 	}
 	// A crash may have come between a truncation and its checkpoints.
@@ -98,6 +101,12 @@ func (d *Dir) Reopen(o LogOptions) (*commitlog.Log, error) {
 	} else {
 		to[logdir.HighWatermarks] = d.provenHighWatermark(o, log.Snapshot())
 		log.SetHighWatermark(to[logdir.HighWatermarks])
+	}
+	if o.Replicated && (reason != "" || o.Restored) {
+		if err := d.recordOldCopy(tp, log.Snapshot()); err != nil {
+			log.Abandon()
+			return nil, err
+		}
 	}
 	if d.files.exceeds(tp, to) {
 		if err := d.lower(tp, to); err != nil {
