@@ -30,6 +30,13 @@ var storageFaults = []fault{
 		test:    "TestAfterACrashOnlyProvenRecordsOfAnOldCopyAreCommitted",
 	},
 	{
+		name:    "second_start_trusts_an_old_copy",
+		file:    "internal/storage/logmanager/old_copies.go",
+		is:      "if snap.HighWatermark() >= snap.LogEnd() {",
+		becomes: "if PLANTED || snap.HighWatermark() >= snap.LogEnd() {",
+		test:    "TestAnOldCopyIsRememberedAcrossRestarts",
+	},
+	{
 		name:    "voter_that_forgot_votes",
 		file:    "internal/kraft/raft/recovery.go",
 		is:      "return !m.recovery.Forgot && end.Compare",
