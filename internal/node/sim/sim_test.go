@@ -23,8 +23,8 @@ const gateSeeds = 30
 // smallGateSeeds is how many seeds each of the other kinds of scenario gets.
 const smallGateSeeds = 15
 
-// tieredGateSeeds take about two seconds of CPU.
-const tieredGateSeeds = 6
+// tieredGateSeeds take about five seconds of CPU. Only a third of them lose disks.
+const tieredGateSeeds = 12
 
 // tornGateSeeds have about eight repairs, so some remain however a change shifts the runs.
 const tornGateSeeds = 30
