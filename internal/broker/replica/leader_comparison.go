@@ -50,7 +50,7 @@ func newComparisonLocked(p *Partition, r *role) *comparison {
 	log := leaderrecovery.Log{
 		Epoch: snap.LastBatchEpoch(), Start: snap.LogStart(), End: snap.LogEnd(), HighWatermark: snap.HighWatermark(),
 		LocalStart: snap.LocalStart(), Tiered: snap.Tiered(),
-		LedLast: p.ledLast && !r.dir.m.startCheck.doubts(p, r.dir), EpochAt: snap.EpochOf, RecordFrom: p.recordFrom,
+		LedLast: p.lastLead == ledLast && !r.dir.m.startCheck.doubts(p, r.dir), EpochAt: snap.EpochOf, RecordFrom: p.recordFrom,
 	}
 	log.EpochEnd = func(epoch kafka.LeaderEpoch) kafka.Offset {
 		_, end := snap.EndOffsetForEpoch(epoch)
@@ -75,19 +75,6 @@ func (p *Partition) recordFrom(o kafka.Offset) (leaderrecovery.Record, bool) {
 		}
 	}
 	return leaderrecovery.Record{}, false
-}
-
-// lastLeaderOf returns the broker that led a leaderless partition last, or NoBroker. Without
-// eligible leader replicas that is the one that remains in the ISR.
-func lastLeaderOf(p *image.Partition) kafka.BrokerID {
-	switch {
-	case p.Leader != kafka.NoBroker:
-	case len(p.LastKnownELR()) == 1:
-		return p.LastKnownELR()[0]
-	case len(p.ISR) == 1:
-		return p.ISR[0]
-	}
-	return kafka.NoBroker
 }
 
 func (c *comparison) over() bool {

@@ -113,6 +113,7 @@ func TestOnlyTheSoleLastLeaderWithItsWholeLogCountsAsSuch(t *testing.T) {
 			n.changePartition(func(r *metarec.PartitionChangeRecord) {
 				r.Leader = self
 				r.Isr = ids{self}
+				r.LeaderRecoveryState = kafka.Recovering
 			})
 			p.mu.Lock()
 			got := newComparisonLocked(p, p.role.Load()).Leader.LedLast

@@ -70,8 +70,7 @@ type Partition struct {
 	// withdrawn stops fetching while the disk is full, so that the leader does not take the
 	// replica back into the ISR. It still follows the leader's log start.
 	withdrawn bool
-	// ledLast says that this node was the last leader before the current leader epoch.
-	ledLast bool
+	lastLead  leadHistory
 	// unreconciled says that an unclean election may have happened since this log last matched a leader's.
 	// The directory of such a replica is not deleted when it is dropped.
 	unreconciled bool

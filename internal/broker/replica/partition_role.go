@@ -25,9 +25,7 @@ func (p *Partition) follow(reg registration) {
 		p.mu.Unlock()
 		return
 	}
-	if reg.LeaderEpoch != p.wanted.LeaderEpoch {
-		p.ledLast = p.wanted.leader == kafka.NoBroker && p.wanted.lastLeader == p.env.self
-	}
+	p.lastLead = p.lastLead.after(p.wanted, reg, p.env.self)
 	p.trackElectionsLocked(reg)
 	p.wanted = reg
 	p.assume(*p.role.Load())

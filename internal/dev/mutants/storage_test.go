@@ -37,6 +37,20 @@ var storageFaults = []fault{
 		test:    "TestAnOldCopyIsRememberedAcrossRestarts",
 	},
 	{
+		name:    "election_counts_as_serving",
+		file:    "internal/broker/replica/last_leader.go",
+		is:      "case now.Recovery == kafka.Recovered:",
+		becomes: "case now.Recovery == kafka.Recovered || PLANTED && now.lastLeader == self:",
+		test:    "TestReelectedLeaderThatNeverServedHandsOver",
+	},
+	{
+		name:    "restart_forgets_the_last_leader",
+		file:    "internal/broker/replica/last_leader.go",
+		is:      "case now.leader == kafka.NoBroker:",
+		becomes: "case now.leader == kafka.NoBroker && !PLANTED:",
+		test:    "TestReelectedLeaderThatServedLastKeepsItsLog",
+	},
+	{
 		name:    "voter_that_forgot_votes",
 		file:    "internal/kraft/raft/recovery.go",
 		is:      "return !m.recovery.Forgot && end.Compare",

@@ -1,0 +1,112 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"barnabas/internal/kraft/metadata/metarec"
+	"barnabas/internal/protocol/kafka"
+)
+
+// diverge gives broker 1 the offset 3 in the first epoch, and broker 2 the offsets 3..4 in the
+// second. Broker 2 then leads, and broker 1 is down.
+func (c *cluster) diverge(acks int16, isr ...kafka.BrokerID) {
+	c.produce(1, -1, batch(3, nil))
+	c.stop(2)
+	c.produce(1, 1, batch(1, nil))
+	c.kill(1)
+	c.start(2)
+	c.change(2, isr...)
+	c.publish()
+	c.produce(2, acks, batch(2, nil))
+}
+
+// depose leaves a-0 without a leader, as a controller does with or without eligible leader replicas.
+func (c *cluster) depose(elr bool) {
+	last := []kafka.BrokerID{c.registration().Leader}
+	r := metarec.NewPartitionChangeRecord()
+	r.TopicID = topicID("a")
+	r.PartitionID = 0
+	r.Leader = kafka.NoBroker
+	r.Isr = last
+	if elr {
+		r.Isr = []kafka.BrokerID{}
+		r.LastKnownElr = last
+	}
+	c.commit(r)
+	c.publish()
+	c.proposalAfter(time.Second)
+}
+
+func (c *cluster) electRecovering(id kafka.BrokerID) {
+	c.publish()
+	c.setRecovery(id, kafka.Recovering)
+	c.publish()
+}
+
+// interruptStaleLeader elects broker 1, which lacks what broker 2 has committed, and deposes it
+// before its handover. Broker 2 was killed the given time after its commit.
+func (c *cluster) interruptStaleLeader(elr bool, untilKill time.Duration) {
+	c.diverge(-1, 2)
+	time.Sleep(untilKill)
+	c.kill(2)
+	c.depose(elr)
+	c.start(1)
+	c.start(2)
+	c.electRecovering(1)
+	c.expectProposal(time.Second, 2, kafka.Recovering)
+	c.depose(elr)
+}
+
+func TestReelectedLeaderThatNeverServedHandsOver(t *testing.T) {
+	for _, elr := range []bool{true, false} {
+		t.Run(fmt.Sprint("elr=", elr), func(t *testing.T) {
+			inRunningCluster(t, 2, nil, func(c *cluster) {
+				c.interruptStaleLeader(elr, 0)
+				c.electRecovering(1)
+				c.expectProposal(time.Second, 2, kafka.Recovering)
+			})
+		})
+	}
+}
+
+func TestReelectedLeaderThatServedLastKeepsItsLog(t *testing.T) {
+	for _, elr := range []bool{true, false} {
+		t.Run(fmt.Sprint("elr=", elr), func(t *testing.T) {
+			inRunningCluster(t, 2, nil, func(c *cluster) {
+				c.diverge(1, 1, 2)
+				c.kill(2)
+				c.start(1)
+				c.change(1, 1) // commits offset 3
+				c.publish()
+				c.kill(1)
+				c.depose(elr)
+				if !elr {
+					c.setRecovery(keepLeader, kafka.Recovering)
+				}
+				c.start(1)
+				c.start(2)
+				for _, restart := range []bool{false, true, false} {
+					c.electRecovering(1)
+					c.expectProposal(time.Second, 1, kafka.Recovered)
+					if restart {
+						c.kill(1)
+						c.start(1)
+					}
+					c.depose(elr)
+				}
+			})
+		})
+	}
+}
+
+func TestReelectedLeaderFollowsAStoredHighWatermark(t *testing.T) {
+	inRunningCluster(t, 2, nil, func(c *cluster) {
+		c.interruptStaleLeader(true, time.Minute)
+		c.kill(1)
+		c.start(1)
+		c.electRecovering(1)
+		c.expectProposal(time.Second, 2, kafka.Recovering)
+	})
+}
