@@ -31,6 +31,7 @@ func (m *Manager) Close(epoch kafka.BrokerEpoch) {
 		m.loops.Wait() // the chores, and what is being opened
 		for _, d := range m.dirs {
 			d.topicIDs.close()
+			d.early.close()
 		}
 		if epoch == kafka.NoBrokerEpoch {
 			// The broker has not registered, so the controller still knows it by the

@@ -123,6 +123,8 @@
 //	leader.go              the leader role: driving package isr
 //	leader_recovery.go     leaders that may lack records: querying the other replicas
 //	leader_comparison.go   what one such leader concludes; package leaderrecovery orders the logs
+//	last_leader.go         whether that leader is the last one that served
+//	early_checkpoint.go    stores the high watermark soon after a change of the leader, as evidence for it
 //	peers.go               single requests to other brokers
 //	followers.go           what the leaders here share about the brokers that follow
 //	alter.go               proposals to the controller

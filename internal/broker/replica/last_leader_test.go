@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/kraft/metadata/metarec"
@@ -46,11 +47,14 @@ func (c *cluster) electRecovering(id kafka.BrokerID) {
 }
 
 // interruptStaleLeader elects broker 1, which lacks what broker 2 has committed, and deposes it
-// before its handover. Broker 2 was killed the given time after its commit.
-func (c *cluster) interruptStaleLeader(elr bool, untilKill time.Duration) {
+// before its handover. stored says whether broker 2 has checkpointed that commit.
+func (c *cluster) interruptStaleLeader(elr, stored bool) {
 	c.diverge(-1, 2)
-	time.Sleep(untilKill)
+	synctest.Wait()
 	c.kill(2)
+	if !stored {
+		c.rewindCheckpoint(2, 3)
+	}
 	c.depose(elr)
 	c.start(1)
 	c.start(2)
@@ -63,7 +67,7 @@ func TestReelectedLeaderThatNeverServedHandsOver(t *testing.T) {
 	for _, elr := range []bool{true, false} {
 		t.Run(fmt.Sprint("elr=", elr), func(t *testing.T) {
 			inRunningCluster(t, 2, nil, func(c *cluster) {
-				c.interruptStaleLeader(elr, 0)
+				c.interruptStaleLeader(elr, false)
 				c.electRecovering(1)
 				c.expectProposal(time.Second, 2, kafka.Recovering)
 			})
@@ -103,7 +107,7 @@ func TestReelectedLeaderThatServedLastKeepsItsLog(t *testing.T) {
 
 func TestReelectedLeaderFollowsAStoredHighWatermark(t *testing.T) {
 	inRunningCluster(t, 2, nil, func(c *cluster) {
-		c.interruptStaleLeader(true, time.Minute)
+		c.interruptStaleLeader(true, true)
 		c.kill(1)
 		c.start(1)
 		c.electRecovering(1)

@@ -314,6 +314,7 @@ func restoreLastLeader(t *testing.T, restoreMark func(*cluster, []byte), interru
 		c.run(time.Second)
 		c.expectReplicas("start=0 0:0..1 1:2..4 hw=5")
 		c.kill(2)
+		c.rewindCheckpoint(2, 2)
 		c.change(1, 1)
 		c.publish()
 		c.stop(1)

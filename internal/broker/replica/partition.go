@@ -184,6 +184,7 @@ type effects struct {
 	marked        bool  // readers see something new:
 	bytes         int64 // so many bytes, or purgatory.Event
 	flush         bool  // a flush is to be started
+	checkpoint    bool  // the high watermark is to be stored early
 	propose       bool  // an ISR proposal is to be sent
 	proposal      isr.Proposal
 
@@ -199,6 +200,9 @@ type effects struct {
 func (p *Partition) settle(e effects, woken *purgatory.Woken) {
 	if e.flush {
 		p.role.Load().dir.flushes.submit((*flushTask)(p))
+	}
+	if e.checkpoint {
+		p.role.Load().dir.early.request()
 	}
 	if e.propose {
 		p.env.alter.propose(p, e.proposal)
@@ -269,6 +273,9 @@ func (p *Partition) raiseHighWatermarkLocked(r *role, next kafka.Offset, e *effe
 		return
 	}
 	e.highWatermark, e.moved = r.log.SetHighWatermark(next), true
+	if len(p.wanted.Replicas) > 1 && commitsNewEpoch(r.log, before, e.highWatermark) {
+		e.checkpoint = true
+	}
 	e.marked = true
 	e.bytes = p.uncommitted.commit(e.highWatermark-before, r.log.LogEnd()-e.highWatermark)
 	if before < p.inheritedEnd {

@@ -51,6 +51,20 @@ var storageFaults = []fault{
 		test:    "TestReelectedLeaderThatServedLastKeepsItsLog",
 	},
 	{
+		name:    "new_epoch_waits_for_the_periodic_checkpoint",
+		file:    "internal/broker/replica/partition.go",
+		is:      "e.checkpoint = true",
+		becomes: "e.checkpoint = !PLANTED",
+		test:    "TestRestoredLastLeaderYieldsToARecentCommit",
+	},
+	{
+		name:    "checkpoint_requested_in_the_pause_is_dropped",
+		file:    "internal/broker/replica/early_checkpoint.go",
+		is:      "again := c.wanted",
+		becomes: "again := c.wanted && !PLANTED",
+		test:    "TestOnlyANewEpochIsCheckpointedEarly",
+	},
+	{
 		name:    "voter_that_forgot_votes",
 		file:    "internal/kraft/raft/recovery.go",
 		is:      "return !m.recovery.Forgot && end.Compare",

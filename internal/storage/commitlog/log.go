@@ -236,6 +236,9 @@ func (l *Log) WithdrawEpoch() {
 // LatestEpoch is the newest epoch in the log, or NoLeaderEpoch.
 func (l *Log) LatestEpoch() kafka.LeaderEpoch { return l.epochs.latest() }
 
+// EpochOf is Snapshot.EpochOf for the owner, who also sees what is not published yet.
+func (l *Log) EpochOf(o kafka.Offset) kafka.LeaderEpoch { return l.epochs.at(o) }
+
 // EndOffsetForEpoch answers where epoch ends here: the largest epoch of the log
 // that is not above it, and where that one ends. Both are -1 if that cannot be
 // said.

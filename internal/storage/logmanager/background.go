@@ -89,11 +89,7 @@ func (d *Dir) RunChores(now time.Time) (wake time.Time) {
 	for i := 0; i < len(d.chores) && d.Online(); i++ {
 		c := &d.chores[i]
 		if !c.next.After(now) {
-			if err := c.do(now); vfs.IsFull(err) {
-				d.Full(c.name, kafka.TopicPartition{}, err)
-			} else if err != nil {
-				d.Fail(c.name, kafka.TopicPartition{}, err)
-			}
+			d.choreEnded(c.name, c.do(now))
 			c.next = now.Add(max(c.every, time.Millisecond))
 		}
 		if c.next.Before(wake) {
@@ -101,6 +97,14 @@ func (d *Dir) RunChores(now time.Time) (wake time.Time) {
 		}
 	}
 	return wake
+}
+
+func (d *Dir) choreEnded(name string, err error) {
+	if vfs.IsFull(err) {
+		d.Full(name, kafka.TopicPartition{}, err)
+	} else if err != nil {
+		d.Fail(name, kafka.TopicPartition{}, err)
+	}
 }
 
 // checkpointRecovery writes what the logs keep in memory beside their bytes, and

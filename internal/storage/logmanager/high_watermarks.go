@@ -6,6 +6,13 @@ import (
 	"barnabas/internal/storage/logdir"
 )
 
+// CheckpointHighWatermarks does that chore ahead of its time. It must return before Close is called.
+func (d *Dir) CheckpointHighWatermarks() {
+	if d.Online() {
+		d.choreEnded("checkpoint high watermarks", d.checkpointHighWatermarks())
+	}
+}
+
 // checkpointHighWatermarks writes the high watermarks if one has moved, and before them their
 // leader epochs if one has changed. A crash between the two files leaves an epoch that is ahead,
 // which still vouches for the older high watermark. The old copies come last, because a stored
