@@ -18,13 +18,20 @@ type topic struct {
 // coordinators of the session's groups know it, and gives its name and id. Configs are
 // keys and values in turn.
 func (c *Conn) topic(suffix string, partitions int32, configs ...string) topic {
+	return c.awaitTopic(c.createTopic(suffix, partitions, configs...), partitions)
+}
+
+func (c *Conn) createTopic(suffix string, partitions int32, configs ...string) topic {
 	r := createTopics(7, newTopic(c.s.Topic(suffix), partitions, 1, configs...))
 	resp := c.Ask(r).(*kmsg.CreateTopicsResponse)
 	if len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
 		check(fmt.Errorf("create %s: %+v", suffix, resp.Topics))
 	}
-	c.awaitLeader(resp.Topics[0].Topic, partitions)
-	t := topic{resp.Topics[0].Topic, resp.Topics[0].TopicID}
+	return topic{resp.Topics[0].Topic, resp.Topics[0].TopicID}
+}
+
+func (c *Conn) awaitTopic(t topic, partitions int32) topic {
+	c.awaitLeader(t.name, partitions)
 	for _, g := range c.s.groups {
 		c.awaitAssigned(sibling(g), t)
 	}

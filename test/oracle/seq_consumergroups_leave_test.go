@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -54,13 +55,28 @@ func cgStaticReplacedWithOtherTopics(s *Session) {
 	s.Note("state %s, %d members", d.State, len(d.Members))
 }
 
+// topicInHalf creates a topic again until its random id falls into the first (0) or second (1) half of
+// a Java HashSet of 16 buckets. The uniform assignor takes topics in the order of such a set.
+func (c *Conn) topicInHalf(suffix string, partitions int32, half uint64) topic {
+	for {
+		t := c.createTopic(suffix, partitions)
+		hash := binary.BigEndian.Uint64(t.id[:8]) ^ binary.BigEndian.Uint64(t.id[8:])
+		hash ^= hash >> 32
+		hash ^= hash >> 16
+		if hash%16/8 == half {
+			return c.awaitTopic(t, partitions)
+		}
+		c.Ask(deleteByID(t.id))
+	}
+}
+
 // cgRandomDepartures lets members join, send heartbeats and leave in every way, and describes the
 // group after each step. Under an interval of 15 seconds the target assignment falls behind.
 func cgRandomDepartures(s *Session, seed uint64, interval string) {
 	g := s.Topic("g")
 	c := s.coordinator("a", g)
-	t := c.topic("t", 3)
-	u := c.topic("u", 2)
+	t := c.topicInHalf("t", 3, seed/2%2)
+	u := c.topicInHalf("u", 2, 1-seed/2%2)
 	c.Ask(incremental(1, "group:"+g, "+consumer.assignment.interval.ms="+interval))
 	c.awaitConfig(g, "consumer.assignment.interval.ms", interval)
 	random := rand.New(rand.NewPCG(seed, 0))
