@@ -68,7 +68,7 @@ func (d *Set) restoreFiles(dir *Dir, node kafka.BrokerID) error {
 	if restored {
 		d.repaired(kindMetaProperties, dir, logdir.MetaFile, how)
 	}
-	for _, c := range logdir.Checkpoints() {
+	for _, c := range logdir.AllCheckpoints() {
 		switch verdict, err := logdir.RestoreCheckpoint(dir.fs, dir.path, c); {
 		case err != nil:
 			return err

@@ -37,6 +37,9 @@ func Checkpoints() []Checkpoint {
 	return []Checkpoint{RecoveryPoints, LogStartOffsets, HighWatermarks, CleanerOffsets}
 }
 
+// AllCheckpoints also lists the additions of Barnabas, which may not exist.
+func AllCheckpoints() []Checkpoint { return append(Checkpoints(), OldCopies, CommittedEpochs) }
+
 // checkpointVersion is the one version of the format: a line with the version, a
 // line with the number of entries, and a line "topic partition offset" for each.
 const checkpointVersion = 0

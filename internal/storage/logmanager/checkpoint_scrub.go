@@ -8,7 +8,7 @@ import (
 // ScrubCheckpoints rewrites the checkpoints whose files differ from what was last written, and
 // returns them.
 func (d *Dir) ScrubCheckpoints() (repaired []logdir.Checkpoint, err error) {
-	for _, c := range logdir.Checkpoints() {
+	for _, c := range logdir.AllCheckpoints() {
 		rewritten, err := d.files.scrub(c)
 		if err != nil {
 			return repaired, err

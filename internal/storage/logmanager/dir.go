@@ -191,7 +191,7 @@ func (d *Dir) Read() (err error) {
 	if err := d.findKept(); err != nil {
 		return err
 	}
-	for _, c := range append(offsetCheckpoints(), logdir.CommittedEpochs) {
+	for _, c := range logdir.AllCheckpoints() {
 		offsets, err := d.readCheckpoint(c)
 		if err != nil {
 			return err
