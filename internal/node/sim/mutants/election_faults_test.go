@@ -18,12 +18,12 @@ var lostDiskMutants = []mutant{
 		"return !PLANTED && r.End > l.End\n",
 	},
 	{
-		"a longer log of the same epoch is not ahead", 45, "broker/replica/leaderrecovery/compare.go",
+		"a longer log of the same epoch is not ahead", 20, "broker/replica/leaderrecovery/compare.go",
 		"return r.Epoch == l.Epoch && r.End > l.End",
 		"return !PLANTED && r.Epoch == l.Epoch && r.End > l.End",
 	},
 	{
-		"a log that continues in a later epoch is not ahead", 6, "broker/replica/leaderrecovery/compare.go",
+		"a log that continues in a later epoch is not ahead", 8, "broker/replica/leaderrecovery/compare.go",
 		"return true // it continues this log",
 		"return !PLANTED",
 	},
@@ -33,7 +33,7 @@ var lostDiskMutants = []mutant{
 		"mayLackRecords && !PLANTED && t.ReplicaAbsent &&",
 	},
 	{
-		"a comparison goes on without a replica that fails", 3, "kraft/controller/partitions.go",
+		"a comparison goes on without a replica that fails", 24, "kraft/controller/partitions.go",
 		"if !rules.unclean && a.comparedWith(",
 		"if !PLANTED && !rules.unclean && a.comparedWith(",
 	},
@@ -52,12 +52,12 @@ var lostDiskMutants = []mutant{
 // refusalMutants are found by TestFalseRefusals.
 var refusalMutants = []mutant{
 	{
-		"a refusal fences the last member of an ISR", 7, "kraft/controller/broker_refused.go",
+		"a refusal fences the last member of an ISR", 14, "kraft/controller/broker_refused.go",
 		"needed > 0 {",
 		"!PLANTED && needed > 0 {",
 	},
 	{
-		"a refusal removes a broker from all its ISRs", 7, "kraft/controller/broker_refused.go",
+		"a refusal removes a broker from all its ISRs", 17, "kraft/controller/broker_refused.go",
 		"a.passingRecords(gone(t.ID), a.replaceable(t.ID))",
 		"a.passingRecords(gone(t.ID), func(p *image.Partition) bool { return a.replaceable(t.ID)(p) || PLANTED && inISR(t.ID)(p) })",
 	},

@@ -2,12 +2,12 @@ package mutants
 
 var mutants = []mutant{
 	{
-		"a second vote is granted in an epoch", 17, "kraft/raft/election.go",
+		"a second vote is granted in an epoch", 3, "kraft/raft/election.go",
 		"return e.votedFor(r.From.ReplicaKey)",
 		"return PLANTED || e.votedFor(r.From.ReplicaKey)",
 	},
 	{
-		"votes ignore the length of the log", 4, "kraft/raft/election.go",
+		"votes ignore the length of the log", 3, "kraft/raft/election.go",
 		"func (m *Machine) handleVote(now time.Time, r Request) Response {\n\tlast := r.Position",
 		"func (m *Machine) handleVote(now time.Time, r Request) Response {\nlast := r.Position\nif PLANTED { r.Position = m.cfg.Log.End() }",
 	},
@@ -47,7 +47,7 @@ var mutants = []mutant{
 		"m.follow.established = r.HighWatermark >= 0\nif PLANTED { m.follow.reportedHW = math.MaxInt64 }",
 	},
 	{
-		"a removed voter never campaigns", 6, "kraft/raft/election.go",
+		"a removed voter never campaigns", 5, "kraft/raft/election.go",
 		"return m.IsVoter() || (m.members.Previous",
 		"return m.IsVoter() || (!PLANTED && m.members.Previous",
 	},
@@ -67,7 +67,7 @@ var mutants = []mutant{
 		"if PLANTED && q.machine.Role() == raft.Leader {} else if err := q.log.Flush(end); err != nil {",
 	},
 	{
-		"what a killed process wrote is not synced", 2, "kraft/quorum/loop.go",
+		"what a killed process wrote is not synced", 4, "kraft/quorum/loop.go",
 		"if err := q.flush(); err != nil {",
 		"if PLANTED {} else if err := q.flush(); err != nil {",
 	},
@@ -82,7 +82,7 @@ var mutants = []mutant{
 		"if PLANTED { return f.Close() }\nreturn errors.Join(f.Sync(), f.Close())",
 	},
 	{
-		"a crash in the installation of a snapshot is not repaired", 3, "kraft/metalog/open.go",
+		"a crash in the installation of a snapshot is not repaired", 7, "kraft/metalog/open.go",
 		"if ok && l.aheadOfLog(latest) {",
 		"if !PLANTED && ok && l.aheadOfLog(latest) {",
 	},
@@ -97,7 +97,7 @@ var mutants = []mutant{
 		"!PLANTED && len(t.isr) == 0 && slices.Contains(t.elr, replica)",
 	},
 	{
-		"a broker stays eligible after a crash", 37, "kraft/controller/election/elr.go",
+		"a broker stays eligible after a crash", 3, "kraft/controller/election/elr.go",
 		"candidates = Without(Without(candidates, t.isr...), t.UncleanShutdown)",
 		"if PLANTED { t.UncleanShutdown = kafka.NoBroker }\ncandidates = Without(Without(candidates, t.isr...), t.UncleanShutdown)",
 	},
@@ -112,17 +112,17 @@ var mutants = []mutant{
 		"if !PLANTED && t.lastKnownLeaderMayLead() {",
 	},
 	{
-		"every restart counts as clean", 37, "kraft/controller/broker_register.go",
+		"every restart counts as clean", 3, "kraft/controller/broker_register.go",
 		"records := a.cleanUp(record.BrokerID, clean)",
 		"records := a.cleanUp(record.BrokerID, clean || PLANTED)",
 	},
 	{
-		"a stale ISR proposal is accepted", 124, "kraft/controller/alterpartition.go",
+		"a stale ISR proposal is accepted", 1944, "kraft/controller/alterpartition.go",
 		"case want.partitionEpoch < p.PartitionEpoch:",
 		"case !PLANTED && want.partitionEpoch < p.PartitionEpoch:",
 	},
 	{
-		"an unfenced broker gets no leaderless partition", 3, "kraft/controller/partitions.go",
+		"an unfenced broker gets no leaderless partition", 8, "kraft/controller/partitions.go",
 		"(id == who.come || a.isActive(id))",
 		"(!PLANTED && id == who.come || a.isActive(id))",
 	},
@@ -132,7 +132,7 @@ var mutants = []mutant{
 		"if !PLANTED && l.BelowMinISR() {",
 	},
 	{
-		"a proposed member does not hold the high watermark", 5, "broker/replica/isr/leader.go",
+		"a proposed member does not hold the high watermark", 29, "broker/replica/isr/leader.go",
 		"(l.inMaximalISR(f.id) || f.eligible() &&",
 		"(l.inMaximalISR(f.id) && (!PLANTED || l.InSync(f.id)) || !PLANTED && f.eligible() &&",
 	},
@@ -147,12 +147,12 @@ var mutants = []mutant{
 		"(PLANTED || q.Offset >= l.highWatermark) &&",
 	},
 	{
-		"a follower joins the ISR below the start of the epoch", 39, "broker/replica/isr/follower.go",
+		"a follower joins the ISR below the start of the epoch", 55, "broker/replica/isr/follower.go",
 		"&& q.Offset >= l.epochStart",
 		"&& (PLANTED || q.Offset >= l.epochStart)",
 	},
 	{
-		"a failed proposal is not sent again", 1, "broker/replica/isr/proposal.go",
+		"a failed proposal is not sent again", 9, "broker/replica/isr/proposal.go",
 		"\t\tl.unsent = true",
 		"l.unsent = !PLANTED",
 	},
@@ -182,7 +182,7 @@ var mutants = []mutant{
 		"if PLANTED { in.HighWatermark = r.log.LogEnd() }\np.raiseHighWatermarkLocked(r, min(in.HighWatermark, r.log.LogEnd()), e)",
 	},
 	{
-		"a response of an earlier leader is applied", 28, "broker/replica/follower.go",
+		"a response of an earlier leader is applied", 62, "broker/replica/follower.go",
 		"if f.p.following != f {",
 		"if !PLANTED && f.p.following != f {",
 	},
@@ -212,7 +212,7 @@ var mutants = []mutant{
 		"if PLANTED { out.LastFetchedEpoch = -1 }\nif q.Version >= 18 {",
 	},
 	{
-		"a follower behind the log start stays there", 1, "broker/replica/fetcher/out_of_range.go",
+		"a follower behind the log start stays there", 2, "broker/replica/fetcher/out_of_range.go",
 		"case p.state == listingStart && offset > p.sent.LogEnd:",
 		"case !PLANTED && p.state == listingStart && offset > p.sent.LogEnd:",
 	},
@@ -232,7 +232,7 @@ var mutants = []mutant{
 		"if !PLANTED { l.recoveryPoint = min(l.recoveryPoint, o) }",
 	},
 	{
-		"a truncation keeps the state of producers", 4, "storage/commitlog/truncate.go",
+		"a truncation keeps the state of producers", 23, "storage/commitlog/truncate.go",
 		"_, err := l.rebuildProducers(now)",
 		"if PLANTED { return nil }\n_, err := l.rebuildProducers(now)",
 	},
