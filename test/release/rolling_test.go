@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -85,7 +84,7 @@ type load struct {
 func startLoad(t *testing.T, c *kit.Cluster) *load {
 	connect := func(options ...kgo.Opt) *kgo.Client {
 		cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-			kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryTimeout(patience), kgo.RequestRetries(1000))...)
+			kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryTimeout(patience), kgo.RequestRetries(1000), kgo.AlwaysRetryEOF())...)
 		check(t, err)
 		t.Cleanup(cl.Close)
 		return cl
@@ -178,24 +177,6 @@ func advanceOffsets(ctx context.Context, brokers []string, last int64) error {
 		}
 	}
 	return nil
-}
-
-// retry repeats a request while its broker is down or its error is retriable, as a consumer does.
-// Each attempt has a new client, so that it looks up the coordinator again.
-func retry(ctx context.Context, brokers []string, request func(*kadm.Client) error) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		admin, err := kadm.NewOptClient(kgo.SeedBrokers(brokers...))
-		if err != nil {
-			return err
-		}
-		err = request(admin)
-		admin.Close()
-		_, unreachable := errors.AsType[*net.OpError](err)
-		retriable := unreachable || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
-		if !retriable || ctx.Err() != nil || time.Now().After(deadline) {
-			return err
-		}
-	}
 }
 
 // awaitProgress waits until each client has made 20 more steps.
