@@ -83,3 +83,37 @@ func TestFollowerCheckpointsANewEpochEarly(t *testing.T) {
 		expect(c.t, "the checkpoint", string(stored), "0\n1\na 0 3\n")
 	})
 }
+
+const slowCheckpointTime = 50 * time.Millisecond
+
+// slowCheckpointDisk counts the checkpoints of the high watermarks, and delays the first.
+type slowCheckpointDisk struct {
+	vfs.FS
+	writes *atomic.Int32
+}
+
+func (d slowCheckpointDisk) Rename(from, to string) error {
+	if to == "/data/replication-offset-checkpoint" && d.writes.Add(1) == 1 {
+		time.Sleep(slowCheckpointTime)
+	}
+	return d.FS.Rename(from, to)
+}
+
+func TestSlowDiskLengthensThePauseBetweenEarlyCheckpoints(t *testing.T) {
+	inRunningCluster(t, 2, nil, func(c *cluster) {
+		var writes atomic.Int32
+		c.kill(1)
+		c.member(1).wrap = func(disk vfs.FS) vfs.FS { return slowCheckpointDisk{FS: disk, writes: &writes} }
+		c.start(1)
+		for range 2 {
+			c.change(1, 1)
+			c.publish()
+			c.produce(1, -1, batch(1, nil))
+			time.Sleep(2 * slowCheckpointTime)
+		}
+		time.Sleep(16 * slowCheckpointTime)
+		expect(c.t, "writes just before the end of the pause", writes.Load(), 1)
+		time.Sleep(2 * slowCheckpointTime)
+		expect(c.t, "writes just after it", writes.Load(), 2)
+	})
+}
