@@ -18,6 +18,7 @@
 //	connectors_test.go  the connectors of that test, and their servers
 //	streams_test.go     a Streams state directory and its changelogs
 //	rolling_test.go     a rolling upgrade from the last release under load, and the way back
+//	retry_test.go       repeats the requests of that load while a node restarts
 //	tiered_test.go      the last release is kept away from tiered topics
 //	share_groups_test.go  share groups are enabled after an upgrade, and survive going back
 //	state_test.go       what the tests of recorded state share
