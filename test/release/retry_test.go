@@ -44,7 +44,11 @@ func TestRetryReconnectsAfterAnUnansweredConnection(t *testing.T) {
 	var server sync.WaitGroup
 	server.Go(func() {
 		defer cancel()
-		for connections < wanted && closeUnanswered(listener) == nil {
+		for connections < wanted {
+			if err := closeUnanswered(listener); err != nil {
+				t.Errorf("server: %v", err)
+				return
+			}
 			connections++
 		}
 	})
