@@ -84,6 +84,8 @@ type Event struct {
 	Group         string     `json:"group,omitempty"`
 	Records       []Record   `json:"records,omitempty"`
 	Offsets       []Position `json:"offsets,omitempty"`
+	// Source says which broker responded, and when. It only goes into the text of an anomaly.
+	Source string `json:"source,omitempty"`
 }
 
 // History collects events. Its methods may be called at the same time.

@@ -70,12 +70,20 @@ func (c *checker) checkOffsets() {
 			}
 			switch {
 			case p.Offset < least:
-				c.add(InconsistentOffsets, "%s was told that group %s is at %s; %d was acknowledged before", e.Client, e.Group, p, least)
+				c.add(InconsistentOffsets, "%s that group %s is at %s; %d was acknowledged before", wasTold(e), e.Group, p, least)
 			case !known:
-				c.add(InconsistentOffsets, "%s was told that group %s is at %s, which nobody committed", e.Client, e.Group, p)
+				c.add(InconsistentOffsets, "%s that group %s is at %s, which nobody committed", wasTold(e), e.Group, p)
 			}
 		}
 	}
+}
+
+// wasTold begins the text of an anomaly in a response.
+func wasTold(e Event) string {
+	if e.Source == "" {
+		return e.Client + " was told"
+	}
+	return e.Client + " was told by " + e.Source
 }
 
 // lastCommitted is what groups had committed when they were asked last.

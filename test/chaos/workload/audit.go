@@ -33,6 +33,7 @@ func (w *Pipeline) ask(ctx context.Context, client, group string, cl *kgo.Client
 		}
 		resp := shard.Resp.(*kmsg.OffsetFetchResponse)
 		e.Ended = w.now()
+		e.Source = fmt.Sprintf("broker %d at %s", shard.Meta.NodeID, time.Now().UTC().Format("15:04:05.000"))
 		if err := kerr.ErrorForCode(resp.Groups[0].ErrorCode); err != nil {
 			return err
 		}
