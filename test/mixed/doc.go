@@ -13,6 +13,7 @@
 //	migration_check_test.go doctor --migration: its findings, its commands and its verdicts
 //	guide_test.go    the migration guide, step by step and back
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
+//	old_copy_test.go a replica from a backup goes to Apache Kafka and back
 //	repair_test.go   Barnabas repairs its replicas from Apache Kafka
 //	tiered_test.go   a tiered cluster is taken over and handed back
 //	load_test.go     the clients that run meanwhile, and what they must have seen
