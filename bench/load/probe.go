@@ -14,6 +14,8 @@ import (
 const (
 	// probeInterval is the pause after each acknowledgement or failure.
 	probeInterval = 5 * time.Millisecond
+	// connectTimeout ends the wait for a frozen broker whose accept queue is full.
+	connectTimeout = 250 * time.Millisecond
 	// metadataTimeout keeps a broker that is starting or stopping from holding a probe up.
 	metadataTimeout = 250 * time.Millisecond
 	// silence is how long a request may be without a response before the probe looks for another leader.
@@ -56,7 +58,7 @@ func StartProbe(brokers []string, topic Topic) *Probe {
 
 // write produces to a partition at one broker until that fails.
 func (p *Probe) write(address string, partition int32) {
-	c, err := net.DialTimeout("tcp", address, patience)
+	c, err := net.DialTimeout("tcp", address, connectTimeout)
 	if err != nil {
 		return
 	}
@@ -97,10 +99,11 @@ func (p *Probe) writeOne(one *producer, address string, partition int32) error {
 }
 
 func (p *Probe) findLeader(broker string, partition int32) (string, bool) {
-	c, err := Dial(broker)
+	socket, err := net.DialTimeout("tcp", broker, connectTimeout)
 	if err != nil {
 		return "", false
 	}
+	c := &Conn{socket}
 	closing := time.AfterFunc(metadataTimeout, func() { _ = c.Close() })
 	defer func() { closing.Reset(0) }()
 	resp, err := c.ask(&kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{TopicID: p.topic.ID}}})
