@@ -61,7 +61,10 @@ func (m *Many) Create(name string, partitions int) error {
 		return err
 	}
 	m.topics = append(m.topics, t)
-	return m.waitServing([]manyTopic{t}, 0)
+	if err := m.waitServing([]manyTopic{t}, 0); err != nil {
+		return err
+	}
+	return m.eachLed([]manyTopic{t}, func(c *Conn, _ manyTopic, _ []int32) error { return c.waitListed(name) })
 }
 
 // WaitServing waits until the leader of each partition reports its end offset, which must be end.

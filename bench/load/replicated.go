@@ -34,14 +34,25 @@ func CreateReplicatedTopic(addresses []string, name string, partitions int32) (T
 	}
 	topic.ID = created[0].TopicID
 	for p, leader := range topic.Leaders {
-		req := endOffsets(name, partitions)
-		req.Topics[0].Partitions = req.Topics[0].Partitions[p : p+1]
-		err = errors.Join(err, poll(func() (bool, error) {
-			resp, err := askOnce(leader, req)
-			return err == nil && resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode == 0, err
-		}))
+		err = errors.Join(err, waitWritable(leader, name, int32(p)))
 	}
 	return topic, err
+}
+
+// waitWritable waits until the leader of a new partition accepts records.
+func waitWritable(leader, topic string, partition int32) error {
+	c, err := Dial(leader)
+	if err != nil {
+		return err
+	}
+	err = poll(func() (bool, error) {
+		waiting, err := c.notServing(topic, []int32{partition}, 0)
+		return len(waiting) == 0, err
+	})
+	if err == nil {
+		err = c.waitListed(topic)
+	}
+	return errors.Join(err, c.Close())
 }
 
 func askOnce(address string, req kmsg.Request) (kmsg.Response, error) {

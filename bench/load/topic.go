@@ -53,7 +53,24 @@ func CreateTopic(address, name string, partitions int32, configs map[string]stri
 	if len(created) != 1 || created[0].ErrorCode != 0 {
 		return Topic{}, fmt.Errorf("create topic %s: %+v", name, created)
 	}
-	return Topic{ID: created[0].TopicID, Partitions: partitions}, c.waitServing(name, partitions)
+	if err := c.waitServing(name, partitions); err != nil {
+		return Topic{}, err
+	}
+	return Topic{ID: created[0].TopicID, Partitions: partitions}, c.waitListed(name)
+}
+
+// waitListed waits until the broker's metadata has a new topic. Barnabas serves ListOffsets
+// before that, but rejects Produce with UNKNOWN_TOPIC_ID, and the loads do not retry.
+func (c *Conn) waitListed(name string) error {
+	req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
+	return poll(func() (bool, error) {
+		resp, err := c.ask(req)
+		if err != nil {
+			return false, err
+		}
+		topics := resp.(*kmsg.MetadataResponse).Topics
+		return len(topics) == 1 && topics[0].ErrorCode == 0, nil
+	})
 }
 
 // DeleteTopic deletes a topic.
