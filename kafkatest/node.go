@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/ports"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/node"
@@ -31,6 +32,9 @@ type Node struct {
 
 	mu      sync.Mutex
 	running server // nil when stopped; guarded by mu
+
+	// reserved holds the port of a node from Open, which no test or cluster releases.
+	reserved ports.Reservations // guarded by mu
 }
 
 // server is a *node.Node. Behind an interface, the broker's generic types are not compiled again in
@@ -60,7 +64,13 @@ type member struct {
 // test ends. What goes wrong ends the test.
 func Start(t testing.TB, opts ...Option) *Node {
 	t.Helper()
-	return startFor(t, opts, Open)
+	var reserved ports.Reservations
+	t.Cleanup(func() {
+		if err := reserved.Release(); err != nil {
+			t.Errorf("kafkatest: %v", err)
+		}
+	})
+	return startFor(t, opts, func(opts ...Option) (*Node, error) { return openNode(&reserved, opts) })
 }
 
 // startFor opens a node or a cluster for a test. When the test ends it is stopped, and its log
@@ -86,7 +96,19 @@ func startFor[T interface{ Stop() error }](t testing.TB, opts []Option, open fun
 }
 
 // Open is Start for what is no test, such as TestMain. Whoever calls it calls Stop.
+// The node's port is reserved until the first Stop.
 func Open(opts ...Option) (*Node, error) {
+	var reserved ports.Reservations
+	n, err := openNode(&reserved, opts)
+	if err != nil {
+		return nil, errors.Join(err, reserved.Release())
+	}
+	n.reserved = reserved
+	return n, nil
+}
+
+// openNode starts a single node on a port that it adds to reserved.
+func openNode(reserved *ports.Reservations, opts []Option) (*Node, error) {
 	o := applyOptions(opts)
 	if err := o.checkNodeIDs(1); err != nil {
 		return nil, err
@@ -95,11 +117,15 @@ func Open(opts ...Option) (*Node, error) {
 	if o.dir == "" {
 		o.dir, o.memory = memoryDir, vfs.NewVolatile(time.Now)
 	}
-	n := &Node{options: o, client: netip.MustParseAddrPort("127.0.0.1:0")}
+	client, err := reserved.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{options: o, client: client}
 	if err := n.start(); err != nil {
 		return nil, err
 	}
-	n.client = n.running.Address("PLAINTEXT")
+	n.client = n.running.Address("PLAINTEXT") // the options may set the listeners
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := createTopics(ctx, nodeOf(n.running), o.topics, 1); err != nil {
@@ -185,7 +211,8 @@ func (n *Node) AdminAddr() string {
 func (n *Node) Stop() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.stopLocked()
+	err := n.stopLocked()
+	return errors.Join(err, n.reserved.Release())
 }
 
 func (n *Node) stopLocked() error {
