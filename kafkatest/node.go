@@ -163,7 +163,7 @@ func (n *Node) launch() error {
 	if m := n.options.memory; m != nil {
 		o.NewFS = func() vfs.FS { return m }
 	}
-	started, err := node.Start(o)
+	started, err := startOnPorts(o, n.client.String(), controller)
 	if err != nil {
 		return err
 	}

@@ -1,9 +1,12 @@
 package kafkatest
 
 import (
+	"bytes"
 	"errors"
+	"log/slog"
 	"net"
 	"net/netip"
+	"syscall"
 	"testing"
 )
 
@@ -21,5 +24,50 @@ func TestANodeKeepsItsPortWhileItIsDown(t *testing.T) {
 		if marker, err := net.ListenPacket("udp", n.Addr()); err == nil {
 			t.Errorf("%s: another node can choose %s (closed: %v)", name, n.Addr(), marker.Close())
 		}
+	}
+}
+
+// portHolder is a log destination that gives up its port once a node waits for it.
+type portHolder struct{ listener net.Listener }
+
+func (h *portHolder) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("port is still in use")) {
+		return len(line), h.listener.Close()
+	}
+	return len(line), nil
+}
+
+// The holder stands for a child process of the test, which has a copy of each listener until it calls exec.
+func TestRestartWaitsForAPortThatIsBrieflyInUse(t *testing.T) {
+	holder := &portHolder{}
+	n := Start(t, Topic("a", 1), Logger(slog.New(slog.NewTextHandler(holder, nil))))
+	produce(t, n, "a", "kept")
+	if err := n.Crash(); err != nil {
+		t.Fatal(err)
+	}
+	var err error
+	holder.listener, err = net.Listen("tcp", n.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Restart(); err != nil {
+		t.Fatal(errors.Join(err, holder.listener.Close()))
+	}
+	if got := consume(t, n, "a", 1); got[0] != "kept" {
+		t.Errorf("read %q after the restart", got)
+	}
+}
+
+func TestRestartReportsAPortThatStaysInUse(t *testing.T) {
+	n := Start(t)
+	if err := n.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	other, err := net.Listen("tcp", n.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(n.Restart(), other.Close()); !errors.Is(err, syscall.EADDRINUSE) {
+		t.Errorf("Restart returned %v", err)
 	}
 }
