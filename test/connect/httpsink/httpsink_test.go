@@ -20,6 +20,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/test/connect/pipeline"
+	"barnabas/test/kit"
 )
 
 var seed = flag.Uint64("seed", 1, "chooses the records, and the workers that are killed")
@@ -48,7 +49,6 @@ func (a *api) Start() error {
 	if err != nil {
 		return err
 	}
-	a.address = listener.Addr().String()
 	a.server = &httptest.Server{Listener: listener, Config: &http.Server{Handler: a}}
 	a.server.Start()
 	return nil
@@ -161,7 +161,9 @@ func TestNothingIsLost(t *testing.T) {
 		faults = 0
 	}
 	p := pipeline.Start(t, workers)
-	target := &api{address: "127.0.0.1:0", events: map[int]string{}, items: map[string]int{}}
+	ports, err := kit.FreePorts(1)
+	p.Must(err)
+	target := &api{address: fmt.Sprint("127.0.0.1:", ports[0]), events: map[int]string{}, items: map[string]int{}}
 	p.Must(target.Start())
 	t.Cleanup(func() { p.Must(target.Kill()) })
 	want := &source{random: rand.New(rand.NewPCG(*seed, 2)), events: map[int]string{}, items: map[string]int{}}
