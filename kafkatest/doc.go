@@ -1,5 +1,5 @@
 // Package kafkatest runs a Kafka broker inside a Go test: the whole Barnabas node,
-// on a port that the system chooses, with its data in memory. It speaks Kafka's
+// on a free port, with its data in memory. It speaks Kafka's
 // protocol, so the client under test is whichever you use.
 //
 //	func TestOrders(t *testing.T) {
@@ -42,6 +42,7 @@
 //	options.go  what a node is started with
 //	node.go     Node: start, stop, crash, restart
 //	cluster.go  Cluster: several nodes
+//	port.go     keeping a port across restarts
 //	topics.go   topics made before a test begins
 //	log.go      the log that a failed test shows
 package kafkatest

@@ -33,7 +33,7 @@ type Node struct {
 	mu      sync.Mutex
 	running server // nil when stopped; guarded by mu
 
-	// reserved holds the port of a node from Open, which no test or cluster releases.
+	// reserved holds the port of a single node until its first Stop.
 	reserved ports.Reservations // guarded by mu
 }
 
@@ -64,13 +64,9 @@ type member struct {
 // test ends. What goes wrong ends the test.
 func Start(t testing.TB, opts ...Option) *Node {
 	t.Helper()
-	var reserved ports.Reservations
-	t.Cleanup(func() {
-		if err := reserved.Release(); err != nil {
-			t.Errorf("kafkatest: %v", err)
-		}
-	})
-	return startFor(t, opts, func(opts ...Option) (*Node, error) { return openNode(&reserved, opts) })
+	n := startFor(t, opts, Open)
+	holdPort(t, n.client)
+	return n
 }
 
 // startFor opens a node or a cluster for a test. When the test ends it is stopped, and its log

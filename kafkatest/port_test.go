@@ -8,9 +8,11 @@ import (
 	"net/netip"
 	"syscall"
 	"testing"
+
+	"barnabas/internal/base/ports"
 )
 
-// The system gives ports from 32768 up to any socket, and other nodes skip a port that is bound for UDP.
+// The system gives ports from 32768 up to any socket, and other nodes skip a port that is held, or bound for UDP.
 func TestANodeKeepsItsPortWhileItIsDown(t *testing.T) {
 	started := Start(t)
 	opened := startFor(t, nil, Open)
@@ -21,9 +23,25 @@ func TestANodeKeepsItsPortWhileItIsDown(t *testing.T) {
 		if netip.MustParseAddrPort(n.Addr()).Port() >= 32768 {
 			t.Errorf("%s: the system can give %s to another socket", name, n.Addr())
 		}
-		if marker, err := net.ListenPacket("udp", n.Addr()); err == nil {
-			t.Errorf("%s: another node can choose %s (closed: %v)", name, n.Addr(), marker.Close())
-		}
+	}
+	if marker, err := net.ListenPacket("udp", opened.Addr()); err == nil {
+		t.Errorf("Open: another node can choose %s (closed: %v)", opened.Addr(), marker.Close())
+	}
+	if ports.CheckHold(started.client) == nil {
+		t.Errorf("Start: another node can choose %s", started.Addr())
+	}
+}
+
+func TestAStoppedNodeOfATestKeepsNoDescriptor(t *testing.T) {
+	if err := ports.Check("127.0.0.1:0"); err != nil { // the runtime opens its poller
+		t.Fatal(err)
+	}
+	before := openDescriptors(t)
+	if err := Start(t).Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if now := openDescriptors(t); now > before {
+		t.Errorf("%d descriptors, at first %d", now, before)
 	}
 }
 

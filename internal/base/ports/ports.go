@@ -36,7 +36,7 @@ type Reservations struct{ markers []net.PacketConn }
 func (r *Reservations) Reserve() (at netip.AddrPort, err error) {
 	for range attempts {
 		at = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(firstPort+rand.IntN(portCount)))
-		err = r.reserve(at.String())
+		err = r.reserve(at)
 		if err == nil {
 			return at, nil
 		}
@@ -44,10 +44,14 @@ func (r *Reservations) Reserve() (at netip.AddrPort, err error) {
 	return netip.AddrPort{}, err
 }
 
-func (r *Reservations) reserve(address string) error {
+func (r *Reservations) reserve(at netip.AddrPort) error {
+	address := at.String()
 	marker, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return err
+	}
+	if err := CheckHold(at); err != nil {
+		return errors.Join(err, marker.Close())
 	}
 	if err := Check(address); err != nil {
 		return errors.Join(err, marker.Close())
