@@ -35,8 +35,11 @@ func newRecoveryDrill(t *testing.T, static bool, roles ...string) *recoveryDrill
 
 func (d *recoveryDrill) settings(id int) []string {
 	listeners := "listeners=PLAINTEXT://" + d.clients[id]
-	if d.roles[id] == combined {
+	switch d.roles[id] {
+	case combined:
 		listeners += ",CONTROLLER://" + d.controllers[id]
+	case "controller":
+		listeners = "listeners=CONTROLLER://" + d.controllers[id]
 	}
 	quorum := "controller.quorum.bootstrap.servers=" + strings.Join(d.cluster.Addresses(), ",")
 	if d.static {

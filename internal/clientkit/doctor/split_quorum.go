@@ -122,8 +122,8 @@ func (e *exam) compareQuorums(ctx context.Context, routes map[string]kmsg.Reques
 		"The remaining checks are skipped, because they would see only one.", len(groups)),
 		"This follows recover-quorum --execute on two nodes, or the formatting of a lost voter as a new cluster. Force no leader election. "+
 			"Keep the quorum that has your topics; barnabas topics --list with each address shows them. Stop every node of the other, "+
-			"move its __cluster_metadata-0 out of the log directory and keep it, start the node, and add it with barnabas metadata-quorum add-controller if it is a controller. "+
-			"Read \"Two quorums with one cluster id\" in docs/operate/recover-quorum.md first. If one is an intended copy, block all traffic between the two instead.",
+			"and follow \"Two quorums with one cluster id\" in docs/operate/recover-quorum.md. Moving __cluster_metadata-0 is not enough where both have the same topic. "+
+			"If one is an intended copy, block all traffic between the two instead.",
 		examples...)
 	return first
 }

@@ -77,6 +77,6 @@ func (q *Quorum) otherHistory(e raft.OtherHistory) error {
 		"A majority of the voters was probably formatted again or restored from a backup. This node has kept its log. "+
 		"To keep this node's metadata, stop all nodes, move %s out of the log directory on those with the other history, "+
 		"and run 'barnabas storage recover-quorum --config FILE' on the rest to choose the node to recover from. "+
-		"To give it up, move %s out of the log directory and start this node again. %s",
+		"To give it up, follow 'Rejoin a node' on the page below. Do not move only %s, because the partitions can differ from their leaders too. %s",
 		e.Leader, e.Evidence, metalog.DirName, q.log.Dir(), metalog.SeeOtherHistory)
 }
