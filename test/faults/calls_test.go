@@ -29,6 +29,8 @@ type call struct {
 	keep  string // expression for the lines that count; the default is all
 	mask  string // expression for what differs from run to run
 	asSet bool   // order and repetition of lines do not count
+
+	apacheProperties string // further properties of Apache Kafka's client, where its outcome would depend on a race
 }
 
 type keys = []kmsg.Key
@@ -218,7 +220,10 @@ func producerScripts() []call {
 		{name: "Producer sizes", line: "Producer send=0,1500,2 send=0,3000,1 send=0,5000,1 send=0,5,1", only: "limits"},
 		{name: "Producer compressed", line: "Producer send=0,3000,2 send=0,5000,1", only: "limits", properties: "compression.type=gzip"},
 		{name: "Producer above buffer.memory", line: "Producer send=0,1500,1 send=0,5,1", only: "limits", properties: "buffer.memory=1000"},
-		{name: "Producer batch.size above max.message.bytes", line: "Producer send=0,100,100", only: "limits", properties: "batch.size=4000 buffer.memory=1000000"},
+		// A broker, Apache Kafka's too, accepts any first sequence from a new producer. If Java's last, small batch is in
+		// flight behind the rejected ones, it is stored first, and the others get OUT_OF_ORDER_SEQUENCE_NUMBER from then on.
+		{name: "Producer batch.size above max.message.bytes", line: "Producer send=0,100,100", only: "limits", properties: "batch.size=4000 buffer.memory=1000000",
+			apacheProperties: "max.in.flight.requests.per.connection=1"},
 		{name: "transaction at init", line: commit, at: keys{kmsg.InitProducerID}, properties: transactional, except: "leaderless"},
 		{name: "transaction at send", line: commit, at: sent, skip: 1, properties: transactional, only: "crash restart recreate"},
 		{name: "transaction at offsets", line: commit, at: keys{kmsg.TxnOffsetCommit}, properties: transactional, only: "crash restart"},

@@ -166,6 +166,9 @@ func (c *cluster) start(r *run, execute runner) {
 		"{config}", config, "{file}", file, "{id}", r.id,
 		"{victim}", fmt.Sprint(c.victim), "{second}", fmt.Sprint(c.others[0]), "{third}", fmt.Sprint(c.others[1])).Replace
 	properties := strings.Fields("bootstrap.servers={servers} client.id={id} " + c.situation.properties[r.kind()] + " " + r.properties)
+	if *useApache {
+		properties = append(properties, strings.Fields(r.apacheProperties)...)
+	}
 	for name, text := range map[string]string{"config": strings.Join(properties, "\n"), "file": r.file, "stdin": r.stdin, "stdout": "", "stderr": ""} {
 		c.check(os.WriteFile(filepath.Join(r.dir, name), []byte(expand(text)), 0o600))
 	}
