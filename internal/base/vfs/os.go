@@ -159,7 +159,14 @@ func (o *OS) Space(path string) (total, usable int64, err error) {
 	if err := unix.Statfs(path, &s); err != nil {
 		return -1, -1, pathError("statfs", path, err)
 	}
-	return int64(s.Blocks) * int64(s.Bsize), int64(s.Bavail) * int64(s.Bsize), nil
+	total, usable = spaceOf(&s)
+	return total, usable, nil
+}
+
+// spaceOf converts the block counts of a file system to bytes.
+func spaceOf(s *unix.Statfs_t) (total, usable int64) {
+	size := int64(blockSize(s))
+	return int64(s.Blocks) * size, int64(s.Bavail) * size
 }
 
 // SyncDir implements FS.

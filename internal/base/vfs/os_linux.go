@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 
 	"golang.org/x/sys/unix"
@@ -9,6 +10,10 @@ import (
 func pwritev(fd int, bufs [][]byte, off int64) (int, error) { return unix.Pwritev(fd, bufs, off) }
 
 func fdatasync(fd int) error { return unix.Fdatasync(fd) }
+
+// blockSize returns the unit of the block counts, in bytes. Bsize is only the preferred size
+// of a transfer, which virtiofs and other FUSE file systems report as much larger.
+func blockSize(s *unix.Statfs_t) uint64 { return uint64(cmp.Or(s.Frsize, s.Bsize)) }
 
 func preallocate(fd int, off, n int64) error {
 	err := unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n)

@@ -28,6 +28,9 @@ func syncAndClose(fd int, path string) error {
 
 func fdatasync(fd int) error { return unix.Fsync(fd) }
 
+// blockSize returns the unit of the block counts, in bytes.
+func blockSize(s *unix.Statfs_t) uint64 { return uint64(s.Bsize) }
+
 func preallocate(int, int64, int64) error { return ErrUnsupported }
 
 func setDirect(int, bool) error { return ErrUnsupported }
