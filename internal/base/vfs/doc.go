@@ -37,6 +37,7 @@
 //	os_linux.go  what only Linux has: pwritev, fdatasync, fallocate
 //	path_linux.go  opening files and listing directories with few allocations
 //	os_other.go  the same by slower means
+//	fsync_darwin.go  the sync that reaches the medium on macOS; fsync_other.go elsewhere
 //	attribute_unix.go  extended attributes; attribute_other.go where there are none
 //	volume.go    Volume: one sync for a whole file system
 //	volume_linux.go  the same with syncfs

@@ -307,7 +307,7 @@ func (f *osFile) Size() (int64, error) {
 	return st.Size, err
 }
 
-func (f *osFile) Sync() error { return f.syncOnce("fsync", unix.Fsync) }
+func (f *osFile) Sync() error { return f.syncOnce("fsync", fsync) }
 
 func (f *osFile) SyncData() error { return f.syncOnce("fdatasync", fdatasync) }
 

@@ -26,7 +26,7 @@ func syncAndClose(fd int, path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-func fdatasync(fd int) error { return unix.Fsync(fd) }
+func fdatasync(fd int) error { return fsync(fd) }
 
 // blockSize returns the unit of the block counts, in bytes.
 func blockSize(s *unix.Statfs_t) uint64 { return uint64(s.Bsize) }
