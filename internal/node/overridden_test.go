@@ -30,7 +30,7 @@ func TestABrokerWarnsOfProtectionsInItsFileThatDoNotApply(t *testing.T) {
 	}
 	const command = "--alter --entity-type brokers --entity-default --add-config "
 	if warned(command+"min.insync.replicas=2") != 1 || warned("delete.topic.enable", "controller") != 1 || warned("unclean.leader.election.enable", "only a controller") != 1 ||
-		warned("default.replication.factor=3", "controller") != 1 {
+		warned("default.replication.factor=3", "controller", "only to topics that are created automatically") != 1 {
 		t.Errorf("after the start:\n%s", log)
 	}
 	altered, err := broker.adminClient().AlterBrokerConfigs(broker.context(), []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}})

@@ -60,10 +60,12 @@ func (e *exam) judgeProtection(s protection.Setting) {
 		source := n.settings[value.Key].Source
 		shared := source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
 		own := source == kmsg.ConfigSourceDynamicBrokerConfig
-		if !ok || (!n.hasRole(s.ReadBy) && !shared) {
+		inForce := n.hasRole(s.ReadBy) || shared
+		forAutoCreation := s.AutoCreation && source == kmsg.ConfigSourceStaticBrokerConfig
+		if !ok || (!inForce && !forAutoCreation) {
 			continue
 		}
-		known = true
+		known = known || inForce
 		if !value.Weaker(wanted) || ((shared || own) && !s.Critical) {
 			continue
 		}
@@ -74,10 +76,16 @@ func (e *exam) judgeProtection(s protection.Setting) {
 	}
 	problem := fmt.Sprintf("The file of node %d has %s", wantedBy, wanted)
 	actions := strings.Join(append([]string{s.Remedy(wanted)}, overrides...), "; ")
-	if !known {
-		e.add(Note, fmt.Sprintf("%s, which only a %s reads, and the configuration of none could be read.", problem, s.ReadBy), "Unless they have it too: "+actions)
+	reach := "only a " + s.ReadBy + " reads"
+	lapse := "is not in force"
+	if s.AutoCreation {
+		reach = "applies only to topics that are created automatically. Other topics get the value of a " + s.ReadBy
+		lapse = "is not in force for all new topics"
 	}
-	e.addList(Warning, weaker, problem+", which is not in force. Nodes with a weaker value", "If the weaker value is intended, change that file. Otherwise: "+actions)
+	if !known {
+		e.add(Note, fmt.Sprintf("%s, which %s, and the configuration of none could be read.", problem, reach), "Unless they have it too: "+actions)
+	}
+	e.addList(Warning, weaker, problem+", which "+lapse+". Nodes with a weaker value", "If the weaker value is intended, change that file. Otherwise: "+actions)
 }
 
 func describeSource(source kmsg.ConfigSource) string {

@@ -70,7 +70,12 @@ func TestProtectionsInTheFileOfTheWrongRole(t *testing.T) {
 	judge(map[int32]*node{1: broker, 9: of("controller", "unclean.leader.election.enable=true", "default.replication.factor=1?", "log.retention.ms=-1", "log.flush.interval.messages=1")},
 		"--add-config unclean.leader.election.enable=false", "Set default.replication.factor=3 in the file of every controller",
 		"--add-config log.retention.ms=-1", "--add-config log.flush.interval.messages=1")
-	judge(map[int32]*node{1: broker}, "note : The file of node 1 has unclean.leader.election.enable=false", "note : The file of node 1 has default.replication.factor=3")
+	judge(map[int32]*node{1: broker}, "note : The file of node 1 has unclean.leader.election.enable=false", "note : The file of node 1 has default.replication.factor=3, which applies only to topics that are created automatically")
+
+	// A broker that sets the key gives its value to the topics that it creates.
+	controller := of("controller", "default.replication.factor=3")
+	judge(map[int32]*node{1: of("broker", "default.replication.factor=1?"), 9: controller})
+	judge(map[int32]*node{1: of("broker", "default.replication.factor=1"), 9: controller}, "node 1: default.replication.factor=1, from its file")
 }
 
 func TestEnablingEligibleLeaderReplicasKeepsTheBrokersMinISR(t *testing.T) {

@@ -22,6 +22,9 @@ type Setting struct {
 	Keys []Key
 	// ReadBy is the role whose value is in force.
 	ReadBy string
+	// AutoCreation is true if a broker that sets the key uses its own value, in place of the
+	// controller's, for the topics that it creates automatically.
+	AutoCreation bool
 	// Dynamic is true if a cluster-wide default can set it.
 	Dynamic bool
 	// Critical is true if a weaker dynamic value is reported too. For other settings, such as
@@ -51,7 +54,7 @@ func Settings() []Setting {
 		{Keys: key(MinISR, higher), ReadBy: Broker, Dynamic: true, Critical: true, baseline: 1},
 		// Even false, the default, is a promise that a controller's file can break.
 		{Keys: key("unclean.leader.election.enable", off), ReadBy: Controller, Dynamic: true, Critical: true, baseline: -1},
-		{Keys: key("default.replication.factor", higher), ReadBy: Controller, baseline: 1},
+		{Keys: key("default.replication.factor", higher), ReadBy: Controller, AutoCreation: true, baseline: 1},
 		{Keys: key("delete.topic.enable", off), ReadBy: Controller},
 		{Keys: key("offsets.topic.replication.factor", higher), ReadBy: Broker, baseline: 3},
 		{Keys: key("transaction.state.log.replication.factor", higher), ReadBy: Broker, baseline: 3},
@@ -130,6 +133,9 @@ func (s Setting) Matters(v Value) bool { return v.strength > s.baseline }
 
 // Remedy says how to put a value in force in the whole cluster.
 func (s Setting) Remedy(v Value) string {
+	if s.AutoCreation {
+		return fmt.Sprintf("Set %s in the file of every %s and of every broker that has the key, and restart them", v, s.ReadBy)
+	}
 	if !s.Dynamic {
 		return fmt.Sprintf("Set %s in the file of every %s and restart them", v, s.ReadBy)
 	}

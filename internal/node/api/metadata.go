@@ -294,8 +294,10 @@ func (b *Broker) createOnDemand(now time.Time, topics []string, c *call) {
 // c if there is one. It calls failed for each topic that neither was created nor exists.
 func (b *Broker) sendCreation(now time.Time, req *kmsg.CreateTopicsRequest, c *call, failed func(topic, reason string)) {
 	var asked []string
+	keys := map[string]string{}
 	for i := range req.Topics {
 		asked = append(asked, req.Topics[i].Topic)
+		keys[req.Topics[i].Topic] = b.replicationKey(&req.Topics[i])
 	}
 	var sent kmsg.Request = req
 	var cause string
@@ -321,7 +323,7 @@ func (b *Broker) sendCreation(now time.Time, req *kmsg.CreateTopicsRequest, c *c
 		}
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
-				b.notCreated(t, code, now)
+				b.notCreated(t, code, keys[t.Topic], now)
 				failed(t.Topic, failureReason(t))
 			}
 		}
@@ -330,7 +332,7 @@ func (b *Broker) sendCreation(now time.Time, req *kmsg.CreateTopicsRequest, c *c
 
 // notCreated tells of a topic that somebody needs and that can't be made. Clients ask
 // again and again; the operator reads it once a minute.
-func (b *Broker) notCreated(t kmsg.CreateTopicsResponseTopic, code kafka.ErrorCode, now time.Time) {
+func (b *Broker) notCreated(t kmsg.CreateTopicsResponseTopic, code kafka.ErrorCode, key string, now time.Time) {
 	if !b.autoCreate.tell(t.Topic, now) {
 		return
 	}
@@ -338,16 +340,18 @@ func (b *Broker) notCreated(t kmsg.CreateTopicsResponseTopic, code kafka.ErrorCo
 	if t.ErrorMessage != nil {
 		about = append(about, "reason", *t.ErrorMessage)
 	}
-	if key := replicationKey(t.Topic); key != "" && code == kafka.ErrInvalidReplicationFactor {
+	if key != "" && code == kafka.ErrInvalidReplicationFactor {
 		about = append(about, "setting", key)
 	}
 	b.Log.Warn("a topic that clients need cannot be created", about...)
 }
 
-// replicationKey is the setting of how many replicas an internal topic has, "" for other
-// topics. Kafka's default of 3 is more than a single broker can give.
-func replicationKey(topic string) string {
-	switch topic {
+const defaultFactorKey = "default.replication.factor"
+
+// replicationKey is the setting of this broker that says how many replicas a topic has, or "".
+// Kafka's default of 3 for internal topics is more than a single broker can give.
+func (b *Broker) replicationKey(t *kmsg.CreateTopicsRequestTopic) string {
+	switch t.Topic {
 	case kafka.ConsumerOffsetsTopic:
 		return "offsets.topic.replication.factor"
 	case kafka.TransactionStateTopic:
@@ -355,14 +359,24 @@ func replicationKey(topic string) string {
 	case kafka.ShareGroupStateTopic:
 		return "share.coordinator.state.topic.replication.factor"
 	}
+	if int(t.ReplicationFactor) == b.Config.Topics.DefaultReplicationFactor {
+		return defaultFactorKey
+	}
 	return ""
 }
 
 // newTopic is the shape of a topic that is created because someone asked for it.
-// Internal topics have shapes of their own.
+// Internal topics have shapes of their own. For the others, a key that is set on this
+// broker applies, and -1 leaves the choice to the controller (KAFKA-19655).
 func (b *Broker) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
+	if b.Config.IsSet("num.partitions") {
+		t.NumPartitions = int32(b.Config.Topics.NumPartitions)
+	}
+	if b.Config.IsSet(defaultFactorKey) {
+		t.ReplicationFactor = int16(b.Config.Topics.DefaultReplicationFactor)
+	}
 	set := func(partitions, factor int, configs ...string) {
 		t.NumPartitions, t.ReplicationFactor = int32(partitions), int16(factor)
 		for i := 0; i < len(configs); i += 2 {
