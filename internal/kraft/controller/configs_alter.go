@@ -110,6 +110,9 @@ func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]met
 	if refused == nil {
 		refused = a.checkMinISRChange(resource, existing, wanted, named)
 	}
+	if refused == nil {
+		refused = a.checkCordonLevel(resource, wanted, named)
+	}
 	if refused == nil && !o.FromBroker {
 		refused = a.checkCordonChange(resource, existing, wanted)
 	}

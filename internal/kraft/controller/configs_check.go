@@ -30,6 +30,16 @@ func (a *active) checkMinISRChange(resource image.ConfigResource, existing, want
 
 const cordonedLogDirs = "cordoned.log.dirs"
 
+// checkCordonLevel refuses to set cordoned.log.dirs at a level that has no cordons. A value that
+// is stored already can be deleted, and blocks no change of another key.
+func (a *active) checkCordonLevel(resource image.ConfigResource, wanted map[string]string, named []string) *refusal {
+	_, set := wanted[cordonedLogDirs]
+	if resource.Type != image.BrokerResource || !set || !slices.Contains(named, cordonedLogDirs) || a.version >= kafka.MetadataVersionCordonedDirs {
+		return nil
+	}
+	return refuse(kafka.ErrInvalidConfig, "%s needs metadata.version %v or higher, the cluster has %v.", cordonedLogDirs, kafka.MetadataVersionCordonedDirs, a.version)
+}
+
 // checkCordonChange: which directories a broker has, only that broker knows, so
 // that a controller lets go of some and takes no others (KIP-1066).
 func (a *active) checkCordonChange(resource image.ConfigResource, existing, wanted map[string]string) *refusal {
@@ -37,9 +47,6 @@ func (a *active) checkCordonChange(resource image.ConfigResource, existing, want
 	before := existing[cordonedLogDirs]
 	if resource.Type != image.BrokerResource || !set || value == before {
 		return nil
-	}
-	if a.version < kafka.MetadataVersionCordonedDirs {
-		return refuse(kafka.ErrInvalidConfig, "%s needs metadata.version %v or higher, the cluster has %v.", cordonedLogDirs, kafka.MetadataVersionCordonedDirs, a.version)
 	}
 	was := strings.Split(before, ",")
 	for _, dir := range strings.Split(value, ",") {

@@ -37,7 +37,8 @@ func (b *Broker) describeCluster(c *call) {
 }
 
 // describeCluster of a controller names controllers. Unlike that of a broker it is
-// not for everybody, as in Apache.
+// not for everybody, as in Apache. Below metadata.version 3.7 controllers do not register,
+// and the refusal has only the cluster id.
 func (c *Controller) describeCluster(call *call) {
 	req := call.Msg.(*kmsg.DescribeClusterRequest)
 	if !call.mayCluster(kmsg.ACLOperationAlter) {
@@ -48,6 +49,14 @@ func (c *Controller) describeCluster(call *call) {
 		return
 	}
 	resp, ok := c.beginDescribeCluster(call, req, endpointController)
+	// Level 0 means that no metadata is loaded yet. The client then finds no controller, and retries.
+	if level := c.Image().Features.MetadataVersion; ok && level != 0 && level < kafka.MetadataVersionControllerRecord {
+		resp.ErrorCode = int16(kafka.ErrUnsupportedVersion)
+		resp.ErrorMessage = new(fmt.Sprintf("Direct-to-controller communication needs metadata.version %v or higher, the cluster has %v. Connect to a broker instead.",
+			kafka.MetadataVersionControllerRecord, level))
+		resp.ClusterAuthorizedOperations = noOperations
+		ok = false
+	}
 	if ok {
 		resp.ControllerID = int32(c.Quorum().LeaderID)
 		for id, r := range c.Image().Cluster.Controllers.All() {

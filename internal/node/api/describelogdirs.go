@@ -19,7 +19,9 @@ func (b *Broker) describeLogDirs(c *call) {
 		c.ReplyMessage(resp)
 		return
 	}
+	cordons := b.Image().Features.MetadataVersion >= kafka.MetadataVersionCordonedDirs
 	for _, d := range b.Replicas.LogDirs(wantedReplicas(req)) {
+		d.Cordoned = d.Cordoned && cordons // below that level the controller ignores a cordon
 		resp.Dirs = append(resp.Dirs, logDir(d))
 	}
 	c.ReplyMessage(resp)

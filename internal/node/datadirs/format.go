@@ -199,7 +199,7 @@ func describeControllers(addresses []string, peers peer.Options) map[string]*kms
 			req := kmsg.NewPtrDescribeClusterRequest()
 			req.EndpointType = 2 // controllers
 			resp, _ := client.Do(ctx, req)
-			if r, ok := resp.(*kmsg.DescribeClusterResponse); ok && r.ErrorCode == 0 {
+			if r, ok := resp.(*kmsg.DescribeClusterResponse); ok && r.ClusterID != "" {
 				mu.Lock()
 				defer mu.Unlock()
 				out[address] = r
