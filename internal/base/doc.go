@@ -12,5 +12,6 @@
 //	bufpool, budget, bounded        reused and limited memory; the map behind caches
 //	loglevel                        log levels that change at run time
 //	ports                           free loopback ports for local clusters
+//	version                         the version of Barnabas
 //	script, mutation, race          scripted tests, mutation tests, and whether the race detector is on
 package base

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"context"
-	"runtime/debug"
 
+	"barnabas/internal/base/version"
 	"barnabas/internal/cli/connectworker"
 	"barnabas/internal/cli/dev"
 	"barnabas/internal/cli/imagevars"
@@ -61,7 +61,6 @@ func runService(ctx context.Context, args []string, s Streams, service run.Servi
 }
 
 func withVersion(service run.Service) run.Service {
-	info, _ := debug.ReadBuildInfo()
-	service.Version = buildVersion(info)
+	service.Version = version.OfBuild()
 	return service
 }

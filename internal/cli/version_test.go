@@ -2,26 +2,22 @@ package cli
 
 import (
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/version"
 )
 
 func TestVersion(t *testing.T) {
 	for _, word := range []string{"version", "--version"} {
 		stdout, _, exit := call("barnabas", word)
-		if exit != 0 || !strings.HasPrefix(stdout, "Barnabas ") || !strings.Contains(stdout, "Apache Kafka 4.4.0\n") || !strings.Contains(stdout, runtime.Version()) {
+		if exit != 0 || !strings.HasPrefix(stdout, "Barnabas v"+version.Number) || !strings.Contains(stdout, "Apache Kafka 4.4.0\n") || !strings.Contains(stdout, runtime.Version()) {
 			t.Errorf("%s: exit %d\n%s", word, exit, stdout)
 		}
 	}
-	commit := []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.modified", Value: "true"}}
-	for want, info := range map[string]*debug.BuildInfo{
-		"development build": nil,
-		"v1.2.3":            {Main: debug.Module{Version: "v1.2.3"}},
-		"development build (commit 0123456789ab, modified)": {Main: debug.Module{Version: "(devel)"}, Settings: commit},
-	} {
-		if got := buildVersion(info); got != want {
-			t.Errorf("%q, want %q", got, want)
+	for command, want := range map[string]string{"console": version.OfBuild(), "topics": "4.4.0", "server": "4.4.0"} {
+		if stdout, _, exit := call("barnabas", command, "--version"); exit != 0 || stdout != want+"\n" {
+			t.Errorf("%s --version: exit %d, %q, want %q", command, exit, stdout, want)
 		}
 	}
 }

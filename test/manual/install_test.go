@@ -25,6 +25,9 @@ for dir in etc usr var; do
   mount -t overlay none -o lowerdir=/$dir,upperdir=layers/$dir,workdir=layers/$dir.work /$dir
 done
 dpkg -i "$PACKAGES"/barnabas_*_"$(dpkg --print-architecture)".deb >installed
+version=$(dpkg-query --showformat='${Version}' --show barnabas)
+test "$version" = "$("$ROOT/contrib/package/version")"
+dpkg --compare-versions "$version" gt 0.0.0~20261231235959.gffffffffffff # as releases before 0.4 are named
 eval "$(grep 'storage format' installed)"
 test "$(stat -c %U /var/lib/barnabas/meta.properties)" = barnabas
 grep -qx 'ExecStart=/usr/bin/barnabas server /etc/barnabas/server.properties' /lib/systemd/system/barnabas.service
@@ -63,6 +66,7 @@ func TestInstalledBinariesRunTheTour(t *testing.T) {
 	needPackages(t)
 	bash(t, *packages, "sha256sum --check SHA256SUMS")
 	commit := strings.TrimSpace(bash(t, ".", "git rev-parse --short=12 HEAD"))
+	want := fmt.Sprintf("Barnabas v%s (commit %s", strings.TrimSpace(bash(t, ".", `"$ROOT/contrib/package/version"`)), commit)
 	for name, script := range map[string]string{
 		"archive":    unpack + "bin/kafka-storage.sh random-uuid; ln -s bin/barnabas .",
 		"deb":        `mkdir layers; unshare --mount bash -eu -c "$INSTALL_DEB"`,
@@ -71,8 +75,8 @@ func TestInstalledBinariesRunTheTour(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			bash(t, dir, script)
-			if version := bash(t, dir, "./barnabas version"); !strings.Contains(version, "(commit "+commit) {
-				t.Errorf("the version does not name commit %s:\n%s", commit, version)
+			if version := bash(t, dir, "./barnabas version"); !strings.HasPrefix(version, want) {
+				t.Errorf("the version does not begin with %q:\n%s", want, version)
 			}
 			follow(t, "README.md", filepath.Join(dir, "barnabas"))
 		})

@@ -2,8 +2,8 @@ apiVersion: v2
 name: barnabas
 description: The Apache Kafka platform in one binary, without a JVM
 type: application
-# contrib/package/build sets both versions.
-version: 0.0.0
-appVersion: latest
+# Both are the version in internal/base/version. appVersion is the default tag of the image.
+version: 0.4.0
+appVersion: "0.4.0"
 # A node's id is its pod's label apps.kubernetes.io/pod-index.
 kubeVersion: ">=1.28.0-0"

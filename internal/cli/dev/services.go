@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/version"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console"
@@ -108,7 +109,7 @@ func (c *cluster) startService(ctx context.Context, name string,
 	done := make(chan error, 1)
 	go func() {
 		logger := slog.New(slog.NewTextHandler(log, nil))
-		err := run(ctx, properties, httpd.Environment{Log: logger, Version: "dev", Ready: func(urls []string) { ready <- urls[0] }})
+		err := run(ctx, properties, httpd.Environment{Log: logger, Version: version.OfBuild(), Ready: func(urls []string) { ready <- urls[0] }})
 		if err != nil {
 			logger.Error("the service has failed", "error", err)
 		}

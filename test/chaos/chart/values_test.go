@@ -2,6 +2,7 @@ package chart
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -72,6 +73,12 @@ func TestValuesThatWouldBeIgnored(t *testing.T) {
 		`serviceMonitor: {enabled: "false"}`:                "serviceMonitor.enabled must be true or false",
 	})
 	expectText(t, true, `"barnabas:7"`, "template", chartDir, "--set", "image.tag=7,persistence.storageClass=fast,console.replicas=2,console.podLabels.a=b")
+}
+
+func TestTheDefaultImageHasTheTreesVersion(t *testing.T) {
+	version, err := exec.Command("../../../contrib/package/version").Output()
+	must(t, err)
+	expectText(t, true, `"barnabas:`+strings.TrimSpace(string(version))+`"`, "template", chartDir)
 }
 
 func TestValuesThatWouldStopANode(t *testing.T) {
