@@ -1,4 +1,4 @@
-# Run by .ci/lint, which pins the version and exempts the findings of the last release.
+# Run by .ci/lint, which pins the version and exempts the findings of release 0.1.
 version: "2"
 run:
   allow-serial-runners: true

@@ -15,7 +15,7 @@ import (
 	"barnabas/kafkatest"
 )
 
-// The tests of this file also pass with the package client of 9564dad.
+// The tests of this file also pass with the package client of release 0.1.
 
 func twoTopics(t *testing.T) *kafkatest.Node {
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1),

@@ -273,7 +273,7 @@ func TestAStoreThatWasRemovedAndAddedAgainIsLogged(t *testing.T) {
 			d.process(countsIn("other"), "b")
 		}},
 		"restarted": {history: func(d *deployment) { d.process(countsIn("counts", "total"), "a") }},
-		"committed by e911f70 or Java": {history: func(d *deployment) {
+		"committed by 0.2 or Java": {history: func(d *deployment) {
 			d.process(countsIn("counts", "total"), "a")
 			offsets := client.Offsets{{Topic: "lines"}: {Offset: 1, Metadata: "AgAAAAAAAAAB"}}
 			check(d.t, d.admin.AlterConsumerGroupOffsets(d.t.Context(), "app", offsets))

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// readReleasedListenerVariables is readListenerVariables as release e911f70 had it, and must keep its
+// readReleasedListenerVariables is readListenerVariables as release 0.2 had it, and must keep its
 // results. It applies no default of an image, and the users become those of PLAIN only.
 func (s settings) readReleasedListenerVariables(b *Broker, environ []string, n *notes) (added bool, err error) {
 	set := map[string]variable{}

@@ -256,7 +256,7 @@ func TestANodeOfAReleaseKeepsItsSecuritySettings(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.options(t)
 			store(t, o.DefaultLogDir, "1", "id")
-			box{t: t, root: o.DefaultLogDir}.write(AdoptedFile, "") // e911f70 has run, and not only 9564dad
+			box{t: t, root: o.DefaultLogDir}.write(AdoptedFile, "") // 0.2 has run, and not only 0.1
 			c.check(t, o)
 		})
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// checkFirstRelease reports the KAFKA_CFG_* variables if release 9564dad, which ignored them, may be
-// the last that ran on the node's data. A copy of e911f70's data can look the same, and dropping the
+// checkFirstRelease reports the KAFKA_CFG_* variables if release 0.1, which ignored them, may be
+// the last that ran on the node's data. A copy of the data of 0.2 can look the same, and dropping the
 // variables could then open the node. So they apply with a warning, unless they would delete records.
 func (r *reading) checkFirstRelease(file []byte) {
 	dir := r.set.placement().metadataDir
@@ -31,10 +31,10 @@ func (r *reading) checkFirstRelease(file []byte) {
 		switch {
 		case !ok || !isKnown(key) || r.broker.Text(key) == first.Text(key):
 		case dangerous && slices.Contains(retentionKeys(), key):
-			r.err = errors.Join(r.err, fmt.Errorf("%s had no effect in release 9564dad, which may have written %s, and now it can delete records: remove it, or rename it to %s to apply it",
+			r.err = errors.Join(r.err, fmt.Errorf("%s had no effect in release 0.1, which may have written %s, and now it can delete records: remove it, or rename it to %s to apply it",
 				from, dir, ownPrefix+name))
 		default:
-			r.warn(from, key, "applies, although it had no effect in release 9564dad, which may have written "+dir)
+			r.warn(from, key, "applies, although it had no effect in release 0.1, which may have written "+dir)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Apache Kafka and Barnabas write the same formats. These functions read the few signs of which of
 // them last ran on a metadata log directory.
 
-// ranRelease reports whether a release of Barnabas, and not Apache Kafka, last ran on the data that
+// ranRelease reports whether Barnabas 0.1 or 0.2, and not Apache Kafka, last ran on the data that
 // the released reading points to. Without a sign in the files, the evidence is a default directory
 // that only Barnabas would have used.
 func ranRelease(released, current *reading) bool {
@@ -43,7 +43,7 @@ func hasPreallocatedIndex(dir string) bool {
 }
 
 // isSealed reports whether quorum-state has the extended attribute that package logdir gives it since
-// release e911f70.
+// release 0.2.
 func isSealed(dir string) bool {
 	f, err := vfs.NewOS(nil).Open(filepath.Join(dir, "__cluster_metadata-0", "quorum-state"), vfs.Read)
 	if err != nil {

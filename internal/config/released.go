@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Release e911f70 took fewer defaults and files from the other images than the current rules do.
+// Release 0.2 took fewer defaults and files from the other images than the current rules do.
 // An upgrade must not move a node's data or lock its clients out, so Load reads the sources by
-// both rules, and a node on whose data a release has run keeps the released reading until the two
+// both rules, and a node on whose data 0.1 or 0.2 has run keeps the released reading until the two
 // agree or the operator sets adoptVariable.
 
 // RulesFile is the name of an empty file in the metadata log directory. It records that the node

@@ -12,13 +12,13 @@ import (
 	"barnabas/internal/base/properties"
 )
 
-// The first release ignored some settings that count now: KAFKA_CFG_* variables, a key
+// Release 0.1 ignored some settings that count now: KAFKA_CFG_* variables, a key
 // after a byte-order mark, UTF-16 files, and KAFKA_LOG_DIRS under the image's command. It
 // also read UTF-8 paths as ISO-8859-1. A node that ran with such a setting has its data
 // where the setting does not point, and must not start empty after an upgrade.
 
 // AdoptedFile is the name of an empty file in the metadata log directory. It records that
-// a node has run there with the settings that the first release ignored, so that data which
+// a node has run there with the settings that release 0.1 ignored, so that data which
 // appears in another directory later does not displace it.
 const AdoptedFile = ".settings-adopted"
 
@@ -28,7 +28,7 @@ func identityKeys() []string {
 		"controller.quorum.voters", "controller.quorum.bootstrap.servers"}
 }
 
-// readFirstRelease returns the settings that the first release took from the same sources.
+// readFirstRelease returns the settings that release 0.1 took from the same sources.
 func readFirstRelease(o Options, file []byte) (settings, error) {
 	s := settings{}
 	list, err := properties.ParseLatin1(file)
@@ -47,7 +47,7 @@ func readFirstRelease(o Options, file []byte) (settings, error) {
 	return s, s.readRest(o, &notes{released: true})
 }
 
-// keepStored replaces the identity keys in s by the values that the first release used, if
+// keepStored replaces the identity keys in s by the values that release 0.1 used, if
 // that release has stored data which conflicts with s. It reports whether s differs from
 // those values and stays as it is.
 func (s settings) keepStored(o Options, file []byte, n *notes) (adopted bool) {
@@ -70,12 +70,12 @@ func (s settings) keepStored(o Options, file []byte, n *notes) (adopted bool) {
 		return true
 	}
 	if _, err := maps.Clone(old).buildFor(o); err != nil {
-		return true // the first release did not start with these settings
+		return true // release 0.1 did not start with these settings
 	}
 	if now.nodeID == then.nodeID && now.continues(then, stored) && (o.ClusterID == "" || o.ClusterID == stored) {
 		return true
 	}
-	text := fmt.Sprintf("is not applied: earlier releases did not read this value, and the node keeps the data that %s holds (node %s, cluster %s); "+
+	text := fmt.Sprintf("is not applied: release 0.1 did not read this value, and the node keeps the data that %s holds (node %s, cluster %s); "+
 		"to apply it, move that data away or give the setting with --override", then.metadataDir, then.nodeID, stored)
 	s.restore(old, changed, text, n)
 	if _, err := maps.Clone(s).buildFor(o); err != nil && slices.Contains(changed, "process.roles") {

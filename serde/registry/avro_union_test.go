@@ -77,7 +77,7 @@ func TestAvroUnionKeepsItsBranchOrSaysSo(t *testing.T) {
 				wantEqual(t, strings.Contains(logged.String(), "name one"), test.ambiguous)
 				logged.Reset()
 				if test.ambiguous {
-					wantEqual(t, out[5], 0) // the first branch, as e911f70 writes it
+					wantEqual(t, out[5], 0) // the first branch, as 0.2 writes it
 					return
 				}
 				wantEqual(t, out, data)

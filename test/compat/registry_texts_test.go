@@ -127,7 +127,7 @@ func (p printedTexts) addRecorded(t *testing.T, registry *kit.Service, format st
 	}
 }
 
-// addReleased adds the schemas of a topic that release e911f70 wrote, with its normal form of Avro.
+// addReleased adds the schemas of a topic that release 0.2 wrote, with its normal form of Avro.
 func (p printedTexts) addReleased(t *testing.T, cluster registries) {
 	const topic = "released"
 	text, err := os.ReadFile("testdata/schemas_e911f70.txt")
@@ -150,7 +150,7 @@ func (p printedTexts) addReleased(t *testing.T, cluster registries) {
 			Version, ID int
 		}
 		noError(t, json.Unmarshal(r.Value, &version))
-		place := fmt.Sprintf("e911f70's %s, version %d", version.Subject, version.Version)
+		place := fmt.Sprintf("release 0.2's %s, version %d", version.Subject, version.Version)
 		p.addForms(t, registry, place, fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(version.Subject), version.Version), -1)
 		p.addForms(t, registry, place+", by id", fmt.Sprint("/schemas/ids/", version.ID), -1)
 	}

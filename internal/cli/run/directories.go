@@ -56,8 +56,8 @@ func unusable(dir string, err error) error {
 	return fmt.Errorf("log directory %s, which holds the metadata log, cannot be used: %w", dir, err)
 }
 
-// markRules creates config.RulesFile, unless the node keeps the settings of a release. It must
-// precede the node's first write: the next start would take unmarked data for that of a release.
+// markRules creates config.RulesFile, unless the node keeps the settings of 0.1 or 0.2. It must
+// precede the node's first write: the next start would take unmarked data for theirs.
 func markRules(o node.Options) error {
 	fsys := vfs.NewOS(nil)
 	dir := o.Config.Node.MetadataLogDir

@@ -25,7 +25,7 @@ const (
 	stepRetire = "retire"
 
 	loadedNotice = "A running node loads it within seconds, and logs whether it has. Clients read their files when they start.\n" +
-		"Restart a node of release e911f70, whose admin listener does not load new files.\n"
+		"Restart a node of release 0.2, whose admin listener does not load new files.\n"
 )
 
 func renew(s *session) error {

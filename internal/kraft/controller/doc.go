@@ -48,7 +48,7 @@
 //  8. A refused connection never removes the last member of an ISR, and so never causes
 //     an unclean election. Neither does a canceled reassignment while the partition has a leader.
 //  9. A topic becomes tiered only while every registered broker declares tiered storage. While one
-//     is tiered, no broker of release 9564dad or e911f70 registers or gets a replica of it.
+//     is tiered, no broker of release 0.1 or 0.2 registers or gets a replica of it.
 //  10. While a topic is tiered, __remote_log_metadata is not deleted, gets no partitions, and
 //     gets no setting that drops records. It also gets no partitions while a broker serves tiering.
 //

@@ -163,7 +163,7 @@ func (a *active) checkUpdate(u featureUpdate, proposed kafka.MetadataVersion) *r
 		return no("Feature %s not found.", u.name)
 	}
 	if lacking := a.brokersLacking(u.name); u.level > current && len(lacking) > 0 {
-		return no("Brokers %v are not known to serve %s groups. Start them with a current release of Barnabas, or unregister those that are gone.",
+		return no("Brokers %v are not known to serve %s groups. Start them with Barnabas 0.3 or later, or unregister those that are gone.",
 			lacking, strings.TrimSuffix(u.name, ".version"))
 	}
 	if need := features[at].Needs[u.level]; proposed < need {

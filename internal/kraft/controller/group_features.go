@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// Releases 9564dad and e911f70 register share.version and streams.version as supported, but serve
+// Releases 0.1 and 0.2 register share.version and streams.version as supported, but serve
 // neither kind of group. Their heartbeats tell them from later releases (decision 0011).
 
 // oldHeartbeatClient starts the client id in the heartbeats of those releases.

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A broker of release 9564dad or e911f70 ignores remote.storage.enable. As a leader it reports the
+// A broker of release 0.1 or 0.2 ignores remote.storage.enable. As a leader it reports the
 // start of its local log as the log start, and the next leader deletes every remote segment below
 // it. This file keeps such brokers away from tiered topics (invariant 9, decision 0050).
 
-// isOldRelease reports whether a registration is from release 9564dad or e911f70. Their features
+// isOldRelease reports whether a registration is from release 0.1 or 0.2. Their features
 // equal those of Apache Kafka 4.4, but only they send them in this order.
 func isOldRelease(req *kmsg.BrokerRegistrationRequest) bool {
 	order := []string{"metadata.version", "kraft.version", "transaction.version", "group.version",
@@ -25,7 +25,7 @@ func isOldRelease(req *kmsg.BrokerRegistrationRequest) bool {
 	return slices.EqualFunc(req.Features, order, func(f kmsg.BrokerRegistrationRequestFeature, name string) bool { return f.Name == name })
 }
 
-// checkRelease refuses the registration of an old release while a tiered topic exists.
+// checkRelease refuses the registration of release 0.1 or 0.2 while a tiered topic exists.
 func (a *active) checkRelease(req *kmsg.BrokerRegistrationRequest) *refusal {
 	if !isOldRelease(req) {
 		return nil
@@ -76,7 +76,7 @@ func (a *active) checkTieredReplicas(topic string, added []kafka.BrokerID) *refu
 	for _, id := range added {
 		if !a.mayHostTiered(a.image.Cluster.Broker(id)) {
 			return refuse(kafka.ErrInvalidReplicaAssignment, "Topic '%s' has tiered storage, and broker %d is not known to serve it. "+
-				"Start that broker with a current release and remote.log.storage.system.enable=true, or assign the replicas to other brokers.", topic, id)
+				"Start that broker with Barnabas 0.3 or later and remote.log.storage.system.enable=true, or assign the replicas to other brokers.", topic, id)
 		}
 	}
 	return nil
@@ -95,5 +95,5 @@ func (a *active) checkBrokersServeTiering() *refusal {
 		return nil
 	}
 	return refuse(kafka.ErrInvalidConfig, "Tiered storage cannot be enabled on a topic, because brokers %v do not declare that they serve it. "+
-		"Restart them with a current release of Barnabas and remote.log.storage.system.enable=true, or unregister those that are gone.", lacking)
+		"Restart them with Barnabas 0.3 or later and remote.log.storage.system.enable=true, or unregister those that are gone.", lacking)
 }

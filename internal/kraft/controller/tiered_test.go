@@ -62,7 +62,7 @@ func TestTieringIsEnabledOnlyIfAllBrokersServeIt(t *testing.T) {
 	c.want("NONE", "alter-configs", "topic:plain +remote.storage.enable=true")
 }
 
-// Finding C12: a leader of release e911f70 raises the log start above the remote segments.
+// Finding C12: a leader of release 0.2 raises the log start above the remote segments.
 func TestOldReleaseCannotRegisterWhileTopicsAreTiered(t *testing.T) {
 	c := newTieredCluster(t)
 	c.want("NONE", "create", createTiered)

@@ -10,7 +10,7 @@ import (
 
 // installMarkSuffix ends the name of an empty file that exists while a fetched snapshot replaces
 // the log. Without it, a snapshot that is ahead of the log may show that the log has lost its end.
-// Apache Kafka and earlier releases remove the file, as they do any partial snapshot.
+// Apache Kafka and Barnabas before 0.3 remove the file, as they do any partial snapshot.
 const installMarkSuffix = "-install" + partSnapshotSuffix
 
 func (id SnapshotID) installMarkName() string { return id.String() + installMarkSuffix }

@@ -110,7 +110,7 @@ func TestAnInterruptedCheckpointProvesNoUncommittedRecord(t *testing.T) {
 	}
 }
 
-// Apache Kafka and earlier releases write no such file.
+// Apache Kafka and Barnabas before 0.3 write no such file.
 func TestWithoutCommittedEpochsTheHighWatermarkIsTrusted(t *testing.T) {
 	d := newDir(t)
 	p := d.create("a")

@@ -26,7 +26,7 @@ func repartitionOf(t *testing.T, name func(source *graph.Node)) *graph.Topology 
 
 func withPattern(source *graph.Node) { source.SetPattern("in.*") }
 
-// Instances of e911f70 share tasks only with members that send this fingerprint.
+// Instances of 0.2 share tasks only with members that send this fingerprint.
 func TestFingerprintWithoutPatternsIsThatOfTheRelease(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, kafkatest.Start(t, kafkatest.Topic("in", 2)).Addr())

@@ -39,7 +39,7 @@ func (p Progress) DependsOn(spec *StoreSpec) bool {
 }
 
 // Omits reports whether the commit would name a store if its task had logged one, and does not. It is false
-// for a commit that may be from Java or e911f70, or that may have had no space for the entry.
+// for a commit that may be from Java or 0.2, or that may have had no space for the entry.
 func (p Progress) Omits(spec *StoreSpec) bool {
 	// An entry takes more than half of what addStoreEntries reserves for it.
 	if p.DependsOn(spec) || len(encodeMetadata(0, p.entries)) > maxMetadataBytes/2 {

@@ -12,7 +12,7 @@ import (
 	"barnabas/test/kit"
 )
 
-// dropAdditions makes the last offset one as Debezium and earlier releases write it.
+// dropAdditions makes the last offset one as Debezium and release 0.2 write it.
 func (k *task) dropAdditions() {
 	offset := maps.Clone(k.offset())
 	for _, key := range []string{"origin", "anchor", "definitions", "position_crc"} {

@@ -188,7 +188,7 @@ func expectTakeover(t *testing.T, db *kit.Database, files map[string]string, top
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 
-	// If Debezium stopped early and release e911f70 went on, the binlog has the DDL that the history lacks.
+	// If Debezium stopped early and release 0.2 went on, the binlog has the DDL that the history lacks.
 	early, _, _ := strings.Cut(files["history"], "CREATE TABLE widened")
 	writeFile(t, name, early[:strings.LastIndexByte(early, '\n')])
 	delete(offset, "row")

@@ -1,5 +1,5 @@
 {{/*
-Mistakes in values that the chart of release e911f70 accepted, one a line. They fail an installation,
+Mistakes in values that the chart of release 0.2 accepted, one a line. They fail an installation,
 but an upgrade only warns. The schema cannot make that distinction.
 */}}
 {{- define "barnabas.mistakes" -}}
@@ -91,7 +91,7 @@ the directory {{ $dir }} is on no writable, persistent volume. Choose one below 
 {{- end -}}
 {{- end -}}
 
-{{/* Removes the entries of a wrong kind from the console's values. Release e911f70 read only enabled. */}}
+{{/* Removes the entries of a wrong kind from the console's values. Release 0.2 read only enabled. */}}
 {{- define "barnabas.dropWrongKinds" -}}
 {{- range $key, $kind := omit (include "barnabas.sections" . | fromYaml).console "enabled" -}}
 {{- if and $kind (not (kindIs $kind (index $ $key))) }}{{ $_ := unset $ $key }}{{ end -}}

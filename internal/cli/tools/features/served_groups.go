@@ -13,7 +13,7 @@ import (
 )
 
 // checkGroupsServed asks each live broker for its APIs before share groups or streams groups are
-// enabled. Releases 9564dad and e911f70 register both features without serving them, and an Apache
+// enabled. Releases 0.1 and 0.2 register both features without serving them, and an Apache
 // Kafka controller believes that. A Barnabas controller makes its own check, also of fenced brokers.
 func checkGroupsServed(a *tool.Admin, c featureChange) error {
 	if c.verb != "upgrade" || a.Conn.Controllers || c.levels[kafka.FeatureShare]+c.levels[kafka.FeatureStreams] == 0 {

@@ -28,7 +28,7 @@ func Fingerprint(parts ...string) string {
 }
 
 // Contradicts reports whether a stored Fingerprint differs from the present one. The offsets of
-// earlier releases have none, and are accepted.
+// release 0.2 have none, and are accepted.
 func Contradicts(stored, present string) bool { return stored != "" && stored != present }
 
 // InOrder returns the query for a table whose key now has the given Fingerprint. It starts at the

@@ -69,7 +69,7 @@ func TestRecoveryMayBuildOtherBytes(t *testing.T) {
 	w.expect(firstObject + " 1 1 1")
 }
 
-// earlierStore writes only the metadata that release e911f70 does.
+// earlierStore writes only the metadata that release 0.2 does.
 type earlierStore struct{ objectstore.Store }
 
 func (e earlierStore) Put(ctx context.Context, key string, body objectstore.Body, o objectstore.PutOptions) error {

@@ -143,7 +143,7 @@ func (f *file) write(offset int64) (grown int64, err error) {
 // The metadata that identifies the records of an object. The offsets are the object's first one and the
 // end of its span, which are in the plan, whereas its last record may be compacted before a rebuild.
 //
-// The other two tell a recovery from a second pass over the same offsets. Objects of release e911f70 lack
+// The other two tell a recovery from a second pass over the same offsets. Objects of release 0.2 lack
 // them. docs/formats/s3-object-metadata.md has the formats.
 const (
 	topicIDMetadata = "kafka-topic-id"

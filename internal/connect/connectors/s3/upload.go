@@ -138,7 +138,7 @@ func (s *sink) receive(o *object) error {
 	}
 	if o.uncompared && !o.span.inherited && !s.warnedUncompared {
 		s.warnedUncompared = true
-		s.task.Log().Warn("an object of an earlier release has the same offsets, and its content cannot be compared; all such objects are kept. "+
+		s.task.Log().Warn("an object of release 0.2 has the same offsets, and its content cannot be compared; all such objects are kept. "+
 			"To rewrite them, set enable.conditional.writes=false and reset the offsets", "object", o.key)
 	}
 	s.uploader.waitingSince = time.Now()

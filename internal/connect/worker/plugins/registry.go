@@ -104,7 +104,7 @@ func (r *Registry) Find(class string, kinds ...Kind) (Entry, error) {
 		available = append(available, simpleName(e.Name))
 	}
 	if len(short) > 1 {
-		// AvroConverter alone means Confluent's class, as it does in configurations of earlier releases.
+		// AvroConverter alone means Confluent's class, as it does in configurations of release 0.2.
 		short = slices.DeleteFunc(short, func(e Entry) bool { return strings.HasPrefix(e.Name, "io.apicurio.") })
 	}
 	if len(short) > 1 {

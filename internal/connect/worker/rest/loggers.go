@@ -118,7 +118,7 @@ func (l *Loggers) Set(logger, levelName string) []string {
 	return changed
 }
 
-// listLoggers leaves out nodeLogger. Requests that name it still work, because it was listed in a release.
+// listLoggers leaves out nodeLogger. Requests that name it still work, because release 0.2 listed it.
 func (a *API) listLoggers(*request) (any, error) {
 	levels := a.Loggers.levels()
 	delete(levels, nodeLogger)

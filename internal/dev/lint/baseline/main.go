@@ -1,5 +1,5 @@
 // Command baseline compares the linters' findings, which it reads from standard input, with those
-// of the code of the first release. .ci/lint runs it.
+// of the code of release 0.1. .ci/lint runs it.
 //
 //	baseline [-prune] FILE DIR...
 //

@@ -1,6 +1,6 @@
 package avro
 
-// Release e911f70 stored a normal form of its own, in which every field has an "order" in upper case.
+// Release 0.2 stored a normal form of its own, in which every field has an "order" in upper case.
 // Other libraries refuse that. The stored text cannot change, because the GUID is its hash, so the
 // registry recognizes it by FormerNormalized and serves it through RepairOrder.
 
@@ -11,7 +11,7 @@ import (
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
-// FormerNormalized returns the text that release e911f70 stored for the schema with normalize=true.
+// FormerNormalized returns the text that release 0.2 stored for the schema with normalize=true.
 func (s *Schema) FormerNormalized() string {
 	p := formerPrinter{printer{sorted: true, printed: map[string]string{}}}
 	p.node(s.root, "")

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// earlierMark ends the served text of a version that an earlier release stored, if the text would not show that.
+// earlierMark ends the served text of a version that release 0.2 stored, if the text would not show that.
 const earlierMark = "// Message indexes count map entries and groups, as in protoc.\n"
 
-// MarkEarlier returns a text that readers take for one that an earlier release stored.
+// MarkEarlier returns a text that readers take for one that release 0.2 stored.
 func MarkEarlier(text string) string {
 	o, err := parseOutline(text)
 	if err != nil || !o.hasConfluentOrder() || !countedDifferently(o.foldMaps("")) {
@@ -65,7 +65,7 @@ func hasRivals(slots []slot) bool {
 	return false
 }
 
-// weighLayout takes the layout of a stored text as evidence of who stored it. Earlier releases read
+// weighLayout takes the layout of a stored text as evidence of who stored it. Release 0.2 read
 // records as protoc counts, and the consumers of Confluent's registry as the Java client does.
 func (s *Schema) weighLayout(source string, asWritten bool) {
 	t := s.indexes
@@ -81,7 +81,7 @@ func (s *Schema) weighLayout(source string, asWritten bool) {
 	}
 	o, err := parseOutline(source)
 	t.undecided = earlier && (err != nil || o.hasConfluentOrder())
-	// A text without rivals may be one of an earlier release, whose registry serves no mark.
+	// A text without rivals may be one of release 0.2, whose registry serves no mark.
 	t.anyPlacement = err == nil && o.mayBeNormalized() && (!earlier || hasRivals(o.foldMaps("")))
 }
 
@@ -127,7 +127,7 @@ func (s *Schema) AmbiguousIndex() (java, protoc string) {
 }
 
 // writtenNumbering returns the numbering in which a message is written, which is that in which it is read.
-// A text of an earlier release keeps protoc's, because the consumers of that release know no other.
+// A text of release 0.2 keeps protoc's, because the consumers of that release know no other.
 func (t *indexTable) writtenNumbering(node *indexNode) (numbering, error) {
 	if !t.undecided {
 		return t.order[0], nil

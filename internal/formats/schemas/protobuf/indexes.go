@@ -36,7 +36,7 @@ type indexTable struct {
 	root  indexNode
 	nodes map[*message]*indexNode
 	// ambiguous is true if protoc and the Java client count this text differently.
-	// Such a text is not stored, but earlier releases and other registries did.
+	// Such a text is not stored, but release 0.2 and other registries did.
 	ambiguous bool
 	// order lists the numberings by which a record may have been written, the likeliest first.
 	order []numbering

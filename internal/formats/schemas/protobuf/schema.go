@@ -167,7 +167,7 @@ func (s *Schema) Normalized() string { return s.texts[normalized] }
 // has not asked for normalization, and so counts the entries that it sends.
 func (s *Schema) NormalizedWithEntries() string { return s.withEntries }
 
-// Folded returns the form that earlier releases stored in place of Text or
+// Folded returns the form that release 0.2 stored in place of Text or
 // Normalized: each map is a map field, at the place of its entry.
 func (s *Schema) Folded(normalize bool) string {
 	if normalize {

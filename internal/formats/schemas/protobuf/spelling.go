@@ -81,7 +81,7 @@ func RepairExponents(text string) string {
 	return out.String()
 }
 
-// HasEarlierLayout reports whether text is what earlier releases stored for s, or what is served for that.
+// HasEarlierLayout reports whether text is what release 0.2 stored for s, or what is served for that.
 func (s *Schema) HasEarlierLayout(text string) bool {
 	text, _ = CutEarlierMark(text)
 	return slices.ContainsFunc(s.folded[:], func(folded string) bool { return text == folded || text == RepairExponents(folded) })

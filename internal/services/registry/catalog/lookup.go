@@ -42,7 +42,7 @@ type candidate struct {
 	forLookup bool
 	// otherIndexes is a Protobuf version that has failed to match only by its message indexes.
 	otherIndexes *Version
-	// earlier is a Protobuf version that release e911f70 or another registry stored, and would have returned.
+	// earlier is a Protobuf version that release 0.2 or another registry stored, and would have returned.
 	earlier *Version
 	// marked is true for an import of the text that is served for such a version.
 	marked bool
@@ -252,7 +252,7 @@ func (s *Snapshot) matchSchema(c *candidate, versions []*Version) (equivalent *V
 	return equivalent
 }
 
-// adoptStoredText gives the candidate the text under which an earlier release stored its schema, if
+// adoptStoredText gives the candidate the text under which release 0.2 stored its schema, if
 // that text has an id which the candidate can share.
 func (s *Snapshot) adoptStoredText(c *candidate) {
 	texts := []string{c.formerText()}

@@ -9,7 +9,7 @@ import (
 	"barnabas/internal/formats/schemas/avro"
 )
 
-// formerText returns the text that release e911f70 stored for the candidate with normalize, if the
+// formerText returns the text that release 0.2 stored for the candidate with normalize, if the
 // candidate asks for normalization or repeats what is served for that text. Otherwise it returns "".
 func (c *candidate) formerText() string {
 	schema := schemas.AsAvro(c.schema)

@@ -11,7 +11,7 @@ import (
 
 const (
 	alike = "  message A {\n    string a = 1;\n  }\n  message B {\n    string b = 1;\n  }\n  message C {\n    string c = 1;\n  }\n"
-	// ofEither is what both Confluent's registry and release e911f70 store for a map before three messages.
+	// ofEither is what both Confluent's registry and release 0.2 store for a map before three messages.
 	ofEither = "syntax = \"proto3\";\npackage n;\n\nmessage O {\n  map<string, string> labels = 1;\n\n" + alike + "}\n"
 	// ofEarlierRelease has a field after a message, which Confluent's registry never prints.
 	ofEarlierRelease = "syntax = \"proto3\";\npackage n;\n\nmessage O {\n  map<string, string> labels = 1;\n" + alike + "  map<string, int32> m2 = 2;\n}\n"
@@ -28,7 +28,7 @@ const (
 	secondNested = "\x04\x00\x02\x0a\x01x"
 )
 
-// ofConfluent has a JSON name that is the default, which release e911f70 never printed, and a
+// ofConfluent has a JSON name that is the default, which release 0.2 never printed, and a
 // relative type name, which no normal form has.
 var ofConfluent = strings.Replace(ofEither, "labels = 1;", "labels = 1 [json_name = \"labels\"];\n  A a = 2;", 1)
 

@@ -126,7 +126,7 @@ func (r *Request) checkLineEnds() error {
 }
 
 // keepImportedLayout stores the text of a Protobuf schema unchanged if it is in the layout of
-// earlier releases. It is imported with its records, whose indexes depend on that layout.
+// release 0.2. It is imported with its records, whose indexes depend on that layout.
 func (c *candidate) keepImportedLayout(text string) {
 	if file := schemas.AsProtobuf(c.schema); file != nil && file.HasEarlierLayout(text) {
 		c.Schema, c.marked = protobuf.CutEarlierMark(text)

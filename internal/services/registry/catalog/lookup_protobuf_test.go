@@ -17,7 +17,7 @@ import (
 
 const (
 	proto3 = "syntax = \"proto3\";\n\n"
-	// mapFirst is in the layout that both release e911f70 and Confluent's registry store.
+	// mapFirst is in the layout that both release 0.2 and Confluent's registry store.
 	mapFirst = proto3 + "message A {\n  map<string, string> m = 1;\n\n  message N {\n    int32 n = 1;\n  }\n  message O {\n    string o = 1;\n  }\n}\n"
 	entry    = `message MEntry { option map_entry = true; string key = 1; string value = 2; } `
 	nested   = `message N { int32 n = 1; } message O { string o = 1; } `
@@ -36,7 +36,7 @@ func storedProtobuf(t *testing.T, texts ...string) protobufSubject {
 	return replayedProtobuf(t, false, texts)
 }
 
-// earlierProtobuf returns a subject whose versions release e911f70 wrote.
+// earlierProtobuf returns a subject whose versions release 0.2 wrote.
 func earlierProtobuf(t *testing.T, texts ...string) protobufSubject {
 	return replayedProtobuf(t, true, texts)
 }

@@ -5,11 +5,12 @@ import (
 	"barnabas/internal/formats/schemas/protobuf"
 )
 
-// origin says who stored a Protobuf text in which a message has two indexes. Release e911f70 and
+// origin says who stored a Protobuf text in which a message has two indexes. Release 0.2 and
 // Confluent's registry print the same text, but their readers count differently. Of the two, only
 // that release wrote in transactions. Later releases do too, so their records name the origin.
 type origin string
 
+// These values are stored in _schemas. The first is the commit of release 0.2.
 const (
 	earlierRelease origin = "e911f70"
 	otherOrigin    origin = "other"

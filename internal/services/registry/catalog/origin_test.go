@@ -86,7 +86,7 @@ func TestProtobufKeepsItsOriginWhenItsRecordIsReplaced(t *testing.T) {
 	}
 }
 
-// Consumers of the earlier release know only protoc's index, also where no index means two messages.
+// Consumers of release 0.2 know only protoc's index, also where no index means two messages.
 func TestProtobufOfTheEarlierReleaseKeepsItsIndexesWithoutRivals(t *testing.T) {
 	const text = "syntax = \"proto3\";\npackage n;\n\nmessage O {\n  map<string, string> labels = 1;\n\n  message A {\n    string a = 1;\n  }\n}\n"
 	const java, protoc = "\x04\x00\x00", "\x04\x00\x02"

@@ -263,7 +263,7 @@ func (s *State) eachIndex(v *Version, f func(*versionIndex, string)) {
 	f(&c.byID, versionKey(context, v.ID)+own)
 	f(&c.byGUID, v.guid+separator+own)
 	if v.RuleSet != nil {
-		// Earlier releases hashed the text of the rules, and records can carry that GUID.
+		// Release 0.2 hashed the text of the rules, and records can carry that GUID.
 		f(&c.byGUID, formatGUID(v.digest())+separator+own)
 		f(&c.byGUID, formatGUID(v.digestWith(v.RuleSet))+separator+own)
 	}

@@ -182,7 +182,7 @@ func (v *Version) GUID() string {
 }
 
 // Served returns the definition as clients get it. It differs from the stored one only where release
-// e911f70 stored what other libraries cannot parse, or what readers could take for another registry's.
+// 0.2 stored what other libraries cannot parse, or what readers could take for another registry's.
 // Records and GUIDs use the stored text.
 func (v *Version) Served() Definition {
 	d := v.Definition

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The first five scripts lose records, or depose a live leader, on the release e911f70.
+// The first five scripts lose records, or depose a live leader, on release 0.2.
 // KIT_BARNABAS selects that binary.
 func TestLongOperatorsAndNetworksLoseNothing(t *testing.T) {
 	for _, c := range []struct{ name, flags, script string }{

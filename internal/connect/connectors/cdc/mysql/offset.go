@@ -25,7 +25,7 @@ type offset struct {
 	serverID, time int64
 
 	// origin is the identity of the server that position belongs to. It and the fields below are
-	// zero in an offset that Debezium, an earlier release or an operator has written.
+	// zero in an offset that Debezium, release 0.2 or an operator has written.
 	origin string
 	anchor anchor
 	// definitions is the encoded catalog, or empty.
@@ -51,7 +51,7 @@ type progress struct {
 	// Order is Connector.tableOrder. With another, the tables before this one are not the same.
 	Order uint32 `json:"order,omitempty"`
 	// Done is the fingerprint of the names of the tables before this one, and KeyOrder that of the
-	// table's key. Earlier releases stored neither.
+	// table's key. Release 0.2 stored neither.
 	Done     string `json:"done,omitempty"`
 	KeyOrder string `json:"key_order,omitempty"`
 	// After is the key of the table's last emitted row, and Key names its columns.
