@@ -2,6 +2,8 @@ module barnabas
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	cel.dev/cel-go v0.33.5
 	github.com/aws/aws-sdk-go-v2 v1.49.0

@@ -2,6 +2,8 @@ module barnabas/test/chaos
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	barnabas/test/kit v0.0.0
 	github.com/twmb/franz-go v1.22.4

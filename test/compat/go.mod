@@ -2,6 +2,8 @@ module barnabas/test/compat
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	barnabas/test/kit v0.0.0
 	github.com/IBM/sarama v1.61.1

@@ -2,6 +2,8 @@ module barnabas/test/faults
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	github.com/dlclark/regexp2/v2 v2.15.0 // indirect
 	github.com/klauspost/compress v1.20.5 // indirect

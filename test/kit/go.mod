@@ -2,6 +2,8 @@ module barnabas/test/kit
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2

@@ -2,6 +2,8 @@ module barnabas/test/manual
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require barnabas/test/kit v0.0.0
 
 require (
