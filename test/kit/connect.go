@@ -25,6 +25,8 @@ type WorkerOptions struct {
 	Properties []string
 	// Env holds further environment variables ("NAME=value").
 	Env []string
+	// Dir is the working directory. The default is the test's.
+	Dir string
 
 	// PluginPath is plugin.path of Apache's worker. The file connectors are on its class path.
 	PluginPath []string
@@ -136,7 +138,9 @@ func (w *Worker) Launch() (err error) {
 	if err := w.writeProperties(own...); err != nil {
 		return err
 	}
-	w.proc, err = startProcess(w.LogFile(), line[0], w.options.Env, append(line[1:], w.file+".properties")...)
+	cmd := exec.Command(line[0], append(line[1:], w.file+".properties")...)
+	cmd.Dir = w.options.Dir
+	w.proc, err = startCommand(w.LogFile(), cmd, w.options.Env)
 	return err
 }
 

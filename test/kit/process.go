@@ -27,17 +27,21 @@ type Process struct {
 // startProcess runs name with its output appended to logFile. The child stays in
 // the caller's process group, so whoever ends the group ends it too.
 func startProcess(logFile, name string, env []string, args ...string) (*Process, error) {
+	return startCommand(logFile, exec.Command(name, args...), env)
+}
+
+// startCommand is startProcess for a prepared command.
+func startCommand(logFile string, cmd *exec.Cmd, env []string) (*Process, error) {
 	out, err := os.OpenFile(logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	defer out.Close()
-	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true") // No server of a test may ask an instance metadata service.
 	cmd.Env = append(cmd.Env, env...)
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", name, err)
+		return nil, fmt.Errorf("start %s: %w", cmd.Args[0], err)
 	}
 	p := &Process{cmd: cmd, logFile: logFile, done: make(chan struct{})}
 	go func() {
