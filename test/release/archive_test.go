@@ -102,3 +102,29 @@ func unpack(t *testing.T, archive, dir string) (attributes int) {
 		}
 	}
 }
+
+// packCluster packs the log directory of each node.
+func packCluster(t *testing.T, archive string, c *kit.Cluster) {
+	var directories []string
+	for _, n := range c.Nodes {
+		directories = append(directories, filepath.Join(filepath.Base(n.Dir), "data"))
+	}
+	pack(t, archive, filepath.Dir(c.Nodes[0].Dir), directories...)
+}
+
+// unpackCluster replaces the log directory of each node.
+func unpackCluster(t *testing.T, archive string, c *kit.Cluster) {
+	for _, n := range c.Nodes {
+		check(t, os.RemoveAll(n.DataDir()))
+	}
+	if unpack(t, archive, filepath.Dir(c.Nodes[0].Dir)) == 0 {
+		t.Fatal("the archive has no checksums")
+	}
+}
+
+// requireFile fails if an archive lacks a file that its test is about.
+func requireFile(t *testing.T, path string) {
+	t.Helper()
+	_, err := os.Stat(path)
+	check(t, err)
+}

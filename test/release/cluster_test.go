@@ -1,12 +1,8 @@
 package release
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +24,6 @@ const recordingHost = "127.0.77.1"
 // serve the test itself, as a super user.
 type secureCluster struct {
 	*kit.Cluster
-	dir  string
 	sasl []string // the address of each node's SASL listener
 }
 
@@ -49,19 +44,15 @@ var (
 // TestReleasedClusterOpens starts three nodes on the directories of the release, with their
 // checksums. It compares what clients can read, checks logins and ACLs, and writes on.
 func TestReleasedClusterOpens(t *testing.T) {
+	t.Parallel()
 	b := binary(t)
-	eachRelease(t, platformReleases, func(t *testing.T, r release) {
+	eachReleaseInParallel(t, platformReleases, func(t *testing.T, r release) {
 		archive := r.file("cluster.tar.gz")
 		if recording() {
 			recordCluster(t, b, archive)
 		}
 		c := newSecureCluster(t, b, "127.0.0.1")
-		for _, n := range c.Nodes {
-			check(t, os.RemoveAll(n.DataDir()))
-		}
-		if unpack(t, archive, c.dir) == 0 {
-			t.Fatal("the archive has no checksums")
-		}
+		unpackCluster(t, archive, c.Cluster)
 		check(t, c.Start())
 		check(t, c.WaitFullISR())
 		expectDescription(t, r.file("cluster.txt"), func() ([]string, error) { return c.describe(t) })
@@ -71,14 +62,13 @@ func TestReleasedClusterOpens(t *testing.T) {
 		awaitValues(t, c.client(t, bob), "orders", func(values []string) bool { return len(values) == 3*ordersPerRound })
 		_, err := c.WaitEqualReplicas()
 		check(t, err)
-		c.expectNoDamage(t)
+		expectNoDamage(t, c.Nodes...)
 	})
 }
 
 func newSecureCluster(t *testing.T, b *kit.Barnabas, host string) *secureCluster {
 	const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
-	dir := t.TempDir()
-	cluster, err := kit.NewCluster(b, dir, kit.ClusterOptions{
+	cluster, err := kit.NewCluster(b, t.TempDir(), kit.ClusterOptions{
 		Combined: 3, StaticVoters: true, FormatArgs: []string{"--add-scram", "SCRAM-SHA-512=[name=broker,password=broker-secret]"},
 		Properties: slices.Concat(timeless, []string{
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:broker",
@@ -88,7 +78,7 @@ func newSecureCluster(t *testing.T, b *kit.Barnabas, host string) *secureCluster
 	check(t, err)
 	ports, err := kit.FreePorts(len(cluster.Nodes))
 	check(t, err)
-	c := &secureCluster{Cluster: cluster, dir: dir}
+	c := &secureCluster{Cluster: cluster}
 	var voters []string
 	for i, n := range c.Nodes {
 		n.Host = host
@@ -134,11 +124,7 @@ func recordCluster(t *testing.T, b *kit.Barnabas, archive string) {
 	altered, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: carol.user, Mechanism: carol.mechanism}}, nil)
 	check(t, errors.Join(err, altered.Error()))
 	createACLs(t, admin)
-	quotas, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &alice.user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e8}},
-	}})
-	check(t, err)
-	check(t, quotas[0].Err)
+	createQuota(t, admin)
 	for round, n := range c.Nodes[1:] {
 		check(t, n.Stop())
 		check(t, c.Start())
@@ -149,11 +135,15 @@ func recordCluster(t *testing.T, b *kit.Barnabas, archive string) {
 	_, err = c.WaitEqualReplicas()
 	check(t, err)
 	check(t, c.Stop())
-	var directories []string
-	for _, n := range c.Nodes {
-		directories = append(directories, filepath.Join(filepath.Base(n.Dir), "data"))
-	}
-	pack(t, archive, c.dir, directories...)
+	packCluster(t, archive, c.Cluster)
+}
+
+func createQuota(t *testing.T, admin *kadm.Client) {
+	quotas, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &alice.user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e8}},
+	}})
+	check(t, err)
+	check(t, quotas[0].Err)
 }
 
 // createACLs lets alice write and bob read the topics that begin with "orders", except that bob
@@ -192,20 +182,7 @@ func (c *secureCluster) writeOrders(t *testing.T, round int) {
 
 // describe lists what a restart of the cluster preserves. Leaders and epochs change.
 func (c *secureCluster) describe(t *testing.T) ([]string, error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...))
-	if err != nil {
-		return nil, err
-	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	r := &reader{ctx: ctx, cl: cl, admin: kadm.NewClient(cl)}
-	for _, part := range []func() error{r.features, r.replicatedTopics, r.groups, r.transactions, r.security} {
-		if err := part(); err != nil {
-			return nil, err
-		}
-	}
-	return r.lines, nil
+	return describe(t, c.Addresses(), (*reader).features, (*reader).replicatedTopics, (*reader).groups, (*reader).transactions, (*reader).security)
 }
 
 func (r *reader) replicatedTopics() error {
@@ -292,18 +269,4 @@ func (c *secureCluster) expectACLs(t *testing.T) {
 	_, err = kadm.NewClient(c.client(t, alice)).FetchOffsets(t.Context(), "readers")
 	expect("alice reads the offsets of readers", err, kerr.GroupAuthorizationFailed)
 	commitOffset(t, c.client(t, bob), "readers", "orders", 3)
-}
-
-var damageReport = regexp.MustCompile(`level=(WARN|ERROR).*(damaged|seal|checksum|repair|file has changed)`)
-
-// expectNoDamage fails if a node has taken a file of the release for damaged. It could have
-// repaired the file unnoticed.
-func (c *secureCluster) expectNoDamage(t *testing.T) {
-	for _, n := range c.Nodes {
-		for _, line := range readLines(t, n.LogFile()) {
-			if damageReport.MatchString(line) {
-				t.Errorf("node %d: %s", n.ID, line)
-			}
-		}
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"testing"
 
+	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,25 +26,34 @@ import (
 
 // TestConnectContinuesFromReleasedTopics starts a worker on the topics of the release. It compares
 // the configuration and the offsets of every connector, and continues those that need no other
-// server. The S3 sink uploads to a mock.
+// server. The S3 and HTTP sinks write to mocks.
 func TestConnectContinuesFromReleasedTopics(t *testing.T) {
+	t.Parallel()
 	b := binary(t)
-	eachRelease(t, platformReleases, func(t *testing.T, r release) {
+	eachReleaseInParallel(t, platformReleases, func(t *testing.T, r release) {
 		if recording() {
 			t.Run("record", func(t *testing.T) {
-				p := writeConnectState(t, b)
+				p := writeConnectState(t, r)
 				check(t, errors.Join(p.catalog.Kill(), p.minio.Kill()))
 				pack(t, r.file("connect.tar.gz"), p.dir, "data", "files")
 				pack(t, r.file("lake.tar.gz"), p.dir, "lake/minio/archive", "lake/minio/warehouse", "lake/catalog.db")
 			})
 		}
-		p := newPlatform(t, openDirectory(t, b, r.file("connect.tar.gz")))
+		p := newPlatform(t, r, openDirectory(t, b, r.file("connect.tar.gz")))
 		objects := p.startMockS3()
-		p.startWorker(b)
+		// The mirror finds the topic of the heartbeats, and would soon commit an offset for it.
+		p.startWorker(b, "offset.flush.interval.ms=3600000")
 		expectKept(t, r.file("connect.txt"), p.describe())
-		for _, s := range sources {
+		check(t, p.worker.Stop())
+		p.startWorker(b)
+		for _, s := range p.sources() {
 			if !s.needsServer {
 				p.continueSource(s)
+			}
+		}
+		for _, s := range p.sinks() {
+			if !s.needsServer {
+				p.continueSink(s)
 			}
 		}
 		p.continueMirror()
@@ -57,7 +67,7 @@ func TestSinksContinueFromReleasedCommits(t *testing.T) {
 	needLong(t)
 	b := binary(t)
 	eachRelease(t, platformReleases, func(t *testing.T, r release) {
-		p := newPlatform(t, openDirectory(t, b, r.file("connect.tar.gz")))
+		p := newPlatform(t, r, openDirectory(t, b, r.file("connect.tar.gz")))
 		unpack(t, r.file("lake.tar.gz"), p.dir)
 		p.startLake()
 		p.startDatabase(kit.StartPostgres)
@@ -72,56 +82,68 @@ func TestSinksContinueFromReleasedCommits(t *testing.T) {
 	})
 }
 
-// TestConnectorsContinueAfterUpgrade lets the last release write the state anew, because a
-// replication slot, a binlog and an MQTT session are too large or too tied to a server to record.
+// TestConnectorsContinueAfterUpgrade lets each release write the state anew, because a replication
+// slot, a binlog, an oplog and an MQTT session are too large or too tied to a server to record.
 func TestConnectorsContinueAfterUpgrade(t *testing.T) {
 	needLong(t)
 	b := binary(t)
-	p := writeConnectState(t, lastRelease.binary(t))
-	check(t, p.node.Switch(b))
-	check(t, p.node.Start())
-	p.startWorker(b)
-	for _, s := range sources {
-		p.continueSource(s)
-	}
-	p.continueMirror()
-	p.continueS3(p.minioObjects, append([]string{uploadedObject}, plannedObjects...))
-	p.continueIceberg()
+	eachRelease(t, platformReleases, func(t *testing.T, r release) {
+		p := writeConnectState(t, r)
+		check(t, p.node.Switch(b))
+		check(t, p.node.Start())
+		p.startWorker(b)
+		for _, s := range p.sources() {
+			p.continueSource(s)
+		}
+		for _, s := range p.sinks() {
+			p.continueSink(s)
+		}
+		p.continueMirror()
+		p.continueS3(p.minioObjects, append([]string{uploadedObject}, plannedObjects...))
+		p.continueIceberg()
+	})
 }
 
 // platform is a node, a worker, and the servers of its connectors.
 type platform struct {
-	t      *testing.T
-	dir    string
-	node   *kit.Node
-	client *kgo.Client
-	worker *kit.Worker
-	env    map[string]string // of the worker
+	t       *testing.T
+	release release // whose connectors it has
+	dir     string
+	node    *kit.Node
+	client  *kgo.Client
+	worker  *kit.Worker
+	env     map[string]string // of the worker
 
-	databases map[string]*kit.Database // by kind
-	minio     *kit.MinIO
-	catalog   *kit.IcebergCatalog
+	databases    map[string]*kit.Database // by kind
+	minio        *kit.MinIO
+	catalog      *kit.IcebergCatalog
+	rabbit       *amqp.Channel
+	takeRequests func() string // of the mock API
 }
 
-// newPlatform also makes the node's directory the working directory, for the file connectors.
-func newPlatform(t *testing.T, node *kit.Node) *platform {
-	t.Chdir(node.Dir)
-	return &platform{
-		t: t, dir: node.Dir, node: node, client: newClient(t, node.Address()),
+func newPlatform(t *testing.T, r release, node *kit.Node) *platform {
+	closed := freeAddress(t)
+	_, port, _ := strings.Cut(closed, ":")
+	p := &platform{
+		t: t, release: r, dir: node.Dir, node: node, client: newClient(t, node.Address()),
 		databases: map[string]*kit.Database{},
 		// A server that the test does not start is a closed loopback port.
 		env: map[string]string{
-			"KAFKA": node.Address(), "POSTGRESQL": "1", "MARIADB": "1", "MYSQL": "1", "DATABASE_PASSWORD": "none",
-			"MQTT": "127.0.0.1:1", "S3": "http://127.0.0.1:1", "CATALOG": "http://127.0.0.1:1",
+			"KAFKA": node.Address(), "POSTGRESQL": port, "MARIADB": port, "MYSQL": port, "DATABASE_PASSWORD": "none",
+			"MQTT": closed, "MONGODB": closed, "RABBITMQ": closed, "S3": "http://" + closed, "CATALOG": "http://" + closed,
 		},
 	}
+	p.startMockAPI()
+	return p
 }
 
-func (p *platform) startWorker(b *kit.Barnabas) {
-	options := kit.WorkerOptions{Bootstrap: p.node.Address(), Env: kit.NoAWSLookups(), Properties: []string{
+// startWorker runs the worker in the node's directory, because the file connectors have relative paths.
+func (p *platform) startWorker(b *kit.Barnabas, properties ...string) {
+	options := kit.WorkerOptions{Bootstrap: p.node.Address(), Dir: p.dir, Env: kit.NoAWSLookups(), Properties: []string{
 		"config.providers=env", "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
 		"key.converter.schemas.enable=false", "value.converter.schemas.enable=false", "session.timeout.ms=30000",
 	}}
+	options.Properties = append(options.Properties, properties...)
 	for name, value := range p.env {
 		options.Env = append(options.Env, name+"="+value)
 	}
@@ -130,11 +152,12 @@ func (p *platform) startWorker(b *kit.Barnabas) {
 	check(p.t, err)
 }
 
-// writeConnectState runs every connector against its server, and stops the worker and the node.
-// Each source has then copied two items. The other servers keep running.
-func writeConnectState(t *testing.T, b *kit.Barnabas) *platform {
-	p := newPlatform(t, startNewNode(t, b))
-	check(t, os.MkdirAll(filepath.Join("files", "logs"), 0o755))
+// writeConnectState runs every connector of a release against its server, and stops the worker and the
+// node. Each of sources and sinks has then copied two items. The other servers keep running.
+func writeConnectState(t *testing.T, r release) *platform {
+	b := r.binary(t)
+	p := newPlatform(t, r, startNewNode(t, b))
+	check(t, os.MkdirAll(filepath.Join(p.dir, "files", "logs"), 0o755))
 	for _, topic := range []string{"events", "s3", "iceberg"} {
 		createTopic(t, kadm.NewClient(p.client), topic, 1)
 	}
@@ -145,9 +168,16 @@ func writeConnectState(t *testing.T, b *kit.Barnabas) *platform {
 	mosquitto, err := kit.StartMosquitto(t, t.TempDir())
 	check(t, err)
 	p.env["MQTT"] = mosquitto.Addr
+	if r.has("0.3") {
+		p.startMongoDB()
+		p.startRabbitMQ()
+	}
 	p.startWorker(b)
-	for _, s := range sources {
+	for _, s := range p.sources() {
 		p.beginSource(s)
+	}
+	for _, s := range p.sinks() {
+		p.beginSink(s)
 	}
 	commitOffset(t, p.client, "readers", "events", 2)
 	for name, config := range otherConnectors {
@@ -198,7 +228,10 @@ func (p *platform) awaitOffset(name string) {
 // with their metadata, which holds the plan of the S3 sink and the topic id of the Iceberg sink.
 func (p *platform) describe() (facts []string) {
 	names := slices.Collect(maps.Keys(otherConnectors))
-	for _, s := range sources {
+	for _, s := range p.sources() {
+		names = append(names, s.name)
+	}
+	for _, s := range p.sinks() {
 		names = append(names, s.name)
 	}
 	slices.Sort(names)
@@ -272,7 +305,9 @@ func (p *platform) beginSource(s source) {
 	p.expectItems(s.topic, 1)
 	s.add(p, "item-2")
 	p.expectItems(s.topic, 2)
-	p.awaitOffset(s.name)
+	if s.name != "rabbitmq" { // a queue has no position
+		p.awaitOffset(s.name)
+	}
 	if s.isStopped() {
 		p.stop(s.name)
 	}

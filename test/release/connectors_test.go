@@ -20,6 +20,7 @@ import (
 // configuration works in a later test.
 type source struct {
 	name, topic string
+	since       string // the release that added it, if that is not the first with Connect
 	config      []string
 	needsServer bool
 	// add puts an item into the system.
@@ -72,9 +73,31 @@ var sources = []source{
 		"connector.class=MqttSourceConnector", "mqtt.server.uri=tcp://${env:MQTT}", "mqtt.username=" + kit.MosquittoUser, "mqtt.password=" + kit.MosquittoPassword,
 		"mqtt.topics=sensors/+", "kafka.topic=mqtt", bytesConverter,
 	}},
+	{name: "datagen", topic: "datagen", since: "0.3", add: (*platform).generate, config: []string{
+		"connector.class=DatagenConnector", "kafka.topic=datagen", "iterations=1", "max.interval=0", "random.seed=1",
+		`schema.string={"type":"record","name":"item","fields":[{"name":"name","type":{"type":"string","arg.properties":{"prefix":"item-","iteration":{"start":1}}}}]}`,
+	}},
+	{name: "mongodb", topic: "mongodb.shop.items", since: "0.3", needsServer: true, add: func(p *platform, item string) { p.insertDocument("items", item) },
+		config: []string{"connector.class=MongoDbConnector", "mongodb.connection.string=" + mongoURI, "topic.prefix=mongodb", "collection.include.list=shop.items"}},
+	{name: "mongodb-source", topic: "shop.watched", since: "0.3", needsServer: true, add: func(p *platform, item string) { p.insertDocument("watched", item) },
+		config: []string{"connector.class=MongoSourceConnector", "connection.uri=" + mongoURI, "database=shop", "collection=watched", "startup.mode=copy_existing"}},
+	{name: "rabbitmq", topic: "rabbitmq", since: "0.3", needsServer: true, add: (*platform).enqueue,
+		config: slices.Concat(rabbitConfig, []string{"connector.class=RabbitMQSourceConnector", "rabbitmq.queue=" + sourceQueue, "kafka.topic=rabbitmq"})},
 }
 
-// otherConnectors are the sources that copy no items, and the sinks.
+// sources returns those that the release has.
+func (p *platform) sources() []source {
+	return slices.DeleteFunc(slices.Clone(sources), func(s source) bool { return !p.release.has(s.since) })
+}
+
+// generate raises the limit of the Datagen connector to an item. It is created with the limit of the first.
+func (p *platform) generate(item string) {
+	if number := strings.TrimPrefix(item, "item-"); number != "1" {
+		check(p.t, p.worker.Do("PATCH /connectors/datagen/config", map[string]string{"iterations": number}, nil))
+	}
+}
+
+// otherConnectors are the sources that copy no items, and the sinks that have tests of their own.
 var otherConnectors = map[string][]string{
 	"heartbeat": slices.Concat(mirrorConfig, []string{"connector.class=MirrorHeartbeatConnector", "heartbeats.topic.replication.factor=1"}),
 	"checkpoint": slices.Concat(mirrorConfig, []string{

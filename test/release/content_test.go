@@ -33,7 +33,12 @@ func (r *reader) add(format string, args ...any) {
 // content describes everything that clients can read of a node and that a restart
 // preserves. It fails while a partition or a coordinator is not ready.
 func content(t *testing.T, node *kit.Node) ([]string, error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Address()))
+	return describe(t, []string{node.Address()}, (*reader).features, (*reader).topics, (*reader).otherConfigs, (*reader).groups, (*reader).transactions)
+}
+
+// describe reads some parts of a cluster with a new client.
+func describe(t *testing.T, brokers []string, parts ...func(*reader) error) ([]string, error) {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.MaxVersions(nil))
 	if err != nil {
 		return nil, err
 	}
@@ -41,8 +46,8 @@ func content(t *testing.T, node *kit.Node) ([]string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	r := &reader{ctx: ctx, cl: cl, admin: kadm.NewClient(cl)}
-	for _, part := range []func() error{r.features, r.topics, r.otherConfigs, r.groups, r.transactions} {
-		if err := part(); err != nil {
+	for _, part := range parts {
+		if err := part(r); err != nil {
 			return nil, err
 		}
 	}
@@ -81,8 +86,8 @@ func (r *reader) topics() error {
 				return fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.Err)
 			}
 			r.add("%s-%d leader %d replicas %v isr %v", p.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
-			if topic.IsInternal {
-				continue // read through the coordinators
+			if topic.IsInternal || topic.Topic == "__remote_log_metadata" {
+				continue // read through the coordinators, or as remote segments
 			}
 			if err := errors.Join(r.partition(topic, p.Partition), r.producers(p.Topic, p.Partition)); err != nil {
 				return fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, err)
@@ -225,8 +230,16 @@ func (r *reader) groups() error {
 	for _, g := range listed.Sorted() {
 		r.add("group %s type %s protocol %q state %s", g.Group, g.GroupType, g.ProtocolType, g.State)
 		members := r.classicMembers
-		if g.GroupType == "consumer" {
+		switch g.GroupType {
+		case "consumer":
 			members = r.consumerMembers
+		case "streams":
+			members = r.streamsMembers
+		case "share":
+			if err := r.shareGroup(g.Group); err != nil {
+				return err
+			}
+			continue
 		}
 		offsets, err := r.admin.FetchOffsets(r.ctx, g.Group)
 		if err := errors.Join(err, offsets.Error(), members(g.Group)); err != nil {

@@ -26,19 +26,22 @@ var timeless = []string{
 	"transaction.remove.expired.transaction.cleanup.interval.ms=2000000000",
 	"offsets.topic.num.partitions=2",
 	"transaction.state.log.num.partitions=2",
+	"share.coordinator.state.topic.num.partitions=2",
 }
 
 // TestReleasedDataDirectoryOpens compares all that clients can read of a directory
 // with what the release itself reads there. It then commits the transaction that the
 // release left open and writes on.
 func TestReleasedDataDirectoryOpens(t *testing.T) {
-	eachRelease(t, releases, openDirectories)
+	t.Parallel()
+	eachReleaseInParallel(t, releases, openDirectories)
 }
 
 func openDirectories(t *testing.T, r release) {
 	b := binary(t)
 	for variant, end := range map[string]func(*kit.Node) error{"stopped": (*kit.Node).Stop, "killed": (*kit.Node).Kill} {
 		t.Run(variant, func(t *testing.T) {
+			t.Parallel()
 			archive := r.file(variant + ".tar.gz")
 			expected := r.file(variant + ".txt")
 			if recording() {

@@ -14,11 +14,11 @@ import (
 	"barnabas/test/kit"
 )
 
-// A cluster of e911f70 gets share groups only on request, and only when both nodes are upgraded.
+// A cluster of 0.2 gets share groups only on request, and only when both nodes are upgraded.
 // A share group keeps its place while the cluster goes back to that release and returns.
 func TestShareGroupsAreEnabledAfterTheLastUpgrade(t *testing.T) {
 	needLong(t)
-	previous := release("e911f70").binary(t)
+	previous := numbered("0.2").binary(t)
 	current := binary(t)
 	c, err := kit.NewCluster(previous, t.TempDir(), kit.ClusterOptions{Combined: 1, Brokers: 1, Properties: []string{"share.coordinator.state.topic.num.partitions=2"}})
 	check(t, err)

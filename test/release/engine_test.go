@@ -6,14 +6,15 @@ import (
 	"testing"
 )
 
-// TestProgramsThatUseTheConsumersEngine runs testdata/COMMIT/engine, a program that is written
-// against that release, and compares its output with what it printed there.
+// TestProgramsThatUseTheConsumersEngine runs testdata/RELEASE/engine, a program that is written
+// against that release, and compares its output with what it printed there. Engine has not
+// changed since 0.2.
 func TestProgramsThatUseTheConsumersEngine(t *testing.T) {
-	eachRelease(t, []release{"9564dad", "e911f70"}, func(t *testing.T, r release) {
-		program := filepath.Join(t.TempDir(), "engine")
-		execute(t, tree(t), "go", "build", "-trimpath", "-o", program, r.file(filepath.Join("engine", "main.go")))
+	t.Parallel()
+	eachReleaseInParallel(t, []release{numbered("0.1"), numbered("0.2")}, func(t *testing.T, r release) {
+		engine := program(t, "engine-"+r.number, r.file(filepath.Join("engine", "main.go")))
 		node := startNewNode(t, binary(t))
-		output := strings.Split(strings.TrimSpace(execute(t, t.TempDir(), program, node.Address())), "\n")
+		output := strings.Split(strings.TrimSpace(execute(t, t.TempDir(), engine, node.Address())), "\n")
 		if recording() {
 			writeLines(t, r.file("engine.txt"), output)
 		}

@@ -4,9 +4,11 @@ go 1.26.0
 
 require (
 	barnabas/test/kit v0.0.0
+	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2
+	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 	golang.org/x/sys v0.51.0
 	golang.org/x/tools v0.54.0

@@ -21,6 +21,7 @@ func (r release) exportFile(path string) string {
 }
 
 func TestGoAPIIsCompatible(t *testing.T) {
+	t.Parallel()
 	public := publicPackages(t)
 	eachRelease(t, releases, func(t *testing.T, r release) {
 		if recording() {

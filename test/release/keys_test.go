@@ -14,10 +14,12 @@ import (
 	"barnabas/test/kit"
 )
 
-// TestKeysAreKept describes the configuration keys of the services, of Connect's plugins, and
-// of Streams.
+// TestKeysAreKept describes the configuration keys of the services, of Connect's plugins, of
+// Streams and of the remote store.
 func TestKeysAreKept(t *testing.T) {
+	t.Parallel()
 	expectFacts(t, "plugin-keys", platformReleases, pluginKeys)
+	expectFacts(t, "store-keys", since("0.3"), storeKeys)
 	expectFacts(t, "defaults", platformReleases, documentedDefaults)
 	expectFacts(t, "service-keys", platformReleases, func(t *testing.T) (facts []string) {
 		keys := keysToProbe(t)
@@ -57,6 +59,9 @@ func pluginKeys(t *testing.T) (facts []string) {
 			switch {
 			case strings.HasPrefix(line, "## "):
 				plugin = line[len("## "):]
+				if filepath.Base(page) == "jdbc-debezium.md" { // it has the name of another plugin
+					plugin = "Debezium" + plugin
+				}
 			case strings.HasPrefix(line, "Type: "):
 				kind, _, _ := strings.Cut(line[len("Type: "):], ".")
 				for _, class := range codeSpans(line) {
@@ -95,14 +100,27 @@ func pluginKey(plugin, header string, cells []string) (facts []string) {
 	return facts
 }
 
+// storeKeys lists the keys below rsm.config. that the manual has.
+func storeKeys(t *testing.T) (facts []string) {
+	inTable := false
+	for _, line := range readLines(t, filepath.Join(tree(t), "docs", "operate", "tiered-storage.md")) {
+		inTable = strings.HasPrefix(line, "| Key | Default |") || (inTable && strings.HasPrefix(line, "|"))
+		if inTable {
+			facts = append(facts, codeSpans(cellsOf(line)[0])...)
+		}
+	}
+	return facts
+}
+
 // literalDefault matches a default that is a value and not a description.
 var literalDefault = regexp.MustCompile("^(`[^`]*`|[0-9][0-9,]*( [A-Za-z]+)?)$")
 
-// documentedDefaults lists the defaults that the manual gives for the keys of the services and
-// of Streams, which have no generated reference.
+// documentedDefaults lists the defaults that the manual gives for the keys of the services, of
+// Streams and of the remote store, which have no generated reference.
 func documentedDefaults(t *testing.T) (facts []string) {
 	for _, page := range []string{
 		"reference/http-services", "security/http", "registry/running", "rest-proxy/running", "console/setup", "streams/running",
+		"registry/api", "console/sign-in", "operate/tiered-storage",
 	} {
 		column := -1
 		for _, line := range readLines(t, filepath.Join(tree(t), "docs", page+".md")) {
@@ -178,7 +196,7 @@ var keyLiteral = regexp.MustCompile(`"([a-z][a-z0-9-]*(\.[a-z0-9-]+)+\.?|[a-z]+\
 func serviceLiterals(t *testing.T) []string {
 	literals := []string{"listeners", "port", "topic", "partitions"}
 	internal := os.DirFS(filepath.Join(tree(t), "internal"))
-	for _, dir := range []string{"httpd", "services/registry", "formats/registryclient", "services/restproxy", "services/console",
+	for _, dir := range []string{"httpd", "formats/registryclient", "services/*", "services/console/openid", "services/console/backend",
 		"connect/worker", "connect/worker/task", "security/credentials", "security/credentials/*"} {
 		files, err := fs.Glob(internal, dir+"/*.go")
 		check(t, err)

@@ -60,8 +60,9 @@ var (
 
 // TestRegistryContinuesFromReleasedTopic starts a registry on the topic _schemas of the release.
 func TestRegistryContinuesFromReleasedTopic(t *testing.T) {
+	t.Parallel()
 	b := binary(t)
-	eachRelease(t, platformReleases, func(t *testing.T, r release) {
+	eachReleaseInParallel(t, platformReleases, func(t *testing.T, r release) {
 		archive := r.file("registry.tar.gz")
 		if recording() {
 			node := startNewNode(t, b)

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -27,6 +28,13 @@ func newClient(t *testing.T, address string, options ...kgo.Opt) *kgo.Client {
 	check(t, err)
 	t.Cleanup(cl.Close)
 	return cl
+}
+
+// freeAddress returns a loopback address that is reserved for this process, and on which nothing listens.
+func freeAddress(t *testing.T) string {
+	ports, err := kit.FreePorts(1)
+	check(t, err)
+	return fmt.Sprint("127.0.0.1:", ports[0])
 }
 
 // eventually calls try until it succeeds, and fails the test with its last error

@@ -1,42 +1,61 @@
 package release
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"barnabas/test/kit"
 )
 
 var (
-	record   = flag.String("record", "", "commit of a release; its baselines in testdata are replaced")
-	long     = flag.Bool("long", false, "also run the tests that build the last release or need other servers")
-	prebuilt = flag.String("released", "", "binary of the release that is recorded, or else of the last; by default it is built")
+	record   = flag.String("record", "", "number of a release; its baselines in testdata are replaced")
+	long     = flag.Bool("long", false, "also run the tests that build releases or need other servers")
+	binaries = flag.String("binaries", "", "directory that keeps the binaries of the releases between runs")
 )
 
-// release is the commit of a release, and the name of its directory in testdata.
-type release string
+// release is a released version. Its number names its directory in testdata.
+type release struct{ number, commit string }
 
 var (
 	// releases lists all releases, oldest first.
-	releases = []release{"9564dad", "e911f70"}
+	releases = []release{
+		{"0.1", "9564dad"},
+		{"0.2", "e911f70"},
+		{"0.3", "5bd11fac"},
+	}
 	// platformReleases are those with replication, security, the services and Streams.
-	platformReleases = releases[1:]
+	platformReleases = since("0.2")
 	lastRelease      = releases[len(releases)-1]
 )
 
-// These paths are absolute, because some tests change the working directory.
+// since returns the release with a number and all later ones. It returns none for an unknown number.
+func since(number string) []release {
+	first := slices.IndexFunc(releases, func(r release) bool { return r.number == number })
+	if first < 0 {
+		return nil
+	}
+	return releases[first:]
+}
+
+func numbered(number string) release { return since(number)[0] }
+
+// has reports whether r has what the release with a number added. Every release has "".
+func (r release) has(number string) bool { return number == "" || slices.Contains(since(number), r) }
+
+// These paths are absolute, because commands run in other directories.
 var (
 	repository string
 	scratch    string // holds what is built once for all tests
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
 	if err := run(m); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -44,7 +63,12 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) (err error) {
-	if recording() && !slices.Contains(releases, release(*record)) {
+	// The tests mostly wait for processes, so by default more of them run at once than there are cores.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		return err
+	}
+	flag.Parse()
+	if recording() && since(*record) == nil {
 		return fmt.Errorf("add %s to the list of releases first", *record)
 	}
 	repository, err = filepath.Abs(filepath.Join("..", ".."))
@@ -61,7 +85,7 @@ func run(m *testing.M) (err error) {
 
 func recording() bool { return *record != "" }
 
-// needLong skips a test that is not part of the gate.
+// needLong skips a test that is not part of the gate. Such tests run one at a time.
 func needLong(t *testing.T) {
 	if !*long || recording() {
 		t.Skip("runs with -long")
@@ -70,11 +94,14 @@ func needLong(t *testing.T) {
 
 // eachRelease runs a subtest for each release, or only for the one that is recorded.
 func eachRelease(t *testing.T, of []release, test func(*testing.T, release)) {
+	if len(of) == 0 {
+		t.Fatal("no release is tested")
+	}
 	for _, r := range of {
-		if recording() && r != release(*record) {
+		if recording() && r.number != *record {
 			continue
 		}
-		t.Run(string(r), func(t *testing.T) {
+		t.Run(r.number, func(t *testing.T) {
 			if recording() {
 				check(t, os.MkdirAll(r.file(""), 0o755))
 			}
@@ -83,14 +110,27 @@ func eachRelease(t *testing.T, of []release, test func(*testing.T, release)) {
 	}
 }
 
-// file is the path of a baseline.
-func (r release) file(name string) string {
-	return filepath.Join(repository, "test", "release", "testdata", string(r), name)
+// eachReleaseInParallel is eachRelease for subtests that share nothing.
+func eachReleaseInParallel(t *testing.T, of []release, test func(*testing.T, release)) {
+	eachRelease(t, of, func(t *testing.T, r release) {
+		t.Parallel()
+		test(t, r)
+	})
 }
 
-// once returns the path of name in scratch. It calls create if nothing is there yet.
-func once(name string, create func(path string)) string {
-	path := filepath.Join(scratch, name)
+// file is the path of a baseline.
+func (r release) file(name string) string {
+	return filepath.Join(repository, "test", "release", "testdata", r.number, name)
+}
+
+// creating has a *sync.Mutex for each path that once was called with.
+var creating sync.Map
+
+// once calls create if nothing is at path yet, and returns path. Other callers wait meanwhile.
+func once(path string, create func(path string)) string {
+	lock, _ := creating.LoadOrStore(path, new(sync.Mutex))
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
 	if _, err := os.Stat(path); err != nil {
 		create(path)
 	}
@@ -99,23 +139,22 @@ func once(name string, create func(path string)) string {
 
 // source extracts the source tree of the release from the git history.
 func (r release) source(t *testing.T) string {
-	return once(string(r), func(dir string) {
-		execute(t, repository, "git", "archive", "--format=tar.gz", "-o", dir+".tar.gz", string(r))
+	return once(filepath.Join(scratch, r.number), func(dir string) {
+		execute(t, repository, "git", "archive", "--format=tar.gz", "-o", dir+".tar.gz", r.commit)
 		check(t, kit.Untar(dir+".tar.gz", dir))
 	})
 }
 
 func (r release) binary(t *testing.T) *kit.Barnabas {
-	if *prebuilt != "" {
-		return &kit.Barnabas{Binary: *prebuilt}
-	}
-	return build(t, r.source(t), "barnabas-"+string(r))
+	path, err := filepath.Abs(filepath.Join(cmp.Or(*binaries, scratch), "barnabas-"+r.number))
+	check(t, err)
+	return &kit.Barnabas{Binary: once(path, func(path string) { build(t, r.source(t), path, "./cmd/barnabas") })}
 }
 
 // tree is the source tree under test. While a release is recorded, it is that release.
 func tree(t *testing.T) string {
 	if recording() {
-		return release(*record).source(t)
+		return numbered(*record).source(t)
 	}
 	return repository
 }
@@ -123,18 +162,22 @@ func tree(t *testing.T) string {
 // binary is the program built from tree.
 func binary(t *testing.T) *kit.Barnabas {
 	if recording() {
-		return release(*record).binary(t)
+		return numbered(*record).binary(t)
 	}
 	if path := os.Getenv(kit.BinaryVariable); path != "" {
 		return &kit.Barnabas{Binary: path}
 	}
-	return build(t, repository, "barnabas")
+	return &kit.Barnabas{Binary: program(t, "barnabas", "./cmd/barnabas")}
 }
 
-func build(t *testing.T, source, name string) *kit.Barnabas {
-	return &kit.Barnabas{Binary: once(name, func(path string) {
-		execute(t, source, "go", "build", "-trimpath", "-o", path, "./cmd/barnabas")
-	})}
+// program builds a package or some files against tree, once for all tests, and returns its path.
+func program(t *testing.T, name string, sources ...string) string {
+	return once(filepath.Join(scratch, name), func(path string) { build(t, tree(t), path, sources...) })
+}
+
+// build leaves out the debugging information, which takes much of a link's time.
+func build(t *testing.T, dir, output string, sources ...string) {
+	execute(t, dir, append([]string{"go", "build", "-trimpath", "-ldflags=-s -w", "-o", output}, sources...)...)
 }
 
 // execute runs a command in dir and returns its standard output. It fails the test unless the

@@ -3,6 +3,7 @@ package release
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,7 +17,8 @@ import (
 
 // TestServicesAreKept describes the routes and metrics of the four HTTP services.
 func TestServicesAreKept(t *testing.T) {
-	services := startServices(t, binary(t))
+	t.Parallel()
+	node, services := startServices(t, binary(t))
 	for name, s := range services {
 		expectFacts(t, name+"-routes", platformReleases, func(t *testing.T) []string { return serviceRoutes(t, s) })
 	}
@@ -28,11 +30,50 @@ func TestServicesAreKept(t *testing.T) {
 		}
 		return facts
 	})
+	expectFacts(t, "console-clusters", since("0.3"), func(t *testing.T) []string { return consoleClusters(t, node, services) })
+	expectFacts(t, "connector-gauges", since("0.3"), connectorGauges)
+}
+
+// consoleClusters starts a console with a named cluster, which refuses a key that it does not know.
+func consoleClusters(t *testing.T, node *kit.Node, services map[string]*kit.Service) (facts []string) {
+	properties := []string{
+		"clusters=a", "cluster.a.bootstrap.servers=" + node.Address(), "cluster.a.client.security.protocol=PLAINTEXT", "cluster.a.authentication.method=NONE",
+		"cluster.a.read.only=true", "cluster.a.schema.registry.url=" + services["schema-registry"].URL, "cluster.a.connect.url=" + services["connect"].URL,
+	}
+	console, err := binary(t).StartService(t, t.TempDir(), "console", properties...)
+	check(t, err)
+	for _, property := range properties {
+		key, _, _ := strings.Cut(property, "=")
+		facts = append(facts, key+": accepted")
+	}
+	const route = "GET /clusters/a/api/topics"
+	request(t, console, route, "")
+	return append(facts, route+": 200")
+}
+
+var gaugeCall = regexp.MustCompile(`\.Gauge\("(\w+)"`)
+
+// connectorGauges lists the names in kafka_connect_task_gauge by family of connectors. They come from
+// the source, because a connector sets them only while it has its server.
+func connectorGauges(t *testing.T) (facts []string) {
+	connectors := os.DirFS(filepath.Join(tree(t), "internal", "connect", "connectors"))
+	check(t, fs.WalkDir(connectors, ".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := fs.ReadFile(connectors, path)
+		family, _, _ := strings.Cut(path, "/")
+		for _, m := range gaugeCall.FindAllSubmatch(text, -1) {
+			facts = append(facts, family+" "+string(m[1]))
+		}
+		return err
+	}))
+	return facts
 }
 
 // startServices starts each service on one node. The worker runs a task, so that it has the
 // metrics of tasks.
-func startServices(t *testing.T, b *kit.Barnabas) map[string]*kit.Service {
+func startServices(t *testing.T, b *kit.Barnabas) (*kit.Node, map[string]*kit.Service) {
 	dir := t.TempDir()
 	node, err := kit.NewNode(b, dir, "offsets.topic.num.partitions=1")
 	check(t, err)
@@ -50,7 +91,7 @@ func startServices(t *testing.T, b *kit.Barnabas) map[string]*kit.Service {
 	check(t, os.WriteFile(file, []byte("line\n"), 0o644))
 	check(t, worker.Put("file", map[string]string{"connector.class": "FileStreamSource", "file": file, "topic": "lines"}))
 	check(t, worker.WaitState("file", "RUNNING", 1))
-	return services
+	return node, services
 }
 
 // request calls a route such as "GET /subjects" and returns the body. The status must be 200.

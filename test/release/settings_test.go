@@ -17,6 +17,7 @@ import (
 // TestIgnoredSettingsDoNotHideReleasedData starts the image's command on a directory of the
 // release, with variables that the release ignored.
 func TestIgnoredSettingsDoNotHideReleasedData(t *testing.T) {
+	t.Parallel()
 	if recording() {
 		t.Skip("the release has no baseline for this")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -48,11 +49,15 @@ func expectLines(t *testing.T, got, want []string) {
 	}
 }
 
-// committedRecords reads all partitions of a topic with read_committed.
+// committedRecords reads all partitions of a topic from their starts, with read_committed.
 func committedRecords(ctx context.Context, cl *kgo.Client, topic string) (all []*kgo.Record, err error) {
 	admin := kadm.NewClient(cl)
 	topics, err := admin.ListTopics(ctx, topic)
 	if err := errors.Join(err, topics.Error()); err != nil {
+		return nil, err
+	}
+	starts, err := admin.ListStartOffsets(ctx, topic)
+	if err := errors.Join(err, starts.Error()); err != nil {
 		return nil, err
 	}
 	ends, err := admin.ListCommittedOffsets(ctx, topic)
@@ -64,7 +69,7 @@ func committedRecords(ctx context.Context, cl *kgo.Client, topic string) (all []
 		if !listed {
 			return nil, fmt.Errorf("%s-%d has no end offset", topic, p.Partition)
 		}
-		records, err := fetchAll(ctx, cl, topics[topic], p.Partition, span{start: 0, end: end.Offset}, kgo.ReadCommitted())
+		records, err := fetchAll(ctx, cl, topics[topic], p.Partition, span{start: starts[topic][p.Partition].Offset, end: end.Offset}, kgo.ReadCommitted())
 		if err != nil {
 			return nil, err
 		}
@@ -105,5 +110,19 @@ func expectKept(t *testing.T, file string, facts []string) {
 	}
 	if gone := without(readLines(t, file), facts); len(gone) > 0 {
 		t.Fatalf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
+	}
+}
+
+var damageReport = regexp.MustCompile(`level=(WARN|ERROR).*(damaged|seal|checksum|repair|file has changed|checkpoint|cannot all be read)`)
+
+// expectNoDamage fails if a node has taken a file of the release for damaged. It could have
+// repaired or ignored the file unnoticed.
+func expectNoDamage(t *testing.T, nodes ...*kit.Node) {
+	for _, n := range nodes {
+		for _, line := range readLines(t, n.LogFile()) {
+			if damageReport.MatchString(line) {
+				t.Errorf("node %d: %s", n.ID, line)
+			}
+		}
 	}
 }

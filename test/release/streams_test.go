@@ -54,35 +54,89 @@ var (
 	}
 )
 
+// streamsAddition is what the file of a release in testdata/application adds to both runs.
+type streamsAddition struct {
+	release, file string
+	topics        []string
+	first, second streamsRun
+}
+
+var streamsAdditions = []streamsAddition{{
+	release: "0.3", file: "since_0_3.go", topics: []string{"orders", "prices", "origins"},
+	first: streamsRun{
+		input:   []streamsInput{{"origins", "tea", "India", 0}, {"prices", "tea", "1", 0}, {"prices", "tea", "2", 18}, {"orders", "tea", "a", 15}},
+		results: []string{"day tea 00:00-00:00 1", "sliding tea 00:05-00:15 1", "origin tea a+India"},
+	},
+	second: streamsRun{
+		input: []streamsInput{{"orders", "tea", "b", 22}, {"orders", "rum", "c", 600}},
+		results: []string{
+			"price tea a+1", "price tea b+2", "day tea 00:00-00:00 2", "day rum 00:00-00:00 1", "limited tea 2", "origin tea b+India", "minute all 00:00-01:00 2",
+			"sliding tea 00:12-00:22 2", "sliding tea 00:15-00:25 1", "sliding rum 09:50-10:00 1",
+		},
+	},
+}}
+
+// application is testdata/application with the stores that a release has.
+type application struct {
+	program           string
+	additions, topics []string
+	first, second     streamsRun
+}
+
+func newApplication(t *testing.T, r release) application {
+	dir := filepath.Join(repository, "test", "release", "testdata", "application")
+	files := []string{filepath.Join(dir, "main.go")}
+	a := application{topics: []string{"clicks", "purchases", "roles", "owners", "teams", "results"}, first: firstRun, second: secondRun}
+	for _, addition := range streamsAdditions {
+		if r.has(addition.release) || !recording() { // one program of the tree serves all releases
+			files = append(files, filepath.Join(dir, addition.file))
+		}
+		if r.has(addition.release) {
+			a.additions = append(a.additions, addition.release)
+			a.topics = append(a.topics, addition.topics...)
+			a.first = a.first.with(addition.first)
+			a.second = a.second.with(addition.second)
+		}
+	}
+	a.program = program(t, "application", files...)
+	return a
+}
+
+func (run streamsRun) with(more streamsRun) streamsRun {
+	return streamsRun{input: slices.Concat(run.input, more.input), results: slices.Concat(run.results, more.results)}
+}
+
 // TestStreamsContinueFromReleasedState runs an application on the state directory of the release,
 // and on its changelogs alone.
 func TestStreamsContinueFromReleasedState(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "application")
-	execute(t, tree(t), "go", "build", "-trimpath", "-o", program, filepath.Join(repository, "test", "release", "testdata", "application", "main.go"))
-	eachRelease(t, platformReleases, func(t *testing.T, r release) {
+	t.Parallel()
+	eachReleaseInParallel(t, platformReleases, func(t *testing.T, r release) {
+		a := newApplication(t, r)
 		archive := r.file("streams.tar.gz")
 		if recording() {
 			node := startNewNode(t, binary(t))
-			for _, topic := range []string{"clicks", "purchases", "roles", "owners", "teams", "results"} {
+			for _, topic := range a.topics {
 				createTopic(t, kadm.NewClient(newClient(t, node.Address())), topic, 1)
 			}
-			output := runApplication(t, program, node, firstRun.input, firstRun.results)
+			output := a.run(t, node, a.first.input, a.first.results)
 			writeLines(t, r.file("streams-metrics.txt"), linesAfter("metric ", output))
 			check(t, node.Stop())
 			pack(t, archive, node.Dir, "data", "state")
 		}
-		results := slices.Concat(firstRun.results, secondRun.results)
+		results := slices.Concat(a.first.results, a.second.results)
 		t.Run("state directory", func(t *testing.T) {
-			output := runApplication(t, program, openDirectory(t, binary(t), archive), secondRun.input, results)
+			t.Parallel()
+			output := a.run(t, openDirectory(t, binary(t), archive), a.second.input, results)
 			expectLines(t, linesAfter("restored ", output), []string{"memory"})
 			if gone := without(readLines(t, r.file("streams-metrics.txt")), linesAfter("metric ", output)); len(gone) > 0 {
 				t.Errorf("metrics removed or changed since the release: %q", gone)
 			}
 		})
 		t.Run("changelogs", func(t *testing.T) {
+			t.Parallel()
 			node := openDirectory(t, binary(t), archive)
 			check(t, os.RemoveAll(filepath.Join(node.Dir, "state", "application", "pebble")))
-			output := runApplication(t, program, node, secondRun.input, results)
+			output := a.run(t, node, a.second.input, results)
 			if !slices.Contains(linesAfter("restored ", output), "counts") {
 				t.Errorf("the store counts was not restored:\n%s", output)
 			}
@@ -90,16 +144,16 @@ func TestStreamsContinueFromReleasedState(t *testing.T) {
 	})
 }
 
-// runApplication produces the input, and runs the program until the topic results has all the
+// run produces the input, and runs the program until the topic results has all the
 // results, each once. It returns the program's output.
-func runApplication(t *testing.T, program string, node *kit.Node, input []streamsInput, results []string) string {
+func (a application) run(t *testing.T, node *kit.Node, input []streamsInput, results []string) string {
 	cl := newClient(t, node.Address())
 	for _, in := range input {
 		r := &kgo.Record{Topic: in.topic, Key: []byte(in.key), Value: []byte(in.value), Timestamp: future.Add(in.second * time.Second)}
 		check(t, cl.ProduceSync(t.Context(), r).FirstErr())
 	}
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), program, node.Address(), filepath.Join(node.Dir, "state"))
+	cmd := exec.CommandContext(t.Context(), a.program, append([]string{node.Address(), filepath.Join(node.Dir, "state")}, a.additions...)...)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	check(t, cmd.Start())

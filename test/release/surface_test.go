@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"regexp"
@@ -22,6 +23,7 @@ import (
 // TestSurfaceIsKept describes the program as one fact a line. Every line of each
 // release must still be true.
 func TestSurfaceIsKept(t *testing.T) {
+	t.Parallel()
 	b := binary(t)
 	node := startUsedNode(t, b)
 	expectFacts(t, "commands", releases, func(t *testing.T) []string { return commands(t, b) })
@@ -29,6 +31,13 @@ func TestSurfaceIsKept(t *testing.T) {
 	expectFacts(t, "routes", releases, func(t *testing.T) []string { return routes(t, node) })
 	expectFacts(t, "metrics", releases, func(t *testing.T) []string { return append(declaredMetrics(t), servedMetrics(t, node)...) })
 	expectFacts(t, "requests", releases, func(t *testing.T) []string { return requestVersions(t, node) })
+}
+
+// replacements has the released facts that were changed on purpose, each with what must hold instead.
+// docs/operate/upgrade.md announces each.
+var replacements = map[string]string{
+	// The local copy of a segment is deleted only after the store has verified the upload.
+	"operate/tiered-storage storage.aws.checksum.check.enabled: false": "operate/tiered-storage storage.aws.checksum.check.enabled: true",
 }
 
 // expectFacts is a subtest that compares facts with the baseline NAME.txt of some releases.
@@ -43,7 +52,10 @@ func expectFacts(t *testing.T, name string, of []release, facts func(*testing.T)
 			released := readLines(t, file)
 			// Some metrics appear a moment after their cause.
 			eventually(t, func() error {
-				gone := without(released, found)
+				gone := slices.DeleteFunc(without(released, found), func(fact string) bool {
+					replacement, changed := replacements[fact]
+					return changed && slices.Contains(found, replacement)
+				})
 				if len(gone) > 0 && strings.HasSuffix(name, "metrics") {
 					found = facts(t)
 					return fmt.Errorf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
@@ -61,9 +73,7 @@ func expectFacts(t *testing.T, name string, of []release, facts func(*testing.T)
 func startUsedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 	node, err := kit.NewNode(b, t.TempDir(), "offsets.topic.num.partitions=1")
 	check(t, err)
-	ports, err := kit.FreePorts(1)
-	check(t, err)
-	node.Admin = fmt.Sprint("127.0.0.1:", ports[0])
+	node.Admin = freeAddress(t)
 	node.EndWith(t)
 	check(t, node.Start())
 	cl := newClient(t, node.Address())
@@ -74,6 +84,12 @@ func startUsedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 	var offsets kadm.Offsets
 	offsets.AddOffset("t", 0, 0, -1)
 	eventually(t, func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
+	eventually(t, func() error {
+		if resp, page := call(t, node, "GET /readyz?caught-up=true&in-sync=true", ""); resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("the node is not ready: %s", page)
+		}
+		return nil
+	})
 	return node
 }
 
@@ -189,25 +205,34 @@ func call(t *testing.T, node *kit.Node, route, body string) (*http.Response, str
 	return resp, string(page)
 }
 
-// routes calls each route of the admin listener and notes the status, the content
-// type and the top-level JSON fields.
+// routes calls each route of the admin listener but that of share groups, which groups_test.go calls.
 func routes(t *testing.T, node *kit.Node) (facts []string) {
 	for route, body := range map[string]string{
 		"GET /": "", "GET /metrics": "", "GET /livez": "", "GET /readyz": "",
+		"GET /readyz?caught-up=true": "", "GET /readyz?in-sync=true": "", "GET /groups/stuck": "",
 		"GET /groups/why?group=g": "", "GET /topics/why?topic=t": "",
 		"GET /loglevel": "", "PUT /loglevel": "info",
 		"GET /debug/pprof/": "", "GET /debug/pprof/heap": "", "GET /debug/pprof/goroutine": "", "GET /debug/pprof/cmdline": "",
 		"GET /debug/pprof/profile?seconds=1": "", "GET /debug/pprof/trace?seconds=0.01": "",
 		"GET /debug/pprof/symbol": "", "POST /debug/pprof/symbol": "",
 	} {
-		resp, page := call(t, node, route, body)
-		kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
-		facts = append(facts, fmt.Sprintf("%s: %d %s", route, resp.StatusCode, kind))
-		var fields map[string]any
-		if json.Unmarshal([]byte(page), &fields) == nil {
-			for name := range fields {
-				facts = append(facts, fmt.Sprintf("%s: field %s", route, name))
-			}
+		facts = append(facts, routeFacts(t, node, route, body)...)
+	}
+	return facts
+}
+
+// routeFacts notes the status, the content type and the top-level JSON fields of a route, if it exists.
+func routeFacts(t *testing.T, node *kit.Node, route, body string) (facts []string) {
+	resp, page := call(t, node, route, body)
+	if resp.StatusCode == http.StatusNotFound {
+		return nil
+	}
+	kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
+	facts = append(facts, fmt.Sprintf("%s: %d %s", route, resp.StatusCode, kind))
+	var fields map[string]any
+	if json.Unmarshal([]byte(page), &fields) == nil {
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			facts = append(facts, fmt.Sprintf("%s: field %s", route, name))
 		}
 	}
 	return facts

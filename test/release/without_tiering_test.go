@@ -18,11 +18,11 @@ import (
 	"barnabas/test/kit"
 )
 
-// A broker of e911f70 that leads a tiered topic makes the next leader delete its remote segments
-// (finding C12). Node 1 has both roles, and node 2 is a broker that is upgraded and downgraded.
+// A broker of 0.2 that leads a tiered topic makes the next leader delete its remote segments.
+// Node 1 has both roles, and node 2 is a broker that is upgraded and downgraded.
 func TestReleaseWithoutTieringIsKeptOut(t *testing.T) {
 	needLong(t)
-	previous := release("e911f70").binary(t)
+	previous := numbered("0.2").binary(t)
 	current := binary(t)
 	tiering := kit.TieredDirectory(t.TempDir(), 1)
 	c, err := kit.NewCluster(current, t.TempDir(), kit.ClusterOptions{Combined: 1, Brokers: 1,

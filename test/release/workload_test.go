@@ -98,11 +98,7 @@ func writeCompacted(t *testing.T, node *kit.Node, admin *kadm.Client) {
 func deleteSome(t *testing.T, node *kit.Node, admin *kadm.Client) {
 	createTopic(t, admin, "trimmed", 1, "segment.ms=2500")
 	writeBatches(t, node, "trimmed", kgo.NoCompression())
-	var below kadm.Offsets
-	below.AddOffset("trimmed", 0, 17, -1)
-	deleted, err := admin.DeleteRecords(t.Context(), below)
-	check(t, err)
-	check(t, deleted.Error())
+	trim(t, admin, "trimmed", 17)
 	added, err := admin.CreatePartitions(t.Context(), 1, "trimmed")
 	check(t, err)
 	check(t, added.Error())
@@ -110,6 +106,15 @@ func deleteSome(t *testing.T, node *kit.Node, admin *kadm.Client) {
 	writeBatches(t, node, "deleted", kgo.NoCompression())
 	_, err = admin.DeleteTopic(t.Context(), "deleted")
 	check(t, err)
+}
+
+// trim deletes the records of partition 0 below an offset.
+func trim(t *testing.T, admin *kadm.Client, topic string, offset int64) {
+	var below kadm.Offsets
+	below.AddOffset(topic, 0, offset, -1)
+	deleted, err := admin.DeleteRecords(t.Context(), below)
+	check(t, err)
+	check(t, deleted.Error())
 }
 
 // configured are the resources beside topics that have a dynamic configuration.

@@ -1,8 +1,9 @@
 // Application is a Streams program with a store of each kind. The tests build it against the
 // source of a release and against the tree.
 //
-// Usage: application BOOTSTRAP STATE_DIR
+// Usage: application BOOTSTRAP STATE_DIR [RELEASE...]
 //
+// Each release adds the stores of its file since_RELEASE.go to those of 0.2.
 // It runs until SIGTERM. It prints the stores that it restores, and its metrics at the end.
 package main
 
@@ -42,6 +43,9 @@ func report[K, V any](kind string, s streams.Stream[K, V]) {
 	}).To(topic("results"))
 }
 
+// additions has what a release adds to the topology, by its number.
+var additions = map[string]func(*streams.Builder){}
+
 func topology() *streams.Builder {
 	b := new(streams.Builder)
 	clicks := streams.From(b, topic("clicks"))
@@ -55,6 +59,9 @@ func topology() *streams.Builder {
 	owners := streams.TableFrom(b, "owners", topic("owners"))
 	teams := streams.TableFrom(b, "teams", topic("teams"))
 	report("owner", streams.JoinForeign("owner", owners, teams, streams.Inner, func(_, team string) (string, bool) { return team, true }).Stream())
+	for _, release := range os.Args[3:] {
+		additions[release](b)
+	}
 	return b
 }
 

@@ -1,0 +1,81 @@
+package release
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/kit"
+)
+
+// recordBackup adds what only a generation protects to a node with tiered topics, and writes one.
+func recordBackup(t *testing.T, b *kit.Barnabas, node *kit.Node) {
+	cl := newClient(t, node.Address())
+	admin := kadm.NewClient(cl)
+	createTopic(t, admin, "compacted", 1, "cleanup.policy=compact")
+	writeBatches(t, node, "compacted", kgo.Lz4Compression())
+	createTopic(t, admin, "unprotected", 2, "max.message.bytes=400000")
+	alterConfigs(t, cl)
+	createACLs(t, admin)
+	createQuota(t, admin)
+	commitOffset(t, cl, "modern", "compacted", 30)
+	var start kadm.Offsets
+	start.AddOffset("plain", 0, 12, -1)
+	eventually(t, func() error {
+		altered, err := admin.AlterShareGroupOffsets(t.Context(), "workers", start)
+		return errors.Join(err, altered.Error())
+	})
+	execute(t, node.Dir, b.Binary, "cluster", "backup", "--bootstrap-server", node.Address(), "--storage-config", node.Properties())
+}
+
+// restoreBackup restores a new node from the release's store alone. It must get what the release's
+// own restore gave, and take new records.
+func restoreBackup(t *testing.T, b *kit.Barnabas, r release) {
+	lost := prepareReleasedNode(t, b) // it never starts
+	unpack(t, r.file("tiered.tar.gz"), lost.Dir)
+	requireFile(t, filepath.Join(storeOf(lost.Dir), "released", "_backup", "0000000001", "index.json.gz"))
+	node := prepareTieredNode(t, b, t.TempDir(), storeOf(lost.Dir), "restored/")
+	check(t, node.Format())
+	check(t, node.Start())
+	execute(t, node.Dir, b.Binary, "cluster", "restore", "--bootstrap-server", node.Address(), "--storage-config", node.Properties(),
+		"--from", lost.Properties(), "--execute")
+	expectDescription(t, r.file("restored.txt"), func() ([]string, error) {
+		return describe(t, []string{node.Address()}, (*reader).restoredTopics, (*reader).restoredGroupConfig, (*reader).groups, (*reader).security)
+	})
+	appendToTiered(t, node)
+	expectVerifiedStore(t, b, node)
+}
+
+// restoredTopics leaves out what differs between two restores: the ids of topics and producers, and the markers.
+func (r *reader) restoredTopics() error {
+	topics, err := r.admin.ListTopics(r.ctx)
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics.Sorted() {
+		if strings.HasPrefix(topic.Topic, "__") {
+			continue
+		}
+		r.add("topic %s partitions %d", topic.Topic, len(topic.Partitions))
+		records, err := committedRecords(r.ctx, r.cl, topic.Topic)
+		if err := errors.Join(err, r.configs(kmsg.ConfigResourceTypeTopic, topic.Topic)); err != nil {
+			return fmt.Errorf("%s: %w", topic.Topic, err)
+		}
+		for _, x := range records {
+			r.add("%s-%d@%d time %d key %q value %d/%08x null %t headers %s", x.Topic, x.Partition, x.Offset,
+				x.Timestamp.UnixMilli(), x.Key, len(x.Value), crc32.ChecksumIEEE(x.Value), x.Value == nil, x.Headers)
+		}
+	}
+	return nil
+}
+
+func (r *reader) restoredGroupConfig() error {
+	return r.configs(kmsg.ConfigResourceTypeGroupConfig, "modern")
+}
