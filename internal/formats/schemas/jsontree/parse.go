@@ -2,6 +2,7 @@ package jsontree
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -15,8 +16,10 @@ type Parser struct {
 	values int
 	nodes  Value
 	schema bool // the text is a schema, and may hold comments
-	// verbatimDepth is the depth of the containers that ParseOuter may keep as text, or 0.
+	// verbatimDepth is the depth of the containers that may be kept as text, or 0.
 	verbatimDepth int
+	// payloads names the members whose values ParseEnvelope may keep as text.
+	payloads []string
 }
 
 // ParseSchema parses the text of a schema. As in Java's schema parsers,
@@ -153,12 +156,13 @@ func (p *Parser) container(kind Kind, closer byte, depth int) error {
 		if n > 0 && !p.in.Accept(',') {
 			return p.expected("a comma or " + string(closer))
 		}
+		var err error
 		if kind == Object {
-			if err := p.key(); err != nil {
-				return err
-			}
+			err = p.member(depth)
+		} else {
+			err = p.value(depth)
 		}
-		if err := p.value(depth); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -166,6 +170,19 @@ func (p *Parser) container(kind Kind, closer byte, depth int) error {
 	p.nodes[at].len = n
 	p.nodes[at].size = int32(len(p.nodes) - at)
 	return nil
+}
+
+func (p *Parser) member(depth int) error {
+	if err := p.key(); err != nil {
+		return err
+	}
+	if p.verbatimDepth != 0 || !slices.Contains(p.payloads, p.nodes[len(p.nodes)-1].text) {
+		return p.value(depth)
+	}
+	p.verbatimDepth = depth + 1
+	err := p.value(depth)
+	p.verbatimDepth = 0
+	return err
 }
 
 func (p *Parser) key() error {

@@ -16,6 +16,14 @@ func (p *Parser) ParseOuter(data []byte, levels int) (Value, error) {
 	return p.Parse(data)
 }
 
+// ParseEnvelope is ParseOuter for a caller that looks at everything but the values of the members
+// that payloads names, at any depth.
+func (p *Parser) ParseEnvelope(data []byte, payloads []string) (Value, error) {
+	p.payloads = payloads
+	defer func() { p.payloads = nil }()
+	return p.Parse(data)
+}
+
 // verbatimEnd returns the end of the next container, or -1 unless its text is what Append would write.
 // depth is the number of containers around it.
 func (p *Parser) verbatimEnd(depth int) int {

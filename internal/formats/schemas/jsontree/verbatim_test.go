@@ -21,6 +21,28 @@ func FuzzParseOuterEqualsParse(f *testing.F) {
 	})
 }
 
+func FuzzParseEnvelopeEqualsParse(f *testing.F) {
+	for _, payload := range []string{`1`, `{"p":[1]}`, `{"p": [1]}`, `{"a":1,}`, `["\u0041"]`, strings.Repeat("[", 200) + strings.Repeat("]", 200)} {
+		f.Add([]byte(`{"p":` + payload + `,"q":[{"p":` + payload + `}]}`))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var whole, envelope Parser
+		want, wantErr := whole.Parse(data)
+		got, err := envelope.ParseEnvelope(data, []string{"p"})
+		if fmt.Sprint(err) != fmt.Sprint(wantErr) || string(Append(nil, got, 0)) != string(Append(nil, want, 0)) {
+			t.Fatalf("got %s, %v; want %s, %v", Append(nil, got, 0), err, Append(nil, want, 0), wantErr)
+		}
+	})
+}
+
+func TestParseEnvelopeKeepsOnlyPayloadsAsText(t *testing.T) {
+	var p Parser
+	v, err := p.ParseEnvelope([]byte(`{"p":[1,2],"q":[1,2]}`), []string{"p"})
+	if err != nil || v.Get("p").Text() != "[1,2]" || v.Get("q").Len() != 2 {
+		t.Errorf("got %v, %v", v, err)
+	}
+}
+
 func TestParseOuterMakesNoNodesForCanonicalText(t *testing.T) {
 	var p Parser
 	if v, err := p.ParseOuter([]byte(`[{"a":[1,2]}, [3]]`), 1); err != nil || len(v) != 3 {

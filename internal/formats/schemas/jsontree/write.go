@@ -24,7 +24,7 @@ const (
 
 // Append writes v without white space.
 func Append(dst []byte, v Value, style Style) []byte {
-	if v.Kind() >= Array && v.Text() != "" { // from ParseOuter
+	if v.Kind() >= Array && v.Text() != "" { // from ParseOuter or ParseEnvelope
 		return append(dst, v.Text()...)
 	}
 	switch v.Kind() {
