@@ -46,9 +46,30 @@ func (s *Service) operation(route *Route, types schemaSet) object {
 		"default":                           object{"description": "Error", "content": content(errorTypes, Error{})},
 	}}
 	if route.Body != nil {
-		operation["requestBody"] = object{"content": content(route.Consumes, route.Body)}
+		byType := content(route.Consumes, route.Body)
+		addExamples(byType, route.Body)
+		operation["requestBody"] = object{"content": byType}
 	}
 	return operation
+}
+
+// addExamples adds the examples of a body, if it has any, to each media type that they fit.
+func addExamples(byType object, body any) {
+	source, ok := body.(interface{ Examples() []Example })
+	if !ok {
+		return
+	}
+	for mediaType, content := range byType {
+		examples := object{}
+		for _, e := range source.Examples() {
+			if e.MediaType == "" || e.MediaType == mediaType {
+				examples[e.Name] = object{"value": json.RawMessage(e.JSON)}
+			}
+		}
+		if len(examples) > 0 {
+			content.(object)["examples"] = examples
+		}
+	}
 }
 
 func parameters(route *Route) []object {

@@ -47,7 +47,8 @@ type Route struct {
 	// and a request that accepts none is refused. Empty means Service.ContentType for everyone.
 	Produces []string
 	// Body and Response are values of the Go types of the bodies, for the OpenAPI document. The
-	// tag `openapi:"required"` marks a field that must be present.
+	// tag `openapi:"required"` marks a field that must be present. A Body may have the method
+	// Examples() []Example.
 	Body, Response any
 	// Open exempts the route from authentication, because its handler checks a signature.
 	Open bool
@@ -56,6 +57,14 @@ type Route struct {
 	// Handle returns the value to send as JSON, a Raw, or nil for no body. An error that is not an
 	// *Error is logged and reported as a 500. The result is ignored after Request.Stream.
 	Handle func(*Request) (any, error)
+}
+
+// Example is a request body in the OpenAPI document.
+type Example struct {
+	Name string
+	// MediaType is empty if the example fits all media types of its route.
+	MediaType string
+	JSON      string
 }
 
 // Param is a parameter in the OpenAPI document.
