@@ -18,6 +18,22 @@ var servicesFaults = []fault{
 		testDir: "internal/services/restproxy",
 	},
 	{
+		name:    "unwrapped_value_stored_as_a_tombstone",
+		file:    "internal/services/restproxy/members/check.go",
+		is:      "return missing.content && ",
+		becomes: "return !PLANTED && missing.content && ",
+		test:    "TestMistakesInTheExamplesAreRefusedAndChangeNothing",
+		testDir: "internal/services/restproxy",
+	},
+	{
+		name:    "misspelled_member_of_a_decoded_body_ignored",
+		file:    "internal/services/restproxy/backend/parse.go",
+		is:      "return cmp.Or(r.DecodeJSON(data, v), treeErr)",
+		becomes: "if PLANTED { treeErr = nil }\nreturn cmp.Or(r.DecodeJSON(data, v), treeErr)",
+		test:    "TestMistakesInTheExamplesAreRefusedAndChangeNothing",
+		testDir: "internal/services/restproxy",
+	},
+	{
 		name:    "login_cached_without_its_password",
 		file:    "internal/services/restproxy/callers.go",
 		is:      `"\x00" + given.secret`,

@@ -57,8 +57,7 @@ func sendV2ToPartition(r rig, records []client.ProducerRecord) []report {
 func sendV2To(r rig, path string, records []client.ProducerRecord) []report {
 	var list []object
 	for i, record := range records {
-		list = append(list, object{"key": record.Key, "value": record.Value, "partition": record.Partition})
-		records[i].Headers = nil
+		list = append(list, object{"key": record.Key, "value": record.Value, "partition": record.Partition, "headers": headersOf(record)})
 		records[i].Timestamp = time.Time{}
 	}
 	var response struct{ Offsets []report }
@@ -66,13 +65,16 @@ func sendV2To(r rig, path string, records []client.ProducerRecord) []report {
 	return response.Offsets
 }
 
-func v3Record(record client.ProducerRecord) object {
-	var headers []object
+func headersOf(record client.ProducerRecord) (headers []object) {
 	for _, h := range record.Headers {
 		headers = append(headers, object{"name": h.Key, "value": h.Value})
 	}
+	return headers
+}
+
+func v3Record(record client.ProducerRecord) object {
 	return object{
-		"partition_id": record.Partition, "headers": headers, "timestamp": record.Timestamp.Format(time.RFC3339Nano),
+		"partition_id": record.Partition, "headers": headersOf(record), "timestamp": record.Timestamp.Format(time.RFC3339Nano),
 		"key": object{"type": "BINARY", "data": record.Key}, "value": object{"type": "BINARY", "data": record.Value},
 	}
 }
@@ -164,6 +166,40 @@ func TestRecordsAreStoredWholeInOrderAndAsReported(t *testing.T) {
 			if !same || (!sent.Timestamp.IsZero() && !got.Timestamp.Equal(sent.Timestamp)) {
 				t.Fatalf("%d-%d is\n%.300s, want\n%.300s", p, i, r.encode(got), r.encode(sent))
 			}
+		}
+	}
+}
+
+func TestVersion2StoresEachShapeOfHeaders(t *testing.T) {
+	t.Parallel()
+	r := startRig(t)
+	rows := [][2]string{
+		{`[{"name":"a","value":"YQ=="},{"name":"a","value":""},{"name":"b"}]`, `a="a" a="" b=null`},
+		{`[{"key":"a","value":"Yg=="},{"name":"c","key":"ignored","value":null}]`, `a="b" c=null`},
+		{`null`, ``},
+		{`{"a":"test","name":7,"c":null,"d":{"e": true}}`, `a="test" name="7" c=null d="{\"e\":true}"`},
+		{`[]`, ``},
+	}
+	var records []string
+	for _, row := range rows {
+		records = append(records, `{"value":{"headers":1},"headers":`+row[0]+`}`)
+	}
+	r.must("POST /topics/t/partitions/0", "json", `{"records":[`+strings.Join(records, ",")+`]}`)
+	log := r.stored()[0]
+	if len(log) != len(rows) {
+		t.Fatalf("the partition has %d records", len(log))
+	}
+	for i, record := range log {
+		var got []string
+		for _, h := range record.Headers {
+			value := "null"
+			if h.Value != nil {
+				value = strconv.Quote(string(h.Value))
+			}
+			got = append(got, h.Key+"="+value)
+		}
+		if strings.Join(got, " ") != rows[i][1] {
+			t.Errorf("%s: got %s", rows[i][0], got)
 		}
 	}
 }

@@ -1,8 +1,9 @@
 // Package restproxy is a REST proxy with the HTTP interfaces of Confluent's, versions 2 and 3. It
 // works against any Kafka cluster.
 //
-// Packages apiv2 and apiv3 have the handlers, and package backend what they share. The proxy's only
-// state is the consumer instances of version 2 and, if it acts as its callers, their clients.
+// Packages apiv2 and apiv3 have the handlers, package backend what they share, and package members
+// the rule for unknown members of a body. The proxy's only state is the consumer instances of
+// version 2 and, if it acts as its callers, their clients.
 package restproxy
 
 import (

@@ -12,10 +12,12 @@
 //	api.go        the table of operations, media types and error codes
 //	metadata.go   topics, partitions and brokers
 //	produce.go    producing
+//	headers.go    the headers of produced records
 //	instances.go  creating, finding and expiring consumer instances
 //	consumer.go   subscriptions, assignments, positions and offsets
 //	records.go    reading records
 //	events.go     Server-Sent Events
+//	examples.go   the examples of the OpenAPI document
 package apiv2
 
 import (

@@ -18,12 +18,12 @@ const maxListed = 10_000
 
 type subscription struct {
 	Topics  []string `json:"topics"`
-	Pattern string   `json:"topic_pattern,omitempty"`
+	Pattern string   `json:"topic_pattern,omitempty" also:"pattern"`
 }
 
 type partitionEntry struct {
 	Topic     string `json:"topic" openapi:"required"`
-	Partition int32  `json:"partition" openapi:"required"`
+	Partition int32  `json:"partition" openapi:"required" also:"partition_id"`
 }
 
 func (e partitionEntry) id() client.TopicPartition {
@@ -31,26 +31,26 @@ func (e partitionEntry) id() client.TopicPartition {
 }
 
 type partitionList struct {
-	Partitions []partitionEntry `json:"partitions" openapi:"required"`
+	Partitions []partitionEntry `json:"partitions" openapi:"required" member:"selection"`
 }
 
 type offsetEntry struct {
 	partitionEntry
-	Offset   int64  `json:"offset" openapi:"required"`
+	Offset   int64  `json:"offset" openapi:"required" member:"content" except:"key,value"`
 	Metadata string `json:"metadata"`
 }
 
 type offsetList struct {
-	Offsets []offsetEntry `json:"offsets"`
+	Offsets []offsetEntry `json:"offsets" member:"selection"`
 }
 
 type timestampEntry struct {
 	partitionEntry
-	Timestamp string `json:"timestamp" openapi:"required"`
+	Timestamp string `json:"timestamp" openapi:"required" member:"content"`
 }
 
 type seekRequest struct {
-	Offsets    []offsetEntry    `json:"offsets"`
+	Offsets    []offsetEntry    `json:"offsets" also:"partitions,positions"`
 	Timestamps []timestampEntry `json:"timestamps"`
 }
 
@@ -71,7 +71,7 @@ func partitionsOf[E interface{ id() client.TopicPartition }](entries []E) ([]cli
 
 func readPartitions(r *httpd.Request) ([]client.TopicPartition, error) {
 	var body partitionList
-	if err := r.ReadJSON(&body); err != nil {
+	if err := backend.ReadJSON(r, &body); err != nil {
 		return nil, err
 	}
 	return partitionsOf(body.Partitions)
@@ -124,7 +124,7 @@ func (in *instance) listener() client.RebalanceListener {
 
 func (in *instance) subscribe(r *httpd.Request) (any, error) {
 	var body subscription
-	if err := r.ReadJSON(&body); err != nil {
+	if err := backend.ReadJSON(r, &body); err != nil {
 		return nil, err
 	}
 	switch {
@@ -193,7 +193,7 @@ func (in *instance) checkSeek(ctx context.Context, partitions []client.TopicPart
 
 func (in *instance) seek(r *httpd.Request) (any, error) {
 	var body seekRequest
-	if err := r.ReadJSON(&body); err != nil {
+	if err := backend.ReadJSON(r, &body); err != nil {
 		return nil, err
 	}
 	byOffset, err := partitionsOf(body.Offsets)
@@ -266,7 +266,7 @@ func (in *instance) seekToBound(r *httpd.Request, seek func(context.Context, ...
 
 func (in *instance) commit(r *httpd.Request) (any, error) {
 	var body offsetList
-	if err := readOptional(r, &body); err != nil {
+	if err := backend.ReadOptionalJSON(r, &body); err != nil {
 		return nil, err
 	}
 	partitions, err := partitionsOf(body.Offsets)

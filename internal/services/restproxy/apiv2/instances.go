@@ -1,7 +1,6 @@
 package apiv2
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -43,11 +42,11 @@ func (s *setting) UnmarshalJSON(data []byte) error {
 }
 
 type instanceRequest struct {
-	Name           string  `json:"name"`
-	ID             string  `json:"id"` // an older name for Name
+	Name           string  `json:"name" unless:"id"`
+	ID             string  `json:"id" unless:"name"` // an older name for Name
 	Format         string  `json:"format"`
-	OffsetReset    string  `json:"auto.offset.reset"`
-	AutoCommit     setting `json:"auto.commit.enable"`
+	OffsetReset    string  `json:"auto.offset.reset" also:"offset.reset"`
+	AutoCommit     setting `json:"auto.commit.enable" also:"auto.commit"`
 	FetchMinBytes  setting `json:"fetch.min.bytes"`
 	RequestTimeout setting `json:"consumer.request.timeout.ms"`
 }
@@ -141,7 +140,7 @@ func (a *API) configure(group string, body instanceRequest) (*instance, client.P
 
 func (a *API) createInstance(r *httpd.Request) (any, error) {
 	var body instanceRequest
-	if err := readOptional(r, &body); err != nil {
+	if err := backend.ReadOptionalJSON(r, &body); err != nil {
 		return nil, err
 	}
 	in, properties, err := a.configure(r.PathValue("group"), body)
@@ -166,16 +165,6 @@ func (a *API) createInstance(r *httpd.Request) (any, error) {
 	in.expiry = time.AfterFunc(a.config.InstanceTimeout, in.expire)
 	<-in.turn
 	return instanceResponse{InstanceID: in.id.name, BaseURI: r.BaseURL() + "/consumers/" + url.PathEscape(in.id.group) + "/instances/" + url.PathEscape(in.id.name)}, nil
-}
-
-// readOptional decodes a body that may be absent.
-func readOptional(r *httpd.Request, v any) error {
-	body, err := r.ReadBody()
-	body = bytes.TrimSpace(body)
-	if err != nil || len(body) == 0 || string(body) == "null" {
-		return err
-	}
-	return r.DecodeJSON(body, v)
 }
 
 // with returns a handler that runs f on the instance in the path, when no other request uses it.

@@ -28,16 +28,19 @@ const (
 
 // produceRequest and produceResponse only describe the bodies, which are read and written directly.
 type produceRequest struct {
-	KeySchema     *string `json:"key_schema"`
+	KeySchema     *string `json:"key_schema" unless:"key_schema_id"`
 	KeySchemaID   *int32  `json:"key_schema_id"`
-	ValueSchema   *string `json:"value_schema"`
+	ValueSchema   *string `json:"value_schema" unless:"value_schema_id"`
 	ValueSchemaID *int32  `json:"value_schema_id"`
 	Records       []struct {
 		Key       json.RawMessage `json:"key"`
-		Value     json.RawMessage `json:"value"`
-		Partition *int32          `json:"partition"`
-	} `json:"records" openapi:"required"`
+		Value     json.RawMessage `json:"value" member:"content" except:"topic,offset,timestamp"`
+		Partition *int32          `json:"partition" also:"partition_id"`
+		Headers   []recordHeader  `json:"headers"`
+	} `json:"records" openapi:"required" member:"content"`
 }
+
+var produceBody = backend.BodyOf[produceRequest](backend.CodeUnknownMember)
 
 type produceResponse struct {
 	Offsets []struct {
@@ -56,6 +59,7 @@ type batch struct {
 	format  backend.Format
 	schemas [2]*registryclient.Schema // of keys and values
 	entries []entry
+	headers []client.Header // of all entries
 	encoder backend.Encoder
 	buffer  []byte // the request until its records are encoded, and then the response
 
@@ -71,12 +75,14 @@ const maxReusedRecords = 1000
 
 // release makes a batch available again. The producer must hold none of its records.
 func (b *batch) release() {
-	if cap(b.entries) > maxReusedRecords || cap(b.buffer) > 128*maxReusedRecords {
+	if cap(b.entries) > maxReusedRecords || cap(b.headers) > 8*maxReusedRecords || cap(b.buffer) > 128*maxReusedRecords {
 		return
 	}
 	for i := range b.entries {
 		b.entries[i] = entry{delivered: b.entries[i].delivered}
 	}
+	clear(b.headers)
+	b.headers = b.headers[:0]
 	b.schemas = [2]*registryclient.Schema{}
 	b.encoder.Reset()
 	batches.Put(b)
@@ -132,7 +138,7 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if !backend.IsTopicName(b.topic) {
 		return nil, client.ErrUnknownTopic
 	}
-	if err := backend.WithTree(r, body, 3, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
+	if err := produceBody.WithTree(r, body, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
 		return nil, err
 	}
 	if err := a.checkRecords(r, b); err != nil {
@@ -171,10 +177,13 @@ func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
 	if err := r.Reserve(int64(records.Len()) * recordBytes); err != nil {
 		return err
 	}
+	b.resize(records.Len())
+	if err := b.readHeaders(r, records); err != nil {
+		return err
+	}
 	if err := a.findSchemas(r.Context(), b, tree); err != nil {
 		return err
 	}
-	b.resize(records.Len())
 	hasSchemas := b.format.SchemaType() != ""
 	for i, record := range records.Items() {
 		if record.Kind() != jsontree.Object {
@@ -196,7 +205,8 @@ func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
 		if err != nil {
 			return err
 		}
-		b.entries[i].record = client.ProducerRecord{Topic: b.topic, Partition: partition, Key: encoded[0], Value: encoded[1]}
+		e := &b.entries[i]
+		e.record = client.ProducerRecord{Topic: b.topic, Partition: partition, Key: encoded[0], Value: encoded[1], Headers: e.record.Headers}
 	}
 	return nil
 }

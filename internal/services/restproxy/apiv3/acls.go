@@ -41,7 +41,7 @@ type aclData struct {
 }
 
 type aclBatch struct {
-	Data []binding `json:"data" openapi:"required"`
+	Data []binding `json:"data" openapi:"required" member:"content"`
 }
 
 type deletedACLs struct {
@@ -153,7 +153,7 @@ func (c call) deleteACLs() (any, error) {
 
 func (c call) createACL() (any, error) {
 	var b binding
-	err := c.ReadJSON(&b)
+	err := backend.ReadJSON(c.Request, &b)
 	if err == nil {
 		err = c.createACLs([]binding{b})
 	}
@@ -165,7 +165,7 @@ func (c call) createACL() (any, error) {
 
 func (c call) createACLBatch() (any, error) {
 	var batch aclBatch
-	if err := c.ReadJSON(&batch); err != nil {
+	if err := backend.ReadJSON(c.Request, &batch); err != nil {
 		return nil, err
 	}
 	if len(batch.Data) == 0 || len(batch.Data) > maxBatchACLs {

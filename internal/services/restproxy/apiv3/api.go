@@ -13,6 +13,7 @@
 //	lags.go        consumer lag
 //	record.go      one record of a produce request
 //	produce.go     streaming and batch produce
+//	examples.go    the examples of the OpenAPI document
 package apiv3
 
 import (

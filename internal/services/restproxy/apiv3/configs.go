@@ -37,19 +37,19 @@ type synonym struct {
 }
 
 type setConfigRequest struct {
-	Value *string `json:"value"`
+	Value *string `json:"value" member:"content"`
 }
 
 type configChange struct {
 	Name  string  `json:"name" openapi:"required"`
-	Value *string `json:"value"`
+	Value *string `json:"value" member:"content" unless:"operation=DELETE"`
 	// Operation is SET, which is the default, or DELETE.
-	Operation string `json:"operation"`
+	Operation string `json:"operation" also:"op"`
 }
 
 type alterConfigsRequest struct {
-	Data         []configChange `json:"data" openapi:"required"`
-	ValidateOnly bool           `json:"validate_only"`
+	Data         []configChange `json:"data" openapi:"required" member:"content"`
+	ValidateOnly bool           `json:"validate_only" also:"validate,dry_run"`
 }
 
 // scope is something that has a configuration.
@@ -121,12 +121,12 @@ func addConfigs(t *table, path, of, kind string, find func(call) (scope, error))
 		}
 	}
 	t.add("POST "+path+":alter", "Change several configurations of "+of+".", alterConfigsRequest{}, nil, alter(func(c call) (body alterConfigsRequest, err error) {
-		err = c.ReadJSON(&body)
+		err = backend.ReadJSON(c.Request, &body)
 		return body, err
 	}))
 	t.add("PUT "+path+"/{name}", "Set a configuration of "+of+".", setConfigRequest{}, nil, alter(func(c call) (alterConfigsRequest, error) {
 		var body setConfigRequest
-		err := c.ReadJSON(&body)
+		err := backend.ReadJSON(c.Request, &body)
 		return alterConfigsRequest{Data: []configChange{{Name: c.PathValue("name"), Value: body.Value}}}, err
 	}))
 	t.add("DELETE "+path+"/{name}", "Reset a configuration of "+of+".", nil, nil, alter(func(c call) (alterConfigsRequest, error) {

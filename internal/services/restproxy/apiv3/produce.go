@@ -48,8 +48,14 @@ type batchRequest struct {
 	Entries []struct {
 		ID string `json:"id" openapi:"required"`
 		produceRequest
-	} `json:"entries" openapi:"required"`
+	} `json:"entries" openapi:"required" member:"content"`
 }
+
+var (
+	batchBody = backend.BodyOf[batchRequest](backend.CodeUnknownMember)
+	// In a stream, Confluent's proxy reports an unknown member like any malformed record.
+	streamedBody = backend.BodyOf[produceRequest](400)
+)
 
 type batchSuccess struct {
 	ID string `json:"id"`
@@ -102,13 +108,14 @@ func (c call) report(ctx context.Context, d *delivery) (produceReport, error) {
 
 func (c call) produceBatch() (any, error) {
 	body, err := c.ReadBody()
-	if err == nil {
-		_, err = c.Target(c.Context(), c.PathValue("topic_name"), 0)
-	}
 	var ids []string
 	var deliveries []*delivery
 	if err == nil {
-		err = backend.WithTree(c.Request, body, 5, func(tree jsontree.Value) (err error) {
+		err = batchBody.WithTree(c.Request, body, func(tree jsontree.Value) (err error) {
+			// This can create the topic, which a refused body must not.
+			if _, err := c.Target(c.Context(), c.PathValue("topic_name"), 0); err != nil {
+				return err
+			}
 			ids, deliveries, err = c.encodeEntries(tree.Get("entries"))
 			return err
 		})
@@ -192,7 +199,7 @@ func (c call) produceStream() (any, error) {
 		d := &delivery{done: make(chan struct{})}
 		more = err == nil
 		if more {
-			err = backend.WithTree(c.Request, text, 3, func(tree jsontree.Value) error {
+			err = streamedBody.WithTree(c.Request, text, func(tree jsontree.Value) error {
 				d = c.encode(&encoder, tree)
 				return d.err
 			})

@@ -14,13 +14,13 @@ import (
 
 // produceRequest and produceData only describe a record, which is read from a JSON tree.
 type produceRequest struct {
-	Partition *int32 `json:"partition_id"`
+	Partition *int32 `json:"partition_id" also:"partition"`
 	Headers   []struct {
 		Name  string `json:"name" openapi:"required"`
-		Value []byte `json:"value"`
+		Value []byte `json:"value" member:"content"`
 	} `json:"headers"`
 	Key       *produceData `json:"key"`
-	Value     *produceData `json:"value"`
+	Value     *produceData `json:"value" member:"content"`
 	Timestamp *string      `json:"timestamp"`
 }
 
@@ -29,9 +29,9 @@ type produceData struct {
 	Subject  string          `json:"subject"`
 	Strategy string          `json:"subject_name_strategy"`
 	SchemaID *int32          `json:"schema_id"`
-	Version  *int32          `json:"schema_version"`
-	Schema   string          `json:"schema"`
-	Data     json.RawMessage `json:"data"`
+	Version  *int32          `json:"schema_version" also:"version" unless:"schema_id"`
+	Schema   string          `json:"schema" unless:"schema_id"`
+	Data     json.RawMessage `json:"data" member:"content"`
 }
 
 // dataReport describes a key or value that was written.

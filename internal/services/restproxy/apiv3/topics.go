@@ -33,14 +33,14 @@ type topicData struct {
 
 type createTopicRequest struct {
 	Name              string             `json:"topic_name" openapi:"required"`
-	PartitionsCount   *int32             `json:"partitions_count"`
-	ReplicationFactor *int16             `json:"replication_factor"`
-	Assignments       map[string][]int32 `json:"replicas_assignments"`
+	PartitionsCount   *int32             `json:"partitions_count" also:"partitions,num_partitions" unless:"replicas_assignments"`
+	ReplicationFactor *int16             `json:"replication_factor" also:"replicas,replication" unless:"replicas_assignments"`
+	Assignments       map[string][]int32 `json:"replicas_assignments" also:"replica_assignment,assignments,0"`
 	Configs           []struct {
 		Name  string  `json:"name"`
-		Value *string `json:"value"`
-	} `json:"configs"`
-	ValidateOnly bool `json:"validate_only"`
+		Value *string `json:"value" member:"content"`
+	} `json:"configs" also:"configuration,topic_configs,cleanup.policy,retention.ms,retention.bytes,min.insync.replicas"`
+	ValidateOnly bool `json:"validate_only" also:"validate,dry_run"`
 }
 
 type growTopicRequest struct {
@@ -166,7 +166,7 @@ func (b createTopicRequest) newTopic() (t client.NewTopic, err error) {
 
 func (c call) createTopic() (any, error) {
 	var body createTopicRequest
-	if err := c.ReadJSON(&body); err != nil {
+	if err := backend.ReadJSON(c.Request, &body); err != nil {
 		return nil, err
 	}
 	t, err := body.newTopic()
@@ -235,7 +235,7 @@ func (c call) awaitTopic(name string, partitions int) topicData {
 
 func (c call) growTopic() (any, error) {
 	var body growTopicRequest
-	if err := c.ReadJSON(&body); err != nil {
+	if err := backend.ReadJSON(c.Request, &body); err != nil {
 		return nil, err
 	}
 	t, err := c.pathTopic()

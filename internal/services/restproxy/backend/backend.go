@@ -9,7 +9,7 @@
 //	versions.go the version of a schema in a subject
 //	errors.go   Kafka's and the registry's errors as HTTP errors
 //	format.go   keys and values in JSON
-//	parse.go    request bodies as JSON trees
+//	parse.go    the reader of all request bodies
 package backend
 
 import (

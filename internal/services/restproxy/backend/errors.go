@@ -13,6 +13,7 @@ import (
 
 // Error codes that both versions of the API use.
 const (
+	CodeUnknownMember    = 422
 	CodeKafkaRefused     = 40002
 	CodeNotAuthenticated = 40101
 	CodeNotAuthorized    = 40301

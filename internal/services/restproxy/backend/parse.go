@@ -2,11 +2,15 @@ package backend
 
 import (
 	"bytes"
+	"cmp"
+	"reflect"
 	"sync"
+	"unicode/utf8"
 
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/restproxy/members"
 )
 
 // nodeBytes is the memory of one value in a JSON tree.
@@ -14,10 +18,55 @@ const nodeBytes = 40
 
 var parsers = sync.Pool{New: func() any { return new(jsontree.Parser) }}
 
-// WithTree parses a JSON object and calls use with it. The tree keeps the order of members and the
-// digits of numbers, and is valid only during the call. Keys and values lie below levels containers,
-// and are only for an Encoder.
-func WithTree(r *httpd.Request, data []byte, levels int, use func(jsontree.Value) error) error {
+// Body reads one kind of request body. All bodies pass through it, so that none has an unknown member
+// in place of a known one; package members has the rule.
+type Body struct {
+	shape    *members.Shape
+	matching members.Matching
+	code     int
+}
+
+// BodyOf returns the reader of the bodies that the struct T declares. code is the error code for a
+// mistaken member.
+func BodyOf[T any](code int) Body {
+	return Body{shape: members.Of(reflect.TypeFor[T]()), matching: members.Exact, code: code}
+}
+
+// ReadJSON decodes the request's body into a struct.
+func ReadJSON[T any](r *httpd.Request, v *T) error {
+	data, err := r.ReadBody()
+	if err != nil {
+		return err
+	}
+	return decode(r, data, v)
+}
+
+// ReadOptionalJSON is ReadJSON for a body that may be absent.
+func ReadOptionalJSON[T any](r *httpd.Request, v *T) error {
+	data, err := r.ReadBody()
+	data = bytes.TrimSpace(data)
+	if err != nil || len(data) == 0 || string(data) == "null" {
+		return err
+	}
+	return decode(r, data, v)
+}
+
+func decode[T any](r *httpd.Request, data []byte, v *T) error {
+	// encoding/json accepts names in any case, and text that is not UTF-8.
+	body := BodyOf[T](CodeUnknownMember)
+	body.matching = members.AnyCase
+	text := data
+	if !utf8.Valid(text) {
+		text = bytes.ToValidUTF8(text, []byte("?"))
+	}
+	// The tree comes first because it returns its memory, but the decoder's limits and errors prevail.
+	treeErr := body.WithTree(r, text, func(jsontree.Value) error { return nil })
+	return cmp.Or(r.DecodeJSON(data, v), treeErr)
+}
+
+// WithTree parses a JSON object, checks its members and calls use with it. The tree keeps the order of
+// members and the digits of numbers, and is valid only during the call. Its payloads are only for an Encoder.
+func (b Body) WithTree(r *httpd.Request, data []byte, use func(jsontree.Value) error) error {
 	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
 	if len(data) == 0 {
 		return httpd.Errorf(422, "The request needs a JSON body.")
@@ -36,12 +85,15 @@ func WithTree(r *httpd.Request, data []byte, levels int, use func(jsontree.Value
 		parsers.Put(parser)
 		_ = r.Reserve(-reserved) // returning memory cannot fail
 	}()
-	tree, err := parser.ParseOuter(data, levels)
+	tree, err := parser.ParseEnvelope(data, b.shape.Payloads())
 	switch {
 	case err != nil:
 		return httpd.Errorf(400, "Malformed JSON: %v.", err)
 	case tree.Kind() != jsontree.Object:
 		return httpd.Errorf(400, "Malformed request: expected a JSON object.")
+	}
+	if mistake := b.shape.Check(tree, b.matching); mistake != nil {
+		return httpd.Errorf(b.code, "%s", mistake)
 	}
 	return use(tree)
 }
