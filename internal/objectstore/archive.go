@@ -21,14 +21,23 @@ type Archive interface {
 	// The token is empty, or the Next of the page before.
 	List(ctx context.Context, prefix, token string) (Page, error)
 	// PutFrom writes the first size bytes of content as an object, without holding them in memory. It
-	// reads in ascending order, one call at a time, and goes back only to repeat a part. If a read
-	// fails, no object appears and the result wraps that error. Content is not used after the call.
+	// reads in ascending order, one call at a time, and goes back only to the start of a part. S3 reads
+	// a part twice, for its digest and to send it; see Previewer. If a read fails, no object appears
+	// and the result wraps that error. Content is not used after the call.
 	PutFrom(ctx context.Context, key string, content io.ReaderAt, size int64) error
 	// Copy writes an object with the content of another. The bytes pass through this process only
 	// if the store cannot read the source itself.
 	Copy(ctx context.Context, key string, from Source) error
 	// AbortUploads discards what interrupted uploads of a key have left.
 	AbortUploads(ctx context.Context, key string) error
+}
+
+// Previewer is content of a PutFrom that treats the two reads of a part differently.
+type Previewer interface {
+	io.ReaderAt
+	// Preview writes a part to its digest. ReadAt is called for that part next, and the store accepts
+	// the result only if it has the same bytes. Each try of a part begins with a Preview.
+	Preview(digest io.Writer, part Range) error
 }
 
 // Range is a part of an object, in bytes.
@@ -40,6 +49,11 @@ type Range struct {
 
 // End returns the offset after the range.
 func (r Range) End() int64 { return r.Offset + r.Length }
+
+// Contains reports whether the range has all n bytes from an offset on.
+func (r Range) Contains(offset int64, n int) bool {
+	return offset >= r.Offset && offset+int64(n) <= r.End()
+}
 
 // Check returns an ErrInvalid if the range is empty or impossible.
 func (r Range) Check() error {
@@ -162,4 +176,19 @@ func ReadContent(content io.ReaderAt, p []byte, offset int64) error {
 		return fmt.Errorf("%w: the content ends after %d bytes", ErrInvalid, offset+int64(n))
 	}
 	return err
+}
+
+// CopyContent writes a range of the content of a PutFrom to w.
+func CopyContent(w io.Writer, content io.ReaderAt, r Range) error {
+	buffer := make([]byte, min(r.Length, 256<<10))
+	for offset := r.Offset; offset < r.End(); offset += int64(len(buffer)) {
+		buffer = buffer[:min(int64(len(buffer)), r.End()-offset)]
+		if err := ReadContent(content, buffer, offset); err != nil {
+			return err
+		}
+		if _, err := w.Write(buffer); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,6 +8,8 @@
 //     Text from topics or records becomes part of a key only through Segment.
 //  3. Errors never contain credentials.
 //  4. A ranged read yields exactly the bytes of its range, or an error.
+//  5. S3 stores only the bytes that the caller has provided, unless S3Config.NoStreamMD5 is set. An
+//     upload that is damaged on its way is refused by the store, and repeated.
 //
 // A Store may be used by several goroutines, an Upload by one. The subpackage s3store is the client
 // of S3, memstore is a store in memory with injectable faults, and s3test is a server for tests.

@@ -47,9 +47,9 @@ type S3Config struct {
 	StallTimeout time.Duration
 	// IdleConnections is the number of connections that are kept for reuse. The default is 8.
 	IdleConnections int
-	// StreamMD5 makes PutFrom read each part twice, to send a Content-MD5 with it. Buckets with Object
-	// Lock require one. Put and Append always send it.
-	StreamMD5 bool
+	// NoStreamMD5 makes PutFrom send no Content-MD5. The store then cannot detect damage on the way, and
+	// a bucket with Object Lock refuses the upload. Put and Append always send it.
+	NoStreamMD5 bool
 	// CopyPartSize is the size above which Copy uses a multipart upload. The default is S3's limit, 5 GiB.
 	CopyPartSize int64
 	// Proxy carries the requests to S3, and never a lookup of credentials. It defaults to the

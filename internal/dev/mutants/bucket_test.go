@@ -28,6 +28,14 @@ var bucketFaults = []fault{
 		test:      "TestUploadChecksTheBytesThatItSends",
 	},
 	{
+		name:      "digest_of_unchecked_bytes",
+		invariant: bucketDir + " 2",
+		file:      bucketDir + "/upload.go",
+		is:        "objectstore.CopyContent(digest, l.checked, part); err != nil {",
+		becomes:   "objectstore.CopyContent(digest, l.checked, part); PLANTED { l.checked.scan.position = part.End() } else if err != nil {",
+		test:      "TestSegmentThatChangesAfterItsCheckIsNotStored",
+	},
+	{
 		name:      "repeated_offset_is_uploaded",
 		invariant: bucketDir + " 2",
 		file:      bucketDir + "/scan.go",

@@ -218,6 +218,14 @@ var sinksFaults = []fault{
 		test:    "TestFileIsDurableBeforeItIsVisibleAndItsNameBeforeItIsComplete",
 	},
 	{
+		name:      "segment_is_sent_without_a_digest",
+		invariant: "internal/objectstore 5",
+		file:      "internal/objectstore/s3store/content.go",
+		is:        "!s.config.NoStreamMD5",
+		becomes:   "(!s.config.NoStreamMD5 && !PLANTED)",
+		test:      "TestUploadThatIsDamagedOnItsWayIsRepeated",
+	},
+	{
 		name:      "response_with_another_range_is_used",
 		invariant: "internal/objectstore 4",
 		file:      "internal/objectstore/s3store/range.go",

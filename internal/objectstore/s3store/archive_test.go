@@ -242,11 +242,11 @@ func TestOnlyStreamedUploadsMayLackAChecksum(t *testing.T) {
 	server := s3test.Start(t)
 	server.RequireChecksums()
 	config := smallParts(server)
+	config.NoStreamMD5 = true
 	plain := open(t, config)
-	config.StreamMD5 = true
 	for _, size := range []int{1, objectstore.MinPartSize + 1} {
 		want(t, plain.Put(t.Context(), "key", objectstore.Body{make([]byte, size)}, options{}), nil)
-		want(t, putFrom(t.Context(), open(t, config), "key", make([]byte, size)), nil)
+		want(t, putFrom(t.Context(), open(t, smallParts(server)), "key", make([]byte, size)), nil)
 	}
 	if putFrom(t.Context(), plain, "key", []byte("a")) == nil {
 		t.Error("the server accepts an upload without a checksum")

@@ -34,7 +34,7 @@ func newAPI(base url.URL, region string, client boundedClient) *s3.Client {
 		EndpointResolverV2: bucketEndpoint{base: base, region: region},
 		HTTPClient:         client,
 		Retryer:            aws.NopRetryer{}, // Store.do retries, also when the SDK sees no error.
-		// Many other stores reject the SDK's checksum headers and trailers. Uploads have a Content-MD5.
+		// Many other stores reject the SDK's checksum headers and trailers. sendContent adds a Content-MD5.
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 		// Without 100 Continue, a refusal during a large upload shows only as a broken connection.
@@ -76,8 +76,8 @@ func removeExtras(stack *middleware.Stack) error {
 	return stack.Finalize.Insert(middleware.FinalizeMiddlewareFunc("RemoveExtras", remove), "Signing", middleware.Before)
 }
 
-// unsignedPayload spares an upload a second pass over its body. The signature covers Content-MD5,
-// and so the body.
+// unsignedPayload spares an upload a second hash of its body. The signature covers Content-MD5, and
+// so the body of an upload that has one.
 func unsignedPayload(o *s3.Options) {
 	o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
 }

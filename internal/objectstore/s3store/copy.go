@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"time"
 
@@ -75,7 +74,7 @@ func (s *Store) copyObject(ctx context.Context, key string, from copySource, siz
 		in.Tagging = object.Tagging
 		in.TaggingDirective = types.TaggingDirectiveReplace
 	}
-	return s.do(ctx, request{method: http.MethodPut, key: key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	return s.do(ctx, request{method: http.MethodPut, key: key, untimed: true, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.CopyObject(ctx, &in, sign, s.allowCopy(size))
 		if err == nil && (out.CopyObjectResult == nil || aws.ToString(out.CopyObjectResult.ETag) == "") {
 			return errUnconfirmed
@@ -92,7 +91,7 @@ func (u *s3Upload) copyPart(ctx context.Context, from copySource, r objectstore.
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
 		CopySourceSSECustomerAlgorithm: from.key.algorithm, CopySourceSSECustomerKey: from.key.key, CopySourceSSECustomerKeyMD5: from.key.digest,
 	}
-	return s.do(ctx, request{method: http.MethodPut, key: u.key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	return s.do(ctx, request{method: http.MethodPut, key: u.key, untimed: true, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.UploadPartCopy(ctx, &in, sign, s.allowCopy(r.Length))
 		if err != nil {
 			return err

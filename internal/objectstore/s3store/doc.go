@@ -12,6 +12,7 @@
 //	evidence.go     whether a response shows that an object was stored
 //	upload.go       multipart uploads
 //	stream.go       uploads from an io.ReaderAt
+//	content.go      the body of an upload, and its digest
 //	range.go        ranged reads
 //	resume.go       downloads that continue after a cut
 //	list.go         listings of objects and of unfinished uploads

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -20,7 +19,7 @@ func (s *Store) List(ctx context.Context, prefix, token string) (objectstore.Pag
 	}
 	in := s3.ListObjectsV2Input{Bucket: &s.config.Bucket, Prefix: &prefix, ContinuationToken: optional(token)}
 	var page objectstore.Page
-	err := s.do(ctx, request{method: "LIST", key: prefix, listing: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: "LIST", key: prefix, listing: true, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.ListObjectsV2(ctx, &in, sign)
 		if err != nil {
 			return err
@@ -57,7 +56,7 @@ func pageOf(out *s3.ListObjectsV2Output, prefix, token string) (objectstore.Page
 func (s *Store) AbortUploads(ctx context.Context, key string) error {
 	in := s3.ListMultipartUploadsInput{Bucket: &s.config.Bucket, Prefix: &key}
 	var out *s3.ListMultipartUploadsOutput
-	err := s.do(ctx, request{method: "LIST", key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) (err error) {
+	err := s.do(ctx, request{method: "LIST", key: key, send: func(ctx context.Context, sign signOption) (err error) {
 		out, err = s.api.ListMultipartUploads(ctx, &in, sign)
 		return err
 	}})

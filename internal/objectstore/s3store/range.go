@@ -21,7 +21,7 @@ func (s *Store) OpenRange(ctx context.Context, key string, r objectstore.Range) 
 	in := s.getInput(key)
 	in.Range = rangeHeader(r)
 	var body io.ReadCloser
-	err := s.do(ctx, request{method: http.MethodGet, key: key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: http.MethodGet, key: key, untimed: true, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.GetObject(ctx, in, sign)
 		if err != nil {
 			return err

@@ -2,15 +2,10 @@ package s3store
 
 import (
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -31,13 +26,14 @@ var errUnconfirmed = errors.New("the response does not confirm the write")
 // request is one operation on a key.
 type request struct {
 	method, key string
-	body        objectstore.Body
+	// size is the number of bytes that are sent.
+	size int64
 	// listing means that key is a prefix, which its caller has checked.
 	listing bool
 	// untimed means that only a lack of progress ends a try. Its context then outlives it.
 	untimed bool
-	// send calls the SDK once, with the option sign. The reader has the body, and is nil if that is empty.
-	send func(ctx context.Context, body io.Reader, sign signOption) error
+	// send calls the SDK once, with the option sign.
+	send func(ctx context.Context, sign signOption) error
 }
 
 // signOption gives a call of the SDK its credentials.
@@ -72,23 +68,16 @@ func (s *Store) tryRepeatedly(ctx context.Context, r request) error {
 }
 
 func (s *Store) try(ctx context.Context, r request) error {
-	size := r.body.Size()
 	if !r.untimed {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Minute+time.Duration(size/minRate)*time.Second)
+		ctx, cancel = context.WithTimeout(ctx, time.Minute+time.Duration(r.size/minRate)*time.Second)
 		defer cancel()
 	}
 	keys, err := s.credentials.retrieve(ctx)
 	if err != nil {
 		return err
 	}
-	var body io.Reader
-	if size > 0 {
-		reader := &bodyReader{rest: slices.Clone(r.body)}
-		defer reader.release()
-		body = reader
-	}
-	err = r.send(ctx, body, func(o *s3.Options) { o.Credentials = credentials.StaticCredentialsProvider{Value: keys} })
+	err = r.send(ctx, func(o *s3.Options) { o.Credentials = credentials.StaticCredentialsProvider{Value: keys} })
 	if failure, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("%s cannot be reached: %w", s.base.Host, failure.Err)
 	}
@@ -96,45 +85,6 @@ func (s *Store) try(ctx context.Context, r request) error {
 		return s.classify(failure)
 	}
 	return err
-}
-
-// contentMD5 returns the Content-MD5 of an upload. Buckets with Object Lock require it.
-func contentMD5(body objectstore.Body) *string {
-	sum := md5.New()
-	for _, piece := range body {
-		sum.Write(piece)
-	}
-	return new(base64.StdEncoding.EncodeToString(sum.Sum(nil)))
-}
-
-// bodyReader reads a Body until it is released. The transport may go on reading after it has
-// returned an early response, when the Body belongs to the caller again.
-type bodyReader struct {
-	mu   sync.Mutex
-	rest objectstore.Body // guarded by mu
-}
-
-func (b *bodyReader) Read(p []byte) (n int, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for len(b.rest) > 0 && n < len(p) {
-		copied := copy(p[n:], b.rest[0])
-		n = n + copied
-		b.rest[0] = b.rest[0][copied:]
-		if len(b.rest[0]) == 0 {
-			b.rest = b.rest[1:]
-		}
-	}
-	if len(b.rest) == 0 {
-		err = io.EOF
-	}
-	return n, err
-}
-
-func (b *bodyReader) release() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.rest = nil
 }
 
 // classify turns an error response into an error of the right class.

@@ -95,7 +95,7 @@ func (d *download) resume(p []byte) (n int, err error) {
 	in := d.store.getInput(d.key)
 	in.Range = rangeHeader(d.rest)
 	var replaced bool
-	err = d.store.do(d.ctx, request{method: http.MethodGet, key: d.key, untimed: true, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err = d.store.do(d.ctx, request{method: http.MethodGet, key: d.key, untimed: true, send: func(ctx context.Context, sign signOption) error {
 		_ = d.body.Close() // It has failed already.
 		out, err := d.store.api.GetObject(ctx, in, sign)
 		if err != nil {

@@ -152,20 +152,25 @@ func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, o ob
 	if body.Size() > s.config.PartSize {
 		return s.putInParts(ctx, key, body, o)
 	}
+	return s.putObject(ctx, key, inMemory(body), o)
+}
+
+// putObject writes an object with one request.
+func (s *Store) putObject(ctx context.Context, key string, c section, o objectstore.PutOptions) error {
 	in := s.newObject(key, o)
-	in.ContentLength = new(body.Size())
-	in.ContentMD5 = contentMD5(body)
+	in.ContentLength = &c.Length
 	if o.IfAbsent {
 		in.IfNoneMatch = new("*")
 	}
-	return s.do(ctx, request{method: http.MethodPut, key: key, body: body, send: func(ctx context.Context, content io.Reader, sign signOption) error {
-		in.Body = content
+	return s.sendContent(ctx, key, c, func(ctx context.Context, p payload, sign signOption) error {
+		in.Body = p.body
+		in.ContentMD5 = optional(p.digest)
 		out, err := s.api.PutObject(ctx, &in, sign, unsignedPayload)
-		if err == nil && !confirmsPut(out.ResultMetadata, *in.ContentMD5) {
-			return s.confirm(ctx, key, objectstore.Info{Size: body.Size(), Metadata: o.Metadata}, sign)
+		if err == nil && !confirmsPut(out.ResultMetadata, p.digest) {
+			return s.confirm(ctx, key, objectstore.Info{Size: c.Length, Metadata: o.Metadata}, sign)
 		}
 		return err
-	}})
+	})
 }
 
 // confirm looks for an object whose upload got a response that a proxy could have sent in the store's place.
@@ -200,7 +205,7 @@ func (s *Store) getInput(key string) *s3.GetObjectInput {
 func (s *Store) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 	in := s.getInput(key)
 	var data []byte
-	err := s.do(ctx, request{method: http.MethodGet, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: http.MethodGet, key: key, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.GetObject(ctx, in, sign)
 		if err != nil {
 			return err
@@ -225,7 +230,7 @@ func (s *Store) Get(ctx context.Context, key string, limit int64) ([]byte, error
 // Head implements objectstore.Store. A response to HEAD has no body, so a missing bucket is also ErrNotFound.
 func (s *Store) Head(ctx context.Context, key string) (objectstore.Info, error) {
 	var info objectstore.Info
-	err := s.do(ctx, request{method: http.MethodHead, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: http.MethodHead, key: key, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.HeadObject(ctx, s.headInput(key), sign)
 		if err == nil {
 			info = objectstore.Info{Size: aws.ToInt64(out.ContentLength), Metadata: out.Metadata}
@@ -237,7 +242,7 @@ func (s *Store) Head(ctx context.Context, key string) (objectstore.Info, error) 
 
 // Delete implements objectstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	err := s.do(ctx, request{method: http.MethodDelete, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: http.MethodDelete, key: key, send: func(ctx context.Context, sign signOption) error {
 		_, err := s.api.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.config.Bucket, Key: &key}, sign)
 		return err
 	}})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -38,7 +37,7 @@ func (s *Store) begin(ctx context.Context, key string, o objectstore.PutOptions)
 		SSECustomerAlgorithm: object.SSECustomerAlgorithm, SSECustomerKey: object.SSECustomerKey, SSECustomerKeyMD5: object.SSECustomerKeyMD5,
 	}
 	u := &s3Upload{s: s, key: key, ifAbsent: o.IfAbsent}
-	err := s.do(ctx, request{method: http.MethodPost, key: key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	err := s.do(ctx, request{method: http.MethodPost, key: key, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.CreateMultipartUpload(ctx, &in, sign)
 		if err != nil {
 			return err
@@ -56,27 +55,25 @@ func (s *Store) begin(ctx context.Context, key string, o objectstore.PutOptions)
 }
 
 func (u *s3Upload) Append(ctx context.Context, part objectstore.Body) error {
-	in, err := u.nextPart(part.Size(), contentMD5(part))
-	if err != nil {
-		return err
-	}
-	return u.s.do(ctx, request{method: http.MethodPut, key: u.key, body: part, send: func(ctx context.Context, content io.Reader, sign signOption) error {
-		in.Body = content
-		return u.sendPart(ctx, in, sign)
-	}})
+	return u.putPart(ctx, inMemory(part))
 }
 
-// nextPart returns the request for the next part, without its content.
-func (u *s3Upload) nextPart(size int64, digest *string) (*s3.UploadPartInput, error) {
+// putPart writes the next part.
+func (u *s3Upload) putPart(ctx context.Context, c section) error {
 	s := u.s
 	number := int32(len(u.parts) + 1)
 	if number > objectstore.MaxParts {
-		return nil, fmt.Errorf("%w: %q has more than %d parts", objectstore.ErrInvalid, u.key, objectstore.MaxParts)
+		return fmt.Errorf("%w: %q has more than %d parts", objectstore.ErrInvalid, u.key, objectstore.MaxParts)
 	}
-	return &s3.UploadPartInput{
-		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, PartNumber: &number, ContentLength: &size, ContentMD5: digest,
+	in := s3.UploadPartInput{
+		Bucket: &s.config.Bucket, Key: &u.key, UploadId: &u.id, PartNumber: &number, ContentLength: &c.Length,
 		SSECustomerAlgorithm: s.customerKey.algorithm, SSECustomerKey: s.customerKey.key, SSECustomerKeyMD5: s.customerKey.digest,
-	}, nil
+	}
+	return s.sendContent(ctx, u.key, c, func(ctx context.Context, p payload, sign signOption) error {
+		in.Body = p.body
+		in.ContentMD5 = optional(p.digest)
+		return u.sendPart(ctx, &in, sign)
+	})
 }
 
 func (u *s3Upload) sendPart(ctx context.Context, in *s3.UploadPartInput, sign signOption) error {
@@ -106,7 +103,7 @@ func (u *s3Upload) Complete(ctx context.Context) error {
 	if u.ifAbsent {
 		in.IfNoneMatch = new("*")
 	}
-	return s.do(ctx, request{method: http.MethodPost, key: u.key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	return s.do(ctx, request{method: http.MethodPost, key: u.key, send: func(ctx context.Context, sign signOption) error {
 		out, err := s.api.CompleteMultipartUpload(ctx, &in, sign)
 		if err == nil && out.ETag == nil && out.Key == nil {
 			return errUnconfirmed
@@ -117,7 +114,7 @@ func (u *s3Upload) Complete(ctx context.Context) error {
 
 func (u *s3Upload) Abort(ctx context.Context) error {
 	in := s3.AbortMultipartUploadInput{Bucket: &u.s.config.Bucket, Key: &u.key, UploadId: &u.id}
-	return u.s.do(ctx, request{method: http.MethodDelete, key: u.key, send: func(ctx context.Context, _ io.Reader, sign signOption) error {
+	return u.s.do(ctx, request{method: http.MethodDelete, key: u.key, send: func(ctx context.Context, sign signOption) error {
 		_, err := u.s.api.AbortMultipartUpload(ctx, &in, sign)
 		return err
 	}})

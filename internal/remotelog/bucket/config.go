@@ -63,7 +63,7 @@ func (c Config) String() string {
 // ParseConfig reads the rsm.config.* keys from the properties of a broker, and also
 // remote.log.storage.manager.class.name and remote.log.storage.manager.impl.prefix. It skips other keys.
 // It resolves references to the providers of rsm.config.config.providers, which read files and the
-// environment of the process. Each warning names a key that has no effect.
+// environment of the process. Each warning begins with a key that has no effect or puts records at risk.
 func ParseConfig(properties map[string]string) (c Config, warnings []string, err error) {
 	p := parser{prefix: cmp.Or(strings.TrimSpace(properties["remote.log.storage.manager.impl.prefix"]), "rsm.config."), unread: map[string]string{}}
 	for name, value := range properties {
@@ -199,11 +199,7 @@ func (p *parser) readS3(c *Config) {
 	}
 	stallMs := p.number("storage.s3.api.call.attempt.timeout", defaultStallTimeout.Milliseconds(), 1, math.MaxInt32)
 	c.s3.StallTimeout = time.Duration(stallMs) * time.Millisecond
-	for _, key := range [...]string{"storage.aws.checksum.check.enabled", "storage.s3.legacy.md5.plugin.enabled"} {
-		if p.boolean(key) == "true" {
-			c.s3.StreamMD5 = true
-		}
-	}
+	p.readChecksums(c)
 	if class := c.s3.StorageClass; class == "GLACIER" || class == "DEEP_ARCHIVE" {
 		p.refuse("storage.s3.storage.class", "names a class whose objects cannot be read at once")
 	}
@@ -212,6 +208,17 @@ func (p *parser) readS3(c *Config) {
 	}
 	if key := "storage.aws.certificate.check.enabled"; p.boolean(key) == "false" {
 		p.warn(key, "certificates are always verified; name a private authority in the environment variable SSL_CERT_FILE")
+	}
+}
+
+// readChecksums turns the digests of segments off only on request. The plug-in's default is off.
+func (p *parser) readChecksums(c *Config) {
+	const key = "storage.aws.checksum.check.enabled"
+	enabled := p.boolean(key)
+	legacy := p.boolean("storage.s3.legacy.md5.plugin.enabled")
+	if enabled == "false" && legacy != "true" {
+		c.s3.NoStreamMD5 = true
+		p.warnings = append(p.warnings, p.prefix+key+" is false, so the store accepts a segment that is damaged on its way, and the good local copy is deleted; remove the key")
 	}
 }
 

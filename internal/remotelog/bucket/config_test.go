@@ -42,12 +42,22 @@ func TestKeysReachTheClient(t *testing.T) {
 	}))
 	expected := objectstore.S3Config{Bucket: s3test.Bucket, Endpoint: "http://s3.test", Region: "eu-west-1", PathStyle: true,
 		AccessKey: s3test.AccessKey, SecretKey: s3test.SecretKey, SessionToken: "token", StorageClass: "STANDARD_IA",
-		PartSize: 6000000, Attempts: 3, IdleConnections: 64, StallTimeout: 2 * time.Second, StreamMD5: true}
+		PartSize: 6000000, Attempts: 3, IdleConnections: 64, StallTimeout: 2 * time.Second}
 	if !reflect.DeepEqual(got, expected) {
 		t.Errorf("the client gets %+v", got)
 	}
 	if _, err := Open(c, nil); err == nil {
 		t.Error("S3 opens without a client")
+	}
+}
+
+func TestSegmentsHaveDigestsUnlessTheKeyIsFalse(t *testing.T) {
+	const check, legacy = "storage.aws.checksum.check.enabled=", "storage.s3.legacy.md5.plugin.enabled="
+	for settings, off := range map[string]bool{"": false, check + "true": false, legacy + "false": false, check + "false": true, check + "false " + legacy + "true": false} {
+		c, warnings, err := ParseConfig(s3Properties(strings.Fields(settings)...))
+		if err != nil || c.s3.NoStreamMD5 != off || (len(warnings) > 0) != off {
+			t.Errorf("%q: off is %t, with %q and %v", settings, c.s3.NoStreamMD5, warnings, err)
+		}
 	}
 }
 

@@ -134,12 +134,19 @@ func (l *changingLog) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func TestUploadChecksTheBytesThatItSends(t *testing.T) {
+	t.Run("with digests", func(t *testing.T) { testUploadChecks(t, 2) })
+	t.Run("without", func(t *testing.T) { testUploadChecks(t, 1) })
+}
+
+// testUploadChecks uploads with one read of each byte, or with another for the digest.
+func testUploadChecks(t *testing.T, reads int64) {
 	log := &changingLog{data: slices.Concat(batchAt(991, 3<<20), batchAt(993, 3<<20), batchAt(995, 1000))}
 	s := vector{}.segment()
 	s.Size = int32(len(log.data))
 	server := s3test.Start(t)
 	config := server.Config()
 	config.PartSize = objectstore.MinPartSize
+	config.NoStreamMD5 = reads == 1
 	b := New(must(s3store.New(config)), Layout{})
 	defer b.Close()
 	var throttled int
@@ -150,7 +157,7 @@ func TestUploadChecksTheBytesThatItSends(t *testing.T) {
 		})
 	}
 	want(t, upload(), nil)
-	if log.read.Load() != int64(s.Size) || throttled != int(s.Size) {
+	if log.read.Load() != reads*int64(s.Size) || throttled != int(s.Size) {
 		t.Errorf("of %d bytes, %d were read and %d throttled", s.Size, log.read.Load(), throttled)
 	}
 	// The second part fails once, in the middle of a batch, and is then read again.
@@ -172,6 +179,54 @@ func TestUploadChecksTheBytesThatItSends(t *testing.T) {
 		if exists != (result == nil) || (exists && !bytes.Equal(object.Data, log.data)) || server.OpenUploads() > 0 {
 			t.Errorf("with damage at %d, the object has %d bytes and %d uploads are open", damaged, len(object.Data), server.OpenUploads())
 		}
+	}
+}
+
+// openDefault opens the server's bucket with a broker's default settings.
+func openDefault(t *testing.T, server *s3test.Server) *Bucket {
+	c, _, err := ParseConfig(s3Properties("storage.s3.endpoint.url=" + server.URL))
+	want(t, err, nil)
+	b := must(Open(c, func(c objectstore.S3Config) (objectstore.Archive, error) {
+		c.Backoff = 1
+		return s3store.Open(c)
+	}))
+	t.Cleanup(b.Close)
+	return b
+}
+
+func TestSegmentThatIsDamagedOnItsWayIsUploadedAgain(t *testing.T) {
+	ctx := t.Context()
+	log := slices.Concat(batchAt(991, 10), batchAt(1000, 100_000))
+	s := vector{}.segment()
+	s.Size = int32(len(log))
+	u := remotelog.Upload{Log: bytes.NewReader(log), Indexes: remotelog.Indexes{Time: []byte("times")}}
+	for i, suffix := range []Suffix{LogSuffix, IndexesSuffix, ManifestSuffix} {
+		server := s3test.Start(t)
+		damage := &s3test.Damage{First: i + 1, Last: i + 1}
+		server.Intercept(damage.Intercept)
+		b := openDefault(t, server)
+		want(t, b.Upload(ctx, s, u, nil), nil)
+		m := must(b.Manifest(ctx, s))
+		stored := make([]byte, len(log))
+		want(t, b.ReadLog(ctx, m, stored, 0), nil)
+		if valid := validLog(stored, s.Start, s.Last); !valid || string(must(b.ReadIndex(ctx, m, TimeIndex))) != "times" || damage.Uploads() != 4 {
+			t.Errorf("with damage in %s: valid is %t after %d uploads", suffix, valid, damage.Uploads())
+		}
+	}
+}
+
+// The read that sends is not checked, so its digest must be that of the read that was.
+func TestSegmentThatChangesAfterItsCheckIsNotStored(t *testing.T) {
+	log := &changingLog{data: batchAt(991, 100_000)}
+	s := vector{}.segment()
+	s.Size = int32(len(log.data))
+	server := s3test.Start(t)
+	err := openDefault(t, server).Upload(t.Context(), s, remotelog.Upload{Log: log}, func(context.Context, int) error {
+		log.damaged.Store(1000)
+		return nil
+	})
+	if !errors.Is(err, ErrBadSegment) || len(server.Objects()) > 0 {
+		t.Errorf("%v, and the store has %d objects", err, len(server.Objects()))
 	}
 }
 

@@ -17,16 +17,15 @@ const markInterval = 1 << 20
 // checkedLog checks the bytes of a log as they are read. A read that reveals damage returns no bytes,
 // and the last read reveals all that remains, so a store never receives a whole damaged log.
 type checkedLog struct {
-	log      io.ReaderAt
-	throttle func(n int) error
-	scan     scan
+	log  io.ReaderAt
+	scan scan
 	// marks are earlier states, in ascending order. The store goes back when it repeats a part.
 	marks []scan
 }
 
-func newCheckedLog(log io.ReaderAt, s remotelog.Segment, throttle func(n int) error) *checkedLog {
+func newCheckedLog(log io.ReaderAt, s remotelog.Segment) *checkedLog {
 	start := scan{size: int64(s.Size), next: s.Start, last: s.Last}
-	return &checkedLog{log: log, throttle: throttle, scan: start, marks: []scan{start}}
+	return &checkedLog{log: log, scan: start, marks: []scan{start}}
 }
 
 // complete reports whether the whole log was read and is valid.
@@ -35,9 +34,6 @@ func (c *checkedLog) complete() bool { return c.scan.position == c.scan.size }
 func (c *checkedLog) ReadAt(p []byte, offset int64) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
-	}
-	if err := c.throttle(len(p)); err != nil {
-		return 0, err
 	}
 	if offset < c.scan.position {
 		c.rewind(offset)
@@ -64,19 +60,30 @@ func (c *checkedLog) rewind(offset int64) {
 // readNext fills p at the position of the scan, which advances only if the bytes are valid.
 func (c *checkedLog) readNext(p []byte) error {
 	s := c.scan
-	n, err := c.log.ReadAt(p, s.position)
-	if n < len(p) && (err == nil || err == io.EOF) {
-		return fmt.Errorf("%w: it ends after %d of %d bytes", ErrBadSegment, s.position+int64(n), s.size)
-	}
-	if n < len(p) {
-		return fmt.Errorf("read the local segment at %d: %w", s.position, err)
+	if err := c.readUnchecked(p, s.position); err != nil {
+		return err
 	}
 	if err := s.feed(p); err != nil {
 		return fmt.Errorf("%w: the batch at position %d: %w", ErrBadSegment, s.batchStart, err)
 	}
 	c.scan = s
 	if s.position >= c.marks[len(c.marks)-1].position+markInterval {
-		c.marks = append(c.marks, s)
+		c.mark()
+	}
+	return nil
+}
+
+// mark saves the state of the scan.
+func (c *checkedLog) mark() { c.marks = append(c.marks, c.scan) }
+
+// readUnchecked fills p, and leaves the scan as it is.
+func (c *checkedLog) readUnchecked(p []byte, offset int64) error {
+	n, err := c.log.ReadAt(p, offset)
+	if n < len(p) && (err == nil || err == io.EOF) {
+		return fmt.Errorf("%w: it ends after %d of %d bytes", ErrBadSegment, offset+int64(n), c.scan.size)
+	}
+	if n < len(p) {
+		return fmt.Errorf("read the local segment at %d: %w", offset, err)
 	}
 	return nil
 }

@@ -5,10 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"testing"
 
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/s3store"
+	"barnabas/internal/objectstore/s3test"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/remotelog"
@@ -61,7 +66,7 @@ func TestMinIOStoresCopiesAndDeletesSegments(t *testing.T) {
 	check(t, minio.CreateBucket("second"))
 	first, store := openSegments(t, minio, nil)
 	second, _ := openSegments(t, minio, map[string]string{
-		"rsm.config.storage.s3.bucket.name": "second", "rsm.config.storage.aws.checksum.check.enabled": "true"})
+		"rsm.config.storage.s3.bucket.name": "second", "rsm.config.storage.aws.checksum.check.enabled": "false"})
 	check(t, first.Check(ctx))
 	for _, size := range []int{1 << 20, objectstore.MinPartSize + 1000} {
 		s, log := segmentOf(t, size)
@@ -106,6 +111,33 @@ func TestMinIOStoresCopiesAndDeletesSegments(t *testing.T) {
 		b, _ := openSegments(t, minio, map[string]string{"rsm.config.storage." + key: "something-else"})
 		wantClass(t, b.Check(ctx), class)
 		wantClass(t, b.Upload(ctx, s, remotelog.Upload{Log: bytes.NewReader(log)}, nil), class)
+	}
+}
+
+func TestMinIORefusesASegmentThatIsDamagedOnItsWay(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	minio := startMinIO(t)
+	target, err := url.Parse(minio.URL)
+	check(t, err)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.Transport = &http.Transport{DisableKeepAlives: true}
+	// The last request of the log is damaged.
+	for requests, size := range map[int]int{1: 1 << 20, 2: objectstore.MinPartSize + 1000} {
+		damage := &s3test.Damage{First: requests, Last: requests}
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { damage.Intercept(w, r, forward.ServeHTTP) }))
+		t.Cleanup(proxy.Close)
+		b, _ := openSegments(t, minio, map[string]string{"rsm.config.storage.s3.endpoint.url": proxy.URL})
+		s, log := segmentOf(t, size)
+		check(t, b.Upload(ctx, s, remotelog.Upload{Log: bytes.NewReader(log)}, nil))
+		m, err := b.Manifest(ctx, s)
+		check(t, err)
+		stored := make([]byte, len(log))
+		check(t, b.ReadLog(ctx, m, stored, 0))
+		// The indexes, the manifest and the repeat are three more.
+		if err := record.Verify(stored); err != nil || damage.Uploads() != requests+3 {
+			t.Errorf("a segment of %d bytes after %d uploads: %v", size, damage.Uploads(), err)
+		}
 	}
 }
 
