@@ -357,6 +357,16 @@ var topicSequences = []sequence{
 			}
 		}
 	}},
+	{"partitions/offsets-topic", func(s *Session) {
+		c := s.Conn("a")
+		create := metadata(12, "__consumer_offsets")
+		create.AllowAutoTopicCreation = true
+		c.Ask(create)
+		c.awaitLeader("__consumer_offsets", 50)
+		r := createPartitions(3, "__consumer_offsets", 60)
+		r.ValidateOnly = true // other sequences use the topic
+		c.Send(r)
+	}},
 	{"partitions/unknown-and-invalid", func(s *Session) {
 		c := s.Conn("a")
 		for _, version := range []int16{0, 3} {

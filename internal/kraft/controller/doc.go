@@ -51,6 +51,7 @@
 //     is tiered, no broker of release 0.1 or 0.2 registers or gets a replica of it.
 //  10. While a topic is tiered, __remote_log_metadata is not deleted, gets no partitions, and
 //     gets no setting that drops records. It also gets no partitions while a broker serves tiering.
+//  11. A coordinator's topic grows only to the number of partitions that is set for it on this node.
 //
 // Files:
 //
@@ -75,6 +76,7 @@
 //	partitions.go     changes of partitions when a broker comes or goes
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
 //	topics_*.go       create, restore, delete, more partitions; assignments.go: replicas of new ones
+//	topics_keyed.go   the topics whose number of partitions must not change
 //	group_features.go which brokers serve share groups and streams groups
 //	tiered_brokers.go which brokers may host tiered topics
 //	tiered_metadata.go the protection of __remote_log_metadata

@@ -111,7 +111,7 @@ func (a *active) growTopic(t *kmsg.CreatePartitionsRequestTopic) ([]metarec.Mess
 	case int(t.Count) < topic.Len():
 		return nil, refuse(kafka.ErrInvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Topic, topic.Len(), t.Count)
 	}
-	if refused := a.checkMetadataGrowth(t.Topic); refused != nil {
+	if refused := a.checkKeyedGrowth(t.Topic, int(t.Count)); refused != nil {
 		return nil, refused
 	}
 	additional := int(t.Count) - topic.Len()
