@@ -298,7 +298,25 @@ func (t topicsTool) alter() error {
 			changes[i].Assignments = all[min(len(all), len(current[name].Partitions)):]
 		}
 	}
-	return t.admin.IncreasePartitions(t.ctx, changes...)
+	err = t.admin.IncreasePartitions(t.ctx, changes...)
+	t.reportPartialGrowth(changes, err)
+	return err
+}
+
+// reportPartialGrowth prints the result for each of several topics if any has failed. The tool's
+// error names only the first failure, and the other topics have grown in spite of it.
+func (t topicsTool) reportPartialGrowth(changes []client.NewPartitions, err error) {
+	failed, whole := tool.ResourceErrors(err, "topic ")
+	if len(changes) < 2 || len(failed) == 0 || whole != nil {
+		return
+	}
+	for _, c := range changes {
+		if cause := failed[c.Topic]; cause != nil {
+			t.o.Errorf("Topic %s failed: %s\n", c.Topic, tool.Message(cause))
+		} else {
+			t.o.Errorf("Topic %s now has %d partitions.\n", c.Topic, c.Total)
+		}
+	}
 }
 
 func (t topicsTool) delete() error {
