@@ -7,6 +7,7 @@
 // (class DumpLogSegments), with these differences:
 //
 //   - an error is one line in our words, where Apache prints a Java exception;
+//   - --files also takes patterns, such as 'orders-0/*.log';
 //   - --help exits with 0 and prints to standard output, as all our tools do;
 //   - a missing .index beside a .timeindex counts as empty; Apache makes an empty
 //     file there and fails;

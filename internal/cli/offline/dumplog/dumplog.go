@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -102,11 +103,17 @@ func (d *dump) configure(set *options.Set) error {
 	return err
 }
 
-func (d *dump) run(files []string) error {
-	for _, file := range expandCutFiles(files) {
-		d.printf("Dumping %s\n", file)
-		if err := d.file(file); err != nil {
+func (d *dump) run(names []string) error {
+	for _, name := range names {
+		files, err := expandPattern(name)
+		if err != nil {
 			return err
+		}
+		for _, file := range files {
+			d.printf("Dumping %s\n", file)
+			if err := d.file(file); err != nil {
+				return err
+			}
 		}
 	}
 	return d.complain()
@@ -115,17 +122,17 @@ func (d *dump) run(files []string) error {
 // cutSuffix ends the names of the files with batches that a broker has removed from a log.
 const cutSuffix = ".cut"
 
-// expandCutFiles replaces each pattern for such files by its matches, if it has any. Other names
-// are literal, as in Apache Kafka's tool.
-func expandCutFiles(names []string) (files []string) {
-	for _, name := range names {
-		matches, err := filepath.Glob(name)
-		if filepath.Ext(name) != cutSuffix || err != nil || len(matches) == 0 {
-			matches = []string{name}
-		}
-		files = append(files, matches...)
+// expandPattern returns the files that a name stands for. A name that exists is literal, as in
+// Apache Kafka's tool.
+func expandPattern(name string) ([]string, error) {
+	if _, err := os.Lstat(name); err == nil || !strings.ContainsAny(name, "*?[") {
+		return []string{name}, nil
 	}
-	return files
+	matches, err := filepath.Glob(name)
+	if err != nil || len(matches) == 0 {
+		return nil, fmt.Errorf("no file matches %s", name)
+	}
+	return matches, nil
 }
 
 func (d *dump) file(file string) error {

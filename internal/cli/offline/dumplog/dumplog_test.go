@@ -3,6 +3,7 @@ package dumplog
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -114,6 +115,35 @@ func TestCommandLine(t *testing.T) {
 		exit := Run(t.Context(), strings.Fields(c.args), &stdout, &stderr, nobody)
 		if exit != c.exit || !strings.HasPrefix(stdout.String(), c.out) || !strings.HasPrefix(stderr.String(), c.err) || c.out == "" && stdout.Len() > 0 || c.err == "" && stderr.Len() > 0 {
 			t.Errorf("%s: exit %d\nstdout %.200s\nstderr %.200s", c.args, exit, stdout.String(), stderr.String())
+		}
+	}
+}
+
+func TestFilesMayBePatterns(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const first, second = "/00000000000000000000.log", "/00000000000000000007.log"
+	for _, name := range []string{"a-0" + first, "a-0" + second, "[a]-0" + first} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for files, want := range map[string]string{
+		"a-0/*.log":      "a-0" + first + " a-0" + second + " exit 0",
+		"[a]-0" + first:  "[a]-0" + first + " exit 0",
+		"[a]-0" + second: "a-0" + second + " exit 0",
+		"b-0/*.log":      "barnabas dump-log: no file matches b-0/*.log\nexit 1",
+	} {
+		var stdout, stderr bytes.Buffer
+		exit := Run(t.Context(), []string{"--files", files}, &stdout, &stderr, nobody)
+		got := ""
+		for line := range strings.SplitSeq(stdout.String(), "\n") {
+			if name, ok := strings.CutPrefix(line, "Dumping "); ok {
+				got += name + " "
+			}
+		}
+		got += fmt.Sprintf("%sexit %d", &stderr, exit)
+		if got != want {
+			t.Errorf("%s: got %q, want %q", files, got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func Options() *options.Set {
 	return options.New(
 		options.Option{Name: "cluster-metadata-decoder", Help: "Decode records as those of the metadata log."},
 		options.Option{Name: "deep-iteration", Help: "Print each record, not only each batch. Implied by --print-data-log."},
-		options.Option{Name: "files", Argument: options.Required, Value: "String: file1, file2, ...", Help: "REQUIRED: The files to print, separated by commas: segments, indexes, snapshots, and .cut files or patterns for them."},
+		options.Option{Name: "files", Argument: options.Required, Value: "String: file1, file2, ...", Help: "REQUIRED: The files to print, separated by commas: segments, indexes, snapshots and .cut files, or quoted patterns for them."},
 		options.Option{Name: "index-sanity-check", Help: "Check an index as a broker does at startup to decide whether to rebuild it; do not print it."},
 		options.Option{Name: "key-decoder-class", Argument: options.Optional, Value: "String", Default: stringDecoder, Help: "The decoder for keys: StringDecoder, IntegerDecoder or LongDecoder, with or without the Java package name."},
 		options.Option{Name: "max-bytes", Argument: options.Required, Value: "Integer: size", Default: "2147483647", Help: "The maximum number of bytes to read from each segment."},
