@@ -121,7 +121,7 @@ func (e *exam) compareQuorums(ctx context.Context, routes map[string]kmsg.Reques
 	e.add(Critical, fmt.Sprintf("The nodes form %d separate metadata quorums with one cluster id, so clients see different clusters. "+
 		"The remaining checks are skipped, because they would see only one.", len(groups)),
 		"This follows recover-quorum --execute on two nodes, or the formatting of a lost voter as a new cluster. Force no leader election. "+
-			"Keep the quorum that has your topics; barnabas topics --list with each address shows them. Stop every node of the other, "+
+			"Keep the quorum that has your topics; barnabas topics --bootstrap-server HOST:PORT --list with each address shows them. Stop every node of the other, "+
 			"and follow \"Two quorums with one cluster id\" in docs/operate/recover-quorum.md. Moving __cluster_metadata-0 is not enough where both have the same topic. "+
 			"If one is an intended copy, block all traffic between the two instead.",
 		examples...)

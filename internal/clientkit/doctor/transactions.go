@@ -72,12 +72,14 @@ func (e *exam) checkTransactions(ctx context.Context) {
 	}
 	slices.Sort(hanging)
 	slices.Sort(recent)
-	e.addList(Critical, hanging, "Hanging transactions, which block read_committed consumers and compaction",
-		"Confirm with barnabas transactions find-hanging, and end each with barnabas transactions abort and these options.")
+	const (
+		confirm = "Confirm with barnabas transactions --bootstrap-server HOST:PORT find-hanging --topic TOPIC"
+		abort   = "Then end each with barnabas transactions --bootstrap-server HOST:PORT abort and these options."
+	)
+	e.addList(Critical, hanging, "Hanging transactions, which block read_committed consumers and compaction", confirm+". "+abort)
 	if len(recent) > 0 && e.mayDescribeAnyTransaction(ctx) {
 		e.addList(Warning, recent, "Recent transactions that no coordinator knows, which block read_committed consumers",
-			"Confirm with barnabas transactions find-hanging --max-transaction-timeout 0, as a principal with Describe on all transactional ids. "+
-				"Then end each with barnabas transactions abort and these options.")
+			confirm+" --max-transaction-timeout 0, as a principal with Describe on all transactional ids. "+abort)
 	}
 }
 
