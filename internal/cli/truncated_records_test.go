@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -66,12 +65,11 @@ func (d *truncationDrill) loseRecords(cl *kgo.Client, lost []*kgo.Record) {
 	d.await(`Leader: 2\s.*Isr: \d,\d`, describe)
 }
 
-// The test runs the commands of docs/operate/truncated-records.md.
-func TestManualRestoresTruncatedRecords(t *testing.T) {
+// The steps of docs/operate/truncated-records.md run in test/manual.
+func TestTruncatedRecordsAreRestoredUnchanged(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	dir := t.TempDir()
-	safe := t.TempDir()
 	// Five voters keep a majority while both replicas are down.
 	cluster := kafkatest.StartCluster(t, 5, kafkatest.Dir(dir), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
 		kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("broker.heartbeat.interval.ms", "200"))
@@ -87,16 +85,12 @@ func TestManualRestoresTruncatedRecords(t *testing.T) {
 	d.loseRecords(cl, lost)
 	d.await(`Node 1: Bytes of committed records that were truncated(?s:.*)topic="orders"`, "doctor")
 
-	page, err := os.ReadFile("../../docs/operate/truncated-records.md")
-	d.must(err)
-	local := strings.NewReplacer("/var/lib/barnabas", filepath.Join(dir, "node-1"), "/srv/rescue", safe, "localhost:9092", cluster.Node(3).Addr(), "\\\n", "")
-	var printed strings.Builder
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		printed.WriteString(d.runManualCommand(strings.Fields(local.Replace(block[1]))))
-	}
+	files := filepath.Join(dir, "node-1", "orders-0.*.committed.cut")
+	printed := d.succeed("dump-log", "--print-data-log", "--files", files)
+	printed += d.succeed("restore-records", "--bootstrap-server", cluster.Node(3).Addr(), "--topic", "orders", "--partition", "0", "--files", files)
 	for _, want := range []string{"key: tombstone", "Produced 2 records to orders-0."} {
-		if !strings.Contains(printed.String(), want) {
-			t.Errorf("the commands did not print %q:\n%s", want, &printed)
+		if !strings.Contains(printed, want) {
+			t.Errorf("the commands did not print %q:\n%s", want, printed)
 		}
 	}
 	cl.AddConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(1)}})
@@ -113,31 +107,13 @@ func TestManualRestoresTruncatedRecords(t *testing.T) {
 			t.Errorf("restored %s, want %s", show(r), show(lost[i]))
 		}
 	}
-	if left, err := filepath.Glob(filepath.Join(dir, "node-1", "*.cut")); err != nil || len(left) > 0 {
-		t.Errorf("left in the log directory: %v, %v", left, err)
-	}
 }
 
-// runManualCommand runs mv or barnabas, and expands patterns that are not quoted as a shell does.
-func (d *truncationDrill) runManualCommand(words []string) (output string) {
-	var args []string
-	for _, word := range words[1:] {
-		matches, err := filepath.Glob(word)
-		d.must(err)
-		if len(matches) == 0 {
-			matches = []string{strings.Trim(word, "'")}
-		}
-		args = append(args, matches...)
-	}
-	if words[0] == "mv" {
-		for _, file := range args[:len(args)-1] {
-			d.must(os.Rename(file, filepath.Join(args[len(args)-1], filepath.Base(file))))
-		}
-		return ""
-	}
+// succeed runs a command that must exit with 0.
+func (d *truncationDrill) succeed(args ...string) string {
 	output, exit := d.run(args...)
 	if exit != 0 {
-		d.t.Fatalf("%v: exit code %d:\n%s", words, exit, output)
+		d.t.Fatalf("%v: exit code %d:\n%s", args, exit, output)
 	}
 	return output
 }
