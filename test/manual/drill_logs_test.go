@@ -19,7 +19,8 @@ func (d *drill) loseTail(c *kit.Cluster) {
 
 func restoreTruncatedRecords(d *drill) {
 	c := d.cluster(kit.ClusterOptions{Controllers: 1, Brokers: 2})
-	ahead, behind := c.Node(2), c.Node(3)
+	ahead := c.Node(2)
+	behind := c.Node(3)
 	d.loseTail(c)
 	d.start(behind)
 
@@ -45,9 +46,11 @@ func putStrayBack(d *drill) {
 	spare := filepath.Join(d.dir, "spare")
 	c := d.cluster(kit.ClusterOptions{Controllers: 1, Brokers: 2, NodeProperties: map[int32][]string{2: {
 		"metadata.log.dir=" + filepath.Join(d.dir, "metadata"), "log.dirs=" + filepath.Join(d.dir, "node-2", "data") + "," + spare}}})
-	holder, other := c.Node(2), c.Node(3)
+	holder := c.Node(2)
+	other := c.Node(3)
 	d.loseTail(c)
-	absent, present := spare, holder.DataDir()
+	absent := spare
+	present := holder.DataDir()
 	if _, err := os.Stat(filepath.Join(present, "orders-0")); err == nil {
 		absent, present = present, absent
 	}
@@ -94,7 +97,8 @@ func putStrayBack(d *drill) {
 // On the last leader, partition 1 of two topics is restored under the name of partition 0.
 func resolveConflictingLogs(d *drill) {
 	c := d.cluster(kit.ClusterOptions{Controllers: 1, Brokers: 2})
-	wrong, right := c.Node(2), c.Node(3)
+	wrong := c.Node(2)
+	right := c.Node(3)
 	for _, topic := range []string{"orders", "clicks"} {
 		d.create(wrong, topic, "2:3,2:3")
 		d.produce(wrong, topic, "right-1", "right-2")

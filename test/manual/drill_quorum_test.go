@@ -50,7 +50,8 @@ func (d *drill) awaitVoters(on *kit.Node, ids ...int32) {
 // The survivor's metadata lacks __transaction_state, so a transaction loses its coordinator.
 func recoverLostMajority(d *drill) {
 	c := d.cluster(kit.ClusterOptions{Combined: 3})
-	survivor, lost := c.Node(1), c.Nodes[1:]
+	survivor := c.Node(1)
+	lost := c.Nodes[1:]
 	d.create(survivor, "orders", "2:3:1")
 	d.produce(survivor, "orders", "before")
 	outdate := d.freezeMetadata(survivor)
@@ -95,7 +96,8 @@ func recoverLostMajority(d *drill) {
 // Both nodes are recovered, and each takes another record at the same offset and leader epoch.
 func rejoinSecondQuorum(d *drill) {
 	c := d.cluster(kit.ClusterOptions{Combined: 2})
-	kept, rejoins := c.Node(1), c.Node(2)
+	kept := c.Node(1)
+	rejoins := c.Node(2)
 	d.create(kept, "orders", "1:2")
 	d.create(kept, "solo", "2")
 	d.produce(kept, "orders", "shared")
@@ -147,7 +149,8 @@ func rejoinSecondQuorum(d *drill) {
 // The controller is recovered although the broker has later metadata.
 func redoRecovery(d *drill) {
 	c := d.cluster(kit.ClusterOptions{Combined: 1, Brokers: 1})
-	controller, ahead := c.Node(1), c.Node(2)
+	controller := c.Node(1)
+	ahead := c.Node(2)
 	d.create(controller, "early", "1")
 	outdate := d.freezeMetadata(controller)
 	d.create(ahead, "late", "2")
