@@ -56,7 +56,8 @@ func TestOnlyOneTableNamesTheCommitsOfReleases(t *testing.T) {
 	}
 	check := func(place, text string) {
 		for _, r := range releases {
-			number, commit := r[1], r[2]
+			number := r[1]
+			commit := r[2]
 			if strings.Count(text, commit) > strings.Count(text, `"`+commit+`"`) {
 				t.Errorf("%s: write %s instead of the commit %s", place, number, commit)
 			}
