@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"bytes"
 	"crypto/sha256"
 	_ "embed"
 	"fmt"
@@ -37,38 +38,30 @@ type Apache struct {
 func InstallApache() (*Apache, error) { return installApache(ApacheVersion, pomXML) }
 
 func installApache(version string, pom []byte) (*Apache, error) {
-	cache, err := os.UserCacheDir()
+	name := fmt.Sprintf("apache-kafka-%s-%.4x", version, sha256.Sum256(pom))
+	home, err := cached(name, func(dir string) error {
+		if err := os.WriteFile(filepath.Join(dir, "pom.xml"), pom, 0o644); err != nil {
+			return err
+		}
+		return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"})
+	})
 	if err != nil {
 		return nil, err
 	}
-	folder := fmt.Sprintf("apache-kafka-%s-%.4x", version, sha256.Sum256(pom))
-	a := &Apache{home: filepath.Join(cache, "barnabas-test", folder), Version: version, Heap: "512m"}
-	mark := filepath.Join(a.home, "complete")
-	if _, err := os.Stat(mark); err == nil {
-		return a, a.writeLogConfig()
-	}
-	if err := os.MkdirAll(a.home, 0o755); err != nil {
-		return nil, err
-	}
-	if err := os.WriteFile(filepath.Join(a.home, "pom.xml"), pom, 0o644); err != nil {
-		return nil, err
-	}
-	cmd := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs")
-	cmd.Dir = a.home
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("fetch Apache Kafka %s with mvn: %w\n%s", version, err, out)
-	}
-	if err := a.writeLogConfig(); err != nil {
-		return nil, err
-	}
-	return a, os.WriteFile(mark, nil, 0o644)
+	a := &Apache{home: home, Version: version, Heap: "512m"}
+	return a, exclusively(name, func(string) error { return a.writeLogConfig() })
 }
 
+// writeLogConfig leaves a current file alone, because another test's JVM may be reading it.
 func (a *Apache) writeLogConfig() error {
+	file, config := filepath.Join(a.home, "log4j2.yaml"), log4jYAML
 	if a.Before(4, 0) {
-		return os.WriteFile(filepath.Join(a.home, "log4j.properties"), []byte(log4jProperties), 0o644)
+		file, config = filepath.Join(a.home, "log4j.properties"), []byte(log4jProperties)
 	}
-	return os.WriteFile(filepath.Join(a.home, "log4j2.yaml"), log4jYAML, 0o644)
+	if old, err := os.ReadFile(file); err == nil && bytes.Equal(old, config) {
+		return nil
+	}
+	return os.WriteFile(file, config, 0o644)
 }
 
 // ClassPath is what a Java program needs to use Kafka's clients and tools.

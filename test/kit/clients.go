@@ -1,8 +1,6 @@
 package kit
 
 import (
-	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 )
@@ -59,10 +57,8 @@ func installed(packages []string, install func(dir string) error, result string)
 
 func commands(dir string, lines ...[]string) error {
 	for _, l := range lines {
-		cmd := exec.Command(l[0], l[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", strings.Join(l, " "), err, out)
+		if err := runInstaller(dir, l); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -47,6 +48,22 @@ func cached(name string, fill func(dir string) error) (filled string, err error)
 		return os.WriteFile(mark, nil, 0o644)
 	})
 	return filled, err
+}
+
+// runInstaller runs a command line in dir. Maven runs in one process at a time, because it does not lock its local repository.
+func runInstaller(dir string, line []string) error {
+	run := func(string) error {
+		cmd := exec.Command(line[0], line[1:]...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", strings.Join(line, " "), err, out)
+		}
+		return nil
+	}
+	if line[0] == "mvn" {
+		return exclusively("maven", run)
+	}
+	return run("")
 }
 
 // withApt runs one user of apt at a time, because apt-get update fails instead of waiting for another.

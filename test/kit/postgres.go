@@ -13,7 +13,7 @@ const postgresBin = "/usr/lib/postgresql/15/bin/"
 // StartPostgres starts Debian's PostgreSQL 15 with wal_level=logical and SCRAM passwords, and with
 // further settings ("name=value"). The server ends with the test; if t is nil, the caller calls Close.
 func StartPostgres(t Test, settings ...string) (*Database, error) {
-	if err := installDebian([]string{postgresBin + "postgres", postgresBin + "psql"}, "postgresql-15"); err != nil {
+	if err := installPostgres(); err != nil {
 		return nil, err
 	}
 	d := &Database{Kind: "postgresql", Settings: settings}
@@ -24,6 +24,10 @@ func StartPostgres(t Test, settings ...string) (*Database, error) {
 			"--fsync=off", "--shared_buffers=32MB", "--dynamic_shared_memory_type=mmap", "--timezone=UTC", "--jit=off")
 	}
 	return startDatabase(t, d, "postgresql-15-data-1", initializePostgres)
+}
+
+func installPostgres() error {
+	return installDebian([]string{postgresBin + "postgres", postgresBin + "psql"}, "postgresql-15")
 }
 
 func initializePostgres(dir string) error {
