@@ -1,7 +1,8 @@
 // Package dev holds the tools for working on this tree. No program of the product links them.
 //
-//	arch     the import rules, and tests of the tree and the manual
-//	gen      generators of record types and reference pages
-//	lint     the check of dense statements, and the linters' baseline
-//	mutants  the mutation tests of Connect, Streams, the registry and security
+//	arch       the import rules, and tests of the tree and the manual
+//	gen        generators of record types and reference pages
+//	lint       the check of dense statements, and the linters' baseline
+//	mutants    the mutation tests of Connect, Streams, the registry and security
+//	testtimes  records how long each package and test takes
 package dev
