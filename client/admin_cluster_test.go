@@ -131,6 +131,7 @@ func TestConfigsInBulkSucceedOrFailAlone(t *testing.T) {
 }
 
 func TestListOffsetsStopsAtAnOpenTransaction(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	admin := newAdmin(t, node)

@@ -66,6 +66,7 @@ func TestConfigsAreChanged(t *testing.T) {
 }
 
 func TestGroupsAndTheirOffsets(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	admin, ctx := newAdmin(t, node), testContext(t)
@@ -153,6 +154,7 @@ func TestTheClusterIsDescribed(t *testing.T) {
 
 // TestAdminWaitsForABroker for default.api.timeout.ms.
 func TestAdminWaitsForABroker(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)

@@ -124,6 +124,7 @@ func TestAssignAndPauseKeepFetchedRecords(t *testing.T) {
 
 // TestRandomAssignSeekAndPause compares each record with a model of the positions.
 func TestRandomAssignSeekAndPause(t *testing.T) {
+	t.Parallel()
 	const partitions, length = 4, 40
 	node := kafkatest.Start(t, kafkatest.Topic("a", partitions))
 	for p := range int32(partitions) {
@@ -190,6 +191,7 @@ func TestAParkedFetchDoesNotDelaySeekOrAssign(t *testing.T) {
 
 // An interrupted fetch closes its connection, and the next fetch can fail with it.
 func TestPartitionsOfAFailedFetchAreRetriedTogether(t *testing.T) {
+	t.Parallel()
 	const partitions = 32
 	node := kafkatest.Start(t, kafkatest.Topic("a", partitions))
 	writeTo(t, with(node), a0, "0")
@@ -220,6 +222,7 @@ func TestPartitionsOfAFailedFetchAreRetriedTogether(t *testing.T) {
 }
 
 func TestLagAndProgressWithoutRecords(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 	c := openConsumer(t, with(node, "isolation.level", "read_committed", "fetch.max.wait.ms", "600000", "max.poll.records", "1"), client.ReportProgress())
 	noFailure(t, c.Assign(a0, a1))
@@ -279,6 +282,7 @@ func TestAFailingPartitionDoesNotStopOthers(t *testing.T) {
 }
 
 func TestAMissingTopicDoesNotStopOthers(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	c := openConsumer(t, with(node, "group.id", "g", "allow.auto.create.topics", "false", "retry.backoff.ms", "10"))
@@ -302,6 +306,7 @@ func TestAMissingTopicDoesNotStopOthers(t *testing.T) {
 // TestAPendingFirstCommitIsWaitedFor: reading from auto.offset.reset instead would process
 // the records of the transaction twice.
 func TestAPendingFirstCommitIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 	writeTo(t, with(node), a0, "0", "1", "2")
 	writeTo(t, with(node), a1, "other")
@@ -342,6 +347,7 @@ func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
 
 // TestOldRequestVersions reads and commits as with a broker that has no topic ids.
 func TestOldRequestVersions(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	for _, value := range []string{"0", "1"} {
@@ -356,6 +362,7 @@ func TestOldRequestVersions(t *testing.T) {
 // TestCloseRacesWithPoll: whenever Close comes, Poll ends with ErrClosed, and Close commits
 // exactly the records that Poll has returned.
 func TestCloseRacesWithPoll(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, make([]string, 200)...)
 	random := rand.New(rand.NewPCG(3, 4))
@@ -393,6 +400,7 @@ func TestCloseRacesWithPoll(t *testing.T) {
 }
 
 func TestADamagedBatchIsNeverSkipped(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	node := kafkatest.Start(t, kafkatest.Dir(dir), kafkatest.Topic("a", 1))
 	for _, value := range []string{"first", "second", "third"} {

@@ -99,6 +99,7 @@ func TestABrokerThatIsAwayIsNoError(t *testing.T) {
 // TestMarkersAloneHoldUpNoRebalance: a Poll that finds nothing but the ends of transactions
 // goes on waiting, and lets partitions go meanwhile.
 func TestMarkersAloneHoldUpNoRebalance(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 	properties := with(node, "group.id", "g", "isolation.level", "read_committed", "auto.offset.reset", "earliest", "heartbeat.interval.ms", "50")
 	first, second := newConsumer(t, properties), newConsumer(t, properties)
@@ -237,6 +238,7 @@ func hangsUp(t *testing.T) string {
 
 // TestABrokerThatHangsUpIsTriedAgain, as one that stops: it may be another by then.
 func TestABrokerThatHangsUpIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	address := hangsUp(t)
 	producer := newProducer(t, client.Properties{"bootstrap.servers": address, "transactional.id": "t", "max.block.ms": "300"})
 	errorIs(t, producer.InitTransactions(testContext(t)), isTimeout, "a timeout")

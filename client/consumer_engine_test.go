@@ -31,6 +31,7 @@ func engineConsumer(t *testing.T, node *kafkatest.Node, group string, pairs ...s
 }
 
 func TestEngineActsOnTheConsumer(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2", "3", "4", "5")
 	for _, protocol := range []string{"classic", "consumer"} {
@@ -77,6 +78,7 @@ func TestEngineActsOnTheConsumer(t *testing.T) {
 
 // The second seek names the position that the partition had when it was revoked.
 func TestEngineSeeksInAListener(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2", "3")
 	c := engineConsumer(t, node, "g")
@@ -100,6 +102,7 @@ func TestEngineSeeksInAListener(t *testing.T) {
 }
 
 func TestEngineFollowsAnAssignmentAndARestart(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 	write(t, node, "a", "0", "1", "2")
 	write(t, node, "b", "b")

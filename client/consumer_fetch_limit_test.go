@@ -11,6 +11,7 @@ import (
 )
 
 func TestFetchMemoryBoundsDecodedRecordsAndLosesNone(t *testing.T) {
+	t.Parallel()
 	const batches, batchRecords, memory = 60, 20, 64 << 10
 	for compression, valueBytes := range map[string]int{"none": 1, "zstd": 1000} {
 		t.Run(compression, func(t *testing.T) {

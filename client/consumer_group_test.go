@@ -43,6 +43,7 @@ func owns(c *client.Consumer, n int) func() bool {
 }
 
 func TestAutoCommitWhilePollWaits(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0", "1")
 	c := openConsumer(t, with(node, "group.id", "g", "auto.commit.interval.ms", "200"))
@@ -195,6 +196,7 @@ func TestCloseInGroupAndStaticMembers(t *testing.T) {
 }
 
 func TestASecondStaticMemberFencesTheFirst(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	p := with(node, "group.id", "g", "group.instance.id", "i", "heartbeat.interval.ms", "20")
 	first := openConsumer(t, p)
@@ -214,6 +216,7 @@ func TestASecondStaticMemberFencesTheFirst(t *testing.T) {
 
 // TestCustomAssignor gives all partitions to the member with the greatest user data.
 func TestCustomAssignor(t *testing.T) {
+	t.Parallel()
 	for _, cooperative := range []bool{false, true} {
 		node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 		bids := []string{"2", "1"}
@@ -260,6 +263,7 @@ func TestCustomAssignor(t *testing.T) {
 }
 
 func TestAssignorErrors(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	mine := errors.New("mine")
 	failure := mine

@@ -14,6 +14,7 @@ import (
 )
 
 func TestEngineOptionsThatNameAGroupOrTopics(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 	writeTo(t, with(node), a0, "0")
 	writeTo(t, with(node), b0, "other")
@@ -38,6 +39,7 @@ func TestEngineOptionsThatNameAGroupOrTopics(t *testing.T) {
 }
 
 func TestPatternsInTheSyntaxOfPackageRegexp(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	for _, pattern := range []string{`[[:alpha:]]+`, `[^[:digit:]]`, `(?P<name>a)`, `\pL`, `(?U)a+`, `[a[]`, `[a&&]`} {
@@ -78,6 +80,7 @@ func (d *decompressed) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32,
 
 // A response of a few kilobytes holds an aborted and a committed transaction of 24 MB each.
 func TestAResponseIsDecompressedInParts(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	ctx := testContext(t)
 	producer := newProducer(t, with(node, "compression.type", "zstd", "transactional.id", "t"))

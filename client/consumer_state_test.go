@@ -89,6 +89,7 @@ var interruptions = map[string]func(offline){
 }
 
 func TestWhatWasFetchedBeforeAnInterruptionIsNeverReturned(t *testing.T) {
+	t.Parallel()
 	for event, interrupt := range interruptions {
 		undisturbed := newOffline(t, "latest")
 		interrupt(undisturbed)
@@ -168,6 +169,7 @@ func TestAPositionIsValidatedWithEveryNewLeader(t *testing.T) {
 }
 
 func TestTruncationMovesAPositionToWhereTheLogsDiverge(t *testing.T) {
+	t.Parallel()
 	type epochEnd = kmsg.OffsetForLeaderEpochResponseTopicPartition
 	for _, c := range []struct {
 		end          epochEnd

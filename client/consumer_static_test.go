@@ -10,6 +10,7 @@ import (
 
 // The coordinator gives a static member that restarts the assignment of its predecessor.
 func TestStaticMemberRestartsWithAnotherSubscription(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Topic("c", 1))
 	for _, assignor := range []string{"RangeAssignor", "CooperativeStickyAssignor"} {
 		for _, role := range []string{"leader", "follower"} {

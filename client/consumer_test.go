@@ -60,6 +60,7 @@ func same(t testing.TB, got []string, want ...string) {
 var a0 = client.TopicPartition{Topic: "a"}
 
 func TestPartitionsThatAreAssigned(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
 	write(t, node, "a", "0", "1", "2", "3", "4")
 	consumer := newConsumer(t, with(node, "auto.offset.reset", "earliest", "max.poll.records", "2"))
@@ -109,6 +110,7 @@ func TestPartitionsThatAreAssigned(t *testing.T) {
 }
 
 func TestOffsetsOfTimes(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node))
 	for i := range 3 {
@@ -134,6 +136,7 @@ func TestOffsetsOfTimes(t *testing.T) {
 }
 
 func TestResets(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node))
 	for _, ago := range []time.Duration{72 * time.Hour, 2 * time.Hour, 0} {
@@ -218,6 +221,7 @@ func committed(t testing.TB, node *kafkatest.Node, group string) map[string]int6
 }
 
 func TestAMemberReadsAndCommits(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	var h heard
@@ -265,6 +269,7 @@ func TestAMemberReadsAndCommits(t *testing.T) {
 // TestOffsetsAreCommittedByThemselves: what was polled before a Poll is; by Close all
 // that was polled.
 func TestOffsetsAreCommittedByThemselves(t *testing.T) {
+	t.Parallel()
 	for _, manual := range []bool{false, true} {
 		node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 		write(t, node, "a", "0", "1", "2")
@@ -296,6 +301,7 @@ func TestOffsetsAreCommittedByThemselves(t *testing.T) {
 // TestTheEndIsCommitted: a consumer that begins at the end of a log goes on there, even
 // if it has read nothing.
 func TestTheEndIsCommitted(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	assigned := make(chan bool, 1)
@@ -333,6 +339,7 @@ func TestTheEndIsCommitted(t *testing.T) {
 }
 
 func TestAListenerSeeks(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "none"))
@@ -346,6 +353,7 @@ func TestAListenerSeeks(t *testing.T) {
 }
 
 func TestAListenersErrorEndsPoll(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	consumer := newConsumer(t, with(node, "group.id", "g"))
 	mine := errors.New("mine")
@@ -358,6 +366,7 @@ func TestAListenersErrorEndsPoll(t *testing.T) {
 }
 
 func TestPartitionsMoveInPollAlone(t *testing.T) {
+	t.Parallel()
 	for _, strategy := range []string{"Range", "CooperativeSticky"} {
 		t.Run(strategy, func(t *testing.T) {
 			node := kafkatest.Start(t, kafkatest.Topic("a", 2))
@@ -394,6 +403,7 @@ func TestPartitionsMoveInPollAlone(t *testing.T) {
 }
 
 func TestWhoDoesNotPollIsOut(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	var h heard
@@ -423,6 +433,7 @@ func TestWhoDoesNotPollIsOut(t *testing.T) {
 }
 
 func TestSubscriptionsChange(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b1", 1), kafkatest.Topic("b2", 1), kafkatest.Topic("xb1", 1))
 	for _, topic := range []string{"a", "b1", "b2", "xb1"} {
 		write(t, node, topic, topic)
@@ -451,6 +462,7 @@ func TestSubscriptionsChange(t *testing.T) {
 // TestRewindLosesNothing of a consumer that began at the end, as it does by default, and has
 // committed nothing yet.
 func TestRewindLosesNothing(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	for _, group := range []string{"", "g"} {
@@ -476,6 +488,7 @@ func TestRewindLosesNothing(t *testing.T) {
 
 // TestWhatIsHandedOverMayChange afterwards: properties, and offsets of CommitAsync.
 func TestWhatIsHandedOverMayChange(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false")

@@ -9,10 +9,12 @@ import (
 	"go.uber.org/goleak"
 
 	"barnabas/client"
+	"barnabas/internal/base/testrun"
 	"barnabas/kafkatest"
 )
 
 func TestMain(m *testing.M) {
+	testrun.Tune()
 	// The clock of the backtracking regular expression engine stops by itself after a while.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/dlclark/regexp2/v2.runClock"))
 }

@@ -55,6 +55,7 @@ func succeed(t *testing.T, err error) {
 }
 
 func TestManualProduceAndConsume(t *testing.T) {
+	t.Parallel()
 	address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -139,6 +140,7 @@ func TestManualMetrics(t *testing.T) {
 }
 
 func TestManualAssignor(t *testing.T) {
+	t.Parallel()
 	properties := client.Properties{
 		"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 3)).Addr(), "auto.offset.reset": "earliest",
 	}
@@ -169,6 +171,7 @@ func TestManualAssignor(t *testing.T) {
 
 // The first transaction has a record that cannot be sent, so it aborts and is repeated.
 func TestManualTransactions(t *testing.T) {
+	t.Parallel()
 	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("bills", 1)).Addr()}
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -224,6 +227,7 @@ func TestManualTransactions(t *testing.T) {
 }
 
 func TestManualAdmin(t *testing.T) {
+	t.Parallel()
 	address := kafkatest.StartCluster(t, 3).Addrs()[0]
 	ctx := t.Context()
 	for range 2 {
@@ -312,6 +316,7 @@ func TestOrders(t *testing.T) {
 }
 
 func TestManualCluster(t *testing.T) {
+	t.Parallel()
 	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 3))
 	properties := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")}
 	// Start the clients under test, then:
@@ -326,6 +331,7 @@ func TestManualCluster(t *testing.T) {
 }
 
 func TestManualShareConsumer(t *testing.T) {
+	t.Parallel()
 	node := shareNode(t)
 	address := node.Addr()
 	fillQueue(t, node, "jobs", "workers", 1)

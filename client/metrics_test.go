@@ -10,6 +10,7 @@ import (
 )
 
 func TestMetricsHooksOfAllClients(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	ctx := testContext(t)
 	var mu sync.Mutex

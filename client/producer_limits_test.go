@@ -42,6 +42,7 @@ func sendNumbered(t *testing.T, producer *client.Producer, topic string, first i
 }
 
 func TestSmallRecordsNeverFailAsTooLarge(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		limit      string
 		size       int
@@ -81,6 +82,7 @@ func TestRequestsKeepToMaxRequestSize(t *testing.T) {
 }
 
 func TestLimitLoweredWhileProducing(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node, "linger.ms", "0"))
 	sendNumbered(t, producer, "a", 0, 10, 100)
@@ -124,6 +126,7 @@ func TestALargeRecordAffectsNoOther(t *testing.T) {
 }
 
 func TestProducerFollowsARecreatedTopic(t *testing.T) {
+	t.Parallel()
 	for _, transactional := range []bool{false, true} {
 		node := kafkatest.Start(t, kafkatest.Topic("a", 4), kafkatest.Config("auto.create.topics.enable", "false"))
 		properties := with(node)
@@ -163,6 +166,7 @@ func TestProducerFollowsARecreatedTopic(t *testing.T) {
 
 // The record that is sent during Flush goes to a partition without a leader.
 func TestFlushAndHealthyPartitionsDoNotWaitForALeaderlessOne(t *testing.T) {
+	t.Parallel()
 	cluster := kafkatest.StartCluster(t, 3)
 	ctx := testContext(t)
 	if err := newAdmin(t, cluster.Node(1)).CreateTopics(ctx, client.NewTopic{Name: "a", Partitions: 3, ReplicationFactor: 1}); err != nil {
@@ -222,6 +226,7 @@ func (s *signalling) Done() <-chan struct{} {
 }
 
 func TestMaxBlockZero(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	ctx := testContext(t)
 	producer := newProducer(t, with(node, "max.block.ms", "0"))

@@ -27,6 +27,7 @@ func producerWith(t *testing.T, p client.Properties, options ...kgo.Opt) *client
 }
 
 func TestEngineOptionsKeepTheOrderOfQueuedRecords(t *testing.T) {
+	t.Parallel()
 	for name, option := range map[string]kgo.Opt{
 		"MaxBufferedRecords": kgo.MaxBufferedRecords(30),
 		"MaxBufferedBytes":   kgo.MaxBufferedBytes(3000),

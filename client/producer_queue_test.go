@@ -14,6 +14,7 @@ import (
 )
 
 func TestSmallLimitThatCannotBeDescribed(t *testing.T) {
+	t.Parallel()
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.DescribeConfigs), -1)
 	for _, acks := range []string{"all", "1"} {
@@ -28,6 +29,7 @@ func TestSmallLimitThatCannotBeDescribed(t *testing.T) {
 }
 
 func TestQueuedRecordsSurviveALeaderChange(t *testing.T) {
+	t.Parallel()
 	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1, "max.message.bytes=5000"))
 	leader := cluster.Leader("a", 0)
 	producer := newProducer(t, with(cluster.Node(leader%3+1)))

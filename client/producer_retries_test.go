@@ -11,6 +11,7 @@ import (
 )
 
 func TestRetriesAreNotSpentWhileTheBrokerIsDown(t *testing.T) {
+	t.Parallel()
 	for _, acks := range []string{"all", "1"} {
 		t.Run("acks="+acks, func(t *testing.T) {
 			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
@@ -56,6 +57,7 @@ func TestRetriesAreNotSpentWhileTheBrokerIsDown(t *testing.T) {
 }
 
 func TestRetriesLimitRejections(t *testing.T) {
+	t.Parallel()
 	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1, "min.insync.replicas=3"))
 	leader := cluster.Leader("a", 0)
 	follower := cluster.Node(leader%3 + 1)

@@ -134,6 +134,7 @@ func TestAFullBufferBlocksAndThenTimesOut(t *testing.T) {
 }
 
 func TestATopicThatIsNotThereTimesOut(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("auto.create.topics.enable", "false"))
 	producer := newProducer(t, with(node, "max.block.ms", "200"))
 	_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "b"})
@@ -219,6 +220,7 @@ func TestPropertiesAreChecked(t *testing.T) {
 
 // TestManyGoroutinesSend through a buffer that holds a few of their records.
 func TestManyGoroutinesSend(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 3))
 	producer := newProducer(t, with(node, "buffer.memory", "3000"))
 	var all sync.WaitGroup
@@ -246,6 +248,7 @@ func silent(t *testing.T) string {
 }
 
 func TestWhatDoesNotAnswerTimesOut(t *testing.T) {
+	t.Parallel()
 	producer := newProducer(t, client.Properties{"bootstrap.servers": silent(t), "max.block.ms": "200"})
 	_, err := producer.PartitionsFor(testContext(t), "a")
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrTimeout) }, "a timeout")

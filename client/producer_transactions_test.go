@@ -185,6 +185,7 @@ func TestAbortThatDoesNotArriveIsCalledAgain(t *testing.T) {
 
 // TestWhoIsFencedHearsIt from whatever call comes next.
 func TestWhoIsFencedHearsIt(t *testing.T) {
+	t.Parallel()
 	mine := errors.New("mine")
 	for name, work := range map[string]func(*client.Producer) error{
 		"the record's error": func(p *client.Producer) error {
@@ -221,6 +222,7 @@ func TestWhoIsFencedHearsIt(t *testing.T) {
 // TestCloseAmongTransactions of another goroutine: one that is committed is, and what
 // comes afterwards is told.
 func TestCloseAmongTransactions(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	for range 5 {
 		producer := newTransactional(t, node)
@@ -258,6 +260,7 @@ func (f onBuffered) OnProduceRecordBuffered(*kgo.Record) { f() }
 
 // TestRecordOvertakenByClose is accepted in a transaction that Close aborts before franz-go has the record.
 func TestRecordOvertakenByClose(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	held := make(chan struct{})
 	release := make(chan struct{})
@@ -281,6 +284,7 @@ func TestRecordOvertakenByClose(t *testing.T) {
 
 // TestCloseEndsWithItsContext while no broker is there; every record is told of.
 func TestCloseEndsWithItsContext(t *testing.T) {
+	t.Parallel()
 	for _, properties := range [][]string{{}, {"transactional.id", "t"}} {
 		node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 		producer := newProducer(t, with(node, properties...))
@@ -314,6 +318,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 
 // TestInitTransactionsWaitsForABroker for max.block.ms.
 func TestInitTransactionsWaitsForABroker(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)

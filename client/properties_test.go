@@ -84,6 +84,7 @@ func TestSecurityErrorsNameTheCauseAndNoSecret(t *testing.T) {
 
 // The test server's certificate is valid for 127.0.0.1 and not for localhost.
 func TestTLSVerifiesTheServer(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()

@@ -108,6 +108,7 @@ func (q queue) takeNothing(c *client.ShareConsumer) {
 }
 
 func TestShareConsumer(t *testing.T) {
+	t.Parallel()
 	node := shareNode(t)
 	// The cases mostly wait, so all run at once, whatever the number of processors.
 	var cases sync.WaitGroup

@@ -15,6 +15,7 @@ func clusterClient(t *testing.T, c *Cluster, more ...kgo.Opt) *kgo.Client {
 }
 
 func TestClusterKeepsRecordsThroughStopsAndCrashes(t *testing.T) {
+	t.Parallel()
 	// After all nodes crash, each waits for its old session to end.
 	c := StartCluster(t, 3, Topic("a", 1), Config("broker.session.timeout.ms", "2000"), Config("broker.heartbeat.interval.ms", "200"))
 	producer := clusterClient(t, c, kgo.DefaultProduceTopic("a"))

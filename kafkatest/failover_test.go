@@ -45,6 +45,7 @@ func crashAll(t *testing.T, c *Cluster) {
 
 // TestFailoverDoesNotWaitForTheSession makes the session longer than the test may take.
 func TestFailoverDoesNotWaitForTheSession(t *testing.T) {
+	t.Parallel()
 	c := StartCluster(t, 3, Topic("a", 1), Config("broker.session.timeout.ms", "3600000"))
 	defer crashAll(t, c)
 	cl := clusterClient(t, c, kgo.DefaultProduceTopic("a"))

@@ -17,9 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
+
+	"barnabas/internal/base/testrun"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrun.Tune()
+	goleak.VerifyTestMain(m)
+}
 
 func newClient(t *testing.T, n *Node, more ...kgo.Opt) *kgo.Client {
 	t.Helper()
@@ -62,6 +67,7 @@ func consume(t *testing.T, n *Node, topic string, count int) (values []string) {
 }
 
 func TestDataSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	dirs := map[string][]Option{"in memory": nil, "in a folder": {Dir(filepath.Join(t.TempDir(), "data"))}}
 	for name, where := range dirs {
 		t.Run(name, func(t *testing.T) {
@@ -85,6 +91,7 @@ func TestDataSurvivesARestart(t *testing.T) {
 // TestLargeRecordsInMemory: what the operating system would send from a file by
 // itself comes from memory as well.
 func TestLargeRecordsInMemory(t *testing.T) {
+	t.Parallel()
 	n := Start(t, Topic("a", 1))
 	var want []string
 	for i := range 20 {
@@ -153,6 +160,7 @@ func TestATopicThatWasDeletedStaysSo(t *testing.T) {
 }
 
 func TestNodesDoNotKnowEachOther(t *testing.T) {
+	t.Parallel()
 	for i := range 4 {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
@@ -166,6 +174,7 @@ func TestNodesDoNotKnowEachOther(t *testing.T) {
 }
 
 func TestWhatCannotStartIsAnError(t *testing.T) {
+	t.Parallel()
 	for want, o := range map[string][]Option{
 		"num.partitions": {Config("num.partitions", "many")},
 		"INVALID_TOPIC":  {Topic("a/b", 1)},

@@ -148,6 +148,7 @@ func (l *lastLeader) format(id int, metadataDir string, logDirs ...string) {
 }
 
 func TestLastLeaderWithoutItsReplicaErasesNoOther(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name     string
 		replicas []int32
@@ -177,6 +178,7 @@ func TestLastLeaderWithoutItsReplicaErasesNoOther(t *testing.T) {
 }
 
 func TestLastLeaderFromAnOldBackupErasesNoOther(t *testing.T) {
+	t.Parallel()
 	l := startLastLeader(t, []int32{1, 2})
 	l.disableELR()
 	l.produce(100)
@@ -195,6 +197,7 @@ func TestLastLeaderFromAnOldBackupErasesNoOther(t *testing.T) {
 
 // The steps are those of docs/operate/disks.md.
 func TestReplacingAFailedDiskErasesNoOtherReplica(t *testing.T) {
+	t.Parallel()
 	disks := []string{filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")}
 	l := startLastLeader(t, []int32{1, 2}, NodeConfig(1, "log.dirs", strings.Join(disks, ",")))
 	l.produce(1000)
@@ -226,6 +229,7 @@ func TestReplacingAFailedDiskErasesNoOtherReplica(t *testing.T) {
 // Both in-sync brokers start on empty mount points. Electing the stale third would erase them once
 // their volumes are back.
 func TestUnmountedVolumesAreNotTakenForLost(t *testing.T) {
+	t.Parallel()
 	disks := map[int]string{1: filepath.Join(t.TempDir(), "data"), 2: filepath.Join(t.TempDir(), "data")}
 	metadata := map[int]string{1: t.TempDir(), 2: t.TempDir()}
 	options := []Option{Config("min.insync.replicas", "2")}
@@ -257,6 +261,7 @@ func TestUnmountedVolumesAreNotTakenForLost(t *testing.T) {
 
 // An unclean election takes the first live replica, which here is empty.
 func TestUncleanElectionChoosesTheBestLiveLog(t *testing.T) {
+	t.Parallel()
 	l := startLastLeader(t, []int32{1, 2, 3})
 	l.produce(1000)
 	l.stop(3, 2, 1)
@@ -268,6 +273,7 @@ func TestUncleanElectionChoosesTheBestLiveLog(t *testing.T) {
 }
 
 func TestComparingLogsNeedsNoPermissionForTheTopic(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	c := StartCluster(t, 3, Dir(root), Topic("t", 1, "min.insync.replicas=1"), Config("broker.heartbeat.interval.ms", "200"),
 		Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),

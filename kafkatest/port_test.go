@@ -57,6 +57,7 @@ func (h *portHolder) Write(line []byte) (int, error) {
 
 // The holder stands for a child process of the test, which has a copy of each listener until it calls exec.
 func TestRestartWaitsForAPortThatIsBrieflyInUse(t *testing.T) {
+	t.Parallel()
 	holder := &portHolder{}
 	n := Start(t, Topic("a", 1), Logger(slog.New(slog.NewTextHandler(holder, nil))))
 	produce(t, n, "a", "kept")
@@ -77,6 +78,7 @@ func TestRestartWaitsForAPortThatIsBrieflyInUse(t *testing.T) {
 }
 
 func TestRestartReportsAPortThatStaysInUse(t *testing.T) {
+	t.Parallel()
 	n := Start(t)
 	if err := n.Stop(); err != nil {
 		t.Fatal(err)

@@ -119,6 +119,7 @@ func (c *slipCluster) moveLeaders() {
 }
 
 func TestSlipsOnOneReplicaAreRepairedAtItsStart(t *testing.T) {
+	t.Parallel()
 	c := startSlipCluster(t, slips)
 	n := c.Node(1)
 	c.write(5)
@@ -145,6 +146,7 @@ func TestSlipsOnOneReplicaAreRepairedAtItsStart(t *testing.T) {
 // The log start is inside the first batch of the removed segment, or the node was killed before
 // its first checkpoint.
 func TestOldestSegmentIsRepairedFromTheLogStartOn(t *testing.T) {
+	t.Parallel()
 	for name, deleted := range map[string]int{"deleted-records": 1, "no-checkpoint": 0} {
 		t.Run(name, func(t *testing.T) {
 			c := startSlipCluster(t, slips[:1], Config("log.flush.offset.checkpoint.interval.ms", "3600000"))

@@ -209,6 +209,7 @@ func awaitFullISR(t *testing.T, c *Cluster, topics ...string) {
 }
 
 func TestFlippedBitsAreRepairedWhileRunning(t *testing.T) {
+	t.Parallel()
 	var topics []string
 	options := repairOptions()
 	for _, f := range bitFlips {
@@ -247,6 +248,7 @@ func TestFlippedBitsAreRepairedWhileRunning(t *testing.T) {
 }
 
 func TestFlippedBitsAreRepairedAfterAStart(t *testing.T) {
+	t.Parallel()
 	var topics []string
 	options := repairOptions()
 	for _, f := range bitFlips {
@@ -280,6 +282,7 @@ func TestFlippedBitsAreRepairedAfterAStart(t *testing.T) {
 
 // The indexes of the first topic still name the lost batches. For the others only a replica can.
 func TestLostBatchesOfASealedSegmentAreRepaired(t *testing.T) {
+	t.Parallel()
 	topics := []string{"tail", "tail-and-index", "segment"}
 	options := repairOptions()
 	for _, topic := range topics {
@@ -317,6 +320,7 @@ func TestLostBatchesOfASealedSegmentAreRepaired(t *testing.T) {
 
 // Without the scrub, only the follower that catches up comes across the leader's damage.
 func TestDamageDoesNotSpreadToAFollower(t *testing.T) {
+	t.Parallel()
 	var topics []string
 	options := repairOptions(Config("barnabas.scrub.enable", "false"))
 	flips := bitFlips[:7]
@@ -346,6 +350,7 @@ func TestDamageDoesNotSpreadToAFollower(t *testing.T) {
 }
 
 func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
+	t.Parallel()
 	n := Start(t, repairOptions(smallTopic("a"))...)
 	produce(t, n, "a", "zero", "one", "two")
 	bitFlip{suffix: ".log", at: 140, mask: 1}.apply(t, n, "a")
@@ -390,6 +395,7 @@ func (w *lineWatch) Write(line []byte) (int, error) {
 }
 
 func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
+	t.Parallel()
 	givenUp := &lineWatch{text: "no healthy copy of offsets [1, 1]"}
 	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"), Logger(slog.New(slog.NewTextHandler(givenUp, nil))))...)
 	produce(t, n, "batch", "zero", "one", "two")
@@ -409,6 +415,7 @@ func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
 // Node 1 has not compacted, and the others have dropped a key with its tombstone. The key must not
 // come back, whichever replica is damaged and whatever the policy is by now.
 func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
+	t.Parallel()
 	cases := []struct {
 		topic, policy, text string
 		damaged             int
@@ -450,6 +457,7 @@ func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
 
 // The scrub is off, so the coordinator that takes over is the first to read the damage.
 func TestCoordinatorLoadsAfterARepair(t *testing.T) {
+	t.Parallel()
 	const topic = "__consumer_offsets"
 	c := StartCluster(t, 3, repairOptions(Topic("a", 1), Config("barnabas.scrub.enable", "false"))...)
 	admin := kadm.NewClient(clusterClient(t, c))
@@ -474,6 +482,7 @@ func TestCoordinatorLoadsAfterARepair(t *testing.T) {
 
 // The brokers authenticate as a user that may replicate but not read the topic.
 func TestRepairNeedsNoReadPermission(t *testing.T) {
+	t.Parallel()
 	c := StartCluster(t, 3, repairOptions(smallTopic("a"),
 		Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		Config("sasl.enabled.mechanisms", "PLAIN"), Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
@@ -501,6 +510,7 @@ func setPolicy(t *testing.T, cl *kgo.Client, topic, policy string) {
 
 // Without the index, the aborted value would count as the latest of its key.
 func TestCleanerWaitsForTheRepairOfALostTransactionIndex(t *testing.T) {
+	t.Parallel()
 	n := Start(t, repairOptions(smallTopic("a", "min.cleanable.dirty.ratio=0"), Config("barnabas.scrub.enable", "false"), Config("log.cleaner.backoff.ms", "20"))...)
 	cl := newClient(t, n, kgo.TransactionalID("writer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	ctx := testContext(t)

@@ -57,6 +57,7 @@ func securedClient(t *testing.T, addrs []string, properties map[string]string, m
 }
 
 func TestSecuredClusterReplicatesTransactionsAndFailsOver(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []string{"SSL", "SASL_PLAINTEXT", "SASL_SSL"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 
 // The last leader starts once without the directory that has the only complete replica.
 func TestDirectoryLeftOutOfOneStartLosesNothing(t *testing.T) {
+	t.Parallel()
 	disks := []string{filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")}
 	l := startLastLeader(t, []int32{1, 2}, NodeConfig(1, "log.dirs", strings.Join(disks, ",")))
 	l.produce(100)
@@ -87,6 +88,7 @@ func (l *lastLeader) committed(group string) int64 {
 
 // The steps are those of docs/operate/disks.md. Broker 1 is the last leader.
 func TestStrayIsPutBackWithItsOffsets(t *testing.T) {
+	t.Parallel()
 	for _, holder := range []int{1, 2} {
 		t.Run(fmt.Sprint("on broker ", holder), func(t *testing.T) {
 			dirs := map[int]string{1: t.TempDir(), 2: t.TempDir()}

@@ -25,6 +25,7 @@ func localStart(t *testing.T, cl *kgo.Client, topic string) int64 {
 }
 
 func TestTieredRecordsAreReadFromTheStoreAfterARestart(t *testing.T) {
+	t.Parallel()
 	const records = 5
 	node := Start(t, Tiered(t.TempDir()), Topic("a", 1, "remote.storage.enable=true", "local.retention.ms=1"))
 	producer := newClient(t, node, kgo.DefaultProduceTopic("a"))

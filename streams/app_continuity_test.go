@@ -96,6 +96,7 @@ func shiftOffsets(t *testing.T, admin *client.Admin, by int64) {
 }
 
 func TestAChangelogThatWasDeletedDuringAStopPreventsTheStart(t *testing.T) {
+	t.Parallel()
 	const changelog = "app-counts-changelog"
 	for name, slip := range map[string]func(*deployment){
 		"same directory": func(*deployment) {},
@@ -200,6 +201,7 @@ func (d *deployment) countWindows(n int, seconds ...int64) (results []string) {
 }
 
 func TestClosedWindowsStayClosedAfterOffsetsAreMovedForward(t *testing.T) {
+	t.Parallel()
 	for name, properties := range map[string]func(*deployment){
 		"same directory": func(*deployment) {},
 		"new directory":  func(d *deployment) { d.properties["state.dir"] = d.t.TempDir() },
@@ -259,6 +261,7 @@ func (d *deployment) process(b *streams.Builder, key string) {
 }
 
 func TestAStoreThatWasRemovedAndAddedAgainIsLogged(t *testing.T) {
+	t.Parallel()
 	const warning = "a store has contents that the last commit does not record"
 	for name, c := range map[string]struct {
 		history func(*deployment)

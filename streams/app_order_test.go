@@ -43,6 +43,7 @@ func awaitWindows(t *testing.T, addr string, begin time.Time, windows int, want 
 }
 
 func TestCatchingUpAcrossPartitionsMakesNoRecordLate(t *testing.T) {
+	t.Parallel()
 	for _, idleMs := range []string{"0", "50"} {
 		t.Run("max.task.idle.ms="+idleMs, func(t *testing.T) {
 			t.Parallel()

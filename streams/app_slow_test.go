@@ -13,6 +13,7 @@ import (
 
 // The step takes 15 ms, so all records together would outlast the transaction.
 func TestSlowStepCommitsAsItGoesAndTheStopCommitsTheRest(t *testing.T) {
+	t.Parallel()
 	const records = 3000
 	type stream = streams.Stream[string, string]
 	lines := func(b *streams.Builder) streams.Keyed[string, string] { return streams.From(b, linesTopic) }

@@ -161,6 +161,7 @@ func startNode(t *testing.T, more ...kafkatest.Option) string {
 }
 
 func TestCountsContinueAfterARestart(t *testing.T) {
+	t.Parallel()
 	for _, guarantee := range []string{"exactly_once_v2", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			t.Parallel()
@@ -191,6 +192,7 @@ func TestCountsContinueAfterARestart(t *testing.T) {
 }
 
 func TestTasksMoveBetweenInstancesAndQueriesFollow(t *testing.T) {
+	t.Parallel()
 	for _, guarantee := range []string{"exactly_once_v2", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			t.Parallel()

@@ -70,6 +70,7 @@ func TestLocalStateIsDroppedWithItsChangelog(t *testing.T) {
 }
 
 func TestDeletingAnInternalTopicStopsTheApplication(t *testing.T) {
+	t.Parallel()
 	for _, topic := range []string{"app-counts-changelog", "app-words-repartition"} {
 		for _, again := range []bool{false, true} {
 			t.Run(topic, func(t *testing.T) {

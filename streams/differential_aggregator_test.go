@@ -92,6 +92,7 @@ func aggregatorCases(a textAggregator) map[string]func(*streams.Builder) {
 }
 
 func TestDifferentialAggregators(t *testing.T) {
+	t.Parallel()
 	cases := map[string]differentialCase{}
 	for name, build := range aggregatorCases(deletingAggregator()) {
 		cases[name] = differentialCase{build: build}

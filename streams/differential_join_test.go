@@ -75,6 +75,7 @@ func joinSeconds(before, after, grace time.Duration) streams.JoinWindow {
 }
 
 func TestDifferentialJoins(t *testing.T) {
+	t.Parallel()
 	cases := map[string]differentialCase{}
 	for kind, how := range joinKinds {
 		add := func(name string, build func(*streams.Builder)) {

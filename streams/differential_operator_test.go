@@ -65,6 +65,7 @@ func selectInitial(s streams.Keyed[string, string]) streams.Stream[string, strin
 }
 
 func TestDifferentialOperators(t *testing.T) {
+	t.Parallel()
 	cases := map[string]differentialCase{}
 	for _, builds := range []map[string]func(*streams.Builder){statelessCases(), tableCases(), aggregationCases()} {
 		for name, build := range builds {

@@ -10,6 +10,7 @@ import (
 
 // TestDifferentialPatterns has the topologies of testdata/differential/PatternCases.java.
 func TestDifferentialPatterns(t *testing.T) {
+	t.Parallel()
 	const size = 10 * time.Second
 	text := serde.String()
 	runDifferential(t, "pattern", map[string]differentialCase{

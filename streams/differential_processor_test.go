@@ -13,6 +13,7 @@ type textProcessor = streams.Processor[string, string, string, string]
 
 // TestDifferentialProcessors has the topologies of testdata/differential/ProcessorCases.java.
 func TestDifferentialProcessors(t *testing.T) {
+	t.Parallel()
 	text := serde.String()
 	values := streams.NewStore("state", text, text)
 	windows := streams.NewWindowStore("state", text, text, 2*time.Second, 20*time.Second)

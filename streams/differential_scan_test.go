@@ -15,6 +15,7 @@ import (
 
 // TestDifferentialScans has the topologies of testdata/differential/ScanCases.java.
 func TestDifferentialScans(t *testing.T) {
+	t.Parallel()
 	text := serde.String()
 	values := streams.NewStore("state", text, text)
 	windows := streams.NewWindowStore("state", text, text, 2*time.Second, 150*time.Second)

@@ -16,6 +16,7 @@ func versionedTable(b *streams.Builder, history time.Duration) textTable {
 }
 
 func TestDifferentialVersioned(t *testing.T) {
+	t.Parallel()
 	lookup := func(b *streams.Builder, tb textTable, how streams.JoinKind) {
 		writePairs(streams.Lookup(plainStream(b, "in"), tb, how))
 	}

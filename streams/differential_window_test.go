@@ -11,6 +11,7 @@ import (
 
 // TestDifferentialWindows has the topologies of testdata/differential/WindowCases.java.
 func TestDifferentialWindows(t *testing.T) {
+	t.Parallel()
 	const size = 10 * time.Second
 	text := serde.String()
 	cases := map[string]differentialCase{}

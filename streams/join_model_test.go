@@ -356,6 +356,7 @@ func TestForeignJoinIgnoresARightRowThatNeverLeavesTheCache(t *testing.T) {
 }
 
 func TestTableJoinsConvergeOnABroker(t *testing.T) {
+	t.Parallel()
 	for seed, guarantee := range []string{"exactly_once_v2", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			t.Parallel()

@@ -119,6 +119,7 @@ func TestUnmatchedRecordThatFailsIsSkippedAlone(t *testing.T) {
 
 // Each topology gets the same records twice, once with failing records between them.
 func TestSkippedRecordLeavesNoTraceInAJoin(t *testing.T) {
+	t.Parallel()
 	// The last subscriber of each input fails, after the join has done all of its work.
 	inputs := func(b *streams.Builder, join func(left, right textKeyed)) {
 		left := plainStream(b, "in")

@@ -12,6 +12,7 @@ import (
 
 // The cache is so small that entries are evicted and read back, and the scans span several pages.
 func TestQueriesReadATableLargerThanItsCache(t *testing.T) {
+	t.Parallel()
 	const words = 2000
 	b, store := wordCount()
 	d := streamstest.New(t, b, client.Properties{"statestore.cache.max.bytes": "10000"})

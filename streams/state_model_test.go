@@ -210,6 +210,7 @@ func (run *observedRun) expectStoresToEqualTheirChangelogs() {
 // Two runs get the same records and commit at the same places. The second also gets records that
 // are skipped, has stores that reuse their buffers, and evicts all that it can.
 func TestResultsDependOnlyOnAcceptedRecordsAndChangelogsRestoreEveryStore(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		coalesce := seed > 0
 		cache := task.NewCache(0, coalesce)

@@ -135,6 +135,7 @@ func TestAWindowThatFailsIsSkippedAlone(t *testing.T) {
 }
 
 func TestFinalEmitsMoreWindowsThanOneCommitTakes(t *testing.T) {
+	t.Parallel()
 	withAndWithoutCache(t, func(t *testing.T, properties client.Properties) {
 		const n = 10_000
 		r := newWindowRig(t)

@@ -93,6 +93,7 @@ func (r *readCounter) Get(key []byte) ([]byte, error) {
 }
 
 func TestWindowsSurviveEvictionRestartsAndSkippedRecords(t *testing.T) {
+	t.Parallel()
 	for _, cacheBytes := range []int64{2 << 10, 64 << 10} {
 		b := new(streams.Builder)
 		number := serde.Int64()

@@ -27,6 +27,7 @@ func zoneAndDate(t *testing.T, name, date string) (*time.Location, time.Time) {
 
 // TestDifferentialCalendarWindows has the topologies of testdata/differential/CalendarCases.java.
 func TestDifferentialCalendarWindows(t *testing.T) {
+	t.Parallel()
 	calendar := func(zoneName string, unit streams.CalendarUnit, from string, hours int64) differentialCase {
 		zone, origin := zoneAndDate(t, zoneName, from)
 		in := plainTopic("in")

@@ -63,6 +63,7 @@ func sessionModel(gap int64) windowModel {
 
 // The test driver commits after each record. Here many updates coalesce between two commits.
 func TestFinalAgreesWithTheDefinitionsWhereverCommitsFall(t *testing.T) {
+	t.Parallel()
 	const ms, grace = time.Millisecond, 35 * time.Millisecond // no record is 35 ms late
 	for name, c := range map[string]struct {
 		windows streams.Windows
@@ -132,6 +133,7 @@ func checkFinalWindows(t *testing.T, seed uint64, w streams.Windows, model windo
 }
 
 func TestOneCallEmitsABoundedNumberOfWindows(t *testing.T) {
+	t.Parallel()
 	const n = 10_000
 	r := newWindowRig(t)
 	collectWindows(r, streams.Final("final", streams.AggregateWindows("counts", r.in, streams.Tumbling(time.Second, 0), streams.Count[string]())))

@@ -173,6 +173,7 @@ func TestMistakesWithWindowStoresAreReported(t *testing.T) {
 }
 
 func TestWindowsAndTheirBufferAreRestored(t *testing.T) {
+	t.Parallel()
 	for name, options := range map[string][]streams.StoreOption{"disk": nil, "memory": {streams.InMemory()}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

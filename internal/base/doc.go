@@ -14,4 +14,5 @@
 //	ports                           free loopback ports for local clusters
 //	version                         the version of Barnabas
 //	script, mutation, race          scripted tests, mutation tests, and whether the race detector is on
+//	testrun                         the defaults of test binaries that take long
 package base

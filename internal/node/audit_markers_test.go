@@ -12,6 +12,7 @@ import (
 )
 
 func TestAuditLogHasAClientsMarkersButNotACoordinators(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	dir := t.TempDir()
 	var nodes []*fixture

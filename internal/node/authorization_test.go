@@ -67,6 +67,7 @@ func TestOnlySuperUsersAreServedBeforeTheACLsAreLoaded(t *testing.T) {
 }
 
 func TestADenyIsInForceWhenARestartedBrokerServes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	settings := withACLs("admin", "allow.everyone.if.no.acl.found=true")
 	n := start(t, dir, settings...)

@@ -85,6 +85,7 @@ func TestVoterCatchesUp(t *testing.T) {
 }
 
 func TestReadyzCanWaitForARestartedBrokerToCatchUp(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	nodes := p.start(1, 2)
 	admin := nodes[1].adminClient()

@@ -85,6 +85,7 @@ func (f *fixture) first(topic, dir string) []byte {
 // TestConfigurationsTakeEffectOnTheRunningNode: each of the topic, of this broker
 // and of all brokers, and no more when they are gone.
 func TestConfigurationsTakeEffectOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	small := []byte("v")
 	for _, c := range []struct {
@@ -137,6 +138,7 @@ func recreate(n *fixture, topic string) {
 // TestMinInsyncReplicasCountsUpToTheReplicas: with one replica it is one, whatever
 // is asked for (as in Apache Kafka).
 func TestMinInsyncReplicasCountsUpToTheReplicas(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	n.create("t", 1, nil)
 	n.set(onTopic, "t", "min.insync.replicas=2")
@@ -146,6 +148,7 @@ func TestMinInsyncReplicasCountsUpToTheReplicas(t *testing.T) {
 }
 
 func TestCompressionAndTimestampTypeChangeOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	for _, c := range []struct {
@@ -173,6 +176,7 @@ func TestCompressionAndTimestampTypeChangeOnTheRunningNode(t *testing.T) {
 }
 
 func TestSegmentSizeChangesOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("t", 1, nil)
@@ -188,6 +192,7 @@ func TestSegmentSizeChangesOnTheRunningNode(t *testing.T) {
 }
 
 func TestLimitsOfConnectionsChangeOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	served := func() bool {
 		cl, done := n.client(kgo.RequestRetries(0))
@@ -260,6 +265,7 @@ func TestLimitsOfConnectionsChangeOnTheRunningNode(t *testing.T) {
 
 // TestCordonedDirectoriesGetNoNewPartitions also while the node runs (KIP-1066).
 func TestCordonedDirectoriesGetNoNewPartitions(t *testing.T) {
+	t.Parallel()
 	a, b := t.TempDir(), t.TempDir()
 	n := start(t, a, "log.dirs="+a+","+b)
 	cordoned := func(dirs int) func() bool {
@@ -287,6 +293,7 @@ func TestCordonedDirectoriesGetNoNewPartitions(t *testing.T) {
 }
 
 func TestLoggersChangeOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	describe := func() map[string]string {
 		cl, done := n.client()
@@ -325,6 +332,7 @@ func TestLoggersChangeOnTheRunningNode(t *testing.T) {
 
 // TestConfigurationsOutliveTheNode: what is set is in the metadata log.
 func TestConfigurationsOutliveTheNode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.set(onBroker, "1", "message.max.bytes=1000")
@@ -341,6 +349,7 @@ func TestConfigurationsOutliveTheNode(t *testing.T) {
 }
 
 func TestReadOnlyKeysAreRefused(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	for _, key := range []string{"node.id", "log.dirs", "num.partitions", "auto.create.topics.enable", "log.retention.hours", "barnabas.admin.listener"} {
 		for _, name := range []string{"1", ""} {

@@ -17,6 +17,7 @@ import (
 // The replicas take the response under a partition's lock, which an append holds while it
 // waits for the data disk.
 func TestTheControllerDoesNotWaitForReplicasThatTakeItsResponse(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	entered := make(chan struct{})
 	release := make(chan struct{})

@@ -30,6 +30,7 @@ func (c *olderController) Read(p []byte) (int, error) {
 }
 
 func TestForwardedRequestsAreAdvertisedWithinTheControllersRange(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	controller := p.start(1)[1]
 	o, log := p.options(2)

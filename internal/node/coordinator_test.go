@@ -44,6 +44,7 @@ func (f *fixture) groupCode(partition int32) kafka.ErrorCode {
 }
 
 func TestTopicOfGroupsIsMadeWhenSomebodyLooksForACoordinator(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), "offsets.topic.num.partitions=7", "auto.create.topics.enable=false", "offsets.topic.segment.bytes=2000000")
 	c, _ := f.client()
 	if code := f.groupCode(0); code != kafka.ErrNotCoordinator {
@@ -68,6 +69,7 @@ func TestTopicOfGroupsIsMadeWhenSomebodyLooksForACoordinator(t *testing.T) {
 // TestGroupsHaveToWaitWhileTheirPartitionIsLoaded keeps the log of a partition from
 // being opened. What clients hear until then must never be an empty state.
 func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	f := start(t, dir, "offsets.topic.num.partitions=2")
 	c, closeClient := f.client()
@@ -101,6 +103,7 @@ func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
 
 // TestAStopTellsOfItsCoordinatorsInOneLine: not of each partition of their topic.
 func TestAStopTellsOfItsCoordinatorsInOneLine(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), "offsets.topic.num.partitions=20")
 	c, closeClient := f.client()
 	f.findGroup(c, "g")

@@ -17,6 +17,7 @@ import (
 )
 
 func TestControllersLogInWithSCRAMBeforeTheyHaveALeader(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	first := &metarec.UserScramCredentialRecord{Name: "node", Mechanism: int8(scram.SHA256), Salt: []byte("salt"), Iterations: scram.MinIterations}
 	salted, err := scram.SHA256.SaltPassword("old", first.Salt, first.Iterations)

@@ -80,6 +80,7 @@ func damageFolder(t *testing.T) (clean, killed string) {
 // refuses to start and says why, or it serves all that lies in files which are whole; it
 // never panics, and about a file that makes no sense there is a line.
 func TestDamagedFiles(t *testing.T) {
+	t.Parallel()
 	clean, killed := damageFolder(t)
 	for _, kind := range damagedKinds {
 		for name, folder := range map[string]string{"clean": clean, "killed": killed} {

@@ -13,6 +13,7 @@ import (
 // The first attempt of every call that needs a descriptor fails: formatting, the metadata log and
 // its snapshots, quorum-state, segments, indexes, rolls, checkpoints and directory syncs.
 func TestLackOfDescriptorsIsNoDiskFailure(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem(nil)
 	refused := map[vfs.Op]bool{}
 	disk.Inject(func(op vfs.Op) vfs.Fault {
@@ -72,6 +73,7 @@ func (f countedFile) Close() error {
 }
 
 func TestFetchOfManyPartitionsStaysWithinTheDescriptors(t *testing.T) {
+	t.Parallel()
 	const limit, partitions = 512, 600
 	b := divideDescriptors(limit)
 	disk := &countingFS{FS: vfs.NewMem(nil), limit: int64(limit - b.connections)}

@@ -27,6 +27,7 @@ func setDirectoryID(t *testing.T, dir string, id kafka.UUID) {
 
 // An operator may copy meta.properties to another disk and change the first letter of the id.
 func TestSimilarDirectoryIDsAreDifferentDisks(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker")
 	nodes := p.start(1, 2)
 	c, done := nodes[2].client()
@@ -47,6 +48,7 @@ func TestSimilarDirectoryIDsAreDifferentDisks(t *testing.T) {
 
 // The broker goes on under the old id, so the replicas that it gets in that run are assigned to it.
 func TestAVoterKeepsReplicasThatItGotWhileItRenewedItsDirectoryID(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
 	n := nodes[3]

@@ -59,6 +59,7 @@ func stoppedWithRecords(t *testing.T, dir string) {
 }
 
 func TestSymbolicLinksAreFollowed(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{".", "t-0", "__cluster_metadata-0", "t-0/00000000000000000000.log", "log-start-offset-checkpoint", "meta.properties"} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
@@ -70,6 +71,7 @@ func TestSymbolicLinksAreFollowed(t *testing.T) {
 }
 
 func TestLinkedPartitionIsRecoveredAfterACrash(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	stoppedWithRecords(t, dir)
 	target := linkAway(t, filepath.Join(dir, "t-0"))
@@ -87,6 +89,7 @@ func TestLinkedPartitionIsRecoveredAfterACrash(t *testing.T) {
 }
 
 func TestLinkedPartitionIsDeletedWithItsSegments(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"delete", "move"} {
 		t.Run(how, func(t *testing.T) {
 			dir := t.TempDir()
@@ -121,6 +124,7 @@ func TestLinkedPartitionIsDeletedWithItsSegments(t *testing.T) {
 }
 
 func TestPartitionLinkWithoutTargetIsNotReplacedByAnEmptyLog(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	stoppedWithRecords(t, dir)
 	noError(t, os.RemoveAll(linkAway(t, filepath.Join(dir, "t-0"))))
@@ -135,6 +139,7 @@ func TestPartitionLinkWithoutTargetIsNotReplacedByAnEmptyLog(t *testing.T) {
 }
 
 func TestDirectoriesOfTheFileSystemAreSkipped(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"lost+found", ".snapshot"} {
 		noError(t, os.Mkdir(filepath.Join(dir, name), 0))
@@ -144,6 +149,7 @@ func TestDirectoriesOfTheFileSystemAreSkipped(t *testing.T) {
 }
 
 func TestNewDirectoryIDKeepsTopicsServed(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	static := []string{"controller.quorum.voters=1@127.0.0.1:0", "node.id=1"}
 	f := start(t, dir, static...)
@@ -179,6 +185,7 @@ func TestRelativeLogDirectoriesAreReportedAsAbsolute(t *testing.T) {
 
 // A standalone controller is a voter by its directory id, so formatting again must keep that id.
 func TestStandaloneNodeServesItsTopicsAfterFormattingAgain(t *testing.T) {
+	t.Parallel()
 	for _, snapshotBytes := range []string{"1", "20000000"} {
 		dir := t.TempDir()
 		snapshots := "metadata.log.max.record.bytes.between.snapshots=" + snapshotBytes

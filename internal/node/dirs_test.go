@@ -12,6 +12,7 @@ import (
 // metadata has the id of the right one for each replica, also after one was moved
 // while the node was down.
 func TestTheMetadataLearnsWhereReplicasLie(t *testing.T) {
+	t.Parallel()
 	a, b := t.TempDir(), t.TempDir()
 	n := start(t, a, "log.dirs="+a+","+b)
 	n.create("t", 6, nil)

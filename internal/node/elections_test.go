@@ -24,6 +24,7 @@ func (f *fixture) awaitFenced(id kafka.BrokerID) {
 }
 
 func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker", "broker")
 	racks := map[kafka.BrokerID]string{1: "a", 2: "a", 3: "b"}
 	start := func(id kafka.BrokerID) *fixture {
@@ -62,6 +63,7 @@ func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
 }
 
 func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	controller := p.launchAs(1, p.cluster, "unclean.leader.election.interval.ms=20")
 	nodes := p.start(2, 3)

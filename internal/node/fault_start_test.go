@@ -71,6 +71,7 @@ func startOn(t *testing.T, disk *vfs.Mem) (*Node, *lines, error) {
 // the node serves what lies in the other one. At the next start, when the disk is well,
 // it has all again.
 func TestADirectoryThatCannotBeReadAtTheStart(t *testing.T) {
+	t.Parallel()
 	clean, killed, bad, good := filledDirectories(t)
 	for _, x := range brokenAtStart {
 		t.Run(string(x.kind)+strings.ReplaceAll(x.suffix, "/", "+"), func(t *testing.T) {
@@ -153,6 +154,7 @@ func watched(t *testing.T, n *Node, log *lines) *fixture {
 // TestAStartWithoutTheDirectoryItNeeds: the start ends and names the directory, where that
 // of the metadata log cannot be read, or none of log.dirs can.
 func TestAStartWithoutTheDirectoryItNeeds(t *testing.T) {
+	t.Parallel()
 	clean, _, _, _ := filledDirectories(t)
 	for _, x := range brokenAtStart {
 		if !x.quorum {

@@ -115,6 +115,7 @@ func failing(kind vfs.OpKind, prefix string) func(vfs.Op) vfs.Fault {
 // directory offline. Its partitions say KAFKA_STORAGE_ERROR, those of the other one go
 // on, and it is told once in the log, and in metrics and DescribeLogDirs.
 func TestALogDirectoryThatFails(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []vfs.OpKind{vfs.OpRead, vfs.OpWrite, vfs.OpSync} {
 		t.Run(string(kind), func(t *testing.T) {
 			f, disk := twoDirectories(t)
@@ -204,6 +205,7 @@ func (f *fixture) saysOffline(dir string) {
 // TestTheDirectoryOfTheMetadataLogThatFails: the node ends, be it the metadata log or a
 // partition beside it that meets the error, and says which directory it was.
 func TestTheDirectoryOfTheMetadataLogThatFails(t *testing.T) {
+	t.Parallel()
 	for _, x := range []struct {
 		kind vfs.OpKind
 		of   string

@@ -37,6 +37,7 @@ func TestAutoFormatNeverFoundsASecondCluster(t *testing.T) {
 }
 
 func TestInitialControllersOfAnotherClusterAreRefused(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	p.start(1, 2)
 	o, _ := p.options(3)
@@ -45,6 +46,7 @@ func TestInitialControllersOfAnotherClusterAreRefused(t *testing.T) {
 }
 
 func TestAWipedInitialControllerGetsANewIdentity(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2)
 	late := p.start(3)[3]

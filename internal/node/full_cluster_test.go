@@ -19,6 +19,7 @@ import (
 // Neither a leader nor a follower on a full disk blocks acks=all, although no replica would
 // be dropped for lagging.
 func TestFullDisksDoNotBlockAReplicatedPartition(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker", "broker", "broker")
 	nodes := map[kafka.BrokerID]*fixture{}
 	disks := map[kafka.BrokerID]*vfs.Mem{}

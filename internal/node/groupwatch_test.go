@@ -89,6 +89,7 @@ func (n *fixture) joinAndCommit(id, topic string, offset int64) {
 // TestAGroupThatDoesNotMoveIsStuck: a member commits less than there is, and nothing
 // more for a minute of samples.
 func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")
 	if _, status := n.why("nobody"); status != http.StatusNotFound {
 		t.Errorf("a group that is not there: %d", status)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/node/adminhttp"
@@ -24,7 +25,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrun.Tune()
+	goleak.VerifyTestMain(m)
+}
 
 // patience is how long a test waits for something that has to come.
 const patience = 30 * time.Second

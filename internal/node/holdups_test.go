@@ -23,6 +23,7 @@ func (p *producer) write(topic string) {
 // TestTransactionsThatHoldConsumersUpAreTold: one line for each, with whose it is and the
 // command that ends it.
 func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), "transaction.state.log.num.partitions=1", "transaction.partition.verification.enable=false")
 	c, _ := f.client()
 	f.create("known", 1, nil)

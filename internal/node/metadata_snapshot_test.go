@@ -44,6 +44,7 @@ func (u *uplink) setDown(down bool) {
 }
 
 func TestARunningBrokerThatFallsBehindCatchesUpFromASnapshot(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	first := p.launchAs(1, p.cluster, "metadata.log.max.record.bytes.between.snapshots=1", "metadata.max.retention.bytes=1", "broker.session.timeout.ms=600000")
 	first.awaitServing()

@@ -34,6 +34,7 @@ func markedClean(t *testing.T, dir string) bool {
 }
 
 func TestRecordsSurviveACleanStop(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	cluster := n.ClusterID()
@@ -60,6 +61,7 @@ func TestRecordsSurviveACleanStop(t *testing.T) {
 }
 
 func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("a", 3, nil)
@@ -78,6 +80,7 @@ func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
 // TestReadinessTellsARecovery holds one log back: the node serves the others, says
 // that it is recovering and how far, and is ready when that log is open.
 func TestReadinessTellsARecovery(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("a", 2, nil)
@@ -113,6 +116,7 @@ func TestReadinessTellsARecovery(t *testing.T) {
 // TestClientsWaitForLogsThatAreAboutToOpen: whoever came before would be sent away, and
 // mostly comes back later than the log is open.
 func TestClientsWaitForLogsThatAreAboutToOpen(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("held", 1, nil)
@@ -184,6 +188,7 @@ func wantValue(t *testing.T, families map[string]*dto.MetricFamily, id metrics.I
 // TestEveryMetricIsTold: a node that has done a little of everything tells every
 // metric of the table, and what it has done.
 func TestEveryMetricIsTold(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	every := "1"
 	n.create("a", 3, map[string]*string{"flush.messages": &every})
@@ -270,6 +275,7 @@ func TestEveryMetricIsTold(t *testing.T) {
 }
 
 func TestATakenAdminPort(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -315,6 +321,7 @@ func TestAFailureIsTold(t *testing.T) {
 // TestStopWhileClientsAreBusy: a stop answers what was read and leaves nothing
 // behind, whatever clients do meanwhile.
 func TestStopWhileClientsAreBusy(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("a", 3, nil)

@@ -46,6 +46,7 @@ func (d *recoveryDrill) moveMetadataLog(id int) {
 }
 
 func TestRecoveryIsRedoneFromANodeThatIsAhead(t *testing.T) {
+	t.Parallel()
 	d := outliveVoter(t)
 	d.recoverQuorum(1, 0, "Recovered.", "--execute")
 	d.start(1)
@@ -67,6 +68,7 @@ func TestRecoveryIsRedoneFromANodeThatIsAhead(t *testing.T) {
 }
 
 func TestOldVotersThatAreAheadOfARecoveryJoinWithoutTheirLogs(t *testing.T) {
+	t.Parallel()
 	d := newRecoveryDrill(t, false, combined, combined, combined)
 	d.start(1, 2, 3)
 	d.createOn("t", 1, 2, 3)
@@ -89,6 +91,7 @@ func TestOldVotersThatAreAheadOfARecoveryJoinWithoutTheirLogs(t *testing.T) {
 }
 
 func TestARecoveryFromAnotherHistoryIsRefused(t *testing.T) {
+	t.Parallel()
 	d := newRecoveryDrill(t, false, combined, combined, combined)
 	d.start(1, 2, 3)
 	d.createOn("t", 1)

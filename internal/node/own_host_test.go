@@ -15,6 +15,7 @@ import (
 
 // A certificate for a name does not match the IP address at which the client arrived.
 func TestClientThatUsesANameWithTLSIsToldAName(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "broker,controller", "broker")
 	authority := catest.New(t)
 	start := func(id int, listeners string) *fixture {

@@ -49,6 +49,7 @@ func (f *fixture) upgradeKRaftVersion() {
 }
 
 func TestASingleNodeGrowsToThreeVotersAndIsLost(t *testing.T) {
+	t.Parallel()
 	for _, voters := range []string{"dynamic", "static"} {
 		t.Run(voters, func(t *testing.T) {
 			p := newPlan(t, 1, combined, combined, combined)
@@ -100,6 +101,7 @@ func TestASingleNodeGrowsToThreeVotersAndIsLost(t *testing.T) {
 }
 
 func TestTheWipedFounderOfAGrownClusterDoesNotFoundItAgain(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "controller", "controller")
 	settings := []string{
 		"controller.quorum.auto.join.enable=true",

@@ -173,6 +173,7 @@ func (d *recoveryDrill) metadataLog(id int) string {
 }
 
 func TestRecoveryAfterTwoOfThreeDisksAreLost(t *testing.T) {
+	t.Parallel()
 	for name, static := range map[string]bool{"dynamic": false, "static": true} {
 		t.Run(name, func(t *testing.T) {
 			d := newRecoveryDrill(t, static, combined, combined, combined)
@@ -203,6 +204,7 @@ func TestRecoveryAfterTwoOfThreeDisksAreLost(t *testing.T) {
 }
 
 func TestRecoveryOfStaticVotersThatCannotBecomeDynamic(t *testing.T) {
+	t.Parallel()
 	d := newRecoveryDrill(t, true, combined, combined, combined)
 	format := func(id int) {
 		var out bytes.Buffer
@@ -230,6 +232,7 @@ func TestRecoveryOfStaticVotersThatCannotBecomeDynamic(t *testing.T) {
 }
 
 func TestRecoveryOfABackupOnOtherHosts(t *testing.T) {
+	t.Parallel()
 	old := newRecoveryDrill(t, false, combined, combined, combined)
 	old.start(1, 2, 3)
 	old.createOn("t", 1, 2, 3)
@@ -255,6 +258,7 @@ func TestRecoveryOfABackupOnOtherHosts(t *testing.T) {
 }
 
 func TestStaticVotersRestoredOnOtherHostsNeedNoRecovery(t *testing.T) {
+	t.Parallel()
 	old := newRecoveryDrill(t, true, combined, combined, combined)
 	old.start(1, 2, 3)
 	old.createOn("t", 1, 2, 3)
@@ -298,6 +302,7 @@ func outliveVoter(t *testing.T) *recoveryDrill {
 }
 
 func TestRecoveryFromAnOutdatedVoterKeepsWhatItDoesNotKnow(t *testing.T) {
+	t.Parallel()
 	d := outliveVoter(t)
 	lost := d.running[4].Image()
 	d.recoverQuorum(1, 0, "Recovered.", "--execute")
@@ -335,6 +340,7 @@ func TestRecoveryFromAnOutdatedVoterKeepsWhatItDoesNotKnow(t *testing.T) {
 }
 
 func TestRecoveryFromTheMetadataOfABroker(t *testing.T) {
+	t.Parallel()
 	d := outliveVoter(t)
 	d.recoverQuorum(4, 1, "this node is no controller", "--execute")
 	d.copyDirectory(d.metadataLog(4), d.metadataLog(1))

@@ -71,6 +71,7 @@ func (d *recoveryDrill) recoverFromFirstNode() {
 }
 
 func TestACoordinatorThatKeepsItsLogEndsATransactionAfterARecovery(t *testing.T) {
+	t.Parallel()
 	d := newTransactionDrill(t)
 	d.leaveTransactionOpen()
 	d.awaitInSync(1, "__transaction_state", 3)
@@ -81,6 +82,7 @@ func TestACoordinatorThatKeepsItsLogEndsATransactionAfterARecovery(t *testing.T)
 }
 
 func TestTheRecoveryProcedureEndsATransactionWhoseCoordinatorIsLost(t *testing.T) {
+	t.Parallel()
 	d := newTransactionDrill(t)
 	outdated := filepath.Join(t.TempDir(), "metadata") // it lacks __transaction_state
 	d.copyDirectory(d.metadataLog(1), outdated)

@@ -57,6 +57,7 @@ func forkPartition(t *testing.T) *recoveryDrill {
 
 // Without the move of t its replicas differ. Without the recovery, the later records of solo count as damaged.
 func TestANodeRejoinsFromAnotherHistoryWithTheLeadersRecords(t *testing.T) {
+	t.Parallel()
 	d := forkPartition(t)
 	d.startRefused(1, "t", "Rejoin a node")
 	for _, topic := range []string{"t", "solo"} {

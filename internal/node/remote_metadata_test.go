@@ -13,6 +13,7 @@ import (
 
 // The topic is created as Apache Kafka does it, without retention.bytes, before tiering is enabled.
 func TestRemoteMetadataKeepsItsRecords(t *testing.T) {
+	t.Parallel()
 	const metadata = kafka.RemoteLogMetadataTopic
 	dir := t.TempDir()
 	tiering := []string{"remote.log.storage.system.enable=true", "rsm.config.storage.backend.class=" + bucket.FileSystemClass, "rsm.config.storage.root=" + t.TempDir()}

@@ -42,6 +42,7 @@ func flipByte(t *testing.T, path string, fromEnd int64) (gone func() bool) {
 }
 
 func TestARunningNodeRepairsItsMetadataFromMemory(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := start(t, dir)
 	n.create("a", 1, nil)
@@ -73,6 +74,7 @@ func TestARunningNodeRepairsItsMetadataFromMemory(t *testing.T) {
 // All nodes are killed, and the leader of the partition comes back first, with an empty disk.
 // No controller can tell it then that the cluster exists.
 func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
 	c, done := nodes[1].client()
@@ -113,6 +115,7 @@ func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
 // A registration that has a new directory id in place of an old one would make the controller
 // give up the replicas. The second loss comes while they are still assigned to the first id.
 func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
 	c, done := nodes[1].client()

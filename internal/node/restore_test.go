@@ -65,6 +65,7 @@ func refusedStart(t *testing.T, o Options) string {
 
 // The broker with the old records stops last, so it is the first choice as the leader.
 func TestABackupCopiedOverABrokerIsNoCleanShutdown(t *testing.T) {
+	t.Parallel()
 	needSeals(t)
 	for _, taken := range []string{"stopped", "running"} {
 		t.Run(taken, func(t *testing.T) {
@@ -106,6 +107,7 @@ func TestABackupCopiedOverABrokerIsNoCleanShutdown(t *testing.T) {
 }
 
 func TestABackupCopiedOverAVoterMakesItRecover(t *testing.T) {
+	t.Parallel()
 	needSeals(t)
 	p := newPlan(t, 3, "controller", "controller", "controller")
 	nodes := p.start(1, 2, 3)
@@ -141,6 +143,7 @@ func TestABackupCopiedOverAVoterMakesItRecover(t *testing.T) {
 }
 
 func TestABackupCopiedOverASingleNodeStopsIt(t *testing.T) {
+	t.Parallel()
 	needSeals(t)
 	for name, end := range map[string]func(*fixture){"stopped": (*fixture).stop, "killed": func(f *fixture) { noError(t, f.Kill()) }} {
 		dir := t.TempDir()
@@ -187,6 +190,7 @@ func TestADirectoryIDThatDiffersInOneBitStopsTheNode(t *testing.T) {
 
 // The volume of metadata.log.dir is not mounted, or the path is wrong, and the node formats it.
 func TestASingleNodeDoesNotDisownItsPartitionsForAnEmptyMetadataLog(t *testing.T) {
+	t.Parallel()
 	data := t.TempDir()
 	metadata := "metadata.log.dir=" + t.TempDir()
 	n := start(t, data, metadata)
@@ -204,6 +208,7 @@ func TestASingleNodeDoesNotDisownItsPartitionsForAnEmptyMetadataLog(t *testing.T
 }
 
 func TestAControllerDoesNotStartWithItsDirectoriesSwapped(t *testing.T) {
+	t.Parallel()
 	first := t.TempDir()
 	second := t.TempDir()
 	n := start(t, first+","+second)
@@ -235,6 +240,7 @@ func TestASingleNodeDoesNotStartWithoutASegmentOfItsMetadataLog(t *testing.T) {
 }
 
 func TestANodeRestartsWithoutAFreeByte(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem(time.Now)
 	dir := t.TempDir()
 	run := func() *fixture {

@@ -15,6 +15,7 @@ import (
 // TestRetentionInANode lets a topic of tiny retention lose its records, tells why
 // another keeps its own, and deletes those by request.
 func TestRetentionInANode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	f := start(t, dir, "log.retention.check.interval.ms=50", "log.initial.task.delay.ms=0")
 	tiny, none, week := "1", "0", "604800000"

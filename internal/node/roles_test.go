@@ -16,6 +16,7 @@ import (
 )
 
 func TestSeparateRolesFormACluster(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, "controller", "controller", "controller", "broker", "broker")
 	nodes := p.start(1, 2, 3, 4, 5)
 	broker := nodes[4]
@@ -59,6 +60,7 @@ func TestANodeWithoutAQuorumSaysSoAndRefusesClients(t *testing.T) {
 }
 
 func TestABrokerIsFencedUntilItsLogsAreOpen(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	nodes := p.start(1, 2)
 	nodes[2].create("held", 2, nil)

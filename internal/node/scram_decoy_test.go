@@ -78,6 +78,7 @@ func setPassword(t *testing.T, nodes []*fixture, user, password, salt string, it
 const kafkaSalt = "1abcdefghijklmnopqrstuvwxy"
 
 func TestDecoySaltIsTheSameOnAllNodesWhateverThePasswords(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined, "broker")
 	addresses := []string{reservePort(t), reservePort(t)}
 	run := func() []*fixture {
@@ -113,6 +114,7 @@ func TestDecoySaltIsTheSameOnAllNodesWhateverThePasswords(t *testing.T) {
 
 // Everything that a client can know or guess is equal in the two clusters.
 func TestDecoySaltDoesNotFollowFromTheClusterIDAndTheCredentials(t *testing.T) {
+	t.Parallel()
 	admin := &metarec.UserScramCredentialRecord{Name: "admin", Mechanism: int8(scram.SHA256), Salt: []byte(kafkaSalt), Iterations: scram.MinIterations}
 	admin.StoredKey, admin.ServerKey = scram.SHA256.Keys([]byte("salted password"))
 	p := newPlan(t, 1, combined)
@@ -140,6 +142,7 @@ func TestDecoySaltDoesNotFollowFromTheClusterIDAndTheCredentials(t *testing.T) {
 }
 
 func TestDecoysResembleEveryKindOfUser(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, combined)
 	address := reservePort(t)
 	n := p.launch(1, scramListener(p, 1, address)...)

@@ -75,6 +75,7 @@ func bearerFiles(t *testing.T) (keySet, token string) {
 
 // A node with only the controller role and two brokers, all with ACLs, replicate a record.
 func TestNodesOfSeparateRolesAuthenticateEachOther(t *testing.T) {
+	t.Parallel()
 	user := &metarec.UserScramCredentialRecord{Name: "node", Mechanism: int8(scram.SHA512), Salt: []byte("salt"), Iterations: scram.MinIterations}
 	salted, err := scram.SHA512.SaltPassword("secret", user.Salt, user.Iterations)
 	noError(t, err)

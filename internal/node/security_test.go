@@ -71,6 +71,7 @@ func startSecured(t *testing.T, cluster datadirs.Cluster, c *config.Broker) *Nod
 }
 
 func TestBrokerSecuresAControllerListenerThatItDoesNotServe(t *testing.T) {
+	t.Parallel()
 	authority := catest.New(t)
 	const protocols, certificates = "listener.security.protocol.map=IN:PLAINTEXT,CONTROLLER:SASL_SSL", "listener.name.controller.ssl.client.auth=required"
 	first := startSecured(t, datadirs.Cluster{}, securedConfig(t, authority, protocols, certificates, "listeners=IN://127.0.0.1:0,CONTROLLER://"+reservePort(t)))
@@ -86,6 +87,7 @@ func TestBrokerSecuresAControllerListenerThatItDoesNotServe(t *testing.T) {
 }
 
 func TestPeerAuthentication(t *testing.T) {
+	t.Parallel()
 	authority := catest.New(t)
 	n := startSecured(t, datadirs.Cluster{}, securedConfig(t, authority,
 		"listeners=IN://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=IN:SSL,CONTROLLER:SASL_SSL",

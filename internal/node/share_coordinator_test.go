@@ -68,6 +68,7 @@ func asLeader(state sharestate.State) sharestate.State {
 
 // The group's name has a colon, at which Apache Kafka once split the key (KAFKA-20183).
 func TestShareStateIsReachedFromEveryBrokerAndSurvivesItsCoordinator(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	nodes := map[int]*fixture{}
 	for id := 1; id <= 3; id++ {
@@ -114,6 +115,7 @@ func TestShareStateIsReachedFromEveryBrokerAndSurvivesItsCoordinator(t *testing.
 }
 
 func TestShareStateLogIsPrunedAndDeletedTopicsLeaveIt(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	settings := []string{
 		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
@@ -160,6 +162,7 @@ func TestShareStateLogIsPrunedAndDeletedTopicsLeaveIt(t *testing.T) {
 // The metadata of a restarted broker can be older than its log of __share_group_state. As a
 // coordinator, it would delete the state of the topics that it does not know yet.
 func TestRestartedBrokerCoordinatesNoShareStateBeforeItIsRegistered(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker")
 	launchNode := func(id int) *fixture {
 		n := p.launch(id, "barnabas.fast.failover.enable=false", "broker.session.timeout.ms=600000", "share.coordinator.state.topic.num.partitions=1",

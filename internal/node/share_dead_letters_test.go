@@ -91,6 +91,7 @@ func (f *fixture) wantLetters(topic string, want string) {
 
 // KAFKA-20672: the leader dies after a record is stored as Archiving, and before its letter is written.
 func TestDeadLetterReachesAnotherBrokerAndSurvivesItsLeader(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	nodes := map[int]*fixture{}
 	for id := 1; id <= 3; id++ {
@@ -145,6 +146,7 @@ func TestDeadLetterReachesAnotherBrokerAndSurvivesItsLeader(t *testing.T) {
 }
 
 func TestDeadLetterTopicIsCreatedOnlyOnRequestAndAtLevelTwo(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), "share.coordinator.state.topic.num.partitions=1")
 	n.create("jobs", 1, nil)
 	n.setDeadLetterConfig(image.ConfigResource{Type: image.GroupResource, Name: "g"}, "share.auto.offset.reset=earliest", "errors.deadletterqueue.topic.name=dlq.jobs")

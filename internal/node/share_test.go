@@ -21,6 +21,7 @@ import (
 
 // TestSharePartitions runs each case on a topic and a group of its own.
 func TestSharePartitions(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), smallShareTopics("log.cleaner.backoff.ms=5")...)
 	for _, c := range []struct {
 		name       string
@@ -335,6 +336,7 @@ func shareObeysTheFetchQuota(q *workQueue) {
 }
 
 func TestShareGroupReadsATieredTopicAndOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
 	c := tieredNode(t, smallShareTopics()...)
 	c.createTopic()
 	q := c.broker().workQueue("t", "g", "share.isolation.level=read_committed")
@@ -358,6 +360,7 @@ func TestShareGroupReadsATieredTopicAndOutlastsAnOutage(t *testing.T) {
 
 // KAFKA-19632, KAFKA-19954: the reloaded state does not line up with the batches of the log.
 func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
+	t.Parallel()
 	c := newTieredCluster(newPlan(t, 1, combined, "broker"), nil)
 	c.settings = smallShareTopics()
 	first := c.up(1)
@@ -405,6 +408,7 @@ func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
 // A coordinator can be loaded before the request handlers have the image with its topic. A share
 // group that joined in between waited a whole retry interval for its partitions.
 func TestShareGroupJoinsWhileTheOffsetsTopicIsPublished(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), smallShareTopics("metadata.max.idle.interval.ms=0", "group.share.initialize.retry.interval.ms=3600000")...)
 	f.create("t", 1, nil)
 	before := f.broker.Image()

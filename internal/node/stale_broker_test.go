@@ -11,6 +11,7 @@ import (
 )
 
 func TestRequestsOfStaleOrUnknownBrokersAreLoggedOnce(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	c := peer.NewClient(n.Address("CONTROLLER").String(), peer.Options{})
 	defer c.Close()

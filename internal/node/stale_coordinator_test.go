@@ -10,6 +10,7 @@ import (
 // restarted broker loaded that log under its predecessor's leader epoch, it would send the
 // markers again, unfenced, into a later transaction of the same producer.
 func TestRestartedBrokerCoordinatesNoTransactionsBeforeItIsRegistered(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	launchNode := func(id int) *fixture {
 		n := p.launch(id, "barnabas.fast.failover.enable=false", "broker.session.timeout.ms=600000",

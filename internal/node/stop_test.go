@@ -14,6 +14,7 @@ import (
 // them waits for something that cannot come any more. One that did would be cut off after
 // answersTimeout.
 func TestWhoWaitsIsAnsweredWhenTheNodeStops(t *testing.T) {
+	t.Parallel()
 	for _, leaves := range []string{"true", "false"} {
 		t.Run("controlled shutdown "+leaves, func(t *testing.T) {
 			f := start(t, t.TempDir(), "group.initial.rebalance.delay.ms=600000", "offsets.topic.num.partitions=1", "controlled.shutdown.enable="+leaves)

@@ -14,6 +14,7 @@ func isOfTiering(name string) bool {
 }
 
 func TestTieredBrokerReportsEveryMetricOfTiering(t *testing.T) {
+	t.Parallel()
 	c := tieredNode(t)
 	c.createTopic()
 	c.write(30)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestRemoteReadsAndSearchesOutlastAnOutage(t *testing.T) {
+	t.Parallel()
 	c := tieredNode(t, "remote.fetch.max.wait.ms=20")
 	c.createTopic()
 	c.write(12)

@@ -187,6 +187,7 @@ func TestDeleteOnDisableContinuesAfterTieringIsTurnedOnAgain(t *testing.T) {
 }
 
 func TestLostMetadataStopsDeletionsUntilItIsAccepted(t *testing.T) {
+	t.Parallel()
 	for _, loss := range []string{"cannot be read", "its log starts at offset 1"} {
 		t.Run(loss, func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,7 @@ import (
 const strimziPage = "/metrics?names=strimzi"
 
 func TestMetricsByTopic(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir())
 	tiny := "1"
 	n.create("read", 2, nil)
@@ -60,6 +61,7 @@ func TestMetricsByTopic(t *testing.T) {
 
 // The dashboards add up the series of all nodes.
 func TestReplicatedTopicIsCountedOnce(t *testing.T) {
+	t.Parallel()
 	nodes := newPlan(t, 1, combined, "broker").start(1, 2)
 	if _, err := nodes[1].adminClient().CreateTopic(nodes[1].context(), 2, 2, map[string]*string{"min.insync.replicas": new("2")}, "t"); err != nil {
 		t.Fatal(err)
@@ -85,6 +87,7 @@ func TestReplicatedTopicIsCountedOnce(t *testing.T) {
 }
 
 func TestStrimziPageShowsTheWorkOfTheQuorum(t *testing.T) {
+	t.Parallel()
 	nodes := newPlan(t, 1, "controller", "broker").start(1, 2)
 	nodes[2].create("a", 1, nil)
 	leader := nodes[1].scrapeAt(strimziPage)

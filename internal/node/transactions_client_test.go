@@ -48,6 +48,7 @@ func keyless(topic string, partition int32, value string) *kgo.Record {
 // TestReadersOfCommittedDataSeeWholeTransactions produces and ends transactions as a
 // client of package kgo does, over a restart of the node.
 func TestReadersOfCommittedDataSeeWholeTransactions(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	f := start(t, dir)
 	f.create("t", 3, nil)
@@ -99,6 +100,7 @@ func TestReadersOfCommittedDataSeeWholeTransactions(t *testing.T) {
 // TestConsumeProcessProduceMovesOffsetsWithTheTransaction aborts a transaction of input
 // and output and does it again.
 func TestConsumeProcessProduceMovesOffsetsWithTheTransaction(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir())
 	f.create("in", 1, nil)
 	f.create("out", 1, nil)

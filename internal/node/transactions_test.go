@@ -111,6 +111,7 @@ func (f *fixture) end(topic string, partition int32) int64 {
 }
 
 func TestTransactionEndsWithAMarkerInEachPartition(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	f := start(t, dir, "transaction.state.log.num.partitions=3")
 	f.create("t", 2, nil)
@@ -168,6 +169,7 @@ func TestTransactionEndsWithAMarkerInEachPartition(t *testing.T) {
 // TestTransactionThatTakesTooLongIsAborted has the coordinator end a transaction whose
 // producer says nothing any more.
 func TestTransactionThatTakesTooLongIsAborted(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), "transaction.state.log.num.partitions=1", "transaction.abort.timed.out.transaction.cleanup.interval.ms=10")
 	f.create("t", 1, nil)
 	c, _ := f.client()
@@ -189,6 +191,7 @@ func TestTransactionThatTakesTooLongIsAborted(t *testing.T) {
 // TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator would have the coordinator of
 // groups load anew if anybody else wrote it.
 func TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator(t *testing.T) {
+	t.Parallel()
 	f := start(t, t.TempDir(), "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1")
 	c, _ := f.client()
 	f.findGroup(c, "g")
@@ -214,6 +217,7 @@ func TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator(t *testing.T) {
 // TestAClientsTransactions has a client write in transactions, with the partitions added
 // for it (transaction.version 2) and without, and read what is committed.
 func TestAClientsTransactions(t *testing.T) {
+	t.Parallel()
 	for _, level := range []int16{0, 2} {
 		t.Run(fmt.Sprintf("transaction.version %d", level), func(t *testing.T) {
 			f := start(t, t.TempDir(), "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1")

@@ -18,6 +18,7 @@ import (
 // level raised while clients are there, and what was written before and after is read
 // by this process and by the next.
 func TestMetadataVersionRisesOnTheRunningNode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o, log := options(t, dir)
 	formatAt(t, &o, kafka.MetadataVersionKRaft1)

@@ -29,6 +29,7 @@ func (f *fixture) awaitDoctor(text string) {
 }
 
 func TestStaticVotersWithWrongAdvertisedAddressesAreReportedAndNotUpgraded(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, "controller")
 	voters := fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", p.controllers[1], p.controllers[2], p.controllers[3])
 	nodes := map[int]*fixture{}
@@ -58,6 +59,7 @@ func TestStaticVotersWithWrongAdvertisedAddressesAreReportedAndNotUpgraded(t *te
 }
 
 func TestADynamicVoterWithAWrongAdvertisedAddressIsReported(t *testing.T) {
+	t.Parallel()
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
 	nodes[3].stop()

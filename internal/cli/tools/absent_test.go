@@ -16,6 +16,7 @@ import (
 // TestToolsOnWhatIsNotThere: a partition, a broker. Output and exit codes are those of
 // Apache Kafka 4.4.0's tools.
 func TestToolsOnWhatIsNotThere(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	file := filepath.Join(t.TempDir(), "offsets.json")
 	if err := os.WriteFile(file, []byte(`{"partitions":[{"topic":"gone","partition":0,"offset":1}],"version":1}`), 0o644); err != nil {

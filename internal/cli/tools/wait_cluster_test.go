@@ -20,6 +20,7 @@ import (
 // TestToolsWaitForABrokerThatStarts: a script starts a broker and creates a topic right
 // after.
 func TestToolsWaitForABrokerThatStarts(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)

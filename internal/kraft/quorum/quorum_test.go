@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/metalog"
@@ -20,7 +21,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrun.Tune()
+	goleak.VerifyTestMain(m)
+}
 
 // The first start of a formatted folder: the batch that begins the log is the one
 // that Apache Kafka writes, and quorum-state names the leader.

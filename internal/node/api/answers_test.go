@@ -14,6 +14,7 @@ import (
 // TestEveryRequestIsAnswered sends what the tables serve, in each version. Each
 // answer is one that the codec reads to its end, and none is an error of ours.
 func TestEveryRequestIsAnswered(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil)
 	to := target{cluster: n.ClusterID(), topic: "a"}
 	to.id = n.conn("PLAINTEXT").create(to.topic, 1)

@@ -38,6 +38,7 @@ func auditLines(t *testing.T, path string) string {
 }
 
 func TestTheAuditLogHasLoginsDenialsAndChangesButNoSecret(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, nil, "barnabas.audit.file="+path, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
 		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:admin;User:ANONYMOUS",

@@ -84,6 +84,7 @@ func TestEdges(t *testing.T) {
 // TestDescribingHasALimit: any name of a group has an answer, which is much larger
 // than the name.
 func TestDescribingHasALimit(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil)
 	c := n.conn("PLAINTEXT")
 	r := at(4, kmsg.NewPtrDescribeConfigsRequest())

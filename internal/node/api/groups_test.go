@@ -25,6 +25,7 @@ func (c *conn) coordinated(group string) {
 // TestGroupOfOneThroughAllVersions joins, is assigned, commits, leaves and is
 // deleted with each version of the requests that there is.
 func TestGroupOfOneThroughAllVersions(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
 	c := n.conn("PLAINTEXT")
 	to := target{topic: "t"}

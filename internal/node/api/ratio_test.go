@@ -26,6 +26,7 @@ const (
 // gigabyte. What is described is large: a group with a subscription, an offset with
 // metadata, a partition with many producers.
 func TestAnswersAreNotMuchLargerThanRequests(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")
 	to := target{cluster: n.ClusterID(), topic: "a"}
 	to.id = n.conn("PLAINTEXT").create(to.topic, 1)

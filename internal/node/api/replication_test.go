@@ -96,6 +96,7 @@ var amongOthers = []string{
 }
 
 func TestMetadataOfBrokersThatAClientCannotReach(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, amongOthers...)
 	fenced := n.addBroker(2, "PLAINTEXT")
 	n.addBroker(3, "INTERNAL")
@@ -142,6 +143,7 @@ func followerFetch(b *otherBroker, topic kafka.UUID) *kmsg.FetchRequest {
 }
 
 func TestFollowersNeedClusterAction(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	n := start(t, g, amongOthers...)
 	b := n.addBroker(2, "PLAINTEXT")
@@ -171,6 +173,7 @@ func TestFollowersNeedClusterAction(t *testing.T) {
 }
 
 func TestErrorsNameTheLeaderAndItsAddress(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, amongOthers...)
 	b := n.addBroker(2, "PLAINTEXT")
 	c := n.conn("PLAINTEXT")

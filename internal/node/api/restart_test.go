@@ -119,6 +119,7 @@ func served(p *probe) *atomic.Int64  { return &p.served }
 // starts, no client takes from it that something is gone which is there again a moment
 // later.
 func TestClientsAskAgainThroughAStopAndAStart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	overrides := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"broker.heartbeat.interval.ms=60000", "broker.session.timeout.ms=180000"}

@@ -22,6 +22,7 @@ func allBut(resource kmsg.ACLResourceType, ops ...kmsg.ACLOperation) rule {
 }
 
 func TestNoOtherRightReplacesTheOneOnTheCluster(t *testing.T) {
+	t.Parallel()
 	const alter, describe = kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe
 	// A request that is not listed is one between nodes, and needs CLUSTER_ACTION.
 	needs := map[kmsg.Key][]kmsg.ACLOperation{
@@ -63,6 +64,7 @@ func TestNoOtherRightReplacesTheOneOnTheCluster(t *testing.T) {
 }
 
 func TestListsOmitWhatTheClientMayNotDescribe(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := start(t, g, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1").conn("PLAINTEXT")
 	to := target{topic: "classified"}
@@ -102,6 +104,7 @@ func TestListsOmitWhatTheClientMayNotDescribe(t *testing.T) {
 }
 
 func TestARegularExpressionAssignsOnlyTopicsThatTheMemberMayDescribe(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := start(t, g, "offsets.topic.num.partitions=1").conn("PLAINTEXT")
 	c.create("t-classified", 1)
@@ -126,6 +129,7 @@ func TestARegularExpressionAssignsOnlyTopicsThatTheMemberMayDescribe(t *testing.
 }
 
 func TestTheReplicaIDOfAToolGivesNoRights(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := start(t, g).conn("PLAINTEXT")
 	to := target{topic: "classified"}
@@ -144,6 +148,7 @@ func TestTheReplicaIDOfAToolGivesNoRights(t *testing.T) {
 }
 
 func TestTheCreatorOfATopicSeesItsConfigurationOnlyWithTheRight(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := start(t, g).conn("PLAINTEXT")
 	for name, r := range map[string]rule{"shown": allBut(kmsg.ACLResourceTypeTopic), "hidden": allBut(kmsg.ACLResourceTypeTopic, kmsg.ACLOperationDescribeConfigs)} {

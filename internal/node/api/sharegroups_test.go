@@ -13,6 +13,7 @@ import (
 // TestShareGroupFromResetToDeletion goes through both coordinators of a node. The colon in the
 // group's id is also the separator of a share coordinator's keys (KAFKA-20183).
 func TestShareGroupFromResetToDeletion(t *testing.T) {
+	t.Parallel()
 	const id = "a:b"
 	n := start(t, nil, "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=2", "group.share.assignment.interval.ms=0")
 	c := n.conn("PLAINTEXT")
@@ -56,6 +57,7 @@ func TestShareGroupFromResetToDeletion(t *testing.T) {
 }
 
 func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil)
 	c := n.conn("PLAINTEXT")
 	const safeDowngrade = 2

@@ -68,6 +68,7 @@ func (c *conn) partitionsOf(topic string) int {
 }
 
 func TestStreamsTopicsAreCreatedWithTheTopologysConfigs(t *testing.T) {
+	t.Parallel()
 	c := startStreams(t, &gate{}, 3, "auto.create.topics.enable=false")
 	store := kmsg.TopicInfo{Topic: "store", Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}
 	c.beatUntil(streamsJoin("app", "in", store), noStatus)
@@ -86,6 +87,7 @@ func TestStreamsTopicsAreCreatedWithTheTopologysConfigs(t *testing.T) {
 
 // The controller refuses a request of more than 10,000 records.
 func TestStreamsTopicsAreCreatedInSeveralRequests(t *testing.T) {
+	t.Parallel()
 	c := startStreams(t, &gate{}, 1)
 	configs := slices.Repeat([]kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}, 3000)
 	first := kmsg.TopicInfo{Topic: "a", Configs: configs}
@@ -100,6 +102,7 @@ func TestStreamsTopicsAreCreatedInSeveralRequests(t *testing.T) {
 }
 
 func TestStreamsStatusNamesFailedCreationsUntilTheyAreTriedAgain(t *testing.T) {
+	t.Parallel()
 	c := startStreams(t, &gate{}, 1, "group.streams.min.heartbeat.interval.ms=100", "group.streams.heartbeat.interval.ms=100")
 	c.create("a.b", 1)
 	join := streamsJoin("app", "in", kmsg.TopicInfo{Topic: "a_b"}, kmsg.TopicInfo{Topic: "wide", ReplicationFactor: 3})
@@ -114,6 +117,7 @@ func TestStreamsStatusNamesFailedCreationsUntilTheyAreTriedAgain(t *testing.T) {
 }
 
 func TestStreamsTopicsNeedTheClientsRightToCreateAll(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := startStreams(t, g, 1)
 	g.allow(func(op kmsg.ACLOperation, _ kmsg.ACLResourceType, name string) bool {
@@ -132,6 +136,7 @@ func TestStreamsTopicsNeedTheClientsRightToCreateAll(t *testing.T) {
 }
 
 func TestStreamsGroupNeedsTheRightToDescribeEachKindOfTopic(t *testing.T) {
+	t.Parallel()
 	g := &gate{}
 	c := startStreams(t, g, 1)
 	join := streamsJoin("app", "in", kmsg.TopicInfo{Topic: "store"})
@@ -164,6 +169,7 @@ func TestStreamsTopologyMustNotNameInternalOrInvalidTopics(t *testing.T) {
 }
 
 func TestStreamsGroupsCanBeSwitchedOff(t *testing.T) {
+	t.Parallel()
 	byFeature := startStreams(t, &gate{}, 1)
 	ask[*kmsg.UpdateFeaturesResponse](byFeature, &kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: 30_000,
 		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: kafka.FeatureStreams, UpgradeType: 2}}})

@@ -26,6 +26,7 @@ func longWindows(t *testing.T) *fixture {
 }
 
 func TestProducersAndConsumersAreThrottled(t *testing.T) {
+	t.Parallel()
 	n := longWindows(t)
 	to := target{topic: "a", id: n.conn("PLAINTEXT").create("a", 1)}
 	n.setQuota("user", "producer_byte_rate", 1)
@@ -74,6 +75,7 @@ func TestRequestTimeIsThrottledForOneWindow(t *testing.T) {
 }
 
 func TestMutationsAreRefusedInDebt(t *testing.T) {
+	t.Parallel()
 	n := longWindows(t)
 	n.setQuota("user", "controller_mutation_rate", 0.01)
 	n.conn("PLAINTEXT").create("a", 5)
@@ -99,6 +101,7 @@ func TestMutationsAreRefusedInDebt(t *testing.T) {
 }
 
 func TestConnectionsOverTheirQuotaAreClosed(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, "quota.window.num=2")
 	n.setQuota("ip", "connection_creation_rate", 1)
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {

@@ -57,6 +57,7 @@ func call(method, url, format, body string) (status int, response string) {
 // and the response must contain each part; =TEXT is all of it and !TEXT must be absent. $V3 is the
 // cluster's path, $C that of instance c in group g, and $BIG a string of 2,000 bytes.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no scripts", err)

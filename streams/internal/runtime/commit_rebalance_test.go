@@ -32,6 +32,7 @@ func joinGroup(t *testing.T, member *groupmember.Member) client.GroupMetadata {
 }
 
 func TestOffsetsThatARebalanceRefusesAreCommittedWithoutFurtherInput(t *testing.T) {
+	t.Parallel()
 	addr := kafkatest.Start(t, kafkatest.Topic("in", 1)).Addr()
 	member, err := groupmember.Start(groupmember.Config{
 		Properties:   client.Properties{"bootstrap.servers": addr, "group.id": "app"},

@@ -35,6 +35,7 @@ func runAnother(r *rig) (*Instance, func() error) {
 }
 
 func TestRunEndsWhenTheStateDirectoryCannotBeWritten(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, kafkatest.Start(t).Addr(), "commit.interval.ms=10")
 	in, result := runAnother(r)
 	for deadline := time.Now().Add(time.Minute); in.metrics.activeTasks.Load() < 2; time.Sleep(time.Millisecond) {
@@ -51,6 +52,7 @@ func TestRunEndsWhenTheStateDirectoryCannotBeWritten(t *testing.T) {
 }
 
 func TestRunEndsWhenTheTransactionalIDIsDenied(t *testing.T) {
+	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	r := newRig(t, node.Addr(), "processing.guarantee="+exactlyOnce)

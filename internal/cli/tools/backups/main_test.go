@@ -1,0 +1,12 @@
+package backups
+
+import (
+	"testing"
+
+	"barnabas/internal/base/testrun"
+)
+
+func TestMain(m *testing.M) {
+	testrun.Tune()
+	m.Run()
+}

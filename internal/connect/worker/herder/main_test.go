@@ -1,0 +1,12 @@
+package herder
+
+import (
+	"testing"
+
+	"barnabas/internal/base/testrun"
+)
+
+func TestMain(m *testing.M) {
+	testrun.Tune()
+	m.Run()
+}
