@@ -5,11 +5,13 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -107,7 +109,32 @@ func TestContentInPlaceOfAPathIsNotQuoted(t *testing.T) {
 	}
 }
 
+// tripleDESKeyPEM is from "openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES", with the password "hünter2".
+const tripleDESKeyPEM = `-----BEGIN ENCRYPTED PRIVATE KEY-----
+MIGxMBwGCiqGSIb3DQEMAQMwDgQIEryBHya4EWwCAggABIGQZeZrdg3HMrOGPMAO
+VwuE77n6pD+kkg+ldmPQ5iocZmyEYavOnca8yxC2d3Yq6DbowO0moSzhg9Yi9Xd0
+Vm026U2NDZqYnux5gpo0Obt5dlOzlVWGzP6uRaPVmguaFq7Y3STpY8EAf0eJO3xj
+MWvii59gvqF4GkUri8WVZ+shUC0SR7JkJ+df5s1mapJAmS3R
+-----END ENCRYPTED PRIVATE KEY-----`
+
+func TestKeyEncryptedWithTripleDES(t *testing.T) {
+	password := "hünter2"
+	key, _, err := decodePEM([]byte(tripleDESKeyPEM), &password)
+	if err != nil {
+		t.Fatal(err)
+	}
+	public := must(x509.MarshalPKIXPublicKey(key.(*ecdsa.PrivateKey).Public()))
+	if got := fmt.Sprintf("%.8x", sha256.Sum256(public)); got != "1b8a3bb8c300a650" {
+		t.Errorf("the hash of the public key starts with %s", got)
+	}
+	password = "hunter2"
+	if _, _, err := decodePEM([]byte(tripleDESKeyPEM), &password); err == nil || !strings.Contains(err.Error(), "password is wrong") {
+		t.Errorf("with a wrong password: %v", err)
+	}
+}
+
 func FuzzStores(f *testing.F) {
+	f.Add([]byte(tripleDESKeyPEM))
 	for _, data := range stores() {
 		f.Add(data)
 	}

@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"strings"
-
-	"github.com/youmark/pkcs8"
 )
 
 const pemBegin = "-----BEGIN "
@@ -59,9 +57,9 @@ func parseKey(label string, der []byte, password string) (key any, err error) {
 		if password == "" {
 			return nil, errors.New("the key is encrypted and has no password")
 		}
-		key, err = pkcs8.ParsePKCS8PrivateKey(der, []byte(password))
+		key, err = decryptKey(der, password)
 		if err != nil {
-			return nil, errors.New("the key's password is wrong, or its encryption is not PBES2; in that case " + convertKey)
+			return nil, errors.New("the key's password is wrong, or its encryption is neither PBES2 nor PBE-SHA1-3DES; in that case " + convertKey)
 		}
 	default:
 		key, err = x509.ParsePKCS8PrivateKey(der)
