@@ -18,6 +18,7 @@
 //	debezium.go Debezium's and MongoDB's connectors: install
 //	service.go  a schema registry or a REST proxy as a process
 //	install.go  Debian packages and the cache of other installations
+//	jars.go     jars from Maven Central; directories that are derived from an input
 //	install_gate.go  installs in advance what the gate needs
 //	database.go a database server as a process; postgres.go and mysql.go start one
 //	pgbouncer.go  PgBouncer in front of a PostgreSQL server
