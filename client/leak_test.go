@@ -27,7 +27,6 @@ func clientGoroutines() (stacks []string) {
 // TestNothingIsLeftAfterClose of any type, however it was used. The node is in this process,
 // and has no goroutines of a client.
 func TestNothingIsLeftAfterClose(t *testing.T) {
-	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	consume := func(begin func(*client.Consumer) error, pairs ...string) func() error {
