@@ -117,6 +117,7 @@ func TestWrongAdvertisedAddresses(t *testing.T) {
 	if report := p.expect(OK); report.Addresses != 6 || report.Brokers != 3 {
 		t.Errorf("got %+v", report)
 	}
+	p.options.Timeout = 2 * time.Second // the web server never responds
 	for target, want := range map[string]string{
 		c.Node(2).Addr(): "leads to node 2.", other.Addr(): "leads to another cluster", web.Listener.Addr().String(): "accepts connections but does not respond as Kafka",
 	} {
