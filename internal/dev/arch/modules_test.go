@@ -19,7 +19,8 @@ func TestModulesAgreeOnVersions(t *testing.T) {
 			return
 		}
 		for _, m := range anyRequirement.FindAllStringSubmatch(text, -1) {
-			library, version := m[1], m[2]
+			library := m[1]
+			version := m[2]
 			other, seen := first[library]
 			if !seen {
 				first[library] = use{version: version, file: path}
