@@ -8,6 +8,12 @@ linters:
     errcheck:
       # Text for a terminal or a buffer. Data is written with Write, which is checked.
       exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln]
+  exclusions:
+    # No other stage runs go vet, so govet also sees the generated files.
+    generated: disable
+    rules:
+      - path: \.gen\.go$
+        linters: [errcheck, ineffassign, staticcheck, unused]
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -64,13 +64,11 @@ func TestOnlyOneTableNamesTheCommitsOfReleases(t *testing.T) {
 		}
 	}
 	eachFile(t, ".md", func(path, text string) {
-		switch page := treeName(path); page {
-		case "docs/design/testing.md":
-		case releasesPage:
-			check(page, releaseRow.ReplaceAllString(text, ""))
-		default:
-			check(page, text)
+		page := treeName(path)
+		if page == releasesPage {
+			text = releaseRow.ReplaceAllString(text, "")
 		}
+		check(page, text)
 	})
 	for _, ending := range []string{".tpl", ".yaml", "NOTES.txt"} { // the messages of the Helm chart
 		eachFile(t, ending, func(path, text string) { check(treeName(path), text) })
