@@ -77,8 +77,22 @@ func TestInstallation(t *testing.T) {
 	must(t, o.helm("install", release, chartDir, "--dry-run=server"))
 }
 
-// TestUpgradeAndBack upgrades the released chart and its image in one step, and rolls that back.
+// TestUpgradeAndBack upgrades the last release's chart and its image in one step, and rolls that back.
 func TestUpgradeAndBack(t *testing.T) {
+	o := newObserver(t)
+	o.installReleased(lastRelease, "--wait")
+	w := startWriter(t)
+	must(t, o.upgrade("--wait", "--set", "image.tag=next"))
+	o.expectStops("the upgrade", "broker-100 2 1 0")
+	must(t, o.helm("rollback", release, "--wait"))
+	o.awaitNodes(func(r *running) bool { return strings.HasSuffix(r.Spec.Containers[0].Image, ":"+lastRelease) })
+	o.expectStops("the rollback", "broker-100 2 1 0")
+	w.stop()
+	w.expectRecords()
+}
+
+// TestUpgradeToTheUpdaterAndBack does the same from the chart without an updater.
+func TestUpgradeToTheUpdaterAndBack(t *testing.T) {
 	o := newObserver(t)
 	const variable = "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR"
 	value := "3"
@@ -87,7 +101,7 @@ func TestUpgradeAndBack(t *testing.T) {
 		value = "2"
 		values = []string{"--set-json", `env=[{"name": "` + variable + `", "value": "2"}]`}
 	}
-	o.installReleased(values...)
+	o.installReleased(releaseWithoutUpdater, values...)
 	must(t, o.upgrade("--wait", "--set", "image.tag=next"))
 	o.expectStops("the upgrade", "broker-100 2 1 0")
 	if p, err := o.prepare(o.find(nodePods[0])); err != nil || !slices.Contains((&exec.Cmd{Env: p.env}).Environ(), variable+"="+value) { // the last entry of a name counts
@@ -96,7 +110,7 @@ func TestUpgradeAndBack(t *testing.T) {
 
 	must(t, o.helm("rollback", release))
 	o.await(nodePods[2], "Kubernetes updates the pods again", func(r *running) bool {
-		return strings.HasSuffix(r.Spec.Containers[0].Image, releasedTag) && r.ready
+		return strings.HasSuffix(r.Spec.Containers[0].Image, releaseWithoutUpdater) && r.ready
 	})
 }
 

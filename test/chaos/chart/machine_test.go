@@ -76,8 +76,12 @@ func newMachine(t *testing.T) *machine {
 	must(t, err)
 	t.Cleanup(func() { must(t, router.Close()) })
 	m := &machine{controlPlane: startControlPlane(t), router: router, root: t.TempDir(), pods: map[string]*running{}}
-	for name, variable := range map[string]string{"current": kit.BinaryVariable, releasedTag: releasedBinaryVariable} {
-		binary, err := os.ReadFile(os.Getenv(variable))
+	images := map[string]string{"current": os.Getenv(kit.BinaryVariable)}
+	for number := range releaseCommits {
+		images[number] = releasedBinary(number)
+	}
+	for name, path := range images {
+		binary, err := os.ReadFile(path)
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(m.root, name), binary, 0o755))
 	}
@@ -270,8 +274,8 @@ func (m *machine) prepare(r *running) (pod, error) {
 	fields := map[string]string{"metadata.name": r.Metadata.Name, "status.podIP": rig.Address(r.host, 0),
 		"metadata.labels['apps.kubernetes.io/pod-index']": r.Metadata.Labels["apps.kubernetes.io/pod-index"]}
 	image := "current"
-	if strings.HasSuffix(c.Image, ":"+releasedTag) {
-		image = releasedTag
+	if _, tag, _ := strings.Cut(c.Image, ":"); releaseCommits[tag] != "" {
+		image = tag
 	}
 	binary := filepath.Join(root, "barnabas")
 	err := errors.Join(os.MkdirAll(filepath.Join(root, "etc"), 0o755), os.RemoveAll(binary), os.Link(filepath.Join(m.root, image), binary))

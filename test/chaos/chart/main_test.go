@@ -16,18 +16,23 @@ import (
 var (
 	kubernetesVersion = flag.String("kubernetes", "", "also run the tests that need a control plane, with this version")
 	helmVersion       = flag.String("helm", kit.HelmVersion, "the version of Helm")
-	prebuiltRelease   = flag.String("released", "", "the binary of release "+releasedTag+"; by default it is built")
+	prebuiltReleases  = flag.String("binaries", "", "absolute path of a directory with barnabas-RELEASE for each release; by default they are built")
 )
 
-// releasedTag is the commit of the release that the tests upgrade from, and the tag of its image.
-const releasedTag = "e911f70"
+// The releases that the tests upgrade from. Each number is also the tag of its image.
+const (
+	lastRelease = "0.3"
+	// releaseWithoutUpdater has the chart that leaves updates to Kubernetes.
+	releaseWithoutUpdater = "0.2"
+)
+
+var releaseCommits = map[string]string{releaseWithoutUpdater: "e911f70", lastRelease: "5bd11fac"}
 
 // These variables pass paths into the namespaces, from which nothing can be installed.
 const (
-	helmVariable           = "CHART_HELM"
-	kubernetesVariable     = "CHART_KUBERNETES"
-	releasedChartVariable  = "CHART_RELEASED_CHART"
-	releasedBinaryVariable = "CHART_RELEASED_BINARY"
+	helmVariable       = "CHART_HELM"
+	kubernetesVariable = "CHART_KUBERNETES"
+	releasesVariable   = "CHART_RELEASES" // has the source tree of each release, with its binary
 )
 
 func TestMain(m *testing.M) {
@@ -68,26 +73,38 @@ func prepareAndRun(m *testing.M) (code int, err error) {
 	return rig.Isolate(m.Run)
 }
 
-// prepareKubernetes installs the control plane, and puts the release's chart and binary into dir.
+// prepareKubernetes installs the control plane, and puts the releases into dir.
 func prepareKubernetes(dir string) error {
 	programs, err := kit.InstallKubernetes(*kubernetesVersion)
 	if err != nil {
 		return err
 	}
-	source := filepath.Join(dir, releasedTag)
-	if out, err := exec.Command("git", "-C", "../../..", "archive", "--format=tar.gz", "-o", source+".tar.gz", releasedTag).CombinedOutput(); err != nil {
+	for number := range releaseCommits {
+		if err := prepareRelease(number, filepath.Join(dir, number)); err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.Setenv(kubernetesVariable, programs), os.Setenv(releasesVariable, dir))
+}
+
+func prepareRelease(number, source string) error {
+	if out, err := exec.Command("git", "-C", "../../..", "archive", "--format=tar.gz", "-o", source+".tar.gz", releaseCommits[number]).CombinedOutput(); err != nil {
 		return fmt.Errorf("git archive: %w\n%s", err, out)
 	}
 	if err := kit.Untar(source+".tar.gz", source); err != nil {
 		return err
 	}
-	released := &kit.Barnabas{Binary: *prebuiltRelease}
-	if released.Binary == "" {
-		released, err = kit.BuildBarnabasFrom(source, source)
-		if err != nil {
-			return err
-		}
+	if *prebuiltReleases != "" {
+		return os.Symlink(filepath.Join(*prebuiltReleases, "barnabas-"+number), filepath.Join(source, "barnabas"))
 	}
-	return errors.Join(os.Setenv(kubernetesVariable, programs), os.Setenv(releasedBinaryVariable, released.Binary),
-		os.Setenv(releasedChartVariable, filepath.Join(source, "contrib", "helm", "barnabas")))
+	_, err := kit.BuildBarnabasFrom(source, source)
+	return err
+}
+
+func releasedChart(number string) string {
+	return filepath.Join(os.Getenv(releasesVariable), number, "contrib", "helm", "barnabas")
+}
+
+func releasedBinary(number string) string {
+	return filepath.Join(os.Getenv(releasesVariable), number, "barnabas")
 }

@@ -3,7 +3,6 @@ package chart
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -120,8 +119,8 @@ func (o *observer) await(name, what string, match func(*running) bool) {
 
 func anyPod(*running) bool { return true }
 
-func (o *observer) installReleased(values ...string) {
-	must(o.t, o.helm(append([]string{"install", release, os.Getenv(releasedChartVariable), "--set", "brokers=1,image.tag=" + releasedTag}, values...)...))
+func (o *observer) installReleased(number string, values ...string) {
+	must(o.t, o.helm(append([]string{"install", release, releasedChart(number), "--set", "brokers=1,image.tag=" + number}, values...)...))
 	o.awaitNodes(anyPod)
 }
 
@@ -145,10 +144,10 @@ func (o *observer) evict(name string) error {
 // TestReleasedChartStopsSeveralNodes shows that the observer and the writer see an unsafe update.
 func TestReleasedChartStopsSeveralNodes(t *testing.T) {
 	o := newObserver(t)
-	o.installReleased()
+	o.installReleased(releaseWithoutUpdater)
 	w := startWriter(t)
 	o.slow.Store(true)
-	must(t, o.helm("upgrade", release, os.Getenv(releasedChartVariable), "--reuse-values", "--set", `config.num\.partitions=2`))
+	must(t, o.helm("upgrade", release, releasedChart(releaseWithoutUpdater), "--reuse-values", "--set", `config.num\.partitions=2`))
 	eventually(t, "a write is refused", func() error {
 		if w.belowMinISR.Load() == 0 {
 			return fmt.Errorf("none was")
@@ -164,7 +163,7 @@ func TestReleasedChartStopsSeveralNodes(t *testing.T) {
 
 func TestUpdatesStopOneNodeAtATime(t *testing.T) {
 	o := newObserver(t)
-	o.installReleased("--set", `config.num\.partitions=2,config.replica\.lag\.time\.max\.ms=10000`)
+	o.installReleased(releaseWithoutUpdater, "--set", `config.num\.partitions=2,config.replica\.lag\.time\.max\.ms=10000`)
 	w := startWriter(t)
 
 	must(t, o.upgrade("--wait"))
