@@ -126,8 +126,11 @@ func (j *jvm) explain(cause error) error {
 	return fmt.Errorf("the JVM has ended or hangs (%v): %s", errors.Join(cause, err), end)
 }
 
+// stop lets an idle JVM end by itself, so that its processor time counts as that of a child.
 func (j *jvm) stop() error {
-	killErr := j.cmd.Process.Kill()
-	_ = j.cmd.Wait() // It reports the kill.
-	return errors.Join(killErr, j.jobs.Close(), j.results.Close())
+	err := j.jobs.Close()
+	kill := time.AfterFunc(10*time.Second, func() { _ = j.cmd.Process.Kill() }) // It fails only if the JVM has ended.
+	defer kill.Stop()
+	_ = j.cmd.Wait() // run has reported a JVM that ended badly.
+	return errors.Join(err, j.results.Close())
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 
 /** Replaces the tests' plug-ins, which Barnabas cannot load, where settings do the same. */
 final class JavaPlugins {
@@ -11,6 +12,11 @@ final class JavaPlugins {
 
     private static final String AUTHORIZER = "authorizer.class.name";
     private static final String REMOTE_STORAGE = "remote.log.storage.manager.class.name";
+
+    private static final String SERVER_RULES = "RULE:^O=A server,CN=.*$/server/,RULE:^O=A .*,CN=super-user$/server/,";
+    private static final Map<String, String> MAPPING_RULES = Map.of(
+        "kafka.api.SslEndToEndAuthorizationTest$TestPrincipalBuilder", SERVER_RULES + "DEFAULT",
+        "kafka.api.SslAdminIntegrationTest$TestPrincipalBuilder", SERVER_RULES + "RULE:^O=A .*,CN=client$/client/,RULE:^.*$/ANONYMOUS/");
 
     private JavaPlugins() {
     }
@@ -31,9 +37,9 @@ final class JavaPlugins {
             settings.remove(PRINCIPAL_BUILDER);
             settings.remove(AUTHORIZER);
         }
-        if (builder.equals("kafka.api.SslEndToEndAuthorizationTest$TestPrincipalBuilder")) {
+        if (MAPPING_RULES.containsKey(builder)) {
             settings.remove(PRINCIPAL_BUILDER);
-            settings.set("ssl.principal.mapping.rules", "RULE:^O=A server,CN=.*$/server/,RULE:^O=A .*,CN=super-user$/server/,DEFAULT");
+            settings.set("ssl.principal.mapping.rules", MAPPING_RULES.get(builder));
         }
     }
 

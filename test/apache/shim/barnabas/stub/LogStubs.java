@@ -67,6 +67,7 @@ public final class LogStubs {
             .on("parentDirFile", call -> directory.getParentFile())
             .on("numberOfSegments", call -> Segments.in(directory.toPath()).size())
             .on("size", call -> Segments.in(directory.toPath()).stream().mapToLong(segment -> segment.toFile().length()).sum())
+            .on("localLogStartOffset", call -> Long.parseLong(Segments.in(directory.toPath()).get(0).toFile().getName().replace(".log", "")))
             .on("logStartOffset", call -> replica.logStartOffset())
             .on("logEndOffset", call -> replica.logEndOffset())
             .on("highWatermark", call -> replica.highWatermark())
