@@ -2,6 +2,8 @@ module barnabas/test/release
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	barnabas/test/kit v0.0.0
 	github.com/rabbitmq/amqp091-go v1.17.0
