@@ -54,9 +54,11 @@ func installApache(version string, pom []byte) (*Apache, error) {
 
 // writeLogConfig leaves a current file alone, because another test's JVM may be reading it.
 func (a *Apache) writeLogConfig() error {
-	file, config := filepath.Join(a.home, "log4j2.yaml"), log4jYAML
+	file := filepath.Join(a.home, "log4j2.yaml")
+	config := log4jYAML
 	if a.Before(4, 0) {
-		file, config = filepath.Join(a.home, "log4j.properties"), []byte(log4jProperties)
+		file = filepath.Join(a.home, "log4j.properties")
+		config = []byte(log4jProperties)
 	}
 	if old, err := os.ReadFile(file); err == nil && bytes.Equal(old, config) {
 		return nil
