@@ -141,7 +141,7 @@ func TestListHasTheDocumentedCounts(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.ReplaceAll(string(page), ",", "")
-	for row, count := range map[string]int{"Pass": counts[required] + counts[inGate], "Pass but may need a repeat": counts[repeated], "Left out": counts[leftOut]} {
+	for row, count := range map[string]int{"Must pass": counts[required] + counts[inGate], "Must pass within three tries": counts[repeated], "Left out": counts[leftOut]} {
 		if want := fmt.Sprintf("| %s | %d |", row, count); !strings.Contains(text, want) {
 			t.Errorf("tested-clients.md lacks the row %q", want)
 		}
