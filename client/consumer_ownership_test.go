@@ -139,7 +139,6 @@ func TestAnAssignmentIsDroppedIfTheMemberIsEvictedDuringRevoked(t *testing.T) {
 }
 
 func TestADelayedCommitCarriesTheGenerationOfItsCall(t *testing.T) {
-	t.Parallel()
 	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
 	c, err := NewConsumer(Properties{"bootstrap.servers": node.Addr(), "group.id": "g", "enable.auto.commit": "false"})
 	mustSucceed(t, err)

@@ -89,7 +89,6 @@ var interruptions = map[string]func(offline){
 }
 
 func TestWhatWasFetchedBeforeAnInterruptionIsNeverReturned(t *testing.T) {
-	t.Parallel()
 	for event, interrupt := range interruptions {
 		undisturbed := newOffline(t, "latest")
 		interrupt(undisturbed)
@@ -169,7 +168,6 @@ func TestAPositionIsValidatedWithEveryNewLeader(t *testing.T) {
 }
 
 func TestTruncationMovesAPositionToWhereTheLogsDiverge(t *testing.T) {
-	t.Parallel()
 	type epochEnd = kmsg.OffsetForLeaderEpochResponseTopicPartition
 	for _, c := range []struct {
 		end          epochEnd

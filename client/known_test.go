@@ -35,7 +35,6 @@ func apacheProperties(t *testing.T) (list []apacheProperty) {
 // for, and to no others, its default opens a client, and a value of the wrong type is
 // refused.
 func TestEveryPropertyOfApachesClientsIsKnown(t *testing.T) {
-	t.Parallel()
 	kinds := map[string]int{}
 	for _, p := range apacheProperties(t) {
 		kinds[p.name] |= 1 << p.kind
@@ -90,7 +89,6 @@ func TestEveryPropertyOfApachesClientsIsKnown(t *testing.T) {
 // TestValuesThatKafkaTakesOpenAClient: what Kafka's users have in their files, and the
 // engine has narrower bounds for.
 func TestValuesThatKafkaTakesOpenAClient(t *testing.T) {
-	t.Parallel()
 	for kind, lines := range map[Kind][]string{
 		ForAdmin: {"metadata.max.age.ms=0", "metadata.max.age.ms=86400000", "connections.max.idle.ms=-1", "connections.max.idle.ms=3600000", "request.timeout.ms=1",
 			"request.timeout.ms=2147483647", "retries=0", "security.protocol=plaintext"},

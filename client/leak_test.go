@@ -13,7 +13,8 @@ import (
 	"barnabas/kafkatest"
 )
 
-// clientGoroutines are the stacks of goroutines that belong to clients.
+// clientGoroutines are the stacks of goroutines that belong to clients. A paused test inside package
+// client would count too, so only the tests of package client_test may be parallel.
 func clientGoroutines() (stacks []string) {
 	all := make([]byte, 4<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {

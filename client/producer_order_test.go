@@ -94,7 +94,6 @@ func TestARecordThatIsNotAcceptedHasNoOffset(t *testing.T) {
 }
 
 func TestCloseThatIsOutOfTimeStillWaitsForCallbacks(t *testing.T) {
-	t.Parallel()
 	p := startProducer(t, kafkatest.Topic("a", 1))
 	entered := make(chan error, 1)
 	closed, noteClosed := context.WithCancel(t.Context())
