@@ -2,6 +2,7 @@ package apiv2
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"barnabas/client"
@@ -10,8 +11,8 @@ import (
 	"barnabas/internal/services/restproxy/backend"
 )
 
-// headerBytes is the memory of a header in a growing list, beside its name and value.
-const headerBytes = 80
+// headerBytes is the memory of a header, beside its name and value.
+const headerBytes = 48
 
 // recordHeader only describes a header. Karapace calls its name "name", and Strimzi's bridge "key".
 // It is an alias because a further named type would renumber components of the OpenAPI document.
@@ -22,15 +23,21 @@ type recordHeader = struct {
 }
 
 // readHeaders sets the headers of all entries.
-func (b *batch) readHeaders(r *httpd.Request, records jsontree.Value) error {
+func (b *batch) readHeaders(reserve func(bytes int64) error, records jsontree.Value) error {
+	count := 0
+	for _, record := range records.Items() {
+		count += record.Get("headers").Len()
+	}
+	if err := reserve(int64(count) * headerBytes); err != nil {
+		return err
+	}
+	// The list grows only once, because the entries would keep each of its earlier arrays.
+	b.headers = slices.Grow(b.headers, count)
 	var previous []client.Header
 	for i, record := range records.Items() {
 		headers := record.Get("headers")
 		if backend.IsNull(headers) {
 			continue
-		}
-		if err := r.Reserve(int64(headers.Len()) * headerBytes); err != nil {
-			return err
 		}
 		start := len(b.headers)
 		if err := b.addHeaders(headers, previous); err != nil {

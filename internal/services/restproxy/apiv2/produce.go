@@ -178,7 +178,7 @@ func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
 		return err
 	}
 	b.resize(records.Len())
-	if err := b.readHeaders(r, records); err != nil {
+	if err := b.readHeaders(r.Reserve, records); err != nil {
 		return err
 	}
 	if err := a.findSchemas(r.Context(), b, tree); err != nil {
