@@ -84,7 +84,7 @@ const exampleInstance = "/consumers/billing/instances/c"
 
 func startExampleRig(t *testing.T) exampleRig {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 2, "compression.type=lz4"), kafkatest.Config("super.users", "User:ANONYMOUS"),
+	addr := kafkatest.Start(t, kafkatest.Topic("orders", 3, "compression.type=lz4"), kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	r := exampleRig{rig: rigOn(t, addr, "schema.registry.url="+registry, "consumer.fetch.max.wait.ms=10"), registry: registry}
@@ -96,10 +96,11 @@ func startExampleRig(t *testing.T) exampleRig {
 	return r
 }
 
-// assign puts the instance in the middle of both partitions.
+// assign puts the instance in the middle of the first two partitions. The third is empty.
 func (r exampleRig) assign() {
 	r.must("DELETE "+exampleInstance+"/subscription", "-", "")
-	r.must("POST "+exampleInstance+"/assignments", "-", `{"partitions":[{"topic":"orders","partition":0},{"topic":"orders","partition":1}]}`)
+	r.must("POST "+exampleInstance+"/assignments", "-",
+		`{"partitions":[{"topic":"orders","partition":0},{"topic":"orders","partition":1},{"topic":"orders","partition":2}]}`)
 	r.must("POST "+exampleInstance+"/positions", "-", `{"offsets":[{"topic":"orders","partition":0,"offset":1},{"topic":"orders","partition":1,"offset":1}]}`)
 }
 
@@ -258,19 +259,25 @@ func firstObject(value any) object {
 	return inner
 }
 
-// Each member of an example has an effect, so no mistake in one is harmless.
+// Each member of an example has an effect, so no mistake in one is harmless. The exception is a
+// record's partition if the path names one: there a misspelling must be accepted.
 func TestMistakesInTheExamplesAreRefusedAndChangeNothing(t *testing.T) {
 	t.Parallel()
 	r := startExampleRig(t)
 	examples := r.examples()
 	before := r.state()
 	count := 0
+	var harmless []example
 	for _, e := range examples {
 		want := "422"
 		if strings.HasSuffix(e.path, "/records") {
 			want = "400"
 		}
 		for _, m := range mistakes(e.schema, e.body) {
+			if m.right == "partition" && strings.HasSuffix(e.path, "/partitions/1") {
+				harmless = append(harmless, example{method: e.method, path: e.path, mediaType: e.mediaType, body: m.value})
+				continue
+			}
 			count++
 			code, response := r.send(e, m.value)
 			refused := code == "400" || strings.HasPrefix(code, "422")
@@ -292,7 +299,7 @@ func TestMistakesInTheExamplesAreRefusedAndChangeNothing(t *testing.T) {
 	if positions := r.committedOffsets(); strings.Count(positions, `"offset":1,`) != 2 {
 		t.Errorf("the positions have become %s", positions)
 	}
-	for _, e := range examples {
+	for _, e := range slices.Concat(examples, harmless) {
 		r.expectAccepted(e, e.body)
 	}
 }
@@ -347,6 +354,20 @@ func TestABodyThatIsNotUTF8IsStillChecked(t *testing.T) {
 	for body, want := range map[string]int{`{"value":"5","note":"M` + "\xfc" + `ller"}`: 204, `{"valeu":"` + "\xfc" + `"}`: 422, `{"value":"5","note":"\ud800"}`: 204} {
 		if status, response := call("PUT", r.url+r.v3+"/topics/t/configs/retention.ms", "-", body); status != want {
 			t.Errorf("%q: got %d %s", body, status, response)
+		}
+	}
+}
+
+func TestTheDefaultOfAMisspelledSettingIsTheProxys(t *testing.T) {
+	t.Parallel()
+	url, _ := start(t, "consumer.enable.auto.commit=false", "consumer.auto.offset.reset=earliest")
+	for body, want := range map[string]int{
+		`{"enable.auto.commit":false,"autoOffsetReset":"earliest"}`: 200,
+		`{"enable.auto.commit":true}`:                               422,
+		`{"autoOffsetReset":"latest"}`:                              422,
+	} {
+		if status, response := call("POST", url+"/consumers/g", "-", body); status != want {
+			t.Errorf("%s: got %d %s", body, status, response)
 		}
 	}
 }

@@ -23,7 +23,7 @@ type subscription struct {
 
 type partitionEntry struct {
 	Topic     string `json:"topic" openapi:"required"`
-	Partition int32  `json:"partition" openapi:"required" also:"partition_id"`
+	Partition int32  `json:"partition" openapi:"required" member:"address" also:"partition_id"`
 }
 
 func (e partitionEntry) id() client.TopicPartition {

@@ -40,6 +40,6 @@ func (offsetList) Examples() []httpd.Example {
 }
 
 func (seekRequest) Examples() []httpd.Example {
-	return []httpd.Example{{Name: "positions", JSON: `{"offsets": [{"topic": "orders", "partition": 0, "offset": 42, "metadata": "billed"}],
-		"timestamps": [{"topic": "orders", "partition": 1, "timestamp": "2026-01-31T12:00:00Z"}]}`}}
+	return []httpd.Example{{Name: "positions", JSON: `{"offsets": [{"topic": "orders", "partition": 1, "offset": 42, "metadata": "billed"}],
+		"timestamps": [{"topic": "orders", "partition": 2, "timestamp": "2026-01-31T12:00:00Z"}]}`}}
 }

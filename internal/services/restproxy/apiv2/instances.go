@@ -17,6 +17,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
+	"barnabas/internal/services/restproxy/members"
 )
 
 const (
@@ -111,7 +112,7 @@ func (a *API) configure(group string, body instanceRequest) (*instance, client.P
 		turn: make(chan struct{}, 1), delivered: client.Offsets{}, lastUse: time.Now(), lastCommit: time.Now()}
 	var formatErr, commitErr, waitErr, nameErr error
 	in.format, formatErr = backend.ParseFormat(cmp.Or(body.Format, string(backend.Binary)))
-	in.autoCommit, commitErr = strconv.ParseBool(cmp.Or(string(body.AutoCommit), a.Config.Consumer["enable.auto.commit"], "true"))
+	in.autoCommit, commitErr = strconv.ParseBool(cmp.Or(string(body.AutoCommit), a.defaultAutoCommit()))
 	if commitErr != nil {
 		commitErr = errors.New("auto.commit.enable must be true or false")
 	}
@@ -138,9 +139,24 @@ func (a *API) configure(group string, body instanceRequest) (*instance, client.P
 	return in, properties, nil
 }
 
+// instanceDefaults returns the settings of an instance whose request has none.
+func (a *API) instanceDefaults() []members.Option {
+	return []members.Option{
+		members.Default("format", string(backend.Binary)),
+		members.Default("auto.commit.enable", a.defaultAutoCommit()),
+		members.Default("auto.offset.reset", cmp.Or(a.Config.Consumer["auto.offset.reset"], "latest")),
+		members.Default("fetch.min.bytes", cmp.Or(a.Config.Consumer["fetch.min.bytes"], "1")),
+		members.Default("consumer.request.timeout.ms", strconv.FormatInt(a.config.RequestTimeout.Milliseconds(), 10)),
+	}
+}
+
+func (a *API) defaultAutoCommit() string {
+	return cmp.Or(a.Config.Consumer["enable.auto.commit"], "true")
+}
+
 func (a *API) createInstance(r *httpd.Request) (any, error) {
 	var body instanceRequest
-	if err := backend.ReadOptionalJSON(r, &body); err != nil {
+	if err := backend.ReadOptionalJSON(r, &body, a.instanceDefaults()...); err != nil {
 		return nil, err
 	}
 	in, properties, err := a.configure(r.PathValue("group"), body)

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
+	"barnabas/internal/services/restproxy/members"
 )
 
 const (
@@ -29,18 +30,21 @@ const (
 // produceRequest and produceResponse only describe the bodies, which are read and written directly.
 type produceRequest struct {
 	KeySchema     *string `json:"key_schema" unless:"key_schema_id"`
-	KeySchemaID   *int32  `json:"key_schema_id"`
+	KeySchemaID   *int32  `json:"key_schema_id" unless:"key_schema"`
 	ValueSchema   *string `json:"value_schema" unless:"value_schema_id"`
-	ValueSchemaID *int32  `json:"value_schema_id"`
+	ValueSchemaID *int32  `json:"value_schema_id" unless:"value_schema"`
 	Records       []struct {
-		Key       json.RawMessage `json:"key"`
+		Key       json.RawMessage `json:"key" member:"address"`
 		Value     json.RawMessage `json:"value" member:"content" except:"topic,offset,timestamp"`
-		Partition *int32          `json:"partition" also:"partition_id"`
+		Partition *int32          `json:"partition" member:"address" also:"partition_id"`
 		Headers   []recordHeader  `json:"headers"`
 	} `json:"records" openapi:"required" member:"content"`
 }
 
-var produceBody = backend.BodyOf[produceRequest](backend.CodeUnknownMember)
+var (
+	topicBody     = backend.BodyOf[produceRequest](backend.CodeUnknownMember)
+	partitionBody = backend.BodyOf[produceRequest](backend.CodeUnknownMember, members.Needless("partition"))
+)
 
 type produceResponse struct {
 	Offsets []struct {
@@ -138,7 +142,11 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if !backend.IsTopicName(b.topic) {
 		return nil, client.ErrUnknownTopic
 	}
-	if err := produceBody.WithTree(r, body, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
+	reader := topicBody
+	if r.PathValue("partition") != "" {
+		reader = partitionBody
+	}
+	if err := reader.WithTree(r, body, func(tree jsontree.Value) error { return a.encode(r, b, tree) }); err != nil {
 		return nil, err
 	}
 	if err := a.checkRecords(r, b); err != nil {

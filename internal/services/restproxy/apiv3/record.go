@@ -14,23 +14,23 @@ import (
 
 // produceRequest and produceData only describe a record, which is read from a JSON tree.
 type produceRequest struct {
-	Partition *int32 `json:"partition_id" also:"partition"`
+	Partition *int32 `json:"partition_id" member:"address" also:"partition"`
 	Headers   []struct {
 		Name  string `json:"name" openapi:"required"`
 		Value []byte `json:"value" member:"content"`
 	} `json:"headers"`
-	Key       *produceData `json:"key"`
+	Key       *produceData `json:"key" member:"address"`
 	Value     *produceData `json:"value" member:"content"`
 	Timestamp *string      `json:"timestamp"`
 }
 
 type produceData struct {
-	Type     string          `json:"type"`
-	Subject  string          `json:"subject"`
-	Strategy string          `json:"subject_name_strategy"`
-	SchemaID *int32          `json:"schema_id"`
-	Version  *int32          `json:"schema_version" also:"version" unless:"schema_id"`
-	Schema   string          `json:"schema" unless:"schema_id"`
+	Type     string          `json:"type" unless:"schema_id,schema_version,subject"`
+	Subject  string          `json:"subject" unless:"type=BINARY|STRING|JSON"`
+	Strategy string          `json:"subject_name_strategy" unless:"subject,type=BINARY|STRING|JSON"`
+	SchemaID *int32          `json:"schema_id" member:"address" unless:"schema,schema_version,type=BINARY|STRING|JSON"`
+	Version  *int32          `json:"schema_version" member:"address" also:"version" unless:"schema,schema_id,type=BINARY|STRING|JSON"`
+	Schema   string          `json:"schema" unless:"schema_id,schema_version,type=BINARY|STRING|JSON"`
 	Data     json.RawMessage `json:"data" member:"content"`
 }
 

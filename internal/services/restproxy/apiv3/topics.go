@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/config"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
+	"barnabas/internal/services/restproxy/members"
 )
 
 // metadataWait is how long a change may take to reach the broker that describes its result.
@@ -39,7 +41,7 @@ type createTopicRequest struct {
 	Configs           []struct {
 		Name  string  `json:"name"`
 		Value *string `json:"value" member:"content"`
-	} `json:"configs" also:"configuration,topic_configs,cleanup.policy,retention.ms,retention.bytes,min.insync.replicas"`
+	} `json:"configs" also:"configuration,topic_configs"`
 	ValidateOnly bool `json:"validate_only" also:"validate,dry_run"`
 }
 
@@ -153,20 +155,27 @@ func (b createTopicRequest) newTopic() (t client.NewTopic, err error) {
 		}
 		t.Assignments = append(t.Assignments, replicas)
 	}
-	for _, config := range b.Configs {
-		if err := checkConfigText(config.Name, config.Value); err != nil {
+	for _, entry := range b.Configs {
+		if err := checkConfigText(entry.Name, entry.Value); err != nil {
 			return t, err
 		}
-		if config.Value != nil {
-			t.Configs[config.Name] = *config.Value
+		if entry.Value != nil {
+			t.Configs[entry.Name] = *entry.Value
 		}
 	}
 	return t, nil
 }
 
+func topicConfigNames() (names []string) {
+	for _, key := range config.TopicKeys().Keys() {
+		names = append(names, key.Name)
+	}
+	return names
+}
+
 func (c call) createTopic() (any, error) {
 	var body createTopicRequest
-	if err := backend.ReadJSON(c.Request, &body); err != nil {
+	if err := backend.ReadJSON(c.Request, &body, members.Also("configs", topicConfigNames())); err != nil {
 		return nil, err
 	}
 	t, err := body.newTopic()

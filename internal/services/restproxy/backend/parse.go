@@ -28,32 +28,32 @@ type Body struct {
 
 // BodyOf returns the reader of the bodies that the struct T declares. code is the error code for a
 // mistaken member.
-func BodyOf[T any](code int) Body {
-	return Body{shape: members.Of(reflect.TypeFor[T]()), matching: members.Exact, code: code}
+func BodyOf[T any](code int, options ...members.Option) Body {
+	return Body{shape: members.Of(reflect.TypeFor[T](), options...), matching: members.Exact, code: code}
 }
 
 // ReadJSON decodes the request's body into a struct.
-func ReadJSON[T any](r *httpd.Request, v *T) error {
+func ReadJSON[T any](r *httpd.Request, v *T, options ...members.Option) error {
 	data, err := r.ReadBody()
 	if err != nil {
 		return err
 	}
-	return decode(r, data, v)
+	return decode(r, data, v, options)
 }
 
 // ReadOptionalJSON is ReadJSON for a body that may be absent.
-func ReadOptionalJSON[T any](r *httpd.Request, v *T) error {
+func ReadOptionalJSON[T any](r *httpd.Request, v *T, options ...members.Option) error {
 	data, err := r.ReadBody()
 	data = bytes.TrimSpace(data)
 	if err != nil || len(data) == 0 || string(data) == "null" {
 		return err
 	}
-	return decode(r, data, v)
+	return decode(r, data, v, options)
 }
 
-func decode[T any](r *httpd.Request, data []byte, v *T) error {
+func decode[T any](r *httpd.Request, data []byte, v *T, options []members.Option) error {
 	// encoding/json accepts names in any case, and text that is not UTF-8.
-	body := BodyOf[T](CodeUnknownMember)
+	body := BodyOf[T](CodeUnknownMember, options...)
 	body.matching = members.AnyCase
 	text := data
 	if !utf8.Valid(text) {

@@ -37,25 +37,19 @@ func (m *Mistake) String() string {
 // Check returns the first mistake in a body, or nil. It leaves values of a wrong type to the caller,
 // and allocates only for a mistake.
 func (s *Shape) Check(body jsontree.Value, matching Matching) *Mistake {
-	o := object{shape: s, value: body, matching: matching}
-	hasUnknown := false
-	for name, value := range body.Members() {
-		i := s.index(name, matching)
-		if i < 0 {
-			hasUnknown = true
-			continue
-		}
-		o.given |= 1 << i
-		if m := &s.members[i]; m.inner != nil {
-			if mistake := m.checkInner(value, matching); mistake != nil {
-				return mistake
-			}
+	return s.read(body, matching).check()
+}
+
+func (s *Shape) read(value jsontree.Value, matching Matching) object {
+	o := object{shape: s, value: value, matching: matching}
+	for name := range value.Members() {
+		if i := s.index(name, matching); i >= 0 {
+			o.given |= 1 << i
+		} else {
+			o.hasUnknown = true
 		}
 	}
-	if !hasUnknown {
-		return nil
-	}
-	return o.checkUnknown()
+	return o
 }
 
 // index returns the position of a member, or -1.
@@ -72,29 +66,101 @@ func (m Matching) equal(a, b string) bool {
 	return a == b || (m == AnyCase && strings.EqualFold(a, b))
 }
 
-func (m *member) checkInner(value jsontree.Value, matching Matching) *Mistake {
-	if !m.collection {
-		mistake := m.inner.Check(value, matching)
-		if mistake != nil {
-			mistake.path = "." + m.name + mistake.path
+// object is one object of a body.
+type object struct {
+	shape      *Shape
+	value      jsontree.Value
+	matching   Matching
+	given      uint64 // a bit for each member of shape
+	hasUnknown bool
+}
+
+func (o object) check() *Mistake {
+	for i := range o.shape.members {
+		if m := &o.shape.members[i]; m.inner != nil && o.given&(1<<i) != 0 {
+			if mistake := o.checkInner(m); mistake != nil {
+				return mistake
+			}
 		}
-		return mistake
 	}
-	for i, item := range value.Items() {
-		if mistake := m.inner.Check(item, matching); mistake != nil {
-			mistake.path = fmt.Sprintf(".%s[%d]%s", m.name, i, mistake.path)
+	if !o.hasUnknown {
+		return nil
+	}
+	return o.checkUnknown()
+}
+
+// checkInner checks the object or the list that m holds, and what is misplaced between it and o.
+func (o object) checkInner(m *member) *Mistake {
+	lackingHere := o.lacking()
+	var lackingInside uint64
+	for name, value := range o.value.Members() {
+		if !o.matching.equal(name, m.name) {
+			continue
+		}
+		if m.collection {
+			lacking, mistake := o.checkList(m, value)
+			if mistake != nil {
+				return mistake
+			}
+			lackingInside |= lacking
+			continue
+		}
+		inner := m.inner.read(value, o.matching)
+		if mistake := inner.check(); mistake != nil {
+			mistake.path = "." + m.name + mistake.path
 			return mistake
 		}
+		if stray := inner.misplaced(o.shape, lackingHere); stray != "" {
+			return &Mistake{name: limits.Quote(stray), path: "." + m.name, advice: "it probably belongs in the enclosing object, which lacks it"}
+		}
+		lackingInside |= inner.lacking()
+	}
+	if stray := o.misplaced(m.inner, lackingInside); stray != "" {
+		return &Mistake{name: limits.Quote(stray), advice: fmt.Sprintf("it probably belongs in %q, where it is missing", m.name)}
 	}
 	return nil
 }
 
-// object is one object of a body.
-type object struct {
-	shape    *Shape
-	value    jsontree.Value
-	matching Matching
-	given    uint64 // a bit for each member of shape
+// checkList checks the entries of m. If o has an unknown member, it also returns what any of them lacks.
+func (o object) checkList(m *member, list jsontree.Value) (lacking uint64, _ *Mistake) {
+	for i, item := range list.Items() {
+		entry := m.inner.read(item, o.matching)
+		if mistake := entry.check(); mistake != nil {
+			mistake.path = fmt.Sprintf(".%s[%d]%s", m.name, i, mistake.path)
+			return 0, mistake
+		}
+		if o.hasUnknown {
+			lacking |= entry.lacking()
+		}
+	}
+	return lacking, nil
+}
+
+// lacking returns a bit for each missing member that is the object's content or its address.
+func (o object) lacking() (bits uint64) {
+	if o.value.Kind() != jsontree.Object {
+		return 0
+	}
+	for i := range o.shape.members {
+		if m := &o.shape.members[i]; (m.content || m.address) && o.misses(i) {
+			bits |= 1 << i
+		}
+	}
+	return bits
+}
+
+// misplaced returns the name of an unknown member that an object of the other shape is lacking, or "".
+func (o object) misplaced(other *Shape, lacking uint64) string {
+	if !o.hasUnknown || lacking == 0 {
+		return ""
+	}
+	for name, value := range o.value.Members() {
+		i := other.index(name, o.matching)
+		if i >= 0 && lacking&(1<<i) != 0 && !o.knows(name) && !other.members[i].equalsAbsence(value) {
+			return name
+		}
+	}
+	return ""
 }
 
 // rule reports whether an unknown member stands for a missing one.
@@ -121,7 +187,7 @@ func (o object) checkUnknown() *Mistake {
 func (o object) apply(r rule, advice string) *Mistake {
 	for i := range o.shape.members {
 		m := &o.shape.members[i]
-		if o.given&(1<<i) != 0 || o.excuses(m) {
+		if !o.misses(i) {
 			continue
 		}
 		for name, value := range o.value.Members() {
@@ -135,14 +201,23 @@ func (o object) apply(r rule, advice string) *Mistake {
 
 func (o object) knows(name string) bool { return o.shape.index(name, o.matching) >= 0 }
 
-// excuses reports whether another member makes m needless.
-func (o object) excuses(m *member) bool {
-	if m.unless == "" {
+// misses reports whether the member at a position is absent and could change the result.
+func (o object) misses(i int) bool {
+	m := &o.shape.members[i]
+	if o.given&(1<<i) != 0 || m.needless {
+		return false
+	}
+	return !slices.ContainsFunc(m.unless, o.meets)
+}
+
+func (o object) meets(c condition) bool {
+	i := o.shape.index(c.name, Exact)
+	if o.given&(1<<i) == 0 {
 		return false
 	}
 	for name, value := range o.value.Members() {
-		if o.matching.equal(name, m.unless) {
-			return value.Kind() != jsontree.Null && (m.unlessValue == "" || value.Text() == m.unlessValue)
+		if o.matching.equal(name, c.name) {
+			return !o.shape.members[i].equalsAbsence(value) && (len(c.values) == 0 || hasText(value, c.values))
 		}
 	}
 	return false
@@ -196,12 +271,15 @@ func (m *member) equalsAbsence(value jsontree.Value) bool {
 	switch {
 	case value.Kind() == jsontree.Null:
 		return true
-	case m.boolean:
-		return value.Text() == "false"
 	case m.collection && isContainer(value):
 		return value.Len() == 0 && len(value.Text()) <= len("[]") // a payload has its text in place of items
 	}
-	return false
+	return !isContainer(value) && hasText(value, m.defaults)
+}
+
+// hasText reports whether a value has one of the texts, in any case.
+func hasText(value jsontree.Value, texts []string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.EqualFold(text, value.Text()) })
 }
 
 func isContainer(value jsontree.Value) bool {

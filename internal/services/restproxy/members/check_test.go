@@ -52,6 +52,10 @@ var rows = [][2]string{
 	{`{"record":1,"validate_only":true}`, ``},
 	{`{"type":"a","data":"b"}`, `"default"`},
 	{`{"data":"b"}`, ``},
+	{`{"default":{"type":"a"},"data":"b"}`, `"data": it probably belongs in "default", where it is missing`},
+	{`{"default":null,"data":"b"}`, ``},
+	{`{"records":[{"value":1},{"key":1}],"value":1}`, `"value": it probably belongs in "records", where it is missing`},
+	{`{"records":[{"value":1},{"operation":"DELETE"}],"value":1}`, ``},
 	{`{"records":1,"default":[{"a":1}]}`, ``},
 }
 
@@ -79,7 +83,7 @@ func TestCaseIsAMistakeOnlyIfTheReaderMindsIt(t *testing.T) {
 }
 
 func TestAnAcceptedBodyAllocatesNothing(t *testing.T) {
-	tree, err := parse(`{"records":[{"key":1,"value":{"a":1}},{"value":1,"id":1,"metadata":{"a":[1]}}],"comment":"x"}`)
+	tree, err := parse(`{"records":[{"key":1,"value":{"a":1}},{"value":1,"id":1,"metadata":{"a":[1]}},{"operation":"DELETE","id":1}],"default":{"data":"a","id":1},"comment":"x"}`)
 	if err != nil {
 		t.Fatal(err)
 	}
