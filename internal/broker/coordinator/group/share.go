@@ -201,12 +201,15 @@ func (op *shareOp) beat(client Client, req *kmsg.ShareGroupHeartbeatRequest, res
 	if r != nil {
 		return r
 	}
+	before := d.Epoch
 	op.refresh(cause{kind: why, member: req.MemberID, client: client.ID})
 	waits := d.TargetTime != 0 && within(op.now, time.UnixMilli(d.TargetTime), op.config.AssignmentInterval)
 	if d.TargetEpoch < d.Epoch && !waits {
 		d.Assign(op.now, op.topics)
 	}
-	if why != "" || old.Epoch != d.TargetEpoch {
+	// While the target waits, the member that begins an epoch already loses the topics that it
+	// has left or that are deleted.
+	if d.Epoch != before || old.Epoch != d.TargetEpoch {
 		d.Reconcile(req.MemberID, op.topics)
 	}
 	op.c.renewShareSession(d.ID, req.MemberID, op.now.Add(op.config.SessionTimeout))

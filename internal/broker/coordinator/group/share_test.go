@@ -155,6 +155,24 @@ func TestShareGroupForgetsOnlyTopicsKnownToBeDeleted(t *testing.T) {
 	}
 }
 
+func TestShareMemberLosesADeletedTopicBeforeTheNextAssignment(t *testing.T) {
+	r := newShareRig()
+	r.cluster.set("u", kafka.UUID{2}, 1)
+	joined := r.beat("a", 0, "t", "u")
+	r.initialize()
+	epoch := r.beat("a", joined.MemberEpoch).MemberEpoch
+	r.config.AssignmentInterval = time.Second
+	r.cluster.set("u", kafka.UUID{2}, 0)
+	resp := r.beat("a", epoch)
+	if resp.MemberEpoch != epoch || resp.Assignment == nil || assignedCount(resp) != 2 {
+		t.Fatalf("within the assignment interval: %+v, want two partitions in epoch %d", resp, epoch)
+	}
+	r.Pass(time.Second)
+	if resp := r.beat("a", epoch); resp.MemberEpoch != epoch+1 || resp.Assignment != nil {
+		t.Errorf("after the assignment interval: %+v, want no change in epoch %d", resp, epoch+1)
+	}
+}
+
 func TestShareGroupLimits(t *testing.T) {
 	r := newShareRig()
 	r.settings.Share.MaxSize = 2
