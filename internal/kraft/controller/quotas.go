@@ -122,7 +122,7 @@ func checkQuotaEntity(entity []metarec.QuotaEntity) *refusal {
 		case name != nil && *name == "":
 			return refuse(kafka.ErrInvalidRequest, "Empty %s not supported", kind)
 		case kind == "ip" && len(entity) > 1:
-			return refuse(kafka.ErrInvalidRequest, "An entity of type ip cannot be combined with a user or a client id.")
+			return refuse(kafka.ErrInvalidRequest, "Invalid quota entity combination: ip cannot be combined with a user or a client id.")
 		case kind == "ip" && name != nil:
 			if _, err := netip.ParseAddr(*name); err != nil {
 				return refuse(kafka.ErrInvalidRequest, "%s is not an IP address.", *name)

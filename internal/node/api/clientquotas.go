@@ -80,7 +80,7 @@ func checkQuotaFilter(filter []kmsg.DescribeClientQuotasRequestComponent) (kafka
 		types = append(types, f.EntityType)
 	}
 	if len(types) > 1 && slices.Contains(types, "ip") {
-		return kafka.ErrInvalidRequest, "An entity of type ip cannot be combined with a user or a client id."
+		return kafka.ErrInvalidRequest, "Invalid entity filter component combination: ip cannot be combined with a user or a client id."
 	}
 	return kafka.ErrNone, ""
 }

@@ -26,7 +26,7 @@ func (b *Broker) consumerGroupHeartbeat(c *call) {
 	hidden := func(topic string) bool { return !c.mayTopic(kmsg.ACLOperationDescribe, topic) }
 	switch {
 	case !b.servesConsumerGroups():
-		refuse(kafka.ErrUnsupportedVersion, textUnsupportedVersion)
+		refuse(kafka.ErrUnsupportedVersion, "")
 		return
 	case !c.mayGroup(kmsg.ACLOperationRead, req.Group):
 		refuse(kafka.ErrGroupAuthorizationFailed, "Group authorization failed.")

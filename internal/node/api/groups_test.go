@@ -166,6 +166,15 @@ func TestRightsToGroupsAndTopics(t *testing.T) {
 
 // TestConsumerGroupIsDescribedSomeTimesAtMost: a group of many members is a thousand times
 // as large as its name.
+func TestDisabledConsumerProtocolIsRefusedWithoutAMessage(t *testing.T) {
+	t.Parallel()
+	c := start(t, nil, "group.coordinator.rebalance.protocols=classic").conn("PLAINTEXT")
+	resp := ask[*kmsg.ConsumerGroupHeartbeatResponse](c, at(1, kmsg.NewPtrConsumerGroupHeartbeatRequest()))
+	if kafka.ErrorCode(resp.ErrorCode) != kafka.ErrUnsupportedVersion || resp.ErrorMessage != nil {
+		t.Errorf("%+v", resp)
+	}
+}
+
 func TestConsumerGroupIsDescribedSomeTimesAtMost(t *testing.T) {
 	c := start(t, nil, "offsets.topic.num.partitions=1").conn("PLAINTEXT")
 	c.coordinated("g")
