@@ -11,7 +11,14 @@ import (
 // GroupSources is the configuration of a group as DescribeConfigs answers it:
 // what is set on the group, else the broker's key, else the default.
 func (b *Broker) GroupSources(overrides map[string]string) []Entry {
-	return b.describeLinked(groupSet(), overrides, SourceGroup)
+	entries := b.describeLinked(groupSet(), overrides, SourceGroup)
+	for i, e := range entries {
+		// The broker's key is a list that may name Java classes, of which none is loaded.
+		if e.Name == "streams.assignor.name" && e.Source != SourceGroup {
+			entries[i].Value = new("sticky")
+		}
+	}
+	return entries
 }
 
 // ConsumerGroup is the configuration of one group of the consumer protocol.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 )
@@ -13,6 +14,15 @@ func defaultBroker(t *testing.T) *Broker {
 		t.Fatal(err)
 	}
 	return b
+}
+
+func TestStreamsGroupIsDescribedWithTheAssignorThatItUses(t *testing.T) {
+	b, _ := mustLoad(t, Options{DefaultLogDir: t.TempDir(), Overrides: []string{"group.streams.assignors=sticky,com.example.Assignor"}})
+	entries := b.GroupSources(nil)
+	e := entries[slices.IndexFunc(entries, func(e Entry) bool { return e.Name == "streams.assignor.name" })]
+	if *e.Value != "sticky" {
+		t.Errorf("streams.assignor.name is %s", *e.Value)
+	}
 }
 
 func TestShareGroupTakesOverridesWithinTheBrokersLimits(t *testing.T) {
