@@ -13,7 +13,8 @@
 // immutable and may be shared; With makes a new one. The package starts no
 // goroutine and writes nothing; Load reads the configuration file, the files
 // that config providers and *_FILE variables name, meta.properties (stored.go), and in
-// the image the mount table and the fixed paths of other images (image*.go).
+// the image the mount table and the fixed paths of other images (image*.go). With and
+// Changed read the files that dynamic passwords refer to.
 //
 // # Sources
 //

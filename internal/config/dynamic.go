@@ -122,6 +122,7 @@ func secures(name string) bool {
 // Changed returns the configuration with one level of the dynamic configuration replaced.
 func (b *Broker) Changed(level Level, wanted map[string]string) (*Broker, error) {
 	l := b.layers
+	wanted, _ = l.resolvePasswords(wanted, nil) // a reference that stays is refused as a wrong password
 	if level == ThisBroker {
 		l.broker = wanted
 	} else {

@@ -17,6 +17,7 @@ type layers struct {
 	broker  map[string]string // dynamic, of this node
 	cluster map[string]string // dynamic, of all nodes
 	static  settings
+	environ []string // for the config providers that static names
 }
 
 // lookup returns the strongest text that is set for a broker key.
@@ -79,9 +80,11 @@ func (l *layers) value(k *Key) (any, error) {
 // breaks a rule, b itself is returned. Keys that cannot change on a running node
 // are left out without a word, as Apache does.
 func (b *Broker) With(d Dynamic) (with *Broker, problems []error) {
-	l := layers{static: b.layers.static}
+	l := b.layers
 	l.broker, problems = usable("broker", d.Broker, problems)
 	l.cluster, problems = usable("cluster default", d.Default, problems)
+	l.broker, problems = l.resolvePasswords(l.broker, problems)
+	l.cluster, problems = l.resolvePasswords(l.cluster, problems)
 	with, err := buildFrom(l)
 	if err != nil {
 		return b, append(problems, err)

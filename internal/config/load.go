@@ -205,7 +205,10 @@ func (s settings) readRest(o Options, n *notes) error {
 func (s settings) buildFor(o Options) (*Broker, error) {
 	b, err := build(s)
 	if err == nil && o.File == "" {
-		return withClusterDefaults(b, s)
+		b, err = withClusterDefaults(b, s)
+	}
+	if err == nil {
+		b.layers.environ = o.Environ
 	}
 	return b, err
 }

@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"barnabas/internal/base/provider"
@@ -28,4 +30,26 @@ func (s settings) resolveProviders(environ []string) error {
 		s[key] = setting{value, s[key].origin}
 	}
 	return nil
+}
+
+// resolvePasswords returns dynamic values with the references in their passwords replaced. A
+// reference that fails stays, and is added to problems. So that a client cannot read the node's
+// files, only the node's own settings can name providers, and values that DescribeConfigs shows
+// are left alone.
+func (l *layers) resolvePasswords(set map[string]string, problems []error) (map[string]string, []error) {
+	providers, err := provider.Configure(func(name string) string { return l.static[name].value }, l.environ)
+	if err != nil {
+		return set, append(problems, err)
+	}
+	out := maps.Clone(set)
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if k, _ := known(name); k == nil || !k.Sensitive() {
+			continue
+		}
+		out[name], err = providers.Expand(set[name])
+		if err != nil {
+			problems = append(problems, fmt.Errorf("dynamic value of %s: %w", name, err))
+		}
+	}
+	return out, problems
 }
