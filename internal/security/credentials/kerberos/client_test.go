@@ -161,6 +161,13 @@ func TestCacheIsReadAgainAfterKinit(t *testing.T) {
 	}
 }
 
+func TestLoginWithAKDCThatRefusesReferrals(t *testing.T) {
+	f := newFixture(t, alice, nil)
+	f.kdc.RefusesReferrals.Store(true)
+	check(t, f.login())
+	f.wantRequests(ticketService, kerberostest.Service)
+}
+
 func TestClientOfAnotherRealm(t *testing.T) {
 	const bob, trust = "bob@OTHER.TEST", "krbtgt/MAIN.TEST@OTHER.TEST"
 	f := newFixture(t, bob, nil)

@@ -192,9 +192,6 @@ func (c *Client) requestTicket(ctx context.Context, tgt *credential, components 
 	service := Principal{Components: components, Realm: tgt.service.grantsFor()}
 	request := &messages.TGSReq{KDCReqFields: c.newRequest(msgtype.KRB_TGS_REQ, service, c.opts.Config.ForService)}
 	types.SetFlags(&request.ReqBody.KDCOptions, options)
-	if service.grantsFor() == "" {
-		types.SetFlag(&request.ReqBody.KDCOptions, flags.Canonicalize) // This permits a referral (RFC 6806).
-	}
 	body, err := request.ReqBody.Marshal()
 	if err != nil {
 		return nil, err
@@ -229,6 +226,18 @@ func (c *Client) requestTicket(ctx context.Context, tgt *credential, components 
 	return c.readReply(&request.ReqBody, tgt.client, &reply.KDCRepFields, plain)
 }
 
+// requestOrReferral is requestTicket that permits a referral (RFC 6806) in place of a service's
+// ticket. Like the Java client, it asks again without that option if the KDC does not know it.
+func (c *Client) requestOrReferral(ctx context.Context, tgt *credential, service Principal) (*credential, error) {
+	if service.grantsFor() == "" {
+		got, err := c.requestTicket(ctx, tgt, service.Components, flags.Canonicalize)
+		if !hasCode(err, errorcode.KDC_ERR_BADOPTION) {
+			return got, err
+		}
+	}
+	return c.requestTicket(ctx, tgt, service.Components)
+}
+
 // ticketFor goes from the client's realm to the service's, along [capaths] and the KDCs' referrals.
 func (c *Client) ticketFor(ctx context.Context, tgt *credential, service Principal) (*credential, error) {
 	ahead := append(c.opts.Config.Path(tgt.client.Realm, service.Realm), service.Realm)
@@ -239,7 +248,7 @@ func (c *Client) ticketFor(ctx context.Context, tgt *credential, service Princip
 		if len(ahead) > 0 {
 			next = ticketGranting(ahead[0], at)
 		}
-		got, err := c.requestTicket(ctx, tgt, next.Components)
+		got, err := c.requestOrReferral(ctx, tgt, next)
 		if err != nil && len(ahead) > 0 {
 			return nil, fmt.Errorf("the cross-realm ticket %s: %w", next, err)
 		}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 // KDC serves any realm on loopback, and requires preauthentication. Its tickets last a minute.
 type KDC struct {
 	Address string
+	// RefusesReferrals makes the KDC refuse the option canonicalize, as Apache Directory Server does.
+	RefusesReferrals atomic.Bool
 
 	now      func() time.Time
 	mu       sync.Mutex
@@ -148,6 +151,9 @@ func (k *KDC) Respond(request []byte) []byte {
 		return Refusal(errorcode.KRB_AP_ERR_TKT_EXPIRED)
 	}
 	if types.IsFlagSet(&tgs.ReqBody.KDCOptions, flags.Renew) != (join(tgs.ReqBody.SName, tgs.ReqBody.Realm) == join(proof.Ticket.SName, proof.Ticket.Realm)) {
+		return Refusal(errorcode.KDC_ERR_BADOPTION)
+	}
+	if k.RefusesReferrals.Load() && types.IsFlagSet(&tgs.ReqBody.KDCOptions, flags.Canonicalize) {
 		return Refusal(errorcode.KDC_ERR_BADOPTION)
 	}
 	if proof.DecryptAuthenticator(tgt.Key) != nil || proof.Authenticator.CRealm != tgt.CRealm {
