@@ -33,6 +33,7 @@ func (o *Options) answerApiVersions(c *call, served *wire.Served, scope wire.Sco
 	if resp.ErrorCode == 0 {
 		c.conn.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
+	c.applyThrottle(resp)
 	c.ReplyEncoded(resp.AppendTo([]byte{}))
 }
 

@@ -72,6 +72,9 @@ func TestRequestTimeIsThrottledForOneWindow(t *testing.T) {
 	eventually(t, "a throttle time", func() bool {
 		return ask[*kmsg.MetadataResponse](n.conn("PLAINTEXT"), metadata(12)).ThrottleMillis == 60_000
 	})
+	if r := ask[*kmsg.ApiVersionsResponse](n.conn("PLAINTEXT"), &kmsg.ApiVersionsRequest{Version: 2}); r.ThrottleMillis != 60_000 {
+		t.Errorf("ApiVersions has a throttle time of %d ms", r.ThrottleMillis)
+	}
 }
 
 func TestMutationsAreRefusedInDebt(t *testing.T) {
