@@ -26,7 +26,7 @@ type Catalog interface {
 	// to h as a whole. Covered also fails if a record of the metadata could not be decoded.
 	Covered(h History, from kafka.Offset) (kafka.Offset, error)
 	// Highest returns the last offset and leader epoch of the segments that belong to h as a whole,
-	// or -1 for both.
+	// or -1 for both. If they have all been deleted below the log start, only the epoch is -1.
 	Highest(h History) (kafka.Offset, kafka.LeaderEpoch, error)
 }
 

@@ -48,7 +48,11 @@ func (c *Catalog) Covered(h remotelog.History, from kafka.Offset) (kafka.Offset,
 
 // Highest implements remotelog.Catalog.
 func (c *Catalog) Highest(h remotelog.History) (kafka.Offset, kafka.LeaderEpoch, error) {
-	e := c.partition(h.Partition).finished.highestWhole(h, h.LogEnd)
+	p := c.partition(h.Partition)
+	e := p.finished.highestWhole(h, h.LogEnd)
+	if e == nil && p.deletedEnd > 0 && p.deletedEnd <= h.LogStart {
+		return p.deletedEnd - 1, kafka.NoLeaderEpoch, nil
+	}
 	if e == nil {
 		return kafka.NoOffset, kafka.NoLeaderEpoch, nil
 	}

@@ -93,3 +93,20 @@ func TestLookupsAllocateAtMostTheirResult(t *testing.T) {
 	expect(t, "Find", testing.AllocsPerRun(10, func() { must(f.Find(v.History, 5000)) }), 1)
 	expect(t, "Covered", testing.AllocsPerRun(10, func() { must(f.Covered(v.History, 0)) }), 0)
 }
+
+func TestTheHighestOffsetOutlastsItsSegment(t *testing.T) {
+	f := newFixture(t)
+	h := leader(epochs(0, 0), 200, 210).History
+	h.LogStart = 200
+	last, _, _ := f.Highest(h)
+	expect(t, "the highest offset without uploads", last, -1)
+
+	f.remove(f.upload(100, 0, 0), f.upload(200, 0, 100))
+	last, epoch, _ := f.Highest(h)
+	expect(t, "the highest offset", last, 199)
+	expect(t, "its epoch", epoch, -1)
+
+	h.LogStart = 100
+	last, _, _ = f.Highest(h)
+	expect(t, "the highest offset of a log that still has deleted offsets", last, -1)
+}
