@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -96,6 +97,19 @@ func TestControllerRemovesExpiredTokens(t *testing.T) {
 	})
 	_, err = admin.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{Renewers: []kadm.Principal{{Type: "User", Name: strings.Repeat("x", 9000)}}})
 	expectError(t, "long renewers", err, kerr.PolicyViolation)
+}
+
+func TestTokenWithTheLongestLifetimeNeverExpires(t *testing.T) {
+	t.Parallel()
+	const longest = "9223372036854775807"
+	n := kafkatest.Start(t, withSCRAM(kafkatest.Config("delegation.token.secret.key", "k"),
+		kafkatest.Config("delegation.token.max.lifetime.ms", longest), kafkatest.Config("delegation.token.expiry.time.ms", longest))...)
+	token, err := kadm.NewClient(loginAs(t, n.Addr(), "PLAIN", "username=admin password=p")).CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
+	noError(t, err)
+	if expiry := token.ExpiryTimestamp.UnixMilli(); expiry != math.MaxInt64 {
+		t.Errorf("the token expires at %d", expiry)
+	}
+	noError(t, tryLogin(t, tokenLogin(t, n.Addr(), "SCRAM-SHA-256", token)))
 }
 
 func TestOAuthSessionEndsWithItsToken(t *testing.T) {

@@ -54,11 +54,11 @@ func (a *active) checkTokensEnabled() *refusal {
 func later(now, periodMs int64) int64 { return now + min(periodMs, math.MaxInt64-now) }
 
 // shorter returns the configured period in ms, or the requested one if that is positive and less.
-func shorter(configured time.Duration, requestedMs int64) int64 {
+func shorter(configuredMs, requestedMs int64) int64 {
 	if requestedMs > 0 {
-		return min(configured.Milliseconds(), requestedMs)
+		return min(configuredMs, requestedMs)
 	}
-	return configured.Milliseconds()
+	return configuredMs
 }
 
 // CreateDelegationToken serves CreateDelegationToken v1-v3 (KIP-48, KIP-373). The caller has
@@ -101,8 +101,8 @@ func (a *active) newToken(requester, owner string, req *kmsg.CreateDelegationTok
 	}
 	settings := &a.o.Config.Tokens
 	r := &metarec.DelegationTokenRecord{Owner: owner, Requester: requester, IssueTimestamp: a.now.UnixMilli()}
-	r.MaxTimestamp = later(r.IssueTimestamp, shorter(settings.MaxLifetime, req.MaxLifetimeMillis))
-	r.ExpirationTimestamp = min(r.MaxTimestamp, later(r.IssueTimestamp, settings.ExpiryTime.Milliseconds()))
+	r.MaxTimestamp = later(r.IssueTimestamp, shorter(settings.MaxLifetimeMs, req.MaxLifetimeMillis))
+	r.ExpirationTimestamp = min(r.MaxTimestamp, later(r.IssueTimestamp, settings.ExpiryTimeMs))
 	size := 0
 	for _, renewer := range req.Renewers {
 		principal := renewer.PrincipalType + ":" + renewer.PrincipalName
@@ -129,7 +129,7 @@ func (a *active) newToken(requester, owner string, req *kmsg.CreateDelegationTok
 
 // RenewDelegationToken serves RenewDelegationToken v1-v2.
 func (c *Controller) RenewDelegationToken(ctx Context, req *kmsg.RenewDelegationTokenRequest, done func(*kmsg.RenewDelegationTokenResponse)) {
-	c.changeToken(ctx, kmsg.RenewDelegationToken, req.HMAC, shorter(c.o.Config.Tokens.ExpiryTime, req.RenewTimeMillis), func(code kafka.ErrorCode, expiry int64) {
+	c.changeToken(ctx, kmsg.RenewDelegationToken, req.HMAC, shorter(c.o.Config.Tokens.ExpiryTimeMs, req.RenewTimeMillis), func(code kafka.ErrorCode, expiry int64) {
 		done(&kmsg.RenewDelegationTokenResponse{Version: req.Version, ErrorCode: int16(code), ExpiryTimestamp: expiry})
 	})
 }
