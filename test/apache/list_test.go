@@ -1,6 +1,7 @@
 package apache
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"maps"
@@ -22,6 +23,9 @@ const (
 	repeated rule = "repeat"
 	leftOut  rule = "omit"
 )
+
+// otherMethods stands for the methods of a class that no line names.
+const otherMethods = "*"
 
 // entry is what tests.txt says about a class.
 type entry struct {
@@ -78,7 +82,7 @@ func (l list) rule(className, method string) rule {
 	if l[className].leftOut {
 		return leftOut
 	}
-	return l[className].methods[method]
+	return cmp.Or(l[className].methods[method], l[className].methods[otherMethods])
 }
 
 // mismatches names the classes that the list lacks, and what it has beyond the catalog.
@@ -90,7 +94,7 @@ func (l list) mismatches(catalog []class) []string {
 			found = append(found, c.name+" is not in the list")
 		}
 		for method := range l[c.name].methods {
-			if !slices.Contains(c.methods, method) {
+			if method != otherMethods && !slices.Contains(c.methods, method) {
 				found = append(found, c.name+"."+method+" is not in the jars")
 			}
 		}
@@ -162,6 +166,17 @@ func TestListRefusesUnclearEntries(t *testing.T) {
 		if _, err := parseList(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
+	}
+}
+
+func TestRuleOfOtherMethodsYieldsToANamedOne(t *testing.T) {
+	l, err := parseList("A\n\trepeat *: timing\n\tomit m: internals\nB")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := []rule{l.rule("A", "m"), l.rule("A", "n"), l.rule("B", "n")}
+	if want := []rule{leftOut, repeated, required}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
