@@ -21,7 +21,7 @@ var parsers = sync.Pool{New: func() any { return new(jsontree.Parser) }}
 // Body reads one kind of request body. All bodies pass through it, so that none has an unknown member
 // in place of a known one; package members has the rule.
 type Body struct {
-	shape    *members.Shape
+	shape    func() *members.Shape // computed at its first use, so that other commands do not pay for it
 	matching members.Matching
 	code     int
 }
@@ -29,7 +29,8 @@ type Body struct {
 // BodyOf returns the reader of the bodies that the struct T declares. code is the error code for a
 // mistaken member.
 func BodyOf[T any](code int, options ...members.Option) Body {
-	return Body{shape: members.Of(reflect.TypeFor[T](), options...), matching: members.Exact, code: code}
+	shape := sync.OnceValue(func() *members.Shape { return members.Of(reflect.TypeFor[T](), options...) })
+	return Body{shape: shape, matching: members.Exact, code: code}
 }
 
 // ReadJSON decodes the request's body into a struct.
@@ -85,14 +86,14 @@ func (b Body) WithTree(r *httpd.Request, data []byte, use func(jsontree.Value) e
 		parsers.Put(parser)
 		_ = r.Reserve(-reserved) // returning memory cannot fail
 	}()
-	tree, err := parser.ParseEnvelope(data, b.shape.Payloads())
+	tree, err := parser.ParseEnvelope(data, b.shape().Payloads())
 	switch {
 	case err != nil:
 		return httpd.Errorf(400, "Malformed JSON: %v.", err)
 	case tree.Kind() != jsontree.Object:
 		return httpd.Errorf(400, "Malformed request: expected a JSON object.")
 	}
-	if mistake := b.shape.Check(tree, b.matching); mistake != nil {
+	if mistake := b.shape().Check(tree, b.matching); mistake != nil {
 		return httpd.Errorf(b.code, "%s", mistake)
 	}
 	return use(tree)
