@@ -3,6 +3,7 @@ package streams_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"runtime/pprof"
 	"strings"
@@ -75,7 +76,8 @@ func TestDeletingAnInternalTopicStopsTheApplication(t *testing.T) {
 		for _, again := range []bool{false, true} {
 			t.Run(topic, func(t *testing.T) {
 				t.Parallel()
-				addr := startNode(t)
+				// The application's producer could otherwise create the topic before the test does.
+				addr := startNode(t, kafkatest.Config("auto.create.topics.enable", fmt.Sprint(!again)))
 				app := startWordCount(t, addr, watchful)
 				admin := newAdmin(t, addr)
 				produceLines(t, addr, 1)
