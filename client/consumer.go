@@ -63,6 +63,7 @@ type Consumer struct {
 	lastCommit     chan struct{} // closed when the newest commit has ended; nil before the first
 	nextAutoCommit time.Time
 	autoCommitting bool
+	loop           *loopProgress // of the last poll's records; may be nil
 
 	pending   []error  // for the next Poll
 	callbacks []func() // of CommitAsync, due to run
@@ -240,10 +241,11 @@ func (c *Consumer) Unsubscribe() error {
 // closeLimit bounds the time that Close spends on committing and leaving.
 const closeLimit = 30 * time.Second
 
-// Close commits what Poll has returned if enable.auto.commit is on, revokes the
-// partitions, leaves the group and releases all resources, in 30 seconds at most. A Poll
-// that is waiting returns ErrClosed. A static member (group.instance.id) stays in its
-// group. Later calls do nothing. A listener must not call Close.
+// Close commits if enable.auto.commit is on, revokes the partitions, leaves the group and
+// releases all resources, in 30 seconds at most. The commit covers what Poll has returned,
+// except what a loop over Records.All has left. A Poll that is waiting returns ErrClosed. A
+// static member (group.instance.id) stays in its group. Later calls do nothing. A listener
+// must not call Close.
 func (c *Consumer) Close() error { return c.CloseContext(context.Background()) }
 
 // CloseContext is Close that stops committing and leaving when the context ends (close

@@ -133,6 +133,7 @@ func (c *Consumer) queueCommitLocked(offsets Offsets) (*offsetCommit, error) {
 	}
 	commit.ofPositions = ofPositions
 	c.noteTopicIDsLocked(commit)
+	c.loop.committedLocked(offsets)
 	c.lastCommit = commit.ended
 	return commit, nil
 }
@@ -317,7 +318,7 @@ func (c *Consumer) autoCommitIfDueLocked() {
 		return
 	}
 	c.autoCommitting = true
-	c.commitAsyncLocked(nil, func(_ Offsets, err error) {
+	c.commitAsyncLocked(c.handledOffsetsLocked(), func(_ Offsets, err error) {
 		c.autoCommitting = false
 		if err == nil || c.closed {
 			return
@@ -330,14 +331,14 @@ func (c *Consumer) autoCommitIfDueLocked() {
 }
 
 // commitBeforeRelease waits for the commits in flight and, with enable.auto.commit,
-// commits the positions. It runs before partitions are given up.
+// commits what is processed. It runs before partitions are given up.
 func (c *Consumer) commitBeforeRelease(ctx context.Context) error {
 	c.awaitCommits(ctx)
 	if c.autoCommit == 0 {
 		return nil
 	}
 	c.mu.Lock()
-	commit, err := c.queueCommitLocked(nil)
+	commit, err := c.queueCommitLocked(c.handledOffsetsLocked())
 	c.mu.Unlock()
 	if commit == nil {
 		return err

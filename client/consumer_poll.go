@@ -11,7 +11,8 @@ import (
 type Records struct {
 	partitions []polledPartition
 	count      int
-	ofEngine   bool // the client of Engine has read them, and has called the hooks
+	ofEngine   bool          // the client of Engine has read them, and has called the hooks
+	loop       *loopProgress // nil without enable.auto.commit
 }
 
 // polledPartition holds the records of one partition and the position after them.
@@ -26,26 +27,41 @@ type polledPartition struct {
 func (r Records) Len() int { return r.count }
 
 // All iterates over the records, partition by partition, in offset order.
+//
+// If the loop ends early, the automatic commit of Close and Unsubscribe leaves out the records
+// that it has not reached, and the one at which it panicked. The record at which it ends with
+// break or return counts as processed.
 func (r Records) All() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
+		r.loop.begin()
 		for i := range r.partitions {
 			for _, record := range r.partitions[i].records {
-				if !yield(record) {
+				offset := record.Offset
+				more := yield(record)
+				r.loop.reach(i, offset+1)
+				if !more {
 					return
 				}
 			}
+			r.loop.reach(i, allHandled)
 		}
+		r.loop.finish()
 	}
 }
 
 // Partitions iterates over the partitions that have records. The caller owns the slices.
+// A loop that ends early is treated as one over All, with whole partitions in place of records.
 func (r Records) Partitions() iter.Seq2[TopicPartition, []*Record] {
 	return func(yield func(TopicPartition, []*Record) bool) {
-		for _, p := range r.partitions {
-			if len(p.records) > 0 && !yield(p.partition, p.records) {
+		r.loop.begin()
+		for i, p := range r.partitions {
+			more := len(p.records) == 0 || yield(p.partition, p.records)
+			r.loop.reach(i, allHandled)
+			if !more {
 				return
 			}
 		}
+		r.loop.finish()
 	}
 }
 
@@ -71,8 +87,9 @@ func ReportProgress() Option { return func(s *settings) { s.ReportProgress = tru
 //
 // Calling Poll declares that the records of the previous poll are processed: with
 // enable.auto.commit they are committed from then on, every auto.commit.interval.ms,
-// also while Poll waits. Rebalances happen only inside a poll. A member that does not
-// poll for max.poll.interval.ms leaves its group, and the next poll calls Lost.
+// also while Poll waits. A call whose context has already ended declares nothing.
+// Rebalances happen only inside a poll. A member that does not poll for
+// max.poll.interval.ms leaves its group, and the next poll calls Lost.
 //
 // Poll retries what can be retried, such as a broker that is down, a partition without a
 // leader or a missing topic, and returns the records of other partitions meanwhile. It
@@ -83,7 +100,7 @@ func ReportProgress() Option { return func(s *settings) { s.ReportProgress = tru
 func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 	c.hooks.onPollStart(ctx)
 	defer c.hooks.onPolled(&records)
-	if err := c.enterPoll(); err != nil {
+	if err := c.enterPoll(ctx); err != nil {
 		return Records{}, err
 	}
 	defer c.exitPoll()
@@ -95,7 +112,7 @@ func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 			return Records{}, endOf(ctx)
 		}
 		if r := c.takeAnyRecordsLocked(); r.count > 0 || c.reportProgress && len(r.partitions) > 0 {
-			return r, nil
+			return c.watchLoopLocked(r), nil
 		}
 		if len(c.callbacks) == 0 && !c.failed { // both may have changed since serveLocked looked
 			c.waitLocked(ctx, c.closing.Done(), c.link.pollDeadline(c.autoCommitDeadlineLocked()))
@@ -109,18 +126,18 @@ func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 func (c *Consumer) TryPoll() (records Records, err error) {
 	c.hooks.onPollStart(context.Background())
 	defer c.hooks.onPolled(&records)
-	if err := c.enterPoll(); err != nil {
+	if err := c.enterPoll(context.Background()); err != nil {
 		return Records{}, err
 	}
 	defer c.exitPoll()
 	if err := c.serveLocked(); err != nil {
 		return Records{}, err
 	}
-	return c.takeAnyRecordsLocked(), nil
+	return c.watchLoopLocked(c.takeAnyRecordsLocked()), nil
 }
 
 // enterPoll takes polls and mu, which exitPoll releases.
-func (c *Consumer) enterPoll() error {
+func (c *Consumer) enterPoll(ctx context.Context) error {
 	if !c.polling.CompareAndSwap(false, true) {
 		return illegal("Poll: another goroutine is inside Poll")
 	}
@@ -128,6 +145,9 @@ func (c *Consumer) enterPoll() error {
 	c.mu.Lock()
 	if c.member != nil {
 		c.member.inPoll = true
+	}
+	if ctx.Err() == nil && c.closing.Err() == nil {
+		c.loop = nil // the records of the previous poll are processed
 	}
 	return nil
 }

@@ -121,6 +121,7 @@ func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) er
 
 func (c *Consumer) seekLocked(p *partitionState, to OffsetAndMetadata) {
 	c.link.reclaimLocked(p)
+	c.loop.soughtLocked(p)
 	p.begun = to.Offset
 	epoch := epochOrUnknown(to.LeaderEpoch)
 	if p.buffer == nil || p.position != to.Offset || epoch >= 0 && epoch != p.epoch {
@@ -155,6 +156,7 @@ func (c *Consumer) seekToTimestamp(ctx context.Context, call string, timestamp i
 	defer c.link.syncLocked()
 	for _, p := range states {
 		c.link.reclaimLocked(p)
+		c.loop.soughtLocked(p)
 		c.resetLocked(p, timestamp)
 		p.active, p.begun = true, -1
 		delete(c.unread, p.TopicPartition)

@@ -9,6 +9,13 @@ var clientsFaults = []fault{
 		test:    "TestARejectedCommitIsRepeatedOnlyIfTheMemberKeptItsPartitions",
 	},
 	{
+		name:    "unreached_records_committed_by_close",
+		file:    "client/consumer_loop.go",
+		is:      "!c.loop.unfinished.Load()",
+		becomes: "PLANTED || !c.loop.unfinished.Load()",
+		test:    "TestLastCommitCoversOnlyWhatTheLoopHasHandled",
+	},
+	{
 		name:    "records_of_an_abandoned_read_skipped",
 		file:    "internal/services/restproxy/apiv2/records.go",
 		is:      "return nil, errors.Join(gone, g.rewind(g.first))",
