@@ -109,6 +109,7 @@
 //	record.go                what is written and read
 //	errors.go                Kafka's codes, and what to do about them
 //	options.go               constructors' options, the engine's log
+//	engine_version.go        the warning about an untested franz-go
 //	bootstrap_names.go       canonical names of the bootstrap servers
 //	producer.go              Producer: open, flush, close
 //	producer_engine.go       franz-go's options in a Producer
@@ -134,6 +135,7 @@
 //	consumer_engine_calls.go the calls that only that client's log shows
 //	consumer_engine_relay.go the connections of that client
 //	consumer_poll.go         Poll, TryPoll and Records
+//	consumer_loop.go         how far a loop over Records has come, for automatic commits
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids
 //	consumer_fetch_limit.go  the memory limit of a decoded response

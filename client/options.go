@@ -44,6 +44,7 @@ func translated(kind Kind, properties Properties, options []Option) (settings, [
 	for _, option := range options {
 		option(&s)
 	}
+	checkEngineVersion(s.Log)
 	engine, warnings, err := Options(kind, properties)
 	for _, w := range warnings {
 		s.Log.Warn(w)
