@@ -298,6 +298,16 @@ func (t *producerTopic) inEngine() bool {
 	return slices.ContainsFunc(*t.queues.Load(), func(q *partitionQueue) bool { return q.inEngine() > 0 })
 }
 
+// PartitionCount returns the number of partitions among which Send chooses. Unlike PartitionsFor,
+// it sends no request once the producer knows the topic, so it can be called for each record.
+func (p *Producer) PartitionCount(ctx context.Context, topic string) (int32, error) {
+	if n := p.topic(topic).count.Load(); n > 0 {
+		return n, nil
+	}
+	partitions, err := p.PartitionsFor(ctx, topic)
+	return int32(len(partitions)), err
+}
+
 // PartitionsFor returns the topic's partitions. As in the Java client, it waits up to
 // max.block.ms for a topic that does not exist, and the request creates the topic if the
 // broker has auto.create.topics.enable. If no broker responds in time, it returns the

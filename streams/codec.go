@@ -59,7 +59,11 @@ func (c *codec[T]) decodeStored(b []byte) T {
 }
 
 func failEncoding(t *task.Task, at *serde.Site, err error) {
-	t.Fail(task.Produce, fmt.Errorf("%s for topic %s: %w", partOf(at), at.Topic, err))
+	t.Fail(task.Produce, encodingError(at, err))
+}
+
+func encodingError(at *serde.Site, err error) error {
+	return fmt.Errorf("%s for topic %s: %w", partOf(at), at.Topic, err)
 }
 
 func failDecodingStored(t *task.Task, at *serde.Site, err error) {

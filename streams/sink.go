@@ -115,6 +115,18 @@ type partialKey interface {
 	partitionKey(encoded []byte) []byte
 }
 
+func partitionOfPart(s partialKey, key []byte, n int32) int32 {
+	return task.PartitionOf(s.partitionKey(key), n)
+}
+
+// checkPartition checks a result of Topic.Partition.
+func checkPartition(topic string, partition, n int32) error {
+	if partition < 0 || partition >= n {
+		return fmt.Errorf("topic %s has %d partitions, but partition %d was chosen", topic, n, partition)
+	}
+	return nil
+}
+
 // addSink adds a node that writes a topic.
 //
 //go:noinline
@@ -182,15 +194,15 @@ func (w *writer) send(key, value []byte, at time.Time, headers []client.Header) 
 	}
 	out := client.ProducerRecord{Key: key, Value: value, Headers: headers, Timestamp: at}
 	if w.partial != nil && key != nil {
-		out.Partition = new(task.PartitionOf(w.partial.partitionKey(key), w.output.Partitions()))
+		out.Partition = new(partitionOfPart(w.partial, key, w.output.Partitions()))
 	}
 	w.output.Send(out)
 }
 
 // sendTo sends an accepted record to the partition that Topic.Partition has chosen.
 func (w *writer) sendTo(partition int32, key, value []byte, at time.Time, headers []client.Header) {
-	if n := w.output.Partitions(); partition < 0 || partition >= n {
-		w.task.Fail(task.Produce, fmt.Errorf("topic %s has %d partitions, but partition %d was chosen", w.output.Topic(), n, partition))
+	if err := checkPartition(w.output.Topic(), partition, w.output.Partitions()); err != nil {
+		w.task.Fail(task.Produce, err)
 		return
 	}
 	w.output.Send(client.ProducerRecord{Partition: &partition, Key: key, Value: value, Headers: headers, Timestamp: at})
