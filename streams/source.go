@@ -15,6 +15,9 @@ func From[K, V any](b *Builder, topic Topic[K, V]) Keyed[K, V] {
 	return Keyed[K, V]{Stream: Stream[K, V]{flow: addSource(b.graph(), topic, false)}, key: topic.Key, value: topic.Value}
 }
 
+// StreamFrom is From for operators that take a Stream, such as SelectKey and Map. It equals From(b, topic).Stream.
+func StreamFrom[K, V any](b *Builder, topic Topic[K, V]) Stream[K, V] { return From(b, topic).Stream }
+
 // FromPattern reads as one stream all topics whose whole names match topics.Name, a regular expression
 // in the syntax of package regexp. It includes topics that are created later, and reads each from its
 // start whatever auto.offset.reset is. Serdes and Task.Source get the name of each record's own topic.

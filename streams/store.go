@@ -72,6 +72,7 @@ func NewStore[K, V any](name string, key serde.Serde[K], value serde.Serde[V], o
 
 // Store returns the table's store, for Query. Only TableFrom, ToTable, Materialize and the
 // aggregations without windows give a table a key-value store. A versioned table cannot be queried.
+// For a windowed table, use WindowStoreOf.
 func (tb Table[K, V]) Store() Store[K, V] {
 	return Store[K, V]{storeHandle: tableHandle(tb.flow.node, tb.own, tb.history != nil), key: tb.key, value: tb.value}
 }
@@ -79,11 +80,13 @@ func (tb Table[K, V]) Store() Store[K, V] {
 // tableHandle returns the handle of a table's own store, which may be nil.
 func tableHandle(table *graph.Node, own *task.StoreSpec, versioned bool) storeHandle {
 	h := storeHandle{spec: own, ofTable: true}
-	if own == nil || own.Retention != 0 {
-		h.err = fmt.Errorf("the table of %s has no key-value store; see Materialize", table.Name())
-	}
-	if versioned {
+	switch {
+	case versioned:
 		h.err = fmt.Errorf("the table of %s is versioned; only Lookup reads it", table.Name())
+	case own == nil:
+		h.err = fmt.Errorf("the table of %s has no key-value store; see Materialize", table.Name())
+	case own.Retention != 0:
+		h.err = fmt.Errorf("the table of %s has no key-value store; pass WindowStoreOf(table) to QueryWindows", table.Name())
 	}
 	return h
 }
