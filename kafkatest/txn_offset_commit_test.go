@@ -37,9 +37,11 @@ func TestTxnOffsetCommitIsRetriableWhileTheTransactionCoordinatorIsDown(t *testi
 	if err := errors.Join(err, up.Err, down.Err); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := admin.FetchOffsets(ctx, up.Name); err != nil { // waits until the coordinator has loaded
-		t.Fatal(err)
-	}
+	// The client looks the coordinator up again, maybe on a broker that does not know the new topic yet.
+	awaitTrue(t, "the group coordinator has loaded", func() bool {
+		_, err := admin.FetchOffsets(ctx, up.Name)
+		return err == nil
+	})
 	if err := c.Node(int(down.NodeID)).Crash(); err != nil {
 		t.Fatal(err)
 	}
