@@ -17,6 +17,7 @@ validation:
   invalid_link_anchors: true
 markdown_extensions:
   - tables
+  - pymdownx.escapeall # as on a Git host, which also reads \$ and \<
   - pymdownx.highlight
   - pymdownx.superfences
   - toc:

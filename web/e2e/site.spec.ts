@@ -16,14 +16,18 @@ const server = createServer((request, response) => {
   );
 });
 
-test.beforeAll(() => new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening)));
+let home = '';
+
+test.beforeAll(async () => {
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
+  home = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}/`;
+});
 test.afterAll(() => {
   server.close();
   server.closeAllConnections();
 });
 
 test('the site is navigated and searched without another host', async ({ page }) => {
-  const home = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}/`;
   const foreign: string[] = [];
   await page.route(
     (url) => !url.href.startsWith(home),
@@ -44,4 +48,16 @@ test('the site is navigated and searched without another host', async ({ page })
   await page.locator('a[href*="replace-node/"][href*="#replace-a-lost-disk"]').first().click();
   await expect(page.getByRole('heading', { name: 'Replace a lost disk' })).toBeInViewport();
   expect(foreign).toEqual([]);
+});
+
+test('tables show their text as a Git host does', async ({ page }) => {
+  for (const [path, text] of [
+    ['connect/keys/httpsink', 'Content-Type:application/json|X-Id:${key}'],
+    ['connect/keys/iceberg', '<table>.route-regex'],
+    ['reference/configuration', 'KafkaServer and <listener>.KafkaServer'],
+    ['start/command-line', 'barnabas completion fish | source'],
+  ] as const) {
+    await page.goto(`${home}docs/${path}/`);
+    await expect(page.locator('td').filter({ hasText: text })).toHaveCount(1);
+  }
 });

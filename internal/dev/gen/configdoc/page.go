@@ -73,7 +73,7 @@ func section(b *strings.Builder, title, about string, keys []config.Key, node bo
 		if node {
 			where = changes(k)
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", k.Name, kind(k), where, status(k), cell(k.Doc()))
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", k.Name, kind(k), where, status(k), prose(k.Doc()))
 	}
 }
 
@@ -124,6 +124,9 @@ func status(k *config.Key) string {
 	}
 	return "no effect: " + k.Status.Reason()
 }
+
+// prose is a cell outside code, where <listener> would be taken for an HTML tag.
+func prose(text string) string { return strings.ReplaceAll(cell(text), "<", `\<`) }
 
 // cell is text inside a table.
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
