@@ -60,6 +60,7 @@ type cluster struct {
 	binary string
 	modes  Modes
 	flush  bool
+	scrub  bool
 }
 
 // newCluster prepares hosts, disks and configurations. The nodes format their own disks.
@@ -68,7 +69,7 @@ func newCluster(o Options, report *Report) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{router: router, view: &kit.Cluster{}, binary: o.Binary, modes: o.Modes, flush: o.Flush}
+	c := &cluster{router: router, view: &kit.Cluster{}, binary: o.Binary, modes: o.Modes, flush: o.Flush, scrub: !o.IgnoreBudget}
 	if o.Tiered {
 		c.store, err = newStore(o)
 		if err != nil {
@@ -143,6 +144,10 @@ func (c *cluster) writeProperties(n *node) error {
 		settings, c.modes.settings(), n.id, listeners, n.adminAddress(), c.view.BootstrapControllers(), strings.Join(n.logDirs(), ","))
 	if c.flush {
 		text = append(text, "log.flush.interval.messages=1\n"...)
+	}
+	if !c.scrub {
+		// Its direct reads make the kernel write the logs back, which would leave a power cut too little to lose.
+		text = append(text, "barnabas.scrub.enable=false\n"...)
 	}
 	if c.store != nil {
 		text = fmt.Appendln(text, strings.Join(kit.TieredBucket(c.store.proxy.URL, bucketName, c.modes.replicas()), "\n"))
