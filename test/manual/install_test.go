@@ -143,6 +143,13 @@ func runInArchive(t *testing.T, commands string) {
 	bash(t, t.TempDir(), script+commands)
 }
 
+// copyFirstProgram makes a package of the manual's first Streams program and its test.
+const copyFirstProgram = `mkdir first
+first_block() { awk '/^\140\140\140$/ && inside { exit } inside; /^\140\140\140go$/ { inside = 1 }' "$ROOT/docs/streams/$1.md"; }
+first_block first-program >first/main.go
+{ echo 'package main; import ("testing"; "barnabas/streams/streamstest")'; first_block testing; } >first/main_test.go
+`
+
 func TestAnotherModuleUsesThePackages(t *testing.T) {
 	needPackages(t)
 	if readme := bash(t, ".", `cat "$ROOT/README.md"`); !strings.Contains(readme, useModule) {
@@ -159,8 +166,10 @@ export GIT_CONFIG_KEY_1="url.file://$PWD/barnabas.insteadOf" GIT_CONFIG_VALUE_1=
 mkdir shop; cd shop
 cp "$ROOT/test/manual/testdata/shop_test.go" .
 go mod init example.com/shop
-`+useModule+"go test -vet=off -v .")
-	if !strings.Contains(out, "--- PASS: TestOrdersAreShouted") {
-		t.Error(out)
+`+copyFirstProgram+useModule+"go test -vet=off -v ./...")
+	for _, want := range []string{"--- PASS: TestOrdersAreShouted", "--- PASS: TestWordCount", ": be 2\n"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
 	}
 }
