@@ -5,7 +5,7 @@
 // not change.
 //
 //	go test ./internal/dev/mutants                              the faults still fit the source
-//	go test ./internal/dev/mutants -plant -timeout 60m          every fault is found
+//	go test ./internal/dev/mutants -plant -timeout 3h           every fault is found
 //	go test ./internal/dev/mutants -plant -run 'Found/streams'  those of one area
 //
 // The coordinators and the simulation have their own, which search with seeds.
