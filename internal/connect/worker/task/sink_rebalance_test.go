@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,20 +40,30 @@ func (w *world) recordCalls() func() string {
 	}
 }
 
+// With uncommitted records, the check of ownership before each call also prevents the flush. An idle sink has no such check.
 func TestSinkThatHasLostItsPartitionsIsClosedWithoutAFlush(t *testing.T) {
-	w := newWorld(t, false, onDemand, quickHeartbeats)
-	w.produce("data", 0, "a")
-	calls := w.recordCalls()
-	task := w.start(sinkConfig())
-	w.awaitReceived("a")
-	must(t, w.runner.withAdmin(w.connection(), func(admin *client.Admin) error {
-		groups, err := admin.DescribeConsumerGroups(t.Context(), "connect-snk")
-		return errors.Join(err, admin.RemoveMembersFromConsumerGroup(t.Context(), "connect-snk", "", groups["connect-snk"].Members...))
-	}))
-	w.awaitReceived("a a")
-	task.Stop()
-	if got := calls(); got != "open close open flush,closing=true close" {
-		t.Errorf("the calls are %q", got)
+	t.Parallel()
+	for name, values := range map[string][]string{"uncommitted": {"a"}, "idle": nil} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, false, onDemand, quickHeartbeats)
+			w.produce("data", 0, values...)
+			calls := w.recordCalls()
+			task := w.start(sinkConfig())
+			awaitOpened := func(times int) {
+				w.await("an open sink", func() bool { return strings.Count(calls(), "open") == times })
+				w.awaitReceived(strings.Join(slices.Repeat(values, times), " "))
+			}
+			awaitOpened(1)
+			must(t, w.runner.withAdmin(w.connection(), func(admin *client.Admin) error {
+				groups, err := admin.DescribeConsumerGroups(t.Context(), "connect-snk")
+				return errors.Join(err, admin.RemoveMembersFromConsumerGroup(t.Context(), "connect-snk", "", groups["connect-snk"].Members...))
+			}))
+			awaitOpened(2)
+			task.Stop()
+			if got := calls(); got != "open close open flush,closing=true close" {
+				t.Errorf("the calls are %q", got)
+			}
+		})
 	}
 }
 
