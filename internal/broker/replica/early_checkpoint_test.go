@@ -40,6 +40,11 @@ func TestRestoredLastLeaderYieldsToARecentCommit(t *testing.T) {
 		c.start(2)
 		c.electRecovering(1)
 		c.expectProposal(time.Second, 2, kafka.Recovering)
+
+		// Broker 2 did not serve last. So only its stored high watermark lets it serve without an operator.
+		c.electRecovering(2)
+		c.proposalAfter(time.Second) // broker 1 has repeated its proposal
+		c.expectProposal(time.Second, 2, kafka.Recovered)
 	})
 }
 
