@@ -108,6 +108,13 @@ var controllerFaults = []fault{
 		test:      "TestSilenceLeavesTheLastInSyncReplica.*",
 	},
 	{
+		name:    "stopped_broker_rejoins_an_isr",
+		file:    controllerDir + "/alterpartition.go",
+		is:      "&& a.watch.declaredDead(b) {",
+		becomes: "&& !PLANTED && a.watch.declaredDead(b) {",
+		test:    "TestRefusedBrokerRejoinsNoISRUntilItShowsASignOfLife",
+	},
+	{
 		name:    "slow_broker_is_unfenced_at_once",
 		file:    controllerDir + "/broker_failover.go",
 		is:      "if !b.Fenced || !a.watch",

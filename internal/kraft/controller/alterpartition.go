@@ -159,6 +159,10 @@ func (a *active) checkProposal(from kafka.BrokerID, p *image.Partition, want pro
 		if b == nil || !b.Active() || want.epochs[i] != kafka.NoBrokerEpoch && want.epochs[i] != b.Epoch {
 			return kafka.ErrIneligibleReplica, "a replica is fenced, shutting down or of another epoch"
 		}
+		// A stopped broker may keep its session, and its leader may read its last fetch after the failover.
+		if !slices.Contains(p.ISR, id) && a.watch.declaredDead(b) {
+			return kafka.ErrIneligibleReplica, "the address of a new member refuses connections"
+		}
 	}
 	return kafka.ErrNone, ""
 }

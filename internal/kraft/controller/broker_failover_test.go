@@ -38,6 +38,28 @@ func TestRefusalLeavesTheLastInSyncReplicaToItsSession(t *testing.T) {
 	w.wantLeader("lonely", 3, 3)
 }
 
+// A leader may read a follower's last fetch after the controller has taken that follower out of the ISR.
+func TestRefusedBrokerRejoinsNoISRUntilItShowsASignOfLife(t *testing.T) {
+	w := newWatched(t, map[string]failover.Result{})
+	propose := func(leader, topic, isr string) string {
+		return w.run(script.Command{Name: "alter-partition", Words: []string{leader, topic, "0"}, Args: map[string]string{"isr": isr}})
+	}
+	w.addLonely()
+	w.kill(2)
+	if got := propose("3", "t", "3,1,2"); !strings.Contains(got, "INELIGIBLE_REPLICA") {
+		t.Errorf("the proposal to add the stopped broker got %s", got)
+	}
+	w.wantLeader("t", 3, 3, 1)
+
+	// If the broker runs after all, it can still hand on what only it has.
+	propose("2", "lonely", "2,3")
+	w.wantLeader("lonely", 2, 2, 3)
+
+	w.beat(2)
+	propose("3", "t", "3,1,2")
+	w.wantLeader("t", 3, 3, 1, 2)
+}
+
 func TestRefusedBrokerThatKeepsItsSessionMayRestartAtOnce(t *testing.T) {
 	register := func(w *watched, dirs string) string {
 		return w.run(script.Command{Name: "register", Words: []string{"2", "b"}, Args: map[string]string{"dirs": dirs, "host": "h2"}})

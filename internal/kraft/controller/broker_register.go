@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/kraft/controller/failover"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -117,7 +116,7 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 // is that the old address refused connections and no heartbeat has come since.
 func (a *active) hasStopped(old *image.Broker, req *kmsg.BrokerRegistrationRequest, reg Registration) bool {
 	stoppedCleanly := req.Version >= 3 && kafka.BrokerEpoch(req.PreviousBrokerEpoch) == old.Epoch
-	crashed := a.watch.declaredDead(failover.Registration{ID: old.ID, Epoch: old.Epoch})
+	crashed := a.watch.declaredDead(old)
 	return (stoppedCleanly || crashed || reg.HoldsDirectories) && sharesDirectory(old, req)
 }
 

@@ -134,10 +134,10 @@ func (w *brokerWatch) heard(r failover.Registration, conn Connection) {
 }
 
 // declaredDead reports whether the broker was found dead and has shown no sign of life since.
-func (w *brokerWatch) declaredDead(r failover.Registration) bool {
+func (w *brokerWatch) declaredDead(b *image.Broker) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.detector.Dead(r)
+	return w.detector.Dead(failover.Registration{ID: b.ID, Epoch: b.Epoch})
 }
 
 // onProbation reports whether the broker was found silent and has not run steadily since.
