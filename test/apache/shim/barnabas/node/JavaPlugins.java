@@ -12,6 +12,7 @@ final class JavaPlugins {
 
     private static final String AUTHORIZER = "authorizer.class.name";
     private static final String REMOTE_STORAGE = "remote.log.storage.manager.class.name";
+    private static final String REMOTE_METADATA = "remote.log.metadata.manager.class.name";
 
     private static final String SERVER_RULES = "RULE:^O=A server,CN=.*$/server/,RULE:^O=A .*,CN=super-user$/server/,";
     private static final Map<String, String> MAPPING_RULES = Map.of(
@@ -44,12 +45,14 @@ final class JavaPlugins {
     }
 
     private static void useDirectoryAsRemoteStorage(Settings settings) {
+        // The test's manager is available whichever broker the test stops, so the topic in its place needs a second replica.
+        int replicas = settings.get(REMOTE_METADATA).endsWith(".NoOpRemoteLogMetadataManager") ? 2 : 1;
         settings.remove(REMOTE_STORAGE);
-        settings.remove("remote.log.metadata.manager.class.name");
+        settings.remove(REMOTE_METADATA);
         settings.remove("remote.log.storage.manager.impl.prefix");
         settings.remove("remote.log.metadata.manager.impl.prefix");
         settings.set("rlmm.config.remote.log.metadata.topic.num.partitions", 1);
-        settings.set("rlmm.config.remote.log.metadata.topic.replication.factor", 1);
+        settings.set("rlmm.config.remote.log.metadata.topic.replication.factor", replicas);
         settings.set("rlmm.config.remote.log.metadata.topic.min.isr", 1);
         settings.set("rsm.config.storage.backend.class", "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage");
         try {

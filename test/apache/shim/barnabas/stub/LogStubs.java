@@ -3,6 +3,7 @@ package barnabas.stub;
 import barnabas.node.Node;
 import barnabas.node.Segments;
 import java.io.File;
+import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import kafka.cluster.Partition;
@@ -49,10 +50,15 @@ public final class LogStubs {
             .on("getLeaderEpoch", call -> state.leaderEpoch())
             .on("leaderReplicaIdOpt", call -> state.leader())
             .on("leaderIdIfLocal", call -> leads ? node.id() : null)
-            .on("leaderLogIfLocal", call -> leads ? log(node, partition) : null)
+            .on("leaderLogIfLocal", call -> leads && serves(node, partition) ? log(node, partition) : null)
             .on("log", call -> log(node, partition))
             .on("localLogOrException", call -> log(node, partition))
             .build();
+    }
+
+    /** Tests wait for a leader's log before their first request, and the leader of an empty tiered log first reads the remote metadata. */
+    private static boolean serves(Node node, TopicPartition partition) throws IOException {
+        return !node.config().getBoolean("remote.log.storage.system.enable") || new ReplicaQueries(node, partition).servesAsLeader();
     }
 
     /** Returns null if the node has no directory for the partition. */

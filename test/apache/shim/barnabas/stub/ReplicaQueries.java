@@ -42,6 +42,10 @@ record ReplicaQueries(Node node, TopicPartition partition) {
         return response.offset();
     }
 
+    boolean servesAsLeader() throws IOException {
+        return listOffset(ListOffsetsRequest.CONSUMER_REPLICA_ID, ListOffsetsRequest.EARLIEST_TIMESTAMP).errorCode() == 0;
+    }
+
     LogConfig config() throws IOException {
         DescribeConfigsResource topic = new DescribeConfigsResource()
             .setResourceType(ConfigResource.Type.TOPIC.id())
