@@ -4,7 +4,13 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 )
+
+// startGap separates the starts of the long form's JVMs. Eight that load their classes together on two cores
+// take 20 s to process a first record. Many Streams tests write records with the timestamp 0, which
+// retention deletes 30 s after the broker's start.
+const startGap = 15 * time.Second
 
 // splitJobs makes a job of each method that needs no others. The remaining classes come first, because they take longest.
 func splitJobs(classes []class) []class {
@@ -31,6 +37,9 @@ func runJobs(o jvmOptions, lanes int, jobs []class, report func(result)) error {
 	errs := make([]error, lanes)
 	var group sync.WaitGroup
 	for i := range lanes {
+		if *long && i > 0 {
+			time.Sleep(startGap)
+		}
 		group.Go(func() { errs[i] = runLane(o, queue, report) })
 	}
 	group.Wait()
