@@ -2,7 +2,9 @@ package conformance
 
 import (
 	"encoding/json"
+	"sync"
 	"testing"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -45,6 +47,19 @@ func (c *collection) insert(rows []row) {
 	check(c.t, err)
 }
 
+// awaitQuery waits until the server has completed a query of the collection.
+func (c *collection) awaitQuery() {
+	admin := c.Database().Client().Database("admin")
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		usage, err := admin.RunCommand(c.t.Context(), bson.D{{Key: "top", Value: 1}}).Raw()
+		check(c.t, err)
+		if queries, _ := usage.Lookup("totals", mongoDatabase+"."+c.Name(), "queries", "count").AsInt64OK(); queries > 0 {
+			return
+		}
+	}
+	c.t.Fatal("the connector has not read the collection")
+}
+
 // refuse makes the collection refuse the documents whose seq matches a condition.
 func (c *collection) refuse(condition bson.M) {
 	command := bson.D{{Key: "collMod", Value: c.Name()}, {Key: "validator", Value: bson.M{"seq": bson.M{"$not": condition}}}}
@@ -83,7 +98,13 @@ func mongoCapture(t *testing.T, plugin connect.Plugin) {
 	connecttest.Source(t, connecttest.SourceFixture{Plugin: plugin, ExactlyOnce: true, New: func(t *testing.T, env connecttest.Env) connecttest.Origin {
 		c := newCollection(t, set, env)
 		name := mongoDatabase + "." + env.Name
-		return connecttest.Origin{Topic: "db." + name, Write: c.insert, Down: c.proxy.setDown,
+		// A row that is written during the snapshot can be both in a document and in an event.
+		var snapshot sync.Once
+		write := func(rows []row) {
+			snapshot.Do(c.awaitQuery)
+			c.insert(rows)
+		}
+		return connecttest.Origin{Topic: "db." + name, Write: write, Down: c.proxy.setDown,
 			Config: keys("mongodb.connection.string="+c.uri(), "topic.prefix=db", "collection.include.list="+name),
 			Parse: func(record *client.Record) (row, bool) {
 				var event struct{ After string }
