@@ -306,7 +306,7 @@ func oversizedTransactionalOffsets(s *Session) {
 	s.coordinator("g", g)
 	p := s.transactional("a", "t")
 	t := p.topic("t", 2)
-	p.begin(4)
+	p.beginWithTimeout(4, 600_000) // three requests below get no response, and waiting for them takes a minute
 	r := p.commitIn(5, g, t, 0, 1)
 	for i := range int32(500) {
 		r.Topics[0].Partitions = append(r.Topics[0].Partitions, p.commitIn(5, g, t, i, 2).Topics[0].Partitions...)

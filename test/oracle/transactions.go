@@ -67,8 +67,10 @@ func initTransactional(v int16, id string, pid int64, epoch int16, timeout int32
 }
 
 // begin gives the client its producer id; with a remark it stands in the transcript.
-func (p *txnClient) begin(v int16) {
-	r := p.Send(initTransactional(v, p.id, -1, -1, 60_000)).(*kmsg.InitProducerIDResponse)
+func (p *txnClient) begin(v int16) { p.beginWithTimeout(v, 60_000) }
+
+func (p *txnClient) beginWithTimeout(v int16, timeoutMs int32) {
+	r := p.Send(initTransactional(v, p.id, -1, -1, timeoutMs)).(*kmsg.InitProducerIDResponse)
 	p.pid, p.epoch = r.ProducerID, r.ProducerEpoch
 }
 
