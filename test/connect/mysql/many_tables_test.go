@@ -22,7 +22,6 @@ func TestTablesWhoseDefinitionsExceedAnOffsetAreCaptured(t *testing.T) {
 	}
 	k := run(t, ownServer(t, "mariadb-minimal", "sync-frm=0"), script.String(), "snapshot.mode=no_data", "column.include.list=.*[.]id", "max.batch.size=1")
 	k.stop()
-	k.log.Reset()
 	var want []string
 	for i := range 10 {
 		k.sql(fmt.Sprintf("INSERT INTO t%d (id) VALUES (1); ALTER TABLE t%[1]d ADD n INT", i))
