@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"barnabas/client"
@@ -110,6 +111,8 @@ type modelCluster struct {
 	failures, backlogs int
 	// fetched counts the bytes of batches that were sent.
 	fetched int
+	// mu orders fill and the requests of runners that have their own goroutines.
+	mu sync.Mutex
 }
 
 var errModelFailure = errors.New("the request fails")

@@ -28,6 +28,8 @@ func startSite(t *testing.T) *site {
 
 // fill writes records with ten keys.
 func (c *modelCluster) fill(l *modelLog, count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for range count {
 		c.write(l, nil, &fact{key: fmt.Append(nil, l.end%10), value: fmt.Append(nil, c.now().UnixMicro())})
 	}
@@ -377,9 +379,31 @@ func TestAStoreThatIgnoresConditionsIsNamed(t *testing.T) {
 	}
 }
 
+// lockedLogs serves one request about logs at a time.
+type lockedLogs struct{ *modelCluster }
+
+func (c lockedLogs) Offsets(ctx context.Context, queries []source.Query, wait time.Duration) ([]source.Offset, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.Offsets(ctx, queries, wait)
+}
+
+func (c lockedLogs) EpochEnds(ctx context.Context, queries []source.EpochQuery, wait time.Duration) ([]source.EpochEnd, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.EpochEnds(ctx, queries, wait)
+}
+
+func (c lockedLogs) Fetch(ctx context.Context, ranges []source.Range, wait time.Duration, take source.Take) ([]error, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.Fetch(ctx, ranges, wait, take)
+}
+
 // run runs a runner in a synctest bubble, and returns what stops it.
 func (s *site) run(r *Runner) (stop func()) {
 	r.now = time.Now
+	r.logs = lockedLogs{s.modelCluster}
 	ctx, cancel := context.WithCancel(s.t.Context())
 	done := make(chan error)
 	go func() { done <- r.Run(ctx, func(Result, error) {}) }()
