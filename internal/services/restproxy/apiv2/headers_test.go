@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/race"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -28,7 +29,8 @@ func TestHeadersTakeNoMoreMemoryThanIsReserved(t *testing.T) {
 		t.Fatal(err)
 	}
 	runtime.ReadMemStats(&after)
-	if used := int64(after.TotalAlloc - before.TotalAlloc); used > reserved {
+	// With the race detector, slices.Grow also allocates a temporary array of the same size.
+	if used := int64(after.TotalAlloc - before.TotalAlloc); used > reserved && !race.Enabled {
 		t.Errorf("the headers take %d bytes, but %d are reserved", used, reserved)
 	}
 }
