@@ -78,6 +78,10 @@ func start(t *testing.T, bootstrap string, b *streams.Builder, properties client
 	return r
 }
 
+// keepOldRecords is for tests whose timestamps lie in 1970. Retention would delete their input
+// at its first check, 30 seconds after the node starts.
+var keepOldRecords = kafkatest.Config("log.retention.ms", "-1")
+
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(90 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {

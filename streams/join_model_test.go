@@ -360,7 +360,7 @@ func TestTableJoinsConvergeOnABroker(t *testing.T) {
 	for seed, guarantee := range []string{"exactly_once_v2", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			t.Parallel()
-			options := []kafkatest.Option{kafkatest.Topic("out", 1)}
+			options := []kafkatest.Option{keepOldRecords, kafkatest.Topic("out", 1)}
 			for name, n := range joinInputs {
 				options = append(options, kafkatest.Topic(name, int(n)))
 			}

@@ -177,7 +177,7 @@ func TestWindowsAndTheirBufferAreRestored(t *testing.T) {
 	for name, options := range map[string][]streams.StoreOption{"disk": nil, "memory": {streams.InMemory()}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addr := kafkatest.Start(t, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1)).Addr()
+			addr := kafkatest.Start(t, keepOldRecords, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1)).Addr()
 			r := newWindowRig(t)
 			key := streams.SessionSerde(text)
 			stored := streams.NewSessionStore("stored", text, text, time.Hour, options...)
