@@ -60,4 +60,6 @@ func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
 	wantValue(t, families, metrics.HeldUpPartitions, 0, "older_than", "15m")
 	wantValue(t, families, metrics.TransactionsOpen, 1, "older_than", "0s")
 	wantValue(t, families, metrics.LateTransactions, 0)
+	f.broker.watcher.ObserveTransactions(began.Add(time.Hour))
+	wantValue(t, f.scrape(), metrics.LateTransactions, 2)
 }

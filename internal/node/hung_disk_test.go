@@ -238,3 +238,30 @@ func TestSingleNodeReportsAHungDirectoryAndServesTheOther(t *testing.T) {
 		})
 	}
 }
+
+// The append that hangs holds the lock of a partition with an open transaction.
+func TestMetricsDoNotWaitForAHungAppend(t *testing.T) {
+	t.Parallel()
+	var disks freezer
+	dir := t.TempDir()
+	o, log := options(t, dir, "transaction.state.log.num.partitions=1")
+	o.NewFS = disks.newFS
+	f := launch(t, o, log)
+	f.awaitServing()
+	f.create("t", 1, nil)
+	c, _ := f.client()
+	p := &producer{f: f, c: c, id: "open"}
+	p.init()
+	p.add("t", 0)
+	p.write("t")
+
+	thaw := disks.freeze(dir)
+	defer thaw()
+	produced := make(chan error, 1)
+	c.Produce(f.context(), &kgo.Record{Topic: "t"}, func(_ *kgo.Record, err error) { produced <- err })
+	f.awaitHung(dir)
+	thaw()
+	if err := <-produced; err != nil {
+		t.Error(err)
+	}
+}

@@ -16,6 +16,7 @@ import (
 type holdupWatch struct {
 	mu    sync.Mutex
 	watch *holdup.Watch // guarded by mu
+	late  int           // partitions with a late transaction at the last look; guarded by mu
 }
 
 // ObserveTransactions looks at the partitions led here, and has the log tell of
@@ -31,6 +32,7 @@ func (w *Watcher) ObserveTransactions(now time.Time) {
 	}
 	w.holdups.mu.Lock()
 	told := w.holdups.watch.Observe(now, samples)
+	w.holdups.late = w.countLate(now, open)
 	w.holdups.mu.Unlock()
 	w.tellOf(told)
 }
@@ -101,18 +103,25 @@ func (w *Watcher) ExplainPartitions(topic string, partitions []replica.Partition
 // before it is late (ProducerStateManager.LATE_TRANSACTION_BUFFER_MS).
 const lateAfter = 5 * time.Minute
 
-// CollectTransactionMetrics tells how many partitions are held up, and for how long.
-func (w *Watcher) CollectTransactionMetrics(s *metrics.Scrape) {
-	w.holdups.mu.Lock()
-	ages := w.holdups.watch.Ages()
-	w.holdups.mu.Unlock()
-	SetAges(s, metrics.HeldUpPartitions, ages)
-	late, limit := 0, w.opts.Now().Add(-w.opts.MaxTransactionTimeout-lateAfter).UnixMilli()
-	for _, o := range w.opts.Replicas.OpenTransactions() {
+func (w *Watcher) countLate(now time.Time, open []replica.OpenTransaction) int {
+	late := 0
+	limit := now.Add(-w.opts.MaxTransactionTimeout - lateAfter).UnixMilli()
+	for _, o := range open {
 		if o.LastTimestamp > 0 && o.LastTimestamp < limit {
 			late++
 		}
 	}
+	return late
+}
+
+// CollectTransactionMetrics tells how many partitions were held up at the last look, and for how long.
+// It does not ask the partitions, because an append to a hung disk holds their locks.
+func (w *Watcher) CollectTransactionMetrics(s *metrics.Scrape) {
+	w.holdups.mu.Lock()
+	ages := w.holdups.watch.Ages()
+	late := w.holdups.late
+	w.holdups.mu.Unlock()
+	SetAges(s, metrics.HeldUpPartitions, ages)
 	s.Set(metrics.LateTransactions, float64(late))
 }
 
