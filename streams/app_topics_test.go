@@ -149,8 +149,8 @@ func TestAMissingOutputTopicIsAwaitedForTaskTimeout(t *testing.T) {
 
 	var failed retries
 	b, _ := wordCount()
-	properties["task.timeout.ms"] = "300000"
-	start(t, addr, b, properties, failed.logger())
+	// This instance has to succeed, and a busy machine needs more than 300 ms to start a producer.
+	start(t, addr, b, client.Properties{"max.block.ms": "5000", "task.timeout.ms": "300000"}, failed.logger())
 	eventually(t, "a write has failed", func() bool { return failed.Load() > 0 })
 	check(t, newAdmin(t, addr).CreateTopics(t.Context(), client.NewTopic{Name: "counts"}))
 	awaitCounts(t, addr, 2)
