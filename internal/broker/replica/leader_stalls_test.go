@@ -113,11 +113,13 @@ func followed(t *testing.T, partitions int32, settings ...string) (n *node, two,
 	return n, two, three
 }
 
-// timeWrite returns the simulated time that an acks=all write takes.
+// timeWrite returns the simulated time that an acks=all write takes. It returns once the node is idle,
+// because the ISR change that releases a write is counted and logged after the write's response.
 func (n *node) timeWrite(partition int32) time.Duration {
 	began := time.Now()
 	p := n.appendAll(partition, 1)
 	<-p.done
+	synctest.Wait()
 	return time.Since(began)
 }
 
