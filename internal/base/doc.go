@@ -16,5 +16,5 @@
 //	ports                           free loopback ports for local clusters
 //	version                         the version of Barnabas
 //	script, mutation, race          scripted tests, mutation tests, and whether the race detector is on
-//	testrun                         the defaults of test binaries that take long
+//	testrun, testwait               the defaults of test binaries and their nodes; how tests wait
 package base

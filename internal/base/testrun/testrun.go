@@ -1,4 +1,5 @@
-// Package testrun sets the defaults of a test binary that takes long. Only TestMain calls it.
+// Package testrun has the defaults of the project's unit tests: those of a test binary that takes long,
+// and those of a node inside a test.
 package testrun
 
 import (
