@@ -4,7 +4,10 @@ go 1.26.0
 
 toolchain go1.26.8
 
-require barnabas/test/kit v0.0.0
+require (
+	barnabas v0.0.0
+	barnabas/test/kit v0.0.0
+)
 
 require (
 	github.com/klauspost/compress v1.20.5 // indirect
@@ -14,3 +17,5 @@ require (
 )
 
 replace barnabas/test/kit => ../kit
+
+replace barnabas => ../..

@@ -5,6 +5,7 @@ go 1.26.0
 toolchain go1.26.8
 
 require (
+	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
@@ -17,3 +18,5 @@ require (
 )
 
 replace barnabas/test/kit => ../kit
+
+replace barnabas => ../..

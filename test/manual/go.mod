@@ -5,6 +5,7 @@ go 1.26.0
 toolchain go1.26.8
 
 require (
+	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
 	github.com/twmb/franz-go v1.22.4
 )
@@ -16,3 +17,5 @@ require (
 )
 
 replace barnabas/test/kit => ../kit
+
+replace barnabas => ../..

@@ -5,6 +5,7 @@ go 1.26.0
 toolchain go1.26.8
 
 require (
+	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
 	github.com/jcmturner/gokrb5/v8 v8.4.4
 	github.com/twmb/franz-go v1.22.4
@@ -26,3 +27,5 @@ require (
 )
 
 replace barnabas/test/kit => ../kit
+
+replace barnabas => ../..

@@ -5,6 +5,7 @@ go 1.26.0
 toolchain go1.26.8
 
 require (
+	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
 	github.com/klauspost/compress v1.20.5
 	github.com/pierrec/lz4/v4 v4.1.34
@@ -14,3 +15,5 @@ require (
 )
 
 replace barnabas/test/kit => ../kit
+
+replace barnabas => ../..
