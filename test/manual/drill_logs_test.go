@@ -1,7 +1,9 @@
 package manual
 
 import (
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 
 	"barnabas/test/kit"
@@ -64,7 +66,8 @@ func putStrayBack(d *drill) {
 	holder.ServerArgs = nil
 	d.configure(holder, "barnabas.admin.listener="+holder.Admin)
 	out, err := d.try(holder, "barnabas server server.properties")
-	if err == nil || d.ctx.Err() != nil {
+	var exit *exec.ExitError
+	if !errors.As(err, &exit) || !exit.Exited() { // A broker that starts is killed at the limit.
 		d.t.Fatalf("the broker does not refuse to start:\n%s", out)
 	}
 	d.find(out, "barnabas storage set-aside --config FILE --duplicates --execute")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -74,9 +75,9 @@ func (d *drill) start(nodes ...*kit.Node) {
 
 func (d *drill) awaitReady(n *kit.Node) {
 	d.t.Helper()
-	d.await(func() error {
+	testwait.NoError(d.t, "a ready node", func() error {
 		d.must(n.Crashed())
-		req, err := http.NewRequestWithContext(d.ctx, http.MethodGet, "http://"+n.Admin+"/readyz", nil)
+		req, err := http.NewRequestWithContext(testwait.Context(d.t), http.MethodGet, "http://"+n.Admin+"/readyz", nil)
 		d.must(err)
 		req.Close = true
 		resp, err := http.DefaultClient.Do(req)
@@ -115,7 +116,7 @@ func (d *drill) create(on *kit.Node, topic, assignment string, options ...string
 // awaitISR waits until a node sees a leader and exactly these in-sync replicas in every partition of a topic.
 func (d *drill) awaitISR(on *kit.Node, topic string, want ...int32) {
 	d.t.Helper()
-	d.await(func() error {
+	testwait.NoError(d.t, "the ISR of "+topic, func() error {
 		partitions, err := on.Partitions()
 		if err != nil {
 			return err
@@ -145,7 +146,7 @@ func (d *drill) client(on *kit.Node, opts ...kgo.Opt) *kgo.Client {
 func (d *drill) send(cl *kgo.Client, topic string, partition int32, value string) {
 	d.t.Helper()
 	d.clock = d.clock.Add(time.Second)
-	d.must(cl.ProduceSync(d.ctx, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(value), Timestamp: d.clock}).FirstErr())
+	d.must(cl.ProduceSync(testwait.Context(d.t), &kgo.Record{Topic: topic, Partition: partition, Value: []byte(value), Timestamp: d.clock}).FirstErr())
 }
 
 // produce writes values to partition 0 with acks=all.
@@ -175,9 +176,10 @@ func (d *drill) expectRecords(on *kit.Node, topic string, want ...string) {
 	cl := d.client(on, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
 	defer cl.Close()
+	ctx := testwait.Context(d.t)
 	var got []string
-	for atEnd := false; (!atEnd || len(got) < len(want)) && d.ctx.Err() == nil; {
-		cl.PollFetches(d.ctx).EachPartition(func(p kgo.FetchTopicPartition) {
+	for atEnd := false; (!atEnd || len(got) < len(want)) && ctx.Err() == nil; {
+		cl.PollFetches(ctx).EachPartition(func(p kgo.FetchTopicPartition) {
 			for _, r := range p.Records {
 				atEnd = r.Offset+1 >= p.HighWatermark
 				if !r.Attrs.IsControl() {
@@ -186,7 +188,7 @@ func (d *drill) expectRecords(on *kit.Node, topic string, want ...string) {
 			}
 		})
 	}
-	if !slices.Equal(got, want) || d.ctx.Err() != nil {
-		d.t.Fatalf("%s has %q, want %q (%v)", topic, got, want, d.ctx.Err())
+	if !slices.Equal(got, want) || ctx.Err() != nil {
+		d.t.Fatalf("%s has %q, want %q (%v)", topic, got, want, ctx.Err())
 	}
 }

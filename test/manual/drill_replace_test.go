@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -25,7 +26,7 @@ var doctorProblem = regexp.MustCompile(`(?m)^(WARNING|CRITICAL) `)
 // the free space of the machine that runs the test.
 func (d *drill) awaitHealthy(on *kit.Node) {
 	d.t.Helper()
-	d.await(func() error {
+	testwait.NoError(d.t, "a healthy cluster", func() error {
 		out, err := d.try(on, d.take("barnabas doctor"))
 		if full := strings.Count(out, " is nearly full: "); full > 0 && full == len(doctorProblem.FindAllString(out, -1)) {
 			return nil

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -21,7 +22,6 @@ import (
 // has its server.properties.
 type drill struct {
 	t       *testing.T
-	ctx     context.Context
 	server  *kit.Barnabas
 	dir     string
 	nodes   []*kit.Node // the first is kafka-1
@@ -31,13 +31,7 @@ type drill struct {
 }
 
 func newDrill(t *testing.T, server *kit.Barnabas) *drill {
-	deadline := time.Now().Add(patience)
-	if end, ok := t.Deadline(); ok && end.Before(deadline) {
-		deadline = end.Add(-10 * time.Second) // leaves time for the report
-	}
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	t.Cleanup(cancel)
-	d := &drill{t: t, ctx: ctx, server: server, dir: t.TempDir(), clock: time.Now().Add(-time.Minute), taken: map[command]bool{}}
+	d := &drill{t: t, server: server, dir: t.TempDir(), clock: time.Now().Add(-time.Minute), taken: map[command]bool{}}
 	d.must(os.Symlink(server.Binary, filepath.Join(d.dir, "barnabas")))
 	return d
 }
@@ -46,20 +40,6 @@ func (d *drill) must(err error) {
 	d.t.Helper()
 	if err != nil {
 		d.t.Fatal(err)
-	}
-}
-
-// await repeats try until it succeeds.
-func (d *drill) await(try func() error) {
-	d.t.Helper()
-	err := try()
-	for err != nil {
-		if !pause(d.ctx) {
-			d.t.Fatal(err)
-		}
-		if latest := try(); latest == nil || d.ctx.Err() == nil {
-			err = latest
-		}
 	}
 }
 
@@ -105,7 +85,7 @@ func (d *drill) sh(on *kit.Node, script string, fill ...string) string {
 // try is sh for a script that may fail.
 func (d *drill) try(on *kit.Node, script string, fill ...string) (string, error) {
 	d.t.Helper()
-	cmd := d.shell(on, script, fill)
+	cmd := d.shell(testwait.Context(d.t), on, script, fill)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s, on node %d: %s\n%w\n%s", d.section, on.ID, cmd.Args[len(cmd.Args)-1], err, out)
@@ -116,7 +96,7 @@ func (d *drill) try(on *kit.Node, script string, fill ...string) (string, error)
 // background runs a command of the section until the drill ends. Its output is in background.log.
 func (d *drill) background(on *kit.Node, part string, fill ...string) {
 	d.t.Helper()
-	cmd := d.shell(on, "exec >background.log 2>&1\nexec "+d.take(part), fill)
+	cmd := d.shell(context.Background(), on, "exec >background.log 2>&1\nexec "+d.take(part), fill)
 	d.must(cmd.Start())
 	d.t.Cleanup(func() {
 		_ = cmd.Cancel() // fails if the command has ended
@@ -133,7 +113,7 @@ var (
 
 // shell prepares bash on a node, with $B as the page defines it. It refuses a script that has
 // any address or absolute path outside the drill.
-func (d *drill) shell(on *kit.Node, script string, fill []string) *exec.Cmd {
+func (d *drill) shell(ctx context.Context, on *kit.Node, script string, fill []string) *exec.Cmd {
 	d.t.Helper()
 	if d.section != "" && strings.Contains(script, "$B") {
 		_, page := readPage(d.t, d.section)
@@ -154,7 +134,7 @@ func (d *drill) shell(on *kit.Node, script string, fill []string) *exec.Cmd {
 		}
 	}
 	d.must(os.MkdirAll(filepath.Join(on.Dir, "srv"), 0o755))
-	cmd := exec.CommandContext(d.ctx, "bash", "-eu", "-o", "pipefail", "-c", script)
+	cmd := exec.CommandContext(ctx, "bash", "-eu", "-o", "pipefail", "-c", script)
 	cmd.Dir = on.Dir
 	cmd.Env = []string{"HOME=" + on.Dir, "PATH=" + d.dir + ":" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -175,7 +155,7 @@ func (d *drill) find(text, pattern string) string {
 // awaitOutput repeats a script that only reads until its output has a pattern.
 func (d *drill) awaitOutput(on *kit.Node, script, pattern string) (out string) {
 	d.t.Helper()
-	d.await(func() error {
+	testwait.NoError(d.t, "the output of a command", func() error {
 		var err error
 		out, err = d.try(on, script)
 		if !regexp.MustCompile(pattern).MatchString(out) {

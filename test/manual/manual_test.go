@@ -14,11 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
-
-// patience bounds each block.
-const patience = 3 * time.Minute
 
 var sleep = flag.Bool("sleep", false, "also run the blocks that begin with sleep")
 
@@ -123,39 +121,26 @@ func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
 
 // run runs a block that ends by itself.
 func (r *reader) run(b block) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
 	shown := r.localize(b.output)
-	report := ""
-	for {
+	try := func() error {
 		var stdout, stderr strings.Builder
-		cmd := r.shell(ctx, r.localize(b.script))
+		cmd := r.shell(testwait.Context(r.t), r.localize(b.script))
 		cmd.Stdout = &stdout
 		cmd.Stderr = &stderr
 		err := cmd.Run()
 		if cmd.Process != nil && strings.Contains(b.script, " &\n") {
 			r.t.Cleanup(func() { _ = cmd.Cancel() }) // fails if the page has stopped its programs
 		}
-		if err == nil && matches(shown, stdout.String()) {
-			r.t.Logf("line %d:\n%s%s%s", b.line, b.script, &stdout, &stderr)
-			return
+		if err != nil || !matches(shown, stdout.String()) {
+			return fmt.Errorf("line %d:\n%s\nthe page shows:\n%s\nerror: %v\nstandard output:\n%s\nstandard error:\n%s", b.line, b.script, shown, err, &stdout, &stderr)
 		}
-		if ctx.Err() == nil || report == "" {
-			report = fmt.Sprintf("error: %v\nstandard output:\n%s\nstandard error:\n%s", err, &stdout, &stderr)
-		}
-		if !b.repeat || !pause(ctx) {
-			r.t.Fatalf("line %d:\n%s\nthe page shows:\n%s\n%s", b.line, b.script, shown, report)
-		}
+		r.t.Logf("line %d:\n%s%s%s", b.line, b.script, &stdout, &stderr)
+		return nil
 	}
-}
-
-// pause waits between two polls, and reports whether there is time for another.
-func pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(50 * time.Millisecond):
-		return true
+	if b.repeat {
+		testwait.NoError(r.t, "the output of a block", try)
+	} else {
+		requireNoError(r.t, try())
 	}
 }
 
@@ -179,9 +164,7 @@ func (r *reader) startServer(b block, last int) {
 	}
 	r.launch(r.localize("exec >server.out 2>server.err\n" + b.script[:last] + "exec " + command))
 
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	for {
+	testwait.NoError(r.t, "the server", func() error {
 		out := r.read("server.out")
 		nodes := devNode.FindAllStringSubmatch(out, -1)
 		for _, m := range nodes {
@@ -196,14 +179,12 @@ func (r *reader) startServer(b block, last int) {
 			r.ports[fmt.Sprint(":", 8081+i)] = m[2]
 		}
 		if strings.Contains(out, " is ready") && (!dev || (len(nodes) == 3 && len(services) == 3)) && matches(r.localize(b.output), out) {
-			if dev {
-				r.run(block{script: useDevPorts})
-			}
-			return
+			return nil
 		}
-		if !pause(ctx) {
-			r.t.Fatalf("line %d:\n%s\nthe page shows:\n%s\nstandard output:\n%s", b.line, b.script, b.output, out)
-		}
+		return fmt.Errorf("line %d:\n%s\nthe page shows:\n%s\nstandard output:\n%s", b.line, b.script, b.output, out)
+	})
+	if dev {
+		r.run(block{script: useDevPorts})
 	}
 }
 
@@ -228,7 +209,7 @@ func (r *reader) launch(script string) {
 	}
 	r.stopServer = func() {
 		r.stopServer = func() {}
-		defer time.AfterFunc(patience, kill).Stop()
+		defer time.AfterFunc(testwait.Limit, kill).Stop()
 		if err := cmd.Process.Signal(os.Interrupt); err != nil {
 			r.t.Error(err)
 		}

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -153,7 +153,7 @@ func (p platform) shortCommands(t *testing.T, registry string) {
 func (p platform) backup(t *testing.T) {
 	store := "file:///" + strings.TrimPrefix(p.path(t.TempDir()), "/")
 	p.startService(t, "backup", "bootstrap.servers="+p.node.Address(), "store="+store, "topics=smoke", "interval.ms=1000")
-	awaitCondition(t, "a backup that passes verify-backup", func() bool {
+	testwait.Until(t, "a backup that passes verify-backup", func() bool {
 		out, err := p.Tool("cluster", "verify-backup", "--from", store, "--read-data")
 		return err == nil && out.Exit == 0
 	})
@@ -168,7 +168,7 @@ func (p platform) connect(t *testing.T) {
 	requireNoError(t, os.WriteFile(filepath.Join(dir, "lines.txt"), []byte("one\r\ntwo\r\n"), 0o644))
 	expectResponse(t, worker, "PUT /connectors/source/config", "", fmt.Sprintf(`{"connector.class":"FileStreamSource","topic":"lines","file":%q}`, p.path(filepath.Join(dir, "lines.txt"))), "source")
 	expectResponse(t, worker, "PUT /connectors/sink/config", "", fmt.Sprintf(`{"connector.class":"FileStreamSink","topics":"lines","file":%q}`, p.path(copied)), "sink")
-	awaitCondition(t, "the copy and the source's offset", func() bool {
+	testwait.Until(t, "the copy and the source's offset", func() bool {
 		text, _ := os.ReadFile(copied) // the files are missing at first
 		offsets, _ := os.ReadFile(filepath.Join(dir, "offsets"))
 		return string(text) == "one\ntwo\n" && strings.Contains(string(offsets), "position")
@@ -261,15 +261,6 @@ func startWine(t *testing.T) {
 	t.Setenv("WINEDLLOVERRIDES", "mscoree,mshtml,winemenubuilder.exe=") // no downloads of Mono and Gecko, and no menu entries
 	t.Cleanup(func() { bash(t, prefix, "wineserver --kill; wineserver --wait") })
 	bash(t, prefix, bootWine)
-}
-
-func awaitCondition(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(kit.Patience); !done(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 func requireNoError(t *testing.T, err error) {
