@@ -13,19 +13,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// requestTimeout bounds one request of the kit.
+// requestTimeout bounds one request, so that a wait can go on to another node or attempt.
 const requestTimeout = 10 * time.Second
 
 // Request sends one request to the listener at an address, on a connection of its own
 // and in the highest version that both sides know.
 func Request[Response kmsg.Response](address string, req kmsg.Request) (Response, error) {
+	return requestWithin[Response](requestTimeout, address, req)
+}
+
+func requestWithin[Response kmsg.Response](timeout time.Duration, address string, req kmsg.Request) (Response, error) {
 	var none Response
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ClientID("kit"), kgo.DisableClientMetrics())
 	if err != nil {
 		return none, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	resp, err := cl.SeedBrokers()[0].Request(ctx, req)
 	if err != nil {
@@ -35,7 +39,8 @@ func Request[Response kmsg.Response](address string, req kmsg.Request) (Response
 }
 
 // Await calls try until it succeeds. It gives up with the last error after Patience,
-// and at once if a node has ended by itself.
+// and at once if a node has ended by itself. Benchmarks time events with it, so it looks at a
+// fixed interval, unlike testwait.Poll.
 func (c *Cluster) Await(what string, try func() error) error {
 	for deadline := time.Now().Add(Patience); ; time.Sleep(25 * time.Millisecond) {
 		err := try()
@@ -207,7 +212,7 @@ func (c *Cluster) CreateTopic(name string, partitions int32, replicas int16, con
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)
-	resp, err := Request[*kmsg.CreateTopicsResponse](running[0].Address(), req)
+	resp, err := requestWithin[*kmsg.CreateTopicsResponse](Patience, running[0].Address(), req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	}

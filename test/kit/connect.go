@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // WorkerOptions describes a distributed Kafka Connect worker.
@@ -154,15 +153,7 @@ func (w *Worker) Start() error {
 
 // WaitHealthy waits until GET /health returns 200.
 func (w *Worker) WaitHealthy() error {
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if err := w.Crashed(); err != nil {
-			return err
-		}
-		if status, _, _ := w.Call("GET /health", ""); status == 200 {
-			return nil
-		}
-	}
-	return fmt.Errorf("the worker at %s is not healthy after %v", w.URL, Patience)
+	return awaitReady("the worker at "+w.URL, w.Crashed, func() error { return expectOK(w.Call("GET /health", "")) })
 }
 
 // Crashed returns an error with the end of the log if the process has ended by itself.

@@ -1,12 +1,15 @@
 package kit
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // ConnectClient calls the REST API of a Connect worker of either kind.
@@ -32,6 +35,7 @@ func (c ConnectClient) Call(request, body string) (status int, response string, 
 
 // Do makes a request with body as JSON, unless it is nil, and decodes the response into result, unless
 // that is nil. It repeats the request while the group is rebalancing. A status above 299 is an error.
+// The pause is fixed because it is part of the time that a benchmark measures for a connector's start.
 func (c ConnectClient) Do(request string, body, result any) (err error) {
 	var text []byte
 	if body != nil {
@@ -81,13 +85,17 @@ func (c ConnectClient) Status(name string) (s ConnectorStatus, err error) {
 
 // WaitStatus polls a connector's status until done returns true. Failed requests are repeated.
 func (c ConnectClient) WaitStatus(name string, done func(ConnectorStatus) bool) (s ConnectorStatus, err error) {
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(25 * time.Millisecond) {
+	err = testwait.Poll(context.Background(), func() (err error) {
 		s, err = c.Status(name)
-		if err == nil && done(s) {
-			return s, nil
+		if err == nil && !done(s) {
+			return fmt.Errorf("the status is %+v", s)
 		}
+		return err
+	})
+	if err != nil {
+		return s, fmt.Errorf("connector %s: %w", name, err)
 	}
-	return s, fmt.Errorf("connector %s after %v: status %+v, last error %v", name, Patience, s, err)
+	return s, nil
 }
 
 // WaitState waits until a connector has that many tasks, and it and they are in the state. It returns

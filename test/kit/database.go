@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // Database is a PostgreSQL, MariaDB or MySQL server as a process on loopback. It keeps its port
@@ -119,18 +121,18 @@ func (d *Database) Start() (err error) {
 	if err := d.proc.waitPort(d.Addr()); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		_, err = d.SQL(d.Name, "SELECT 1")
-		if err == nil {
-			return nil
-		}
+	crashed := func() error {
 		select {
 		case <-d.proc.Ended():
 			return fmt.Errorf("%s has ended by itself:\n%s", d.Kind, d.Log())
 		default:
+			return nil
 		}
 	}
-	return fmt.Errorf("%s is not ready after %v: %w", d.Kind, Patience, err)
+	return awaitReady(d.Kind, crashed, func() error {
+		_, err := d.SQL(d.Name, "SELECT 1")
+		return err
+	})
 }
 
 // Kill sends SIGKILL to the server and to its child processes. It needs Linux.
@@ -154,12 +156,13 @@ func (d *Database) Kill() error {
 
 // waitForState returns when the process is in one of the states of proc(5), or is gone.
 func waitForState(pid int, states string) {
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	_ = testwait.Poll(context.Background(), func() error { // The caller goes on to kill the server in any case.
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if _, state, ok := strings.Cut(string(stat), ") "); err != nil || !ok || strings.Contains(states, state[:1]) {
-			return
+			return nil
 		}
-	}
+		return errors.New("the process is in another state")
+	})
 }
 
 // Stop shuts the server down cleanly, without waiting for its clients.

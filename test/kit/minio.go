@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 )
 
 const minioPackage = "minio-server=2025.01.20.14.49.07"
@@ -54,17 +53,24 @@ func (s *httpServer) Start() (err error) {
 		return err
 	}
 	client := &http.Client{Timeout: Patience, Transport: &http.Transport{DisableKeepAlives: true}}
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); {
-		if r, err := client.Get(s.URL + s.health); err == nil && r.Body.Close() == nil && (r.StatusCode == http.StatusOK || s.health == "") {
-			return nil
-		}
+	crashed := func() error {
 		select {
 		case <-s.proc.Ended():
 			return fmt.Errorf("%s has ended by itself:\n%s", s.command[0], tail(s.logFile))
-		case <-time.After(20 * time.Millisecond):
+		default:
+			return nil
 		}
 	}
-	return fmt.Errorf("%s is not ready after %v", s.URL, Patience)
+	return awaitReady(s.URL, crashed, func() error {
+		r, err := client.Get(s.URL + s.health)
+		if err != nil {
+			return err
+		}
+		if s.health == "" {
+			return r.Body.Close()
+		}
+		return expectOK(r.StatusCode, r.Status, r.Body.Close())
+	})
 }
 
 // Kill sends SIGKILL and waits until the process has ended.

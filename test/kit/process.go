@@ -1,18 +1,22 @@
 package kit
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"sync"
 	"syscall"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // Patience is how long the kit waits for a condition before it gives up.
-const Patience = 3 * time.Minute
+const Patience = testwait.Limit
 
 // Process is a child process whose output goes to a file.
 type Process struct {
@@ -73,7 +77,8 @@ func (p *Process) Signal(sig syscall.Signal) error {
 	}
 }
 
-// waitPort returns when something listens on addr or the process has ended.
+// waitPort returns when something listens on addr or the process has ended. Benchmarks time a
+// server's start with it, so it looks at a fixed interval, unlike testwait.Poll.
 func (p *Process) waitPort(addr string) error {
 	deadline := time.Now().Add(Patience)
 	for time.Now().Before(deadline) {
@@ -89,6 +94,30 @@ func (p *Process) waitPort(addr string) error {
 		time.Sleep(2 * time.Millisecond)
 	}
 	return fmt.Errorf("nothing listens on %s after %v\n%s", addr, Patience, tail(p.logFile))
+}
+
+// awaitReady polls a server that is starting. It gives up at once when crashed returns an error.
+func awaitReady(server string, crashed, ready func() error) error {
+	var crash error
+	err := testwait.Poll(context.Background(), func() error {
+		crash = crashed()
+		if crash != nil {
+			return nil
+		}
+		return ready()
+	})
+	if err != nil {
+		return fmt.Errorf("%s is not ready: %w", server, err)
+	}
+	return crash
+}
+
+// expectOK turns the result of an HTTP request into an error unless its status is 200.
+func expectOK(status int, response string, err error) error {
+	if err == nil && status != http.StatusOK {
+		return fmt.Errorf("status %d: %s", status, response)
+	}
+	return err
 }
 
 // tail returns the last part of a log file for an error text.

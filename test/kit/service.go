@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // Service is a schema registry, a REST proxy or a backup as a process. It keeps its port across restarts.
@@ -71,15 +70,7 @@ func (s *Service) Start() error {
 	if err := s.Launch(); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if err := s.crashed(); err != nil {
-			return err
-		}
-		if status, _, _ := s.Call("GET /readyz", "", ""); status == http.StatusOK {
-			return nil
-		}
-	}
-	return fmt.Errorf("%s is not ready after %v", s.command, Patience)
+	return awaitReady(s.command, s.crashed, func() error { return expectOK(s.Call("GET /readyz", "", "")) })
 }
 
 func (s *Service) crashed() error {
