@@ -133,7 +133,8 @@ func (s *shard[M]) joinDivided(records []machine.Record, now time.Time) kafka.Er
 func (s *shard[M]) join(records []machine.Record, of *machine.Transaction, now time.Time) kafka.ErrorCode {
 	limit, size := s.led.Log.MaxBatchBytes(), sizeOf(records)
 	if s.batch.open() && (s.batch.bytes+size > limit || of != nil) {
-		if code := s.flush(); code != kafka.ErrNone {
+		if code := s.appendBatch(); code != kafka.ErrNone {
+			s.abandonBatch(code)
 			return code
 		}
 	}
@@ -192,15 +193,22 @@ func (s *shard[M]) flushTurn() {
 	s.settle()
 }
 
-// flush appends the open batch. An error means that the state is what it was before
-// the batch, or that the shard is being loaded anew.
-func (s *shard[M]) flush() kafka.ErrorCode {
+// flush appends the open batch. If that fails, the state is rolled back, and each operation in the
+// batch gets the error.
+func (s *shard[M]) flush() {
+	if code := s.appendBatch(); code != kafka.ErrNone {
+		s.abandonBatch(code)
+	}
+}
+
+// appendBatch appends the open batch. After an error, the caller must abandon the batch. That does
+// nothing if the error has made the shard load its state again.
+func (s *shard[M]) appendBatch() kafka.ErrorCode {
 	built, err := s.batch.builder.Build()
 	if err != nil {
 		panic(fmt.Sprintf("BUG: coordinator of %s: %v", s.name(), err))
 	}
 	if len(built) > s.led.Log.MaxBatchBytes() {
-		s.abandonBatch(kafka.ErrMessageTooLarge)
 		return kafka.ErrMessageTooLarge
 	}
 	begun := s.r.o.Now()
@@ -215,7 +223,6 @@ func (s *shard[M]) flush() kafka.ErrorCode {
 		if s.batch.of == nil || !againstProducer(code) {
 			code = appendRefusal(code)
 		}
-		s.abandonBatch(code)
 		return code
 	}
 	s.r.count.appends.Add(1)

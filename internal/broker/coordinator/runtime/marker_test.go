@@ -123,3 +123,21 @@ func TestMarkerBehindWhichSomebodyElseWroteLoadsAnew(t *testing.T) {
 	w.wantNumbers("free", 5, 5)
 	w.want(w.increment("a"), "NONE")
 }
+
+// Each way of appending the open batch reports a failure to the operations in it, and rolls them back.
+func TestFailedAppendReachesItsOperationsWhateverStartedIt(t *testing.T) {
+	for name, start := range map[string]func(*world){
+		"the end of the linger": func(w *world) { w.advance(time.Second) },
+		"a marker":              func(w *world) { w.mark(kafka.Marker{ProducerID: 7}) },
+		"a transaction":         func(w *world) { w.transactional("b", machine.Transaction{ProducerID: 7}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, l := serving(t, func(o *Options[*counter]) { o.Linger = time.Second })
+			waiting := w.increment("a")
+			l.fail = kafka.ErrNotEnoughReplicas
+			start(w)
+			w.want(waiting, "COORDINATOR_NOT_AVAILABLE")
+			w.wantNumbers("a", 0, 0)
+		})
+	}
+}
