@@ -217,7 +217,8 @@ func (o Option) Dashed() string {
 
 // Usage writes the table of options, in order of name.
 func (s *Set) Usage(w io.Writer) {
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	var table strings.Builder
+	t := tabwriter.NewWriter(&table, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "Option\tDescription")
 	fmt.Fprintln(t, "------\t-----------")
 	for _, o := range slices.SortedFunc(slices.Values(s.options), func(a, b Option) int { return strings.Compare(a.Name, b.Name) }) {
@@ -237,5 +238,8 @@ func (s *Set) Usage(w io.Writer) {
 		}
 		fmt.Fprintf(t, "%s\t%s\n", head, help)
 	}
-	t.Flush() // w is a terminal or a buffer; there is nobody to tell
+	if err := t.Flush(); err != nil {
+		panic("BUG: writing to memory has failed: " + err.Error())
+	}
+	fmt.Fprint(w, table.String())
 }

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"errors"
 	"fmt"
 	"net"
 )
@@ -23,8 +24,7 @@ func notify(environ []string, state string) error {
 		return fmt.Errorf("NOTIFY_SOCKET: %w", err)
 	}
 	if _, err := conn.Write([]byte(state)); err != nil {
-		conn.Close()
-		return fmt.Errorf("NOTIFY_SOCKET: %w", err)
+		return fmt.Errorf("NOTIFY_SOCKET: %w", errors.Join(err, conn.Close()))
 	}
 	return conn.Close()
 }
