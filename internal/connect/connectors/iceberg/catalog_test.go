@@ -17,8 +17,9 @@ import (
 	"sync"
 	"testing"
 
-	parquetgo "github.com/parquet-go/parquet-go"
 	"github.com/twmb/avro/ocf"
+
+	"barnabas/internal/connect/drivers/parquet/parquettest"
 )
 
 // fakeCatalog is a REST catalog with the namespace db, whose tables are in a temporary directory.
@@ -182,7 +183,7 @@ func (r *updateRequest) apply(m *metadata) int {
 	return http.StatusOK
 }
 
-// readAvro and readParquet use other libraries than the sink does to write.
+// readAvro and readParquet share no code with the sink's writers.
 func readAvro(location any) (records []object) {
 	reader := must(ocf.NewReader(bytes.NewReader(must(os.ReadFile(location.(string))))))
 	for {
@@ -196,20 +197,8 @@ func readAvro(location any) (records []object) {
 	}
 }
 
-func readParquet(location string) (rows [][]string) {
-	reader := parquetgo.NewReader(bytes.NewReader(must(os.ReadFile(location))))
-	for range reader.NumRows() {
-		row := make([]parquetgo.Row, 1)
-		if n, err := reader.ReadRows(row); n != 1 {
-			panic(err)
-		}
-		var texts []string
-		for _, v := range row[0] {
-			texts = append(texts, v.String())
-		}
-		rows = append(rows, texts)
-	}
-	return rows
+func readParquet(location string) [][]string {
+	return must(parquettest.Rows(must(os.ReadFile(location))))
 }
 
 // liveFile is a file of a snapshot. Its partition is empty under a spec without fields.

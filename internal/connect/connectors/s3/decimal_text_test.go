@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 
-	parquetgo "github.com/parquet-go/parquet-go"
 	"github.com/twmb/avro/ocf"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/connect/drivers/parquet/parquettest"
 )
 
 // The JDBC source gives a numeric column without a precision the scale 127.
@@ -51,11 +52,13 @@ func TestDecimalWithoutAPrecisionIsWrittenAsText(t *testing.T) {
 			}
 		}
 	})
-	reader := parquetgo.NewReader(bytes.NewReader(write(parquetFormat)))
-	for _, text := range texts {
-		rows := make([]parquetgo.Row, 1)
-		if n, err := reader.ReadRows(rows); n != 1 || rows[0][0].String() != text || rows[0][1].String() != text || !rows[0][2].IsNull() {
-			t.Errorf("%s is read as %v (%v)", text, rows, err)
+	rows, err := parquettest.Rows(write(parquetFormat))
+	if err != nil || len(rows) != len(texts) {
+		t.Fatalf("%d rows: %v", len(rows), err)
+	}
+	for i, text := range texts {
+		if !slices.Equal(rows[i], []string{text, text, parquettest.Null}) {
+			t.Errorf("%s is read as %v", text, rows[i])
 		}
 	}
 }

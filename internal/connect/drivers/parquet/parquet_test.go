@@ -5,18 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
-	"reflect"
 	"runtime"
 	"strings"
 	"testing"
 
-	reader "github.com/parquet-go/parquet-go"
-
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/jsonvalue"
+	"barnabas/internal/connect/drivers/parquet/parquettest"
 )
 
 func must[T any](v T, err error) T {
@@ -28,79 +25,12 @@ func must[T any](v T, err error) T {
 
 func decode(text string) connect.Value { return must(new(jsonvalue.Decoder).Decode([]byte(text))) }
 
-type item struct {
-	N    *int32   `json:"n" parquet:"n,optional"`
-	Tags []string `json:"tags" parquet:"tags,list"`
-}
-
-type order struct {
-	ID     int64              `json:"id" parquet:"id"`
-	Paid   *bool              `json:"paid" parquet:"paid,optional"`
-	Note   *string            `json:"note" parquet:"note,optional"`
-	Items  []item             `json:"items" parquet:"items,list"`
-	Prices map[string]float64 `json:"prices" parquet:"prices"`
-}
-
 func orderSchema() *Schema {
 	return must(NewSchema([]Field{
 		{Name: "id", ID: 1, Kind: Int64}, {Name: "paid", Kind: Boolean, Optional: true}, {Name: "note", Kind: String, Optional: true},
 		{Name: "items", Kind: List, Fields: []Field{{Name: "element", Kind: Struct, Fields: []Field{
 			{Name: "n", Kind: Int32, Optional: true}, {Name: "tags", Kind: List, Fields: []Field{{Name: "element", Kind: String}}}}}}},
 		{Name: "prices", Kind: Map, Fields: []Field{{Name: "key", Kind: String}, {Name: "value", Kind: Double}}}}))
-}
-
-func randomOrder(r *rand.Rand, i int) order {
-	o := order{ID: int64(i - 5), Items: []item{}, Prices: map[string]float64{}}
-	if i/100%3 > 0 && r.IntN(4) > 0 {
-		o.Paid = new(r.IntN(2) == 0)
-	}
-	if i%1000 > 50 { // The notes repeat at first, and later overflow the dictionary.
-		o.Note = new(fmt.Sprint("note ", r.IntN(1+i/50+i/22_000*i)))
-	}
-	for range r.IntN(3) {
-		it := item{Tags: []string{"", "a", "b"}[r.IntN(4):]}
-		if r.IntN(2) == 0 {
-			it.N = new(r.Int32() - 1<<30)
-		}
-		o.Items = append(o.Items, it)
-		o.Prices[fmt.Sprint(r.IntN(9))] = r.Float64()
-	}
-	return o
-}
-
-// LZ4 is left to pyarrow in test/connect: this reader loses LZ4 pages that compress badly.
-func TestAnotherLibraryReadsNestedRows(t *testing.T) {
-	for codec, count := range map[string]int{"zstd": 30_000, "snappy": 900, "gzip": 9, "none": 1} {
-		r := rand.New(rand.NewPCG(1, 2))
-		s := orderSchema()
-		w := NewWriter(s, must(NewCompressor(codec, 0)))
-		e := NewEncoder(s, EncoderOptions{})
-		var want []order
-		var pieces [][]byte
-		var row Row
-		for i := range count {
-			want = append(want, randomOrder(r, i))
-			if err := errors.Join(e.Encode(&row, decode(string(must(json.Marshal(want[i]))))), w.Write(&row)); err != nil {
-				t.Fatal(err)
-			}
-			if i == 500 {
-				pieces = append(pieces, must(w.FlushRowGroup())...)
-			}
-		}
-		file := bytes.Join(append(pieces, must(w.Close(nil))...), nil)
-		got, err := reader.Read[order](bytes.NewReader(file), int64(len(file)))
-		if (err != nil && !errors.Is(err, io.EOF)) || len(got) != count || w.Size() != int64(len(file)) {
-			t.Fatalf("%s: %d rows, %v", codec, len(got), err)
-		}
-		for i := range got {
-			if !reflect.DeepEqual(got[i], want[i]) {
-				t.Fatalf("%s: row %d is %+v, want %+v", codec, i, got[i], want[i])
-			}
-		}
-		if lower, upper := w.Stats()[0].Bounds(16); int64(lower.Word) != -5 || int64(upper.Word) != int64(count-6) {
-			t.Errorf("%s: ids from %d to %d", codec, int64(lower.Word), int64(upper.Word))
-		}
-	}
 }
 
 func named(name string, v connect.Value) connect.Value {
@@ -240,7 +170,7 @@ func TestBufferedIsCloseToTheMemoryHeld(t *testing.T) {
 		for i := range writers {
 			writers[i] = NewWriter(s, z)
 			for j := range rows {
-				if err := errors.Join(e.Encode(row, decode(string(must(json.Marshal(randomOrder(r, 30_100+j)))))), writers[i].Write(row)); err != nil {
+				if err := errors.Join(e.Encode(row, decode(string(must(json.Marshal(parquettest.RandomOrder(r, 30_100+j)))))), writers[i].Write(row)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -277,7 +207,7 @@ func FuzzConversions(f *testing.F) {
 				w := NewWriter(must(NewSchema([]Field{field})), z)
 				err = w.Write(&Row{Cells: []Cell{cell}})
 				file := bytes.Join(must(w.Close(nil)), nil)
-				if opened, readErr := reader.OpenFile(bytes.NewReader(file), int64(len(file))); err != nil || readErr != nil || opened.NumRows() != 1 {
+				if rows, readErr := parquettest.Rows(file); err != nil || readErr != nil || len(rows) != 1 {
 					t.Fatal(kind, err, readErr)
 				}
 			}
