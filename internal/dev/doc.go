@@ -1,8 +1,9 @@
 // Package dev holds the tools for working on this tree. No program of the product links them.
 //
 //	arch       the import rules, and tests of the tree and the manual
+//	changes    finds the tests that belong to a change
 //	gen        generators of record types and reference pages
 //	lint       the check of dense statements, and the linters' baseline
-//	mutants    the mutation tests of Connect, Streams, the registry and security
+//	mutants    the mutation tests: injected faults, each with the test that must find it
 //	testtimes  records how long each package and test takes
 package dev
