@@ -48,3 +48,26 @@ func TestStaleInputDoesNotEndAProposal(t *testing.T) {
 	l.LocalEnd(11)
 	expectShown(t, l, "hw=10 isr=[1]")
 }
+
+func TestWhichPartitionEpochEndsAProposal(t *testing.T) {
+	respond := func(l *Leader, r Registration) { l.Accepted(7, r) }
+	for _, c := range []struct {
+		name    string
+		deliver func(*Leader, Registration)
+		epoch   kafka.PartitionEpoch // the proposal is made at 7
+		taken   bool
+	}{
+		{"metadata of the same epoch", (*Leader).Update, 7, false},
+		{"metadata of the next epoch", (*Leader).Update, 8, true},
+		{"a response with the epoch before", respond, 6, false},
+		{"a response with the same epoch, for which the controller has changed nothing", respond, 7, true},
+	} {
+		l, registration := leaderOfThree("1")
+		l.Fetched(Fetch{Replica: 2, Epoch: 1, Offset: 10})
+		registration.PartitionEpoch = c.epoch
+		c.deliver(l, registration)
+		if pending := proposes(l); pending == c.taken {
+			t.Errorf("%s: the proposal is pending: %v", c.name, pending)
+		}
+	}
+}
