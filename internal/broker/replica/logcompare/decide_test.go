@@ -37,6 +37,9 @@ func settle(t rapid.TB, lastServed kafka.LeaderEpoch, unclean bool, replicas []r
 }
 
 func TestWhichReplicaServes(t *testing.T) {
+	// These logs agree up to offset 100.
+	epoch5 := strings.Repeat("4", 100) + "55"
+	epoch6 := strings.Repeat("4", 100) + "66"
 	for _, c := range []struct {
 		name          string
 		lastServed    kafka.LeaderEpoch
@@ -54,6 +57,7 @@ func TestWhichReplicaServes(t *testing.T) {
 		{"a longer log of a deposed leader", 9, []replica{own("", 0), own("000000", 0), own("0011", 3)}, 2, 2},
 		{"the same without a high watermark", 9, []replica{own("", 0), own("000000", 0), own("0011", 0)}, nobody, 2},
 		{"records that the last leader committed without appending", 9, []replica{own("01111", 5), own("012", 1)}, 0, 0},
+		{"the same if the other has committed up to the divergence", 9, []replica{own("01111", 5), own("012", 2)}, 0, 0},
 		{"the same before it has stored that", 9, []replica{own("01111", 1), own("012", 1)}, nobody, 1},
 		{"the same after that leader has lost its disk", 9, []replica{own("01", 1), own("0122222", 1), own("01111", 5)}, 2, 2},
 		{"a high watermark that a shorter replica has", 9, []replica{own("01111", 1), own("012", 1), own("0111", 4)}, 0, 0},
@@ -61,6 +65,14 @@ func TestWhichReplicaServes(t *testing.T) {
 		{"the same if another may have served since", 3, []replica{own("012", 1), own("01111", 1)}, nobody, 0},
 		{"the same after a handover", 2, []replica{own("01111", 1), own("012", 1)}, 1, 1},
 		{"a third log that decides", 9, []replica{own("012", 1), own("01111", 1), own("0122", 4)}, 2, 2},
+		{"a later epoch alone, with both high watermarks at the divergence", 7, []replica{own(epoch5, 100), own(epoch6, 100)}, nobody, 1},
+		{"one committed record of the earlier epoch", 7, []replica{own(epoch5, 101), own(epoch6, 100)}, 0, 0},
+		{"one committed record of the later epoch", 7, []replica{own(epoch5, 100), own(epoch6, 101)}, 1, 1},
+		{"the last leader beside a high watermark at the divergence", 6, []replica{own(epoch6, 100), own(epoch5, 100)}, 0, 0},
+		{"the last leader beside one just above it", 6, []replica{own(epoch6, 100), own(epoch5, 101)}, nobody, 0},
+		{"no shared batch, and nothing committed in the earlier epoch", 9, []replica{own("00", 0), own("11", 2)}, 1, 1},
+		{"the same with one committed record", 9, []replica{own("00", 1), own("11", 2)}, nobody, 1},
+		{"the same if that record is deleted", 9, []replica{own("00", 1).from(1), own("11", 2)}, 1, 1},
 	} {
 		if got := settle(t, c.lastServed, false, c.replicas); got != c.want {
 			t.Errorf("%s: replica %d serves, want %d", c.name, got, c.want)
@@ -117,6 +129,8 @@ func TestWhichLogsConflict(t *testing.T) {
 		{"a later epoch that was never committed", own("012", 1), own("01111", 5), leaderLacks},
 		{"a copy with a later epoch", foreign("22222", 3), own("000", 3), leaderLacks},
 		{"the same on the other replica", own("000", 3), foreign("22222", 3), successorLacks},
+		{"nothing in common, and nothing committed in the leader's", own("00", 0), own("11", 2), ""},
+		{"the same with one committed record", own("00", 1), own("11", 2), successorLacks},
 		{"a longer copy of the same epoch", foreign("00000", 0), own("000", 0), history},
 		{"the same on the other replica", own("000", 0), foreign("00000", 0), history},
 		{"a copy of the same length", foreign("000", 3), own("000", 3), history},
@@ -141,6 +155,25 @@ func TestEmptiedReplicaIsNoSuccessorBesideALongerLog(t *testing.T) {
 	}
 	if d := s.Log.Decide([]Report{emptied, deposed}); d.HandOver {
 		t.Errorf("beside a longer log: %+v", d)
+	}
+}
+
+// The leader ends at 100, replica 1 is empty at 150, and replica 2 has an earlier epoch than the leader's.
+func TestEmptiedReplicaSucceedsUnlessAnotherLogEndsAfterIt(t *testing.T) {
+	leader := own(strings.Repeat("0", 50)+strings.Repeat("1", 50), 100).subject(9).Log
+	emptied := Report{Replica: 1, Start: 150, End: 150, HighWatermark: 150, Common: 100}
+	for end, want := range map[kafka.Offset]bool{150: true, 151: false, 200: false} {
+		d := leader.Decide([]Report{emptied, {Replica: 2, End: end, HighWatermark: 50, Common: 50, Shared: true}})
+		if d.HandOver != want || (want && d.Successor != emptied) || d.Conflict != "" {
+			t.Errorf("beside a log that ends at %d: %+v", end, d)
+		}
+	}
+}
+
+func TestFirstOfEqualLogsIsTheSuccessor(t *testing.T) {
+	reports := []Report{{Replica: 1, End: 5, HighWatermark: 3}, {Replica: 2, End: 5, HighWatermark: 3}}
+	if best := own("", 0).subject(9).Log.Decide(reports).Successor; best.Replica != 1 {
+		t.Errorf("the successor is %d", best.Replica)
 	}
 }
 

@@ -2,6 +2,8 @@ package logcompare
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,6 +28,59 @@ func TestExchangeFindsWhereLogsDiverge(t *testing.T) {
 			t.Fatalf("%v and %v: %+v, want %d in common", a, b, r, common)
 		}
 	})
+}
+
+func TestWhatAnExchangeFetches(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		local, other replica
+		missing      Missing
+		claimedEpoch int32 // if not zero, every response names this epoch
+		want         []string
+	}{
+		{name: "one shared batch", local: own("0", 0), other: own("0", 0), want: []string{"epoch 0", "batch 0"}},
+		{name: "a divergence at the other's log start", local: own("0022", 0), other: own("0013", 2).from(2), want: []string{"epoch 2"}},
+		{name: "a divergence just after it", local: own("0022", 0), other: own("0013", 2).from(1), want: []string{"epoch 2", "epoch 0", "batch 1"}},
+		{name: "each earlier epoch in turn", local: own("012", 0), other: own("000", 0), want: []string{"epoch 2", "epoch 1", "epoch 0", "batch 0"}},
+		{name: "an empty log has no high watermark to ask for", local: own("1", 0), other: own("", 0), want: []string{"epoch 1"}},
+		{name: "one record of an earlier epoch has one", local: own("1", 0), other: own("0", 1), want: []string{"epoch 1", "epoch 0"}},
+		{name: "no epoch is before the first", local: own("0", 0), other: own("00", 2).from(2), want: []string{"epoch 0"}},
+		{name: "a missing first batch", local: own("", 0), other: own("1", 1), missing: Missing{End: 1, Epoch: 1}, want: []string{"epoch 0", "epoch 1"}},
+		{name: "the same after the high watermark", local: own("1", 0), other: own("0", 1), missing: Missing{End: 1, Epoch: 1}, want: []string{"epoch 1", "epoch 0", "epoch 1"}},
+		{name: "a later epoch than was asked for", local: own("01", 0), other: own("01", 0), claimedEpoch: 2, want: []string{"epoch 1", "batch 1"}},
+	} {
+		s := c.local.subject(9)
+		s.Log.Missing = c.missing
+		var got []string
+		exchange(1, c.other, func(request kmsg.Request, response kmsg.Response) {
+			f, ok := request.(*kmsg.FetchRequest)
+			if !ok {
+				return
+			}
+			if p := f.Topics[0].Partitions[0]; IsFetch(f) {
+				got = append(got, fmt.Sprint("epoch ", p.LastFetchedEpoch))
+			} else {
+				got = append(got, fmt.Sprint("batch ", p.FetchOffset))
+			}
+			if len(got) > 10 {
+				t.Fatalf("%s: the exchange does not end: %v", c.name, got)
+			}
+			if c.claimedEpoch != 0 {
+				response.(*kmsg.FetchResponse).Topics[0].Partitions[0].DivergingEpoch.Epoch = c.claimedEpoch
+			}
+		}, s)
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: it fetches %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyARecordOfALaterEpochMakesALogLater(t *testing.T) {
+	for epochs, want := range map[string]bool{"01": false, "011": false, "012": true} {
+		if got := reportOf(t, own("01", 0).subject(9), 1, own(epochs, 0)).Later; got != want {
+			t.Errorf("%s is later than 01: %v", epochs, got)
+		}
+	}
 }
 
 // onFetch returns a tamper function for the first partition of the Fetch requests of one replica id.
@@ -59,6 +114,7 @@ func TestIncompleteResponseIsNoReport(t *testing.T) {
 		"no epoch":         {onFetch(toolReplica, func(f *fetched) { f.Partition = 1 }), errMissing},
 		"an empty fetch":   {onFetch(toolReplica, func(f *fetched) { f.DivergingEpoch.Epoch = -1 }), errMissing},
 		"a negative end":   {onList(func(l *listed) { l.Offset = -1 }), errMissing},
+		"no epoch end":     {onFetch(toolReplica, func(f *fetched) { f.DivergingEpoch.EndOffset = -1 }), errMissing},
 		"a failed disk":    {onList(func(l *listed) { l.ErrorCode = 56 }), kafka.ErrKafkaStorageError},
 		"a denied request": {onFetch(toolReplica, func(f *fetched) { f.ErrorCode = 29 }), kafka.ErrTopicAuthorizationFailed},
 	} {
