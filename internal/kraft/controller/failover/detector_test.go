@@ -108,3 +108,55 @@ func TestNewAddressMustBeVerifiedAgain(t *testing.T) {
 		t.Error("declared dead by an address that was never reached")
 	}
 }
+
+func TestWhenTheNextProbeStarts(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		verified bool
+		result   Result
+		probes   int
+		pause    time.Duration
+	}{
+		{"a killed process still listens after its heartbeat connection has closed", true, Reached, 1, firstPause},
+		{"it responds again", true, Reached, 2, 2 * firstPause},
+		{"it goes on responding", true, Reached, 20, maxSuspectPause},
+		{"an unfenced broker does not listen yet", false, Refused, 1, firstPause},
+		{"it never listens", false, Refused, 20, maxVerifyPause},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			x := newCluster(t, 0, 1)
+			id := target(1).ID
+			if c.verified {
+				x.Disconnected(target(id).Registration)
+			} else {
+				id = 2
+				x.SetBrokers([]Broker{{Target: target(id)}})
+			}
+			for range c.probes {
+				x.lookAfter(maxVerifyPause)
+				x.finish(id, c.result)
+			}
+			if len(x.lookAfter(c.pause-time.Nanosecond)) > 0 {
+				t.Fatalf("it is probed before %v", c.pause)
+			}
+			if len(x.lookAfter(time.Nanosecond)) != 1 {
+				t.Errorf("it is not probed after %v", c.pause)
+			}
+		})
+	}
+}
+
+func TestDueAsksToBeCalledForTheEarliestProbe(t *testing.T) {
+	for _, apart := range []time.Duration{0, time.Nanosecond} {
+		x := newCluster(t, 0)
+		x.SetBrokers([]Broker{{Target: target(1)}, {Target: target(2)}})
+		x.lookAfter(0)
+		x.finish(2, Refused)
+		want := x.clock.Add(firstPause)
+		x.lookAfter(apart)
+		x.finish(1, Refused)
+		if _, next := x.Due(x.clock); !next.Equal(want) {
+			t.Errorf("with probes %v apart the next call is at %v, want %v", apart, next, want)
+		}
+	}
+}

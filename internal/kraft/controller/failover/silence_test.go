@@ -62,3 +62,105 @@ func TestHeartbeatOvertakesAVerdict(t *testing.T) {
 		t.Error("declared after a heartbeat")
 	}
 }
+
+// The configured interval is 2 s.
+func TestWhenABrokerIsProbedAfterItsHeartbeats(t *testing.T) {
+	const ms = time.Millisecond
+	const suspect = 0
+	for _, c := range []struct {
+		name   string
+		gaps   []time.Duration // between its heartbeats
+		stalls bool            // it responds to no probe in the last gap
+		want   time.Duration   // from the last heartbeat to the first probe
+	}{
+		{name: "on time", gaps: []time.Duration{2000 * ms}, want: 2050 * ms},
+		{name: "at the end of the slack", gaps: []time.Duration{2050 * ms}, want: 2050 * ms},
+		{name: "just after it", gaps: []time.Duration{2051 * ms}, want: suspect},
+		{name: "after 2.3 s", gaps: []time.Duration{2300 * ms}, want: suspect},
+		{name: "after 2.3 s, and then on time", gaps: []time.Duration{2300 * ms, 2000 * ms}, want: 2050 * ms},
+		{name: "twice after 2.3 s", gaps: []time.Duration{2300 * ms, 2300 * ms}, want: 2350 * ms},
+		{name: "twice after 2.3 s, with a stall", gaps: []time.Duration{2300 * ms, 2300 * ms}, stalls: true, want: suspect},
+		{name: "at its longer interval again", gaps: []time.Duration{2300 * ms, 2300 * ms, 2300 * ms}, want: 2350 * ms},
+		{name: "just before its longer interval", gaps: []time.Duration{2300 * ms, 2300 * ms, 2299 * ms}, want: 2350*ms - ms/8},
+		{name: "out of turn", gaps: []time.Duration{2300 * ms, 2300 * ms, 1500 * ms}, want: 2250 * ms},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			x := newCluster(t, 2*time.Second, 1)
+			for i, gap := range c.gaps {
+				if c.stalls && i == len(c.gaps)-1 {
+					x.stall(gap)
+				} else {
+					x.run(gap)
+				}
+				x.heartbeat(1)
+			}
+			if c.want == suspect {
+				x.run(progress.Period) // ends a probe that is in flight
+				for range 3 {
+					if x.run(maxSuspectPause) == 0 {
+						t.Fatal("it is not probed throughout the next interval")
+					}
+				}
+				return
+			}
+			if x.run(c.want-time.Nanosecond) > 0 {
+				t.Fatalf("it is probed before %v", c.want)
+			}
+			if x.run(time.Nanosecond) != 1 {
+				t.Errorf("it is not probed after %v", c.want)
+			}
+		})
+	}
+}
+
+func TestSilenceCountsOnlyWithAHeartbeatInterval(t *testing.T) {
+	for interval, want := range map[time.Duration]int{0: 0, time.Millisecond: 1} {
+		x := newCluster(t, interval, 1)
+		x.stall(2 * progress.Patience)
+		if got := x.Verdicts(); len(got) != want {
+			t.Errorf("with an interval of %v the verdicts are %v", interval, got)
+		}
+	}
+}
+
+// backFromSilence returns a cluster whose only broker was declared silent, and has just sent its next heartbeat.
+func backFromSilence(t *testing.T) *cluster {
+	x := newCluster(t, 2*time.Second, 1)
+	x.stall(4 * time.Second)
+	if !x.Declare(Verdict{Target: target(1), Cause: Silent}, x.clock) {
+		t.Fatal("the broker is not declared silent")
+	}
+	x.heartbeat(1)
+	x.finish(1, Reached)
+	return x
+}
+
+func TestWhichHeartbeatEndsAProbation(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		stall, steady time.Duration
+		ends          bool
+	}{
+		{name: "after a steady run of the whole probation", steady: probation, ends: true},
+		{name: "just before that", steady: probation - time.Millisecond},
+		{name: "of a broker that gets the CPU for a moment every few seconds", stall: probation},
+	} {
+		x := backFromSilence(t)
+		x.stall(c.stall)
+		x.run(c.steady)
+		x.heartbeat(1)
+		if got := x.OnProbation(target(1).Registration); got == c.ends {
+			t.Errorf("%s: it is on probation: %v", c.name, got)
+		}
+	}
+}
+
+func TestFencedBrokerIsProbedOnlyDuringItsProbation(t *testing.T) {
+	for waited, want := range map[time.Duration]int{probation - time.Millisecond: 1, probation: 0} {
+		x := backFromSilence(t)
+		x.SetBrokers([]Broker{{Target: target(1), Fenced: true}})
+		if got := x.lookAfter(waited); len(got) != want {
+			t.Errorf("after %v the brokers %v are probed", waited, got)
+		}
+	}
+}
