@@ -83,3 +83,68 @@ func TestOverdueRecordDoesNotPassATaskThatHasStartedSinceItsRelease(t *testing.T
 	r.now = r.now.Add(2 * (time.Second + delaySlack))
 	r.expect("while the older records of the new task wait")
 }
+
+// A record of b is seen first, and one of a a millisecond later. Durations count from the first.
+func TestWhenDelayedRecordsAreListedAndReleased(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name   string
+		full   bool
+		listed time.Duration
+		want   []string
+	}{
+		{name: "just before the delay and the slack have passed", listed: time.Second + delaySlack - ms},
+		{name: "when they have", listed: time.Second + delaySlack, want: []string{"b 10", "a 20"}},
+		{name: "with a full buffer, just before the delay has passed", full: true, listed: time.Second - ms},
+		{name: "with a full buffer, when it has", full: true, listed: time.Second, want: []string{"b 10", "a 20"}},
+	} {
+		r := newDelayRig(t)
+		r.fetch("b", 10)
+		r.expect(c.name)
+		first := r.now
+		r.fetch("a", 20)
+		r.input(inputB).SetFull(c.full)
+		r.expect(c.name)
+		r.expectAt(first.Add(c.listed), c.name)
+		r.respond()
+		r.expect(c.name, c.want...)
+	}
+}
+
+func TestListingReleasesTheRecordsThatHaveWaitedForTheWholeDelay(t *testing.T) {
+	for waited, want := range map[time.Duration][]string{time.Second: {"a 10", "a 20"}, time.Second - time.Millisecond: {"a 10"}} {
+		r := newDelayRig(t)
+		r.fetch("a", 10)
+		r.expect("with the first record")
+		listed := r.now.Add(time.Second + delaySlack)
+		r.fetch("a", 20)
+		r.expectAt(listed.Add(-waited), "with the second")
+		r.expectAt(listed, "at the listing")
+		r.respond()
+		r.expect("after the second record has waited for "+waited.String(), want...)
+	}
+}
+
+func TestRecordIsOverdueTwoDelaysAfterItsRelease(t *testing.T) {
+	const overdue = 2 * (time.Second + delaySlack)
+	for waited, want := range map[time.Duration][]string{overdue - time.Millisecond: nil, overdue: {"a 900"}} {
+		r := newDelayRig(t)
+		r.input(inputB).SetPosition(7)
+		r.ends[inputB] = 7
+		r.fetch("a", 900)
+		r.expect("before the listing")
+		r.afterDelay()
+		released := r.now
+		r.fetch("b", 10)
+		r.expectAt(released.Add(waited), waited.String()+" after its release", want...)
+	}
+}
+
+func TestDelayedInputIsCaughtUpAtItsListedEnd(t *testing.T) {
+	for position, want := range map[int64]bool{9: false, 10: true} {
+		d := inputDelay{listedEnd: 10}
+		if got := d.hasFetched(position); got != want {
+			t.Errorf("at %d of 10 it is caught up: %v", position, got)
+		}
+	}
+}

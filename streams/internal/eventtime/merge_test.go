@@ -48,3 +48,20 @@ func TestTasksBeforeAProcessorWithoutAStoreAreMergedOnlyIfItUsesTime(t *testing.
 	r.fetch("in", 2)
 	r.expect("when it has read the stream time")
 }
+
+func TestWhichMergedTaskGoesFirstAndHowFar(t *testing.T) {
+	for _, c := range []struct {
+		times  []int64
+		oldest int
+		until  int64
+	}{
+		{[]int64{100, 99, 200}, 1, 100},
+		{[]int64{100, 100, 200}, 0, 100},
+		{[]int64{100, 101, 200}, 0, 101},
+	} {
+		g := mergeGroup{times: c.times}
+		if oldest, until := g.oldest(); oldest != c.oldest || until != c.until {
+			t.Errorf("of %v, task %d goes on until %d", c.times, oldest, until)
+		}
+	}
+}

@@ -116,6 +116,13 @@ func (r *rig) expect(when string, want ...string) {
 	}
 }
 
+// expectAt takes a round at a given time.
+func (r *rig) expectAt(now time.Time, when string, want ...string) {
+	r.t.Helper()
+	r.now = now.Add(-time.Millisecond)
+	r.expect(when, want...)
+}
+
 func record(topic string, timestampMs int64) string { return fmt.Sprint(topic, " ", timestampMs) }
 
 type runner struct {

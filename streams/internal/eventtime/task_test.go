@@ -41,3 +41,11 @@ func TestDroppedTimestampRaisesTheStreamTimeOnlyWhenNoRecordIsLeft(t *testing.T)
 		t.Errorf("the stream time is %d during the next record and %d after it, want 10 and 9000", during, task.StreamTime())
 	}
 }
+
+func TestOnlyATimestampOverAnHourAheadIsFarAhead(t *testing.T) {
+	for ahead, want := range map[time.Duration]bool{time.Hour: false, time.Hour + time.Millisecond: true} {
+		if got := take(addInput(newTask(), InputConfig{}, began.Add(ahead).UnixMilli())); got != want {
+			t.Errorf("%v ahead is far ahead: %v", ahead, got)
+		}
+	}
+}
