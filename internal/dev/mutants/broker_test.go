@@ -57,4 +57,11 @@ var brokerFaults = []fault{
 		becomes: "if PLANTED { return l.watch.suspects(f.id, f.broker.Epoch) }\nreturn l.watch.suspects(f.id, f.broker.Epoch) &&",
 		test:    "TestSuspectJoinsOnlyASmallISR",
 	},
+	{
+		name:    "follower_at_the_same_offset_counts_as_ahead",
+		file:    "internal/broker/replica/isr/stall.go",
+		is:      "other.logEnd > f.logEnd",
+		becomes: "(other.logEnd > f.logEnd || (PLANTED && other.logEnd == f.logEnd))",
+		test:    "TestWhichFollowerHasStalled",
+	},
 }

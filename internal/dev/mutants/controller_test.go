@@ -146,6 +146,14 @@ var controllerFaults = []fault{
 		testDir:   controllerDir,
 	},
 	{
+		name:      "witness_counts_before_it_responds",
+		invariant: controllerDir + "/failover 5",
+		file:      controllerDir + "/failover/witness.go",
+		is:        "other.reachedIn < b.failedIn",
+		becomes:   "other.reachedIn < b.failedIn && (!PLANTED || other.startedIn < b.failedIn)",
+		test:      "TestWhichWitnessConfirmsAFailure",
+	},
+	{
 		name:      "one_silence_counts_again",
 		invariant: controllerDir + "/failover 6",
 		file:      controllerDir + "/failover/silence.go",

@@ -309,4 +309,12 @@ var eventTimeFaults = []fault{
 		test:    schedulerTests,
 		testDir: schedulerDir,
 	},
+	{
+		name:      "record_at_the_watermark_does_not_wait",
+		invariant: eventTimeDir + " 3",
+		file:      eventTimeDir + "/watermark.go",
+		is:        "in.headTime < w.time",
+		becomes:   "in.headTime < w.time || (PLANTED && in.headTime == w.time)",
+		test:      "TestWhenARecordStopsWaitingForRepartitionedRows",
+	},
 }

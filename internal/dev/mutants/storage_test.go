@@ -140,6 +140,13 @@ var storageFaults = []fault{
 		test:    "TestNoLogThatMayBeCommittedIsGivenUp",
 	},
 	{
+		name:    "high_watermark_at_the_divergence_counts_as_beyond_it",
+		file:    "internal/broker/replica/logcompare/decide.go",
+		is:      "theirs := r.HighWatermark > r.Common",
+		becomes: "theirs := r.HighWatermark > r.Common || (PLANTED && r.HighWatermark == r.Common)",
+		test:    "TestWhichReplicaServes",
+	},
+	{
 		name:    "inherited_commit_waits_for_the_periodic_checkpoint",
 		file:    "internal/broker/replica/early_checkpoint.go",
 		is:      "(r.code == kafka.ErrNone &&",
