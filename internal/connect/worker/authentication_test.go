@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestWorkersWithBasicAuthenticationForwardAndSign(t *testing.T) {
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	users := filepath.Join(t.TempDir(), "users")
 	if err := os.WriteFile(users, []byte("alice=a,b\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestWorkersWithBasicAuthenticationForwardAndSign(t *testing.T) {
 }
 
 func TestMemberWithAnOlderProtocolDoesNotTurnOffSignatures(t *testing.T) {
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	users := filepath.Join(t.TempDir(), "users")
 	if err := os.WriteFile(users, []byte("alice=a\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestRequestIsNotForwardedAThirdTime(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.distributed()
 	follower := r.distributed().urls[0]
 	r.expect(follower, `PUT /connectors/a/config?forward=true {"connector.class":"Login"}`, "201 ")

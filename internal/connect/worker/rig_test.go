@@ -15,6 +15,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/file"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/httpd"
@@ -54,28 +55,14 @@ type rig struct {
 	bootstrap string
 	seen      sync.Map // the pin of the last task that was opened, by connector
 	client    *http.Client
-
-	mu  sync.Mutex
-	log strings.Builder // guarded by mu
-}
-
-func (r *rig) Write(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.log.Write(p)
-}
-
-func (r *rig) logged() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.log.String()
+	log       testwait.Log
 }
 
 func newRig(t *testing.T, bootstrap string) *rig {
 	r := &rig{T: t, bootstrap: bootstrap, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(r.logged())
+			t.Log(r.log.String())
 		}
 	})
 	return r
@@ -115,7 +102,7 @@ func (r *rig) launch(run func(context.Context, httpd.Environment) error) (runnin
 	ready := make(chan []string, 1)
 	done := make(chan error, 1)
 	go func() {
-		done <- run(ctx, httpd.Environment{Log: slog.New(slog.NewTextHandler(r, nil)), Version: "1.2", Ready: func(urls []string) { ready <- urls }})
+		done <- run(ctx, httpd.Environment{Log: slog.New(slog.NewTextHandler(&r.log, nil)), Version: "1.2", Ready: func(urls []string) { ready <- urls }})
 	}()
 	select {
 	case urls := <-ready:
@@ -170,7 +157,7 @@ func (r *rig) call(base, request string) (string, http.Header) {
 // expect makes a request whose response must contain all parts. It repeats the request during a rebalance.
 func (r *rig) expect(base, request string, parts ...string) (got string) {
 	r.Helper()
-	r.eventually(request, func() bool {
+	testwait.Until(r.T, request, func() bool {
 		got, _ = r.call(base, request)
 		return !strings.HasPrefix(got, "409 ") || strings.Contains(got, "already exists")
 	})
@@ -185,17 +172,8 @@ func (r *rig) expect(base, request string, parts ...string) (got string) {
 // await repeats a GET until its response contains a part.
 func (r *rig) await(base, path, part string) {
 	r.Helper()
-	r.eventually(path+" has "+part, func() bool {
+	testwait.Until(r.T, path+" has "+part, func() bool {
 		got, _ := r.call(base, "GET "+path)
 		return strings.Contains(got, part)
 	})
-}
-
-func (r *rig) eventually(what string, done func() bool) {
-	r.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.Fatalf("timed out: %s", what)
-		}
-	}
 }

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"barnabas/internal/connect/worker/rest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestEveryRouteNeedsAPasswordOrASignature(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	users := filepath.Join(t.TempDir(), "users")
 	if err := os.WriteFile(users, []byte("alice=a\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestEveryRouteNeedsAPasswordOrASignature(t *testing.T) {
 
 func TestOffsetsOfAStoppedConnectorAreStoredAsTheyAreSent(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	base := r.distributed().urls[0]
 	const (
 		first  = `{"partition":{"p":1},"offset":{"f":0.5,"n":9007199254740993}}`
@@ -53,7 +53,7 @@ func TestOffsetsOfAStoppedConnectorAreStoredAsTheyAreSent(t *testing.T) {
 
 func TestTasksOfAnEarlierConfigurationShowNoSecretOfEither(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	base := r.distributed().urls[0]
 	for name, configs := range map[string][2]string{
 		"was": {`{"connector.class":"Login","pin":"s3cr3t"}`, `{"connector.class":"Open"}`},
@@ -71,7 +71,7 @@ func TestTasksOfAnEarlierConfigurationShowNoSecretOfEither(t *testing.T) {
 
 func TestWorkerWithExactlyOnceSupportAcceptsOnlySourcesThatResumeExactly(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	base := r.distributed("exactly.once.source.support=enabled").urls[0]
 	r.expect(base, `PUT /connectors/a/config {"connector.class":"Open","exactly.once.support":"required"}`, "400 ", "The connector does not support exactly-once")
 }

@@ -16,10 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/worker/herder"
 	"barnabas/internal/connect/worker/rest"
 	"barnabas/internal/httpd"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func writeFile(t *testing.T, dir, name, text string) string {
@@ -33,7 +34,7 @@ func writeFile(t *testing.T, dir, name, text string) string {
 
 func (r *rig) awaitFile(path, want string) {
 	r.Helper()
-	r.eventually(path+" holds "+want, func() bool {
+	testwait.Until(r.T, path+" holds "+want, func() bool {
 		got, _ := os.ReadFile(path)
 		return string(got) == want
 	})
@@ -41,7 +42,7 @@ func (r *rig) awaitFile(path, want string) {
 
 func TestWrongPropertiesAreNamed(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	for line, want := range map[string]string{
 		"bootstrap.servers=":                            "bootstrap.servers is required",
 		"group.id=":                                     "group.id is required",
@@ -72,13 +73,11 @@ func TestWrongPropertiesAreNamed(t *testing.T) {
 
 func TestPropertiesWithoutEffectAreNamed(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	url := r.distributed("plugin.path=/opt", "worker.unsync.backoff.ms=1", "config.storage.partitions=2", "offset.storage.file.filename=f",
 		"ssl.client.auth=required", "sasl.mechanism=PLAIN", "status.storage.segment.ms=70000", "request.timeout.ms=20000", "topic.tracking.enable=false").urls[0]
 	want := "keys=config.storage.partitions,offset.storage.file.filename,plugin.path,sasl.mechanism,ssl.client.auth,worker.unsync.backoff.ms\n"
-	if !strings.Contains(r.logged(), want) {
-		t.Errorf("the log lacks %s", want)
-	}
+	r.log.Await(t, want)
 	r.expect(url, "GET /connectors/a/topics", "403 ")
 	r.expect(url, `PUT /connector-plugins/Login/config/validate?warnings=true {"name":"a","connector.class":"Login","pool.size":1}`, "pool.size has no effect")
 	r.expect(url, "GET /openapi.json", `"/connectors/{connector}/offsets"`, `"/admin/loggers"`)
@@ -104,7 +103,7 @@ func TestAdvertisedURL(t *testing.T) {
 
 func TestAdminListenersLoggersAndHeaders(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	first := r.distributed("admin.listeners=http://127.0.0.1:0", `response.http.headers.config=add X-A: 1, "set Cache-Control: no-cache, no-store", addDate Expires: 5`)
 	main := first.urls[0]
 	admin := first.urls[1]
@@ -122,14 +121,12 @@ func TestAdminListenersLoggersAndHeaders(t *testing.T) {
 	r.expect(main, "GET /quiet")
 	r.expect(admin, `PUT /admin/loggers/barnabas.connect.rest {"level":"INFO"}`, `200 ["barnabas.connect.rest"]`)
 	r.expect(main, "GET /loud")
-	r.eventually("the access log", func() bool { return strings.Contains(r.logged(), "path=/loud") })
-	if strings.Contains(r.logged(), "path=/quiet") {
+	r.log.Await(t, "path=/loud")
+	if strings.Contains(r.log.String(), "path=/quiet") {
 		t.Error("the level WARN has no effect")
 	}
 	r.expect(admin, `PUT /admin/loggers/io.debezium {"level":"DEBUG"}`, "200 ")
-	if !strings.Contains(r.logged(), "logger=io.debezium") {
-		t.Error("no warning about a logger without effect")
-	}
+	r.log.Await(t, "logger=io.debezium")
 
 	r.expect(r.distributed("admin.listeners=").urls[0], "GET /admin/loggers", "404 ")
 	r.expect(r.distributed().urls[0], `PUT /admin/loggers/ROOT?scope=cluster {"level":"ERROR"}`, "204 ")
@@ -155,7 +152,7 @@ func selfSigned(t *testing.T) (keyStore, trustStore string) {
 
 func TestForwardingWithMutualTLS(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	keyStore, trustStore := selfSigned(t)
 	tls := func(prefix string, lines ...string) string {
 		lines = append(lines, "ssl.keystore.location="+keyStore, "ssl.truststore.location="+trustStore, "ssl.client.auth=required")
@@ -164,7 +161,7 @@ func TestForwardingWithMutualTLS(t *testing.T) {
 	leader := r.distributed(tls("", rest.HostCheckKey+"=")).urls[0]
 	lenient := r.distributed(tls("listeners.https.", rest.HostCheckKey+"=")).urls[0]
 	strict := r.distributed(tls("")).urls[0]
-	if strings.Contains(r.logged(), "no effect") {
+	if strings.Contains(r.log.String(), "no effect") {
 		t.Error("a TLS property is reported as having no effect")
 	}
 
@@ -195,7 +192,7 @@ func TestForwardingWithMutualTLS(t *testing.T) {
 
 func TestStandaloneResumesFromItsFile(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t, testnode.AutoCreateTopics()).Addr())
 	dir := t.TempDir()
 	start := func(files ...string) (running, error) {
 		p := r.properties("offset.storage.file.filename=" + filepath.Join(dir, "offsets"))
@@ -248,11 +245,11 @@ func TestWorkerWithoutClusterIsStartingAndStops(t *testing.T) {
 
 func TestEmbeddedWorkersShareAProcess(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	for _, name := range []string{"a", "b"} {
 		p := r.properties(groupProperties, "group.id="+name, "config.storage.topic=c"+name, "status.storage.topic=s"+name)
 		delete(p, "listeners")
-		log := slog.New(slog.NewTextHandler(r, nil))
+		log := slog.New(slog.NewTextHandler(&r.log, nil))
 		s := httpd.NewSettings(p)
 		w := readWorker(s, p, r.plugins(), distributed, httpd.Environment{Log: log})
 		if err := s.Finish(log); err != nil {

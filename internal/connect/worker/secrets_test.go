@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 func (r *rig) awaitPin(connector, pin string) {
 	r.Helper()
-	r.eventually(connector+" is opened with "+pin, func() bool {
+	testwait.Until(r.T, connector+" is opened with "+pin, func() bool {
 		seen, _ := r.seen.Load(connector)
 		return seen == pin
 	})
@@ -19,7 +20,7 @@ func (r *rig) awaitPin(connector, pin string) {
 
 func TestLiteralSecretsAreMaskedAndKept(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.distributed()
 	follower := r.distributed().urls[0]
 	const secrets = `"pin":"s3cr3t","url":"jdbc:postgresql://h/d?password=s3cr3t","x.sasl.jaas.config":"a s3cr3t ${env:B}"`
@@ -49,7 +50,7 @@ func TestLiteralSecretsAreMaskedAndKept(t *testing.T) {
 	r.awaitPin("plain", "[hidden]")
 	all += r.expect(follower, `PATCH /connectors/a/config {"pin":"other"}`, "200 ", `"pin":"[hidden]"`)
 	r.awaitPin("a", "other")
-	if strings.Contains(all+r.logged(), "s3cr3t") {
+	if strings.Contains(all+r.log.String(), "s3cr3t") {
 		t.Errorf("a response or the log shows the secret:\n%s", all)
 	}
 }
@@ -60,7 +61,7 @@ func TestValuesOfProvidersAreNeverShown(t *testing.T) {
 	if err := os.WriteFile(file, []byte("pin=s3cr3t\npattern=(s3cr3t\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	url := r.distributed("config.providers=file").urls[0]
 	pin := `"${file:` + file + `:pin}"`
 	all := r.expect(url, `PUT /connectors/a/config {"connector.class":"Login","pin":`+pin+`}`, "201 ", pin)
@@ -82,7 +83,7 @@ func TestValuesOfProvidersAreNeverShown(t *testing.T) {
 		}
 	}
 	all += r.expect(url, `PUT /connectors/b/config {"connector.class":`+pin+`}`, "400 ")
-	for text := range strings.SplitSeq(all+r.logged(), `","`) {
+	for text := range strings.SplitSeq(all+r.log.String(), `","`) {
 		if strings.Contains(text, "s3cr3t") {
 			t.Errorf("a response or the log shows the secret: %s", text)
 		}

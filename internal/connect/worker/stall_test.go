@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -23,7 +25,7 @@ type stallRig struct {
 }
 
 func newStallRig(t *testing.T) stallRig {
-	node := kafkatest.Start(t, kafkatest.Config("auto.create.topics.enable", "false"),
+	node := testnode.Start(t,
 		kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Topic("large", 1), kafkatest.Topic("other", 1))
 	f := &faults{start: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), later: make(chan struct{}), repaired: make(chan struct{})}
 	r := stallRig{rig: newRig(t, node.Addr()), faults: f}
@@ -54,7 +56,7 @@ func (r stallRig) create(name, settings string) {
 func (r stallRig) awaitMetric(metric, name string, accept func(int) bool) {
 	r.Helper()
 	line := regexp.MustCompile(`kafka_connect_task_` + metric + `\{connector="` + name + `",task="0?"\} (\d+)`)
-	r.eventually(metric+" of "+name, func() bool {
+	testwait.Until(r.T, metric+" of "+name, func() bool {
 		page, _ := r.call(r.url, "GET /metrics")
 		found := line.FindStringSubmatch(page)
 		if found == nil {
@@ -71,7 +73,7 @@ func (r stallRig) awaitStall(name, pattern string) {
 	r.Helper()
 	want := regexp.MustCompile(`"state":"(RUNNING|RESTARTING)","trace":"stalled: ` + pattern)
 	var status string
-	r.eventually(name+" is stalled with "+pattern, func() bool {
+	testwait.Until(r.T, name+" is stalled with "+pattern, func() bool {
 		status, _ = r.call(r.url, "GET /connectors/"+name+"/status")
 		return want.MatchString(status)
 	})
@@ -85,7 +87,7 @@ func (r stallRig) awaitStall(name, pattern string) {
 
 func (r stallRig) awaitNoStall(name string) {
 	r.Helper()
-	r.eventually(name+" has no trace but its count of skipped records", func() bool {
+	testwait.Until(r.T, name+" has no trace but its count of skipped records", func() bool {
 		status, _ := r.call(r.url, "GET /connectors/"+name+"/status")
 		return strings.HasPrefix(status, "200 ") && strings.Count(status, "trace") == strings.Count(status, `"trace":"skipped: `)
 	})
@@ -143,7 +145,7 @@ func TestTasksWithoutProgressSaySoUntilTheyRecover(t *testing.T) {
 			r.awaitMetric(c.metric, c.name, atLeast(c.value))
 		}
 	}
-	r.eventually("three calls are blocked", func() bool { return r.blocked.Load() == 3 })
+	testwait.Until(r.T, "three calls are blocked", func() bool { return r.blocked.Load() == 3 })
 
 	r.elapsed.Store(int64(3 * time.Minute))
 	close(r.later)

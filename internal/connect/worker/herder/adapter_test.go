@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/connect/worker/task"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -26,7 +27,7 @@ func (probeSource) OpenSource(_ context.Context, t connect.SourceTask) (connect.
 
 func TestRealTaskFollowsItsSpec(t *testing.T) {
 	c := withoutBrokers(t)
-	c.seeds = kafkatest.Start(t, kafkatest.Topic("offsets", 1), kafkatest.Config("transaction.max.timeout.ms", "900000")).Addr()
+	c.seeds = testnode.Start(t, kafkatest.Topic("offsets", 1), kafkatest.Config("transaction.max.timeout.ms", "900000")).Addr()
 	registry, err := plugins.New(append(convert.Plugins(), connect.Plugin{Name: "Probe", New: func() connect.Configurable { return probeSource{} }}))
 	c.must(err)
 	runner, err := task.NewRunner(task.Config{Plugins: registry, Connection: c.connection(), GroupID: "workers", OffsetsTopic: "offsets", ExactlyOnce: true,

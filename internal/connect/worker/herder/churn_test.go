@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 // Requests follow each other without a pause, so they overlap the rebalances that they cause.
@@ -19,7 +21,7 @@ func TestGroupConvergesAfterRandomChanges(t *testing.T) {
 			states := map[string]State{}
 			send := func(request func(Herder) error) {
 				t.Helper()
-				c.eventually("<nil>", func() string { return fmt.Sprint(c.call(request)) }) // The leader may have left.
+				testwait.NoError(c.t, "the request to succeed", func() error { return c.call(request) }) // The leader may have left.
 			}
 			for step := range 80 {
 				name := fmt.Sprint("c", r.IntN(4))
@@ -58,7 +60,7 @@ func TestGroupConvergesAfterRandomChanges(t *testing.T) {
 			for name := range states {
 				c.awaitStates(name, Running, slices.Repeat([]State{Running}, tasks[name])...)
 			}
-			c.eventually(fmt.Sprint(total), func() (running string) {
+			testwait.Equal(c.t, "the number of running tasks", fmt.Sprint(total), func() (running string) {
 				c.locked(func() { running = fmt.Sprint(len(c.tasks)) })
 				return running
 			})

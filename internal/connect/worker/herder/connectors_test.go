@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestConnectorIsReconfiguredPausedStoppedAndDeleted(t *testing.T) {
@@ -31,7 +33,7 @@ func TestConnectorIsReconfiguredPausedStoppedAndDeleted(t *testing.T) {
 
 		plans := c.planned(name)
 		c.put(name, 3, "size", "9")
-		c.eventually("true", func() string { return fmt.Sprint(c.planned(name) > plans) })
+		testwait.Until(c.t, "a new plan", func() bool { return c.planned(name) > plans })
 		c.setState(name, Paused)
 		c.awaitStates(name, Paused, Paused, Paused, Paused)
 		c.setState(name, Running)
@@ -50,7 +52,7 @@ func TestConnectorIsReconfiguredPausedStoppedAndDeleted(t *testing.T) {
 		c.awaitStates(name, Running, Running)
 
 		c.must(c.call(func(h Herder) error { return h.Delete(c.ctx, name) }))
-		c.eventually("0", func() (running string) {
+		testwait.Equal(c.t, "the number of running tasks", "0", func() (running string) {
 			c.locked(func() { running = fmt.Sprint(len(c.tasks)) })
 			return running
 		})
@@ -72,9 +74,9 @@ func TestNewTasksWaitForAllOldOnes(t *testing.T) {
 		func() {
 			defer close(release)
 			c.put("a", 2, "color", "red")
-			c.eventually("true", func() string {
+			testwait.Until(c.t, "the task's status", func() bool {
 				status, _ := c.nodes[0].TaskStatus(c.ctx, TaskID{Connector: "a", Task: 1})
-				return fmt.Sprint(status.State == Unassigned || c.totalStarts() > 2)
+				return status.State == Unassigned || c.totalStarts() > 2
 			})
 			if c.totalStarts() > 2 {
 				t.Error("a new task has started beside an old one")
@@ -139,7 +141,7 @@ func TestRestartsReachTheOwner(t *testing.T) {
 		}
 		c.awaitStarts("a", 2, 2, 2)
 		c.must(c.call(func(h Herder) error { return h.RestartConnector(c.ctx, "a") }))
-		c.eventually("2", func() string { return fmt.Sprint(c.planned("a")) })
+		testwait.Equal(c.t, "the number of plans", "2", func() string { return fmt.Sprint(c.planned("a")) })
 
 		c.awaitStates("a", Running, Running, Running, Running)
 		task, _ := c.task("a", 1)
@@ -174,7 +176,7 @@ func TestPlanIsRetriedAndRefreshed(t *testing.T) {
 		}
 		c.locked(func() { clear(c.planErr) })
 		c.awaitStates("a", Running, Running)
-		c.eventually("true", func() string { return fmt.Sprint(c.planned("a") > 10) })
+		testwait.Until(c.t, "repeated plans", func() bool { return c.planned("a") > 10 })
 		c.awaitStarts("a", 1)
 		c.locked(func() { c.tables = "orders" })
 		c.awaitStarts("a", 2)
@@ -188,7 +190,7 @@ func TestActiveTopicsAndLogLevelsReachEveryWorker(t *testing.T) {
 	inBothModes(t, func(t *testing.T, c *cluster) {
 		awaitTopics := func(want string) {
 			for _, n := range c.nodes {
-				c.eventually(want, func() string { return fmt.Sprint(n.ActiveTopics(c.ctx, "a")) })
+				testwait.Equal(c.t, "the active topics", want, func() string { return fmt.Sprint(n.ActiveTopics(c.ctx, "a")) })
 			}
 		}
 		c.put("a", 1)

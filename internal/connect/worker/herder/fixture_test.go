@@ -18,13 +18,13 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/store"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
-
-const patience = 60 * time.Second
 
 var errFatal = errors.New("wrong password")
 
@@ -189,14 +189,12 @@ func newStandalone(t *testing.T) *cluster {
 
 func withoutBrokers(t *testing.T) *cluster {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
-	t.Cleanup(cancel)
-	return &cluster{ctx: ctx, world: &world{t: t, tasks: map[TaskID]*fakeTask{}, starts: map[TaskID]int{}, plans: map[string]int{}, planErr: map[string]error{}}}
+	return &cluster{ctx: testwait.Context(t), world: &world{t: t, tasks: map[TaskID]*fakeTask{}, starts: map[TaskID]int{}, plans: map[string]int{}, planErr: map[string]error{}}}
 }
 
 func newCluster(t *testing.T) *cluster {
 	c := withoutBrokers(t)
-	c.broker = kafkatest.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
+	c.broker = testnode.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
 	c.seeds = c.broker.Addr()
 	c.group = testGroup()
 	return c
@@ -337,22 +335,11 @@ func (c *cluster) setState(name string, state State) {
 	c.must(c.call(func(h Herder) error { return h.SetState(c.ctx, name, state) }))
 }
 
-func (c *cluster) eventually(want string, observe func() string) {
-	c.t.Helper()
-	deadline := time.Now().Add(patience)
-	for got := observe(); got != want; got = observe() {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("got %q, want %q", got, want)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
-
 // awaitStates waits until every worker shows these states of a connector and its tasks.
 func (c *cluster) awaitStates(name string, connector State, tasks ...State) {
 	c.t.Helper()
 	for _, n := range c.nodes {
-		c.eventually(fmt.Sprint(connector, tasks), func() string {
+		testwait.Equal(c.t, "the states", fmt.Sprint(connector, tasks), func() string {
 			status, err := n.Status(c.ctx, name)
 			if err != nil {
 				return err.Error()
@@ -370,7 +357,7 @@ func (c *cluster) awaitStates(name string, connector State, tasks ...State) {
 func (c *cluster) awaitSpread(name string, want ...int) {
 	c.t.Helper()
 	for _, n := range c.nodes {
-		c.eventually(fmt.Sprint(want), func() string {
+		testwait.Equal(c.t, "the spread of the tasks", fmt.Sprint(want), func() string {
 			status, _ := n.Status(c.ctx, name)
 			counts := map[string]int{}
 			for _, task := range status.Tasks {
@@ -386,7 +373,7 @@ func (c *cluster) awaitSpread(name string, want ...int) {
 // awaitStarts waits until the first tasks of a connector run and were started so many times.
 func (c *cluster) awaitStarts(name string, want ...int) {
 	c.t.Helper()
-	c.eventually(fmt.Sprint(want), func() string {
+	testwait.Equal(c.t, "the starts of the tasks", fmt.Sprint(want), func() string {
 		got := make([]int, len(want))
 		for i := range got {
 			if task, starts := c.task(name, i); task != nil {

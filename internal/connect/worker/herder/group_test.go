@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/assign"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestOnlyTheTasksThatMoveAreRestarted(t *testing.T) {
@@ -46,14 +47,14 @@ func TestTasksWaitForAWorkerThatHasLeft(t *testing.T) {
 	c.put("a", 2)
 	c.awaitSpread("a", 1, 1)
 	c.kill(c.nodes[1])
-	c.eventually("true", func() string { // The leader corrects the status.
+	testwait.Until(c.t, "an unassigned task", func() bool { // The leader corrects the status.
 		status, _ := c.nodes[0].Status(c.ctx, "a")
-		return fmt.Sprint(slices.ContainsFunc(status.Tasks, func(s TaskStatus) bool { return s.State == Unassigned }))
+		return slices.ContainsFunc(status.Tasks, func(s TaskStatus) bool { return s.State == Unassigned })
 	})
 	if got := c.totalStarts(); got != 2 {
 		t.Errorf("tasks were started %d times during the delay", got)
 	}
-	c.group.SessionTimeout = patience
+	c.group.SessionTimeout = testwait.Limit
 	c.add(1)
 	c.awaitSpread("a", 1, 1)
 }
@@ -73,7 +74,7 @@ func TestGroupOutlivesItsLeader(t *testing.T) {
 	c.group.ExactlyOnce = "enabled"
 	c.group.SessionTimeout = 2 * time.Second
 	c.add(1)
-	c.group.SessionTimeout = patience
+	c.group.SessionTimeout = testwait.Limit
 	c.add(2)
 	c.put("a", 6)
 	c.awaitSpread("a", 2, 2, 2)
@@ -92,9 +93,9 @@ func TestWorkerRidesOutABrokerOutage(t *testing.T) {
 	c.awaitSpread("a", 2)
 	c.must(c.broker.Stop())
 	// Others may own the tasks once the session has expired.
-	c.eventually("true", func() string {
+	testwait.Until(c.t, "the worker to stop its tasks", func() bool {
 		task, _ := c.task("a", 0)
-		return fmt.Sprint(task == nil && c.nodes[0].Health() != nil)
+		return task == nil && c.nodes[0].Health() != nil
 	})
 	if _, err := c.nodes[0].Connector(c.ctx, "a"); err != nil {
 		t.Errorf("a query during the outage: %v", err)
@@ -108,7 +109,7 @@ func TestWorkerRidesOutABrokerOutage(t *testing.T) {
 
 func TestTasksKeepRunningWhileBrokersRestart(t *testing.T) {
 	c := withoutBrokers(t)
-	brokers := kafkatest.StartCluster(t, 3)
+	brokers := testnode.StartCluster(t, 3)
 	c.seeds = strings.Join(brokers.Addrs(), ",")
 	c.group = testGroup()
 	c.group.ExactlyOnce = "enabled"
@@ -134,7 +135,7 @@ func TestEarlierTasksAreFencedBeforeNewOnesProduce(t *testing.T) {
 	expect := func(want ...string) {
 		t.Helper()
 		var got []string
-		c.eventually(fmt.Sprint(want), func() string {
+		testwait.Equal(c.t, "the events", fmt.Sprint(want), func() string {
 			got = append(got, c.takeEvents()...)
 			return fmt.Sprint(got)
 		})
@@ -183,7 +184,7 @@ func TestInternalRequestsNeedTheCurrentSessionKey(t *testing.T) {
 	c.put("a", 1)
 	c.awaitStarts("a", 1)
 	key := func() []byte { return c.nodes[0].configs.Snapshot().SessionKey.Key }
-	c.eventually("32", func() string { return fmt.Sprint(len(key())) })
+	testwait.Equal(c.t, "the length of the session key", "32", func() string { return fmt.Sprint(len(key())) })
 	body := []byte(`[{"part":"0","tables":""}]`)
 	send := func(algorithm string, key, body []byte) error {
 		header := http.Header{}
@@ -204,7 +205,7 @@ func TestInternalRequestsNeedTheCurrentSessionKey(t *testing.T) {
 	c.remove(c.nodes[0])
 	c.group.KeyTTL = 100 * time.Millisecond
 	c.add(1)
-	c.eventually("403", func() string { return fmt.Sprint(statusOf(send("HmacSHA256", first, body))) })
+	testwait.Equal(c.t, "the status for the old key", "403", func() string { return fmt.Sprint(statusOf(send("HmacSHA256", first, body))) })
 }
 
 func TestTasksOfJavaWorkersArePlannedAgain(t *testing.T) {
@@ -251,16 +252,16 @@ func TestWorkerDoesNotJoinJavaWorkers(t *testing.T) {
 	if err := <-c.launch().result; err == nil || !strings.Contains(err.Error(), "not Barnabas workers") {
 		t.Errorf("Run: %v", err)
 	}
-	c.group.SessionTimeout = patience
+	c.group.SessionTimeout = testwait.Limit
 	patient := c.launch()
-	c.eventually("true", func() (refused string) {
+	testwait.Equal(c.t, "the refusal", "true", func() (refused string) {
 		if v, _ := patient.watch(); v.open {
 			c.must(patient.onLoop(func(l *loop) { refused = fmt.Sprint(!l.refusedSince.IsZero()) }))
 		}
 		return refused
 	})
 	c.must(java.Close(c.ctx, groupmember.Leave))
-	c.eventually("<nil>", func() string { return fmt.Sprint(patient.Health()) })
+	testwait.NoError(c.t, "the worker's health", patient.Health)
 }
 
 func TestUnsuitableInternalTopicsAreRefused(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/store"
 )
@@ -117,7 +118,7 @@ func TestOffsetsChangeOnlyAfterEveryTaskIsGoneAndFenced(t *testing.T) {
 	} {
 		w, log, runner := idleLeader(t, test.records...)
 		log.broken = test.broken
-		timeout := patience
+		timeout := testwait.Limit
 		if test.behind {
 			w.view.configOffset = 0
 			timeout = 20 * time.Millisecond

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestCommitRecordIsNotWrittenAfterAFailedTaskRecord(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Topic("configs", 1))
+	broker := testnode.Start(t, kafkatest.Topic("configs", 1))
 	for _, transactionalID := range []string{"", "leader"} {
 		c := NewConfigs(quiet())
 		log, err := OpenTopic(t.Context(), Topic{
@@ -42,7 +43,7 @@ func TestCommitRecordIsNotWrittenAfterAFailedTaskRecord(t *testing.T) {
 }
 
 func TestEachClaimFencesTheOtherLeaderAndItsRecordsAreNeverRead(t *testing.T) {
-	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("configs", 1)).Addr()}
+	connection := client.Properties{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("configs", 1)).Addr()}
 	check := func(errs ...error) {
 		t.Helper()
 		if err := errors.Join(errs...); err != nil {

@@ -3,10 +3,10 @@ package task
 import (
 	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/transform"
 	"barnabas/internal/connect/worker/plugins"
@@ -14,7 +14,7 @@ import (
 
 func TestChangesOfConvertersAndTransformsAreLogged(t *testing.T) {
 	w := newWorld(t, false)
-	log := &lockedLog{w: w}
+	log := new(testwait.Log)
 	w.runner.Log = slog.New(slog.NewTextHandler(log, nil))
 	var err error
 	w.runner.Plugins, err = plugins.New(slices.Concat(convert.Plugins(), transform.Plugins(), []connect.Plugin{
@@ -28,10 +28,5 @@ func TestChangesOfConvertersAndTransformsAreLogged(t *testing.T) {
 	w.start(sinkConfig("key.converter=StringConverter", "value.converter=JsonConverter", "value.converter.schemas.enable=false",
 		"transforms=flat,drop", "transforms.drop.type=test.Drop", // The sink accepts only text.
 		"transforms.flat.type=org.apache.kafka.connect.transforms.Flatten$Value", "transforms.flat.delimiter=_"))
-	for _, want := range []string{"converter=value.converter topic=data advice=", `transform=flat topic=data partition=0 offset=1 field=user_id`} {
-		w.await(want, func() (found bool) {
-			w.locked(func() { found = strings.Contains(log.text.String(), want) })
-			return found
-		})
-	}
+	log.Await(t, "converter=value.converter topic=data advice=", `transform=flat topic=data partition=0 offset=1 field=user_id`)
 }

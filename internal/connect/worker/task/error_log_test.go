@@ -1,14 +1,15 @@
 package task
 
 import (
-	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestErrorLogLocatesTheRecordOfASink(t *testing.T) {
-	var log bytes.Buffer
+	var log testwait.Log
 	w := newWorld(t, false)
 	w.runner.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.produce("data", 0, "a", "poison")
@@ -22,7 +23,7 @@ func TestErrorLogLocatesTheRecordOfASink(t *testing.T) {
 }
 
 func TestWarningOfASkippedRecordNamesItsTopic(t *testing.T) {
-	var log bytes.Buffer
+	var log testwait.Log
 	w := newWorld(t, false)
 	w.runner.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.produce("data", 0, "a", "poison")

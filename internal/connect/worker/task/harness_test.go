@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -13,8 +14,10 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 )
@@ -45,7 +48,7 @@ func newWorld(t *testing.T, exactlyOnce bool, properties ...string) *world {
 func newWorldWith(t *testing.T, broker kafkatest.Option, exactlyOnce bool, properties ...string) *world {
 	t.Parallel()
 	w := &world{t: t, used: map[string]bool{}}
-	w.node = kafkatest.Start(t, kafkatest.Topic("offsets", 2, "cleanup.policy=compact"), kafkatest.Topic("data", 1), kafkatest.Topic("two", 2),
+	w.node = testnode.Start(t, kafkatest.Topic("offsets", 2, "cleanup.policy=compact"), kafkatest.Topic("data", 1), kafkatest.Topic("two", 2),
 		kafkatest.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "50"), broker)
 	registry, err := plugins.New([]connect.Plugin{
 		{Name: "test.NumberSourceConnector", New: func() connect.Configurable { return &numberSource{w: w} }},
@@ -115,13 +118,14 @@ func (w *world) locked(f func()) {
 // await waits for a condition, which runs without the lock.
 func (w *world) await(what string, holds func() bool) {
 	w.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.t.Fatalf("timed out waiting for %s; statuses %v, received %v", what, w.statuses, w.received)
+	testwait.NoError(w.t, what, func() error {
+		if holds() {
+			return nil
 		}
-	}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return fmt.Errorf("statuses %v, received %v", w.statuses, w.received)
+	})
 }
 
 // awaitStatus waits for a status in the state whose trace has all the parts, and returns the trace.
@@ -187,8 +191,7 @@ func (w *world) produce(topic string, partition int32, values ...string) {
 
 // read returns the committed records of partition 0.
 func (w *world) read(topic string) (all []*client.Record) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(w.t)
 	partition := client.TopicPartition{Topic: topic}
 	c, err := client.NewConsumer(merged(w.connection(), pairs("isolation.level=read_committed", "auto.offset.reset=earliest")), client.ReportProgress())
 	must(w.t, err)

@@ -11,6 +11,8 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 // deliverThrough makes the sink write through Deliver, and returns the records that its target has taken.
@@ -141,9 +143,9 @@ func TestAlteredAndDroppedRecordsAreCountedAndShown(t *testing.T) {
 	w.produce("data", 0, "1.234", "unrouted", "2.345")
 	task := w.start(sinkConfig())
 	w.awaitStatus(Running, DroppedPrefix+"1 record since", AlteredPrefix+"2 records since", "the column price rounds")
-	if m := &task.metrics; m.altered.Load() != 2 || m.dropped.Load() != 1 || m.skipped.Load() != 1 {
-		t.Errorf("%d altered, %d dropped and %d skipped records", m.altered.Load(), m.dropped.Load(), m.skipped.Load())
-	}
+	testwait.Equal(t, "the count of altered records", 2, task.metrics.altered.Load)
+	testwait.Equal(t, "the count of dropped records", 1, task.metrics.dropped.Load)
+	testwait.Equal(t, "the count of skipped records", 1, task.metrics.skipped.Load)
 	w.start(sinkConfig("name=strict", "errors.rounding=reject"))
 	w.awaitStatus(Failed, "not rounded")
 }
@@ -167,7 +169,7 @@ func TestLineOfLossesChangesWhenItsCountDoublesOrAfterAMinute(t *testing.T) {
 }
 
 func TestSinkWithAPatternFindsANewTopicSoon(t *testing.T) {
-	w := newWorld(t, false)
+	w := newWorldWith(t, testnode.AutoCreateTopics(), false)
 	w.start(sinkConfig("topics=", "topics.regex=new-.*"))
 	w.awaitStatus(Running)
 	w.produce("new-1", 0, "a")
@@ -223,7 +225,5 @@ func TestOnlyWrittenRecordsCountAsAltered(t *testing.T) {
 	config := sinkConfig("errors.tolerance=all")
 	task := w.start(config)
 	w.awaitOffset(config, "3")
-	if got := task.metrics.altered.Load(); got != 2 {
-		t.Errorf("%d records are counted", got)
-	}
+	testwait.Equal(t, "the count of altered records", 2, task.metrics.altered.Load)
 }

@@ -12,10 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/kafkatest"
 )
-
-var noAutoCreation = kafkatest.Config("auto.create.topics.enable", "false")
 
 // recreate replaces a topic by one with a single partition that holds the values.
 func (w *world) recreate(topic string, values ...string) {
@@ -36,7 +33,7 @@ func (w *world) awaitLast() string {
 func TestPausedSinkReadsARecreatedTopicFromItsStart(t *testing.T) {
 	for _, reset := range []string{"earliest", "latest"} {
 		t.Run(reset, func(t *testing.T) {
-			w := newWorldWith(t, noAutoCreation, false)
+			w := newWorld(t, false)
 			config := sinkConfig("consumer.override.auto.offset.reset=" + reset)
 			task := w.start(config)
 			if reset == "latest" {
@@ -75,7 +72,7 @@ func (w *world) blockFirstPut() (entered <-chan struct{}, release func()) {
 }
 
 func TestRunningSinkReadsARecreatedTopicFromItsStart(t *testing.T) {
-	w := newWorldWith(t, noAutoCreation, false, onDemand)
+	w := newWorld(t, false, onDemand)
 	w.produce("data", 0, "a", "b")
 	entered, release := w.blockFirstPut()
 	w.start(sinkConfig())
@@ -88,7 +85,7 @@ func TestRunningSinkReadsARecreatedTopicFromItsStart(t *testing.T) {
 }
 
 func TestOffsetOfADeletedTopicIsNotCommittedForItsSuccessor(t *testing.T) {
-	w := newWorldWith(t, noAutoCreation, false, onDemand)
+	w := newWorld(t, false, onDemand)
 	w.produce("data", 0, "a", "b")
 	entered, release := w.blockFirstPut()
 	task := w.start(sinkConfig())
@@ -120,7 +117,7 @@ func commitByName(ctx context.Context, s *sink, offset int64) error {
 }
 
 func TestCommitThatReachesARecreatedTopicIsUndone(t *testing.T) {
-	w := newWorldWith(t, noAutoCreation, false, onDemand)
+	w := newWorld(t, false, onDemand)
 	w.produce("data", 0, "a", "b")
 	entered, release := w.blockFirstPut()
 	block := w.put
@@ -144,7 +141,7 @@ func TestCommitThatReachesARecreatedTopicIsUndone(t *testing.T) {
 
 // The coordinator deletes the offsets of a deleted topic in its own time.
 func TestOldOffsetThatOutlivesARecreatedTopicIsIgnored(t *testing.T) {
-	w := newWorldWith(t, noAutoCreation, false, onDemand)
+	w := newWorld(t, false, onDemand)
 	w.produce("data", 0, "a", "b")
 	entered, release := w.blockFirstPut()
 	block := w.put

@@ -6,27 +6,17 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/s3"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/objectstore/s3test"
 )
 
-// lockedLog collects a log under the lock of the world.
-type lockedLog struct {
-	w    *world
-	text strings.Builder
-}
-
-func (l *lockedLog) Write(b []byte) (n int, err error) {
-	l.w.locked(func() { n, err = l.text.Write(b) })
-	return n, err
-}
-
 func TestFirstRoundedNumberIsLogged(t *testing.T) {
 	w := newWorld(t, false)
 	server := s3test.Start(t)
-	log := &lockedLog{w: w}
+	log := new(testwait.Log)
 	w.runner.Log = slog.New(slog.NewTextHandler(log, nil))
 	var err error
 	w.runner.Plugins, err = plugins.New(slices.Concat(convert.Plugins(), s3.Plugins()))
@@ -37,8 +27,7 @@ func TestFirstRoundedNumberIsLogged(t *testing.T) {
 		"store.url="+server.URL, "s3.bucket.name="+s3test.Bucket, "aws.access.key.id="+s3test.AccessKey, "aws.secret.access.key="+s3test.SecretKey))
 	w.await("an object", func() bool { return len(server.Objects()) > 0 })
 	task.Stop()
-	var text string
-	w.locked(func() { text = log.text.String() })
+	text := log.String()
 	if strings.Count(text, "was rounded") != 1 || !strings.Contains(text, "converter=value.converter topic=data partition=0 offset=2") {
 		t.Errorf("the log has:\n%s", text)
 	}

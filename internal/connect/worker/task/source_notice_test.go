@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 func TestSourceThatDropsEveryRecordIsStalled(t *testing.T) {
@@ -22,9 +23,7 @@ func TestSourceThatDropsEveryRecordIsStalled(t *testing.T) {
 	w.await("the skipped records", func() bool { return task.metrics.skipped.Load() == minSkipped })
 	minutes.Store(3)
 	w.awaitStatus(Running, StalledPrefix, "of the topic data")
-	if got := task.metrics.failures.Load(); got != minSkipped {
-		t.Errorf("%d failures", got)
-	}
+	testwait.Equal(t, "the count of failures", minSkipped, task.metrics.failures.Load)
 }
 
 func TestNoticeOfASourceIsInTheTraceUntilItIsCleared(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/serde"
 )
 
@@ -196,7 +197,7 @@ func TestPausedSourceIsNotPolled(t *testing.T) {
 
 func TestSecretsStayHidden(t *testing.T) {
 	w := newWorld(t, false)
-	var log strings.Builder
+	var log testwait.Log
 	w.runner.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.poll = func(_ context.Context, task connect.SourceTask, _ *int64, _ connect.Batch) error {
 		task.Log().With("pin", 12345).Warn("tried hunter2", "error", errors.New("hunter2 is wrong"))

@@ -1,16 +1,17 @@
 package task
 
 import (
-	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 func (drop) SetLog(log *slog.Logger) { log.Info("from the transform") }
 
 func TestTransformWritesToTheLogOfItsTask(t *testing.T) {
-	var log bytes.Buffer
+	var log testwait.Log
 	w := newWorld(t, false)
 	w.runner.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.produce("data", 0, "a")

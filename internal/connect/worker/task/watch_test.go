@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 // stopClock gives the runner a clock that shows the minutes in the result.
@@ -24,24 +25,9 @@ func (w *world) stopClock() *atomic.Int64 {
 
 // awaitLogged makes the runner log to memory, and returns a function that waits for a text there.
 func (w *world) awaitLogged() func(text string) {
-	log := &worldLog{w: w}
+	log := new(testwait.Log)
 	w.runner.Log = slog.New(slog.NewTextHandler(log, nil))
-	return func(text string) {
-		w.await(text+" in the log", func() (found bool) {
-			w.locked(func() { found = strings.Contains(log.text, text) })
-			return found
-		})
-	}
-}
-
-type worldLog struct {
-	w    *world
-	text string
-}
-
-func (l *worldLog) Write(p []byte) (int, error) {
-	l.w.locked(func() { l.text += string(p) })
-	return len(p), nil
+	return func(text string) { log.Await(w.t, text) }
 }
 
 func TestSinkThatReachesNoBrokerIsStalled(t *testing.T) {
@@ -94,9 +80,7 @@ func TestErrorOfSkippedRecordsIsLoggedAndNotInTheTrace(t *testing.T) {
 				t.Fatalf("the trace shows a record's value: %s", trace)
 			}
 			logged("offset 9 of data-0: TASK_PUT failed in test.ListSinkConnector: unknown symbol Bob")
-			if got := task.metrics.skipped.Load(); got != minSkipped {
-				t.Errorf("%d records count as skipped", got)
-			}
+			testwait.Equal(t, "the count of skipped records", minSkipped, task.metrics.skipped.Load)
 		})
 	}
 }
