@@ -282,7 +282,7 @@ func TestTopicSettingsWithoutEffectAreToldOnce(t *testing.T) {
 			c.ResourceType, c.ResourceName, c.Name, c.Value = int8(image.TopicResource), topic, "local.retention.ms", &week
 			n.replay(c)
 		}
-		if log := n.logs.String(); strings.Count(log, "key=local.retention.ms") != 1 || !strings.Contains(log, "first_topic=a") {
+		if log := n.settledLog(); strings.Count(log, "key=local.retention.ms") != 1 || !strings.Contains(log, "first_topic=a") {
 			t.Fatal(log)
 		}
 	})

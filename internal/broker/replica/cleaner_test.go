@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -29,14 +30,15 @@ func keyValues(value string, keys ...string) []byte {
 	return out
 }
 
-// eventually waits for a condition.
-func (n *node) eventually(what string, done func() bool) {
+// await waits for a condition, and shows the node's log if it does not come true.
+func (n *node) await(what string, done func() bool) {
 	n.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			n.t.Fatalf("not within 30 s: %s\n%s", what, n.logs)
+	testwait.NoError(n.t, what, func() error {
+		if !done() {
+			return fmt.Errorf("the node has logged:\n%s", n.logs)
 		}
-	}
+		return nil
+	})
 }
 
 // compacted makes a topic that is compacted as soon as a segment is full, which is
@@ -84,7 +86,7 @@ func TestTopicsAreCompacted(t *testing.T) {
 	n.start()
 	n.puts("c", "xxxxxxxxxxxxxxxxxxxxxxxx", 20)
 	n.puts("d", "xxxxxxxxxxxxxxxxxxxxxxxx", 20)
-	n.eventually("compacted", func() bool { return n.cleaned("c") })
+	n.await("compacted", func() bool { return n.cleaned("c") })
 	sealed := n.m.Partition("c", 0).role.Load().log.Snapshot()
 	first := sealed.SegmentBase(sealed.LogEnd()) - 1 // of what is left below the active segment
 	if got := n.fetch(fetchOptions{}, from{"c", 0, 0}).show(); !strings.HasPrefix(got, fmt.Sprintf("c-0 hw=40 [%d..%d]", first-1, first)) {
@@ -96,10 +98,13 @@ func TestTopicsAreCompacted(t *testing.T) {
 	if _, ok := n.m.Cleaning("d", 0); ok {
 		t.Error("a topic that is not compacted has a state of compaction")
 	}
-	st := n.m.Stats().Cleaner
-	if st.Runs == 0 || st.BytesRead == 0 || st.BytesWritten == 0 || st.Threads != 2 || st.LastBufferUse <= 0 {
-		t.Errorf("%+v", st)
-	}
+	testwait.NoError(t, "the cleaning to be counted", func() error {
+		st := n.m.Stats().Cleaner
+		if st.Runs == 0 || st.BytesRead == 0 || st.BytesWritten == 0 || st.Threads != 2 || st.LastBufferUse <= 0 {
+			return fmt.Errorf("the counts are %+v", st)
+		}
+		return nil
+	})
 	end := first + 1
 	n.close()
 	points, err := logdir.ReadCheckpoint(n.disks["/data"], "/data", logdir.CleanerOffsets)
@@ -116,7 +121,7 @@ func TestTopicsAreCompacted(t *testing.T) {
 	if s, ok := n.m.Cleaning("c", 0); !ok || s.FirstDirty != 0 {
 		t.Errorf("a topic that was deleted and made anew: %+v", s)
 	}
-	n.eventually("checkpoint forgets", func() bool {
+	n.await("checkpoint forgets", func() bool {
 		points, err := logdir.ReadCheckpoint(n.disks["/data"], "/data", logdir.CleanerOffsets)
 		return err == nil && len(points) == 0
 	})
@@ -141,16 +146,19 @@ func TestDamagedPartitionIsSetAside(t *testing.T) {
 	}
 	f.Close()
 	n.threads("1")
-	n.eventually("the good one is compacted", func() bool { return n.cleaned("good") })
-	n.eventually("the bad one is set aside", func() bool { s, _ := n.m.Cleaning("bad", 0); return s.Aside != "" })
+	n.await("the good one is compacted", func() bool { return n.cleaned("good") })
+	n.await("the bad one is set aside", func() bool { s, _ := n.m.Cleaning("bad", 0); return s.Aside != "" })
 	n.puts("good", "y", 20)
-	n.eventually("the good one is compacted again", func() bool { return n.cleaned("good") })
+	n.await("the good one is compacted again", func() bool { return n.cleaned("good") })
 	if s, _ := n.m.Cleaning("bad", 0); !strings.Contains(s.Aside, "segment 0, position 0: record: checksum mismatch") {
 		t.Errorf("%+v", s)
 	}
-	if d := n.m.Stats().Dirs[0]; d.Uncleanable != 1 || d.UncleanableBytes == 0 || !d.Online {
-		t.Errorf("%+v", d)
-	}
+	testwait.NoError(t, "the bad one to be counted", func() error {
+		if d := n.m.Stats().Dirs[0]; d.Uncleanable != 1 || d.UncleanableBytes == 0 || !d.Online {
+			return fmt.Errorf("the directory has %+v", d)
+		}
+		return nil
+	})
 	n.close()
 	if got := strings.Count(n.logs.String(), "is marked uncleanable"); got != 1 {
 		t.Errorf("said %d times\n%s", got, n.logs)
@@ -188,9 +196,9 @@ func TestCleaningOnAFullDisk(t *testing.T) {
 	mem := n.disks["/data"].(*vfs.Mem)
 	mem.SetCapacity(mem.Used() + 10)
 	n.threads("1")
-	n.eventually("a cleaning fails", func() bool { return n.m.Stats().Cleaner.Failures > 2 })
+	n.await("a cleaning fails", func() bool { return n.m.Stats().Cleaner.Failures > 2 })
 	mem.SetCapacity(0)
-	n.eventually("compacted", func() bool { return n.cleaned("c") })
+	n.await("compacted", func() bool { return n.cleaned("c") })
 	if !n.m.Stats().Dirs[0].Online {
 		t.Error("the directory is offline")
 	}
@@ -221,9 +229,9 @@ func TestReplacedSegmentsAreRemovedLater(t *testing.T) {
 	}
 	for _, topic := range []string{"later", "soon"} {
 		n.puts(topic, "xxxxxxxxxxxxxxxxxxxxxxxx", 10)
-		n.eventually("compacted", func() bool { return n.cleaned(topic) })
+		n.await("compacted", func() bool { return n.cleaned(topic) })
 	}
-	n.eventually("removed", func() bool { return deleted("soon") == 0 })
+	n.await("removed", func() bool { return deleted("soon") == 0 })
 	if deleted("later") == 0 {
 		t.Error("removed before its time")
 	}
@@ -242,7 +250,7 @@ func TestTooLittleMemoryForABatch(t *testing.T) {
 			t.Fatal(p.code(0))
 		}
 	}
-	n.eventually("marked uncleanable", func() bool {
+	n.await("marked uncleanable", func() bool {
 		s, _ := n.m.Cleaning("c", 0)
 		return strings.Contains(s.Aside, "log.cleaner.dedupe.buffer.size")
 	})
@@ -251,7 +259,7 @@ func TestTooLittleMemoryForABatch(t *testing.T) {
 		t.Fatal(problems)
 	}
 	n.m.SetConfig(c)
-	n.eventually("compacted", func() bool { return n.cleaned("c") })
+	n.await("compacted", func() bool { return n.cleaned("c") })
 }
 
 // On a full disk the checkpoint waits for space.
@@ -267,7 +275,7 @@ func TestCleanerCheckpointOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	mem.SetCapacity(0)
-	n.eventually("written", func() bool {
+	n.await("written", func() bool {
 		points, err := logdir.ReadCheckpoint(mem, "/data", logdir.CleanerOffsets)
 		return err == nil && points[kafka.TopicPartition{Topic: "c"}] == 7
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/clock/clocktest"
+	"barnabas/internal/base/testwait"
 )
 
 // steppable returns by how much the node's wall clock is ahead, for the test to set.
@@ -23,7 +24,7 @@ func TestTimedFlushIgnoresStepsOfTheWallClock(t *testing.T) {
 	step.Store(int64(-10 * time.Minute))
 	n.create("t", 1, "flush.ms=100")
 	n.appended("t", batch(1, nil))
-	eventually(t, func() bool { return n.m.Partition("t", 0).flushedOffset() == 1 })
+	testwait.Until(t, "the flush", func() bool { return n.m.Partition("t", 0).flushedOffset() == 1 })
 }
 
 func TestCompactionIgnoresStepsOfTheWallClock(t *testing.T) {
@@ -36,7 +37,7 @@ func TestCompactionIgnoresStepsOfTheWallClock(t *testing.T) {
 	n.appended("c", keyValues("", "deleted"))
 	for range 2 {
 		n.puts("c", "xxxxxxxxxxxxxxxxxxxxxxxx", 6)
-		n.eventually("compacted", func() bool { return n.cleaned("c") })
+		n.await("compacted", func() bool { return n.cleaned("c") })
 		step.Store(int64(240 * time.Hour))
 	}
 	if got := n.fetch(fetchOptions{}, from{topic: "c"}).show(); !strings.Contains(got, "[0..0") {

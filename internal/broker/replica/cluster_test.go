@@ -21,6 +21,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/fetcher"
@@ -61,7 +63,7 @@ type member struct {
 	disk    *vfs.Mem
 	wrap    func(vfs.FS) vfs.FS // may be nil
 	applied *image.Image
-	logs    lockedBuffer
+	logs    testwait.Log
 	killed  atomic.Bool // its disk fails on purpose
 
 	// Written under cluster.mu; m is nil while the broker is down.
@@ -72,7 +74,7 @@ type member struct {
 
 // inCluster runs a test with n brokers that are not started yet.
 func inCluster(t *testing.T, n int, overrides []string, test func(*cluster)) {
-	c, _, err := config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: append([]string{"log.dirs=/data"}, overrides...)})
+	c, _, err := config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: slices.Concat(testrun.NodeSettings(), []string{"log.dirs=/data"}, overrides)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -544,6 +546,7 @@ func (c *cluster) expectReplicas(want string) {
 
 func (c *cluster) expectLogged(id kafka.BrokerID, n int, text string) {
 	c.t.Helper()
+	synctest.Wait()
 	if got := strings.Count(c.member(id).logs.String(), text); got != n {
 		c.t.Fatalf("broker %d logged %q %d times, want %d", id, text, got, n)
 	}

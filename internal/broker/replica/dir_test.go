@@ -75,7 +75,7 @@ func TestCleanShutdownIsClaimedOnlyForWholeReplicas(t *testing.T) {
 				}
 				n.m.Apply(image.Diff(image.Empty(), n.img))
 				clean := n.m.PreviousEpoch() == 5
-				warned := strings.Contains(n.logs.String(), "may have lost records")
+				warned := strings.Contains(n.settledLog(), "may have lost records")
 				if clean != tc.clean || warned == tc.clean {
 					t.Errorf("clean: %v, warned: %v\n%s", clean, warned, n.logs)
 				}

@@ -19,7 +19,7 @@ func TestSessionReportsANewLogStartOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNode(t, oneDisk(), "log.retention.check.interval.ms=1000")
+				n := newNode(t, oneDisk(), quickRetention, quickFirstCheck)
 				n.create("a", 1, "retention.ms=60000")
 				n.start()
 				defer n.close()

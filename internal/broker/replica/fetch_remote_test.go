@@ -193,7 +193,7 @@ func TestADownloadWakesTheFetch(t *testing.T) {
 		n.write("a", 0, 1, 2, 3)
 		n.tier(0, 2)
 		n.slow(100 * time.Millisecond)
-		long := fetchOptions{wait: time.Minute, minBytes: 1 << 20}
+		long := fetchOptions{wait: longWait, minBytes: 1 << 20}
 		n.same("cold", n.timed(long, from{topic: "a"}), "a-0 hw=3 [0..0] after 200ms")
 		time.Sleep(time.Second)
 		n.same("read ahead", n.timed(long, from{topic: "a", offset: 1}), "a-0 hw=3 [1..1] after 0s")
@@ -208,7 +208,7 @@ func TestAFetchPassesEmptyRemoteSegments(t *testing.T) {
 		n.emptied = map[kafka.Offset]bool{0: true, 2: true, 3: true}
 		n.tier(0, 4)
 		n.slow(100 * time.Millisecond)
-		long := fetchOptions{wait: time.Minute}
+		long := fetchOptions{wait: longWait}
 		n.same("to a remote record", n.timed(long, from{topic: "a"}), "a-0 hw=5 [1..1] after 200ms")
 		n.same("to a local record", n.timed(long, from{topic: "a", offset: 2}), "a-0 hw=5 [4..4] after 0s")
 	})
@@ -250,7 +250,7 @@ func TestAHangingBucketDoesNotDelayLocalPartitions(t *testing.T) {
 		n.same("without", n.timed(o, from{topic: "a"}, from{topic: "local", offset: 1}), "a-0 hw=2; local-0 hw=1 after 50ms")
 		n.same("remote only", n.timed(o, from{topic: "a"}), "a-0 hw=2 after 500ms")
 		time.AfterFunc(time.Second, func() { n.write("local", 0, 2) })
-		n.same("an append", n.timed(fetchOptions{wait: time.Minute}, from{topic: "a"}, from{topic: "local", offset: 1}), "a-0 hw=2; local-0 hw=2 [1..1] after 1s")
+		n.same("an append", n.timed(fetchOptions{wait: longWait}, from{topic: "a"}, from{topic: "local", offset: 1}), "a-0 hw=2; local-0 hw=2 [1..1] after 1s")
 	})
 }
 
@@ -267,7 +267,7 @@ func TestAFailingBucketOrCatalogGivesARetriableErrorAfterTheWait(t *testing.T) {
 		n.same("bucket", n.timed(fetchOptions{}, from{topic: "a"}), "a-0 KAFKA_STORAGE_ERROR after 500ms")
 		n.same("beside records", n.timed(fetchOptions{}, from{topic: "a"}, from{topic: "local"}), "a-0 hw=2; local-0 hw=1 [0..0] after 0s")
 		time.AfterFunc(time.Second, func() { n.slow(0) })
-		n.same("recovery", n.fetch(fetchOptions{wait: time.Minute}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
+		n.same("recovery", n.fetch(fetchOptions{wait: longWait}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
 	})
 }
 
@@ -281,9 +281,9 @@ func TestAMissingObjectIsOutOfRangeOnlyBelowTheLogStart(t *testing.T) {
 		o := fetchOptions{wait: 5 * time.Second}
 		time.AfterFunc(50*time.Millisecond, func() { n.check(n.replicaOf(0).RaiseLogStart(0, 1)) })
 		n.same("deleted by retention", n.timed(o, from{topic: "a"}), "a-0 OFFSET_OUT_OF_RANGE after 100ms")
-		n.same("errors logged", fmt.Sprint(strings.Count(n.logs.String(), "level=ERROR")), "0")
+		n.same("errors logged", fmt.Sprint(strings.Count(n.settledLog(), "level=ERROR")), "0")
 		n.same("lost", n.timed(o, from{topic: "a", offset: 1}), "a-0 CORRUPT_MESSAGE after 5s")
-		n.same("errors logged", fmt.Sprint(strings.Count(n.logs.String(), "level=ERROR")), "1")
+		n.same("errors logged", fmt.Sprint(strings.Count(n.settledLog(), "level=ERROR")), "1")
 	})
 }
 
@@ -361,7 +361,7 @@ func TestTheFetchQuotaDelaysOnlyRemoteReads(t *testing.T) {
 		n.tier(0, 1)
 		began := time.Now()
 		for range 20 {
-			n.same("remote", n.fetch(fetchOptions{wait: time.Minute, epoch: -1}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
+			n.same("remote", n.fetch(fetchOptions{wait: longWait, epoch: -1}, from{topic: "a"}).show(), "a-0 hw=2 [0..0]")
 			n.same("local", n.timed(fetchOptions{}, from{topic: "a", offset: 1}), "a-0 hw=2 [1..1] after 0s")
 		}
 		if took := time.Since(began); took < 17*time.Second || took > 20*time.Second {

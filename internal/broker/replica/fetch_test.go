@@ -133,7 +133,7 @@ func TestFetchWaitsWithoutAGoroutine(t *testing.T) {
 		before := runtime.NumGoroutine()
 		var parked []*fetched
 		for range 100 {
-			f := newFetch(fetchOptions{epoch: -1, wait: time.Minute}, from{"a", 0, 0}, from{"a", 1, 0}, from{"a", 2, 0})
+			f := newFetch(fetchOptions{epoch: -1, wait: longWait}, from{"a", 0, 0}, from{"a", 1, 0}, from{"a", 2, 0})
 			n.m.Fetch(&f.Fetch)
 			parked = append(parked, f)
 		}
@@ -177,7 +177,7 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 		n.start()
 		defer n.close()
 		n.produce(1, put{"a", 0, batch(1, nil)})
-		f := newFetch(fetchOptions{epoch: -1, wait: time.Minute, minBytes: int32(4 * one)}, from{"a", 0, 0}, from{"a", 1, 0})
+		f := newFetch(fetchOptions{epoch: -1, wait: longWait, minBytes: int32(4 * one)}, from{"a", 0, 0}, from{"a", 1, 0})
 		n.m.Fetch(&f.Fetch)
 		for i := range 3 {
 			synctest.Wait()
@@ -311,7 +311,7 @@ func TestSessionDialogue(t *testing.T) {
 		}
 		id = first
 		ask("FETCH_SESSION_ID_NOT_FOUND", false, fetchOptions{})
-		if s := n.m.Stats().Sessions; s.Sessions != 0 {
+		if s := n.settledStats().Sessions; s.Sessions != 0 {
 			t.Fatalf("%+v", s)
 		}
 	})

@@ -3,7 +3,6 @@ package replica
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"barnabas/internal/broker/replica/fetcher"
 	"barnabas/internal/protocol/kafka"
@@ -36,7 +35,7 @@ func TestEachRiseOfTheHighWatermarkWakesAParkedConsumer(t *testing.T) {
 					c.start(2)
 				}
 				for offset := range kafka.Offset(3) {
-					f := newFetch(fetchOptions{wait: time.Minute, minBytes: minBytes, epoch: -1}, from{topic: "a", offset: int64(offset)})
+					f := newFetch(fetchOptions{wait: longWait, minBytes: minBytes, epoch: -1}, from{topic: "a", offset: int64(offset)})
 					c.member(2).m.Fetch(&f.Fetch)
 					learn(nil, offset+1)
 					select {

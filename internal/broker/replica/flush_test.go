@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -83,7 +83,7 @@ func TestGroupCommit(t *testing.T) {
 		// acks=0 waits for nothing, but is not visible before it is synced.
 		n.produce(AcksNone, put{"a", 0, batch(1, nil)}).must(t, 2)
 		n.expect("a-0 hw=2", fetchOptions{epoch: -1}, from{"a", 0, 2})
-		n.expect("a-0 hw=3 [2..2]", fetchOptions{epoch: -1, wait: time.Minute}, from{"a", 0, 2})
+		n.expect("a-0 hw=3 [2..2]", fetchOptions{epoch: -1, wait: longWait}, from{"a", 0, 2})
 
 		// 256 producers share the syncs, one of which is under way at a time.
 		disk.syncs.Store(0)
@@ -241,7 +241,7 @@ func TestTheLastDirectoryEndsTheNode(t *testing.T) {
 		if len(n.failed) != 1 {
 			t.Fatalf("told %d times", len(n.failed))
 		}
-		if s := n.m.Stats(); s.Offline != 1 || s.Leaders != 1 {
+		if s := n.settledStats(); s.Offline != 1 || s.Leaders != 1 {
 			t.Fatalf("%+v", s)
 		}
 		// A partition that is not new might lie in the directory that is gone; a
@@ -330,7 +330,7 @@ func cutThePower(t *testing.T, seed uint64) {
 	// A count, unlike a time, gives a slow machine as many records to check as a fast one.
 	// The pause moves the cut to any point of the next sync.
 	goal := rnd.Int64N(80)
-	eventually(t, func() bool { return acknowledged.Load() >= goal })
+	testwait.Until(t, "the acknowledgements", func() bool { return acknowledged.Load() >= goal })
 	time.Sleep(time.Duration(rnd.IntN(2_000)) * time.Microsecond)
 	mu.Lock()
 	kept := [2]map[int64]string{maps.Clone(acked[0]), maps.Clone(acked[1])}
@@ -348,7 +348,7 @@ func cutThePower(t *testing.T, seed uint64) {
 	for i, want := range kept {
 		part := again.m.Partition("a", int32(i))
 		// What recovery found is synced before it counts.
-		eventually(t, func() bool { return part.highWatermark() == part.role.Load().log.Snapshot().LogEnd() })
+		testwait.Until(t, "the high watermark to reach the end of the log", func() bool { return part.highWatermark() == part.role.Load().log.Snapshot().LogEnd() })
 		got := again.values("a", int32(i))
 		if kafka.Offset(len(got)) < visible[i] {
 			t.Errorf("partition %d: consumers saw %d records, %d are left", i, visible[i], len(got))
@@ -371,17 +371,6 @@ func oneRecord(t *testing.T, value string) []byte {
 		t.Error(err)
 	}
 	return raw
-}
-
-// eventually waits for a condition.
-func eventually(t *testing.T, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !condition(); {
-		if time.Now().After(deadline) {
-			t.Fatal("still not so after 30 s")
-		}
-		runtime.Gosched()
-	}
 }
 
 // values reads all values of a partition.

@@ -19,7 +19,7 @@ import (
 	"barnabas/internal/storage/logdir"
 )
 
-var roleSeeds = flag.Int("role-seeds", 40, "number of histories for TestRoleChangesAndCrashes")
+var roleSeeds = flag.Int("seeds", 40, "number of histories for TestRoleChangesAndCrashes")
 
 // roleModel takes three replicas of one partition through a random history of leading,
 // following, truncating and crashing. Metadata and fetch responses arrive late or not at

@@ -12,11 +12,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/clock"
+	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/purgatory"
@@ -35,7 +38,7 @@ type node struct {
 	dirIDs map[string]kafka.UUID
 	config *config.Broker
 	img    *image.Image
-	logs   *lockedBuffer
+	logs   *testwait.Log
 	wheel  *wheel.Wheel
 	stop   chan struct{}
 	wheels sync.WaitGroup
@@ -77,22 +80,9 @@ func allCodes(e Enlistment, code kafka.ErrorCode) []kafka.ErrorCode {
 	return codes
 }
 
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
+// longWait is the wait of a fetch that something must wake. It exceeds the limit of the test's own wait,
+// so a fetch that is not woken fails the test instead of returning its records late.
+const longWait = 2 * testwait.Limit
 
 const self kafka.BrokerID = 1
 
@@ -105,11 +95,11 @@ func topicID(name string) kafka.UUID {
 // newNode makes a node on the given disks, by directory name.
 func newNode(t testing.TB, disks map[string]vfs.FS, overrides ...string) *node {
 	t.Helper()
-	c, _, err := config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: append([]string{"log.dirs=/data"}, overrides...)})
+	c, _, err := config.Load(config.Options{Environ: []string{"HOME=/home"}, Overrides: slices.Concat(testrun.NodeSettings(), []string{"log.dirs=/data"}, overrides)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{t: t, disks: disks, config: c, img: image.Empty(), dirIDs: map[string]kafka.UUID{}, logs: &lockedBuffer{}}
+	n := &node{t: t, disks: disks, config: c, img: image.Empty(), dirIDs: map[string]kafka.UUID{}, logs: &testwait.Log{}}
 	return n
 }
 
@@ -176,12 +166,21 @@ func (n *node) start() *node {
 		n.t.Fatal(err)
 	}
 	n.m.Apply(image.Diff(image.Empty(), n.img))
-	select {
-	case <-n.m.Recovered():
-	case <-time.After(30 * time.Second):
-		n.t.Fatal("not recovered after 30 s")
-	}
+	testwait.Receive(n.t, "the recovery", n.m.Recovered())
 	return n
+}
+
+// settledStats returns the counters once the node is idle, because it updates some after its response.
+// It only works in a bubble.
+func (n *node) settledStats() Stats {
+	synctest.Wait()
+	return n.m.Stats()
+}
+
+// settledLog is like settledStats for the node's log.
+func (n *node) settledLog() string {
+	synctest.Wait()
+	return n.logs.String()
 }
 
 func (n *node) close() {
@@ -340,11 +339,7 @@ func (n *node) produce(acks int16, puts ...put) *produced {
 
 func (p *produced) wait(t testing.TB) {
 	t.Helper()
-	select {
-	case <-p.done:
-	case <-time.After(60 * time.Second):
-		t.Fatal("a produce request was not answered")
-	}
+	testwait.Receive(t, "the response to a produce request", p.done)
 }
 
 func (p *produced) code(i int) kafka.ErrorCode { return kafka.ErrorCode(p.Appends[i].Out.ErrorCode) }
@@ -455,11 +450,7 @@ func (n *node) fetch(o fetchOptions, parts ...from) *fetched {
 
 func (f *fetched) wait(t testing.TB) {
 	t.Helper()
-	select {
-	case <-f.done:
-	case <-time.After(60 * time.Second):
-		t.Fatal("a fetch request was not answered")
-	}
+	testwait.Receive(t, "the response to a fetch request", f.done)
 }
 
 // show is an answer as text: error, high watermark, and the records' offsets.

@@ -19,7 +19,7 @@ import (
 var everySecond = append([]string{
 	"log.flush.offset.checkpoint.interval.ms=1000", "log.flush.start.offset.checkpoint.interval.ms=1000",
 	"replica.high.watermark.checkpoint.interval.ms=1000", "producer.id.expiration.check.interval.ms=1000",
-	"log.cleaner.backoff.ms=1000", "barnabas.scrub.enable=false",
+	"log.cleaner.backoff.ms=1000",
 }, soon...)
 
 // runJobs lets each job run ten times, and returns the visits by job and the renames of files.
@@ -116,13 +116,13 @@ func TestIdleLogKeepsItsDirtyRatioAndFollowsItsConfiguration(t *testing.T) {
 		n.compacted("c", "min.cleanable.dirty.ratio=1")
 		n.puts("c", "v", 7)
 		n.runJobs()
-		if visits, _ := n.runJobs(); slices.Max(visits) > 0 || n.m.Stats().Cleaner.MaxDirtyRatio != 1 {
-			t.Errorf("visits by job %v, %+v", visits, n.m.Stats().Cleaner)
+		if visits, _ := n.runJobs(); slices.Max(visits) > 0 || n.settledStats().Cleaner.MaxDirtyRatio != 1 {
+			t.Errorf("visits by job %v, %+v", visits, n.settledStats().Cleaner)
 		}
 		n.configureTopic("c", "min.cleanable.dirty.ratio", "0.5")
 		n.runJobs()
-		if !n.cleaned("c") || n.m.Stats().Cleaner.MaxDirtyRatio != 0 {
-			t.Errorf("with a lower ratio: %+v", n.m.Stats().Cleaner)
+		if !n.cleaned("c") || n.settledStats().Cleaner.MaxDirtyRatio != 0 {
+			t.Errorf("with a lower ratio: %+v", n.settledStats().Cleaner)
 		}
 	})
 }

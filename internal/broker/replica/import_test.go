@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -71,7 +72,7 @@ func TestImportAppendsOnlyAtTheEndOfAHeldLog(t *testing.T) {
 	other := newProduce(AcksAll, time.Hour, put{topic: "a", records: importedAt(10, 10, 1)})
 	n.m.Import(&other.Produce)
 	expect(t, "for another topic of that name", other.outcome(t), "UNKNOWN_TOPIC_ID -1")
-	expect(t, "records that were counted", n.m.Stats().MessagesIn, 1)
+	testwait.Equal(t, "records that were counted", 1, func() int64 { return n.m.Stats().MessagesIn })
 
 	n.replay(releaseRecord())
 	expect(t, "after the release", startImport(n.m, importedAt(10, 10, 1)).outcome(t), "POLICY_VIOLATION -1")
@@ -183,7 +184,7 @@ func TestUploadsWaitForTheRelease(t *testing.T) {
 // The gaps need several segments, one of them only for a filler, and the log ends with one.
 func TestLogsWithHugeGapsAreReplicatedRecoveredAndSearched(t *testing.T) {
 	const first, second, end = 5 << 30, 10 << 30, 13 << 30
-	inCluster(t, 3, []string{"barnabas.scrub.interval.ms=10000"}, func(c *cluster) {
+	inCluster(t, 3, []string{"barnabas.scrub.enable=true", "barnabas.scrub.interval.ms=10000"}, func(c *cluster) {
 		c.start(1)
 		c.start(2)
 		c.create("a", 1, heldTopic, "retention.ms=-1")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -38,7 +39,7 @@ func TestReassignmentAddsAndRemovesFollowers(t *testing.T) {
 		r.AddingReplicas = []kafka.BrokerID{4}
 		r.RemovingReplicas = []kafka.BrokerID{3}
 		n.replay(r)
-		s := n.m.Stats()
+		s := n.settledStats()
 		expect(t, "reassigning, under-replicated", [2]int{s.Reassigning, s.UnderReplicated}, [2]int{1, 0})
 		three := n.puller(3)
 		three.pull(a0(0))
@@ -60,7 +61,7 @@ func TestReassignmentAddsAndRemovesFollowers(t *testing.T) {
 		n.appendAll(0, 1)
 		n.puller(2).pull(a0(1))
 		expect(t, "the added replica", n.puller(4).pull(a0(1)), "a-0 hw=1")
-		expect(t, "reassigning", n.m.Stats().Reassigning, 0)
+		expect(t, "reassigning", n.settledStats().Reassigning, 0)
 	})
 }
 
@@ -83,7 +84,7 @@ func TestProposalIsRetriedAndCountsMeanwhile(t *testing.T) {
 		setAnswer(kafka.ErrIneligibleReplica, nil)
 		p.wait(t)
 		p.must(t, 0)
-		expect(t, "failed updates", n.m.Stats().ISRUpdatesFailed, 4)
+		expect(t, "failed updates", n.settledStats().ISRUpdatesFailed, 4)
 	})
 }
 
@@ -147,7 +148,7 @@ func TestFollowersMissNoWakeUp(t *testing.T) {
 	go func() { all.Wait(); close(done) }()
 	select {
 	case <-done:
-	case <-time.After(time.Minute):
+	case <-time.After(testwait.Limit):
 		t.Fatal("producers and followers wait for each other")
 	}
 	expect(t, "high watermark", n.listOffset("a", kafka.TimestampLatest), "NONE 300 epoch 0")

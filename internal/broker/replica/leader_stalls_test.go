@@ -145,15 +145,15 @@ func TestSilentFollowerCostsOneWaitForAllPartitions(t *testing.T) {
 		expectWithin(t, "the first write", n.timeWrite(0), progress.Patience, progress.Patience+2*progress.Period)
 		expectWithin(t, "a write to another partition", n.timeWrite(1), 0, 10*time.Millisecond)
 		expect(t, "proposals, none for the idle partition", n.proposals(), "0:[1 2]; 1:[1 2]")
-		s := n.m.Stats()
+		s := n.settledStats()
 		expect(t, "shrinks, and those for stalls", [2]int64{s.ISRShrinks, s.ISRStallShrinks}, [2]int64{2, 2})
-		expect(t, "warnings", strings.Count(n.logs.String(), `follower=3 cause="`+string(isr.Silent)), 1)
+		expect(t, "warnings", strings.Count(n.settledLog(), `follower=3 cause="`+string(isr.Silent)), 1)
 
 		three.set(behavior{})
 		time.Sleep(isr.Probation - time.Second)
-		expect(t, "returns during the probation", n.m.Stats().ISRExpands, 0)
+		expect(t, "returns during the probation", n.settledStats().ISRExpands, 0)
 		time.Sleep(2 * time.Second)
-		expect(t, "returns to idle partitions", n.m.Stats().ISRExpands, 2)
+		expect(t, "returns to idle partitions", n.settledStats().ISRExpands, 2)
 		n.m.env.stalls.mu.Lock()
 		defer n.m.env.stalls.mu.Unlock()
 		expect(t, "the check runs on an idle broker", n.m.env.stalls.running, false)
@@ -214,7 +214,7 @@ func TestSuspectReturnsAtOnce(t *testing.T) {
 				n.timeWrite(0)
 				three.set(change(n))
 				time.Sleep(progress.Period)
-				expect(t, "expansions", n.m.Stats().ISRExpands, 1)
+				expect(t, "expansions", n.settledStats().ISRExpands, 1)
 			})
 		})
 	}
@@ -243,7 +243,7 @@ func TestFollowerThatOmitsAPartitionLeavesOnlyThatISR(t *testing.T) {
 		expectWithin(t, "the write", n.timeWrite(0), isr.PartitionPatience, isr.PartitionPatience+2*progress.Period)
 		n.timeWrite(1)
 		expect(t, "proposals", n.proposals(), "0:[1 2]")
-		expect(t, "logged", strings.Contains(n.logs.String(), string(isr.OmitsPartition)), true)
+		expect(t, "logged", strings.Contains(n.settledLog(), string(isr.OmitsPartition)), true)
 	})
 }
 

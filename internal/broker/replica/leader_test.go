@@ -173,15 +173,15 @@ func TestFollowersCommitWhatIsAppended(t *testing.T) {
 		three.options.version = 12
 		three.options.committed = true
 		expect(t, "first fetch", two.pull(a0(0)), "a-0 hw=0")
-		parked := two.send(time.Minute)
-		consumer := newFetch(fetchOptions{wait: time.Minute}, a0(0))
+		parked := two.send(longWait)
+		consumer := newFetch(fetchOptions{wait: longWait}, a0(0))
 		n.m.Fetch(&consumer.Fetch)
 
 		p := n.appendAll(0, 3)
 		expect(t, "the append wakes the follower", isDone(parked.done), true)
 		expect(t, "follower 2", two.receive(parked), "a-0 hw=0 [0..2]")
 		expect(t, "follower 3", three.pull(a0(0)), "a-0 hw=0 [0..2]")
-		parked = two.send(time.Minute, a0(3))
+		parked = two.send(longWait, a0(3))
 		expect(t, "acknowledged or consumed early", isDone(p.done) || isDone(consumer.done), false)
 
 		expect(t, "follower 3", three.pull(a0(3)), "a-0 hw=3")
@@ -193,7 +193,7 @@ func TestFollowersCommitWhatIsAppended(t *testing.T) {
 		expect(t, "follower 2", two.receive(parked), "a-0 hw=3")
 		expect(t, "wait for the high watermark alone", time.Since(start), highWatermarkLinger)
 		expect(t, "idle", two.receive(two.send(time.Second)), "")
-		s := n.m.Stats()
+		s := n.settledStats()
 		expect(t, "replication bytes", s.ReplicationBytesOut, 2*s.BytesOut)
 		expect(t, "expired follower fetches", s.FollowerFetchExpired, 1)
 	})
@@ -249,7 +249,7 @@ func TestRefusedFollowerFetchesChangeNothing(t *testing.T) {
 				}
 				expect(t, "acknowledged", isDone(p.done), false)
 				if c.logged != "" {
-					expect(t, "log lines", strings.Count(n.logs.String(), c.logged), 1)
+					expect(t, "log lines", strings.Count(n.settledLog(), c.logged), 1)
 				}
 				expect(t, "a correct fetch", n.puller(2).pull(a0(5)), "a-0 hw=5")
 			})
@@ -265,7 +265,7 @@ func TestRefusalsLoggedAreBounded(t *testing.T) {
 		}
 		time.Sleep(refusalLogInterval)
 		n.puller(9).pull(a0(0))
-		expect(t, "log lines", strings.Count(n.logs.String(), notAssigned), maxRefusalsLogged+1)
+		expect(t, "log lines", strings.Count(n.settledLog(), notAssigned), maxRefusalsLogged+1)
 	})
 }
 
@@ -299,7 +299,7 @@ func TestLaggingFollowerLeavesAndRejoinsTheISR(t *testing.T) {
 		synctest.Wait()
 		expect(t, "one request for both", n.proposals(), "0:[1 2] 1:[1 2]")
 		n.changeISR(0, 1, 2)
-		expect(t, "under-replicated", n.m.Stats().UnderReplicated, 1)
+		expect(t, "under-replicated", n.settledStats().UnderReplicated, 1)
 
 		// A fenced follower catches up, and rejoins without naming the partition again.
 		n.registerFollower(3, 103, true)
@@ -309,7 +309,7 @@ func TestLaggingFollowerLeavesAndRejoinsTheISR(t *testing.T) {
 		n.registerFollower(3, 103, false)
 		three.pull()
 		expect(t, "unfenced", n.proposals(), "0:[1 2] 1:[1 2]; 0:[1 2 3]")
-		s := n.m.Stats()
+		s := n.settledStats()
 		expect(t, "shrinks and expands", [2]int64{s.ISRShrinks, s.ISRExpands}, [2]int64{2, 1})
 	})
 }
@@ -396,13 +396,13 @@ func TestNewLeadershipEndsParkedFollowerFetches(t *testing.T) {
 		n := leading(t, 1)
 		two := n.puller(2)
 		two.pull(a0(0))
-		parked := two.send(time.Minute)
+		parked := two.send(longWait)
 		time.Sleep(5 * time.Second)
 		n.createReplicated("b", 1)
 		expect(t, "answered", isDone(parked.done), true)
 		two.receive(parked)
 		start := time.Now()
-		two.receive(two.send(time.Minute))
+		two.receive(two.send(longWait))
 		expect(t, "wait before it names the partition", time.Since(start), hurriedWait)
 		two.pull(from{topic: "b", partition: 0, offset: 0})
 		start = time.Now()
@@ -418,7 +418,7 @@ func TestFollowerAheadInTheMetadataWaitsForTheLeader(t *testing.T) {
 		time.Sleep(2 * hurryFor)
 		two := n.puller(2)
 		two.options.leaderEpoch = 1
-		parked := two.send(time.Minute, a0(0))
+		parked := two.send(longWait, a0(0))
 		n.lead("a", 0, self)
 		expect(t, "response", two.receive(parked), "a-0 hw=0 [0..0]")
 	})
@@ -449,7 +449,7 @@ func TestDeleteRecordsWaitsForLiveFollowers(t *testing.T) {
 			n.m.DeleteRecords(list, func() { close(done) })
 			return func() string { <-done; return fmt.Sprint(list[0].Code, list[0].LogStart) }, done
 		}
-		parked := two.send(time.Minute)
+		parked := two.send(longWait)
 		result, done := remove(4)
 		expect(t, "the follower is woken", isDone(parked.done), true)
 		two.receive(parked)
@@ -475,7 +475,7 @@ func TestDeleteRecordsWaitsForLiveFollowers(t *testing.T) {
 		synctest.Wait()
 		n.lead("a", 0, 2)
 		expect(t, "another leader", result(), "NOT_LEADER_OR_FOLLOWER -1")
-		expect(t, "waiting", n.m.Stats().DeletionsWaiting, 0)
+		expect(t, "waiting", n.settledStats().DeletionsWaiting, 0)
 	})
 }
 
@@ -492,7 +492,7 @@ func TestLeaderThrottleDelaysOnlyFollowersOutOfSync(t *testing.T) {
 			start := time.Now()
 			p.options.partitionBytes = int32(size)
 			for offset := int64(0); offset < 100; {
-				if strings.Contains(p.receive(p.send(time.Minute, a0(offset))), "[") {
+				if strings.Contains(p.receive(p.send(longWait, a0(offset))), "[") {
 					offset += 10
 				}
 			}
@@ -500,7 +500,7 @@ func TestLeaderThrottleDelaysOnlyFollowersOutOfSync(t *testing.T) {
 		}
 		expect(t, "out of sync", copyAll(n.puller(3)), 8*time.Second)
 		expect(t, "in sync", copyAll(n.puller(2)), 0)
-		expect(t, "counted", n.m.Stats().ThrottledBytesOut, int64(20*size))
+		expect(t, "counted", n.settledStats().ThrottledBytesOut, int64(20*size))
 	})
 }
 
@@ -517,7 +517,7 @@ func TestRackAwareLeaderRedirectsConsumers(t *testing.T) {
 				rack, listener string
 				want           int32
 			}{{"rack-2", "CLIENT", redirected}, {"rack-2", "OTHER", -1}, {"rack-1", "CLIENT", -1}, {"rack-3", "CLIENT", -1}, {"", "CLIENT", -1}} {
-				f := newFetch(fetchOptions{wait: time.Minute}, a0(0))
+				f := newFetch(fetchOptions{wait: longWait}, a0(0))
 				f.Request.Rack = c.rack
 				f.Listener = c.listener
 				n.m.Fetch(&f.Fetch)
@@ -535,7 +535,7 @@ func TestRackAwareLeaderReportsTheHighWatermarkAtOnce(t *testing.T) {
 		n.appendAll(0, 2)
 		two := n.puller(2)
 		two.pull(a0(0))
-		parked := two.send(time.Minute, a0(2))
+		parked := two.send(longWait, a0(2))
 		n.puller(3).pull(a0(2))
 		expect(t, "answered", isDone(parked.done), true)
 		expect(t, "response", two.receive(parked), "a-0 hw=2")
@@ -592,6 +592,6 @@ func TestFollowersGetNoPartOfALargeBatch(t *testing.T) {
 		// Fewer bytes must not make a fetch wait that the cut batch satisfies.
 		two.options.partitionBytes = int32(2*one - 1)
 		two.options.minBytes = int32(2*one - 1)
-		expect(t, "with a minimum", isDone(two.send(time.Minute, a0(24)).done), true)
+		expect(t, "with a minimum", isDone(two.send(longWait, a0(24)).done), true)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -152,7 +153,7 @@ func TestCoordinatorWaitsForItsLogToOpen(t *testing.T) {
 	close(held.hold)
 	select {
 	case <-opened:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testwait.Limit):
 		t.Fatal("nobody said that the log is open")
 	}
 	if st, code := l.State(); code != kafka.ErrNone || st.End != 2 {

@@ -87,7 +87,7 @@ func (n *node) moveTo(path string) {
 // finishMove confirms assignments until the move is over.
 func (n *node) finishMove() {
 	n.t.Helper()
-	n.eventually("the move ends", func() bool {
+	n.await("the move ends", func() bool {
 		n.confirmDirectories()
 		return len(n.m.moves.All()) == 0
 	})
@@ -249,7 +249,7 @@ func TestMovesUnderLoad(t *testing.T) {
 		if code := n.m.AlterReplicaLogDir(partitionA, path); code != kafka.ErrNone {
 			t.Errorf("move %d: %v", i, code)
 		}
-		n.eventually("moved", func() bool { return n.layout() == path+"/a-0" })
+		n.await("moved", func() bool { return n.layout() == path+"/a-0" })
 	}
 	close(stop)
 	clients.Wait()
@@ -388,7 +388,7 @@ func TestMovePausesCompaction(t *testing.T) {
 		defer n.close()
 		n.confirmDirectories()
 		n.puts("a", "xxxxxxxxxxxxxxxxxxxxxxxx", 10)
-		n.eventually("compacted", func() bool { return n.cleaned("a") })
+		n.await("compacted", func() bool { return n.cleaned("a") })
 		n.moveTo("/data2")
 		before, _ := n.m.Cleaning("a", 0)
 		n.puts("a", "yyyyyyyyyyyyyyyyyyyyyyyy", 10)
@@ -397,7 +397,7 @@ func TestMovePausesCompaction(t *testing.T) {
 			t.Fatalf("compacted up to %d during the move", s.FirstDirty)
 		}
 		n.finishMove()
-		n.eventually("compacted in the new directory", func() bool { return n.cleaned("a") })
+		n.await("compacted in the new directory", func() bool { return n.cleaned("a") })
 	})
 }
 

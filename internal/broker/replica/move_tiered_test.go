@@ -35,7 +35,7 @@ func tieredMoveNode(t *testing.T, disk vfs.FS, store *checkpointStore) *node {
 func (n *node) expectMovedLog(localStart kafka.Offset) {
 	n.t.Helper()
 	want := fmt.Sprintf("1/%d/12 [{0 1} {1 2} {2 4} {3 6} {4 8} {5 10}", localStart)
-	if got := showTiered(n.snapshot()); !strings.HasPrefix(got, want) || strings.Contains(n.logs.String(), "level=ERROR") {
+	if got := showTiered(n.snapshot()); !strings.HasPrefix(got, want) || strings.Contains(n.settledLog(), "level=ERROR") {
 		n.t.Fatalf("%s is %s, want %s\n%s", n.layout(), got, want, n.logs)
 	}
 	n.equal("producers", fmt.Sprint(len(n.m.DescribeProducers("a", 0).ActiveProducers)), "6")

@@ -141,7 +141,7 @@ func TestDamagedEpochOfABatchIsRepairedFromAnotherReplica(t *testing.T) {
 
 // The other replica at first denies that it has the records, so the gap is accepted after the start.
 func TestScrubFillsAGapForWhichAnotherReplicaHasTheRecords(t *testing.T) {
-	inCluster(t, 2, []string{"barnabas.scrub.interval.ms=1000"}, func(c *cluster) {
+	inCluster(t, 2, []string{"barnabas.scrub.enable=true", "barnabas.scrub.interval.ms=1000"}, func(c *cluster) {
 		c.start(1)
 		c.start(2)
 		c.create("a", 1, "internal.segment.bytes=200")

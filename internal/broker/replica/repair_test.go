@@ -41,7 +41,7 @@ func TestReplacedCompactedLogIsDirtyAndMovesAgain(t *testing.T) {
 		first := keyValues("old", "deleted")
 		n.produce(AcksAll, put{topic: "a", partition: 0, records: first}).must(t, 0)
 		n.puts("a", "xxxxxxxxxxxxxxxxxxxxxxxx", 10)
-		n.eventually("compacted", func() bool { return n.cleaned("a") })
+		n.await("compacted", func() bool { return n.cleaned("a") })
 
 		p := n.m.Partition("a", 0)
 		role := p.role.Load()

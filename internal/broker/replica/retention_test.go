@@ -104,7 +104,7 @@ func TestSegmentsGoByTheirAge(t *testing.T) {
 		n.close()
 		n.same("epochs", n.text("/data/a-0/leader-epoch-checkpoint"), "0\n1\n0 4\n")
 		n.same("log starts", n.text("/data/log-start-offset-checkpoint"), "0\n0\n")
-		if log := n.logs.String(); !strings.Contains(log, `msg="deleted old segments" partition=a-0 segments=2`) || !strings.Contains(log, `because="older than retention.ms of 60000"`) {
+		if log := n.settledLog(); !strings.Contains(log, `msg="deleted old segments" partition=a-0 segments=2`) || !strings.Contains(log, `because="older than retention.ms of 60000"`) {
 			t.Error(log)
 		}
 		again := n.again(soon...).start()

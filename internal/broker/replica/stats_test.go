@@ -23,7 +23,7 @@ func TestStatsCountRecordsAndBytes(t *testing.T) {
 		n.produce(AcksAll, put{"a", 0, one}, put{"a", 1, two}, put{"nowhere", 0, batch(7, nil)})
 		n.fetch(fetchOptions{epoch: -1}, from{"a", 0, 0}).answer.Release()
 		n.fetch(fetchOptions{epoch: -1}, from{"a", 0, 3}).answer.Release()
-		s := n.m.Stats()
+		s := n.settledStats()
 		if s.MessagesIn != 5 || s.BytesIn != size || s.BytesOut != int64(len(one)) {
 			t.Errorf("%d messages in, %d bytes in, %d out; want 5, %d, %d", s.MessagesIn, s.BytesIn, s.BytesOut, size, len(one))
 		}
@@ -45,7 +45,7 @@ func TestStatsCountDuplicatesOnce(t *testing.T) {
 		defer n.close()
 		n.produce(AcksAll, put{"a", 0, batch(3, &record.Producer{ID: 4})})
 		n.produce(AcksAll, put{"a", 0, batch(3, &record.Producer{ID: 4})}).must(t, 0)
-		if s := n.m.Stats(); s.MessagesIn != 3 {
+		if s := n.settledStats(); s.MessagesIn != 3 {
 			t.Errorf("%d messages in, want 3", s.MessagesIn)
 		}
 	})
@@ -60,8 +60,7 @@ func TestStatsCountWhoWaits(t *testing.T) {
 		defer n.close()
 		waits := func(produces, fetches, produceExpired, fetchExpired int64) {
 			t.Helper()
-			synctest.Wait()
-			s := n.m.Stats()
+			s := n.settledStats()
 			if s.ProducesWaiting != produces || s.FetchesWaiting != fetches || s.ProduceExpired != produceExpired || s.FetchExpired != fetchExpired {
 				t.Errorf("waiting %d and %d, expired %d and %d; want %d, %d, %d, %d", s.ProducesWaiting, s.FetchesWaiting,
 					s.ProduceExpired, s.FetchExpired, produces, fetches, produceExpired, fetchExpired)
@@ -78,7 +77,7 @@ func TestStatsCountWhoWaits(t *testing.T) {
 		late.wait(t)
 		short.wait(t)
 		waits(1, 1, 1, 1)
-		if s := n.m.Stats(); s.UnderReplicated != 0 || s.AtMinISR != 0 {
+		if s := n.settledStats(); s.UnderReplicated != 0 || s.AtMinISR != 0 {
 			t.Errorf("%+v", s)
 		}
 		r := metarec.NewPartitionChangeRecord()
@@ -89,7 +88,7 @@ func TestStatsCountWhoWaits(t *testing.T) {
 		long.wait(t)
 		long.answer.Release()
 		waits(0, 0, 1, 1)
-		if s := n.m.Stats(); s.UnderReplicated != 1 || s.AtMinISR != 1 {
+		if s := n.settledStats(); s.UnderReplicated != 1 || s.AtMinISR != 1 {
 			t.Errorf("one of two in sync: %+v", s)
 		}
 	})

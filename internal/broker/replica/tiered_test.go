@@ -62,11 +62,12 @@ func (n *node) expectRefused(t *testing.T) {
 		t.Errorf("the log start is served: %s", got)
 	}
 	expect(t, "produce to another topic", n.produce(AcksAll, put{topic: "b", partition: 0, records: batch(1, nil)}).code(0), kafka.ErrNone)
+	synctest.Wait()
 	if !slices.Contains(n.assigned, "a-0 2") { // the last byte of kafka.DirectoryLost
 		t.Errorf("the controller was not notified: %v", n.assigned)
 	}
-	expect(t, "ERROR lines", strings.Count(n.logs.String(), tieredLogLine), 1)
-	expect(t, "the line names the topic", strings.Contains(n.logs.String(), " topic=a"), true)
+	expect(t, "ERROR lines", strings.Count(n.settledLog(), tieredLogLine), 1)
+	expect(t, "the line names the topic", strings.Contains(n.settledLog(), " topic=a"), true)
 }
 
 func cleanlyShutDown(t *testing.T, disk vfs.FS) bool {
@@ -80,7 +81,7 @@ func cleanlyShutDown(t *testing.T, disk vfs.FS) bool {
 
 // twoTopics returns a running node whose topic a has records that retention removes after a minute.
 func twoTopics(t *testing.T, disk vfs.FS) *node {
-	n := newNode(t, map[string]vfs.FS{"/data": disk}, "log.retention.check.interval.ms=1000").withDirectories()
+	n := newNode(t, map[string]vfs.FS{"/data": disk}, quickRetention, quickFirstCheck).withDirectories()
 	n.create("a", 1, "retention.ms=60000")
 	n.create("b", 1)
 	n.start()
@@ -96,7 +97,7 @@ func TestTieredReplicaOnDiskIsLeftUntouched(t *testing.T) {
 		n.close()
 		before := filesOf(t, disk, "/data/a-0")
 
-		n = n.again("log.retention.check.interval.ms=1000")
+		n = n.again(quickRetention, quickFirstCheck)
 		n.setTopicConfig("a", "remote.storage.enable", "true")
 		n.start()
 		n.expectRefused(t)
@@ -171,7 +172,7 @@ func TestRemovedTieredReplicaIsDeleted(t *testing.T) {
 func TestInvalidRetentionSettingDeletesNothing(t *testing.T) {
 	for _, setting := range []string{"cleanup.policy=compact,archive", "retention.ms=forever", "retention.bytes=all"} {
 		synctest.Test(t, func(t *testing.T) {
-			n := newNode(t, oneDisk(), "log.retention.check.interval.ms=1000", "log.retention.ms=60000")
+			n := newNode(t, oneDisk(), quickRetention, quickFirstCheck, "log.retention.ms=60000")
 			n.create("a", 1, setting)
 			n.start()
 			defer n.close()
