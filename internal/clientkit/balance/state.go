@@ -68,7 +68,8 @@ type State struct {
 }
 
 // ReadState reads the brokers and the partitions of some topics, or with nil of all topics,
-// from any broker. It needs no controller, and does not know which partitions move.
+// from any broker. It needs no controller, and does not know which partitions move. It leaves
+// out a named topic only if the user cannot see one of that name, because callers take it for deleted.
 func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*State, error) {
 	m, err := adminconn.MetadataRequest(topics).RequestWith(ctx, broker)
 	if err != nil {
@@ -79,6 +80,9 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack)}, Live: true})
 	}
 	for _, t := range m.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && topics != nil && !meansAbsent(err) {
+			return nil, fmt.Errorf("topic %s: %w", ptr.Value(t.Topic), err)
+		}
 		for _, p := range t.Partitions {
 			s.Partitions = append(s.Partitions, Partition{TopicPartition: client.TopicPartition{Topic: ptr.Value(t.Topic), Partition: p.Partition},
 				Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas})
@@ -104,6 +108,11 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 		}
 	}
 	return s, nil
+}
+
+// meansAbsent reports whether the error of a topic in Metadata says that there is none for this user.
+func meansAbsent(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) || errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
 // ReadStateWithReassignments is ReadState with the running reassignments, which need an active
