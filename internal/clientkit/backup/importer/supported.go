@@ -56,6 +56,10 @@ func (c *connection) brokersImport(ctx context.Context) (bool, error) {
 		attempt, cancel := context.WithTimeout(ctx, probeTimeout)
 		versions, err := adminconn.APIVersionsRequest().RequestWith(attempt, c.Engine.Broker(int(b.NodeID)))
 		cancel()
+		// A response with an error lists no features. Only UNSUPPORTED_VERSION shows that the broker is an old one.
+		if err == nil && kafka.ErrorCode(versions.ErrorCode) != kafka.ErrUnsupportedVersion {
+			err = adminconn.ResponseError(versions.ErrorCode, nil)
+		}
 		if err != nil {
 			failure = fmt.Errorf("broker %d: %w", b.NodeID, err)
 			continue
