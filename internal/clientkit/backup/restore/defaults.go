@@ -2,10 +2,13 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
 )
@@ -40,6 +43,7 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		// A new cluster sets this default by itself (KIP-966).
 		automatic := key == "min.insync.replicas" && current == "1"
 		var reason string
+		var cause error
 		switch {
 		case set && current == saved.Defaults[key]:
 			continue
@@ -47,6 +51,7 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 			reason = "it is tied to the old machines"
 		case readErr != nil:
 			reason = "the target's defaults cannot be read: " + readErr.Error()
+			cause = readErr
 		case set && !automatic:
 			reason = "the target has set " + current
 		default:
@@ -60,8 +65,15 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 				return fmt.Errorf("check the default %s: %w", key, err)
 			}
 			reason = "the target refuses it: " + err.Error()
+			cause = err
 		}
-		p.warn("The cluster default %s=%s is not restored, because %s.", key, saved.Defaults[key], reason)
+		// A target that forbids a default has decided against it. One that has failed has not, so the
+		// restore is not complete, and the next run tries again.
+		report := p.warn
+		if errors.Is(cause, kerr.UnknownServerError) {
+			report = p.lose
+		}
+		report("The cluster default %s=%s is not restored, because %s.", key, saved.Defaults[key], reason)
 	}
 	p.Defaults = len(p.access.defaults)
 	return nil
