@@ -98,7 +98,7 @@ func run(c *short.Call) error {
 		return err
 	}
 	defer closeConsumer(c, consumer)
-	s := &scanner{ctx: c.Context, consumer: consumer, topic: c.Args[0]}
+	s := &scanner{ctx: c.Context, consumer: consumer, admin: admin.Admin, topic: c.Args[0]}
 	spans, err := wanted.find(c, admin, s)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"barnabas/client"
@@ -15,6 +16,8 @@ const (
 	groupWait = 100 * time.Millisecond
 	// groupTimeout bounds a commit, and leaving the group, which an interrupt does not cancel.
 	groupTimeout = 10 * time.Second
+	// unassignedTimeout is how long a member waits for a rebalance if no member has a partition of the topic.
+	unassignedTimeout = time.Minute
 )
 
 // readInGroup is read for a member of a group. The group's offsets replace the starts of the spans, and the scan
@@ -22,9 +25,11 @@ const (
 func (s *scanner) readInGroup(job scan, warn func(format string, args ...any)) error {
 	follows := job.follows()
 	assigned := false
+	var assignedAt time.Time
 	err := s.consumer.Subscribe([]string{s.topic}, client.RebalanceListener{
 		Assigned: func(_ context.Context, added []client.TopicPartition) error {
 			assigned = true
+			assignedAt = time.Now()
 			for _, p := range added {
 				if follows {
 					job.spans[p] = span{to: math.MaxInt64} // it may be new
@@ -45,6 +50,12 @@ func (s *scanner) readInGroup(job scan, warn func(format string, args ...any)) e
 		if err == nil && more && !follows {
 			done, err = s.pauseCompleted(job)
 			done = done && assigned
+			if done && len(s.consumer.Assignment()) == 0 && !s.othersHaveTopic() {
+				done = false
+				if time.Since(assignedAt) > unassignedTimeout {
+					return fmt.Errorf("the group has assigned the partitions of %s to no member", s.topic)
+				}
+			}
 		}
 		if err == nil && !done && time.Since(checked) >= checkInterval {
 			_, err = s.checkTopic(job)
@@ -52,6 +63,20 @@ func (s *scanner) readInGroup(job scan, warn func(format string, args ...any)) e
 		}
 	}
 	return err
+}
+
+// othersHaveTopic reports whether a member without partitions may end. It may if other members read the
+// topic. But a leader that fails to get the topic's metadata assigns its partitions to nobody, and then
+// rebalances. A member that ended in between would report a success without having read anything.
+func (s *scanner) othersHaveTopic() bool {
+	self := s.consumer.GroupMetadata()
+	described, err := s.admin.DescribeConsumerGroups(s.ctx, self.GroupID)
+	if err != nil {
+		return true // Nothing shows that the assignment is wrong.
+	}
+	return slices.ContainsFunc(described[self.GroupID].Members, func(m client.MemberDescription) bool {
+		return m.MemberID != self.MemberID && slices.ContainsFunc(m.Assignment, func(p client.TopicPartition) bool { return p.Topic == s.topic })
+	})
 }
 
 // pollInGroup visits the records of one poll, and then commits them (invariant 2).

@@ -17,6 +17,7 @@ const checkInterval = 3 * time.Second
 type scanner struct {
 	ctx      context.Context
 	consumer *client.Consumer
+	admin    *client.Admin
 	topic    string
 }
 
