@@ -59,6 +59,7 @@ var areas = []area{
 	{name: "clients", faults: clientsFaults},
 	{name: "grouptools", faults: groupToolsFaults},
 	{name: "shortcommands", faults: shortCommandFaults},
+	{name: "failedrequests", faults: failedRequestFaults},
 	{name: "recordcommands", trees: []string{consumeDir, produceDir, recordLineDir}, faults: recordCommandFaults},
 	{name: "shareconsumer", faults: shareConsumerFaults},
 	{name: "journal", trees: []string{journalDir, upkeepDir}, faults: journalFaults},
