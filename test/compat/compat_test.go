@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// patience bounds one round trip of one client.
-const patience = 10 * time.Minute
+// workloadLimit bounds a client's whole workload, which can take longer than testwait.Limit.
+const workloadLimit = 10 * time.Minute
 
 // client writes n records and reads them back.
 type client interface {

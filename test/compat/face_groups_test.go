@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	kafkaclient "barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 func memberReads(t *testing.T, f face, protocol string) {
@@ -19,12 +20,12 @@ func memberReads(t *testing.T, f face, protocol string) {
 		t.Fatalf("%+v", m)
 	}
 	at := f.at("a", 0)
-	f.must(c.CommitSync(f.context(), kafkaclient.Offsets{at: {Offset: 2, Metadata: "half"}}))
-	offsets, err := c.Committed(f.context(), at)
+	f.must(c.CommitSync(testwait.Context(f.t), kafkaclient.Offsets{at: {Offset: 2, Metadata: "half"}}))
+	offsets, err := c.Committed(testwait.Context(f.t), at)
 	f.must(err)
 	f.equal(offsets[at].Offset, 2)
 	f.equal(offsets[at].Metadata, "half")
-	f.must(c.Rewind(f.context()))
+	f.must(c.Rewind(testwait.Context(f.t)))
 	f.equal(f.poll(c, 1), "[2]")
 	f.must(c.Seek(at, 1))
 	f.equal(f.poll(c, 2), "[1 2]")
@@ -70,7 +71,7 @@ func patterns(t *testing.T, f face, protocol string) {
 	c := f.consumer("group.id", f.name("g"), "group.protocol", protocol, "metadata.max.age.ms", "500")
 	f.must(c.SubscribePattern(f.name("a")+".", kafkaclient.RebalanceListener{}))
 	f.equal(f.poll(c, 1), "[a1]")
-	f.must(c.CommitSync(f.context(), nil))
+	f.must(c.CommitSync(testwait.Context(f.t), nil))
 	f.topic("a2", 1)
 	f.must(f.producerOf("a2", "a2"))
 	f.equal(f.poll(c, 1), "[a2]")
@@ -87,11 +88,11 @@ func noPoll(t *testing.T, f face, protocol string) {
 	f.must(c.Subscribe([]string{f.name("a")}, h.listener()))
 	f.equal(f.poll(c, 1), "[0]")
 	f.until(func() bool {
-		d, err := f.admin().DescribeConsumerGroups(f.context(), f.name("g"))
+		d, err := f.admin().DescribeConsumerGroups(testwait.Context(f.t), f.name("g"))
 		f.must(err)
 		return len(d[f.name("g")].Members) == 0
 	}, func() {})
-	f.refused(c.CommitSync(f.context(), nil), kafkaclient.ErrCommitFailed)
+	f.refused(c.CommitSync(testwait.Context(f.t), nil), kafkaclient.ErrCommitFailed)
 	f.equal(&h, "assigned1")
 	f.equal(f.poll(c, 1), "[0]")
 	f.equal(&h, "assigned1 lost1 assigned1")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	kafkaclient "barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -133,6 +134,6 @@ func mixedGroups(t *testing.T, f face) {
 		return len(owned) == 1 && java(group) == fmt.Sprintf("[%d] ", 1-owned[0].Partition)
 	})
 	for _, m := range members {
-		f.must(m.CommitSync(f.context(), kafkaclient.Offsets{m.Assignment()[0]: kafkaclient.At(0)}))
+		f.must(m.CommitSync(testwait.Context(f.t), kafkaclient.Offsets{m.Assignment()[0]: kafkaclient.At(0)}))
 	}
 }

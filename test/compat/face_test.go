@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-
 	"strings"
 	"testing"
 	"time"
 
 	kafkaclient "barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -93,12 +93,6 @@ type face struct {
 	prefix    string
 }
 
-func (f face) context() context.Context {
-	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
-	f.t.Cleanup(cancel)
-	return ctx
-}
-
 func (f face) name(s string) string { return f.prefix + "-" + s }
 
 func (f face) at(topic string, partition int32) kafkaclient.TopicPartition {
@@ -130,7 +124,7 @@ func (f face) refused(err, target error) {
 
 func (f face) topic(name string, partitions int32) {
 	f.t.Helper()
-	f.must(f.admin().CreateTopics(f.context(), kafkaclient.NewTopic{Name: f.name(name), Partitions: partitions, ReplicationFactor: 1}))
+	f.must(f.admin().CreateTopics(testwait.Context(f.t), kafkaclient.NewTopic{Name: f.name(name), Partitions: partitions, ReplicationFactor: 1}))
 }
 
 func (f face) admin() *kafkaclient.Admin {
@@ -153,12 +147,12 @@ func (f face) producer(pairs ...string) *kafkaclient.Producer {
 func (f face) transactional(id string, pairs ...string) *kafkaclient.Producer {
 	f.t.Helper()
 	producer := f.producer(append([]string{"transactional.id", f.name(id)}, pairs...)...)
-	f.must(producer.InitTransactions(f.context()))
+	f.must(producer.InitTransactions(testwait.Context(f.t)))
 	return producer
 }
 
 func (f face) send(p *kafkaclient.Producer, topic, value string) {
-	p.Send(f.context(), kafkaclient.ProducerRecord{Topic: f.name(topic), Value: []byte(value)}, nil)
+	p.Send(testwait.Context(f.t), kafkaclient.ProducerRecord{Topic: f.name(topic), Value: []byte(value)}, nil)
 }
 
 func (f face) consumer(pairs ...string) *kafkaclient.Consumer {
@@ -172,7 +166,7 @@ func (f face) consumer(pairs ...string) *kafkaclient.Consumer {
 // poll polls until there are n values.
 func (f face) poll(consumer *kafkaclient.Consumer, n int) (values []string) {
 	f.t.Helper()
-	for ctx := f.context(); len(values) < n; {
+	for ctx := testwait.Context(f.t); len(values) < n; {
 		records, err := consumer.Poll(ctx)
 		if err != nil {
 			f.t.Fatalf("%v, so far %q", err, values)
@@ -187,7 +181,7 @@ func (f face) poll(consumer *kafkaclient.Consumer, n int) (values []string) {
 // pollOnce polls for a moment, and gives what there was.
 func (f face) pollOnce(consumer *kafkaclient.Consumer) (values []string) {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.context(), 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(f.t.Context(), 100*time.Millisecond)
 	defer cancel()
 	records, err := consumer.Poll(ctx)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
@@ -204,7 +198,7 @@ func (f face) pollOnce(consumer *kafkaclient.Consumer) (values []string) {
 func (f face) isStable(topic, want string) {
 	f.t.Helper()
 	got := f.stable(topic)
-	for ctx := f.context(); got != want; got = f.stable(topic) {
+	for ctx := testwait.Context(f.t); got != want; got = f.stable(topic) {
 		if ctx.Err() != nil {
 			f.t.Fatalf("got %q, want %q", got, want)
 		}
@@ -216,10 +210,10 @@ func (f face) stable(topic string) string {
 	consumer := f.consumer("isolation.level", "read_committed")
 	tp := f.at(topic, 0)
 	f.must(consumer.Assign(tp))
-	end, err := consumer.EndOffsets(f.context(), tp)
+	end, err := consumer.EndOffsets(testwait.Context(f.t), tp)
 	f.must(err)
 	var values []string
-	for ctx := f.context(); ; {
+	for ctx := testwait.Context(f.t); ; {
 		at, err := consumer.Position(ctx, tp)
 		f.must(err)
 		if at >= end[tp] {
@@ -232,7 +226,7 @@ func (f face) stable(topic string) string {
 
 func (f face) committed(group string) kafkaclient.Offsets {
 	f.t.Helper()
-	offsets, err := f.admin().ListConsumerGroupOffsets(f.context(), f.name(group))
+	offsets, err := f.admin().ListConsumerGroupOffsets(testwait.Context(f.t), f.name(group))
 	f.must(err)
 	return offsets
 }
@@ -247,7 +241,7 @@ func (f face) equal(got, want any) {
 // until plays turns until a condition holds.
 func (f face) until(holds func() bool, turn func()) {
 	f.t.Helper()
-	for ctx := f.context(); !holds(); turn() {
+	for ctx := testwait.Context(f.t); !holds(); turn() {
 		if ctx.Err() != nil {
 			f.t.Fatal("it never came")
 		}

@@ -3,17 +3,18 @@ package compat
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
 // franzGo is twmb/franz-go.
 type franzGo struct{ options []kgo.Opt }
 
 func (f franzGo) produce(bootstrap, topic string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), workloadLimit)
 	defer cancel()
 	cl, err := kgo.NewClient(append(f.options, kgo.SeedBrokers(bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
@@ -32,7 +33,7 @@ func (f franzGo) produce(bootstrap, topic string, n int) error {
 }
 
 func (f franzGo) consume(bootstrap, topic string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), workloadLimit)
 	defer cancel()
 	offsets := map[int32]kgo.Offset{}
 	for p := range int32(Partitions) {
@@ -56,7 +57,7 @@ func (f franzGo) consume(bootstrap, topic string, n int) error {
 }
 
 func createTopic(bootstrap, topic string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Limit)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	if err != nil {

@@ -12,11 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
-)
 
-// conditionLimit bounds each wait for something that a member does.
-const conditionLimit = 30 * time.Second
+	"barnabas/internal/base/testwait"
+)
 
 // ask is a command to a member; member/protocol.go says what the fields mean.
 type ask struct {
@@ -228,16 +226,7 @@ func (m *member) count(event string) (n int) {
 // until waits for a condition.
 func (m *member) until(what string, holds func() bool) {
 	m.t.Helper()
-	waitFor(m.t, m.name+" "+what, holds)
-}
-
-func waitFor(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(conditionLimit); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not in %v: %s", conditionLimit, what)
-		}
-	}
+	testwait.Until(m.t, m.name+" "+what, holds)
 }
 
 // does tells a command and waits for its answer.

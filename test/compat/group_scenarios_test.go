@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/testwait"
 )
 
 // groupScenarios are the stories; what a library can't do is in groupClients.
@@ -64,7 +66,7 @@ func shareAndLeave(s *groupStage) {
 		}
 	}
 	a.does(ask{Do: "leave"}, "left")
-	waitFor(s.T, "the group is empty", func() bool { return s.describe().State == "Empty" })
+	testwait.Until(s.T, "the group is empty", func() bool { return s.describe().State == "Empty" })
 	a.noErrors()
 	b.noErrors()
 }

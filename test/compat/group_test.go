@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -70,7 +71,7 @@ func groupProducer(t *testing.T, node *kit.Node) *kgo.Client {
 // tell their user of the time before.
 func wakeCoordinator(t *testing.T, cl *kgo.Client) {
 	t.Helper()
-	waitFor(t, "groups are served", func() bool {
+	testwait.Until(t, "groups are served", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_, err := kadm.NewClient(cl).FetchOffsets(ctx, "nobody")
@@ -111,22 +112,16 @@ func newGroupStage(t *testing.T, node *kit.Node, cl *kgo.Client, c groupClient, 
 	return &groupStage{T: t, node: node, cl: cl, client: c, topic: "topic-" + id, group: "group-" + id}
 }
 
-func (s *groupStage) context() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), conditionLimit)
-	s.Cleanup(cancel)
-	return ctx
-}
-
 func (s *groupStage) createTopic(name string) {
 	s.Helper()
 	admin := kadm.NewClient(s.cl)
-	if _, err := admin.CreateTopic(s.context(), groupPartitions, 1, nil, name); err != nil {
+	if _, err := admin.CreateTopic(testwait.Context(s.T), groupPartitions, 1, nil, name); err != nil {
 		s.Fatal(err)
 	}
 	// A library whose leader does not see the topic yet assigns nothing, and some look
 	// again only after minutes.
-	waitFor(s.T, "the topic is seen", func() bool {
-		topics, err := admin.ListTopics(s.context(), name)
+	testwait.Until(s.T, "the topic is seen", func() bool {
+		topics, err := admin.ListTopics(testwait.Context(s.T), name)
 		return err == nil && len(topics[name].Partitions) == groupPartitions
 	})
 }
@@ -141,7 +136,7 @@ func (s *groupStage) produce(n int64) {
 		}
 		s.produced++
 	}
-	if err := s.cl.ProduceSync(s.context(), records...).FirstErr(); err != nil {
+	if err := s.cl.ProduceSync(testwait.Context(s.T), records...).FirstErr(); err != nil {
 		s.Fatal(err)
 	}
 }
@@ -166,7 +161,7 @@ func (s *groupStage) waitOwns(members []*member, numbers ...int) int32 {
 	s.Helper()
 	var generation int32
 	what := fmt.Sprintf("members own %v of the partitions", numbers)
-	waitFor(s.T, what, func() bool {
+	testwait.Until(s.T, what, func() bool {
 		var all []int32
 		generation = -1
 		for i, m := range members {
@@ -185,7 +180,7 @@ func (s *groupStage) waitOwns(members []*member, numbers ...int) int32 {
 // committed is what the broker has as the group's offsets.
 func (s *groupStage) committed() map[int32]int64 {
 	s.Helper()
-	offsets, err := kadm.NewClient(s.cl).FetchOffsets(s.context(), s.group)
+	offsets, err := kadm.NewClient(s.cl).FetchOffsets(testwait.Context(s.T), s.group)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -200,7 +195,7 @@ func (s *groupStage) committed() map[int32]int64 {
 
 func (s *groupStage) waitCommitted(want int64) {
 	s.Helper()
-	waitFor(s.T, fmt.Sprintf("%d is committed in each partition", want), func() bool {
+	testwait.Until(s.T, fmt.Sprintf("%d is committed in each partition", want), func() bool {
 		got := s.committed()
 		return !slices.ContainsFunc(everyPartition, func(p int32) bool { return got[p] != want })
 	})
@@ -220,7 +215,7 @@ func (s *groupStage) describe() kadm.DescribedGroup {
 	if s.client.modern {
 		return s.describeConsumers()
 	}
-	described, err := kadm.NewClient(s.cl).DescribeGroups(s.context(), s.group)
+	described, err := kadm.NewClient(s.cl).DescribeGroups(testwait.Context(s.T), s.group)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -232,7 +227,7 @@ func (s *groupStage) describeConsumers() (d kadm.DescribedGroup) {
 	s.Helper()
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = []string{s.group}
-	resp, err := req.RequestWith(s.context(), s.cl)
+	resp, err := req.RequestWith(testwait.Context(s.T), s.cl)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Groups[0].ErrorCode)
 	}
@@ -284,7 +279,7 @@ func restartUnderGroups(t *testing.T, node *kit.Node, cl *kgo.Client, clients []
 		m.until("reads on after the restart", func() bool { return m.hasRead(0, everyPartition, 10, 20) })
 		s.waitOwns([]*member{m}, groupPartitions)
 		// A commit may still meet a rebalance; the offsets are what counts.
-		waitFor(t, s.client.name+" commits after the restart", func() bool {
+		testwait.Until(t, s.client.name+" commits after the restart", func() bool {
 			m.tell(ask{Do: "commit"})
 			time.Sleep(100 * time.Millisecond)
 			got := s.committed()

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -27,7 +28,7 @@ func send(t *testing.T, s *kit.Service, request string, declared int, body []byt
 	conn, err := net.Dial("tcp", strings.TrimPrefix(s.URL, "http://"))
 	noError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	noError(t, conn.SetDeadline(time.Now().Add(kit.Patience)))
+	noError(t, conn.SetDeadline(time.Now().Add(testwait.Limit)))
 	mediaType := "application/json"
 	if strings.HasPrefix(request, "POST /topics/") {
 		mediaType = "application/vnd.kafka.json.v2+json"

@@ -24,7 +24,7 @@ func (byNumber) Balance(m kafka.Message, partitions ...int) int {
 }
 
 func (kafkaGo) produce(bootstrap, topic string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), workloadLimit)
 	defer cancel()
 	w := &kafka.Writer{Addr: kafka.TCP(bootstrap), Topic: topic, Balancer: byNumber{}, RequiredAcks: kafka.RequireAll, BatchSize: 1000}
 	defer w.Close()
@@ -42,7 +42,7 @@ func (kafkaGo) produce(bootstrap, topic string, n int) error {
 }
 
 func (kafkaGo) consume(bootstrap, topic string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), workloadLimit)
 	defer cancel()
 	check := newChecker(n)
 	for p := range Partitions {

@@ -1,7 +1,7 @@
 package compat
 
 import (
-	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -115,17 +115,16 @@ func startDev(t *testing.T, barnabas *kit.Barnabas, secure bool) *devCluster {
 	t.Cleanup(func() { must(t, dev.Process.Signal(syscall.SIGTERM), dev.Wait()) })
 
 	ready := regexp.MustCompile(`\n +bootstrap +(\S+)\n`)
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(10 * time.Millisecond) {
+	testwait.NoError(t, "barnabas dev", func() error {
 		text, err := os.ReadFile(log.Name())
 		must(t, err)
-		if m := ready.FindSubmatch(text); m != nil {
-			c.address = string(m[1])
-			break
+		m := ready.FindSubmatch(text)
+		if m == nil {
+			return fmt.Errorf("it is not ready:\n%s", text)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("barnabas dev is not ready:\n%s", text)
-		}
-	}
+		c.address = string(m[1])
+		return nil
+	})
 	profile := "barnabas profile create dev --use -b " + c.address
 	if secure {
 		c.dir = filepath.Join(c.dir, "security")
@@ -138,8 +137,7 @@ func startDev(t *testing.T, barnabas *kit.Barnabas, secure bool) *devCluster {
 // run runs a command that must succeed, and returns its standard output. Its input is the page's password.
 func (c *devCluster) run(t *testing.T, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir = c.dir
 	cmd.Env = c.environ

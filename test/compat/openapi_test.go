@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -42,7 +43,7 @@ func TestGeneratedRequestsGetNoServerError(t *testing.T) {
 			// A subject's own mode keeps it writable whatever the registry's becomes.
 			succeed(t, s.registry, "PUT /mode/kept", "", `{"mode":"READWRITE"}`)
 			target := map[string]*kit.Service{"registry": s.registry, "proxy": s.proxy}[name]
-			ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*workloadLimit)
 			defer cancel()
 			cmd := exec.CommandContext(ctx, python, "-m", "schemathesis.cli", "--config-file", config, "--no-color", "run", target.URL+"/openapi.json",
 				"--url", target.URL, "--phases", *phases, "--max-examples", fmt.Sprint(*examples), "--seed", fmt.Sprint(*seed))
@@ -54,12 +55,7 @@ func TestGeneratedRequestsGetNoServerError(t *testing.T) {
 			if err != nil || out.Exit != 0 {
 				t.Errorf("seed %d: exit code %d, %v\n%s%s", *seed, out.Exit, err, out.Stdout, out.Stderr)
 			}
-			metrics := succeed(t, target, "GET /metrics", "", "")
-			for _, labels := range reached {
-				if !strings.Contains(metrics, labels) {
-					t.Errorf("no request got as far as %s", labels)
-				}
-			}
+			metrics := testwait.Contains(t, func() string { return succeed(t, target, "GET /metrics", "", "") }, reached...)
 			t.Logf("%d operations have succeeded at least once", strings.Count(metrics, `status="2`))
 		})
 	}

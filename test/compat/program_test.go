@@ -17,7 +17,7 @@ import (
 type program struct{ command []string }
 
 func (p program) run(verb, bootstrap, topic string, n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), workloadLimit)
 	defer cancel()
 	args := append(p.command[1:len(p.command):len(p.command)], verb, bootstrap, topic, strconv.Itoa(n))
 	out, err := exec.CommandContext(ctx, p.command[0], args...).CombinedOutput()

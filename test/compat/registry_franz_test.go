@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"barnabas/test/kit"
+	"barnabas/internal/base/testwait"
 )
 
 // franzSerde is franz-go's package sr. It has no codecs, so the short strings of an order are
@@ -73,8 +72,7 @@ func decodeOrder(kind sr.SchemaType, payload []byte) (o order, err error) {
 }
 
 func (franzSerde) write(t *testing.T, s services, topics []string) {
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	registry, err := sr.NewClient(sr.URLs(s.registry.URL), sr.HTTPClient(http.DefaultClient))
 	noError(t, err)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(s.bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -114,8 +112,7 @@ func (franzSerde) write(t *testing.T, s services, topics []string) {
 }
 
 func (franzSerde) read(t *testing.T, s services, topics []string) (all []topicOrder) {
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	registry, err := sr.NewClient(sr.URLs(s.registry.URL), sr.HTTPClient(http.DefaultClient))
 	noError(t, err)
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(s.bootstrap), kgo.ConsumeTopics(topics...))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -59,7 +60,7 @@ func (e exchange) send(t *testing.T, registry *kit.Service) (status int, respons
 	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	request.Header.Set("Accept", "text/html, image/gif, image/jpeg, */*; q=0.2")
 	request.Header.Set("Confluent-Accept-Unknown-Properties", "true")
-	result, err := (&http.Client{Timeout: kit.Patience}).Do(request)
+	result, err := (&http.Client{Timeout: testwait.Limit}).Do(request)
 	noError(t, err)
 	body, err := io.ReadAll(result.Body)
 	noError(t, err)

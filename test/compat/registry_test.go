@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,8 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -95,8 +94,7 @@ type script [2]string
 
 func (p script) run(t *testing.T, command string, s services, topics []string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	out, err := kit.Run(exec.CommandContext(ctx, p[0], append([]string{p[1], command, s.bootstrap, s.registry.URL}, topics...)...))
 	if err != nil || out.Exit != 0 {
 		t.Fatalf("exit code %d, %v\n%s", out.Exit, err, out.Stderr)
@@ -133,7 +131,7 @@ func readThroughProxy(t *testing.T, s services, topics []string) (all []topicOrd
 	const instance = "/consumers/proxy/instances/reader"
 	succeed(t, s.proxy, "POST /consumers/proxy", "", `{"name":"reader","format":"avro","auto.offset.reset":"earliest"}`)
 	succeed(t, s.proxy, "POST "+instance+"/subscription", "", `{"topics":["`+strings.Join(topics, `","`)+`"]}`)
-	for deadline := time.Now().Add(kit.Patience); len(all) < len(orders())*len(topics) && time.Now().Before(deadline); {
+	for ctx := testwait.Context(t); len(all) < len(orders())*len(topics) && ctx.Err() == nil; {
 		var more []topicOrder
 		noError(t, json.Unmarshal([]byte(succeed(t, s.proxy, "GET "+instance+"/records", "", "")), &more))
 		all = append(all, more...)

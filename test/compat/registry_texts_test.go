@@ -204,7 +204,7 @@ func checkParser(t *testing.T, command []string, texts []printed) map[string]boo
 	for _, text := range append(slices.Clip(texts), printed{Files: []namedText{{Name: "broken.proto", Text: `"Undeclared"`}}}) {
 		noError(t, json.NewEncoder(&input).Encode(text))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), workloadLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdin = &input

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -66,8 +67,7 @@ func TestClientsWaitForARestoreAndReadItsLog(t *testing.T) {
 
 func readRestored(t *testing.T, apache *kit.Apache, restored restoredLog, readers map[string]reader, writers ...[]string) {
 	bootstrap := startServer(t, apache, "group.initial.rebalance.delay.ms=0").Address()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	if err != nil {
 		t.Fatal(err)
@@ -231,11 +231,11 @@ func readBySarama(ctx context.Context, bootstrap string, n int) (values []string
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	// It leaves the retry of ListOffsets to its caller, as with a partition that has no leader.
-	pc, err := c.ConsumePartition("restored", 0, sarama.OffsetOldest)
-	for err != nil && ctx.Err() == nil {
-		time.Sleep(100 * time.Millisecond)
+	var pc sarama.PartitionConsumer
+	err = testwait.Poll(ctx, func() (err error) {
 		pc, err = c.ConsumePartition("restored", 0, sarama.OffsetOldest)
-	}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"barnabas/internal/base/testwait"
 )
 
 // saramaClient is IBM/sarama.
@@ -44,7 +46,7 @@ func (s saramaClient) produce(bootstrap, topic string, n int) error {
 		case <-p.Successes():
 		case e := <-p.Errors():
 			failed = errors.Join(failed, e)
-		case <-time.After(patience):
+		case <-time.After(testwait.Limit):
 			return errors.New("no acknowledgement")
 		}
 	}
@@ -78,7 +80,7 @@ func (saramaClient) consumePartition(c sarama.Consumer, topic string, p, n int, 
 			check.record(p, m.Offset, m.Key, m.Value)
 		case e := <-pc.Errors():
 			return e
-		case <-time.After(patience):
+		case <-time.After(testwait.Limit):
 			return fmt.Errorf("partition %d: no record after %d", p, check.seen)
 		}
 	}

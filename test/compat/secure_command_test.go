@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -74,14 +74,9 @@ func startUntilReady(t *testing.T, barnabas *kit.Barnabas, properties string) {
 		}
 		_ = server.Wait() // it reports the kill
 	})
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(10 * time.Millisecond) {
+	testwait.Contains(t, func() string {
 		text, err := os.ReadFile(log.Name())
 		must(t, err)
-		if strings.Contains(string(text), "Barnabas is ready") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the server is not ready:\n%s", text)
-		}
-	}
+		return string(text)
+	}, "Barnabas is ready")
 }

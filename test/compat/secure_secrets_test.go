@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -171,13 +172,11 @@ func (n *secureNode) startWithBadSettings(t *testing.T, barnabas *kit.Barnabas, 
 		"barnabas.jaas.file=" + jaasFile + "\n" + jaas, "sasl.oauthbearer.jwks.endpoint.url=" + url,
 		"ssl.keystore.password:planted-bad",
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), kit.Patience/6)
 		args := []string{"server", n.Properties(), "--override", "barnabas.admin.listener=none"}
 		for line := range strings.SplitSeq(setting, "\n") {
 			args = append(args, "--override", line)
 		}
-		out, err := kit.Run(exec.CommandContext(ctx, barnabas.Binary, args...))
-		cancel()
+		out, err := kit.Run(exec.CommandContext(testwait.Context(t), barnabas.Binary, args...))
 		must(t, err)
 		if out.Exit <= 0 {
 			t.Errorf("the node starts with %s", setting)

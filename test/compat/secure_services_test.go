@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -13,10 +12,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -114,7 +113,7 @@ func (s *securedServices) start() {
 func (s *securedServices) expect(command, authorization, request, want string) {
 	s.t.Helper()
 	words := append(strings.SplitN(request, " ", 3), "")
-	for deadline := time.Now().Add(kit.Patience / 4); ; time.Sleep(20 * time.Millisecond) {
+	testwait.NoError(s.t, "a response", func() error {
 		r, err := http.NewRequestWithContext(s.t.Context(), words[0], s.running[command].URL+words[1], strings.NewReader(words[2]))
 		must(s.t, err)
 		r.Header.Set("Authorization", authorization)
@@ -129,12 +128,14 @@ func (s *securedServices) expect(command, authorization, request, want string) {
 		got := fmt.Sprint(response.StatusCode, " ", string(body))
 		s.in(command+": "+words[0]+" "+words[1], fmt.Sprint(got, response.Header))
 		if regexp.MustCompile("^" + want).MatchString(got) {
-			return
+			return nil
 		}
-		if words[0] != "GET" || want == "401" || time.Now().After(deadline) {
-			s.t.Fatalf("%s: %s %s: %.500s, want %s", command, words[0], words[1], got, want)
+		err = fmt.Errorf("%s: %s %s: %.500s, want %s", command, words[0], words[1], got, want)
+		if words[0] != "GET" || want == "401" {
+			s.t.Fatal(err)
 		}
-	}
+		return err
+	})
 }
 
 func (s *securedServices) useRegistryAndProxy() {
@@ -196,13 +197,11 @@ func (s *securedServices) startWithBadSettings() {
 		file := filepath.Join(s.dir, "bad.properties")
 		must(s.t, os.WriteFile(file, []byte("listeners=http://127.0.0.1:0\n"+strings.Join(s.properties[command], "\n")), 0o600))
 		for _, setting := range settings {
-			ctx, cancel := context.WithTimeout(s.t.Context(), kit.Patience/6)
 			args := []string{command, file}
 			for line := range strings.SplitSeq(setting, "\n") {
 				args = append(args, "--override", line)
 			}
-			out, err := kit.Run(exec.CommandContext(ctx, s.barnabas.Binary, args...))
-			cancel()
+			out, err := kit.Run(exec.CommandContext(testwait.Context(s.t), s.barnabas.Binary, args...))
 			must(s.t, err)
 			if out.Exit <= 0 {
 				s.t.Errorf("%s starts with %s", command, setting)

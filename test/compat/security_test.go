@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	kafkaclient "barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -83,9 +84,7 @@ func TestClientSecurity(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	plain, ssl, sasl := startSecureApache(t, dir)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	addSCRAMUser(ctx, t, plain)
+	addSCRAMUser(testwait.Context(t), t, plain)
 
 	encode := base64.RawURLEncoding.EncodeToString
 	token := encode([]byte(`{"alg":"none"}`)) + "." + encode(fmt.Appendf(nil, `{"sub":"u","exp":%d}`, time.Now().Unix()+3600)) + "."
@@ -129,7 +128,7 @@ func TestClientSecurity(t *testing.T) {
 		"wrong SCRAM password":  {login("SCRAM-SHA-512", "scram.Scram", "secret-4"), denied},
 		"wrong client secret":   {login("OAUTHBEARER", "oauthbearer.OAuthBearer", "secret-4", url, endpoint.URL), denied},
 	} {
-		log, err := sendOne(ctx, c.pairs, c.fails == "")
+		log, err := sendOne(testwait.Context(t), c.pairs, c.fails == "")
 		if (err == nil) != (c.fails == "") || !strings.Contains(fmt.Sprint(err), c.fails) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -16,7 +16,7 @@ func TestJavaShareConsumer(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := startServer(t, apache, "group.share.min.record.lock.duration.ms=1000", "group.share.min.heartbeat.interval.ms=500")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), workloadLimit)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "java", "-cp", apache.ClassPath(), "java/Share.java", node.Address(), "share-").CombinedOutput()
 	for _, scenario := range []string{"implicit", "explicit", "close", "renew", "record-limit", "read-committed"} {

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"context"
 	"fmt"
 	"testing"
 
@@ -9,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // TestTransactionScenarios plays each scenario with each library that has transactions.
@@ -47,8 +48,7 @@ func TestTransactionScenarios(t *testing.T) {
 // setTransactionVersion changes the level of the feature transaction.version.
 func setTransactionVersion(t *testing.T, cl *kgo.Client, version int16) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), conditionLimit)
-	defer cancel()
+	ctx := testwait.Context(t)
 	how := kadm.FeatureUpdate{Feature: "transaction.version", MaxVersionLevel: version, UpgradeType: 1}
 	if version == 1 {
 		how.UpgradeType = 2 // a downgrade that loses nothing
@@ -65,7 +65,9 @@ func setTransactionVersion(t *testing.T, cl *kgo.Client, version int16) {
 // processor is the join of a member that writes, in transactions, what it makes of the
 // records that it reads.
 func (s *groupStage) processor(a *ask) {
-	a.Transactional, a.TransactionMs, a.Isolation = s.group, 60_000, "read_committed"
+	a.Transactional = s.group
+	a.TransactionMs = int(2 * testwait.Limit.Milliseconds()) // so that its expiry cannot end a wait for an abort
+	a.Isolation = "read_committed"
 }
 
 // output is the topic that processors write to.
@@ -122,7 +124,7 @@ func (s *groupStage) outputIs(n int) {
 		s.Fatal(err)
 	}
 	defer cl.Close()
-	ctx := s.context()
+	ctx := testwait.Context(s.T)
 	got := map[int32][]string{}
 	for seen := 0; seen < n*len(everyPartition); {
 		fetches := cl.PollFetches(ctx)
@@ -154,8 +156,8 @@ func (s *groupStage) onceEach(got map[int32][]string, n int) {
 // transactionIs waits until the coordinator has a transactional id in a state.
 func (s *groupStage) transactionIs(state string) {
 	s.Helper()
-	waitFor(s.T, "the transaction is in "+state, func() bool {
-		d, err := kadm.NewClient(s.cl).DescribeTransactions(s.context(), s.group)
+	testwait.Until(s.T, "the transaction is in "+state, func() bool {
+		d, err := kadm.NewClient(s.cl).DescribeTransactions(testwait.Context(s.T), s.group)
 		return err == nil && d[s.group].State == state
 	})
 }
@@ -167,7 +169,7 @@ func (s *groupStage) epochIs(n int16) {
 	if !s.client.epochs {
 		n = 0
 	}
-	d, err := kadm.NewClient(s.cl).DescribeTransactions(s.context(), s.group)
+	d, err := kadm.NewClient(s.cl).DescribeTransactions(testwait.Context(s.T), s.group)
 	if got := d[s.group].ProducerEpoch; err != nil || got != n {
 		s.Errorf("epoch %d, want %d: %v", got, n, err)
 	}
@@ -182,7 +184,8 @@ func (s *groupStage) putOut() {
 			req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 			req.Group, req.MemberID, req.MemberEpoch = s.group, m.MemberID, -1
 			var resp *kmsg.ConsumerGroupHeartbeatResponse
-			if resp, err = req.RequestWith(s.context(), s.cl); err == nil {
+			resp, err = req.RequestWith(testwait.Context(s.T), s.cl)
+			if err == nil {
 				err = kerr.ErrorForCode(resp.ErrorCode)
 			}
 		} else {
@@ -191,7 +194,8 @@ func (s *groupStage) putOut() {
 			member.MemberID = m.MemberID
 			req.Group, req.Members = s.group, []kmsg.LeaveGroupRequestMember{member}
 			var resp *kmsg.LeaveGroupResponse
-			if resp, err = req.RequestWith(s.context(), s.cl); err == nil {
+			resp, err = req.RequestWith(testwait.Context(s.T), s.cl)
+			if err == nil {
 				err = kerr.ErrorForCode(resp.ErrorCode)
 			}
 		}
