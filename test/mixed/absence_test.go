@@ -1,7 +1,6 @@
 package mixed
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -91,8 +91,7 @@ func absenceClient(t *testing.T, n *kit.Node, opts ...kgo.Opt) *kgo.Client {
 
 // readAbsenceTopic reads the topic up to its high watermark.
 func readAbsenceTopic(t *testing.T, n *kit.Node, opts ...kgo.Opt) (records []*kgo.Record) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	client := absenceClient(t, n, append(opts, kgo.ConsumeTopics(absenceTopic))...)
 	defer client.PauseFetchTopics(absenceTopic)
 	for end := int64(-1); end < 0 || records[len(records)-1].Offset < end-1; {

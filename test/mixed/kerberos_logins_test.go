@@ -1,7 +1,6 @@
 package mixed
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -209,8 +209,9 @@ func (k *kerberized) testRenewal(t *testing.T) {
 	if written := k.endOffset(t) - before; written != 2*records {
 		t.Errorf("%d records were written, want %d", written, 2*records)
 	}
-	if k.node.Is(k.barnabas) && !regexp.MustCompile(`successful_reauthentication_total\{.*BRIEF.*\} [1-9]`).MatchString(k.metrics(t)) {
-		t.Error("no session was renewed")
+	if k.node.Is(k.barnabas) {
+		renewed := regexp.MustCompile(`successful_reauthentication_total\{.*BRIEF.*\} [1-9]`)
+		testwait.Until(t, "the count of renewed sessions", func() bool { return renewed.MatchString(k.metrics(t)) })
 	}
 }
 
@@ -245,8 +246,7 @@ func (k *kerberized) endOffset(t *testing.T) int {
 }
 
 func (k *kerberized) metrics(t *testing.T) string {
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+k.node.Admin+"/metrics", nil)
 	check(t, err)
 	response, err := http.DefaultClient.Do(request)

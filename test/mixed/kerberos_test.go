@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -190,7 +191,7 @@ func kerberosClient(t *testing.T, kdc *kit.KDC, principal string) *krbclient.Cli
 
 func franzWithKeytab(t *testing.T, kdc *kit.KDC, principal, address string) *kgo.Client {
 	auth := kerberos.Auth{Client: kerberosClient(t, kdc, principal), Service: "kafka"}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.SASL(auth.AsMechanismWithClose()), kgo.RecordDeliveryTimeout(kit.Patience))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.SASL(auth.AsMechanismWithClose()), kgo.RecordDeliveryTimeout(testwait.Limit))
 	check(t, err)
 	t.Cleanup(cl.Close)
 	return cl

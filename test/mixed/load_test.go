@@ -12,13 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 const (
@@ -79,7 +80,7 @@ func startLoadFor(t *testing.T, c *kit.Cluster, before4 bool) *load {
 	for name, protocol := range protocols {
 		g := &group{name: name, offsets: l.newOffsetReader(name)}
 		g.client = l.newClient(append(protocol, kgo.ConsumerGroup(name), kgo.ConsumeTopics(recordsTopic), kgo.DisableAutoCommit(),
-			kgo.SessionTimeout(kit.Patience), kgo.FetchMaxWait(200*time.Millisecond))...)
+			kgo.SessionTimeout(testwait.Limit), kgo.FetchMaxWait(200*time.Millisecond))...)
 		l.groups = append(l.groups, g)
 		l.background(g.consume)
 	}
@@ -92,7 +93,7 @@ func startLoadFor(t *testing.T, c *kit.Cluster, before4 bool) *load {
 
 func (l *load) newClient(more ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(l.c.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(kit.Patience), kgo.RequestRetries(10_000), kgo.UnknownTopicRetries(-1),
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(testwait.Limit), kgo.RequestRetries(10_000), kgo.UnknownTopicRetries(-1),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))...)
 	check(l.t, err)
 	l.t.Cleanup(cl.Close)
@@ -207,17 +208,15 @@ func (g *group) consume(ctx context.Context) error {
 // new Apache Kafka coordinator serves older ones until its high watermark has caught up. The
 // member commits nothing meanwhile, so an offset that is lost stays lost.
 func (g *group) awaitStoredOffsets(ctx context.Context) error {
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(25 * time.Millisecond) {
+	return testwait.Poll(ctx, func() error {
 		stored, err := g.offsets.fetch(ctx)
 		for p := range g.next {
 			if got, _ := stored.Lookup(recordsTopic, int32(p)); err == nil && max(got.At, 0) < g.next[p].Load() {
 				err = fmt.Errorf("group %s committed offset %d of partition %d, and now has %d", g.name, g.next[p].Load(), p, got.At)
 			}
 		}
-		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // awaitProgress waits until both groups have committed records that are written from now on.
@@ -337,8 +336,7 @@ func (l *load) finish() {
 		}
 	}
 	reader := l.newClient(kgo.ConsumeTopics(transactionsTopic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	ctx, cancel := context.WithTimeout(l.t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(l.t)
 	read := map[int32][]string{}
 	for count := 0; count < partitions*len(l.committed) && ctx.Err() == nil; {
 		for r := range reader.PollFetches(ctx).RecordsAll() {
@@ -355,8 +353,7 @@ func (l *load) finish() {
 // readAllRecords checks that the acknowledged records are still there, from the first one on.
 func (l *load) readAllRecords() {
 	reader := l.newClient(kgo.ConsumeTopics(recordsTopic))
-	ctx, cancel := context.WithTimeout(l.t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(l.t)
 	var next [partitions]int64
 	for slices.Min(next[:]) < l.acknowledged.Load() {
 		for r := range reader.PollFetches(ctx).RecordsAll() {

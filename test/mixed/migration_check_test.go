@@ -1,8 +1,8 @@
 package mixed
 
 import (
-	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -174,43 +174,29 @@ func (m *migrationRun) plant() []string {
 // heartbeat sends requests to the coordinator of a group, each until it is accepted.
 func (m *migrationRun) heartbeat(group string, requests ...kmsg.Request) {
 	for _, req := range requests {
-		m.retry("a heartbeat", func() string {
+		testwait.NoError(m.t, "a heartbeat", func() error {
 			_, err := kit.Request[*kmsg.FindCoordinatorResponse](m.node.Address(), &kmsg.FindCoordinatorRequest{CoordinatorKey: group, CoordinatorKeys: []string{group}})
 			check(m.t, err)
 			resp, err := kit.Request[kmsg.Response](m.node.Address(), req)
 			check(m.t, err)
 			if reflect.ValueOf(resp).Elem().FieldByName("ErrorCode").IsZero() {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("%+v", resp)
+			return fmt.Errorf("%+v", resp)
 		})
-	}
-}
-
-// retry calls try until it returns "".
-func (m *migrationRun) retry(what string, try func() string) {
-	m.t.Helper()
-	for start := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		last := try()
-		if last == "" {
-			return
-		}
-		if time.Since(start) > time.Minute {
-			m.t.Fatalf("waiting for %s: %s", what, last)
-		}
 	}
 }
 
 func (m *migrationRun) await(what string, done func(migrationReport) bool) (r migrationReport) {
 	m.t.Helper()
-	m.retry(what, func() string {
+	testwait.NoError(m.t, what, func() error {
 		out := m.tool("doctor", "--migration", m.node.Properties(), "--json")
 		r = migrationReport{text: out.Stdout + out.Stderr, exit: out.Exit}
 		check(m.t, json.Unmarshal([]byte(out.Stdout), &r))
 		if done(r) && (r.Status == "ok") == (r.exit == 0) {
-			return ""
+			return nil
 		}
-		return r.text
+		return errors.New(r.text)
 	})
 	return r
 }
@@ -240,9 +226,7 @@ func (m *migrationRun) expectRefusals(r migrationReport) {
 		}
 		file := filepath.Join(m.t.TempDir(), "server.properties")
 		check(m.t, os.WriteFile(file, m.edited(r, i), 0o600))
-		ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
-		out, err := kit.Run(exec.CommandContext(ctx, m.barnabas.Binary, "server", file))
-		cancel()
+		out, err := kit.Run(exec.CommandContext(testwait.Context(m.t), m.barnabas.Binary, "server", file))
 		check(m.t, err)
 		line := fmt.Sprint(f.Edits[0].Line)
 		if len(f.Affected) == 1 && strings.HasPrefix(f.Affected[0], m.node.Properties()+":") {

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/kit"
 )
 
 func check(t *testing.T, err error) {
@@ -117,7 +117,7 @@ func (r *replacement) settle() {
 		}
 		for _, p := range partitions {
 			if p.Leader != p.Replicas[0] {
-				_, err := r.load.admin.ElectLeaders(r.context(), kadm.ElectPreferredReplica, nil)
+				_, err := r.load.admin.ElectLeaders(r.attemptContext(), kadm.ElectPreferredReplica, nil)
 				return errors.Join(err, fmt.Errorf("%s is led by %d of %v", p, p.Leader, p.Replicas))
 			}
 		}
@@ -126,7 +126,8 @@ func (r *replacement) settle() {
 	r.load.awaitProgress()
 }
 
-func (r *replacement) context() context.Context {
+// attemptContext bounds one attempt of a wait, and leaves time for others.
+func (r *replacement) attemptContext() context.Context {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 20*time.Second)
 	r.t.Cleanup(cancel)
 	return ctx
@@ -142,7 +143,7 @@ func (r *replacement) startShareGroup() {
 	check(r.t, r.c.Await("the share group", func() error {
 		offsets := kadm.Offsets{}
 		offsets.AddOffset(recordsTopic, 0, shareOffset, -1)
-		_, err := r.load.admin.AlterShareGroupOffsets(r.context(), shareGroup, offsets)
+		_, err := r.load.admin.AlterShareGroupOffsets(r.attemptContext(), shareGroup, offsets)
 		return errors.Join(err, r.describeShareGroup())
 	}))
 }
@@ -154,7 +155,7 @@ func (r *replacement) checkShareGroup() {
 func (r *replacement) describeShareGroup() error {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}
-	resp, err := req.RequestWith(r.context(), r.load.client)
+	resp, err := req.RequestWith(r.attemptContext(), r.load.client)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package mixed
 
 import (
-	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -9,13 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 // TestSecureTakeover starts with Apache Kafka as the controller and Barnabas as a second broker.
@@ -142,8 +142,7 @@ func (s *secured) checkAll() {
 }
 
 func (s *secured) checkBroker(broker int) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(s.t)
 	want := func(what string, got, want error) {
 		s.t.Helper()
 		if !errors.Is(got, want) {

@@ -1,15 +1,15 @@
 package mixed
 
 import (
-	"context"
 	"testing"
 	"time"
-
-	"barnabas/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 // Only the leader is Barnabas. The frozen follower's session outlasts the test, so the controller does not remove it.
@@ -35,8 +35,7 @@ func TestLeaderRemovesAFrozenApacheFollower(t *testing.T) {
 	check(t, err)
 	defer client.Close()
 	write := func() {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
+		ctx := testwait.Context(t)
 		check(t, client.ProduceSync(ctx, &kgo.Record{Value: []byte("value")}).FirstErr())
 	}
 	write()

@@ -10,10 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 // inheritedTopic has the keys that Apache Kafka 4.0 removed, if the cluster began before that.
@@ -47,7 +48,7 @@ func (k *takeover) changeInheritedTopic(address string) {
 
 // checkInheritedTopic checks that Apache Kafka finds its keys again.
 func (k *takeover) checkInheritedTopic() {
-	described, err := k.load.admin.DescribeTopicConfigs(k.context(), inheritedTopic)
+	described, err := k.load.admin.DescribeTopicConfigs(testwait.Context(k.t), inheritedTopic)
 	check(k.t, err)
 	var got []string
 	for _, c := range described[0].Configs {

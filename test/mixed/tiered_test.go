@@ -1,7 +1,6 @@
 package mixed
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,11 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 const tieredTopic = "tiered"
@@ -77,7 +77,7 @@ func (x *tieredCluster) takeOverAndHandBack(apache, barnabas kit.Server) {
 	x.upload(2)
 	x.rebuild(3, 2) // Apache Kafka, from the uploads of Barnabas
 	x.upload(3)
-	_, err := x.admin.CreateTopic(x.context(), 1, 3, map[string]*string{"remote.storage.enable": new("true")}, "another")
+	_, err := x.admin.CreateTopic(testwait.Context(x.t), 1, 3, map[string]*string{"remote.storage.enable": new("true")}, "another")
 	if !errors.Is(err, kerr.InvalidConfig) {
 		x.t.Errorf("a new tiered topic beside an Apache Kafka broker: %v", err)
 	}
@@ -123,12 +123,6 @@ func (x *tieredCluster) newClient(options ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-func (x *tieredCluster) context() context.Context {
-	ctx, cancel := context.WithTimeout(x.t.Context(), kit.Patience)
-	x.t.Cleanup(cancel)
-	return ctx
-}
-
 func (x *tieredCluster) logf(format string, args ...any) {
 	x.t.Logf("%5.1fs: %s", time.Since(x.began).Seconds(), fmt.Sprintf(format, args...))
 }
@@ -165,10 +159,10 @@ func (x *tieredCluster) assign(replicas ...int32) {
 		switch {
 		case !slices.Equal(p.Replicas, replicas):
 			var altered kadm.AlterPartitionAssignmentsResponses
-			altered, err = x.admin.AlterPartitionAssignments(x.context(), kadm.AlterPartitionAssignmentsReq{tieredTopic: {0: replicas}})
+			altered, err = x.admin.AlterPartitionAssignments(testwait.Context(x.t), kadm.AlterPartitionAssignmentsReq{tieredTopic: {0: replicas}})
 			err = errors.Join(err, altered.Error())
 		case p.Leader != replicas[0]:
-			_, err = x.admin.ElectLeaders(x.context(), kadm.ElectPreferredReplica, kadm.TopicsSet{tieredTopic: {0: {}}})
+			_, err = x.admin.ElectLeaders(testwait.Context(x.t), kadm.ElectPreferredReplica, kadm.TopicsSet{tieredTopic: {0: {}}})
 		case len(p.ISR) == len(replicas):
 			return nil
 		}
@@ -189,8 +183,8 @@ func (x *tieredCluster) upload(id int32) {
 		for i := range int64(recordsEach) {
 			records = append(records, &kgo.Record{Value: fmt.Appendf(nil, "%01000d", x.end+i)})
 		}
-		check(x.t, x.producer.ProduceSync(x.context(), records...).FirstErr())
-		check(x.t, x.producer.EndTransaction(x.context(), outcome))
+		check(x.t, x.producer.ProduceSync(testwait.Context(x.t), records...).FirstErr())
+		check(x.t, x.producer.EndTransaction(testwait.Context(x.t), outcome))
 		for _, r := range records {
 			x.end = r.Offset + 1
 			if outcome == kgo.TryCommit {
@@ -239,7 +233,7 @@ func (x *tieredCluster) readFrom(id int32) {
 	cl := x.newClient(kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tieredTopic: {0: kgo.NewOffset().At(0)}}))
 	defer cl.Close()
-	ctx := x.context()
+	ctx := testwait.Context(x.t)
 	for rest := x.committed; len(rest) > 0; {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err(); errors.Is(err, kerr.OffsetOutOfRange) || ctx.Err() != nil {
