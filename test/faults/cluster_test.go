@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -16,18 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/test/kit"
 )
-
-const patience = 100 * time.Second
 
 // cluster is the cluster of one situation. It is prepared and read with bare franz-go, which
 // shares no code with what is tested.
 type cluster struct {
 	*kafkatest.Cluster
 	t         *testing.T
-	ctx       context.Context
 	situation situation
 	runs      []*run
 	traps     *traps
@@ -40,9 +37,7 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, s situation, runs []*run) *cluster {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
-	t.Cleanup(cancel)
-	c := &cluster{t: t, ctx: ctx, situation: s, runs: runs, proxies: map[int32]*proxy{},
+	c := &cluster{t: t, situation: s, runs: runs, proxies: map[int32]*proxy{},
 		traps: &traps{loseResponse: s.loseResponse, release: make(chan struct{})}}
 	ports, err := kit.FreePorts(3)
 	c.check(err)
@@ -57,7 +52,7 @@ func startCluster(t *testing.T, s situation, runs []*run) *cluster {
 		options = append(options, kafkatest.NodeConfig(i+1, "advertised.listeners", "PLAINTEXT://"+p.addr))
 	}
 	c.Cluster = kafkatest.StartCluster(t, 3, options...)
-	c.await("an active controller", func() error {
+	testwait.NoError(c.t, "an active controller", func() error {
 		c.victim = int32(c.Controller())
 		return unless(c.victim > 0, "there is none")
 	})
@@ -106,17 +101,6 @@ func unless(ok bool, format string, args ...any) error {
 	return fmt.Errorf(format, args...)
 }
 
-func (c *cluster) await(what string, try func() error) {
-	c.t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("waiting for %s: %v", what, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
 // replicas returns the assignment of every call's topic.
 func (c *cluster) replicas() [][]int32 {
 	if c.situation.leaderless {
@@ -141,8 +125,8 @@ func (c *cluster) create(topics ...kmsg.CreateTopicsRequestTopic) {
 	c.barriers++
 	barrier := fmt.Sprint("barrier-", c.barriers)
 	for _, batch := range [][]kmsg.CreateTopicsRequestTopic{topics, {newTopic(barrier, [][]int32{c.others}, "")}} {
-		c.await("new topics", func() error {
-			resp, err := (&kmsg.CreateTopicsRequest{Topics: batch, TimeoutMillis: 30000}).RequestWith(c.ctx, c.client)
+		testwait.NoError(c.t, "new topics", func() error {
+			resp, err := (&kmsg.CreateTopicsRequest{Topics: batch, TimeoutMillis: 30000}).RequestWith(testwait.Context(c.t), c.client)
 			for i := 0; err == nil && i < len(resp.Topics); i++ {
 				if code := resp.Topics[i].ErrorCode; code != kerr.TopicAlreadyExists.Code {
 					err = kerr.ErrorForCode(code)
@@ -159,8 +143,8 @@ func (c *cluster) create(topics ...kmsg.CreateTopicsRequestTopic) {
 func (c *cluster) awaitMetadata(brokers ...int32) func(ready func(*kmsg.MetadataResponse) bool) {
 	return func(ready func(*kmsg.MetadataResponse) bool) {
 		for _, id := range brokers {
-			c.await(fmt.Sprint("the metadata of broker ", id), func() error {
-				m, err := kmsg.NewPtrMetadataRequest().RequestWith(c.ctx, c.client.Broker(int(id)))
+			testwait.NoError(c.t, fmt.Sprint("the metadata of broker ", id), func() error {
+				m, err := kmsg.NewPtrMetadataRequest().RequestWith(testwait.Context(c.t), c.client.Broker(int(id)))
 				if err != nil {
 					return err
 				}
@@ -193,7 +177,7 @@ func (c *cluster) prepare() {
 			}
 		}
 	}
-	c.check(c.client.ProduceSync(c.ctx, records...).FirstErr())
+	c.check(c.client.ProduceSync(testwait.Context(c.t), records...).FirstErr())
 	for _, r := range c.runs {
 		switch r.needs {
 		case committedOffsets:
@@ -201,13 +185,13 @@ func (c *cluster) prepare() {
 			for p := range int32(len(c.replicas())) {
 				offsets.AddOffset(r.id, p, 1, -1)
 			}
-			c.await("a commit", func() error { return c.admin.CommitAllOffsets(c.ctx, r.id, offsets) })
+			testwait.NoError(c.t, "a commit", func() error { return c.admin.CommitAllOffsets(testwait.Context(c.t), r.id, offsets) })
 		case shareFromEarliest:
 			c.startAtEarliest(r.id)
 		case openTransaction:
 			cl := c.newClient(kgo.TransactionalID(r.id), kgo.TransactionTimeout(10*time.Minute))
 			c.check(cl.BeginTransaction())
-			c.check(cl.ProduceSync(c.ctx, &kgo.Record{Topic: r.id, Value: []byte("open")}).FirstErr())
+			c.check(cl.ProduceSync(testwait.Context(c.t), &kgo.Record{Topic: r.id, Value: []byte("open")}).FirstErr())
 		}
 	}
 }
@@ -219,7 +203,7 @@ func (c *cluster) startAtEarliest(group string) {
 		ResourceName: group,
 		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 	}}}
-	response, err := request.RequestWith(c.ctx, c.client)
+	response, err := request.RequestWith(testwait.Context(c.t), c.client)
 	c.check(err)
 	c.check(kerr.ErrorForCode(response.Resources[0].ErrorCode))
 	c.create()
@@ -233,7 +217,7 @@ func (c *cluster) writeLaterRecords() {
 			records = append(records, &kgo.Record{Topic: r.id, Partition: int32(len(c.replicas()) - 1), Value: fmt.Appendf(nil, "new%d", i)})
 		}
 	}
-	c.check(c.client.ProduceSync(c.ctx, records...).FirstErr())
+	c.check(c.client.ProduceSync(testwait.Context(c.t), records...).FirstErr())
 }
 
 func (c *cluster) recreateTopics() {
@@ -241,18 +225,18 @@ func (c *cluster) recreateTopics() {
 	for _, r := range c.runs {
 		names = append(names, r.id)
 	}
-	deleted, err := c.admin.DeleteTopics(c.ctx, names...)
+	deleted, err := c.admin.DeleteTopics(testwait.Context(c.t), names...)
 	c.check(errors.Join(err, deleted.Error()))
 	for _, name := range names {
-		c.await("the deletion of offsets", func() error {
+		testwait.NoError(c.t, "the deletion of offsets", func() error {
 			offsets, err := c.committed(name)
 			return errors.Join(err, unless(len(offsets) == 0, "%s has %v", name, offsets))
 		})
 	}
 	c.create(c.callTopics()...)
 	c.connect()
-	c.await("the new leaders", func() error {
-		ends, err := c.admin.ListEndOffsets(c.ctx, names...)
+	testwait.NoError(c.t, "the new leaders", func() error {
+		ends, err := c.admin.ListEndOffsets(testwait.Context(c.t), names...)
 		return errors.Join(err, ends.Error())
 	})
 }
@@ -269,7 +253,7 @@ func (c *cluster) startVictim() {
 }
 
 func (c *cluster) committed(group string) (offsets []string, err error) {
-	fetched, err := c.admin.FetchOffsets(c.ctx, group)
+	fetched, err := c.admin.FetchOffsets(testwait.Context(c.t), group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
@@ -283,15 +267,15 @@ func (c *cluster) committed(group string) (offsets []string, err error) {
 func (c *cluster) finalStates() map[string][]string {
 	c.connect()
 	c.create()
-	c.await("the end of transactions", func() error {
-		listed, err := c.admin.ListTransactions(c.ctx, nil, []string{"PrepareCommit", "PrepareAbort", "PrepareEpochFence"})
+	testwait.NoError(c.t, "the end of transactions", func() error {
+		listed, err := c.admin.ListTransactions(testwait.Context(c.t), nil, []string{"PrepareCommit", "PrepareAbort", "PrepareEpochFence"})
 		return errors.Join(err, unless(len(listed) == 0, "%v", listed))
 	})
 	var starts, ends kadm.ListedOffsets
-	c.await("the offsets", func() (err error) {
+	testwait.NoError(c.t, "the offsets", func() (err error) {
 		var second error
-		starts, err = c.admin.ListStartOffsets(c.ctx)
-		ends, second = c.admin.ListEndOffsets(c.ctx)
+		starts, err = c.admin.ListStartOffsets(testwait.Context(c.t))
+		ends, second = c.admin.ListEndOffsets(testwait.Context(c.t))
 		return errors.Join(err, second, starts.Error(), ends.Error())
 	})
 	values := c.readAll(starts, ends)
@@ -303,7 +287,7 @@ func (c *cluster) finalStates() map[string][]string {
 				states[r.id] = append(states[r.id], partition+" holds "+summarize(values[partition]))
 			}
 		}
-		c.await("the state of "+r.name, func() error {
+		testwait.NoError(c.t, "the state of "+r.name, func() error {
 			lines, err := c.groupAndConfig(r.id, len(ends[r.id]) > 0)
 			if err == nil {
 				states[r.id] = append(states[r.id], lines...)
@@ -322,7 +306,7 @@ func (c *cluster) groupAndConfig(id string, topicExists bool) (lines []string, e
 	if err != nil || !topicExists {
 		return lines, err
 	}
-	described, err := c.admin.DescribeTopicConfigs(c.ctx, id)
+	described, err := c.admin.DescribeTopicConfigs(testwait.Context(c.t), id)
 	for _, topic := range described {
 		err = errors.Join(err, topic.Err)
 		for _, config := range topic.Configs {
@@ -349,8 +333,9 @@ func (c *cluster) readAll(starts, ends kadm.ListedOffsets) map[string][]string {
 	})
 	reader := c.newClient(kgo.ConsumePartitions(from), kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
 	values := map[string][]string{}
+	ctx := testwait.Context(c.t)
 	for left > 0 {
-		fetches := reader.PollFetches(c.ctx)
+		fetches := reader.PollFetches(ctx)
 		c.check(fetches.Err())
 		for r := range fetches.RecordsAll() {
 			value := shorten(r.Value)

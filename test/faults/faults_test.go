@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli"
 	"barnabas/kafkatest"
 )
@@ -174,7 +175,7 @@ func (c *cluster) start(r *run, execute runner) {
 		c.check(os.WriteFile(filepath.Join(r.dir, name), []byte(expand(text)), 0o600))
 	}
 	var ctx context.Context
-	ctx, r.stop = context.WithTimeout(c.ctx, patience)
+	ctx, r.stop = context.WithTimeout(c.t.Context(), testwait.Limit)
 	c.t.Cleanup(func() { r.stop(); <-r.done })
 	args := strings.Fields(expand(r.line))
 	go func() {
@@ -190,7 +191,7 @@ func (c *cluster) start(r *run, execute runner) {
 // finish waits for the end of a call, or interrupts it once it has printed what it should.
 func (c *cluster) finish(r *run) {
 	if r.until != "" {
-		c.await("the output of "+r.name, func() error {
+		testwait.NoError(c.t, "the output of "+r.name, func() error {
 			select {
 			case <-r.done:
 				return nil
