@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -91,8 +92,7 @@ func TestCompaction(t *testing.T) {
 
 func createCompacted(t *testing.T, bootstrap string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	if err != nil {
 		t.Fatal(err)
@@ -261,7 +261,7 @@ func readCompacted(t *testing.T, bootstrap string, visit func(*kgo.Record)) {
 }
 
 // awaitClean waits until nothing is dirtier than the topic allows, and the cleaner has
-// run since the last start.
+// run since the last start. With -compact-bytes that can take longer than testwait.Limit.
 func awaitClean(t *testing.T, node *kit.Node) {
 	t.Helper()
 	deadline := time.Now().Add(10 * time.Minute)

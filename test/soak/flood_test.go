@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 var floods = flag.Int("floods", 10_000, "groups, members, sessions, ids of each flood")
@@ -116,7 +118,7 @@ func eachOf(t *testing.T, address string, n int, do func(c net.Conn, i int) erro
 	var workers sync.WaitGroup
 	for w := range errs {
 		workers.Go(func() {
-			c, err := net.DialTimeout("tcp", address, 30*time.Second)
+			c, err := net.DialTimeout("tcp", address, testwait.Limit)
 			if err != nil {
 				errs[w] = err
 				return
@@ -260,13 +262,13 @@ func findGroup(key string) kmsg.Request {
 // awaitCoordinator waits until every group has one.
 func awaitCoordinator(t *testing.T, address string) {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", address, 30*time.Second)
+	c, err := net.DialTimeout("tcp", address, testwait.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	for i := range 64 { // groups in all partitions
-		waitUntil(t, "groups have a coordinator", func() bool {
+		testwait.Until(t, "groups have a coordinator", func() bool {
 			for _, r := range []kmsg.Request{findGroup("g"), floodCommit(fmt.Sprint("probe-", i))} {
 				body, err := exchange(c, kmsg.NewRequestFormatter().AppendRequest(nil, r, 1))
 				if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -70,7 +71,7 @@ func TestFloodOfTransactions(t *testing.T) {
 			t.Errorf("committed records are read to %d while the first transaction is open", stableOffset(t, node))
 		}
 	}
-	waitUntil(t, "readers of committed records pass all of them", func() bool { return stableOffset(t, node) == 2*int64(len(list)) })
+	testwait.Until(t, "readers of committed records pass all of them", func() bool { return stableOffset(t, node) == 2*int64(len(list)) })
 	t.Log(beside.stop(t))
 	if bound := 2*base + int64(len(list))*transactionBytes + floodSlack; peak > bound {
 		t.Errorf("memory %d MiB, at most %d are allowed", peak>>20, bound>>20)
@@ -135,7 +136,7 @@ func endFlooding(c net.Conn, o openTransaction, commit bool) error {
 // awaitTransactions waits until transactional ids have a coordinator in every partition.
 func awaitTransactions(t *testing.T, address string) {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", address, 30*time.Second)
+	c, err := net.DialTimeout("tcp", address, testwait.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +144,7 @@ func awaitTransactions(t *testing.T, address string) {
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorType, find.CoordinatorKeys = 1, []string{"probe"}
 	for i := range 64 {
-		waitUntil(t, "transactional ids have a coordinator", func() bool {
+		testwait.Until(t, "transactional ids have a coordinator", func() bool {
 			if _, err := ask[*kmsg.FindCoordinatorResponse](c, 4, find); err != nil {
 				t.Fatal(err)
 			}
@@ -159,7 +160,7 @@ func awaitTransactions(t *testing.T, address string) {
 // stableOffset is up to where committed records can be read in the flooded partition.
 func stableOffset(t *testing.T, node *kit.Node) int64 {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", node.Address(), 30*time.Second)
+	c, err := net.DialTimeout("tcp", node.Address(), testwait.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}

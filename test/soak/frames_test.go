@@ -16,6 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 var frames = flag.Int("frames", 10_000, "mutated frames sent to the live port")
@@ -58,7 +60,7 @@ func TestMutatedFramesDoNoHarm(t *testing.T) {
 // answer, the end of the connection, or a moment in which neither comes.
 func sendMutated(t *testing.T, address string, rng *rand.Rand) {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", address, 10*time.Second)
+	c, err := net.DialTimeout("tcp", address, testwait.Limit)
 	if err != nil {
 		t.Fatalf("the server does not accept any more: %v", err)
 	}

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
 // alive fails the test if the server has ended, or something that must not happen
@@ -28,7 +29,7 @@ func (f *fullTest) alive() {
 // fill takes all space, until a producer is told so.
 func (f *fullTest) fill() {
 	f.t.Helper()
-	waitUntil(f.t, "a producer is told that the disk is full", func() bool {
+	testwait.Until(f.t, "a producer is told that the disk is full", func() bool {
 		f.alive()
 		f.disk.fill(f.t)
 		err := f.probe()
@@ -43,27 +44,21 @@ func (f *fullTest) fill() {
 func (f *fullTest) progress(when string) {
 	f.t.Helper()
 	before := f.load.now()
-	var stuck []string
-	deadline := time.Now().Add(time.Minute)
-	for {
+	testwait.NoError(f.t, "progress "+when, func() error {
 		f.alive()
 		f.book.allow(fullRound / 4)
-		if stuck = f.load.stuck(before); len(stuck) == 0 {
-			return
+		if stuck := f.load.stuck(before); len(stuck) > 0 {
+			return fmt.Errorf("nothing comes of %v", stuck)
 		}
-		if time.Now().After(deadline) {
-			f.t.Fatalf("%s: nothing comes of %v in a minute", when, stuck)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 // answers is what must work while the disk is full: reads of all kinds, and what
 // makes room. victim is a topic that is there to be deleted.
 func (f *fullTest) answers(victim string) {
 	f.t.Helper()
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	admin := f.admin()
 	defer admin.Close()
 	must := func(what string, err error) {
@@ -98,9 +93,8 @@ func (f *fullTest) make(topics ...string) {
 	f.t.Helper()
 	admin := f.admin()
 	defer admin.Close()
-	waitUntil(f.t, "topics are made", func() bool {
-		ctx, cancel := f.context()
-		defer cancel()
+	testwait.Until(f.t, "topics are made", func() bool {
+		ctx := testwait.Context(f.t)
 		resp, err := admin.CreateTopics(ctx, 1, 1, nil, topics...)
 		if err != nil {
 			return false
@@ -117,8 +111,7 @@ func (f *fullTest) make(topics ...string) {
 // trim deletes a record, and checks that it counts.
 func (f *fullTest) trim(admin *kadm.Client) {
 	f.t.Helper()
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	ends, err := admin.ListEndOffsets(ctx, probeTopic)
 	if err != nil {
 		f.t.Fatal(err)
@@ -151,11 +144,10 @@ func (f *fullTest) worksAgain(round int) {
 	f.t.Helper()
 	f.alive()
 	f.online()
-	waitUntil(f.t, "a producer is served", func() bool { return f.probe() == nil })
+	testwait.Until(f.t, "a producer is served", func() bool { return f.probe() == nil })
 	topic := fmt.Sprint("soak-made-", round)
 	f.make(topic)
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	cl := f.client()
 	defer cl.Close()
 	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("first")}).FirstErr(); err != nil {
@@ -166,8 +158,7 @@ func (f *fullTest) worksAgain(round int) {
 // whole reads everything and holds it against what was promised.
 func (f *fullTest) whole(when string) map[place][8]byte {
 	f.t.Helper()
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	records, err := readRecords(ctx, f.node.Address())
 	if err != nil {
 		f.t.Fatalf("%s: %v", when, err)

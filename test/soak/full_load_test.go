@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"barnabas/internal/base/testwait"
 )
 
 // Topics and groups beside soakTopics.
@@ -132,8 +134,7 @@ func (f *fullTest) setUp() {
 	if err := createTopics(f.node.Address(), nil); err != nil {
 		f.t.Fatal(err)
 	}
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	admin := f.admin()
 	defer admin.Close()
 	resp, err := admin.CreateTopics(ctx, 1, 1, map[string]*string{"retention.bytes": ptr("3000000")}, probeTopic, trimTopic)
@@ -144,10 +145,6 @@ func (f *fullTest) setUp() {
 		f.t.Fatal(err)
 	}
 	f.book.allow(fullRound / 2)
-}
-
-func (f *fullTest) context() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), time.Minute)
 }
 
 func (f *fullTest) client(more ...kgo.Opt) *kgo.Client {
@@ -355,8 +352,7 @@ func probeBatch() []byte {
 // probe sends one batch and gives the error of its answer.
 func (f *fullTest) probe() error {
 	f.t.Helper()
-	ctx, cancel := f.context()
-	defer cancel()
+	ctx := testwait.Context(f.t)
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.Produce), 12) // the last that names topics
 	cl := f.client(kgo.MaxVersions(versions))

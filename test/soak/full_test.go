@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -79,7 +80,7 @@ func (f *fullTest) restarts(read map[place][8]byte) {
 		if err := f.node.Start(); err != nil {
 			f.t.Fatalf("after %s: %v", stop.name, err)
 		}
-		waitUntil(f.t, "the logs are open", func() bool { return leads(f.node.Address()) })
+		testwait.Until(f.t, "the logs are open", func() bool { return leads(f.node.Address()) })
 		if again := f.whole("after " + stop.name); !maps.Equal(again, read) {
 			f.t.Fatalf("after %s other records are there: %d, before %d", stop.name, len(again), len(read))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -132,7 +133,7 @@ func fetchOffset(ctx context.Context, cl *kgo.Client, group string) (int64, erro
 
 // check finds every acknowledged offset, or a newer one that was tried.
 func (c *commits) check(bootstrap string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Limit)
 	defer cancel()
 	cl, err := newGroupClient(bootstrap)
 	if err != nil {
@@ -164,7 +165,7 @@ func (c *commits) during(t *testing.T, node *kit.Node, rng *rand.Rand, end func(
 	for i := range committers {
 		workers.Go(func() { errs[i] = c.commit(ctx, node.Address(), fmt.Sprint("committer-", i)) })
 	}
-	waitUntil(t, "commits are acknowledged", func() bool { return c.total() > before+committers })
+	testwait.Until(t, "commits are acknowledged", func() bool { return c.total() > before+committers })
 	<-time.After(time.Duration(rng.IntN(700)) * time.Millisecond) // the random moment itself
 	err := end()
 	cancel()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"net"
 	"path/filepath"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 var connections = flag.Int("connections", 10_000, "idle connections")
@@ -38,16 +41,17 @@ func TestIdleConnectionsAreSmall(t *testing.T) {
 	}
 	// A connection lets its goroutine go when it has been idle for a second, and
 	// the memory goes back to the system behind that.
-	after, deadline := int64(0), time.Now().Add(30*time.Second)
-	for each := int64(bytesPerIdleConnection + 1); each > bytesPerIdleConnection; {
-		if after, err = anonymousMemory(node.PID(), node.Admin); err != nil {
+	var after int64
+	testwait.NoError(t, "small idle connections", func() error {
+		after, err = anonymousMemory(node.PID(), node.Admin)
+		if err != nil {
 			t.Fatal(err)
 		}
-		each = (after - before) / int64(*connections)
-		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes per idle connection, at most %d are allowed (%d to %d KiB)", each, bytesPerIdleConnection, before>>10, after>>10)
+		if each := (after - before) / int64(*connections); each > bytesPerIdleConnection {
+			return fmt.Errorf("%d bytes per idle connection, at most %d are allowed (%d to %d KiB)", each, bytesPerIdleConnection, before>>10, after>>10)
 		}
-	}
+		return nil
+	})
 	t.Logf("%d connections: %d bytes each (%d to %d KiB)", *connections, (after-before)/int64(*connections), before>>10, after>>10)
 }
 
@@ -72,7 +76,7 @@ func openIdle(address string, n int) ([]net.Conn, error) {
 }
 
 func askOnce(address string, frame []byte) (net.Conn, error) {
-	c, err := net.DialTimeout("tcp", address, 10*time.Second)
+	c, err := net.DialTimeout("tcp", address, testwait.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +86,7 @@ func askOnce(address string, frame []byte) (net.Conn, error) {
 
 // exchange sends a frame and returns the answer's frame without its length.
 func exchange(c net.Conn, frame []byte) ([]byte, error) {
-	if err := c.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		return nil, err
 	}
 	if _, err := c.Write(frame); err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -62,7 +63,7 @@ func killOnce(t *testing.T, node *kit.Node, book *ledger, rng *rand.Rand) {
 		t.Fatal(err)
 	}
 	defer ld.stop()
-	waitUntil(t, "something is acknowledged", func() bool { return book.len() > before })
+	testwait.Until(t, "something is acknowledged", func() bool { return book.len() > before })
 	<-time.After(time.Duration(rng.IntN(700)) * time.Millisecond) // the random moment itself
 	if err := node.Kill(); err != nil {
 		t.Fatal(err)
@@ -85,7 +86,7 @@ func checkWithApache(t *testing.T, apache *kit.Apache, node *kit.Node, book *led
 		t.Fatal(err)
 	}
 	defer copied.Kill()
-	waitUntil(t, "Apache leads the partitions", func() bool { return leads(copied.Address()) })
+	testwait.Until(t, "Apache leads the partitions", func() bool { return leads(copied.Address()) })
 	if err := book.missing(copied.Address()); err != nil {
 		t.Fatalf("Apache on our folder: %v", err)
 	}

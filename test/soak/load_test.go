@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
 // place is where a record was acknowledged.
@@ -67,7 +68,7 @@ var soakTopics = []string{"soak-a", "soak-b"}
 const soakPartitions = 3
 
 func createTopics(bootstrap string, configs map[string]*string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Limit)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	if err != nil {
@@ -143,7 +144,7 @@ func (ld *load) stop() {
 // missing reads all partitions and returns what is wrong with the acknowledged
 // records, a few examples at most.
 func (l *ledger) missing(bootstrap string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Limit)
 	defer cancel()
 	found, err := readAll(ctx, bootstrap)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -85,7 +86,7 @@ func TestPowerCutLosesNothingThatWasFlushedBeforeItsAcknowledgement(t *testing.T
 		if err := node.Start(); err != nil {
 			t.Fatal(err)
 		}
-		waitUntil(t, "the recovered logs are synced and answer", func() bool { return leads(node.Address()) })
+		testwait.Until(t, "the recovered logs are synced and answer", func() bool { return leads(node.Address()) })
 		if err := book.missing(node.Address()); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
@@ -105,7 +106,7 @@ func cutOnce(t *testing.T, d *disk, node *kit.Node, book *ledger, rng *rand.Rand
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "something is acknowledged", func() bool { return book.len() > before })
+	testwait.Until(t, "something is acknowledged", func() bool { return book.len() > before })
 	<-time.After(time.Duration(rng.IntN(700)) * time.Millisecond) // the random moment itself
 	book.close()
 	if err := d.cut(); err != nil {

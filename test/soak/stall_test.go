@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 var stalls = flag.Int("stalls", 10_000, "connections that stall")
@@ -167,7 +169,7 @@ type neighbour struct {
 
 func startNeighbour(t *testing.T, address string) *neighbour {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", address, 10*time.Second)
+	c, err := net.DialTimeout("tcp", address, testwait.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,24 +3,11 @@ package soak
 import (
 	"context"
 	"fmt"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// waitUntil waits for a condition, 60 seconds at most.
-func waitUntil(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute until %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
 
 func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
