@@ -1,7 +1,6 @@
 package azure
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -26,8 +26,6 @@ func TestTieredTopicIsUploadedReadVerifiedAndDeleted(t *testing.T) {
 	check(t, cluster.Start())
 	check(t, cluster.CreateTopic(topic, 1, 1, "remote.storage.enable=true", "segment.bytes=1048576", "local.retention.bytes=1"))
 
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
 	producer, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addresses()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000))
 	check(t, err)
 	defer producer.Close()
@@ -36,7 +34,7 @@ func TestTieredTopicIsUploadedReadVerifiedAndDeleted(t *testing.T) {
 	for offset := range int64(count) {
 		records = append(records, &kgo.Record{Topic: topic, Value: value(offset)})
 	}
-	check(t, producer.ProduceSync(ctx, records...).FirstErr())
+	check(t, producer.ProduceSync(testwait.Context(t), records...).FirstErr())
 	check(t, cluster.Await("the deletion of uploaded segments", func() error {
 		start, err := kit.LocalStart(filepath.Join(cluster.Node(1).DataDir(), topic+"-0"))
 		if err == nil && start < count/2 {
@@ -50,7 +48,7 @@ func TestTieredTopicIsUploadedReadVerifiedAndDeleted(t *testing.T) {
 	check(t, err)
 	defer consumer.Close()
 	for next := int64(0); next < count; {
-		fetches := consumer.PollFetches(ctx)
+		fetches := consumer.PollFetches(testwait.Context(t))
 		check(t, fetches.Err())
 		for _, r := range fetches.Records() {
 			if r.Offset != next || string(r.Value) != string(value(next)) {
@@ -65,7 +63,7 @@ func TestTieredTopicIsUploadedReadVerifiedAndDeleted(t *testing.T) {
 	}
 
 	segments := func() error {
-		page, err := store.List(ctx, "prod/"+topic+"-", "")
+		page, err := store.List(testwait.Context(t), "prod/"+topic+"-", "")
 		if err == nil && len(page.Entries) > 0 {
 			err = fmt.Errorf("the container has %s", page.Entries[0].Key)
 		}
@@ -74,7 +72,7 @@ func TestTieredTopicIsUploadedReadVerifiedAndDeleted(t *testing.T) {
 	if segments() == nil {
 		t.Fatal("the container has no object of the topic")
 	}
-	_, err = kadm.NewClient(producer).DeleteTopic(ctx, topic)
+	_, err = kadm.NewClient(producer).DeleteTopic(testwait.Context(t), topic)
 	check(t, err)
 	check(t, cluster.Await("the deletion of the objects", segments))
 }

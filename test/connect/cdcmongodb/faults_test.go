@@ -18,6 +18,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -187,8 +188,8 @@ func (c *capture) busyWorker() (busy *kit.Worker) {
 
 func (c *capture) consumeUntil(what string, done func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(kit.Patience); !done(); {
-		if time.Now().After(deadline) {
+	for limit := testwait.Context(c.t); !done(); {
+		if limit.Err() != nil {
 			status, err := c.live().Status("orders")
 			c.t.Fatalf("waiting for %s: status %+v, %v", what, status, err)
 		}

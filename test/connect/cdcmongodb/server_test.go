@@ -16,6 +16,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -193,16 +194,11 @@ func TestPositionThatHasLeftTheOplog(t *testing.T) {
 	k.stop()
 	stored := uint32(k.Marks[len(k.Marks)-1].Offset["sec"].(int64))
 	d.insert("shop.a", `{"_id": 2}`)
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(100 * time.Millisecond) {
+	testwait.Until(t, "the truncation of the oplog", func() bool {
 		d.insert("other.filler", `{"text": "`+strings.Repeat("x", 200<<10)+`"}`)
 		var oldest struct{ TS bson.Timestamp }
-		if d.collection("local.oplog.rs").FindOne(t.Context(), bson.M{}).Decode(&oldest) == nil && oldest.TS.T > stored+1 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the oplog is not truncated")
-		}
-	}
+		return d.collection("local.oplog.rs").FindOne(t.Context(), bson.M{}).Decode(&oldest) == nil && oldest.TS.T > stored+1
+	})
 	err := k.open()
 	if err == nil {
 		err = k.Poll(t.Context(), k.running)

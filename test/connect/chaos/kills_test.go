@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -160,7 +161,7 @@ func (p *platform) checkHealth() (statuses string) {
 // awaitVersion waits until both sinks have written this version or a later one.
 func (p *platform) awaitVersion(version int64) {
 	p.Helper()
-	p.await(fmt.Sprint("version ", version), func() error {
+	testwait.NoError(p.T, fmt.Sprint("version ", version), func() error {
 		statuses := p.checkHealth()
 		out := p.sql(targetDatabase, "SELECT LEAST((SELECT COALESCE(max(version), 0) FROM items), (SELECT COALESCE(max(version), 0) FROM history))")
 		if got, _ := strconv.ParseInt(out, 10, 64); got < version {
@@ -172,7 +173,7 @@ func (p *platform) awaitVersion(version int64) {
 
 func (p *platform) awaitRows(query, want string) {
 	p.Helper()
-	p.await(query, func() error {
+	testwait.NoError(p.T, query, func() error {
 		p.checkHealth()
 		got := strings.Split(p.sql(targetDatabase, query)+"\nend", "\n")
 		want := strings.Split(want+"\nend", "\n")
@@ -194,7 +195,7 @@ type change struct {
 
 // checkPolled requires the JDBC source's topic to hold each row of the journal once, in order.
 func (p *platform) checkPolled(last int64) {
-	p.await("the JDBC source", func() error {
+	testwait.NoError(p.T, "the JDBC source", func() error {
 		if offset := p.offsets("poll"); offset["incrementing"] != float64(last) {
 			return fmt.Errorf("its offset is %v; statuses: %s", offset, p.checkHealth())
 		}
@@ -230,8 +231,8 @@ func (p *platform) readTopic(name string, count int32) (values [][]byte) {
 	defer func() { p.must(admin.Close()) }()
 	ends, err := admin.ListOffsets(p.Context(), client.LatestOffset, partitions...)
 	p.must(err)
-	for deadline := time.Now().Add(kit.Patience); len(partitions) > 0; {
-		if time.Now().After(deadline) {
+	for limit := testwait.Context(p.T); len(partitions) > 0; {
+		if limit.Err() != nil {
 			p.Fatalf("%v did not reach %v", partitions, ends)
 		}
 		ctx, cancel := context.WithTimeout(p.Context(), 200*time.Millisecond)

@@ -12,7 +12,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
 	"barnabas/test/kit"
@@ -111,18 +110,6 @@ func (p *platform) either(postgres, mysql string) string {
 		return postgres
 	}
 	return mysql
-}
-
-// await polls until try returns nil.
-func (p *platform) await(what string, try func() error) {
-	p.Helper()
-	deadline := time.Now().Add(kit.Patience)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			p.Fatalf("waiting for %s: %v", what, err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
 }
 
 func with(config map[string]string, settings ...string) map[string]string {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -54,7 +55,7 @@ func (p *platform) insert(id int) {
 
 func (p *platform) awaitIDs(ids string) {
 	p.Helper()
-	p.await("the rows "+ids, func() error {
+	testwait.NoError(p.T, "the rows "+ids, func() error {
 		if got := strings.Fields(p.sql(targetDatabase, "SELECT id FROM items ORDER BY id")); !slices.Equal(got, strings.Fields(ids)) {
 			return fmt.Errorf("the table has %v", got)
 		}
@@ -123,7 +124,7 @@ func TestStatusNamesTheCauseAndNoOffsetPassesAnUndeliveredRecord(t *testing.T) {
 	t.Log("a dropped slot")
 	p.must(api.Set("capture", "stop"))
 	p.must(api.WaitState("capture", "STOPPED", 0))
-	p.await("the slot", func() error {
+	testwait.NoError(p.T, "the slot", func() error {
 		_, err := p.db.SQL(p.db.Name, "SELECT pg_drop_replication_slot('shop')")
 		return err
 	})

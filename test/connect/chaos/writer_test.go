@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/drivers/dbconn"
 )
 
@@ -117,7 +118,7 @@ func (w *writer) transaction() []string {
 func (w *writer) awaitCommits(n int) {
 	w.p.Helper()
 	goal := w.commits.Load() + int64(n)
-	w.p.await("the writer", func() error {
+	testwait.NoError(w.p.T, "the writer", func() error {
 		if done := w.commits.Load(); done < goal {
 			return fmt.Errorf("%d of %d transactions", done, goal)
 		}

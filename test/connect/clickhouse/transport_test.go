@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/clickhouse/endpoint"
 	"barnabas/test/kit"
 )
@@ -15,7 +16,7 @@ func TestTransportOnDebiansServer(t *testing.T) {
 	check(t, err)
 	s := server{ClickHouse: debian, t: t}
 	config := endpoint.Config{Address: fmt.Sprint("127.0.0.1:", s.Port), User: kit.ClickHouseUser, Password: kit.ClickHousePassword,
-		QueryTimeout: kit.Patience, ExecTimeout: kit.Patience}
+		QueryTimeout: testwait.Limit, ExecTimeout: testwait.Limit}
 	c := endpoint.New(config)
 	defer c.Close()
 	const odd = "a`b'c\\ &+%\n;ü"

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"sync"
 	"testing"
-	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -12,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/connect/connecttest"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/connect/replicaset"
 )
 
@@ -50,14 +50,12 @@ func (c *collection) insert(rows []row) {
 // awaitQuery waits until the server has completed a query of the collection.
 func (c *collection) awaitQuery() {
 	admin := c.Database().Client().Database("admin")
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	testwait.Until(c.t, "the connector to read the collection", func() bool {
 		usage, err := admin.RunCommand(c.t.Context(), bson.D{{Key: "top", Value: 1}}).Raw()
 		check(c.t, err)
-		if queries, _ := usage.Lookup("totals", mongoDatabase+"."+c.Name(), "queries", "count").AsInt64OK(); queries > 0 {
-			return
-		}
-	}
-	c.t.Fatal("the connector has not read the collection")
+		queries, _ := usage.Lookup("totals", mongoDatabase+"."+c.Name(), "queries", "count").AsInt64OK()
+		return queries > 0
+	})
 }
 
 // refuse makes the collection refuse the documents whose seq matches a condition.

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/testwait"
 )
 
 // devRun is one run of barnabas dev.
@@ -36,7 +37,7 @@ func startDev(t *testing.T, binary, dir string, flags ...string) devRun {
 		}
 	})
 	ready := regexp.MustCompile(`(?s)schema-registry +https?://(\S+).*\n  demo +topics.*bootstrap +(\S+)\n`)
-	await(t, func() error {
+	testwait.NoError(t, "the demonstration", func() error {
 		text, err := os.ReadFile(output.Name())
 		check(t, err)
 		match := ready.FindStringSubmatch(string(text))
@@ -63,11 +64,11 @@ func awaitDemo(t *testing.T, login client.Properties) {
 	for _, topic := range []string{"demo-pageviews", "demo-orders", "demo-users"} {
 		partitions := []client.TopicPartition{{Topic: topic}, {Topic: topic, Partition: 1}, {Topic: topic, Partition: 2}}
 		var ends map[client.TopicPartition]int64
-		await(t, func() (err error) {
+		testwait.NoError(t, "the end offsets", func() (err error) {
 			ends, err = admin.ListOffsets(t.Context(), client.LatestOffset, partitions...)
 			return err
 		})
-		await(t, func() error {
+		testwait.NoError(t, "the reader's progress", func() error {
 			committed, err := admin.ListConsumerGroupOffsets(t.Context(), "demo-reader")
 			if !slices.ContainsFunc(partitions, func(p client.TopicPartition) bool { return committed[p].Offset > ends[p] }) {
 				return fmt.Errorf("the group has not passed %v: %v, %v", ends, committed, err)

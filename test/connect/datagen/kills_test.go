@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -53,7 +54,7 @@ func (r *reader) counts() (counts []int) {
 // readTo reads until each task has at least count records.
 func (r *reader) readTo(count int) {
 	r.t.Helper()
-	await(r.t, func() error {
+	testwait.NoError(r.t, "the records", func() error {
 		r.readAvailable()
 		if slices.Min(r.counts()) < count {
 			return fmt.Errorf("the tasks have %v records, want %d", r.counts(), count)
@@ -100,7 +101,7 @@ func TestEachIterationArrivesOnceThroughKillsAndFreezes(t *testing.T) {
 	// Half a second of records from every task shows that all run again.
 	awaitProgress := func() {
 		before := faulty.counts()
-		await(t, func() error {
+		testwait.NoError(t, "the progress of each task", func() error {
 			faulty.readAvailable()
 			for task, count := range faulty.counts() {
 				if count < before[task]+250 {
@@ -144,7 +145,7 @@ func TestEachIterationArrivesOnceThroughKillsAndFreezes(t *testing.T) {
 }
 
 func ownerOfTask(t *testing.T, workers []*kit.Worker, task int) (owner *kit.Worker) {
-	await(t, func() error {
+	testwait.NoError(t, "the owner of a task", func() error {
 		status, err := workers[0].Status("faulty")
 		for _, w := range workers {
 			if err == nil && len(status.Tasks) == tasks && status.Tasks[task].State == "RUNNING" && status.Tasks[task].WorkerID == w.ID() {

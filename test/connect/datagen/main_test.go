@@ -3,7 +3,6 @@ package datagen
 import (
 	"log/slog"
 	"testing"
-	"time"
 
 	"barnabas/test/kit"
 )
@@ -26,16 +25,4 @@ func build(t *testing.T) *kit.Barnabas {
 	barnabas, err := kit.BuildBarnabas(t.TempDir())
 	check(t, err)
 	return barnabas
-}
-
-// await polls until try returns nil.
-func await(t *testing.T, try func() error) {
-	t.Helper()
-	deadline := time.Now().Add(kit.Patience)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
 }

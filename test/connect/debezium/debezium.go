@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/connect/convert"
 	"barnabas/serde"
@@ -158,9 +159,9 @@ func (m *Machine) StartTask(config map[string]string) (*Task, error) {
 	return k, k.request("start", complete)
 }
 
-// PollUntil polls until an event matches that follows the previous match, for two minutes at most.
+// PollUntil polls until an event matches that follows the previous match, for testwait.Limit at most.
 func (k *Task) PollUntil(matches func(Event) bool) error {
-	deadline := time.Now().Add(2 * time.Minute)
+	deadline := time.Now().Add(testwait.Limit)
 	for time.Now().Before(deadline) {
 		for k.seen < len(k.Events) {
 			k.seen++
@@ -172,7 +173,7 @@ func (k *Task) PollUntil(matches func(Event) bool) error {
 			return err
 		}
 	}
-	return fmt.Errorf("the expected event is not among the %d that Debezium has delivered in two minutes", len(k.Events))
+	return fmt.Errorf("the expected event is not among the %d that Debezium has delivered in %v", len(k.Events), testwait.Limit)
 }
 
 // Stop stops the task.

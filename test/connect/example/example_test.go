@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -78,30 +80,31 @@ func (r *reader) startCluster(command string) {
 	cmd := r.shell(r.t.Context(), "exec "+strings.TrimSpace(command)+` --port 0 >"$HOME/dev.log" 2>&1`)
 	check(r.t, cmd.Start())
 	r.t.Cleanup(func() { _ = cmd.Wait() }) // it reports that the context has ended
-	var log []byte
-	for deadline := time.Now().Add(kit.Patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		log, _ = os.ReadFile(filepath.Join(r.dir, "dev.log"))
-		if found := devWorker.FindSubmatch(log); found != nil {
-			r.worker = string(found[1])
-			return
+	testwait.NoError(r.t, "barnabas dev", func() error {
+		log, _ := os.ReadFile(filepath.Join(r.dir, "dev.log"))
+		found := devWorker.FindSubmatch(log)
+		if found == nil {
+			return fmt.Errorf("it has started no worker:\n%s", log)
 		}
-	}
-	r.t.Fatalf("barnabas dev has started no worker:\n%s", log)
+		r.worker = string(found[1])
+		return nil
+	})
 }
 
 func (r *reader) run(script, shown string, repeat bool) {
-	ctx, cancel := context.WithTimeout(r.t.Context(), kit.Patience)
-	defer cancel()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(500 * time.Millisecond) {
-		out, err := kit.Run(r.shell(ctx, script))
+	try := func() error {
+		out, err := kit.Run(r.shell(testwait.Context(r.t), script))
 		check(r.t, err)
 		if out.Exit == 0 && (shown == "" || out.Stdout == shown) {
 			r.t.Logf("\n%s%s", script, out.Stdout)
-			return
+			return nil
 		}
-		if !repeat || time.Now().After(deadline) {
-			_, statuses, _ := kit.ConnectClient{URL: r.worker}.Call("GET /connectors?expand=status", "")
-			r.t.Fatalf("\n%s\nexit %d:\n%s%s\nthe page shows:\n%s\nconnectors: %s", script, out.Exit, out.Stdout, out.Stderr, shown, statuses)
-		}
+		_, statuses, _ := kit.ConnectClient{URL: r.worker}.Call("GET /connectors?expand=status", "")
+		return fmt.Errorf("\n%s\nexit %d:\n%s%s\nthe page shows:\n%s\nconnectors: %s", script, out.Exit, out.Stdout, out.Stderr, shown, statuses)
+	}
+	if repeat {
+		testwait.NoError(r.t, "the output of a block", try)
+	} else {
+		check(r.t, try())
 	}
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"barnabas/connect"
 	"barnabas/connect/builtin"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/test/connect/generated/script"
-	"barnabas/test/kit"
 )
 
 // capture runs the source task. It is also the task's connect.Batch.
@@ -85,9 +84,11 @@ func (c *capture) pollOnce() error {
 }
 
 func (c *capture) pollUntil(what string, done func() bool) error {
-	for deadline := time.Now().Add(kit.Patience); !done(); {
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%s has not arrived after %v", what, kit.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Limit)
+	defer cancel()
+	for !done() {
+		if ctx.Err() != nil {
+			return fmt.Errorf("%s has not arrived after %v", what, testwait.Limit)
 		}
 		if err := c.poll(); err != nil {
 			return err

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"barnabas/connect"
 	"barnabas/connect/builtin"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/serde"
 	"barnabas/test/connect/generated/script"
@@ -37,7 +37,7 @@ type run struct {
 	// random makes the choices that depend on what the tasks have done.
 	random  *script.Random
 	applied script.Counts
-	log     logBuffer
+	log     testwait.Log
 	// failures counts the restarts of tasks in the current step.
 	failures int
 
@@ -58,23 +58,6 @@ type entry struct {
 	// copy is the table that the record is for. It is empty for a marker.
 	copy   string
 	marker int
-}
-
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder // guarded by mu
-}
-
-func (l *logBuffer) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
 
 func (r *run) logger() *slog.Logger { return slog.New(slog.NewTextHandler(&r.log, nil)) }

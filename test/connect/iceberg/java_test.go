@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/test/kit"
 )
@@ -73,16 +75,21 @@ func runNarrowSink(t *testing.T, name string, server kit.Server, o kit.WorkerOpt
 	maps.Copy(config, map[string]string{"connector.class": "org.apache.iceberg.connect.IcebergSinkConnector", "topics": "in", "errors.tolerance": "all",
 		"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "true"})
 	check(t, w.Put(name, config))
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
-		all := rows(t, "narrow."+name)
-		if rowWithID(all, len(narrowValues)-1) != "" {
-			check(t, w.Kill())
-			return all
+	var all []string
+	err = testwait.Poll(t.Context(), func() error {
+		all = rows(t, "narrow."+name)
+		if rowWithID(all, len(narrowValues)-1) == "" {
+			time.Sleep(time.Second) // leaves the processors to the worker
+			return errors.New("the last row is missing")
 		}
+		return nil
+	})
+	if err != nil {
+		status, statusErr := w.Status(name)
+		t.Fatalf("%s has not committed: %v; %+v %v", name, err, status, statusErr)
 	}
-	status, err := w.Status(name)
-	t.Fatalf("%s has not committed: %+v %v", name, status, err)
-	return nil
+	check(t, w.Kill())
+	return all
 }
 
 func rowWithID(rows []string, id int) string {

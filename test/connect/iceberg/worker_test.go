@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/test/kit"
 )
@@ -84,19 +85,18 @@ func offsets(name string) (all [partitions]int64) {
 
 func (p *platform) waitOffsets(name string, done func(partition int, offset int64) bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(250 * time.Millisecond) {
+	err := testwait.Poll(p.t.Context(), func() error {
 		all := offsets(name)
-		reached := true
 		for i, offset := range all {
-			reached = reached && done(i, offset)
+			if !done(i, offset) {
+				return fmt.Errorf("%s stays at the offsets %v", name, all)
+			}
 		}
-		if reached {
-			return
-		}
-		if time.Now().After(deadline) {
-			status, err := p.workers[0].Status(name)
-			p.t.Fatalf("%s stays at the offsets %v: %+v %v", name, all, status, err)
-		}
+		return nil
+	})
+	if err != nil {
+		status, statusErr := p.workers[0].Status(name)
+		p.t.Fatalf("%v: %+v %v", err, status, statusErr)
 	}
 }
 

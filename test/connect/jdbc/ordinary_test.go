@@ -4,9 +4,9 @@ import (
 	"math/big"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 func TestNullAsksForTheNextNumber(t *testing.T) {
@@ -108,11 +108,11 @@ func TestColumnThatIsNarrowedWhileTheSinkWaitsIsNoticed(t *testing.T) {
 				ALTER TABLE t ALTER c TYPE decimal(5,1); END $$`)
 			altered <- err
 		}()
-		for len(altered) == 0 && d.sql("SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass AND mode = 'AccessExclusiveLock'") == "0" {
-			time.Sleep(10 * time.Millisecond)
-		}
+		testwait.Until(d.T, "the lock", func() bool {
+			return len(altered) > 0 || d.sql("SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass AND mode = 'AccessExclusiveLock'") != "0"
+		})
 		err := s.try(record)
-		d.must(<-altered)
+		d.must(testwait.Receive(d.T, "the change of the column", altered))
 		d.expectError(err, true, "would round")
 		d.expect("SELECT count(*) FROM t", "0")
 	}, "postgresql")

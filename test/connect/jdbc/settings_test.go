@@ -3,9 +3,9 @@ package jdbc
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 )
 
@@ -72,9 +72,7 @@ func TestSourceReplacesAConnectionThatWasClosedWhileIdle(t *testing.T) {
 		d.pollFor(worker, source, 1)
 		others := d.either("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()",
 			"SELECT count(*) FROM information_schema.processlist WHERE db = database() AND id <> connection_id()")
-		for d.sql(others) != "0" {
-			time.Sleep(100 * time.Millisecond)
-		}
+		testwait.Equal(d.T, "the number of other connections", "0", func() string { return d.sql(others) })
 		d.sql("INSERT INTO a VALUES (2)")
 		d.pollFor(worker, source, 2)
 		level, _ := worker.Records[1].Value.Get("level")

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -33,14 +34,14 @@ func TestWithApacheKafkaInBothDirections(t *testing.T) {
 	check(t, m.Launch(barnabas, "--clusters", "A", "B", "C"))
 	for topic, s := range map[string]*site{"A.t": b, "B.t": a} {
 		s.follow(topic).await(500)
-		eventually(t, "500", func() string { return fmt.Sprint(s.committed("g", topic)) })
+		testwait.Equal(t, "the committed offset", "500", func() string { return fmt.Sprint(s.committed("g", topic)) })
 		entries, err := s.admin.DescribeConfigs(t.Context(), client.TopicConfigs(topic))
 		check(t, err)
 		if !slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && e.Value == "123456789" }) {
 			t.Errorf("%s has %v", topic, entries)
 		}
 	}
-	eventually(t, "[User:owner READ]", func() string {
+	testwait.Equal(t, "the ACLs", "[User:owner READ]", func() string {
 		results, err := a.admin.Engine().DescribeACLs(t.Context(), kadm.NewACLs().Topics("A.t").ResourcePatternType(kadm.ACLPatternLiteral).Allow().AllowHosts().Operations(kadm.OpAny))
 		check(t, err)
 		var all []string
@@ -73,7 +74,7 @@ func TestTakeoverFromApacheMirrorMakerAndBack(t *testing.T) {
 		a.write(250)
 		a.commit("g", a.written)
 		check(t, m.Launch(server, "--clusters", "B"))
-		eventually(t, fmt.Sprint(a.written, earlier), func() string {
+		testwait.Equal(t, "the translated offsets", fmt.Sprint(a.written, earlier), func() string {
 			check(t, m.Crashed())
 			translated := b.committed(fmt.Sprint("earlier-", i), "A.t")
 			// Apache's keeps few of the older syncs. A lower offset repeats records and skips none.

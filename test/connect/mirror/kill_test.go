@@ -2,9 +2,9 @@ package mirror
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -49,7 +49,7 @@ func TestKilledMirrorMakerLosesNothing(t *testing.T) {
 			a.commit("g", a.written-1)
 			a.commit("done", a.written)
 			last := copies.lastCopy[a.written-1]
-			eventually(t, fmt.Sprint(last, last+1), func() string { return fmt.Sprint(b.committed("g", "A.t"), b.committed("done", "A.t")) })
+			testwait.Equal(t, "the committed offsets", fmt.Sprint(last, last+1), func() string { return fmt.Sprint(b.committed("g", "A.t"), b.committed("done", "A.t")) })
 			t.Log(copies.duplicates, "duplicates")
 			if mode == "enabled" && copies.duplicates > 0 {
 				t.Error("exactly-once made duplicates")
@@ -76,7 +76,7 @@ func TestProcessesShareTheTasks(t *testing.T) {
 		makers = append(makers, m)
 	}
 	api := kit.ConnectClient{URL: fmt.Sprint("http://127.0.0.1:", ports[1])}
-	eventually(t, "3 tasks on 2 workers", func() string {
+	testwait.Equal(t, "the placement of the tasks", "3 tasks on 2 workers", func() string {
 		tasks := 0
 		workers := map[string]bool{}
 		for _, name := range []string{"Source", "Checkpoint", "Heartbeat"} {
@@ -97,9 +97,9 @@ func TestProcessesShareTheTasks(t *testing.T) {
 	if copies.duplicates > 0 {
 		t.Errorf("%d duplicates", copies.duplicates)
 	}
-	eventually(t, "true", func() string {
+	testwait.Contains(t, func() string {
 		_, metrics, err := api.Call("GET /metrics", "")
 		check(t, err)
-		return fmt.Sprint(strings.Contains(metrics, `name="lag_offsets",source="A",target="B"`))
-	})
+		return metrics
+	}, `name="lag_offsets",source="A",target="B"`)
 }

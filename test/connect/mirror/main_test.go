@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -47,17 +47,6 @@ func apache(t *testing.T) *kit.Apache {
 	check(t, err)
 	a.JVM = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
 	return a
-}
-
-func eventually(t *testing.T, want string, observe func() string) {
-	t.Helper()
-	deadline := time.Now().Add(90 * time.Second)
-	for got := observe(); got != want; got = observe() {
-		if time.Now().After(deadline) {
-			t.Fatalf("got %q, want %q", got, want)
-		}
-		time.Sleep(25 * time.Millisecond)
-	}
 }
 
 // site is a cluster of one node. Its topic "t" has one partition with the numbers from 0.
@@ -135,22 +124,32 @@ func (s *site) follow(topic string) *reader {
 // await reads until count numbers have arrived. A gap fails the test.
 func (r *reader) await(count int) {
 	r.t.Helper()
-	eventually(r.t, strconv.Itoa(count), func() string {
-		records, err := r.consumer.TryPoll()
-		check(r.t, err)
-		for record := range records.All() {
-			switch n, err := strconv.Atoi(string(record.Value)); {
-			case err != nil || n > len(r.lastCopy):
-				r.t.Fatalf("%q follows %d", record.Value, len(r.lastCopy)-1)
-			case n == len(r.lastCopy):
-				r.lastCopy = append(r.lastCopy, record.Offset)
-			default:
-				r.lastCopy[n] = record.Offset
-				r.duplicates++
-			}
+	testwait.Equal(r.t, "the count of copied numbers", count, func() int {
+		for more := true; more; {
+			more = r.readOnce() && len(r.lastCopy) < count
 		}
-		return strconv.Itoa(min(len(r.lastCopy), count))
+		return min(len(r.lastCopy), count)
 	})
+}
+
+// readOnce reads without waiting, and reports whether there were records.
+func (r *reader) readOnce() (found bool) {
+	r.t.Helper()
+	records, err := r.consumer.TryPoll()
+	check(r.t, err)
+	for record := range records.All() {
+		found = true
+		switch n, err := strconv.Atoi(string(record.Value)); {
+		case err != nil || n > len(r.lastCopy):
+			r.t.Fatalf("%q follows %d", record.Value, len(r.lastCopy)-1)
+		case n == len(r.lastCopy):
+			r.lastCopy = append(r.lastCopy, record.Offset)
+		default:
+			r.lastCopy[n] = record.Offset
+			r.duplicates++
+		}
+	}
+	return found
 }
 
 func newMirrorMaker(t *testing.T, a, b *site, properties ...string) *kit.MirrorMaker {

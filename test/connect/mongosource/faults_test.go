@@ -16,6 +16,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/connect/replicaset"
 	"barnabas/test/kit"
 )
@@ -62,7 +63,7 @@ type mirror struct {
 
 func (m *mirror) await(workers []*kit.Worker, done func() bool) {
 	m.t.Helper()
-	for deadline := time.Now().Add(kit.Patience); !done(); time.Sleep(5 * time.Millisecond) {
+	for limit := testwait.Context(m.t); !done(); time.Sleep(5 * time.Millisecond) {
 		records, err := m.consumer.TryPoll()
 		check(m.t, err)
 		for record := range records.All() {
@@ -71,7 +72,7 @@ func (m *mirror) await(workers []*kit.Worker, done func() bool) {
 		for _, w := range workers {
 			check(m.t, w.Crashed())
 		}
-		if time.Now().After(deadline) {
+		if limit.Err() != nil {
 			status, err := workers[0].Status("source")
 			m.t.Fatalf("timed out at version %d; status %+v, %v", m.newest, status, err)
 		}

@@ -1,14 +1,15 @@
 package mongosource
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/connect/replicaset"
-	"barnabas/test/kit"
 )
 
 func TestAnOpenStreamNeverSkipsWhatLeavesTheOplog(t *testing.T) {
@@ -45,14 +46,14 @@ func TestAnOpenStreamNeverSkipsWhatLeavesTheOplog(t *testing.T) {
 	paused := time.Now()
 	run(t, set, "d", `{insert: "c", documents: [{_id: "gap"}]}`)
 	oplog := set.Client.Database("local").Collection("oplog.rs")
-	for ; ; time.Sleep(100 * time.Millisecond) {
+	testwait.NoError(t, "the truncation of the oplog", func() error {
 		run(t, set, "filler", `{insert: "c", documents: [{a: "`+strings.Repeat("a", 200_000)+`"}]}`)
-		if left, err := oplog.CountDocuments(t.Context(), bson.M{"ns": "d.c"}); err == nil && left == 0 && time.Since(paused) > pause {
-			break
-		} else if time.Since(paused) > kit.Patience {
-			t.Fatal("the oplog is not truncated:", err)
+		left, err := oplog.CountDocuments(t.Context(), bson.M{"ns": "d.c"})
+		if err == nil && (left > 0 || time.Since(paused) <= pause) {
+			err = fmt.Errorf("%d entries are left after %v", left, time.Since(paused))
 		}
-	}
+		return err
+	})
 	run(t, set, "d", `{insert: "c", documents: [{_id: "new"}]}`)
 	wantFatal(t, idle.pollUntil("new"), "the oplog no longer has the connector's position")
 	idle.want()

@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/test/connect/replicaset"
 	"barnabas/test/kit"
@@ -130,14 +131,14 @@ func TestAPositionThatHasLeftTheOplogIsNeverSkipped(t *testing.T) {
 	k.close()
 	run(t, set, "d", `{insert: "c", documents: [{_id: 2}]}`)
 	oplog := set.Client.Database("local").Collection("oplog.rs")
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(100 * time.Millisecond) {
+	testwait.NoError(t, "the truncation of the oplog", func() error {
 		run(t, set, "filler", `{insert: "c", documents: [{a: "`+strings.Repeat("a", 200_000)+`"}]}`)
-		if left, err := oplog.CountDocuments(t.Context(), bson.M{"ns": "d.c"}); err == nil && left == 0 {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal("the oplog is not truncated:", err)
+		left, err := oplog.CountDocuments(t.Context(), bson.M{"ns": "d.c"})
+		if err == nil && left > 0 {
+			err = fmt.Errorf("%d entries are left", left)
 		}
-	}
+		return err
+	})
 	check(t, k.open())
 	wantFatal(t, k.pollUntil("never"), "the oplog no longer has the connector's position")
 
@@ -170,7 +171,7 @@ func TestACopyFromALaggingSecondaryHasEarlierWrites(t *testing.T) {
 	}
 	run(t, set, "d", `{insert: "c", documents: [{_id: 0}], writeConcern: {w: 3}}`)
 	check(t, replicate("alwaysOn"))
-	stopped := bson.D{{Key: "waitForFailPoint", Value: "rsSyncApplyStop"}, {Key: "timesEntered", Value: 1}, {Key: "maxTimeMS", Value: kit.Patience.Milliseconds()}}
+	stopped := bson.D{{Key: "waitForFailPoint", Value: "rsSyncApplyStop"}, {Key: "timesEntered", Value: 1}, {Key: "maxTimeMS", Value: testwait.Limit.Milliseconds()}}
 	check(t, direct.Database("admin").RunCommand(t.Context(), stopped).Err())
 	run(t, set, "d", `{insert: "c", documents: [{_id: 1}], writeConcern: {w: "majority"}}`)
 	// Each task starts from the primary's token, and copies from a random secondary.

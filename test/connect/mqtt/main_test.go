@@ -20,6 +20,7 @@ import (
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -88,32 +89,30 @@ func (r *rig) put(name string, pairs ...string) {
 // subscribe creates a connector and waits for its offset, which it stores after SUBACK.
 func (r *rig) subscribe(name string, pairs ...string) {
 	r.put(name, pairs...)
-	r.await(func() bool {
+	testwait.Until(r.t, "the offset of "+name, func() bool {
 		var stored struct{ Offsets []any }
 		check(r.t, r.worker.Do("GET /connectors/"+name+"/offsets", nil, &stored))
 		return len(stored.Offsets) > 0
 	})
 }
 
-func (r *rig) await(done func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatal("timed out")
-		}
-	}
-}
-
 // read visits new records until done holds.
 func (r *rig) read(visit func(*client.Record), done func() bool) {
 	r.t.Helper()
-	r.await(func() bool {
-		records, err := r.consumer.TryPoll()
-		check(r.t, err)
-		for record := range records.All() {
-			visit(record)
+	testwait.Until(r.t, "records", func() bool {
+		for more := true; more; {
+			records, err := r.consumer.TryPoll()
+			check(r.t, err)
+			more = false
+			for record := range records.All() {
+				visit(record)
+				more = true
+			}
+			if done() {
+				return true
+			}
 		}
-		return done()
+		return false
 	})
 }
 
@@ -124,7 +123,7 @@ func (r *rig) publish(qos byte, messages ...message) {
 	conn, err := net.Dial("tcp", r.mosquitto.Addr)
 	check(r.t, err)
 	defer func() { _ = conn.Close() }()
-	check(r.t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	check(r.t, conn.SetDeadline(time.Now().Add(testwait.Limit)))
 	exchange := func(p packets.ControlPacket) {
 		check(r.t, p.Write(conn))
 		_, err := packets.ReadPacket(conn)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/cdc/mysql"
 	"barnabas/internal/connect/connectors/connectortest"
 )
@@ -54,7 +55,7 @@ func TestMemoryIsFlatAndRowsDoNotAllocate(t *testing.T) {
 			allocations := memory().Mallocs
 			start := time.Now()
 			for b.records = 0; b.records < rows; {
-				if err := source.Poll(t.Context(), b); err != nil || time.Since(start) > time.Minute {
+				if err := source.Poll(t.Context(), b); err != nil || time.Since(start) > testwait.Limit {
 					t.Fatalf("%s: %d records: %v", phase, b.records, err)
 				}
 			}

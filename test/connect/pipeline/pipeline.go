@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -147,19 +148,20 @@ func (p *Pipeline) Live() *kit.Worker {
 // Await polls until try returns nil. It ends the test if a process crashes or a connector fails.
 func (p *Pipeline) Await(what string, try func() error) {
 	p.Helper()
-	for deadline := time.Now().Add(kit.Patience); ; time.Sleep(100 * time.Millisecond) {
+	testwait.NoError(p, what, func() error {
 		err := try()
 		if err == nil {
-			return
+			return nil
 		}
 		for _, w := range p.Workers {
 			p.Must(w.Crashed())
 		}
 		_, statuses, _ := p.Live().Call("GET /connectors?expand=status", "")
-		if strings.Contains(statuses, `"FAILED"`) || time.Now().After(deadline) {
+		if strings.Contains(statuses, `"FAILED"`) {
 			p.Fatalf("waiting for %s: %v; statuses: %s", what, err, statuses)
 		}
-	}
+		return fmt.Errorf("%w; statuses: %s", err, statuses)
+	})
 }
 
 // Ends returns the end offsets of a topic's first partitions.

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -47,17 +47,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	deadline := time.Now().Add(90 * time.Second)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(50 * time.Millisecond)
 	}
 }
 
@@ -177,7 +166,7 @@ func (p *platform) up(name string) {
 		return
 	}
 	// The check itself would cover every process of the machine. It passes once this line is printed.
-	eventually(p.t, func() error {
+	testwait.NoError(p.t, "a service", func() error {
 		if !strings.Contains(p.log(name), " is ready ") {
 			return fmt.Errorf("%s is not ready", name)
 		}
@@ -219,7 +208,7 @@ func (p *platform) call(method, hostPort, path, body string) (string, error) {
 }
 
 func (p *platform) awaitText(hostPort, path, want string) {
-	eventually(p.t, func() error {
+	testwait.NoError(p.t, "a response", func() error {
 		text, err := p.call("GET", hostPort, path, "")
 		if err == nil && !strings.Contains(text, want) {
 			err = fmt.Errorf("%s lacks %s: %s", path, want, text)
@@ -236,7 +225,7 @@ func (p *platform) expectItems(group string, want ...string) {
 	_, err = p.call("POST", "8082", instance+"/assignments", `{"partitions": [{"topic": "shop.public.orders", "partition": 0}]}`)
 	check(p.t, err)
 	var got []string
-	eventually(p.t, func() error {
+	testwait.NoError(p.t, "the records", func() error {
 		text, err := p.call("GET", "8082", instance+"/records", "")
 		for _, match := range regexp.MustCompile(`"item": ?"(\w+)"`).FindAllStringSubmatch(text, -1) {
 			got = append(got, match[1])

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 const (
@@ -79,7 +80,7 @@ func TestMistakeInBlockingSnapshotEndsOnlyIt(t *testing.T) {
 	k := run(t, server(t), signalTable+"create table t (id int primary key); insert into t values (-1); create sequence s", "signal.data.collection=public.signals")
 	k.untilStreaming()
 	for i, filter := range []string{"select missing from t", "select nextval('s') as id", "select 1; delete from t", "select 1 / 0"} {
-		k.log = logBuffer{}
+		k.log = testwait.Log{}
 		k.signalBlocking("t", filter)
 		k.untilLogged("a blocking snapshot has failed")
 		k.sql("insert into t values (%d)", i)

@@ -1,13 +1,12 @@
 package postgres
 
 import (
-	"context"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -36,8 +35,7 @@ func TestOutboxInWorkerProcess(t *testing.T) {
 	check(t, err)
 	t.Cleanup(func() { _ = consumer.Close() })
 	check(t, consumer.Assign(client.TopicPartition{Topic: "outbox.event.order"}))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	var got []string
 	readUntil := func(n int) {
 		for len(got) < n {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/connect/drivers/dbconn"
 	"barnabas/test/connect/debezium"
@@ -305,7 +306,7 @@ func TestSignals(t *testing.T) {
 		"snapshot.mode=no_data", "signal.data.collection=public.signals", "table.include.list=public.pairs,public.keyless", "incremental.snapshot.chunk.size=2")
 	step := func(logged, want string, signals ...string) {
 		t.Helper()
-		k.log = logBuffer{}
+		k.log = testwait.Log{}
 		k.Records = nil
 		statements := "begin;"
 		for ; len(signals) > 0; signals = signals[2:] {

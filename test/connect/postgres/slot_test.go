@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 const oneTable = "create table a (id int primary key); create table other (id int); insert into a values (1);"
@@ -24,11 +24,7 @@ func (k *task) slotPosition(column string) (n int64) {
 // await waits for a condition in the database without polling the task.
 func (k *task) await(condition string) {
 	k.t.Helper()
-	for deadline := time.Now().Add(time.Minute); k.sql("select %s", condition) != "t"; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			k.t.Fatalf("still not %s", condition)
-		}
-	}
+	testwait.Until(k.t, condition, func() bool { return k.sql("select %s", condition) == "t" })
 }
 
 func TestSlotIsConfirmedUpToTheDurableOffset(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"maps"
 	"strings"
-	"sync"
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/cdc/postgres"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/test/kit"
@@ -23,24 +23,7 @@ type task struct {
 	config map[string]string
 	source connect.Source
 	cancel func()
-	log    logBuffer
-}
-
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *logBuffer) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
+	log    testwait.Log
 }
 
 func newTask(t *testing.T, db *kit.Database, config map[string]string) *task {

@@ -1,14 +1,13 @@
 package postgres
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -50,8 +49,7 @@ func startPipeline(t *testing.T, binary *kit.Barnabas, db *kit.Database, rows in
 
 func (p *pipeline) readUntil(id int) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(p.t)
 	for p.last < id {
 		records, err := p.consumer.Poll(ctx)
 		check(p.t, err)

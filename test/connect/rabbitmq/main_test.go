@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -13,6 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/test/connect/pipeline"
 	"barnabas/test/kit"
 )
@@ -122,18 +124,12 @@ func (r *rig) sink(t *testing.T, name string, settings ...string) {
 	t.Cleanup(func() { _ = r.worker().Delete(name) })
 }
 
-// await polls until try returns nil.
+// await polls until try returns nil. A failure shows the connectors' statuses.
 func (r *rig) await(t *testing.T, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			_, statuses, _ := r.worker().Call("GET /connectors?expand=status", "")
-			t.Fatalf("%v; statuses: %s", err, statuses)
-		}
+	if err := testwait.Poll(context.Background(), try); err != nil {
+		_, statuses, _ := r.worker().Call("GET /connectors?expand=status", "")
+		t.Fatalf("%v; statuses: %s", err, statuses)
 	}
 }
 
@@ -261,7 +257,7 @@ func (r *rig) publish(queue string, messages ...amqp.Publishing) error {
 			}
 			confirmations = append(confirmations, confirmation)
 		}
-		timeout := time.After(10 * time.Second)
+		timeout := time.After(testwait.Limit)
 		for _, confirmation := range confirmations {
 			select {
 			case <-confirmation.Done():

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"barnabas/test/kit"
 )
@@ -75,7 +76,11 @@ func (r *rig) testFrozenBroker(t *testing.T) {
 	check(t, r.publish(name, persistent("a")...))
 	r.awaitCount(t, name, 0)
 	check(t, r.nodes[0].Freeze())
+	frozen := time.Now()
 	r.awaitTrace(t, name, "RESTARTING", "no heartbeat")
+	if took := time.Since(frozen); took > 90*time.Second { // The default heartbeat would need longer.
+		t.Errorf("the silence was noticed after %v", took)
+	}
 	check(t, r.nodes[0].Thaw())
 	check(t, r.publish(name, persistent("b")...))
 	r.read(t, name, 2)

@@ -15,6 +15,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -44,7 +45,7 @@ func Start(t testing.TB, members int, mongodOptions ...string) *Set {
 	}
 	first := s.connect(options.Client().SetHosts([]string{s.Members[0].Addr}).SetDirect(true))
 	config := bson.M{"_id": Name, "members": hosts, "settings": bson.M{"electionTimeoutMillis": 2000, "heartbeatIntervalMillis": 500}}
-	s.await(func() error {
+	testwait.NoError(s.t, "the initiation of the replica set", func() error {
 		return first.Database("admin").RunCommand(t.Context(), bson.M{"replSetInitiate": config}).Err()
 	})
 	s.Client = s.connect(options.Client().ApplyURI(s.URI()).SetWriteConcern(writeconcern.Majority()).SetHeartbeatInterval(500 * time.Millisecond))
@@ -65,7 +66,7 @@ func (s *Set) URI() string {
 func (s *Set) Primary() *kit.MongoDB {
 	s.t.Helper()
 	at := -1
-	s.await(func() error {
+	testwait.NoError(s.t, "a primary", func() error {
 		var hello struct {
 			Me       string `bson:"me"`
 			Writable bool   `bson:"isWritablePrimary"`
@@ -88,7 +89,7 @@ func (s *Set) Primary() *kit.MongoDB {
 func (s *Set) StepDown() {
 	s.t.Helper()
 	before := s.Primary()
-	s.await(func() error {
+	testwait.NoError(s.t, "another primary", func() error {
 		if s.Primary() != before {
 			return nil
 		}
@@ -107,17 +108,6 @@ func (s *Set) connect(o *options.ClientOptions) *mongo.Client {
 		_ = client.Disconnect(ctx) // the members may be down
 	})
 	return client
-}
-
-func (s *Set) await(try func() error) {
-	s.t.Helper()
-	deadline := time.Now().Add(kit.Patience)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			s.t.Fatal(err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
 }
 
 func (s *Set) must(err error) {

@@ -6,6 +6,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -20,7 +21,7 @@ func StartSharded(t testing.TB, shards ...string) (s *Set, uri string) {
 	s.Client = s.connect(options.Client().ApplyURI(uri))
 	for _, name := range shards {
 		command := bson.D{{Key: "addShard", Value: name + "/" + s.startAlone(name, "--shardsvr").Addr}, {Key: "name", Value: name}}
-		s.await(func() error { return s.Client.Database("admin").RunCommand(t.Context(), command).Err() })
+		testwait.NoError(s.t, "a command of the router", func() error { return s.Client.Database("admin").RunCommand(t.Context(), command).Err() })
 	}
 	return s, uri
 }
@@ -31,6 +32,6 @@ func (s *Set) startAlone(name, role string) *kit.MongoDB {
 	s.must(err)
 	admin := s.connect(options.Client().SetHosts([]string{m.Addr}).SetDirect(true)).Database("admin")
 	config := bson.M{"_id": name, "configsvr": role == "--configsvr", "members": bson.A{bson.M{"_id": 0, "host": m.Addr}}}
-	s.await(func() error { return admin.RunCommand(s.t.Context(), bson.M{"replSetInitiate": config}).Err() })
+	testwait.NoError(s.t, "the initiation of a replica set", func() error { return admin.RunCommand(s.t.Context(), bson.M{"replSetInitiate": config}).Err() })
 	return m
 }

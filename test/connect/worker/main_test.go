@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"barnabas/test/kit"
 )
@@ -52,18 +51,4 @@ func apache(t *testing.T) *kit.Apache {
 	a, err := kit.InstallApache()
 	check(t, err)
 	return a
-}
-
-// eventually polls until the condition returns "", and fails with what it returned last.
-func eventually(t *testing.T, condition func() (problem string)) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(25 * time.Millisecond) {
-		problem := condition()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(problem)
-		}
-	}
 }

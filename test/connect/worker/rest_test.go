@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -45,16 +46,16 @@ func useCommand(t *testing.T, w *kit.Worker) {
 	check(t, os.WriteFile(file, []byte("name=sink\nconnector.class=FileStreamSink\ntopics=lines\nfile="+file+".out"), 0o644))
 	for _, step := range [][2]string{{"apply " + file, "was created"}, {"list", "1 RUNNING"}, {"describe sink", "topics=lines"},
 		{"offsets sink", "kafka_offset"}, {"plugins FileStreamSink", "topics.regex"}, {"delete sink", "Deleted"}} {
-		eventually(t, func() string {
+		testwait.NoError(t, "the output of a command", func() error {
 			out, err := barnabas.Tool(append([]string{"connect", "--url", w.URL}, strings.Fields(step[0])...)...)
 			check(t, err)
 			if out.Exit != 0 {
 				t.Fatalf("%s: %+v", step[0], out)
 			}
 			if strings.Contains(out.Stdout, step[1]) {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("%s: %+v", step[0], out)
+			return fmt.Errorf("%s: %+v", step[0], out)
 		})
 	}
 }
@@ -144,12 +145,12 @@ func play(t *testing.T, workers ...*kit.Worker) (all []exchange) {
 			tasks, err := strconv.Atoi(count)
 			check(t, errors.Join(err, w.WaitState(words[1], state, tasks)))
 		case "until":
-			eventually(t, func() string {
+			testwait.NoError(t, "a response", func() error {
 				_, body, err := w.Call("GET "+words[1], "")
 				if strings.Contains(body, words[2]) {
-					return ""
+					return nil
 				}
-				return fmt.Sprintf("%s: %s (%v)", request, body, err)
+				return fmt.Errorf("%s: %s (%v)", request, body, err)
 			})
 		default:
 			response := send(t, words[0], w.URL+words[1], words[2], exact)
@@ -162,16 +163,16 @@ func play(t *testing.T, workers ...*kit.Worker) (all []exchange) {
 // send returns the status, the Location and the body of a response in normal form. It repeats a
 // request that meets a rebalance.
 func send(t *testing.T, method, url, body string, exact bool) (normal string) {
-	eventually(t, func() string {
+	testwait.NoError(t, "the end of a rebalance", func() error {
 		request, err := http.NewRequest(method, url, strings.NewReader(body))
 		check(t, err)
 		request.Header.Set("Content-Type", "application/json")
-		response, err := (&http.Client{Timeout: kit.Patience}).Do(request)
+		response, err := (&http.Client{Timeout: testwait.Limit}).Do(request)
 		check(t, err)
 		text, err := io.ReadAll(response.Body)
 		check(t, errors.Join(err, response.Body.Close()))
 		if response.StatusCode == http.StatusConflict && !strings.Contains(string(text), "already exists") {
-			return url + ": " + string(text)
+			return fmt.Errorf("%s: %s", url, text)
 		}
 		if len(text) > 0 {
 			var value any
@@ -182,7 +183,7 @@ func send(t *testing.T, method, url, body string, exact bool) (normal string) {
 			check(t, err)
 		}
 		normal = strings.Join(strings.Fields(fmt.Sprint(response.StatusCode, " ", response.Header.Get("Location"), " ", string(text))), " ")
-		return ""
+		return nil
 	})
 	return normal
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -40,11 +41,11 @@ func (p *pipeline) content(sink string) string {
 func (p *pipeline) expect(count int, sinks ...string) {
 	p.Helper()
 	for _, sink := range sinks {
-		eventually(p.T, func() string {
+		testwait.NoError(p.T, "the last line", func() error {
 			if strings.Contains(p.content(sink), p.lines[count-1]) {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("sink %s has %d of %d lines", sink, strings.Count(p.content(sink), "\n"), count)
+			return fmt.Errorf("sink %s has %d of %d lines", sink, strings.Count(p.content(sink), "\n"), count)
 		})
 		if got := p.content(sink); got != strings.Join(p.lines[:count], "") {
 			p.Fatalf("sink %s does not have the first %d lines once each, but %d lines", sink, count, strings.Count(got, "\n"))
