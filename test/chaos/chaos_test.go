@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/history"
 	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
@@ -107,8 +108,7 @@ func createTopics(t *testing.T, address string, partitions int32, names ...strin
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx, done := context.WithTimeout(context.Background(), time.Minute)
-	defer done()
+	ctx := testwait.Context(t)
 	made, err := kadm.NewClient(cl).CreateTopics(ctx, partitions, 1, nil, names...)
 	if err == nil {
 		err = made.Error()
@@ -118,7 +118,8 @@ func createTopics(t *testing.T, address string, partitions int32, names ...strin
 	}
 }
 
-// waitFor waits for a condition that takes as long as the load does.
+// waitFor waits for a condition that takes as long as the load does, which can be longer than
+// testwait.Limit.
 func waitFor(t *testing.T, ctx context.Context, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Minute); !done(); workload.Sleep(ctx, 5*time.Millisecond) {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/workload"
 )
 
@@ -171,17 +172,11 @@ func (l *exampleLoad) flow() (stop func()) {
 // await repeats an attempt until it succeeds, and fails the test with its last error.
 func (l *exampleLoad) await(what string, attempt func(context.Context) error) {
 	l.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; workload.Sleep(l.ctx, 50*time.Millisecond) {
+	testwait.NoError(l.t, "the moment when "+what, func() error {
 		ctx, cancel := context.WithTimeout(l.ctx, 10*time.Second)
-		err := attempt(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			l.t.Fatalf("waiting until %s: %v", what, err)
-		}
-	}
+		defer cancel()
+		return attempt(ctx)
+	})
 }
 
 // awaitRead waits until a group has committed the ends of the topics, one topic after the other.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -79,7 +80,7 @@ func (in *instance) end(s syscall.Signal) {
 	in.t.Helper()
 	cmd := in.cmd
 	in.cmd = nil
-	defer time.AfterFunc(kit.Patience, func() { _ = cmd.Process.Kill() }).Stop()
+	defer time.AfterFunc(testwait.Limit, func() { _ = cmd.Process.Kill() }).Stop()
 	check(in.t, cmd.Process.Signal(s))
 	err := cmd.Wait()
 	if killed := cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL; killed != (s == syscall.SIGKILL) || (!killed && err != nil) {

@@ -8,13 +8,12 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/history"
-	"barnabas/test/chaos/workload"
 	"barnabas/test/kit"
 )
 
@@ -79,19 +78,15 @@ func setTransactionVersion(t *testing.T, address string, level int16) {
 		update.UpgradeType = 2
 	}
 	req.FeatureUpdates = append(req.FeatureUpdates, update)
-	ctx, done := context.WithTimeout(context.Background(), time.Minute)
-	defer done()
+	ctx := testwait.Context(t)
 	// A node that was just started may not have its controller yet.
-	for {
+	testwait.NoError(t, fmt.Sprint("transaction.version ", level), func() error {
 		resp, err := req.RequestWith(ctx, cl)
-		if err == nil && resp.ErrorCode == 0 {
-			return
+		if err == nil && resp.ErrorCode != 0 {
+			err = fmt.Errorf("%+v", resp)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("transaction.version %d: %v %+v", level, err, resp)
-		}
-		workload.Sleep(ctx, 100*time.Millisecond)
-	}
+		return err
+	})
 }
 
 // runProgram runs a program that writes events, until the context ends.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
+	"barnabas/internal/base/testwait"
 )
 
 // clientProgram is a program that ends when its standard input does.
@@ -91,8 +91,8 @@ func (p *clientProgram) end() error {
 	select {
 	case <-p.ended:
 		return p.failed
-	case <-time.After(kit.Patience):
-		return fmt.Errorf("it does not end, %v after its standard input did", kit.Patience)
+	case <-time.After(testwait.Limit):
+		return fmt.Errorf("it does not end, %v after its standard input did", testwait.Limit)
 	}
 }
 
@@ -104,7 +104,7 @@ func (p *clientProgram) signal(s syscall.Signal) error {
 	select {
 	case <-p.ended:
 		return nil
-	case <-time.After(kit.Patience):
-		return fmt.Errorf("it does not end, %v after %v", kit.Patience, s)
+	case <-time.After(testwait.Limit):
+		return fmt.Errorf("it does not end, %v after %v", testwait.Limit, s)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -121,11 +122,12 @@ func TestRegistryKeepsWhatItAcknowledged(t *testing.T) {
 	rng := rand.New(rand.NewPCG(*seed, 100))
 	progress := func() {
 		goal := acknowledged.count() + 10 + rng.IntN(20)
-		for deadline := time.Now().Add(kit.Patience); acknowledged.count() < goal; time.Sleep(time.Millisecond) {
-			if t.Failed() || time.Now().After(deadline) {
+		testwait.Until(t, fmt.Sprint(goal, " registrations"), func() bool {
+			if t.Failed() {
 				t.Fatalf("registrations have stopped at %d", acknowledged.count())
 			}
-		}
+			return acknowledged.count() >= goal
+		})
 	}
 	for kill := range *kills {
 		progress()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/workload"
 )
 
@@ -103,8 +104,7 @@ func (w *world) stopWhenRead() {
 func (w *world) verify() {
 	w.t.Helper()
 	w.end()
-	auditing, done := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer done()
+	auditing := testwait.Context(w.t)
 	if err := w.Audit(auditing); err != nil {
 		w.t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/rig"
 	"barnabas/test/kit"
 )
@@ -96,23 +97,10 @@ func (k *kubelet) exec(input, line string) (string, error) {
 	return output.String(), err
 }
 
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
-
 // shows waits until a tool succeeds and prints the text so many times.
 func (k *kubelet) shows(line, text string, times int) {
 	k.t.Helper()
-	eventually(k.t, line, func() error {
+	testwait.NoError(k.t, line, func() error {
 		out, err := k.exec("", line)
 		if err != nil || strings.Count(out, text) != times {
 			return fmt.Errorf("%v, want %q %d times:\n%s", err, text, times, out)
@@ -123,7 +111,7 @@ func (k *kubelet) shows(line, text string, times int) {
 
 func (k *kubelet) awaitReady(i int) {
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	eventually(k.t, k.pods[i].name+" is ready", func() error {
+	testwait.NoError(k.t, k.pods[i].name+" is ready", func() error {
 		response, err := client.Get("http://" + rig.Address(i+1, 0) + k.pods[i].probe)
 		if err != nil {
 			return err
@@ -170,7 +158,7 @@ func TestPodsFormACluster(t *testing.T) {
 	k.shows("console-consumer --topic orders --partition 0 --offset earliest --max-messages 2", "one\ntwo\n", 1)
 
 	// The console listens on its pod's loopback address, which only a process in the pod reaches.
-	eventually(k.t, "the console serves", func() error {
+	testwait.NoError(k.t, "the console serves", func() error {
 		cmd := exec.Command("curl", "--fail", "--silent", "--noproxy", "*", "http://127.0.0.1:8080/readyz")
 		k.must(k.router.Start(1, cmd))
 		return cmd.Wait()

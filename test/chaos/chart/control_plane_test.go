@@ -16,8 +16,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/rig"
 )
 
@@ -58,14 +58,14 @@ func startControlPlane(t *testing.T) *controlPlane {
 	c.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir=.", "--bind-address="+rig.Address(0, 0), "--advertise-address="+rig.Address(0, 0),
 		"--secure-port="+apiPort, "--token-auth-file=tokens.csv", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/24",
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key", "--service-account-issuer="+c.url())
-	eventually(t, "the API server is ready", func() (err error) {
+	testwait.NoError(t, "the API server is ready", func() (err error) {
 		c.authority, err = os.ReadFile(filepath.Join(c.dir, "apiserver.crt"))
 		if err != nil {
 			return err
 		}
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(c.authority)
-		c.client = &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+		c.client = &http.Client{Timeout: testwait.Limit, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 		return c.send("GET", "/readyz", "", nil)
 	})
 	c.start("kube-controller-manager", "--kubeconfig=root.json", "--leader-elect=false", "--secure-port=0",
@@ -79,7 +79,7 @@ func (c *controlPlane) createNamespace() {
 	must(c.t, c.send("POST", "/api/v1/namespaces", `{"metadata": {"name": "`+namespace+`", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, nil))
 	must(c.t, c.send("POST", "/apis/rbac.authorization.k8s.io/v1/namespaces/"+namespace+"/rolebindings",
 		`{"metadata": {"name": "owner"}, "roleRef": {"kind": "ClusterRole", "name": "admin"}, "subjects": [{"kind": "User", "name": "owner"}]}`, nil))
-	eventually(c.t, "the namespace is usable", func() error {
+	testwait.NoError(c.t, "the namespace is usable", func() error {
 		if err := c.send("GET", corePath+"/serviceaccounts/default", "", nil); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/rig"
 )
 
@@ -62,7 +63,7 @@ func TestInstallation(t *testing.T) {
 	o.expectStops("a missing image and its rollback", "")
 
 	must(t, o.upgrade("--wait", "--set", "brokers=0,drainedBrokers={100}"))
-	eventually(t, "the broker has stopped", func() error {
+	testwait.NoError(t, "the broker has stopped", func() error {
 		if o.find(nodePods[3]) != nil {
 			return fmt.Errorf("%s runs", nodePods[3])
 		}
@@ -174,7 +175,7 @@ func (o *observer) expectResponse(component, method, portAndPath, body, want str
 		}
 	})
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	eventually(o.t, component+" responds", func() error {
+	testwait.NoError(o.t, component+" responds", func() error {
 		request, err := http.NewRequest(method, "http://"+rig.Address(host, 0)+portAndPath, strings.NewReader(body))
 		must(o.t, err)
 		request.Header.Set("Content-Type", "application/vnd.kafka.avro.v2+json")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/rig"
 )
 
@@ -97,7 +98,7 @@ func (o *observer) expectStops(phase, want string) {
 // awaitNodes waits until all nodes are ready and match.
 func (o *observer) awaitNodes(match func(*running) bool) {
 	o.t.Helper()
-	eventually(o.t, "the nodes are ready", func() error {
+	testwait.NoError(o.t, "the nodes are ready", func() error {
 		for _, name := range nodePods {
 			if r := o.find(name); r == nil || !r.ready || r.stopping || !match(r) {
 				return fmt.Errorf("%s is not", name)
@@ -109,7 +110,7 @@ func (o *observer) awaitNodes(match func(*running) bool) {
 
 func (o *observer) await(name, what string, match func(*running) bool) {
 	o.t.Helper()
-	eventually(o.t, what, func() error {
+	testwait.NoError(o.t, what, func() error {
 		if r := o.find(name); r == nil || !match(r) {
 			return fmt.Errorf("%s: %+v", name, r)
 		}
@@ -148,7 +149,7 @@ func TestReleasedChartStopsSeveralNodes(t *testing.T) {
 	w := startWriter(t)
 	o.slow.Store(true)
 	must(t, o.helm("upgrade", release, releasedChart(releaseWithoutUpdater), "--reuse-values", "--set", `config.num\.partitions=2`))
-	eventually(t, "a write is refused", func() error {
+	testwait.NoError(t, "a write is refused", func() error {
 		if w.belowMinISR.Load() == 0 {
 			return fmt.Errorf("none was")
 		}
@@ -203,7 +204,7 @@ func (o *observer) restartWithAFrozenNode() {
 // restarted in the middle of that update.
 func (o *observer) restartWithALaggingNode() {
 	remove := o.router.Add(rig.Rule{From: []int{2}, To: []int{1, 3, 4}, Port: 9092, Reset: 1})
-	eventually(o.t, "the node leaves an ISR", func() error {
+	testwait.NoError(o.t, "the node leaves an ISR", func() error {
 		if probe(2, ":9095/readyz?in-sync=true") {
 			return fmt.Errorf("%s is in sync", nodePods[1])
 		}
@@ -237,7 +238,7 @@ func (o *observer) rollBackABadSetting() {
 func (o *observer) drainDuringAnUpdate() {
 	restarted := o.annotate("with drains")
 	pending := []string{nodePods[0], nodePods[3]}
-	eventually(o.t, "the drains end", func() error {
+	testwait.NoError(o.t, "the drains end", func() error {
 		pending = slices.DeleteFunc(pending, func(name string) bool { return o.evict(name) == nil })
 		if len(pending) > 0 {
 			return fmt.Errorf("%s remain", pending)

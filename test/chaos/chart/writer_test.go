@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/chaos/rig"
 )
 
@@ -91,8 +92,7 @@ func (w *writer) expectRecords() {
 	}
 	w.t.Logf("%d writes were acknowledged", len(missing))
 	client := connect(w.t, kgo.ConsumeTopics(topic))
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(w.t)
 	for len(missing) > 0 && ctx.Err() == nil {
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { delete(missing, string(r.Value)) })
 	}
