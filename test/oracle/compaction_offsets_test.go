@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -61,8 +61,7 @@ const (
 // little longer. It returns the number for the next.
 func commitUntilCompacted(t *testing.T, n *kit.Node, from int64) int64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(n.Address()))
 	if err != nil {
 		t.Fatal(err)
@@ -142,23 +141,20 @@ func cleanedOffsets(t *testing.T, n *kit.Node) map[string]string {
 // lists no groups while they are being loaded.
 func committedOf(t *testing.T, bootstrap string, some int) (out []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	for {
-		if out = fetchCommitted(ctx, t, kadm.NewClient(cl)); len(out) >= some {
-			return out
+	testwait.NoError(t, "the committed offsets", func() error {
+		out = fetchCommitted(ctx, t, kadm.NewClient(cl))
+		if len(out) < some {
+			return fmt.Errorf("there are %d, want %d", len(out), some)
 		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%d offsets in a minute", len(out))
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return nil
+	})
+	return out
 }
 
 func fetchCommitted(ctx context.Context, t *testing.T, admin *kadm.Client) (out []string) {

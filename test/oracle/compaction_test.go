@@ -12,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -106,8 +106,7 @@ func same(t *testing.T, what string, got, want []string) {
 // producers, in transactions that commit and abort, with each codec.
 func writeCompacted(t *testing.T, bootstrap string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	topics := map[string]map[string]*string{}
 	for topic, more := range compactedTopics {
 		topics[topic] = map[string]*string{"cleanup.policy": ptr("compact"), "min.cleanable.dirty.ratio": ptr("0"), "internal.segment.bytes": ptr("6000"), "index.interval.bytes": ptr("500")}
@@ -237,8 +236,7 @@ func awaitCompacted(t *testing.T, n *kit.Node) {
 		}
 		want[topic] = fmt.Sprintf("%s 0 %d\n", topic, base)
 	}
-	deadline := time.Now().Add(2 * time.Minute)
-	for {
+	testwait.NoError(t, "compaction", func() error {
 		text, err := os.ReadFile(filepath.Join(n.DataDir(), "cleaner-offset-checkpoint"))
 		if err != nil {
 			t.Fatal(err)
@@ -249,14 +247,11 @@ func awaitCompacted(t *testing.T, n *kit.Node) {
 				missing += line
 			}
 		}
-		if missing == "" {
-			return
+		if missing != "" {
+			return fmt.Errorf("not compacted: %sthe checkpoint is\n%s", missing, text)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not compacted in 2 minutes: %sthe checkpoint is\n%s", missing, text)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 // batchesOf describes the batches of a topic, segment by segment. CRC and size are
@@ -381,8 +376,7 @@ func consoleCompacted(t *testing.T, apache *kit.Apache, bootstrap string, record
 
 func consumeTopic(t *testing.T, bootstrap, topic string, level kgo.IsolationLevel) (out []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.FetchIsolationLevel(level), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -63,7 +64,7 @@ func byteDeletions(s *Session) {
 // for good.
 func awaitDeleted(t *testing.T, n *kit.Node) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	testwait.NoError(t, "the deletion of segments", func() error {
 		first, err := filepath.Glob(filepath.Join(n.DataDir(), "*.gone-*-0", "00000000000000000000.*"))
 		if err != nil {
 			t.Fatal(err)
@@ -72,13 +73,11 @@ func awaitDeleted(t *testing.T, n *kit.Node) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(first)+len(deleted) == 0 {
-			return
+		if len(first)+len(deleted) > 0 {
+			return fmt.Errorf("there are %v %v", first, deleted)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after 30 s there are %v %v", first, deleted)
-		}
-	}
+		return nil
+	})
 }
 
 // checkpointsOf are the lines that a node's checkpoints have of the topics, sorted.
@@ -101,8 +100,7 @@ func checkpointsOf(t *testing.T, n *kit.Node) map[string][]byte {
 // records.
 func deleteLoad(t *testing.T, bootstrap string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
@@ -144,7 +142,7 @@ func deleteLoad(t *testing.T, bootstrap string) {
 // awaitStart waits until no partition of a topic begins at offset 0.
 func awaitStart(ctx context.Context, t *testing.T, admin *kadm.Client, topic string) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	testwait.NoError(t, "the deletion of records", func() error {
 		starts, err := admin.ListStartOffsets(ctx, topic)
 		if err != nil {
 			t.Fatal(err)
@@ -155,11 +153,9 @@ func awaitStart(ctx context.Context, t *testing.T, admin *kadm.Client, topic str
 				kept++
 			}
 		})
-		if kept == 0 {
-			return
+		if kept > 0 {
+			return fmt.Errorf("%d partitions of %s have lost nothing", kept, topic)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after 30 s %d partitions of %s have lost nothing", kept, topic)
-		}
-	}
+		return nil
+	})
 }

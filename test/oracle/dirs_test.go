@@ -1,16 +1,16 @@
 package oracle
 
 import (
-	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -67,9 +67,7 @@ func moveOne(t *testing.T, dirs []string) {
 // order, with the directories named by their place.
 func awaitDirectories(t *testing.T, apache *kit.Apache, n *kit.Node, dirs []string) (histories []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for {
+	testwait.NoError(t, "the directories in the metadata log", func() error {
 		histories = nil
 		wrong := ""
 		said := directoriesSaid(t, apache, n, dirs)
@@ -87,16 +85,13 @@ func awaitDirectories(t *testing.T, apache *kit.Apache, n *kit.Node, dirs []stri
 			// Which of the two directories comes first is each server's choice.
 			histories = append(histories, strings.NewReplacer("directory 0", "a directory", "directory 1", "a directory").Replace(strings.Join(history, ", then ")))
 		}
-		if wrong == "" {
-			slices.Sort(histories)
-			return histories
+		if wrong != "" {
+			return errors.New(wrong)
 		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("after a minute:\n%s", wrong)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+		return nil
+	})
+	slices.Sort(histories)
+	return histories
 }
 
 // directoriesSaid is what the records of each partition say of its directory.

@@ -13,6 +13,7 @@
 //	transcript.go       answers as lines, with names for what varies
 //	batches.go          record sets as lines
 //	helpers.go          hand-made batches
+//	wait.go             the waits of a sequence
 //	mutate.go           batches with something wrong
 //	codecs.go           compression
 //	transactions.go     clients of the transaction coordinator, and what it logs

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/test/kit"
 )
 
 // hangingCases are run with Apache's tool and with ours, in turn against one server, in
@@ -194,6 +194,6 @@ func nothingOpen(s *Session) {
 			r.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.Topic("t"), Partitions: []kmsg.ListOffsetsRequestTopicPartition{q}}}
 			return c.Ask(r).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
 		}
-		c.untilDone(fmt.Sprintf("partition %d is stable", partition), func() bool { return end(1) == end(0) && end(0) > 1 })
+		c.beforeExpiry(fmt.Sprintf("partition %d is stable", partition), func() bool { return end(1) == end(0) && end(0) > 1 })
 	}
 }

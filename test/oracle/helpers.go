@@ -2,12 +2,10 @@ package oracle
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -148,14 +146,7 @@ func produce(c *Conn, topic string, partition int32, b Batch) {
 // awaitLeader waits until every partition of a topic has a leader that answers,
 // and the metadata says so.
 func (c *Conn) awaitLeader(topic string, partitions int32) {
-	deadline := time.Now().Add(30 * time.Second)
-	for time.Now().Before(deadline) {
-		if c.leads(topic, partitions) && c.known(topic, partitions) {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	check(errors.New("no leader for " + topic))
+	c.untilDone("a leader of "+topic, func() bool { return c.leads(topic, partitions) && c.known(topic, partitions) })
 }
 
 // known says whether the metadata has leaders for all partitions.

@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -10,13 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 // coordinatorPair is a cluster of one Apache Kafka node, which is also the controller, and
@@ -24,15 +24,12 @@ import (
 type coordinatorPair struct {
 	*kit.Cluster
 	t            *testing.T
-	ctx          context.Context
 	apache, ours *kit.Node
 	binary       *kit.Barnabas
 }
 
 func startCoordinatorPair(t *testing.T) *coordinatorPair {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	t.Cleanup(cancel)
-	c := &coordinatorPair{t: t, ctx: ctx, binary: buildBarnabas(t)}
+	c := &coordinatorPair{t: t, binary: buildBarnabas(t)}
 	apache, err := kit.InstallApache()
 	c.check(err)
 	c.Cluster, err = kit.NewCluster(apache, t.TempDir(), kit.ClusterOptions{
@@ -80,8 +77,8 @@ func (c *coordinatorPair) lead(topic string, partition int32, leader *kit.Node) 
 	var order kadm.AlterPartitionAssignmentsReq
 	order.Assign(topic, partition, []int32{leader.ID, 3 - leader.ID})
 	c.check(c.Await(fmt.Sprintf("node %d to lead %s-%d", leader.ID, topic, partition), func() error {
-		_, reorderErr := admin.AlterPartitionAssignments(c.ctx, order)
-		_, electErr := admin.ElectLeaders(c.ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {partition: {}}})
+		_, reorderErr := admin.AlterPartitionAssignments(testwait.Context(c.t), order)
+		_, electErr := admin.ElectLeaders(testwait.Context(c.t), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {partition: {}}})
 		for _, n := range c.Nodes {
 			known, err := n.Partitions()
 			if !slices.ContainsFunc(known, func(p kit.Partition) bool { return p.Topic == topic && p.Index == partition && p.Leader == leader.ID }) {
@@ -130,7 +127,7 @@ func (c *coordinatorPair) transactionalClient(id string, version int) *kgo.Clien
 
 // commitOffset commits an offset of t-0 in the open transaction, for the group named id.
 func (c *coordinatorPair) commitOffset(cl *kgo.Client, id string, version int, offset int64) {
-	producer, epoch, err := cl.ProducerID(c.ctx)
+	producer, epoch, err := cl.ProducerID(testwait.Context(c.t))
 	c.check(err)
 	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: producer, ProducerEpoch: epoch, Group: id}
 	commit := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -140,7 +137,7 @@ func (c *coordinatorPair) commitOffset(cl *kgo.Client, id string, version int, o
 	commit.ProducerEpoch = epoch
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}
 	try := func() error {
-		resp, err := commit.RequestWith(c.ctx, cl)
+		resp, err := commit.RequestWith(testwait.Context(c.t), cl)
 		if err != nil {
 			return err
 		}
@@ -153,7 +150,7 @@ func (c *coordinatorPair) commitOffset(cl *kgo.Client, id string, version int, o
 			}
 			return nil
 		}))
-		resp, err := add.RequestWith(c.ctx, cl)
+		resp, err := add.RequestWith(testwait.Context(c.t), cl)
 		c.check(err)
 		c.check(kerr.ErrorForCode(resp.ErrorCode))
 	}
@@ -166,7 +163,7 @@ func (c *coordinatorPair) transact(version int) {
 	id := fmt.Sprint("v", version)
 	cl := c.transactionalClient(id, version)
 	admin := kadm.NewClient(c.client())
-	ends, err := admin.ListEndOffsets(c.ctx, "t")
+	ends, err := admin.ListEndOffsets(testwait.Context(c.t), "t")
 	c.check(err)
 	var want []string
 	offset := int64(0)
@@ -175,17 +172,17 @@ func (c *coordinatorPair) transact(version int) {
 		offset++
 		c.check(cl.BeginTransaction())
 		value := fmt.Append(nil, offset)
-		c.check(cl.ProduceSync(c.ctx, &kgo.Record{Partition: 0, Value: value}, &kgo.Record{Partition: 1, Value: value}).FirstErr())
+		c.check(cl.ProduceSync(testwait.Context(c.t), &kgo.Record{Partition: 0, Value: value}, &kgo.Record{Partition: 1, Value: value}).FirstErr())
 		c.commitOffset(cl, id, version, offset)
 	}
 	end := func(how kgo.TransactionEndTry) {
-		c.check(cl.EndTransaction(c.ctx, how))
+		c.check(cl.EndTransaction(testwait.Context(c.t), how))
 		if how == kgo.TryCommit {
 			want = append(want, fmt.Sprint(offset))
 			committed = offset
 		}
 		c.check(c.Await("the marker of the offsets", func() error {
-			offsets, err := admin.FetchOffsets(kadm.RequireStable(c.ctx), id)
+			offsets, err := admin.FetchOffsets(kadm.RequireStable(testwait.Context(c.t)), id)
 			if got, _ := offsets.Lookup("t", 0); err == nil && got.At != committed {
 				err = fmt.Errorf("offset %+v, want %d", got, committed)
 			}
@@ -207,8 +204,8 @@ func (c *coordinatorPair) transact(version int) {
 		reader := c.client(kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {partition: kgo.NewOffset().At(from.Offset)}}))
 		var got []string
-		for !slices.Contains(got, want[len(want)-1]) {
-			fetches := reader.PollFetches(c.ctx)
+		for ctx := testwait.Context(c.t); !slices.Contains(got, want[len(want)-1]); {
+			fetches := reader.PollFetches(ctx)
 			c.check(fetches.Err())
 			fetches.EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 		}
@@ -272,7 +269,7 @@ func (c *coordinatorPair) keepOtherGroups() {
 
 // explainTopic runs topics why, which can report on one of the two partitions.
 func (c *coordinatorPair) explainTopic() {
-	out, err := exec.CommandContext(c.ctx, c.binary.Binary, "topics", "--bootstrap-server", c.apache.Address(), "why", "t").CombinedOutput()
+	out, err := exec.CommandContext(testwait.Context(c.t), c.binary.Binary, "topics", "--bootstrap-server", c.apache.Address(), "why", "t").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "t-1 on node 2: offsets 0 to") || !strings.Contains(string(out), "partitions [0]: node 1: it is Apache Kafka") {
 		c.t.Errorf("topics why: %v\n%s", err, out)
 	}

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
+	"barnabas/test/kit"
 )
 
 // TestLiveShareGroupMovesBetweenApacheAndOurs moves the partition's leader, the share coordinator
@@ -109,7 +110,7 @@ func (q *mixedQueue) work() {
 	for i := range int64(10) {
 		batch = append(batch, &kgo.Record{Value: fmt.Append(nil, q.end+i)})
 	}
-	q.check(q.producer.ProduceSync(q.ctx, batch...).FirstErr())
+	q.check(q.producer.ProduceSync(testwait.Context(q.t), batch...).FirstErr())
 	q.holdFrom = q.end
 	q.end += 10
 	q.consumeUntil(q.end - 1)
@@ -134,7 +135,7 @@ func (q *mixedQueue) consumeUntil(count int64) {
 }
 
 func (q *mixedQueue) poll() {
-	ctx, cancel := context.WithTimeout(q.ctx, 300*time.Millisecond)
+	ctx, cancel := context.WithTimeout(q.t.Context(), 300*time.Millisecond)
 	defer cancel()
 	records := q.consumer.PollFetches(ctx).Records()
 	for _, r := range records {
@@ -144,7 +145,7 @@ func (q *mixedQueue) poll() {
 		delete(q.unsure, r.Offset)
 		r.Ack(q.outcome(r.Offset))
 	}
-	q.check(q.consumer.FlushAcks(q.ctx))
+	q.check(q.consumer.FlushAcks(testwait.Context(q.t)))
 	confirmed := q.takeAckError() == nil
 	for _, r := range records {
 		isRelease := q.outcome(r.Offset) == kgo.AckRelease
@@ -186,7 +187,7 @@ func (q *mixedQueue) awaitLag(want int64) {
 		req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
 			GroupID: mixedQueueGroup, Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}},
 		}}}
-		resp, err := req.RequestWith(q.ctx, q.producer)
+		resp, err := req.RequestWith(testwait.Context(q.t), q.producer)
 		if err != nil {
 			return err
 		}
@@ -200,7 +201,7 @@ func (q *mixedQueue) awaitLag(want int64) {
 // member returns the id and the epoch of the group's only member, once that is stable and has both partitions.
 func (q *mixedQueue) member() (id string) {
 	q.check(q.Await("the member", func() error {
-		groups, err := kadm.NewClient(q.producer).DescribeShareGroups(q.ctx, mixedQueueGroup)
+		groups, err := kadm.NewClient(q.producer).DescribeShareGroups(testwait.Context(q.t), mixedQueueGroup)
 		g := groups[mixedQueueGroup]
 		if err != nil || g.Err != nil || len(g.Members) != 1 || len(g.Members[0].Assignment["t"]) != 2 {
 			return errors.Join(err, fmt.Errorf("got %+v", g))

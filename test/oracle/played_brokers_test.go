@@ -115,7 +115,7 @@ func (p *playedBrokers) state() kmsg.DescribeTopicPartitionsResponseTopicPartiti
 	p.controller.Ask(incremental(1, "topic:"+p.topic.name, "+retention.bytes="+value))
 	get := At(4, kmsg.NewPtrDescribeConfigsRequest())
 	get.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.topic.name, ConfigNames: []string{"retention.bytes"}}}
-	p.broker.until(func() bool {
+	p.broker.untilDone("the metadata", func() bool {
 		configs := p.broker.Ask(get).(*kmsg.DescribeConfigsResponse).Resources[0].Configs
 		return len(configs) == 1 && *configs[0].Value == value
 	})

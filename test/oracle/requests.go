@@ -3,7 +3,6 @@ package oracle
 import (
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -47,15 +46,10 @@ func (c *Conn) awaitAssigned(group string, t topic) {
 	r.Group, r.MemberID = group, "looks"
 	r.RebalanceTimeoutMillis, r.SubscribedTopicNames = 60_000, []string{t.name}
 	r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	c.untilDone("the assignment of "+t.name, func() bool {
 		resp := c.Ask(r).(*kmsg.ConsumerGroupHeartbeatResponse)
-		if resp.ErrorCode == 0 && resp.Assignment != nil && len(resp.Assignment.Topics) > 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			check(fmt.Errorf("a member does not get %s: error %d", t.name, resp.ErrorCode))
-		}
-	}
+		return resp.ErrorCode == 0 && resp.Assignment != nil && len(resp.Assignment.Topics) > 0
+	})
 	r.MemberEpoch = -1
 	c.Ask(r)
 	d := At(2, kmsg.NewPtrDeleteGroupsRequest())
@@ -178,17 +172,13 @@ func metadata(version int16, names ...string) *kmsg.MetadataRequest {
 func (c *Conn) producerID() int64 {
 	r := At(4, kmsg.NewPtrInitProducerIDRequest())
 	r.TransactionTimeoutMillis = 60_000
-	for deadline := time.Now().Add(30 * time.Second); ; {
-		resp := c.Ask(r).(*kmsg.InitProducerIDResponse)
-		if resp.ErrorCode == 0 {
-			c.s.out.name("pid", fmt.Sprint(resp.ProducerID))
-			return resp.ProducerID
-		}
-		if time.Now().After(deadline) {
-			check(fmt.Errorf("init producer id: error %d", resp.ErrorCode))
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	var resp *kmsg.InitProducerIDResponse
+	c.untilDone("a producer id", func() bool {
+		resp = c.Ask(r).(*kmsg.InitProducerIDResponse)
+		return resp.ErrorCode == 0
+	})
+	c.s.out.name("pid", fmt.Sprint(resp.ProducerID))
+	return resp.ProducerID
 }
 
 func deleteTopics(version int16, names ...string) *kmsg.DeleteTopicsRequest {
@@ -204,13 +194,10 @@ func deleteTopics(version int16, names ...string) *kmsg.DeleteTopicsRequest {
 
 // awaitGone waits until a topic is not in the metadata any more.
 func (c *Conn) awaitGone(name string) {
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	c.untilDone("the deletion of "+name, func() bool {
 		r := metadata(9, name)
 		r.AllowAutoTopicCreation = false
 		resp := c.Ask(r).(*kmsg.MetadataResponse)
-		if len(resp.Topics) == 1 && resp.Topics[0].ErrorCode != 0 {
-			return
-		}
-	}
-	check(fmt.Errorf("%s is still there", name))
+		return len(resp.Topics) == 1 && resp.Topics[0].ErrorCode != 0
+	})
 }

@@ -1,13 +1,13 @@
 package oracle
 
 import (
-	"context"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // groupsScene plays what the tools for groups say.
@@ -136,8 +136,7 @@ func memberOfTheSamples(t *testing.T, st stage, records int) {
 		t.Fatal(err)
 	}
 	t.Cleanup(cl.Close)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
+	ctx := testwait.Context(t)
 	for read := 0; read < records; {
 		fetches := cl.PollFetches(ctx)
 		if err := ctx.Err(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -184,7 +185,7 @@ func (st stage) run(t *testing.T, s sample) kit.Output {
 	for i, a := range s.args {
 		args[i] = st.real.Replace(a)
 	}
-	limit := 2 * time.Minute
+	limit := testwait.Limit
 	if s.exit == interruptedExit {
 		limit = interruptAfter
 		// A JVM would inherit the ignored SIGINT of a background job, but inherits no handler.

@@ -137,7 +137,7 @@ var adminSequences = []sequence{
 		refused := func(want bool) {
 			r := createTopics(7, newTopic(s.Topic("dry"), 1, 1))
 			r.ValidateOnly = true
-			c.until(func() bool {
+			c.untilDone("the change of cordoned.log.dirs", func() bool {
 				return (c.Ask(r).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode != 0) == want
 			})
 		}

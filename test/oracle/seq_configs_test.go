@@ -3,7 +3,6 @@ package oracle
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -86,15 +85,6 @@ func (c *Conn) try(resource string, changes ...string) {
 	}
 }
 
-// until waits for a condition.
-func (c *Conn) until(holds func() bool) {
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			check(fmt.Errorf("%s: it does not come to pass", c.label))
-		}
-	}
-}
-
 // described asks for keys of a resource until the first of them has a value, "" for
 // what holds while nothing is set: answers come before the nodes have taken the
 // change over.
@@ -102,7 +92,7 @@ func (c *Conn) described(resource, value string, keys ...string) {
 	kind, name := configResourceOf(resource)
 	r := describeConfigs(4, configResource(kind, name, keys...))
 	r.IncludeSynonyms = true
-	c.until(func() bool {
+	c.untilDone("a configuration", func() bool {
 		now := ""
 		for _, row := range c.Ask(r).(*kmsg.DescribeConfigsResponse).Resources[0].Configs {
 			if row.Name == keys[0] && !unsetSource(row.Source) && row.Value != nil {

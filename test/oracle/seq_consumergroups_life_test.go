@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -179,7 +178,7 @@ func cgAssign(s *Session, assignor string, members, partitions int32) {
 // converge has all members give back what they have to, until the group is stable.
 func (c *Conn) converge(g string, epochs map[string]int32, topics ...topic) {
 	has := map[string][]beatOption{}
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
+	c.beforeExpiry("the group to settle", func() bool {
 		for _, id := range slices.Sorted(func(yield func(string) bool) {
 			for id := range epochs {
 				if !yield(id) {
@@ -198,11 +197,9 @@ func (c *Conn) converge(g string, epochs map[string]int32, topics ...topic) {
 			}
 		}
 		d := c.Ask(describeConsumers(1, g)).(*kmsg.ConsumerGroupDescribeResponse)
-		if state := d.Groups[0].State; state == "Stable" || state == "Empty" {
-			return
-		}
-	}
-	check(errors.New("the group does not settle"))
+		state := d.Groups[0].State
+		return state == "Stable" || state == "Empty"
+	})
 }
 
 func cgHeterogeneous(s *Session) {
@@ -405,12 +402,9 @@ func (c *Conn) awaitDescribed(g, key, value string) {
 
 // awaitState waits until a consumer group is in a state.
 func (c *Conn) awaitState(g, state string) {
-	for end := time.Now().Add(60 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if c.Ask(describeConsumers(1, g)).(*kmsg.ConsumerGroupDescribeResponse).Groups[0].State == state {
-			return
-		}
-	}
-	check(fmt.Errorf("group %s does not become %s", g, state))
+	c.untilDone("group "+g+" to become "+state, func() bool {
+		return c.Ask(describeConsumers(1, g)).(*kmsg.ConsumerGroupDescribeResponse).Groups[0].State == state
+	})
 }
 
 func cgSessionExpires(s *Session) {

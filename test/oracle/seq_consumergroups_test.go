@@ -1,10 +1,8 @@
 package oracle
 
 import (
-	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -366,13 +364,14 @@ func cgFetchRefused(s *Session, v int16) {
 
 // awaitBeat sends heartbeats until the answer is as it is to be, which is told.
 func (c *Conn) awaitBeat(r *kmsg.ConsumerGroupHeartbeatRequest, done func(*kmsg.ConsumerGroupHeartbeatResponse) bool) *kmsg.ConsumerGroupHeartbeatResponse {
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		resp := c.Ask(r).(*kmsg.ConsumerGroupHeartbeatResponse)
+	var resp *kmsg.ConsumerGroupHeartbeatResponse
+	c.beforeExpiry("the expected response to a heartbeat", func() bool {
+		resp = c.Ask(r).(*kmsg.ConsumerGroupHeartbeatResponse)
 		if resp.ErrorCode != 0 || done(resp) {
-			return resp
+			return true
 		}
 		r.MemberEpoch = resp.MemberEpoch
-	}
-	check(errors.New("no answer as it is to be"))
-	return nil
+		return false
+	})
+	return resp
 }

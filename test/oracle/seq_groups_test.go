@@ -40,16 +40,15 @@ func (s *Session) coordinator(label, group string) *Conn {
 	f.CoordinatorKeys = []string{group}
 	d := At(5, kmsg.NewPtrDescribeGroupsRequest())
 	d.Groups = []string{group}
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	c.untilDone("a coordinator of "+group, func() bool {
 		if r, ok := c.Ask(f).(*kmsg.FindCoordinatorResponse); !ok || r.Coordinators[0].ErrorCode != 0 {
-			continue
+			return false
 		}
-		if r, ok := c.Ask(d).(*kmsg.DescribeGroupsResponse); ok && r.Groups[0].ErrorCode == 0 {
-			s.groups = append(s.groups, group)
-			return c
-		}
-	}
-	panic("no coordinator for " + group)
+		r, ok := c.Ask(d).(*kmsg.DescribeGroupsResponse)
+		return ok && r.Groups[0].ErrorCode == 0
+	})
+	s.groups = append(s.groups, group)
+	return c
 }
 
 func joinAs(v int16, group, member string, protocols ...string) *kmsg.JoinGroupRequest {

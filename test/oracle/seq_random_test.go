@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var walks = flag.Int("walks", 6, "how many random walks of each kind")
+var seeds = flag.Int("seeds", 6, "how many random walks of each kind")
 
 // randomSequences are walks: whatever comes to the dice, the same for both
 // servers. No topic is compressed anew, since sizes would differ then.
 func randomSequences() []sequence {
 	var out []sequence
-	for seed := range uint64(*walks) {
+	for seed := range uint64(*seeds) {
 		out = append(out,
 			sequence{fmt.Sprintf("random/walk-%d", seed), func(s *Session) { newWalk(s, seed).steps(250) }},
 			sequence{fmt.Sprintf("random/topics-%d", seed), func(s *Session) { newTopicWalk(s, seed).steps(60) }})

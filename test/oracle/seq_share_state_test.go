@@ -245,7 +245,7 @@ func shareStateOfDeletedTopic(s *Session) {
 	c := s.shareState()
 	c.initialize(1, 0)
 	c.Ask(&kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 10_000, TopicNames: []string{c.topic.name}})
-	c.untilDone("a tombstone", func() bool { return len(c.records()) > 1 })
+	c.beforeExpiry("a tombstone", func() bool { return len(c.records()) > 1 })
 	c.everyRequest()
 	c.logged()
 }

@@ -198,7 +198,7 @@ func shareGroupExpiry(s *Session) {
 	c.setShareConfig(g, "share.heartbeat.interval.ms", "500")
 	c.setShareConfig(g, "share.session.timeout.ms", "1000")
 	epoch := c.shareEpoch(shareHeartbeat(g, "m", 0, t))
-	c.untilDone("an empty group", func() bool {
+	c.beforeExpiry("an empty group", func() bool {
 		return c.Ask(describeShareGroups(g)).(*kmsg.ShareGroupDescribeResponse).Groups[0].GroupState == "Empty"
 	})
 	c.Send(describeShareGroups(g))

@@ -620,7 +620,7 @@ func sgList(s *Session) {
 func (a *streamsApp) awaitGroup(what string, done func(kmsg.StreamsGroupDescribeResponseGroup) bool) {
 	r := At(a.version, kmsg.NewPtrStreamsGroupDescribeRequest())
 	r.Groups = []string{a.group}
-	a.untilDone(what, func() bool { return done(a.Ask(r).(*kmsg.StreamsGroupDescribeResponse).Groups[0]) })
+	a.beforeExpiry(what, func() bool { return done(a.Ask(r).(*kmsg.StreamsGroupDescribeResponse).Groups[0]) })
 	a.describe()
 }
 

@@ -1,10 +1,8 @@
 package oracle
 
 import (
-	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -34,7 +32,7 @@ func joinWithTopology(group string, subtopologies ...subtopology) *kmsg.StreamsG
 
 // noteTopologyStatus joins until done accepts the statuses that concern topics, and notes them.
 func (c *Conn) noteTopologyStatus(join *kmsg.StreamsGroupHeartbeatRequest, done func(status string) bool) {
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	c.beforeExpiry("the status", func() bool {
 		resp := c.Ask(join).(*kmsg.StreamsGroupHeartbeatResponse)
 		status := ""
 		for _, s := range resp.Status {
@@ -44,10 +42,10 @@ func (c *Conn) noteTopologyStatus(join *kmsg.StreamsGroupHeartbeatRequest, done 
 		}
 		if resp.ErrorCode != 0 || done(status) {
 			c.s.Note("error %d, status %q, description required: %t", resp.ErrorCode, status, resp.TopologyDescriptionRequired)
-			return
+			return true
 		}
-	}
-	check(errors.New("the status does not arrive"))
+		return false
+	})
 }
 
 func topologyNames(s *Session) {

@@ -11,7 +11,7 @@ import (
 // transactionWalks are random requests of producers with transactions, most of them
 // sensible.
 func transactionWalks() (list []sequence) {
-	for seed := range uint64(*walks) {
+	for seed := range uint64(*seeds) {
 		list = append(list, sequence{fmt.Sprint("txn-walks/", seed), func(s *Session) { transactionWalk(s, seed, 60) }})
 	}
 	return list

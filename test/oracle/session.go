@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // answerTimeout is how long a server may take for one answer; a request that
@@ -56,7 +58,7 @@ func (s *Session) Conn(label string) *Conn { return s.dial(label, s.address) }
 func (s *Session) Controller(label string) *Conn { return s.dial(label, s.controller) }
 
 func (s *Session) dial(label, address string) *Conn {
-	nc, err := net.DialTimeout("tcp", address, 10*time.Second)
+	nc, err := net.DialTimeout("tcp", address, testwait.Limit)
 	check(err)
 	c := &Conn{s: s, c: nc, label: label, clientID: "oracle", patience: answerTimeout}
 	s.conns = append(s.conns, c)

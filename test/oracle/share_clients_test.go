@@ -193,7 +193,7 @@ func (c *shareClient) fetch(what string, options ...shareOption) {
 // its response, and moves the start in one fetch and reads in the next.
 func (c *shareClient) gather(what string, n int64) {
 	var acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord
-	c.untilDone(what, func() bool {
+	c.beforeExpiry(what, func() bool {
 		for _, t := range c.Ask(c.request([]shareOption{adding(0)})).(*kmsg.ShareFetchResponse).Topics {
 			for _, a := range t.Partitions[0].AcquiredRecords {
 				acquired = append(acquired, a)

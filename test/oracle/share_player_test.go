@@ -105,7 +105,7 @@ func (p *sharePlayer) play(words []string, recorded string) string {
 	case "sleep":
 		time.Sleep(time.Duration(scriptNumber(args[0])) * time.Millisecond)
 	case "lag":
-		p.untilDone("lag "+args[0], func() bool { return p.lag() == int64(scriptNumber(args[0])) })
+		p.beforeExpiry("lag "+args[0], func() bool { return p.lag() == int64(scriptNumber(args[0])) })
 	case "letters":
 		return p.readLetters(int32(scriptNumber(args[0])))
 	default:
@@ -226,7 +226,7 @@ func (p *sharePlayer) fetchAfterDeletion(m *playedMember, args []string) (answer
 	transcript := p.s.out
 	p.s.out = newTranscript()
 	defer func() { p.s.out = transcript }()
-	p.untilDone("records after a deletion", func() bool {
+	p.beforeExpiry("records after a deletion", func() bool {
 		answer = p.fetchRecords(m, args, "")
 		return answer != "nothing"
 	})

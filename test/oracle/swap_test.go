@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -81,8 +82,7 @@ func createEach(ctx context.Context, t *testing.T, bootstrap string, partitions 
 // writeLoad fills the load topics with every codec, idempotent and not.
 func writeLoad(t *testing.T, bootstrap string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	createEach(ctx, t, bootstrap, 3, loadTopics)
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		// Apache Kafka acknowledges a new topic before its broker knows it.

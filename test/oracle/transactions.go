@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -30,14 +29,6 @@ func (s *Session) transactional(label, suffix string) *txnClient {
 	return p
 }
 
-func (c *Conn) untilDone(what string, done func() bool) {
-	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			check(fmt.Errorf("not after 30s: %s", what))
-		}
-	}
-}
-
 func (p *txnClient) described() kmsg.DescribeTransactionsResponseTransactionState {
 	r := At(0, kmsg.NewPtrDescribeTransactionsRequest())
 	r.TransactionalIDs = []string{p.id}
@@ -51,7 +42,7 @@ func (p *txnClient) described() kmsg.DescribeTransactionsResponseTransactionStat
 // await waits until the id is in a state: the end of a transaction is answered before
 // its markers are written.
 func (p *txnClient) await(state string) {
-	p.untilDone(p.id+" "+state, func() bool { return p.described().State == state })
+	p.beforeExpiry(p.id+" "+state, func() bool { return p.described().State == state })
 }
 
 func (p *txnClient) describe() {
